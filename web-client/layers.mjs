@@ -44,12 +44,12 @@ const CORE = [
 
 /** The folders that an app downloads only if it imports an additional entry point. */
 export const FEATURES = [
-  "users", // Looks up users' devices, and detects posts from retired or suspended ones. Start at judge.ts.
+  "users", // Looks up users' devices, and detects posts from retired or suspended ones. Start at author_checker.ts.
   "conversations", // The view of one conversation, and the list of all conversations. Start at view.ts.
   "evidence", // Verifies an exported conversation, and reports whether it could mislead. Start at check.ts.
-  "notifications", // Handles a push in a service worker, and shows the notification. Start at visit.ts.
+  "notifications", // Handles a push in a service worker, and shows the notification. Start at process_push.ts.
   "agents", // The loop in which an agent answers messages. Start at server.ts.
-  "app", // Wires up the features for one endpoint, and exposes their public functions. Start at parts.ts.
+  "app", // Wires up the features for one endpoint, and exposes their public functions. Start at client_services.ts.
   "react", // The provider, the hooks, <Chat> and <ConversationList>. Start at provider.tsx.
   "cloudflare", // Runs an agent in a Durable Object. Start at agent_object.ts.
 ];

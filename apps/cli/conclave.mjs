@@ -27,7 +27,7 @@ Run \`conclave COMMAND --help\` for help with a command, or \`conclave --version
 
 process.exitCode = await run(process.argv.slice(2));
 
-async function run(/** @type {string[]} */ [name, ...words]) {
+async function run(/** @type {string[]} */ [name, ...args]) {
   const subcommand = SUBCOMMANDS.get(name);
   const failureStatus = subcommand?.failureStatus ?? 1;
   // Node itself exits with 1 after an uncaught exception.
@@ -46,8 +46,8 @@ async function run(/** @type {string[]} */ [name, ...words]) {
   if (subcommand) {
     // Only the assembled package has `dist`, and only a repository checkout has `tools`.
     if (process.getBuiltinModule("node:fs").existsSync(new URL("dist", import.meta.url)))
-      return (await import(subcommand.module)).main(`conclave ${name}`, words, failureStatus);
-    return (await import("./tools/run_in_checkout.mjs")).runInCheckout(name, subcommand.module, words, failureStatus);
+      return (await import(subcommand.module)).main(`conclave ${name}`, args, failureStatus);
+    return (await import("./tools/run_in_checkout.mjs")).runInCheckout(name, subcommand.module, args, failureStatus);
   }
   if (["--version", "-v", "-V"].includes(name)) {
     console.log((await import("./shared/package.mjs")).manifest.version);

@@ -4,7 +4,7 @@
 
 /** @import { BodySource, RequestSink, SocketCalls } from "./index.js" */
 import { waitUntil } from "cloudflare:workers";
-import { SOCKET_BUFFER_BYTES_MAX, closeCodeOf, openSocket, runStream, sendLast } from "./http.js";
+import { SOCKET_BUFFER_BYTES_MAX, toCloseCode, openSocket, runStream, sendAndClose } from "./http.js";
 import { InstanceWatch } from "./instance.js";
 
 /** How long a socket may stay open before its caller is admitted. */
@@ -16,18 +16,18 @@ const GOING_AWAY_CLOSE_CODE = 1001;
 export class CallSocket {
   #socket;
   /** The messages that arrive before admission. @type {Uint8Array[]} */
-  #early = [];
-  #first = Promise.withResolvers();
+  #earlyMessages = [];
+  #firstMessage = Promise.withResolvers();
   /** Aborted when the caller is admitted, is rejected or disconnects. */
-  #waiting = new AbortController();
+  #admissionWait = new AbortController();
 
   constructor(/** @type {string} */ subprotocol, /** @type {number} */ earlyBytesMax) {
     const { ours, response } = openSocket(new Headers({ "sec-websocket-protocol": subprotocol }));
     this.#socket = ours;
     this.response = response;
-    const { signal } = this.#waiting;
-    const giveUp = () => {
-      this.#waiting.abort();
+    const { signal } = this.#admissionWait;
+    const abort = () => {
+      this.#admissionWait.abort();
       try {
         ours.close(GOING_AWAY_CLOSE_CODE);
       } catch {
@@ -35,35 +35,35 @@ export class CallSocket {
       }
     };
     let bytes = 0;
-    const keep = (/** @type {MessageEvent} */ { data }) => {
+    const bufferMessage = (/** @type {MessageEvent} */ { data }) => {
       bytes += data instanceof ArrayBuffer ? data.byteLength : Infinity;
-      if (bytes > earlyBytesMax || this.#early.length === EARLY_MESSAGES_MAX) return giveUp();
-      this.#early.push(new Uint8Array(data));
-      this.#first.resolve(undefined);
+      if (bytes > earlyBytesMax || this.#earlyMessages.length === EARLY_MESSAGES_MAX) return abort();
+      this.#earlyMessages.push(new Uint8Array(data));
+      this.#firstMessage.resolve(undefined);
     };
-    ours.addEventListener("message", keep, { signal });
-    ours.addEventListener("close", giveUp, { signal });
-    ours.addEventListener("error", giveUp, { signal });
-    const timer = setTimeout(giveUp, ADMISSION_MS);
+    ours.addEventListener("message", bufferMessage, { signal });
+    ours.addEventListener("close", abort, { signal });
+    ours.addEventListener("error", abort, { signal });
+    const timer = setTimeout(abort, ADMISSION_MS);
     const watch = new InstanceWatch();
-    watch.lost.then(giveUp);
+    watch.lost.then(abort);
     signal.addEventListener("abort", () => {
       clearTimeout(timer);
       watch.end();
-      this.#first.resolve(undefined);
+      this.#firstMessage.resolve(undefined);
     });
   }
 
   /** Resolves with the client's first message, or with `undefined` if the socket closes without one. */
   async firstMessage() {
-    await this.#first.promise;
-    return this.#early.shift();
+    await this.#firstMessage.promise;
+    return this.#earlyMessages.shift();
   }
 
   /** Sends a status as a trailer frame, and closes the socket. */
-  refuse(/** @type {Uint8Array} */ trailers, /** @type {number} */ status) {
-    this.#waiting.abort();
-    sendLast(this.#socket, trailers, closeCodeOf(status));
+  reject(/** @type {Uint8Array} */ trailers, /** @type {number} */ status) {
+    this.#admissionWait.abort();
+    sendAndClose(this.#socket, trailers, toCloseCode(status));
   }
 
   /**
@@ -75,24 +75,24 @@ export class CallSocket {
    * @param {SocketCalls} calls
    */
   run(greeting, source, requests, calls) {
-    if (this.#waiting.signal.aborted) return source.cancel();
-    this.#waiting.abort();
-    let isRefused = false;
+    if (this.#admissionWait.signal.aborted) return source.cancel();
+    this.#admissionWait.abort();
+    let isRejected = false;
     const message = (/** @type {Uint8Array} */ bytes) => {
-      if (isRefused) return;
+      if (isRejected) return;
       if (bytes[0] !== HEAD_FLAG) return requests.message(bytes);
       try {
-        const answer = calls.answer(bytes, this.#socket.bufferedAmount > SOCKET_BUFFER_BYTES_MAX);
+        const pendingResponse = calls.respond(bytes, this.#socket.bufferedAmount > SOCKET_BUFFER_BYTES_MAX);
         // A call must finish and free its memory, even if the client disconnects.
-        waitUntil(answer.then((answered) => this.#send(answered)));
+        waitUntil(pendingResponse.then((response) => this.#send(response)));
       } catch (reason) {
-        isRefused = true;
-        requests.refuse(String(reason));
+        isRejected = true;
+        requests.reject(String(reason));
       }
     };
     this.#send(greeting);
     runStream(this.#socket, source, { message, text: () => requests.text(), lost: () => requests.lost() });
-    for (const bytes of this.#early.splice(0)) message(bytes);
+    for (const bytes of this.#earlyMessages.splice(0)) message(bytes);
   }
 
   #send(/** @type {Uint8Array} */ message) {

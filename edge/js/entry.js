@@ -4,7 +4,7 @@
 /** @import { AppLogin } from "./index.js" */
 import wasmModule from "./index_bg.wasm";
 import { __wbg_reset_state, handleFetch, handleSuspension, initSync, logPanics } from "./index.js";
-import { lostResponse } from "./http.js";
+import { instanceLostResponse } from "./http.js";
 import { callInstance, replaceInstanceWith } from "./instance.js";
 import { objectClass } from "./object.js";
 
@@ -45,7 +45,7 @@ export default {
    */
   async fetch(request, env, ctx, login) {
     const response = callInstance(() => handleFetch(request, env, ctx, login)).catch((error) =>
-      lostResponse(request, error),
+      instanceLostResponse(request, error),
     );
     // Without this, the runtime would stop a call whose client has disconnected, and the call would never free its
     // memory.

@@ -4,10 +4,10 @@
 /** @import { FileSource } from "./index.js" */
 import { waitUntil } from "cloudflare:workers";
 import { InstanceWatch } from "./instance.js";
-import { within } from "./platform.js";
+import { withTimeout } from "./platform.js";
 
 /** How long a client may take to read one chunk of a download, which is at most 1 MiB. */
-const STEP_MS = 60_000;
+const CHUNK_TIMEOUT_MS = 60_000;
 /** How often a download that is waiting for its client checks whether its memory has been evicted. */
 const EVICTION_CHECK_MS = 1_000;
 
@@ -25,9 +25,9 @@ export function fileResponse(headers, length, source) {
   const send = async () => {
     for (let bytes; (bytes = await source.next()); ) {
       const written = writer.write(bytes).then(() => true);
-      for (let waitedMs = 0; !(await within(EVICTION_CHECK_MS, written)); ) {
+      for (let waitedMs = 0; !(await withTimeout(EVICTION_CHECK_MS, written)); ) {
         waitedMs += EVICTION_CHECK_MS;
-        if (waitedMs >= STEP_MS || source.isEvicted()) throw new Error("the client is not reading the file");
+        if (waitedMs >= CHUNK_TIMEOUT_MS || source.isEvicted()) throw new Error("the client is not reading the file");
       }
     }
     await writer.close();

@@ -7,7 +7,7 @@
 
 /** @import { BodySource, RequestSink } from "./index.js" */
 import { InstanceWatch } from "./instance.js";
-import { within } from "./platform.js";
+import { withTimeout } from "./platform.js";
 
 /**
  * Creates a response whose body, if any, is sent one part at a time and without a `content-length`.
@@ -35,14 +35,14 @@ const TEXT_TYPE = "application/grpc-web-text";
 const FULL_PIECE_BYTES = 64 << 10;
 
 const UNAVAILABLE = 14;
-const LOST_MESSAGE = "the call was interrupted by an internal failure";
+const INSTANCE_LOST_MESSAGE = "the call was interrupted by an internal failure";
 
 /**
  * The trailer frame sent when the WebAssembly instance has crashed. Its status is UNAVAILABLE: the outcome is unknown,
  * and the caller may retry.
  */
-const LOST_TRAILERS = (() => {
-  const trailers = new TextEncoder().encode(`grpc-status:${UNAVAILABLE}\r\ngrpc-message:${LOST_MESSAGE}\r\n`);
+const INSTANCE_LOST_TRAILERS = (() => {
+  const trailers = new TextEncoder().encode(`grpc-status:${UNAVAILABLE}\r\ngrpc-message:${INSTANCE_LOST_MESSAGE}\r\n`);
   const frame = new Uint8Array(5 + trailers.length);
   frame[0] = 0x80;
   new DataView(frame.buffer).setUint32(1, trailers.length);
@@ -50,16 +50,16 @@ const LOST_TRAILERS = (() => {
   return frame;
 })();
 
-/** Encodes `LOST_TRAILERS` for the response's content type. */
-function lostTrailers(/** @type {string | null} */ contentType) {
-  if (!contentType?.startsWith(TEXT_TYPE)) return LOST_TRAILERS;
-  return new TextEncoder().encode(btoa(String.fromCharCode(...LOST_TRAILERS)));
+/** Encodes `INSTANCE_LOST_TRAILERS` for the response's content type. */
+function instanceLostTrailers(/** @type {string | null} */ contentType) {
+  if (!contentType?.startsWith(TEXT_TYPE)) return INSTANCE_LOST_TRAILERS;
+  return new TextEncoder().encode(btoa(String.fromCharCode(...INSTANCE_LOST_TRAILERS)));
 }
 
 /**
  * Builds the response for a request whose WebAssembly instance has crashed, without using WebAssembly. Logs `cause`.
  */
-export function lostResponse(/** @type {Request} */ request, /** @type {unknown} */ cause) {
+export function instanceLostResponse(/** @type {Request} */ request, /** @type {unknown} */ cause) {
   const requestId = crypto.randomUUID();
   console.error(`the call ${requestId} was interrupted: ${cause}`);
   const asked = (request.headers.get("content-type") ?? "").toLowerCase();
@@ -72,14 +72,14 @@ export function lostResponse(/** @type {Request} */ request, /** @type {unknown}
   // Cloudflare may have translated the call from native gRPC, in which case the status must be in a trailer frame. Keep
   // this in sync with `may_be_translated` in edge/src/response.rs.
   const mayBeTranslated = request.headers.has("cf-ray") && !request.headers.has("x-grpc-web");
-  if (mayBeTranslated) return wholeResponse(200, headers, [lostTrailers(contentType)]);
+  if (mayBeTranslated) return wholeResponse(200, headers, [instanceLostTrailers(contentType)]);
   headers.set("grpc-status", String(UNAVAILABLE));
-  headers.set("grpc-message", LOST_MESSAGE);
+  headers.set("grpc-message", INSTANCE_LOST_MESSAGE);
   return wholeResponse(200, headers, []);
 }
 
 /** Notifies `requests` that its client has disconnected. Does nothing if the WebAssembly instance is lost. */
-function tellLost(/** @type {Pick<RequestSink, "lost">} */ requests) {
+function notifyDisconnected(/** @type {Pick<RequestSink, "lost">} */ requests) {
   try {
     requests.lost();
   } catch {
@@ -110,10 +110,10 @@ export function duplexResponse(headers, source, requests, request, lingerMs) {
     requests.end();
   };
   // Expected: the client has aborted its request.
-  const received = receive().catch(() => tellLost(requests));
+  const received = receive().catch(() => notifyDisconnected(requests));
   return streamResponse(headers, source, () => {
     isOver = true;
-    return within(lingerMs, received);
+    return withTimeout(lingerMs, received);
   });
 }
 
@@ -121,7 +121,7 @@ export function duplexResponse(headers, source, requests, request, lingerMs) {
 export const SOCKET_BUFFER_BYTES_MAX = 1024 * 1024;
 
 /** The interval for checking whether a full WebSocket buffer has drained. */
-const SOCKET_LOOK_MS = 25;
+const SOCKET_POLL_MS = 25;
 
 /** The close code for a failure is this number plus the gRPC status code. */
 const STATUS_CLOSE_CODE = 4000;
@@ -141,7 +141,7 @@ export function openSocket(/** @type {Headers} */ headers) {
  * @param {Uint8Array} message
  * @param {number} code
  */
-export function sendLast(webSocket, message, code) {
+export function sendAndClose(webSocket, message, code) {
   try {
     webSocket.send(message);
     webSocket.close(code);
@@ -151,7 +151,7 @@ export function sendLast(webSocket, message, code) {
 }
 
 /** Returns the WebSocket close code for a gRPC status code. */
-export function closeCodeOf(/** @type {number} */ status) {
+export function toCloseCode(/** @type {number} */ status) {
   return status === 0 ? NORMAL_CLOSE_CODE : STATUS_CLOSE_CODE + status;
 }
 
@@ -159,9 +159,9 @@ export function closeCodeOf(/** @type {number} */ status) {
  * Accepts a WebSocket, sends a status as a trailer frame, and closes it.
  * @param {Headers} headers @param {Uint8Array} trailers @param {number} status
  */
-export function refuseSocket(headers, trailers, status) {
+export function rejectSocket(headers, trailers, status) {
   const { ours, response } = openSocket(headers);
-  sendLast(ours, trailers, closeCodeOf(status));
+  sendAndClose(ours, trailers, toCloseCode(status));
   return response;
 }
 
@@ -174,11 +174,11 @@ export function refuseSocket(headers, trailers, status) {
 export function runStream(ours, source, requests) {
   const watch = new InstanceWatch();
   let open = true;
-  const leave = () => {
+  const onDisconnect = () => {
     if (!open) return;
     open = false;
     watch.end();
-    tellLost(requests);
+    notifyDisconnected(requests);
     try {
       source.cancel();
       ours.close();
@@ -195,11 +195,11 @@ export function runStream(ours, source, requests) {
       // Expected: `requests` throws if the WebAssembly instance has crashed, in which case `watch` ends the stream.
     }
   });
-  ours.addEventListener("close", leave);
-  ours.addEventListener("error", leave);
+  ours.addEventListener("close", onDisconnect);
+  ours.addEventListener("error", onDisconnect);
   watch.lost.then(() => {
     open = false;
-    sendLast(ours, LOST_TRAILERS, closeCodeOf(UNAVAILABLE));
+    sendAndClose(ours, INSTANCE_LOST_TRAILERS, toCloseCode(UNAVAILABLE));
   });
   const trySend = (/** @type {Uint8Array} */ frame) => {
     const hasRoom = open && ours.bufferedAmount + frame.length <= SOCKET_BUFFER_BYTES_MAX;
@@ -213,19 +213,19 @@ export function runStream(ours, source, requests) {
       if (frame === undefined) break;
       ours.send(frame);
       // Stop waiting once the stream has failed: only its status is left to send before the socket closes.
-      while (open && !source.isSpent() && ours.bufferedAmount > SOCKET_BUFFER_BYTES_MAX) {
-        await new Promise((resolve) => setTimeout(resolve, SOCKET_LOOK_MS));
+      while (open && !source.isDrained() && ours.bufferedAmount > SOCKET_BUFFER_BYTES_MAX) {
+        await new Promise((resolve) => setTimeout(resolve, SOCKET_POLL_MS));
       }
     }
     const status = source.status();
     open = false;
     watch.end();
-    ours.close(closeCodeOf(status));
+    ours.close(toCloseCode(status));
   };
   deliver().catch(() => {
     // Expected: the socket has closed, or the WebAssembly instance has crashed. After a crash, `instance.js` logs it
     // and `watch` sends the status.
-    if (!watch.isLost) leave();
+    if (!watch.isLost) onDisconnect();
   });
 }
 
@@ -263,7 +263,7 @@ export function streamResponse(headers, source, beforeClose) {
     await beforeClose?.();
     if (!isCancelled) controller.close();
   };
-  const breakOff = (/** @type {ReadableStreamDefaultController} */ controller, /** @type {string} */ reason) => {
+  const abortBody = (/** @type {ReadableStreamDefaultController} */ controller, /** @type {string} */ reason) => {
     release();
     controller.error(new Error(reason));
   };
@@ -272,8 +272,8 @@ export function streamResponse(headers, source, beforeClose) {
       start(controller) {
         watch.lost.then(() => {
           // A client would misread trailers sent in the middle of a frame as message bytes.
-          if (mayBeInFrame) return breakOff(controller, LOST_MESSAGE);
-          controller.enqueue(lostTrailers(headers.get("content-type")));
+          if (mayBeInFrame) return abortBody(controller, INSTANCE_LOST_MESSAGE);
+          controller.enqueue(instanceLostTrailers(headers.get("content-type")));
           return close(controller);
         });
       },
@@ -283,7 +283,7 @@ export function streamResponse(headers, source, beforeClose) {
           const chunk = await source.next();
           mayBeInFrame = chunk?.length === FULL_PIECE_BYTES;
           if (chunk) controller.enqueue(chunk);
-          else if (!isCancelled && source.isCut()) breakOff(controller, "the client is not reading the stream");
+          else if (!isCancelled && source.isTruncated()) abortBody(controller, "the client is not reading the stream");
           else await close(controller);
         } catch (error) {
           // If the WebAssembly instance has crashed, `watch` sends the status. Rethrowing would abort the response

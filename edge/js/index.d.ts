@@ -33,8 +33,8 @@ export class ObjectHost {
 
 export interface BodySource {
   next(trySend?: (chunk: Uint8Array) => boolean): Promise<Uint8Array | undefined>;
-  isSpent(): boolean;
-  isCut(): boolean;
+  isDrained(): boolean;
+  isTruncated(): boolean;
   status(): number;
   cancel(): void;
 }
@@ -51,10 +51,10 @@ export interface RequestSink {
   end(): void;
   message(message: Uint8Array): void;
   text(): void;
-  refuse(reason: string): void;
+  reject(reason: string): void;
   lost(): void;
 }
 
 export interface SocketCalls {
-  answer(message: Uint8Array, isCongested: boolean): Promise<Uint8Array>;
+  respond(message: Uint8Array, isCongested: boolean): Promise<Uint8Array>;
 }

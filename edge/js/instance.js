@@ -21,13 +21,13 @@
 
 let generation = 0;
 let lost = false;
-let losingTurn = false;
+let lostThisTurn = false;
 /** The number of calls into the WebAssembly instance that have neither returned nor thrown. */
 let openCalls = 0;
 let replaceInstance = () => {};
 
 const watches = new Set();
-const forgotten = new FinalizationRegistry((reference) => watches.delete(reference));
+const watchFinalizer = new FinalizationRegistry((reference) => watches.delete(reference));
 
 /**
  * Schedules `task` as a microtask. The glue imports this in place of the global function, so Rust uses it for every
@@ -35,7 +35,7 @@ const forgotten = new FinalizationRegistry((reference) => watches.delete(referen
  * time to deliver an envelope. A promise uses the same queue.
  */
 export function queueMicrotask(/** @type {() => void} */ task) {
-  Promise.resolve().then(() => (openCalls > 0 ? loseCutShort() : task()));
+  Promise.resolve().then(() => (openCalls > 0 ? markLostAfterTermination() : task()));
 }
 
 /** Sets the function that replaces a lost WebAssembly instance. Called once, before the first instance exists. */
@@ -52,8 +52,8 @@ export function instanceGeneration() {
  * Returns whether the WebAssembly instance was lost (became unusable after an exception) in the current event loop
  * turn.
  */
-export function isLosingTurn() {
-  return losingTurn;
+export function wasLostThisTurn() {
+  return lostThisTurn;
 }
 
 /**
@@ -61,7 +61,7 @@ export function isLosingTurn() {
  * it.
  */
 export function ensureInstance() {
-  if (openCalls > 0) loseCutShort();
+  if (openCalls > 0) markLostAfterTermination();
   if (lost) replace();
 }
 
@@ -84,16 +84,16 @@ export class InstanceWatch {
     this.lost = promise;
     this.#resolve = resolve;
     watches.add(this.#reference);
-    forgotten.register(this, this.#reference, this);
+    watchFinalizer.register(this, this.#reference, this);
   }
 
   /** Stops watching the instance, leaving `lost` unresolved. */
   end() {
     watches.delete(this.#reference);
-    forgotten.unregister(this);
+    watchFinalizer.unregister(this);
   }
 
-  tell(/** @type {unknown} */ error) {
+  notify(/** @type {unknown} */ error) {
     this.#resolve(error);
   }
 }
@@ -132,13 +132,13 @@ function replace() {
  * current event loop turn is not the one that was interrupted, so the Durable Object that is running now may keep its
  * writes.
  */
-function loseCutShort() {
+function markLostAfterTermination() {
   openCalls = 0;
-  lose("the runtime terminated an invocation that was running in it", false);
+  markLost("the runtime terminated an invocation that was running in it", false);
 }
 
 /** @param {unknown} error @param {boolean} isInThisTurn */
-function lose(error, isInThisTurn) {
+function markLost(error, isInThisTurn) {
   lost = true;
   console.error("the WebAssembly instance is lost:", error instanceof Error ? error.stack : error);
   const watching = [...watches].map((reference) => reference.deref()).filter(Boolean);
@@ -146,14 +146,14 @@ function lose(error, isInThisTurn) {
   for (const watch of watching) watch.isLost = true;
   // By the time a microtask runs, the lost instance is off the stack, but the turn's writes are not yet committed.
   queueMicrotask(() => {
-    losingTurn = isInThisTurn;
+    lostThisTurn = isInThisTurn;
     try {
       ensureInstance();
     } finally {
-      for (const watch of watching) watch.tell(error);
-      // Microtasks run in order, so those that `tell` queued in this context run before this one.
+      for (const watch of watching) watch.notify(error);
+      // Microtasks run in order, so those that `notify` queued in this context run before this one.
       queueMicrotask(() => {
-        losingTurn = false;
+        lostThisTurn = false;
       });
     }
   });
@@ -166,7 +166,7 @@ function guard(/** @type {Function} */ enter) {
     try {
       return enter(...args);
     } catch (error) {
-      if (!lost) lose(error, true);
+      if (!lost) markLost(error, true);
       throw error;
     } finally {
       openCalls -= 1;

@@ -6,8 +6,8 @@
 
 import { DurableObject } from "cloudflare:workers";
 import { ObjectHost } from "./index.js";
-import { InstanceWatch, ensureInstance, instanceGeneration, isLosingTurn } from "./instance.js";
-import { claimJurisdiction, enterJurisdiction, isInJurisdiction } from "./placement.js";
+import { InstanceWatch, ensureInstance, instanceGeneration, wasLostThisTurn } from "./instance.js";
+import { claimJurisdiction, recordJurisdiction, isInJurisdiction } from "./placement.js";
 
 /** The storage key of the object's name. The runtime provides the name only when the object is called by name. */
 const NAME_KEY = "conclave.name";
@@ -19,19 +19,19 @@ const NAME_KEY = "conclave.name";
 const ALARM_ATTEMPTS = 4;
 
 /** How long to postpone an alarm that keeps failing. */
-const ALARM_PUT_OFF_MS = 60_000;
+const ALARM_POSTPONE_MS = 60_000;
 
 /** Creates the Durable Object class for `role`. `binding` is the name of its namespace in the Worker's bindings. */
 export function objectClass(/** @type {string} */ role, /** @type {string} */ binding) {
   return class extends DurableObject {
-    #name = this.#ownName();
-    #life = this.#begin();
+    #name = this.#resolveName();
+    #life = this.#startHost();
     #jurisdiction = String(Reflect.get(this.env, "CONCLAVE_JURISDICTION") ?? "");
     #isPlaced = isInJurisdiction(this.ctx.storage, this.#jurisdiction);
 
-    async #place() {
+    async #ensureJurisdiction() {
       const twin = Reflect.get(this.env, binding).getByName(this.#name);
-      await enterJurisdiction(this.ctx.storage, this.#jurisdiction, () => twin.claimJurisdiction(this.#jurisdiction));
+      await recordJurisdiction(this.ctx.storage, this.#jurisdiction, () => twin.claimJurisdiction(this.#jurisdiction));
       this.#isPlaced = true;
     }
 
@@ -43,7 +43,7 @@ export function objectClass(/** @type {string} */ role, /** @type {string} */ bi
       return claimJurisdiction(this.ctx.storage, wanted);
     }
 
-    #ownName() {
+    #resolveName() {
       const { kv } = this.ctx.storage;
       /** @type {string | undefined} */
       const stored = kv.get(NAME_KEY);
@@ -52,14 +52,14 @@ export function objectClass(/** @type {string} */ role, /** @type {string} */ bi
       return name;
     }
 
-    #begin() {
+    #startHost() {
       ensureInstance();
       const life = { calls: 0, generation: instanceGeneration(), watch: new InstanceWatch() };
       life.watch.lost.then((error) => {
         // If the WebAssembly crash interrupted this object's work, restart the object to fail its callers and discard
         // this event loop turn's writes. If the object was idle and the crash was in another turn, its `ObjectHost` is
         // recreated on its next use instead.
-        if (life.calls > 0 || isLosingTurn()) this.#restart(error);
+        if (life.calls > 0 || wasLostThisTurn()) this.#restart(error);
       });
       return Object.assign(life, { host: new ObjectHost(this.#name, this.ctx, this.env) });
     }
@@ -70,11 +70,11 @@ export function objectClass(/** @type {string} */ role, /** @type {string} */ bi
 
     /** Runs `use` on this object's `ObjectHost` (its Rust side), and counts it as work in progress until it settles. */
     async #run(/** @type {(host: ObjectHost) => unknown} */ use) {
-      if (!this.#isPlaced) await this.#place();
+      if (!this.#isPlaced) await this.#ensureJurisdiction();
       ensureInstance();
       if (this.#life.generation !== instanceGeneration()) {
         if (this.#life.calls > 0) this.#restart("its WebAssembly instance was lost");
-        this.#life = this.#begin();
+        this.#life = this.#startHost();
       }
       const life = this.#life;
       life.calls += 1;
@@ -129,7 +129,7 @@ export function objectClass(/** @type {string} */ role, /** @type {string} */ bi
 
     async alarm(/** @type {AlarmInvocationInfo | undefined} */ attempt) {
       if (attempt && attempt.retryCount >= ALARM_ATTEMPTS) {
-        await this.ctx.storage.setAlarm(Date.now() + ALARM_PUT_OFF_MS);
+        await this.ctx.storage.setAlarm(Date.now() + ALARM_POSTPONE_MS);
         await this.ctx.storage.sync();
       }
       await this.#run((host) => host.alarm());

@@ -15,7 +15,7 @@ const JURISDICTION_KEY = "conclave.jurisdiction";
  * @param {DurableObjectLocationHint | undefined} locationHint
  * @param {DurableObjectJurisdiction | undefined} jurisdiction
  */
-export function placed(namespace, locationHint, jurisdiction) {
+export function withPlacement(namespace, locationHint, jurisdiction) {
   return {
     getByName: (/** @type {string} */ name) =>
       (jurisdiction ? namespace.jurisdiction(jurisdiction) : namespace).getByName(name, { locationHint }),
@@ -49,7 +49,7 @@ export function isInJurisdiction({ kv }, wanted) {
  * Records the jurisdiction of a new object. Throws if the deployment was created in another.
  * @param {DurableObjectStorage} storage @param {string} wanted @param {() => Promise<string>} askTwin
  */
-export async function enterJurisdiction({ kv }, wanted, askTwin) {
+export async function recordJurisdiction({ kv }, wanted, askTwin) {
   const actual = kv.get(JURISDICTION_KEY) ?? (await askTwin());
   if (actual !== wanted)
     throw new Error(`CONCLAVE_JURISDICTION is "${wanted}", but the deployment was created with "${actual}"`);

@@ -8,7 +8,7 @@
  * Resolves with the value of `promise`, or with `undefined` if it has not settled within `milliseconds`.
  * @type {<T>(milliseconds: number, promise: Promise<T>) => Promise<T | undefined>}
  */
-export function within(milliseconds, promise) {
+export function withTimeout(milliseconds, promise) {
   return new Promise((resolve, reject) => {
     const handle = setTimeout(() => resolve(undefined), milliseconds);
     promise.finally(() => clearTimeout(handle)).then(resolve, reject);
@@ -31,14 +31,14 @@ export function concatenate(/** @type {Uint8Array[]} */ pieces) {
  * The maximum number of bytes queued on a message stream. Beyond it, the stream ends as if it had broken, and the
  * session resumes from its cursors.
  */
-const WAITING_BYTES_MAX = 8 * 1024 * 1024;
+const QUEUED_BYTES_MAX = 8 * 1024 * 1024;
 
 /** The Worker's end of a message stream to an object. */
 class Upstream {
   #webSocket;
   /** @type {Uint8Array[]} */
-  #waiting = [];
-  #waitingBytes = 0;
+  #queue = [];
+  #queuedBytes = 0;
   #ended = false;
   /** Called when a message arrives or the stream ends. */
   wake = () => {};
@@ -54,9 +54,9 @@ class Upstream {
 
   #receive(/** @type {unknown} */ data) {
     if (this.#ended || !(data instanceof ArrayBuffer)) return;
-    this.#waiting.push(new Uint8Array(data));
-    this.#waitingBytes += data.byteLength;
-    if (this.#waitingBytes > WAITING_BYTES_MAX) this.close();
+    this.#queue.push(new Uint8Array(data));
+    this.#queuedBytes += data.byteLength;
+    if (this.#queuedBytes > QUEUED_BYTES_MAX) this.close();
     this.wake();
   }
 
@@ -77,8 +77,8 @@ class Upstream {
 
   /** Removes and returns the oldest queued message, if there is one. */
   take() {
-    const message = this.#waiting.shift();
-    this.#waitingBytes -= message?.length ?? 0;
+    const message = this.#queue.shift();
+    this.#queuedBytes -= message?.length ?? 0;
     return message;
   }
 
@@ -112,7 +112,7 @@ export class Connecting {
   /** @param {DurableObjectNamespace} namespace @param {string} name @param {number} deadlineMs */
   constructor(namespace, name, deadlineMs) {
     /** Resolves with the stream, or with `undefined` if the deadline passes first. */
-    this.opened = within(deadlineMs, this.#open(namespace, name));
+    this.opened = withTimeout(deadlineMs, this.#open(namespace, name));
   }
 
   async #open(/** @type {DurableObjectNamespace} */ namespace, /** @type {string} */ name) {
@@ -148,7 +148,7 @@ export async function fetchJson(url, body, maxBytes, deadlineMs) {
     ? { method: "POST", headers: { accept: json, "content-type": json }, body }
     : { headers: { accept: json }, cache: "no-store" };
   const controller = new AbortController();
-  const ask = async () => {
+  const sendRequest = async () => {
     const response = await fetch(url, { ...request, redirect: "manual", signal: controller.signal });
     if (response.status !== 200) return response.status;
     const pieces = [];
@@ -161,7 +161,7 @@ export async function fetchJson(url, body, maxBytes, deadlineMs) {
     return concatenate(pieces);
   };
   try {
-    return await within(deadlineMs, ask());
+    return await withTimeout(deadlineMs, sendRequest());
   } finally {
     // Cancel the request if it is still running.
     controller.abort();
@@ -187,8 +187,8 @@ export async function postPush(env, url, headers, body, isLocal, deadlineMs) {
   const request = { method: "POST", headers, body, redirect: "manual", signal: controller.signal };
   try {
     const network = isLocal ? undefined : env.ConclavePublicNetwork;
-    const answer = network ? network.fetch(url, request) : fetch(url, request);
-    return (await within(deadlineMs, answer))?.status;
+    const pendingResponse = network ? network.fetch(url, request) : fetch(url, request);
+    return (await withTimeout(deadlineMs, pendingResponse))?.status;
   } finally {
     // Abort the request, because the response body is never read.
     controller.abort();

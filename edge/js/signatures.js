@@ -16,9 +16,9 @@ const PARAMETERS = {
 };
 
 /** The maximum number of cached imported keys. A key set has at most 64, and is replaced as a whole. */
-const IMPORTED_MAX = 256;
+const IMPORTED_KEYS_MAX = 256;
 
-const imported = new Map();
+const importedKeys = new Map();
 
 /**
  * Verifies `signature` over `signed`. `key` is a JSON Web Key as text, or the bytes of a SubjectPublicKeyInfo. Returns
@@ -28,12 +28,12 @@ const imported = new Map();
 export async function verifySignature(algorithm, key, signed, signature) {
   try {
     const name = `${algorithm} ${key}`;
-    let usable = imported.get(name);
+    let usable = importedKeys.get(name);
     if (!usable) {
       const [format, material] = typeof key === "string" ? ["jwk", JSON.parse(key)] : ["spki", key];
       usable = await crypto.subtle.importKey(format, material, PARAMETERS[algorithm], false, ["verify"]);
-      if (imported.size >= IMPORTED_MAX) imported.clear();
-      imported.set(name, usable);
+      if (importedKeys.size >= IMPORTED_KEYS_MAX) importedKeys.clear();
+      importedKeys.set(name, usable);
     }
     return await crypto.subtle.verify(PARAMETERS[algorithm], usable, signature, signed);
   } catch {

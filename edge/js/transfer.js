@@ -3,7 +3,7 @@
 // a memory lease.
 
 import { waitUntil } from "cloudflare:workers";
-import { concatenate, within } from "./platform.js";
+import { concatenate, withTimeout } from "./platform.js";
 
 /** How long a client may take to send `STEP_BYTES` of a request, or to read a response. */
 const TRANSFER_MS = 60_000;
@@ -44,7 +44,7 @@ export class Upload {
   #pieces = [];
   #bytes = 0;
   /** The current progress target: `#bytes` must reach `untilBytes` by `deadlineMs`. */
-  #step = { untilBytes: 0, deadlineMs: 0 };
+  #progressTarget = { untilBytes: 0, deadlineMs: 0 };
 
   constructor(/** @type {Request} */ request) {
     this.#request = request;
@@ -80,7 +80,7 @@ export class Upload {
    * shorter than a frame header, or with `undefined` on timeout.
    */
   async frameLength() {
-    const start = await within(TRANSFER_MS, this.#readTo(FRAME_HEADER_BYTES));
+    const start = await withTimeout(TRANSFER_MS, this.#readTo(FRAME_HEADER_BYTES));
     if (!start) return undefined;
     if (start.length < FRAME_HEADER_BYTES) return 0;
     return FRAME_HEADER_BYTES + new DataView(start.buffer, start.byteOffset).getUint32(1);
@@ -92,7 +92,7 @@ export class Upload {
       const length = Math.min((await this.frameLength()) ?? 0, bytesMax);
       return (await this.#readTo(length)).subarray(0, length);
     };
-    return within(HEAD_MS, read());
+    return withTimeout(HEAD_MS, read());
   }
 
   /**
@@ -107,7 +107,7 @@ export class Upload {
 
   /** Resolves with the whole body, or at least its first `bytes` bytes, or with `undefined` on timeout. */
   read(/** @type {number} */ bytes) {
-    return within(TRANSFER_MS, this.#readWholeOrTo(bytes, bytes));
+    return withTimeout(TRANSFER_MS, this.#readWholeOrTo(bytes, bytes));
   }
 
   /**
@@ -116,10 +116,11 @@ export class Upload {
    */
   async next(/** @type {number} */ bytesMax) {
     if (this.#pieces.length === 0) {
-      if (this.#bytes >= this.#step.untilBytes)
-        this.#step = { untilBytes: this.#bytes + STEP_BYTES, deadlineMs: Date.now() + TRANSFER_MS };
-      const leftMs = this.#step.deadlineMs - Date.now();
-      if (leftMs <= 0 || !(await within(leftMs, this.#readWholeOrTo(SHORT_BYTES, this.#bytes + 1)))) return undefined;
+      if (this.#bytes >= this.#progressTarget.untilBytes)
+        this.#progressTarget = { untilBytes: this.#bytes + STEP_BYTES, deadlineMs: Date.now() + TRANSFER_MS };
+      const leftMs = this.#progressTarget.deadlineMs - Date.now();
+      if (leftMs <= 0 || !(await withTimeout(leftMs, this.#readWholeOrTo(SHORT_BYTES, this.#bytes + 1))))
+        return undefined;
     }
     const piece = this.#pieces.shift() ?? new Uint8Array();
     if (piece.length > bytesMax) this.#pieces.unshift(piece.subarray(bytesMax));
@@ -131,7 +132,7 @@ export class Upload {
     this.#pieces = [];
     if ((this.length ?? 0) > bytes) return;
     // Expected: the upload is aborted. The client receives the same rejection either way.
-    await within(DISCARD_MS, this.#readTo(bytes + 1, false)).catch(() => {});
+    await withTimeout(DISCARD_MS, this.#readTo(bytes + 1, false)).catch(() => {});
   }
 }
 
@@ -164,23 +165,23 @@ export function largeResponse(headers, parts, memory) {
       // Expected: `free` throws if the WebAssembly instance has crashed, in which case there is nothing left to free.
     }
   };
-  const giveUp = (/** @type {ReadableStreamDefaultController} */ controller) => {
+  const abort = (/** @type {ReadableStreamDefaultController} */ controller) => {
     release();
     controller.error(new Error("the client is not reading the response"));
   };
-  const giveUpAfter = (/** @type {number} */ ms, /** @type {ReadableStreamDefaultController} */ controller) => {
+  const abortAfter = (/** @type {number} */ ms, /** @type {ReadableStreamDefaultController} */ controller) => {
     clearTimeout(deadline);
-    deadline = setTimeout(() => giveUp(controller), ms);
+    deadline = setTimeout(() => abort(controller), ms);
   };
   const body = new ReadableStream(
     {
-      start: (controller) => giveUpAfter(FIRST_PIECE_MS, controller),
+      start: (controller) => abortAfter(FIRST_PIECE_MS, controller),
       pull(controller) {
-        if (!isRead) giveUpAfter(TRANSFER_MS, controller);
+        if (!isRead) abortAfter(TRANSFER_MS, controller);
         isRead = true;
         const part = parts.shift();
         if (!part) {
-          if (unsentBytes > 0) return giveUp(controller);
+          if (unsentBytes > 0) return abort(controller);
           release();
           return controller.close();
         }

@@ -7,7 +7,7 @@ use wasm_bindgen::JsValue;
 use wasm_bindgen_futures::JsFuture;
 use worker::console_error;
 
-use crate::{bindings::describe, time};
+use crate::{bindings::error_message, time};
 
 /// The timeout for the app's `authenticate` callback.
 const DEADLINE_MS: u32 = 5_000;
@@ -18,8 +18,8 @@ const DEADLINE_MS: u32 = 5_000;
 pub(crate) struct AppLogin(Function);
 
 impl AppLogin {
-    pub(crate) const fn new(ask: Function) -> Self {
-        Self(ask)
+    pub(crate) const fn new(callback: Function) -> Self {
+        Self(callback)
     }
 
     /// Asks the app to identify the caller of one call, whose credential is `authorization`.
@@ -27,18 +27,18 @@ impl AppLogin {
     /// # Errors
     /// UNAVAILABLE if the app throws or times out, and INTERNAL if its result is malformed. The reason is
     /// logged but not returned.
-    pub(crate) async fn ask(&self, authorization: Option<String>) -> Result<Login, Status> {
-        let answer = async {
+    pub(crate) async fn authenticate(&self, authorization: Option<String>) -> Result<Login, Status> {
+        let pending = async {
             let returned = self.0.call1(&JsValue::UNDEFINED, &authorization.into())?;
             JsFuture::from(Promise::resolve(&returned)).await
         };
         let (problem, status): (_, fn(&'static str) -> Status) =
-            match time::timeout(DEADLINE_MS, answer).await {
-                Some(Ok(answer)) => match parse(&answer) {
+            match time::timeout(DEADLINE_MS, pending).await {
+                Some(Ok(value)) => match parse_login(&value) {
                     Ok(login) => return Ok(login),
                     Err(problem) => (problem, Status::internal),
                 },
-                Some(Err(thrown)) => (describe(thrown), Status::unavailable),
+                Some(Err(thrown)) => (error_message(thrown), Status::unavailable),
                 None => (format!("timed out after {DEADLINE_MS} ms"), Status::unavailable),
             };
         console_error!("`authenticate` failed: {problem}");
@@ -46,11 +46,11 @@ impl AppLogin {
     }
 }
 
-fn parse(answer: &JsValue) -> Result<Login, String> {
-    if answer.is_null() || answer.is_undefined() {
+fn parse_login(value: &JsValue) -> Result<Login, String> {
+    if value.is_null() || value.is_undefined() {
         return Ok(Login::Absent);
     }
-    let text = |member: &str| Reflect::get(answer, &member.into()).ok()?.as_string();
+    let text = |member: &str| Reflect::get(value, &member.into()).ok()?.as_string();
     match (text("user"), text("agent")) {
         (Some(user), None) => user
             .parse()

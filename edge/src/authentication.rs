@@ -4,10 +4,11 @@
 use std::{cell::RefCell, rc::Rc};
 
 use conclave_credentials::{
-    Caller, Check, Credentials, Gate, KeySource, Lease, Rejection, SignatureCheck, Step, bearer,
+    AuthStep, Authenticator, Caller, Credentials, FetchLease, FetchStep, KeySource, Rejection,
+    SignatureCheck, bearer,
     configuration::{JwksUrl, SigningKeys},
     key_set::{KEY_COUNT_MAX, KEY_SET_BYTES_MAX, KeyMaterial, KeySet},
-    key_source::{FETCH_DEADLINE_MS, Timing},
+    key_source::{FETCH_DEADLINE_MS, RefreshTiming},
 };
 use conclave_grpc_web::Status;
 use conclave_operations::configuration::variables;
@@ -21,12 +22,12 @@ use worker::{console_error, console_warn};
 use crate::{
     bindings,
     head::{Head, SUBPROTOCOL_HEADER},
-    outbound, recording,
+    outbound, recorder,
     time::{self, now_ms},
 };
 
 /// The polling interval of a request that waits for the key set to be fetched.
-const LOOK_AGAIN_MS: u32 = 25;
+const KEYS_POLL_MS: u32 = 25;
 /// How long a request waits for the first key set: three fetch attempts and the pauses between them.
 const WAIT_FOR_KEYS_MS: u32 = 3 * FETCH_DEADLINE_MS + 2_000;
 /// How long a health check waits for signing keys. Monitors have short timeouts, and NOT_SERVING is more
@@ -39,7 +40,7 @@ const WAIT_FOR_REFRESH_MS: u32 = FETCH_DEADLINE_MS + 2_000;
 
 /// Why authentication failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Refusal {
+pub(crate) enum AuthError {
     /// The request's credential was rejected.
     Rejected(Rejection),
     /// The request's credential cannot be checked, because the key set could not be fetched. The caller may
@@ -47,11 +48,11 @@ pub(crate) enum Refusal {
     NoKeys,
 }
 
-impl Refusal {
+impl AuthError {
     /// Returns the gRPC status to report to the caller.
     pub(crate) fn status(self) -> Status {
         match self {
-            Self::Rejected(rejection) if rejection.is_permission() => {
+            Self::Rejected(rejection) if rejection.is_permission_denied() => {
                 Status::permission_denied(rejection.to_string())
             }
             Self::Rejected(rejection) => Status::unauthenticated(rejection.to_string()),
@@ -62,10 +63,10 @@ impl Refusal {
 
 /// Returns a request's credential in the form of an `authorization` header. Browsers cannot set headers on a
 /// WebSocket, so there the credential may be sent as a subprotocol.
-pub(crate) fn credential_of(head: &Head) -> Option<String> {
+pub(crate) fn authorization_header(head: &Head) -> Option<String> {
     head.header("authorization").or_else(|| {
         head.header("upgrade")?;
-        bearer::header_of_subprotocols(&head.header(SUBPROTOCOL_HEADER)?)
+        bearer::header_from_subprotocols(&head.header(SUBPROTOCOL_HEADER)?)
     })
 }
 
@@ -74,34 +75,34 @@ pub(crate) async fn authenticate(
     credentials: &Credentials,
     head: &Head,
     platform: &impl Platform,
-) -> Result<Caller, Refusal> {
-    let credential = credential_of(head);
-    let gate = Gate::new(credentials);
-    let token = match gate.present(credential.as_deref()).map_err(Refusal::Rejected)? {
-        Check::Authenticated(caller) => return Ok(caller),
-        Check::Verify(token) => token,
+) -> Result<Caller, AuthError> {
+    let credential = authorization_header(head);
+    let gate = Authenticator::new(credentials);
+    let token = match gate.start(credential.as_deref()).map_err(AuthError::Rejected)? {
+        AuthStep::Authenticated(caller) => return Ok(caller),
+        AuthStep::Verify(token) => token,
     };
     let wait_ms = if key_count(credentials) == 0 {
         WAIT_FOR_KEYS_MS
     } else {
         WAIT_FOR_REFRESH_MS
     };
-    let keys = keys(credentials, token.kid(), platform, wait_ms)
+    let keys = wait_for_keys(credentials, token.kid(), platform, wait_ms)
         .await
-        .ok_or(Refusal::NoKeys)?;
+        .ok_or(AuthError::NoKeys)?;
     let is_valid = match SignatureCheck::new(&token, &keys) {
-        Ok(check) => is_signed(check).await,
+        Ok(check) => has_valid_signature(check).await,
         Err(_) => false,
     };
-    gate.admit(token, is_valid, now_ms() / 1_000)
-        .map_err(Refusal::Rejected)
+    gate.finish(token, is_valid, now_ms() / 1_000)
+        .map_err(AuthError::Rejected)
 }
 
 /// Returns whether token signing keys are available or none are needed. Waits briefly if they are still being
 /// fetched.
 pub(crate) async fn is_ready(credentials: &Credentials, platform: &impl Platform) -> bool {
     credentials.signing_keys == SigningKeys::None
-        || keys(credentials, None, platform, HEALTH_WAITS_FOR_KEYS_MS)
+        || wait_for_keys(credentials, None, platform, HEALTH_WAITS_FOR_KEYS_MS)
             .await
             .is_some()
 }
@@ -114,10 +115,10 @@ pub(crate) async fn published_keys(
 ) -> Option<Vec<SigningKey>> {
     match &credentials.signing_keys {
         SigningKeys::Fetched { timing, .. } => {
-            let first = || with_source(*timing, |source| source.first_keys().cloned());
+            let first = || with_key_source(*timing, |source| source.first_keys().cloned());
             // The published keys never change (CONF-012), so once they are known, do not wait for the issuer.
             if first().is_none() {
-                keys(credentials, None, platform, WAIT_FOR_KEYS_MS).await;
+                wait_for_keys(credentials, None, platform, WAIT_FOR_KEYS_MS).await;
             }
             first().map(|keys| variables::published_keys(&keys))
         }
@@ -131,17 +132,17 @@ pub(crate) fn key_count(credentials: &Credentials) -> usize {
     match &credentials.signing_keys {
         SigningKeys::None => 0,
         SigningKeys::Inline(keys) => keys.keys().len(),
-        SigningKeys::Fetched { timing, .. } => with_source(*timing, |source| source.key_count()),
+        SigningKeys::Fetched { timing, .. } => with_key_source(*timing, |source| source.key_count()),
     }
 }
 
-async fn is_signed(check: SignatureCheck<'_>) -> bool {
+async fn has_valid_signature(check: SignatureCheck<'_>) -> bool {
     let key = match check.key {
         KeyMaterial::Jwk(text) => JsValue::from_str(text),
         KeyMaterial::Spki(bytes) => Uint8Array::from(bytes.as_slice()).into(),
     };
     let token = check.token;
-    let signed = token.signed().into();
+    let signed = token.signing_input().into();
     let signature = token.signature().into();
     let verdict = bindings::verify_signature(token.algorithm().name(), key, signed, signature).await;
     verdict.is_truthy()
@@ -152,13 +153,13 @@ thread_local! {
     static SOURCE: RefCell<Option<KeySource>> = const { RefCell::new(None) };
 }
 
-fn with_source<T>(timing: Timing, ask: impl FnOnce(&mut KeySource) -> T) -> T {
+fn with_key_source<T>(timing: RefreshTiming, ask: impl FnOnce(&mut KeySource) -> T) -> T {
     SOURCE.with_borrow_mut(|source| ask(source.get_or_insert_with(|| KeySource::new(timing))))
 }
 
 /// Returns the signing keys, waiting for a new set if the cached set does not contain `kid`. Returns `None`
 /// if there are no keys or `wait_ms` elapses, in which case any fetch in flight continues.
-async fn keys(
+async fn wait_for_keys(
     credentials: &Credentials,
     kid: Option<&str>,
     platform: &impl Platform,
@@ -170,39 +171,39 @@ async fn keys(
         SigningKeys::Fetched { url, timing } => (url, *timing),
     };
     let give_up_ms = now_ms() + u64::from(wait_ms);
-    let arrival = with_source(timing, |source| source.arrival());
+    let arrival = with_key_source(timing, |source| source.mark_arrival());
     loop {
         let now = now_ms();
-        let step = with_source(timing, |source| match kid {
-            Some(kid) => source.step_for_key(kid, arrival, now),
-            None => source.step(now),
+        let step = with_key_source(timing, |source| match kid {
+            Some(kid) => source.next_step_for_key(kid, arrival, now),
+            None => source.next_step(now),
         });
         match step {
-            Step::Use(keys) => return Some(keys),
-            Step::UseAndFetch(keys, lease) => {
-                fetch(url.clone(), timing, lease, platform);
+            FetchStep::Use(keys) => return Some(keys),
+            FetchStep::UseAndFetch(keys, lease) => {
+                spawn_key_fetch(url.clone(), timing, lease, platform);
                 return Some(keys);
             }
-            Step::Fetch(lease) => fetch(url.clone(), timing, lease, platform),
-            Step::Wait if now < give_up_ms => time::delay(LOOK_AGAIN_MS).await,
-            Step::Wait | Step::Unavailable => return None,
+            FetchStep::Fetch(lease) => spawn_key_fetch(url.clone(), timing, lease, platform),
+            FetchStep::Wait if now < give_up_ms => time::delay(KEYS_POLL_MS).await,
+            FetchStep::Wait | FetchStep::Unavailable => return None,
         }
     }
 }
 
 /// Fetches the key set in the background, even if this request's client disconnects.
-fn fetch(url: JwksUrl, timing: Timing, lease: Lease, platform: &impl Platform) {
+fn spawn_key_fetch(url: JwksUrl, timing: RefreshTiming, lease: FetchLease, platform: &impl Platform) {
     platform.spawn(async move {
         let fetched = fetch_once(&url).await;
         if let Err(reason) = &fetched {
             console_error!("cannot load the key set at {}: {reason}", url.host());
         }
-        recording::key_set_settled(fetched.is_ok());
+        recorder::count_key_set_fetch(fetched.is_ok());
         let mut random = [0; 4];
         bindings::fill_random(&mut random);
         let random = u32::from_le_bytes(random);
-        with_source(timing, |source| {
-            source.settle(lease, fetched.ok(), now_ms(), random)
+        with_key_source(timing, |source| {
+            source.finish_fetch(lease, fetched.ok(), now_ms(), random)
         });
     });
 }

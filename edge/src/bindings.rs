@@ -10,7 +10,7 @@ use wasm_bindgen::prelude::*;
 use worker::web_sys::{Headers, Request, Response};
 
 use crate::{
-    body::BodySource, call_socket::SocketCalls, files::FileSource, requests::RequestSink,
+    body::BodySource, call_socket::SocketCalls, files::FileSource, request_sink::RequestSink,
     response::ResponseMemory,
 };
 
@@ -75,8 +75,8 @@ extern "C" {
     #[wasm_bindgen(js_name = streamSocket)]
     pub(crate) fn stream_socket(headers: Headers, source: BodySource, requests: RequestSink) -> Response;
 
-    #[wasm_bindgen(js_name = refuseSocket)]
-    pub(crate) fn refuse_socket(headers: Headers, trailers: Uint8Array, status: u32) -> Response;
+    #[wasm_bindgen(js_name = rejectSocket)]
+    pub(crate) fn reject_socket(headers: Headers, trailers: Uint8Array, status: u32) -> Response;
 }
 
 #[wasm_bindgen(raw_module = "./call_socket.js")]
@@ -93,7 +93,7 @@ extern "C" {
     pub(crate) async fn first_message(this: &CallSocket) -> JsValue;
 
     #[wasm_bindgen(method)]
-    pub(crate) fn refuse(this: &CallSocket, trailers: Uint8Array, status: u32);
+    pub(crate) fn reject(this: &CallSocket, trailers: Uint8Array, status: u32);
 
     #[wasm_bindgen(method)]
     pub(crate) fn run(
@@ -156,7 +156,8 @@ extern "C" {
 
 #[wasm_bindgen(raw_module = "./placement.js")]
 extern "C" {
-    pub(crate) fn placed(
+    #[wasm_bindgen(js_name = withPlacement)]
+    pub(crate) fn with_placement(
         namespace: &JsValue,
         location_hint: Option<&str>,
         jurisdiction: Option<&str>,
@@ -210,7 +211,7 @@ extern "C" {
 }
 
 /// Returns an error's message, without the name of its JavaScript class.
-pub(crate) fn describe(error: impl Into<worker::Error>) -> String {
+pub(crate) fn error_message(error: impl Into<worker::Error>) -> String {
     match error.into() {
         worker::Error::UnknownJsError { message, .. } => message,
         other => other.to_string(),

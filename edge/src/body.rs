@@ -15,18 +15,18 @@ use futures_util::{
 use js_sys::{Function, Uint8Array};
 use wasm_bindgen::{JsValue, prelude::wasm_bindgen};
 
-use crate::{platform::WorkerPlatform, recording::Recording};
+use crate::{platform::WorkerPlatform, recorder::RequestRecorder};
 
 /// The source of a streaming response's chunks.
 #[wasm_bindgen]
 pub struct BodySource {
     /// The stream session and its request recording, or `None` while a chunk is being awaited and after the
     /// stream ends. Dropping it closes the message streams and logs the request.
-    session: RefCell<Option<(StreamSession<WorkerPlatform>, Recording)>>,
+    session: RefCell<Option<(StreamSession<WorkerPlatform>, RequestRecorder)>>,
     encoding: Encoding,
     max_response_bytes: usize,
     /// Whether ready frames are joined into one chunk, and long ones are split.
-    joins: bool,
+    joins_frames: bool,
     /// The stream's final status.
     status: Cell<Code>,
     is_cut: Cell<bool>,
@@ -39,13 +39,13 @@ impl BodySource {
         session: StreamSession<WorkerPlatform>,
         encoding: Encoding,
         max_response_bytes: usize,
-        recording: Recording,
+        recorder: RequestRecorder,
     ) -> Self {
         Self {
-            session: RefCell::new(Some((session, recording))),
+            session: RefCell::new(Some((session, recorder))),
             encoding,
             max_response_bytes,
-            joins: true,
+            joins_frames: true,
             status: Cell::new(Code::Ok),
             is_cut: Cell::new(false),
             waiting: Cell::default(),
@@ -54,38 +54,41 @@ impl BodySource {
 
     /// Configures the source to yield exactly one frame per chunk, for use on a WebSocket.
     pub(crate) fn frame_by_frame(self) -> Self {
-        Self { joins: false, ..self }
+        Self {
+            joins_frames: false,
+            ..self
+        }
     }
 
     async fn take_chunk(&self) -> Option<Uint8Array> {
-        let (mut session, recording) = self.session.take()?;
+        let (mut session, recorder) = self.session.take()?;
         match session.next_piece() {
             Ok(None) => {}
             Ok(Some(piece)) => {
-                self.session.replace(Some((session, recording)));
+                self.session.replace(Some((session, recorder)));
                 return Some(piece[..].into());
             }
             Err(status) => {
-                recording.ended(status.code);
+                recorder.record_status(status.code);
                 self.is_cut.set(true);
                 return None;
             }
         }
         let frames = FrameJoiner::new(self.encoding, self.max_response_bytes);
-        let (chunk, handle) = abortable(next_chunk(&mut session, frames, self.joins));
+        let (chunk, handle) = abortable(next_chunk(&mut session, frames, self.joins_frames));
         self.waiting.set(Some(handle));
         let (mut chunk, ended) = chunk.await.ok()?;
-        recording.sent(chunk.len());
+        recorder.record_sent(chunk.len());
         match ended {
             Some(code) => {
-                recording.ended(code);
+                recorder.record_status(code);
                 self.status.set(code);
             }
             None => {
-                if self.joins {
+                if self.joins_frames {
                     chunk = session.first_piece(chunk);
                 }
-                self.session.replace(Some((session, recording)));
+                self.session.replace(Some((session, recorder)));
             }
         }
         Some(chunk[..].into())
@@ -111,16 +114,16 @@ impl BodySource {
     }
 
     /// Returns whether the next chunk is the last one and is available immediately.
-    #[wasm_bindgen(js_name = isSpent)]
-    pub fn is_spent(&self) -> bool {
+    #[wasm_bindgen(js_name = isDrained)]
+    pub fn is_drained(&self) -> bool {
         let running = self.session.borrow();
-        running.as_ref().is_some_and(|(session, _)| session.is_spent())
+        running.as_ref().is_some_and(|(session, _)| session.is_drained())
     }
 
     /// Returns whether the stream ended in the middle of a frame, because the rest of the frame was evicted
     /// from memory.
-    #[wasm_bindgen(js_name = isCut)]
-    pub fn is_cut(&self) -> bool {
+    #[wasm_bindgen(js_name = isTruncated)]
+    pub fn is_truncated(&self) -> bool {
         self.is_cut.get()
     }
 
@@ -138,11 +141,11 @@ impl BodySource {
     }
 }
 
-/// Waits for a frame, and appends other ready frames if `joins`. Also returns the status if the stream ended.
+/// Waits for a frame, and appends other ready frames if `joins_frames`. Also returns the status if the stream ended.
 async fn next_chunk(
     session: &mut StreamSession<WorkerPlatform>,
     mut frames: FrameJoiner,
-    joins: bool,
+    joins_frames: bool,
 ) -> (Bytes, Option<Code>) {
     let end = |frames: FrameJoiner, status: &Status| (frames.finish(status), Some(status.code));
     let mut next = session.next().await;
@@ -152,10 +155,13 @@ async fn next_chunk(
             Some(Err(status)) => return end(frames, &status),
             None => return end(frames, &Status::ok()),
         };
-        if let Err(status) = frames.push(&message).map_err(MessageTooLong::out_of_range) {
+        if let Err(status) = frames
+            .push(&message)
+            .map_err(MessageTooLong::to_out_of_range_status)
+        {
             return end(frames, &status);
         }
-        let ready = if frames.is_full() || !joins {
+        let ready = if frames.is_full() || !joins_frames {
             None
         } else {
             session.next().now_or_never()

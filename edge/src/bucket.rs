@@ -12,14 +12,14 @@ const DEADLINE_MS: u32 = 10_000;
 
 /// A shard's folder in the archive bucket: the keys prefixed with its object id. Deployments that share a
 /// bucket have different object ids, even if one was restored from the other's backup.
-pub(crate) struct Folder {
+pub(crate) struct ArchiveFolder {
     bucket: worker::Bucket,
     prefix: String,
 }
 
-impl Folder {
+impl ArchiveFolder {
     /// Returns the folder for `object_id`, or `None` if no bucket is bound.
-    pub(crate) fn of(env: &Env, object_id: &str) -> Option<Self> {
+    pub(crate) fn for_object(env: &Env, object_id: &str) -> Option<Self> {
         Some(Self {
             bucket: environment::binding(env, BINDING)?,
             prefix: format!("segments/{object_id}/"),
@@ -31,9 +31,9 @@ impl Folder {
     }
 }
 
-impl Bucket for Folder {
+impl Bucket for ArchiveFolder {
     async fn put(&self, name: &str, data: Bytes) -> Result<(), CallError> {
-        in_time(self.bucket.put(self.key(name), Vec::from(data)).execute())
+        with_timeout(self.bucket.put(self.key(name), Vec::from(data)).execute())
             .await
             .map(drop)
     }
@@ -43,7 +43,7 @@ impl Bucket for Folder {
             .bucket
             .get(self.key(name))
             .range(Range::OffsetWithLength { offset, length });
-        in_time(async {
+        with_timeout(async {
             let object = request.execute().await?;
             let Some(body) = object.as_ref().and_then(|object| object.body()) else {
                 return Ok(None);
@@ -54,12 +54,12 @@ impl Bucket for Folder {
     }
 
     async fn delete(&self, name: &str) -> Result<(), CallError> {
-        in_time(self.bucket.delete(self.key(name))).await
+        with_timeout(self.bucket.delete(self.key(name))).await
     }
 
     async fn list(&self, after: &str, limit: u32) -> Result<Vec<String>, CallError> {
         let request = || self.bucket.list().prefix(&self.prefix).limit(limit);
-        in_time(async {
+        with_timeout(async {
             let mut listed = request().start_after(self.key(after)).execute().await?;
             // R2 may return an empty page even though more keys follow.
             while listed.objects().is_empty()
@@ -77,9 +77,9 @@ impl Bucket for Folder {
     }
 }
 
-async fn in_time<T>(request: impl Future<Output = worker::Result<T>>) -> Result<T, CallError> {
-    let answer = time::timeout(DEADLINE_MS, request).await;
-    answer
+async fn with_timeout<T>(request: impl Future<Output = worker::Result<T>>) -> Result<T, CallError> {
+    let result = time::timeout(DEADLINE_MS, request).await;
+    result
         .ok_or(CallError::DeadlineExceeded {
             deadline_ms: DEADLINE_MS,
         })?

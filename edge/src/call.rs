@@ -1,12 +1,12 @@
 //! Runs one RPC: checks its credential and headers, reads its body, and calls the backend. Start with
-//! [`Call::answer`].
+//! [`Call::wait_for_response`].
 
 use std::{rc::Rc, time::Duration};
 
 use conclave_grpc_web::{
     Code, Status,
     cors::{self, EXPECTED_ROUTER_INSTANCE_HEADER},
-    server::{self, Accepted, Refusal},
+    server::{self, CallParameters, Rejection},
 };
 use conclave_limits::Caller;
 use conclave_operations::configuration::Settings;
@@ -19,13 +19,13 @@ use conclave_topiclog::{Backend, CallContext, ShardLinks, files::BaseUrl};
 use worker::web_sys::Response;
 
 use crate::{
-    authentication::{self, Refusal as CredentialRefusal},
+    authentication::{self, AuthError as CredentialRefusal},
     bindings,
     body::BodySource,
     caller, environment,
     head::Head,
     platform::WorkerPlatform,
-    recording::Recording,
+    recorder::RequestRecorder,
     response::WholeResponse,
     time,
     upload::RequestBody,
@@ -36,7 +36,7 @@ pub(crate) struct Call {
     pub(crate) head: Head,
     pub(crate) path: String,
     pub(crate) platform: WorkerPlatform,
-    pub(crate) recording: Recording,
+    pub(crate) recorder: RequestRecorder,
     /// The caller, which is identified only by its IP address until [`Call::admit`] has checked the
     /// credential.
     pub(crate) caller: Caller,
@@ -47,10 +47,10 @@ pub(crate) struct Call {
 
 impl Call {
     pub(crate) fn new(head: Head, path: String, platform: WorkerPlatform) -> Self {
-        let route = Route::of(Backend::<WorkerPlatform>::served_path(&path));
+        let route = Route::from_path(Backend::<WorkerPlatform>::served_path(&path));
         Self {
-            recording: Recording::begin(route, &head, environment::settings(&platform.env).ok()),
-            kind: Backend::<WorkerPlatform>::kind(&path),
+            recorder: RequestRecorder::start(route, &head, environment::settings(&platform.env).ok()),
+            kind: Backend::<WorkerPlatform>::rpc_kind(&path),
             caller: caller::anonymous(&head),
             links: None,
             head,
@@ -60,70 +60,74 @@ impl Call {
     }
 
     /// Runs or rejects a call that arrived as an HTTP request, and returns the response.
-    pub(crate) async fn answer(mut self, body: RequestBody) -> Response {
-        if self.is_bidirectional() && self.head.asks_for_socket() {
-            return self.answer_on_socket().await;
+    pub(crate) async fn handle(mut self, body: RequestBody) -> Response {
+        if self.is_bidirectional() && self.head.is_websocket_upgrade() {
+            return self.handle_socket().await;
         }
         if !matches!(
             self.kind,
             Some(RpcKind::ServerStream | RpcKind::BidirectionalStream)
         ) {
-            return self.answer_unary(body).await.into_http();
+            return self.handle_unary(body).await.into_http();
         }
         match self.accept(&body).await {
             Ok((accepted, settings)) if self.is_bidirectional() => {
                 self.run_duplex(accepted, &settings.backend).await
             }
             Ok((accepted, settings)) => self.run_stream(accepted, &settings, body).await,
-            Err(refusal) => refusal.into_http(),
+            Err(rejection) => rejection.into_http(),
         }
     }
 
     /// Runs or rejects a unary call, whether it arrived over HTTP or on a WebSocket.
-    pub(crate) async fn answer_unary(mut self, body: RequestBody) -> WholeResponse {
+    pub(crate) async fn handle_unary(mut self, body: RequestBody) -> WholeResponse {
         match self.accept(&body).await {
             Ok((accepted, settings)) => self
                 .run_unary(accepted, &settings, body)
                 .await
                 .unwrap_or_else(|status| self.respond_error(accepted.encoding, None, &status)),
-            Err(refusal) => refusal,
+            Err(rejection) => rejection,
         }
     }
 
     /// Admits the caller and validates the call's method and headers. A rejection of the caller takes
     /// precedence over any other error (AUTH-001, RATE-014).
-    async fn accept(&mut self, body: &RequestBody) -> Result<(Accepted, Rc<Settings>), WholeResponse> {
+    async fn accept(&mut self, body: &RequestBody) -> Result<(CallParameters, Rc<Settings>), WholeResponse> {
         let settings = environment::settings(&self.platform.env);
-        let refusal = match &settings {
+        let rejection = match &settings {
             Ok(settings) => self.admit(settings).await.err(),
             Err(_) => None,
         };
-        let (encoding, status) = match (refusal, self.head.check(), settings) {
+        let (encoding, status) = match (rejection, self.head.check(), settings) {
             (None, Ok(accepted), Ok(settings)) => return Ok((accepted, settings)),
-            (refusal, Err(Refusal::Http { status }), _) => {
+            (rejection, Err(Rejection::Http { status }), _) => {
                 self.discard_body(body).await;
-                return Err(self.refuse_http(refusal, status));
+                return Err(self.reject_http(rejection, status));
             }
-            (Some(status), Ok(Accepted { encoding, .. }) | Err(Refusal::Call { encoding, .. }), _)
-            | (None, Err(Refusal::Call { encoding, status }), _)
-            | (None, Ok(Accepted { encoding, .. }), Err(status)) => (encoding, status),
+            (
+                Some(status),
+                Ok(CallParameters { encoding, .. }) | Err(Rejection::Call { encoding, .. }),
+                _,
+            )
+            | (None, Err(Rejection::Call { encoding, status }), _)
+            | (None, Ok(CallParameters { encoding, .. }), Err(status)) => (encoding, status),
         };
         self.discard_body(body).await;
         Err(self.respond_error(encoding, None, &status))
     }
 
-    /// Builds the plain HTTP error for a client that does not speak gRPC-Web. Reports `refusal` if the caller
+    /// Builds the plain HTTP error for a client that does not speak gRPC-Web. Reports `rejection` if the caller
     /// was not admitted. Otherwise the status is `head_status`, which the check of the method and headers
     /// produced, or 404 if the path is not an RPC path.
-    fn refuse_http(&self, refusal: Option<Status>, head_status: u16) -> WholeResponse {
-        match refusal {
-            Some(refusal) => {
-                let retry_after = self.note_limit(&refusal);
+    fn reject_http(&self, rejection: Option<Status>, head_status: u16) -> WholeResponse {
+        match rejection {
+            Some(rejection) => {
+                let retry_after = self.record_rate_limit(&rejection);
                 let advice = retry_after
                     .as_deref()
                     .map_or(("www-authenticate", "Bearer"), |seconds| ("retry-after", seconds));
                 let fields = [&cors::RESPONSE_HEADERS[..], &[advice]].concat();
-                self.respond_http(http_status(&refusal), &fields)
+                self.respond_http(http_status(&rejection), &fields)
             }
             None if is_rpc_path(&self.path) => self.respond_http(head_status, &cors::RESPONSE_HEADERS),
             None => self.respond_http(404, &[]),
@@ -131,7 +135,7 @@ impl Call {
     }
 
     /// Whether the path is one of the deployment's RPCs.
-    pub(crate) fn is_served(&self) -> bool {
+    pub(crate) fn is_known_rpc(&self) -> bool {
         self.kind.is_some()
     }
 
@@ -141,7 +145,7 @@ impl Call {
 
     async fn run_unary(
         &self,
-        accepted: Accepted,
+        accepted: CallParameters,
         settings: &Settings,
         body: RequestBody,
     ) -> Result<WholeResponse, Status> {
@@ -158,24 +162,24 @@ impl Call {
             && [GetConfiguration::PATH, CreateUpload::PATH].contains(&self.path.as_str())
         {
             // A Worker can learn its own URL only from incoming requests.
-            Rc::make_mut(&mut configuration).files.base_url = BaseUrl::of_request(&self.head.url());
+            Rc::make_mut(&mut configuration).files.base_url = BaseUrl::from_request_url(&self.head.url());
         }
         let mut backend = self.platform.backend(&configuration);
         if let Some(links) = &self.links {
-            backend = backend.publishing_over(links.clone());
+            backend = backend.with_shard_links(links.clone());
         }
         let context = self.context(accepted.timeout);
         let (message, memory) = self
             .read_message(body, accepted.encoding, &backend, &context)
             .await?;
         let length = message.len();
-        let reply = within(&context, backend.unary(&self.path, message, length, &context)).await?;
+        let reply = with_deadline(&context, backend.unary(&self.path, message, length, &context)).await?;
         Ok(self.respond_unary(accepted.encoding, reply, memory))
     }
 
     async fn run_stream(
         self,
-        Accepted { encoding, timeout }: Accepted,
+        CallParameters { encoding, timeout }: CallParameters,
         settings: &Settings,
         body: RequestBody,
     ) -> Response {
@@ -184,7 +188,7 @@ impl Call {
             let context = self.context(timeout);
             let (message, _memory) = self.read_message(body, encoding, &backend, &context).await?;
             let length = message.len();
-            within(&context, backend.stream(&self.path, message, length, &context)).await?
+            with_deadline(&context, backend.stream(&self.path, message, length, &context)).await?
         };
         let session = match opened.await {
             Ok(session) => session,
@@ -192,7 +196,7 @@ impl Call {
         };
         let headers = self.headers(&server::response_headers(encoding), session.router_instance());
         let max_bytes = bytes_limit(settings.backend.limits.max_response_bytes);
-        let source = BodySource::new(session, encoding, max_bytes, self.recording);
+        let source = BodySource::new(session, encoding, max_bytes, self.recorder);
         bindings::stream_response(headers, source)
     }
 
@@ -207,8 +211,8 @@ impl Call {
 }
 
 /// Returns the HTTP status for a rejected caller that does not speak gRPC-Web.
-fn http_status(refusal: &Status) -> u16 {
-    match refusal.code {
+fn http_status(rejection: &Status) -> u16 {
+    match rejection.code {
         Code::Unauthenticated => 401,
         Code::PermissionDenied => 403,
         Code::ResourceExhausted => 429,
@@ -235,7 +239,10 @@ pub(crate) fn bytes_limit(limit: u64) -> usize {
 }
 
 /// Returns the result of `work`, or DEADLINE_EXCEEDED if the call's deadline passes first.
-pub(crate) async fn within<T>(context: &CallContext, work: impl Future<Output = T>) -> Result<T, Status> {
+pub(crate) async fn with_deadline<T>(
+    context: &CallContext,
+    work: impl Future<Output = T>,
+) -> Result<T, Status> {
     let exceeded = |ms| Status::deadline_exceeded(format!("the call took longer than {ms} ms"));
     match context.deadline_ms {
         None => Ok(work.await),

@@ -37,7 +37,7 @@ use crate::{
 
 /// The unary RPCs allowed on the WebSocket, which are those on a post's critical path. Both are safe to retry
 /// and have short responses.
-const CARRIED: [&str; 2] = [Publish::PATH, Lookup::PATH];
+const SOCKET_RPCS: [&str; 2] = [Publish::PATH, Lookup::PATH];
 /// The maximum number of bytes that a WebSocket client may send before it is admitted: enough for its head
 /// frame (the message that carries its headers), plus the same amount for its first subscription update.
 const EARLY_BYTES_MAX: usize = 2 * HEAD_BYTES_MAX;
@@ -45,7 +45,7 @@ const EARLY_BYTES_MAX: usize = 2 * HEAD_BYTES_MAX;
 /// Accepts a Subscribe WebSocket that offers [`SUBPROTOCOL`]. If this returns `None`, the request is handled
 /// as if it had not offered the subprotocol.
 pub(crate) fn accept(upgrade: &Head, path: &str, platform: &WorkerPlatform) -> Option<Response> {
-    if path != Subscribe::PATH || !upgrade.asks_for_socket() {
+    if path != Subscribe::PATH || !upgrade.is_websocket_upgrade() {
         return None;
     }
     upgrade
@@ -74,7 +74,7 @@ pub(crate) fn accept(upgrade: &Head, path: &str, platform: &WorkerPlatform) -> O
     platform.spawn(async move {
         if let Err(status) = open_stream(&socket, calls).await {
             let trailers = server::error_response(Encoding::Binary, &status);
-            socket.refuse(trailers[..].into(), status.code.number().into());
+            socket.reject(trailers[..].into(), status.code.number().into());
         }
     });
     Some(response)
@@ -84,31 +84,31 @@ pub(crate) fn accept(upgrade: &Head, path: &str, platform: &WorkerPlatform) -> O
 async fn open_stream(socket: &CallSocket, mut calls: SocketCalls) -> Result<(), Status> {
     let first = calls
         .upgrade
-        .wait_for_stranger(&calls.platform, EARLY_BYTES_MAX, socket.first_message());
+        .wait_before_admission(&calls.platform, EARLY_BYTES_MAX, socket.first_message());
     let Ok(first) = first.await?.dyn_into::<Uint8Array>() else {
         // The socket has closed.
         return Ok(());
     };
     let settings = environment::settings(&calls.platform.env)?;
     let (frame, _) = CallHead::split(&first.to_vec()).map_err(|error| Status::internal(error.to_string()))?;
-    let mut call = calls.call(Subscribe::PATH, frame);
+    let mut call = calls.new_call(Subscribe::PATH, frame);
     let opened = async {
         call.admit(&settings).await?;
         call.open_duplex(Encoding::Binary, None, &settings.backend).await
     }
     .await;
     let (session, requests) = opened.inspect_err(|status| {
-        call.recording.ended(status.code);
-        call.note_limit(status);
+        call.recorder.record_status(status.code);
+        call.record_rate_limit(status);
     })?;
     let mut fields = Trailers::default();
-    fields.push(REQUEST_ID_HEADER, call.recording.request_id());
+    fields.push(REQUEST_ID_HEADER, call.recorder.request_id());
     if let Some(instance) = session.router_instance() {
         fields.push(ROUTER_INSTANCE_HEADER, instance);
     }
-    let greeting = message(fields, &calls.budget.borrow(), &[]);
+    let greeting = encode_message(fields, &calls.budget.borrow(), &[]);
     let max_bytes = bytes_limit(settings.backend.limits.max_response_bytes);
-    let source = BodySource::new(session, Encoding::Binary, max_bytes, call.recording);
+    let source = BodySource::new(session, Encoding::Binary, max_bytes, call.recorder);
     calls.caller = call.caller;
     calls.links = Some(requests.shard_links());
     socket.run(greeting, source.frame_by_frame(), requests, calls);
@@ -131,27 +131,27 @@ pub struct SocketCalls {
 impl SocketCalls {
     /// Starts a unary call, and resolves with its response message. `is_congested` indicates that earlier
     /// messages are still unsent. Throws a string if the client has violated the socket's protocol.
-    pub fn answer(&self, bytes: &Uint8Array, is_congested: bool) -> Result<Promise, String> {
+    pub fn respond(&self, bytes: &Uint8Array, is_congested: bool) -> Result<Promise, String> {
         let budget = Rc::clone(&self.budget);
         budget
             .borrow_mut()
-            .begin(bytes.length() as usize)
+            .start_call(bytes.length() as usize)
             .map_err(|error| error.to_string())?;
         let bytes = Bytes::from(bytes.to_vec());
         let (frame, frame_bytes) = CallHead::split(&bytes).map_err(|error| error.to_string())?;
         let (id, path) = frame
             .socket_call()
-            .and_then(|(id, path)| Some((id, CARRIED.into_iter().find(|carried| *carried == path)?)))
+            .and_then(|(id, path)| Some((id, SOCKET_RPCS.into_iter().find(|carried| *carried == path)?)))
             .ok_or("a call on a WebSocket needs an id, and the path of Publish or Lookup")?;
         let memory = self.acquire_memory().filter(|_| !is_congested);
-        let call = memory.is_some().then(|| self.call(path, frame));
-        let body = RequestBody::Arrived(bytes.slice(frame_bytes..));
+        let call = memory.is_some().then(|| self.new_call(path, frame));
+        let body = RequestBody::Buffered(bytes.slice(frame_bytes..));
         Ok(future_to_promise(async move {
             let _memory = memory;
             let (is_ok, (mut fields, body)) = match call {
                 Some(call) => {
-                    let response = call.answer_unary(body).await;
-                    (response.is_ok(), response.into_socket_answer())
+                    let response = call.handle_unary(body).await;
+                    (response.is_ok(), response.into_socket_response())
                 }
                 None => {
                     let busy = Status::unavailable("the WebSocket is busy: use HTTP");
@@ -160,8 +160,8 @@ impl SocketCalls {
             };
             fields.push("id", id.to_string());
             let mut budget = budget.borrow_mut();
-            budget.end(is_ok);
-            Ok(message(fields, &budget, &body).into())
+            budget.finish_call(is_ok);
+            Ok(encode_message(fields, &budget, &body).into())
         }))
     }
 }
@@ -172,10 +172,13 @@ impl SocketCalls {
     fn acquire_memory(&self) -> Option<Lease> {
         let settings = environment::settings(&self.platform.env).ok()?;
         let backend = self.platform.backend(&settings.backend);
-        backend.acquire_for_socket_call(CALL_BYTES_MAX as u64, &CallContext::of(self.caller.clone()))
+        backend.acquire_for_socket_call(
+            CALL_BYTES_MAX as u64,
+            &CallContext::for_caller(self.caller.clone()),
+        )
     }
 
-    fn call(&self, path: &str, frame: CallHead) -> Call {
+    fn new_call(&self, path: &str, frame: CallHead) -> Call {
         let head = self.upgrade.with_frame(frame);
         let mut call = Call::new(head, path.to_owned(), self.platform.clone());
         call.links.clone_from(&self.links);
@@ -186,8 +189,8 @@ impl SocketCalls {
 /// Encodes a WebSocket message: a head frame with the headers `fields`, followed by `body`. Once `budget`
 /// (the socket's allowance of calls) is spent, the frame also tells the client to stop making calls on this
 /// socket.
-fn message(mut fields: Trailers, budget: &CallBudget, body: &[u8]) -> Uint8Array {
-    if budget.is_spent() {
+fn encode_message(mut fields: Trailers, budget: &CallBudget, body: &[u8]) -> Uint8Array {
+    if budget.is_exhausted() {
         fields.push("calls", "stop");
     }
     let mut bytes = head_frame::encode(&fields);

@@ -12,8 +12,8 @@ use conclave_operations::configuration::{AccessRequest, OPERATOR, Privilege, Set
 use worker::{RateLimiter, console_warn};
 
 use crate::{
-    authentication::{self, Refusal},
-    bindings::describe,
+    authentication::{self, AuthError},
+    bindings::error_message,
     call::Call,
     environment,
     head::{Head, SUBPROTOCOL_HEADER},
@@ -42,10 +42,10 @@ impl Call {
         }
         // A call to an unknown path is not charged and its agent proof is never verified, so the proof must
         // be ignored.
-        let proof =
-            proof_of(&self.head).filter(|_| self.is_served() && !public_path::is_for_joining(&self.path));
+        let proof = agent_proof(&self.head)
+            .filter(|_| self.is_known_rpc() && !public_path::is_open_to_inactive_agents(&self.path));
         self.caller = self.find_caller(settings, proof.is_some()).await?;
-        if !self.is_served() {
+        if !self.is_known_rpc() {
             return Ok(());
         }
         let backend = self.platform.backend(&settings.backend);
@@ -56,7 +56,7 @@ impl Call {
             .as_ref()
             .is_err_and(|status| status.code == Code::Unauthenticated)
         {
-            self.recording.rejected("agent_proof");
+            self.recorder.record_rejection("agent_proof");
         }
         admitted?;
         check_location_limit(&self.platform, &self.caller, settings).await
@@ -64,12 +64,12 @@ impl Call {
 
     /// If `status` is a rate-limit rejection, counts it and returns the value for the `retry-after` header.
     /// The gateway throttles callers that receive many such rejections.
-    pub(crate) fn note_limit(&self, status: &Status) -> Option<String> {
+    pub(crate) fn record_rate_limit(&self, status: &Status) -> Option<String> {
         let delay_ms = retry_delay_ms(status)?;
         let settings = environment::settings(&self.platform.env).ok()?;
         self.platform
             .backend(&settings.backend)
-            .count_refusal(&self.caller, status);
+            .count_rejection(&self.caller, status);
         Some(delay_ms.div_ceil(1_000).to_string())
     }
 
@@ -77,29 +77,34 @@ impl Call {
     /// is ignored if the app recognises the caller, so a user is never the operator.
     async fn find_caller(&self, settings: &Settings, has_proof: bool) -> Result<Caller, Status> {
         let of_app = match self.head.app_login() {
-            Some(app) => app.ask(authentication::credential_of(&self.head)).await?,
+            Some(app) => {
+                app.authenticate(authentication::authorization_header(&self.head))
+                    .await?
+            }
             None => Login::NotOffered,
         };
         if let Login::User(_) | Login::Program(_) = of_app {
-            return Ok(at_address(&self.head).with_login(of_app));
+            return Ok(caller_from_address(&self.head).with_login(of_app));
         }
         let caller = match self.authenticate(settings, has_proof).await? {
-            Some(credential) => identify(self.head.address(), credential),
+            Some(credential) => caller_from_credential(self.head.address(), credential),
             None if of_app == Login::Absent && settings.credentials.is_none() => {
                 settings
                     .check_anonymous_caller()
-                    .inspect_err(|_| self.recording.rejected(Rejection::Missing.reason()))?;
+                    .inspect_err(|_| self.recorder.record_rejection(Rejection::Missing.reason()))?;
                 anonymous(&self.head)
             }
             // This deployment has no logins or credentials, so all callers are equal and none is treated as a
             // guest.
-            None if settings.credentials.is_none() => at_address(&self.head),
+            None if settings.credentials.is_none() => caller_from_address(&self.head),
             None => anonymous(&self.head),
         };
-        Ok(match settings.registry.policy.login_of(caller.claims()) {
-            Login::NotOffered => caller.with_login(of_app),
-            of_token => caller.with_login(of_token),
-        })
+        Ok(
+            match settings.registry.policy.login_from_claims(caller.claims()) {
+                Login::NotOffered => caller.with_login(of_app),
+                of_token => caller.with_login(of_token),
+            },
+        )
     }
 
     /// Checks the credential. Returns `None` if the request needs none.
@@ -109,19 +114,19 @@ impl Call {
             let is_operator = settings
                 .operations
                 .tokens
-                .grant(Privilege::Operator, authorization.as_deref());
+                .is_authorized(Privilege::Operator, authorization.as_deref());
             return Ok(is_operator.then(|| Credential::ApiKey(OPERATOR.into())));
         };
         let is_optional =
-            credentials.accepts_agents && (has_proof || public_path::is_for_joining(&self.path));
+            credentials.accepts_agents && (has_proof || public_path::is_open_to_inactive_agents(&self.path));
         let result = authentication::authenticate(credentials, &self.head, &self.platform).await;
         match &result {
-            Err(Refusal::Rejected(Rejection::Missing)) if is_optional => return Ok(None),
-            Err(Refusal::Rejected(rejection)) => self.recording.rejected(rejection.reason()),
-            Ok(Credential::ApiKey(name)) => self.recording.admitted(name.clone()),
-            Ok(Credential::Token(_)) | Err(Refusal::NoKeys) => {}
+            Err(AuthError::Rejected(Rejection::Missing)) if is_optional => return Ok(None),
+            Err(AuthError::Rejected(rejection)) => self.recorder.record_rejection(rejection.reason()),
+            Ok(Credential::ApiKey(name)) => self.recorder.record_principal(name.clone()),
+            Ok(Credential::Token(_)) | Err(AuthError::NoKeys) => {}
         }
-        result.map(Some).map_err(Refusal::status)
+        result.map(Some).map_err(AuthError::status)
     }
 }
 
@@ -136,10 +141,10 @@ pub(crate) async fn check_location_limit(
         && let Some(account) = caller.account()
         && let Some(limiter) = environment::binding::<RateLimiter>(&platform.env, LOCATION_LIMITER)
     {
-        match limiter.limit(account.whole_site().to_string()).await {
+        match limiter.limit(account.ipv6_site_or_self().to_string()).await {
             Ok(outcome) if !outcome.success => return Err(rate_limited("location", LOCATION_DELAY_MS)),
             Err(error) if !WARNED_OF_LIMITER.replace(true) => {
-                console_warn!("warning: {LOCATION_LIMITER} failed: {}", describe(error));
+                console_warn!("warning: {LOCATION_LIMITER} failed: {}", error_message(error));
             }
             _ => {}
         }
@@ -163,16 +168,16 @@ pub(crate) fn check_access(head: &Head, settings: &Settings) -> Result<(), Statu
 /// Returns a guest caller, identified only by IP address, for a request whose credential is absent or not yet
 /// checked.
 pub(crate) fn anonymous(head: &Head) -> Caller {
-    at_address(head).into_guest()
+    caller_from_address(head).into_guest()
 }
 
-fn at_address(head: &Head) -> Caller {
+fn caller_from_address(head: &Head) -> Caller {
     Caller::anonymous(address_id(head.address()))
 }
 
-fn proof_of(head: &Head) -> Option<String> {
+fn agent_proof(head: &Head) -> Option<String> {
     head.header(AGENT_HEADER)
-        .or_else(|| bearer::proof_of_subprotocols(&head.header(SUBPROTOCOL_HEADER)?).map(str::to_owned))
+        .or_else(|| bearer::proof_from_subprotocols(&head.header(SUBPROTOCOL_HEADER)?).map(str::to_owned))
 }
 
 /// Returns the caller id for an IP address. All requests without an address share one id.
@@ -181,7 +186,7 @@ fn address_id(address: Option<IpAddr>) -> CallerId {
 }
 
 /// Returns the caller of a request that passed authentication with `credential`.
-fn identify(address: Option<IpAddr>, credential: Credential) -> Caller {
+fn caller_from_credential(address: Option<IpAddr>, credential: Credential) -> Caller {
     let address = address_id(address);
     match credential {
         Credential::ApiKey(name) if name == OPERATOR => Caller::operator(),

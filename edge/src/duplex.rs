@@ -6,7 +6,7 @@ use std::{rc::Rc, time::Duration};
 use conclave_credentials::bearer;
 use conclave_grpc_web::{
     Encoding, Status,
-    server::{self, Accepted},
+    server::{self, CallParameters},
     socket_calls,
 };
 use conclave_topiclog::{Configuration, StreamSession};
@@ -15,11 +15,11 @@ use worker::web_sys::{Headers, Response};
 use crate::{
     bindings,
     body::BodySource,
-    call::{Call, bytes_limit, within},
+    call::{Call, bytes_limit, with_deadline},
     environment,
     head::SUBPROTOCOL_HEADER,
     platform::WorkerPlatform,
-    requests::RequestSink,
+    request_sink::RequestSink,
 };
 
 /// How long a response stays open after its trailer frame while the request is still open, in milliseconds.
@@ -31,15 +31,19 @@ const LINGER_FOR_PROXY_MS: u32 = 60_000;
 
 impl Call {
     /// Runs a bidirectional stream over the HTTP request and response bodies.
-    pub(crate) async fn run_duplex(self, accepted: Accepted, configuration: &Rc<Configuration>) -> Response {
-        let Accepted { encoding, timeout } = accepted;
+    pub(crate) async fn run_duplex(
+        self,
+        accepted: CallParameters,
+        configuration: &Rc<Configuration>,
+    ) -> Response {
+        let CallParameters { encoding, timeout } = accepted;
         let (session, requests) = match self.open_duplex(encoding, timeout, configuration).await {
             Ok(opened) => opened,
             Err(status) => return self.respond_error(encoding, None, &status).into_http(),
         };
         let headers = self.headers(&server::response_headers(encoding), session.router_instance());
         let max_bytes = bytes_limit(configuration.limits.max_response_bytes);
-        let source = BodySource::new(session, encoding, max_bytes, self.recording);
+        let source = BodySource::new(session, encoding, max_bytes, self.recorder);
         let linger_ms = match self.head.header(server::ENDS_AT_TRAILERS_HEADER) {
             Some(_) => LINGER_FOR_PROXY_MS,
             None => LINGER_MS,
@@ -48,7 +52,7 @@ impl Call {
     }
 
     /// Admits the caller, and runs the stream on a WebSocket.
-    pub(crate) async fn answer_on_socket(mut self) -> Response {
+    pub(crate) async fn handle_socket(mut self) -> Response {
         let opened = async {
             let settings = environment::settings(&self.platform.env)?;
             self.admit(&settings).await?;
@@ -59,22 +63,22 @@ impl Call {
         };
         let ((session, requests), settings) = match opened.await {
             Ok(opened) => opened,
-            Err(status) => return self.refuse_socket(&status),
+            Err(status) => return self.reject_socket(&status),
         };
         let headers = self.socket_headers(session.router_instance(), None);
         let max_bytes = bytes_limit(settings.backend.limits.max_response_bytes);
-        let source = BodySource::new(session, Encoding::Binary, max_bytes, self.recording);
+        let source = BodySource::new(session, Encoding::Binary, max_bytes, self.recorder);
         bindings::stream_socket(headers, source.frame_by_frame(), requests)
     }
 
     /// Rejects a stream by accepting the WebSocket, sending `status` and closing it, because browsers hide
     /// the reason for a failed handshake from the page.
-    fn refuse_socket(&self, status: &Status) -> Response {
+    fn reject_socket(&self, status: &Status) -> Response {
         let trailers = server::error_response(Encoding::Binary, status);
-        self.recording.ended(status.code);
-        self.recording.sent(trailers.len());
-        let headers = self.socket_headers(None, self.note_limit(status).as_deref());
-        bindings::refuse_socket(headers, trailers[..].into(), status.code.number().into())
+        self.recorder.record_status(status.code);
+        self.recorder.record_sent(trailers.len());
+        let headers = self.socket_headers(None, self.record_rate_limit(status).as_deref());
+        bindings::reject_socket(headers, trailers[..].into(), status.code.number().into())
     }
 
     /// Builds the response headers for a WebSocket handshake. They select a subprotocol, because a browser
@@ -87,7 +91,7 @@ impl Call {
             let others = offered
                 .split(',')
                 .filter(|name| name.trim() != socket_calls::SUBPROTOCOL);
-            bearer::chosen_subprotocol(&others.collect::<Vec<_>>().join(","))
+            bearer::choose_subprotocol(&others.collect::<Vec<_>>().join(","))
         });
         let field = chosen.as_deref().map(|chosen| (SUBPROTOCOL_HEADER, chosen));
         let retry_after = retry_after.map(|seconds| ("retry-after", seconds));
@@ -105,10 +109,16 @@ impl Call {
     ) -> Result<(StreamSession<WorkerPlatform>, RequestSink), Status> {
         let backend = self.platform.backend(configuration);
         let context = self.context(timeout);
-        let (session, requests) = within(&context, backend.duplex(&self.path, &context)).await??;
+        let (session, requests) = with_deadline(&context, backend.duplex(&self.path, &context)).await??;
         let max_bytes = bytes_limit(configuration.limits.max_request_bytes);
-        let received = self.recording.request_bytes.clone();
-        let sink = RequestSink::new(requests, backend.memory(&context), encoding, max_bytes, received);
+        let received = self.recorder.request_bytes.clone();
+        let sink = RequestSink::new(
+            requests,
+            backend.memory_lease(&context),
+            encoding,
+            max_bytes,
+            received,
+        );
         Ok((session, sink))
     }
 }

@@ -98,7 +98,7 @@ pub(crate) fn namespace(env: &Env, object: ObjectName) -> Result<ObjectNamespace
     if placement == Placement::default() {
         return Ok(namespace);
     }
-    Ok(bindings::placed(
+    Ok(bindings::with_placement(
         namespace.as_ref(),
         placement.location_hint,
         placement.jurisdiction,

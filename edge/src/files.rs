@@ -19,8 +19,8 @@ use crate::{
     bindings::{Upload, file_response},
     caller, environment,
     head::Head,
-    platform::{PassedResponse, WorkerPlatform},
-    recording::Recording,
+    platform::{ResponseBytes, WorkerPlatform},
+    recorder::RequestRecorder,
     response::{plain, to_headers},
     upload::next_piece,
 };
@@ -34,11 +34,11 @@ pub(crate) struct FileRequest {
     digest: Digest,
     platform: WorkerPlatform,
     context: CallContext,
-    recording: Recording,
+    recorder: RequestRecorder,
 }
 
 impl FileRequest {
-    pub(crate) async fn answer(
+    pub(crate) async fn handle(
         method: &str,
         head: Head,
         digest: Digest,
@@ -52,8 +52,8 @@ impl FileRequest {
         };
         let settings = environment::settings(&platform.env).ok();
         let request = Self {
-            recording: Recording::begin(Route::of(Some(route)), &head, settings),
-            context: CallContext::of(caller::anonymous(&head)),
+            recorder: RequestRecorder::start(Route::from_path(Some(route)), &head, settings),
+            context: CallContext::for_caller(caller::anonymous(&head)),
             head,
             digest,
             platform,
@@ -61,7 +61,7 @@ impl FileRequest {
         match method {
             "PUT" => request.upload().await,
             "GET" => request.download().await,
-            _ => request.describe().await,
+            _ => request.respond_to_head().await,
         }
     }
 
@@ -85,50 +85,50 @@ impl FileRequest {
         };
         let read = async |bytes| {
             let piece = next_piece(&body, bytes).await?;
-            self.recording.request_bytes.add(piece.len());
+            self.recorder.request_bytes.add(piece.len());
             Ok(piece)
         };
         let stored = async { self.admit().await?.put_file(head, read, &self.context).await };
         match stored.await {
             Ok(()) => self.respond(Code::Ok, 201, &[], &[]),
-            Err(refusal) => {
+            Err(rejection) => {
                 self.head
-                    .skip(&body, FILE_BYTES_MAX as usize, &self.platform)
+                    .discard_upload(&body, FILE_BYTES_MAX as usize, &self.platform)
                     .await;
-                self.refuse(&refusal)
+                self.reject(&rejection)
             }
         }
     }
 
     async fn download(self) -> Response {
-        let begun = async {
+        let started = async {
             let backend = self.admit().await?;
             backend.get_file(self.digest, self.context.clone()).await
         };
-        match begun.await {
+        match started.await {
             Ok(download) => {
-                let headers = to_headers(&self.fields(&DOWNLOAD_HEADERS));
+                let headers = to_headers(&self.response_headers(&DOWNLOAD_HEADERS));
                 let length = download.length();
-                let source = FileSource(RefCell::new(Some((download, self.recording))));
+                let source = FileSource(RefCell::new(Some((download, self.recorder))));
                 file_response(headers, length as f64, source)
             }
-            Err(refusal) => self.refuse(&refusal),
+            Err(rejection) => self.reject(&rejection),
         }
     }
 
-    async fn describe(self) -> Response {
+    async fn respond_to_head(self) -> Response {
         let found = async { self.admit().await?.file_length(self.digest, &self.context).await };
         match found.await.map(|length| length.to_string()) {
             Ok(length) => {
                 let fields = [&DOWNLOAD_HEADERS[..], &[("content-length", &length)]].concat();
                 self.respond(Code::Ok, 200, &fields, &[])
             }
-            Err(refusal) => self.refuse(&refusal),
+            Err(rejection) => self.reject(&rejection),
         }
     }
 
-    fn refuse(&self, refusal: &Status) -> Response {
-        let seconds = retry_delay_ms(refusal).map(|delay_ms| delay_ms.div_ceil(1_000).to_string());
+    fn reject(&self, rejection: &Status) -> Response {
+        let seconds = retry_delay_ms(rejection).map(|delay_ms| delay_ms.div_ceil(1_000).to_string());
         let mut fields = vec![
             ("content-type", "text/plain; charset=utf-8"),
             ("x-content-type-options", "nosniff"),
@@ -136,25 +136,25 @@ impl FileRequest {
         fields.extend(seconds.as_deref().map(|seconds| ("retry-after", seconds)));
         if let Ok(settings) = environment::settings(&self.platform.env) {
             let backend = self.platform.backend(&settings.backend);
-            backend.count_refusal(&self.context.caller, refusal);
+            backend.count_rejection(&self.context.caller, rejection);
         }
-        let status = files::http_status(refusal);
-        let text = refusal.message.as_bytes();
-        self.respond(refusal.code, status, &fields, text)
+        let status = files::http_status(rejection);
+        let text = rejection.message.as_bytes();
+        self.respond(rejection.code, status, &fields, text)
     }
 
     fn respond(&self, code: Code, status: u16, fields: &[(&str, &str)], body: &[u8]) -> Response {
-        self.recording.ended(code);
-        plain(status, &self.fields(fields), body)
+        self.recorder.record_status(code);
+        plain(status, &self.response_headers(fields), body)
     }
 
-    fn fields<'a>(&'a self, own: &[(&'a str, &'a str)]) -> Vec<(&'a str, &'a str)> {
+    fn response_headers<'a>(&'a self, own: &[(&'a str, &'a str)]) -> Vec<(&'a str, &'a str)> {
         let common = [
             ("access-control-allow-origin", "*"),
             ("access-control-expose-headers", "retry-after, x-request-id"),
             // A file that the operator deletes must not live on in a cache.
             ("cache-control", "no-store"),
-            (cors::REQUEST_ID_HEADER, self.recording.request_id()),
+            (cors::REQUEST_ID_HEADER, self.recorder.request_id()),
         ];
         [&common, own].concat()
     }
@@ -164,7 +164,7 @@ impl FileRequest {
 /// ends.
 #[wasm_bindgen]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
-pub struct FileSource(RefCell<Option<(Download<WorkerPlatform>, Recording)>>);
+pub struct FileSource(RefCell<Option<(Download<WorkerPlatform>, RequestRecorder)>>);
 
 #[wasm_bindgen]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
@@ -180,17 +180,17 @@ impl FileSource {
 
     /// Returns the next bytes, or `undefined` after the last or after a failure. Calls must not overlap.
     pub async fn next(&self) -> Option<Uint8Array> {
-        let (mut download, recording) = self.0.take()?;
+        let (mut download, recorder) = self.0.take()?;
         let bytes = match download.read().await {
-            Ok(Some(PassedResponse::Received(bytes))) => bytes,
-            Ok(Some(PassedResponse::Made(bytes))) => bytes[..].into(),
+            Ok(Some(ResponseBytes::InJs(bytes))) => bytes,
+            Ok(Some(ResponseBytes::InWasm(bytes))) => bytes[..].into(),
             ended => {
-                recording.ended(ended.err().map_or(Code::Ok, |failure| failure.code));
+                recorder.record_status(ended.err().map_or(Code::Ok, |failure| failure.code));
                 return None;
             }
         };
-        recording.sent(bytes.length() as usize);
-        self.0.replace(Some((download, recording)));
+        recorder.record_sent(bytes.length() as usize);
+        self.0.replace(Some((download, recorder)));
         Some(bytes)
     }
 }

@@ -9,7 +9,7 @@ use conclave_credentials::bearer;
 use conclave_grpc_web::{
     Encoding, Status,
     head_frame::{self, CallHead, HEAD_BYTES_MAX},
-    server::{Accepted, Refusal, RequestHead},
+    server::{CallParameters, Rejection, RequestHead},
 };
 use conclave_proto::RpcKind;
 use conclave_topiclog::{Backend, CallContext};
@@ -20,9 +20,8 @@ use worker::{Request, web_sys};
 use crate::{
     app_login::AppLogin,
     bindings::{self, Upload},
-    caller,
-    carrier::Carrier,
-    environment,
+    cached_request::CachedRequest,
+    caller, environment,
     platform::WorkerPlatform,
     upload::RequestBody,
 };
@@ -33,18 +32,18 @@ pub(crate) const SUBPROTOCOL_HEADER: &str = "sec-websocket-protocol";
 #[derive(Clone)]
 pub(crate) struct Head {
     /// The call's own HTTP request, or the request that carries its head frame.
-    request: Rc<Carrier>,
+    request: Rc<CachedRequest>,
     address: Option<IpAddr>,
     frame: Option<CallHead>,
     app_login: Option<AppLogin>,
 }
 
 impl Head {
-    pub(crate) fn of(request: Request, app_login: Option<AppLogin>) -> Self {
+    pub(crate) fn from_request(request: Request, app_login: Option<AppLogin>) -> Self {
         // Cloudflare and the gateway overwrite this header, so clients cannot spoof it.
         let address = bindings::header(&request, "cf-connecting-ip").and_then(|text| text.parse().ok());
         Self {
-            request: Rc::new(Carrier::new(request)),
+            request: Rc::new(CachedRequest::new(request)),
             address,
             frame: None,
             app_login,
@@ -107,13 +106,13 @@ impl Head {
     }
 
     /// Whether the request asks for an upgrade to a WebSocket.
-    pub(crate) fn asks_for_socket(&self) -> bool {
+    pub(crate) fn is_websocket_upgrade(&self) -> bool {
         self.header("upgrade")
             .is_some_and(|value| value.trim().eq_ignore_ascii_case("websocket"))
     }
 
     /// Checks that this is the head of a gRPC-Web call.
-    pub(crate) fn check(&self) -> Result<Accepted, Refusal> {
+    pub(crate) fn check(&self) -> Result<CallParameters, Rejection> {
         let method = match self.frame {
             Some(_) => "POST".to_owned(),
             None => self.request().method(),
@@ -133,23 +132,27 @@ impl Head {
     ///
     /// If the frame is not accepted, the head is returned unchanged. Its content type is then rejected, and
     /// the client retries the call with HTTP headers.
-    pub(crate) async fn unpack(self, path: &str, platform: &WorkerPlatform) -> (Self, RequestBody) {
+    pub(crate) async fn extract_head_frame(
+        self,
+        path: &str,
+        platform: &WorkerPlatform,
+    ) -> (Self, RequestBody) {
         let upload = Upload::new(self.request());
         if self.may_have_frame(path) {
-            let taken = self.wait_for_stranger(platform, 2 * HEAD_BYTES_MAX, take_frame(&upload));
+            let taken = self.wait_before_admission(platform, 2 * HEAD_BYTES_MAX, take_frame(&upload));
             return match taken.await.ok().flatten() {
                 Some(frame) => (self.with_frame(frame), RequestBody::Upload(upload)),
                 // No valid head frame arrived. The client has not been admitted and has already been waited
                 // for once, so do not wait for the rest of its body.
-                None => (self, RequestBody::Arrived(Bytes::new())),
+                None => (self, RequestBody::Buffered(Bytes::new())),
             };
         }
         (self, RequestBody::Upload(upload))
     }
 
     /// Runs `wait`, during which a client that has not been admitted can send up to `bytes` bytes. See
-    /// [`Backend::wait_for_stranger`].
-    pub(crate) async fn wait_for_stranger<T>(
+    /// [`Backend::wait_before_admission`].
+    pub(crate) async fn wait_before_admission<T>(
         &self,
         platform: &WorkerPlatform,
         bytes: usize,
@@ -160,23 +163,26 @@ impl Head {
         let Ok(settings) = environment::settings(&platform.env) else {
             return Ok(wait.await);
         };
-        let context = CallContext::of(caller::anonymous(self));
+        let context = CallContext::for_caller(caller::anonymous(self));
         let backend = platform.backend(&settings.backend);
-        backend.wait_for_stranger(bytes as u64, wait, &context).await
+        backend.wait_before_admission(bytes as u64, wait, &context).await
     }
 
     /// Reads and discards the rest of a rejected `upload`, unless it is longer than `bytes`.
-    pub(crate) async fn skip(&self, upload: &Upload, bytes: usize, platform: &WorkerPlatform) {
+    pub(crate) async fn discard_upload(&self, upload: &Upload, bytes: usize, platform: &WorkerPlatform) {
         // Expected: this fails if the client is slow and there is no memory to spare for waiting on it. The
         // client then receives its rejection immediately.
-        let _ = self.wait_for_stranger(platform, 0, upload.discard(bytes)).await;
+        let _ = self
+            .wait_before_admission(platform, 0, upload.discard(bytes))
+            .await;
     }
 
     fn may_have_frame(&self, path: &str) -> bool {
         self.header("content-type")
-            .is_some_and(|content_type| head_frame::is_announced_by(&content_type))
+            .is_some_and(|content_type| head_frame::is_head_frame_content_type(&content_type))
             && !self.has_browser_login()
-            && Backend::<WorkerPlatform>::kind(path).is_some_and(|kind| kind != RpcKind::BidirectionalStream)
+            && Backend::<WorkerPlatform>::rpc_kind(path)
+                .is_some_and(|kind| kind != RpcKind::BidirectionalStream)
     }
 
     /// Returns whether the request has a cookie or other credential that the browser may have added

@@ -17,7 +17,7 @@ use conclave_topiclog::{Backend, CallContext, SERVER_VERSION, archive::report::S
 use prost::Message as _;
 use worker::{Request, web_sys::Response};
 
-use crate::{authentication, operator, platform::WorkerPlatform, recording, response::plain, time};
+use crate::{authentication, operator, platform::WorkerPlatform, recorder, response::plain, time};
 
 pub(crate) const PATH: &str = "/metrics";
 
@@ -41,14 +41,15 @@ struct Reports {
 }
 
 /// Handles a request for the metrics.
-pub(crate) async fn answer(request: &Request, platform: &WorkerPlatform) -> Response {
+pub(crate) async fn handle(request: &Request, platform: &WorkerPlatform) -> Response {
     let settings = match operator::admit(request, Privilege::Metrics, "GET", platform) {
         Ok(settings) => settings,
-        Err(refusal) => return refusal,
+        Err(rejection) => return rejection,
     };
-    let gauges = gauges(platform, &settings).await;
+    let gauges = read_gauges(platform, &settings).await;
     let limits = platform.backend(&settings.backend).limit_counters();
-    let text = exposition::exposition(&recording::counters(), &gauges) + &exposition::rate_limits(&limits);
+    let text =
+        exposition::format_metrics(&recorder::counters(), &gauges) + &exposition::format_rate_limits(&limits);
     let headers = [
         ("content-type", exposition::CONTENT_TYPE),
         ("cache-control", "no-store"),
@@ -56,11 +57,11 @@ pub(crate) async fn answer(request: &Request, platform: &WorkerPlatform) -> Resp
     plain(200, &headers, text.as_bytes())
 }
 
-async fn gauges(platform: &WorkerPlatform, settings: &Settings) -> Gauges {
+async fn read_gauges(platform: &WorkerPlatform, settings: &Settings) -> Gauges {
     let backend = platform.backend(&settings.backend);
-    let health = ask::<Check>(&backend).await;
-    let status = ask::<GetStatus>(&backend).await;
-    let Reports { shards, push, .. } = reports(&backend).await;
+    let health = call_empty_rpc::<Check>(&backend).await;
+    let status = call_empty_rpc::<GetStatus>(&backend).await;
+    let Reports { shards, push, .. } = cached_reports(&backend).await;
     Gauges {
         version: SERVER_VERSION,
         shards,
@@ -70,13 +71,13 @@ async fn gauges(platform: &WorkerPlatform, settings: &Settings) -> Gauges {
         activity: backend.activity(),
         is_ready: health.is_some_and(|health| health.status() == ServingStatus::Serving),
         key_count: settings.credentials.as_ref().map_or(0, authentication::key_count),
-        counting_since_seconds: recording::counting_since_seconds(),
+        counting_since_seconds: recorder::counting_since_seconds(),
         last_sequence_id: status.as_ref().map(|status| status.last_allocated_sequence_id),
         closed_boundary: status.and_then(|status| status.closed_allocation_boundary),
     }
 }
 
-async fn reports(backend: &Backend<WorkerPlatform>) -> Reports {
+async fn cached_reports(backend: &Backend<WorkerPlatform>) -> Reports {
     let now_ms = time::now_ms();
     if REPORTS.with_borrow(|reports| now_ms.abs_diff(reports.read_ms) >= REPORTS_LIFETIME_MS) {
         REPORTS.set(Reports {
@@ -89,7 +90,7 @@ async fn reports(backend: &Backend<WorkerPlatform>) -> Reports {
 }
 
 /// Calls an RPC with an empty request. Returns `None` if it fails.
-async fn ask<R: Rpc>(backend: &Backend<WorkerPlatform>) -> Option<R::Response> {
+async fn call_empty_rpc<R: Rpc>(backend: &Backend<WorkerPlatform>) -> Option<R::Response> {
     let context = CallContext {
         deadline_ms: Some(STATE_DEADLINE_MS),
         ..CallContext::operator()

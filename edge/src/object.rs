@@ -11,9 +11,9 @@ use conclave_grpc_web::{Code, Status};
 use conclave_operations::registry_commands;
 use conclave_registry::{Registry, RegistryOpenError};
 use conclave_topiclog::{
-    host::{Host, RegistryProgram, data_lost},
-    moved,
+    host::{Host, RegistryProgram, data_lost_error},
     platform::{ObjectName, ObjectPlatform as _, SocketId},
+    redirect,
 };
 use js_sys::Uint8Array;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -60,30 +60,30 @@ impl ObjectHost {
     pub async fn call(&self, method: String, request: Vec<u8>) -> Uint8Array {
         let host = self.host();
         #[cfg(feature = "test-panics")]
-        if let Some(answer) = crate::failure::in_object(&self.platform, &method).await {
-            return answer[..].into();
+        if let Some(response) = crate::fault_injection::inject_in_object(&self.platform, &method).await {
+            return response[..].into();
         }
-        let answered = match host {
+        let call_result = match host {
             Ok(host) => host.call(&method, request.into()).await,
             Err(status) => Err(status).into(),
         };
-        if let Err(status) = &answered.result {
+        if let Err(status) = &call_result.result {
             self.log_failure(status);
         }
-        answered.encode()[..].into()
+        call_result.encode()[..].into()
     }
 
     /// Handles a newly accepted message stream.
     pub fn accepted(&self, socket: u64) {
         if let Ok(host) = self.host() {
-            host.opened(SocketId(socket));
+            host.on_socket_open(SocketId(socket));
         }
     }
 
     /// Handles a message that arrived on a stream.
     pub async fn message(&self, socket: u64, message: Vec<u8>) {
         if let Ok(host) = self.host()
-            && let Some(status) = host.message(SocketId(socket), message.into()).await
+            && let Some(status) = host.on_message(SocketId(socket), message.into()).await
         {
             self.log_failure(&status);
         }
@@ -91,15 +91,15 @@ impl ObjectHost {
 
     /// Handles the end of a message stream.
     pub fn closed(&self, socket: u64) {
-        self.platform.scope.forget_socket(SocketId(socket));
+        self.platform.scope.evict_socket(SocketId(socket));
         if let Ok(host) = self.host() {
-            host.closed(SocketId(socket));
+            host.on_socket_close(SocketId(socket));
         }
     }
 
     /// Handles the object's alarm. If this fails, the runtime logs the error and retries the alarm.
     pub async fn alarm(&self) -> Result<(), String> {
-        let result = async { self.host()?.alarm().await }.await;
+        let result = async { self.host()?.on_alarm().await }.await;
         result.map_err(|status| format!("the alarm of {} failed: {}", self.name, status.message))
     }
 }
@@ -125,7 +125,7 @@ impl ObjectHost {
     /// own mistakes.
     fn log_failure(&self, status: &Status) {
         let needs_operator = matches!(status.code, Code::Unavailable | Code::Internal | Code::DataLoss)
-            && moved::count_in(status).is_none();
+            && redirect::shard_count_from_status(status).is_none();
         if needs_operator && *self.last_logged_failure.borrow() != status.message {
             console_error!("{}: {}", self.name, status.message);
             self.last_logged_failure.replace(status.message.clone());
@@ -140,7 +140,7 @@ fn open_registry(platform: &DurableObject) -> Result<RegistryProgram, Status> {
             // Details about keys and storage belong in the operator's log only.
             console_error!("registry: {error}");
             if error == RegistryOpenError::Lost {
-                data_lost()
+                data_lost_error()
             } else {
                 Status::unavailable(format!("the Registry cannot be opened: {}", error.summary()))
             }

@@ -7,7 +7,7 @@ use std::{
 };
 
 use conclave_limits::Pool;
-use conclave_topiclog::platform::{CallError, ObjectName, ObjectPlatform, Post, SocketId};
+use conclave_topiclog::platform::{CallError, ObjectName, ObjectPlatform, PushRequest, SocketId};
 use js_sys::{Date, Uint8Array};
 use wasm_bindgen::JsCast as _;
 use wasm_bindgen_futures::spawn_local;
@@ -15,7 +15,7 @@ use worker::{ScheduledTime, State, WebSocket, console_error};
 
 use crate::{
     bindings::AcceptedSocket,
-    bucket::Folder,
+    bucket::ArchiveFolder,
     outbound,
     platform::{Runtime, Scope, outcome_unknown, stub},
     sql::Database,
@@ -54,7 +54,7 @@ impl ObjectScope {
     }
 
     /// Removes a closed socket from the cache.
-    pub(crate) fn forget_socket(&self, id: SocketId) {
+    pub(crate) fn evict_socket(&self, id: SocketId) {
         self.sockets.borrow_mut().remove(&id);
     }
 
@@ -94,10 +94,10 @@ impl Scope for Rc<ObjectScope> {
 }
 
 impl ObjectPlatform for DurableObject {
-    type Bucket = Folder;
+    type Bucket = ArchiveFolder;
     type Sql = Database;
 
-    fn bucket(&self, lender: Option<u32>) -> Option<Folder> {
+    fn bucket(&self, lender: Option<u32>) -> Option<ArchiveFolder> {
         let id = match lender {
             None => self.scope.state.id().to_string(),
             // Creating a stub does not call the object. It fails only if the binding that created this object
@@ -108,7 +108,7 @@ impl ObjectPlatform for DurableObject {
                 .to_string()
                 .into(),
         };
-        Folder::of(&self.env, &id)
+        ArchiveFolder::for_object(&self.env, &id)
     }
 
     fn sql(&self) -> &Database {
@@ -121,7 +121,7 @@ impl ObjectPlatform for DurableObject {
 
     async fn sync(&self) -> Result<(), CallError> {
         #[cfg(feature = "test-panics")]
-        crate::failure::wait_while_held().await;
+        crate::fault_injection::wait_while_held().await;
         self.scope.state.storage().sync().await.map_err(outcome_unknown)
     }
 
@@ -139,7 +139,7 @@ impl ObjectPlatform for DurableObject {
         }
     }
 
-    async fn post(&self, post: Post, deadline_ms: u32) -> Option<u16> {
+    async fn post(&self, post: PushRequest, deadline_ms: u32) -> Option<u16> {
         outbound::post(&self.env, post, deadline_ms).await
     }
 
@@ -163,7 +163,7 @@ impl ObjectPlatform for DurableObject {
         state.get_websockets().into_iter().filter_map(remember).collect()
     }
 
-    fn attach(&self, socket: SocketId, attachment: Option<&[u8]>) {
+    fn set_attachment(&self, socket: SocketId, attachment: Option<&[u8]>) {
         let Some(accepted) = self.scope.accepted_socket(socket) else {
             return;
         };

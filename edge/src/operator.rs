@@ -34,10 +34,10 @@ pub(crate) fn admit(
 ) -> Result<Rc<Settings>, Response> {
     let settings = environment::settings(&platform.env).map_err(|_| plain(503, &[], &[]))?;
     let tokens = &settings.operations.tokens;
-    if !tokens.offer(privilege) {
+    if !tokens.has_token_for(privilege) {
         return Err(plain(404, &[], &[]));
     }
-    if !tokens.grant(privilege, header(request, "authorization").as_deref()) {
+    if !tokens.is_authorized(privilege, header(request, "authorization").as_deref()) {
         return Err(plain(401, &[("www-authenticate", "Bearer")], &[]));
     }
     if request.inner().method() != method {
@@ -48,7 +48,7 @@ pub(crate) fn admit(
 
 /// Handles an operator command. Every response has the `conclave-operator` header, which distinguishes it
 /// from a proxy's response.
-pub(crate) async fn answer(
+pub(crate) async fn handle(
     name: &str,
     request: &Request,
     platform: &WorkerPlatform,
@@ -65,7 +65,7 @@ pub(crate) async fn answer(
 async fn respond(name: &str, request: &Request, platform: &WorkerPlatform, has_app_login: bool) -> Response {
     let settings = match admit(request, Privilege::Operator, "POST", platform) {
         Ok(settings) => settings,
-        Err(refusal) => return refusal,
+        Err(rejection) => return rejection,
     };
     let (status, body) = match run(name, request, platform, &settings, has_app_login).await {
         Ok(body) => (200, body),
@@ -100,15 +100,15 @@ async fn run(
         )));
     }
     let command = Command::parse(name, &Body::decode(bytes.into())?)?;
-    if let Command::RestoreBegin(plan) = &command {
+    if let Command::StartRestore(plan) = &command {
         registry_commands::check_restore(&settings.registry, plan)?;
     }
-    let mut response = platform.backend(&settings.backend).operate(&command).await?;
+    let mut response = platform.backend(&settings.backend).run_command(&command).await?;
     if matches!(command, Command::Status) {
         response.fields["settings"] = settings.summary(has_app_login);
     }
     // Only known commands succeed, so the name is safe to log. Their arguments are not (OPS-014).
-    if !command.is_one_of_many() {
+    if !command.is_part_of_series() {
         console_log!(r#"{{"message":"operator command completed","command":"{name}"}}"#);
     }
     Ok(response)
@@ -134,5 +134,5 @@ pub async fn handle_suspension(
     let settings = environment::settings(&env).map_err(to_error)?;
     let scope = Rc::new(Context::new(context));
     let backend = WorkerPlatform { env, scope }.backend(&settings.backend);
-    backend.operate(&command).await.map(drop).map_err(to_error)
+    backend.run_command(&command).await.map(drop).map_err(to_error)
 }

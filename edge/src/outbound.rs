@@ -6,7 +6,7 @@ use conclave_topiclog::evm::{EvmChains, Transport, TransportError};
 use conclave_topiclog::{
     Configuration,
     chains::{Chains, NoChains},
-    platform::Post,
+    platform::PushRequest,
 };
 use conclave_url::HttpUrl;
 use js_sys::{Array, Uint8Array};
@@ -19,24 +19,24 @@ use crate::{bindings, time};
 pub(crate) async fn fetch_json(
     url: &str,
     body: Option<Vec<u8>>,
-    answer_bytes_max: usize,
+    response_bytes_max: usize,
     deadline_ms: u32,
 ) -> Result<Vec<u8>, TransportError> {
-    let answer = bindings::fetch_json(url, body, answer_bytes_max, deadline_ms).await;
+    let response = bindings::fetch_json(url, body, response_bytes_max, deadline_ms).await;
     // The error's message is dropped: it may contain the URL, and the URL may contain a secret.
-    let answer = answer.map_err(|_| TransportError::Failed)?;
-    if let Some(bytes) = answer.dyn_ref::<Uint8Array>() {
+    let response = response.map_err(|_| TransportError::Failed)?;
+    if let Some(bytes) = response.dyn_ref::<Uint8Array>() {
         return Ok(bytes.to_vec());
     }
-    Err(match answer.as_f64() {
+    Err(match response.as_f64() {
         Some(status) => TransportError::HttpStatus(status as u16),
-        None if answer.is_null() => TransportError::TooLong,
+        None if response.is_null() => TransportError::TooLong,
         None => TransportError::DeadlineExceeded,
     })
 }
 
 /// Sends a push notification. Returns the HTTP status of the response, or `None` on failure or timeout.
-pub(crate) async fn post(env: &Env, post: Post, deadline_ms: u32) -> Option<u16> {
+pub(crate) async fn post(env: &Env, post: PushRequest, deadline_ms: u32) -> Option<u16> {
     let pairs = post
         .headers
         .into_iter()
@@ -53,24 +53,24 @@ pub(crate) fn chains(configuration: &Configuration) -> Rc<dyn Chains> {
     if configuration.chains.is_empty() {
         Rc::new(NoChains)
     } else {
-        Rc::new(EvmChains::new(configuration.chains.clone(), Nodes))
+        Rc::new(EvmChains::new(configuration.chains.clone(), ChainNodeTransport))
     }
 }
 
 /// A transport that calls chain nodes with `fetch`. It is stateless, because one request must not use another
 /// request's objects.
 #[derive(Clone, Copy, Debug)]
-struct Nodes;
+struct ChainNodeTransport;
 
-impl Transport for Nodes {
+impl Transport for ChainNodeTransport {
     async fn post(
         &self,
         url: &HttpUrl,
         body: Vec<u8>,
-        answer_bytes_max: usize,
+        response_bytes_max: usize,
         deadline_ms: u32,
     ) -> Result<Vec<u8>, TransportError> {
-        fetch_json(url.expose(), Some(body), answer_bytes_max, deadline_ms).await
+        fetch_json(url.expose(), Some(body), response_bytes_max, deadline_ms).await
     }
 
     async fn delay(&self, milliseconds: u32) {

@@ -6,8 +6,8 @@ use std::{cell::OnceCell, rc::Rc};
 use bytes::Bytes;
 use conclave_topiclog::{
     Backend, Configuration, Isolate,
-    answer::{self, Answered},
-    platform::{CallError, ObjectName, Passed, Platform},
+    call_result::{self, CallResult},
+    platform::{CallError, EncodedBody, ObjectName, Platform},
 };
 use js_sys::Uint8Array;
 use wasm_bindgen::JsCast as _;
@@ -16,7 +16,7 @@ use worker::{Context, Env};
 
 use crate::{
     authentication,
-    bindings::{self, ObjectStub, describe},
+    bindings::{self, ObjectStub, error_message},
     environment, outbound, time,
     upstream::Upstream,
 };
@@ -58,7 +58,7 @@ impl WorkerPlatform {
 }
 
 impl<S: Scope> Platform for Runtime<S> {
-    type Passed = PassedResponse;
+    type EncodedBody = ResponseBytes;
     type Upstream = Upstream;
 
     async fn is_ready(&self) -> bool {
@@ -75,7 +75,7 @@ impl<S: Scope> Platform for Runtime<S> {
         time::now_ns()
     }
 
-    fn random(&self, bytes: &mut [u8]) {
+    fn fill_random(&self, bytes: &mut [u8]) {
         bindings::fill_random(bytes);
     }
 
@@ -86,19 +86,19 @@ impl<S: Scope> Platform for Runtime<S> {
         request: Vec<u8>,
         deadline_ms: u32,
     ) -> Result<Vec<u8>, CallError> {
-        let answer = call(&self.env, to, method, request, deadline_ms).await?;
-        Ok(answer.to_vec())
+        let encoded = call(&self.env, to, method, request, deadline_ms).await?;
+        Ok(encoded.to_vec())
     }
 
-    async fn call_passing(
+    async fn call_passthrough(
         &self,
         to: ObjectName,
         method: &str,
         request: Vec<u8>,
         deadline_ms: u32,
-    ) -> Result<Answered<PassedResponse>, CallError> {
-        let answer = call(&self.env, to, method, request, deadline_ms).await?;
-        Ok(take_apart(&answer))
+    ) -> Result<CallResult<ResponseBytes>, CallError> {
+        let encoded = call(&self.env, to, method, request, deadline_ms).await?;
+        Ok(decode_call_result(&encoded))
     }
 
     async fn connect(&self, shard: u32) -> Result<Upstream, CallError> {
@@ -122,13 +122,13 @@ async fn call(
     request: Vec<u8>,
     deadline_ms: u32,
 ) -> Result<Uint8Array, CallError> {
-    let answer = stub(env, to)?
+    let promise = stub(env, to)?
         .call(method, request[..].into())
         .map_err(outcome_unknown)?;
     // Free the request before waiting, because JavaScript now has its own copy.
     drop(request);
-    match time::timeout(deadline_ms, JsFuture::from(answer)).await {
-        Some(answer) => Ok(answer.map_err(outcome_unknown)?.unchecked_into()),
+    match time::timeout(deadline_ms, JsFuture::from(promise)).await {
+        Some(result) => Ok(result.map_err(outcome_unknown)?.unchecked_into()),
         None => Err(CallError::DeadlineExceeded { deadline_ms }),
     }
 }
@@ -144,67 +144,69 @@ pub(crate) fn stub(env: &Env, name: ObjectName) -> Result<ObjectStub, CallError>
 /// effect.
 pub(crate) fn outcome_unknown(error: impl Into<worker::Error>) -> CallError {
     CallError::OutcomeUnknown {
-        reason: describe(error),
+        reason: error_message(error),
     }
 }
 
 /// A response message: either built in WebAssembly, or received from an object and left in JavaScript's
 /// memory.
 #[derive(Clone, Debug)]
-pub(crate) enum PassedResponse {
-    Made(Bytes),
-    Received(Uint8Array),
+pub(crate) enum ResponseBytes {
+    InWasm(Bytes),
+    InJs(Uint8Array),
 }
 
-impl From<Bytes> for PassedResponse {
+impl From<Bytes> for ResponseBytes {
     fn from(response: Bytes) -> Self {
-        Self::Made(response)
+        Self::InWasm(response)
     }
 }
 
-impl From<PassedResponse> for Uint8Array {
-    fn from(response: PassedResponse) -> Self {
+impl From<ResponseBytes> for Uint8Array {
+    fn from(response: ResponseBytes) -> Self {
         match response {
-            PassedResponse::Made(response) => response[..].into(),
-            PassedResponse::Received(response) => response,
+            ResponseBytes::InWasm(response) => response[..].into(),
+            ResponseBytes::InJs(response) => response,
         }
     }
 }
 
-impl Passed for PassedResponse {
+impl EncodedBody for ResponseBytes {
     fn length(&self) -> usize {
         match self {
-            Self::Made(response) => response.len(),
-            Self::Received(response) => response.length() as usize,
+            Self::InWasm(response) => response.len(),
+            Self::InJs(response) => response.length() as usize,
         }
     }
 }
 
-impl PassedResponse {
+impl ResponseBytes {
     pub(crate) fn into_bytes(self) -> Bytes {
         match self {
-            Self::Made(response) => response,
-            Self::Received(response) => response.to_vec().into(),
+            Self::InWasm(response) => response,
+            Self::InJs(response) => response.to_vec().into(),
         }
     }
 }
 
 /// Decodes the result of a call to an object without copying the response message into WebAssembly.
-fn take_apart(answer: &Uint8Array) -> Answered<PassedResponse> {
-    let length = answer.length();
-    let head = answer.subarray(0, length.min(answer::HEAD_BYTES as u32)).to_vec();
-    match answer::response_range(&head, length as usize) {
+fn decode_call_result(encoded: &Uint8Array) -> CallResult<ResponseBytes> {
+    let length = encoded.length();
+    let head = encoded
+        .subarray(0, length.min(call_result::HEAD_BYTES as u32))
+        .to_vec();
+    match call_result::response_range(&head, length as usize) {
         Some(range) => {
-            let begin = range.start as u32;
+            let start = range.start as u32;
             let end = range.end as u32;
-            let response = PassedResponse::Received(answer.subarray(begin, end));
-            answer::decode_around(response, &answer.subarray(end, length).to_vec())
+            let response = ResponseBytes::InJs(encoded.subarray(start, end));
+            call_result::decode_with_response(response, &encoded.subarray(end, length).to_vec())
         }
         None => {
-            let answered = answer::decode(answer.to_vec());
-            Answered {
-                result: answered.result.map(PassedResponse::from),
-                router_instance: answered.router_instance,
+            let decoded = call_result::decode(encoded.to_vec());
+            CallResult {
+                result: decoded.result.map(ResponseBytes::from),
+                router_instance: decoded.router_instance,
             }
         }
     }

@@ -11,8 +11,8 @@ use conclave_grpc_web::{
     cors::{EXPOSED_HEADERS, NOW_HEADER, REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
     server::{self, RESPONSE_HTTP_STATUS},
 };
-use conclave_limits::{Evictable, Eviction, Lease};
-use conclave_topiclog::{Reply, TRANSPORT_CEILING_BYTES, platform::Passed};
+use conclave_limits::{Evictable, EvictionLevel, Lease};
+use conclave_topiclog::{Reply, TRANSPORT_CEILING_BYTES, platform::EncodedBody};
 use js_sys::{Array, Uint8Array};
 use wasm_bindgen::prelude::wasm_bindgen;
 use worker::{
@@ -23,7 +23,7 @@ use worker::{
 use crate::{
     bindings::{large_response, whole_response},
     call::{Call, bytes_limit},
-    platform::PassedResponse,
+    platform::ResponseBytes,
     time,
 };
 
@@ -42,7 +42,7 @@ impl ResponseMemory {
     /// Records that the client has just read a chunk of the response.
     #[wasm_bindgen(js_name = tookPiece)]
     pub fn took_piece(&self) {
-        self.0.taken_ns.set(time::now_ns());
+        self.0.last_read_ns.set(time::now_ns());
     }
 }
 
@@ -50,7 +50,7 @@ struct UnsentParts {
     /// The unsent parts of the response. This is the same array that JavaScript sends from.
     parts: Array,
     lease: RefCell<Lease>,
-    taken_ns: Cell<u64>,
+    last_read_ns: Cell<u64>,
 }
 
 impl ResponseMemory {
@@ -60,7 +60,7 @@ impl ResponseMemory {
             UnsentParts {
                 parts,
                 lease: RefCell::new(lease),
-                taken_ns: Cell::new(time::now_ns()),
+                last_read_ns: Cell::new(time::now_ns()),
             }
         }))
     }
@@ -68,10 +68,10 @@ impl ResponseMemory {
 
 impl Evictable for UnsentParts {
     fn unread_since_ns(&self) -> Option<u64> {
-        Some(self.taken_ns.get())
+        Some(self.last_read_ns.get())
     }
 
-    fn evict(&self, _: Eviction) {
+    fn evict(&self, _: EvictionLevel) {
         self.parts.set_length(0);
         self.lease.take();
     }
@@ -83,7 +83,7 @@ pub(crate) struct WholeResponse {
     code: Code,
     http_status: u16,
     fields: Vec<(String, String)>,
-    parts: Vec<PassedResponse>,
+    parts: Vec<ResponseBytes>,
     /// The memory lease of a large response, held until it is sent.
     memory: Option<Lease>,
 }
@@ -107,14 +107,14 @@ impl WholeResponse {
 
     /// Converts the response for sending on a WebSocket. Returns the headers that CORS exposes to pages, and
     /// the body.
-    pub(crate) fn into_socket_answer(self) -> (Trailers, Vec<u8>) {
+    pub(crate) fn into_socket_response(self) -> (Trailers, Vec<u8>) {
         let mut exposed = Trailers::default();
         for (name, value) in &self.fields {
             if EXPOSED_HEADERS.split(", ").any(|listed| listed == name) {
                 exposed.push(name, value);
             }
         }
-        let parts: Vec<Bytes> = self.parts.into_iter().map(PassedResponse::into_bytes).collect();
+        let parts: Vec<Bytes> = self.parts.into_iter().map(ResponseBytes::into_bytes).collect();
         (exposed, parts.concat())
     }
 }
@@ -139,13 +139,13 @@ pub(crate) fn to_headers(fields: &[(impl AsRef<str>, impl AsRef<str>)]) -> Heade
 impl Call {
     /// Builds the headers of a streaming response.
     pub(crate) fn headers(&self, fields: &[(&str, &str)], instance: Option<&str>) -> Headers {
-        to_headers(&self.fields(fields, instance))
+        to_headers(&self.with_common_headers(fields, instance))
     }
 
     /// Returns `fields` plus the headers that every response has: the request id, the time, and the Router
     /// instance if it is known.
-    fn fields(&self, fields: &[(&str, &str)], instance: Option<&str>) -> Vec<(String, String)> {
-        let request_id = (REQUEST_ID_HEADER, self.recording.request_id());
+    fn with_common_headers(&self, fields: &[(&str, &str)], instance: Option<&str>) -> Vec<(String, String)> {
+        let request_id = (REQUEST_ID_HEADER, self.recorder.request_id());
         let instance = instance.map(|instance| (ROUTER_INSTANCE_HEADER, instance));
         let now = (time::now_ms() / 1_000).to_string();
         let own = [request_id, (NOW_HEADER, &now)];
@@ -159,7 +159,7 @@ impl Call {
     pub(crate) fn respond_unary(
         &self,
         encoding: Encoding,
-        reply: Reply<PassedResponse>,
+        reply: Reply<ResponseBytes>,
         mut memory: Lease,
     ) -> WholeResponse {
         // The backend has already applied max_response_bytes, from which GetConfiguration is exempt
@@ -167,25 +167,21 @@ impl Call {
         let max_bytes = bytes_limit(TRANSPORT_CEILING_BYTES);
         let parts = reply.result.and_then(|message| match message {
             // The message stays in JavaScript's memory. Only the framing is built here.
-            PassedResponse::Received(message) if encoding == Encoding::Binary => {
-                let (before, after) = server::unary_response_around(message.length() as usize, max_bytes)
-                    .map_err(server::MessageTooLong::out_of_range)?;
-                Ok(vec![
-                    before.into(),
-                    PassedResponse::Received(message),
-                    after.into(),
-                ])
+            ResponseBytes::InJs(message) if encoding == Encoding::Binary => {
+                let (before, after) = server::unary_response_framing(message.length() as usize, max_bytes)
+                    .map_err(server::MessageTooLong::to_out_of_range_status)?;
+                Ok(vec![before.into(), ResponseBytes::InJs(message), after.into()])
             }
             message => {
                 let body = server::unary_response(encoding, &Ok(message.into_bytes()), max_bytes);
-                Ok(vec![PassedResponse::Made(body)])
+                Ok(vec![ResponseBytes::InWasm(body)])
             }
         });
         let instance = reply.router_instance.as_deref();
         match parts {
             Ok(parts) => {
-                let bytes = length_of(&parts);
-                let fields = self.fields(&server::response_headers(encoding), instance);
+                let bytes = total_bytes(&parts);
+                let fields = self.with_common_headers(&server::response_headers(encoding), instance);
                 let mut response = self.respond(Code::Ok, fields, parts);
                 if bytes > UNCOUNTED_BYTES_MAX {
                     memory.resize(bytes as u64);
@@ -206,14 +202,14 @@ impl Call {
     ) -> WholeResponse {
         let trailers = server::trailers_only(status).filter(|_| !self.may_be_translated());
         let mut fields = server::response_headers(encoding).to_vec();
-        let retry_after = self.note_limit(status);
+        let retry_after = self.record_rate_limit(status);
         fields.extend(retry_after.as_deref().map(|seconds| ("retry-after", seconds)));
         let mut parts = Vec::new();
         match &trailers {
             Some(trailers) => fields.extend(trailers.iter()),
             None => parts.push(server::error_response(encoding, status).into()),
         }
-        self.respond(status.code, self.fields(&fields, instance), parts)
+        self.respond(status.code, self.with_common_headers(&fields, instance), parts)
     }
 
     /// Builds a plain HTTP response for a client that does not speak gRPC-Web.
@@ -221,7 +217,7 @@ impl Call {
         let code = Code::from_http_status(http_status);
         WholeResponse {
             http_status,
-            ..self.respond(code, self.fields(fields, None), Vec::new())
+            ..self.respond(code, self.with_common_headers(fields, None), Vec::new())
         }
     }
 
@@ -231,14 +227,9 @@ impl Call {
         self.head.header("cf-ray").is_some() && self.head.header("x-grpc-web").is_none()
     }
 
-    fn respond(
-        &self,
-        code: Code,
-        fields: Vec<(String, String)>,
-        parts: Vec<PassedResponse>,
-    ) -> WholeResponse {
-        self.recording.ended(code);
-        self.recording.sent(length_of(&parts));
+    fn respond(&self, code: Code, fields: Vec<(String, String)>, parts: Vec<ResponseBytes>) -> WholeResponse {
+        self.recorder.record_status(code);
+        self.recorder.record_sent(total_bytes(&parts));
         WholeResponse {
             code,
             http_status: RESPONSE_HTTP_STATUS,
@@ -249,6 +240,6 @@ impl Call {
     }
 }
 
-fn length_of(parts: &[PassedResponse]) -> usize {
-    parts.iter().map(Passed::length).sum()
+fn total_bytes(parts: &[ResponseBytes]) -> usize {
+    parts.iter().map(EncodedBody::length).sum()
 }

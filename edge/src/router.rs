@@ -43,39 +43,39 @@ pub async fn handle_fetch(
     let scope = Rc::new(Context::new(context));
     let platform = WorkerPlatform { env, scope };
     #[cfg(feature = "test-panics")]
-    if let Some(response) = crate::failure::in_worker(&platform, &path).await {
+    if let Some(response) = crate::fault_injection::inject_in_worker(&platform, &path).await {
         return response;
     }
     match method.as_str() {
         "OPTIONS" => preflight(&request, &path),
-        _ if let Some(digest) = Digest::of_path(&path) => {
-            FileRequest::answer(&method, Head::of(request, login), digest, platform).await
+        _ if let Some(digest) = Digest::from_path(&path) => {
+            FileRequest::handle(&method, Head::from_request(request, login), digest, platform).await
         }
-        _ if path == metrics::PATH => metrics::answer(&request, &platform).await,
+        _ if path == metrics::PATH => metrics::handle(&request, &platform).await,
         _ if let Some(command) = path.strip_prefix(operator::PATH_PREFIX) => {
-            operator::answer(command, &request, &platform, login.is_some()).await
+            operator::handle(command, &request, &platform, login.is_some()).await
         }
         "GET" | "HEAD" if !is_rpc_path(&path) => serve_file(request, &platform.env).await,
-        _ => answer_call(&method, Head::of(request, login), path, platform).await,
+        _ => handle_call(&method, Head::from_request(request, login), path, platform).await,
     }
 }
 
-async fn answer_call(method: &str, head: Head, path: String, platform: WorkerPlatform) -> Response {
+async fn handle_call(method: &str, head: Head, path: String, platform: WorkerPlatform) -> Response {
     let (head, body) = match method {
         "GET" if let Some(response) = call_socket::accept(&head, &path, &platform) => return response,
-        "POST" => head.unpack(&path, &platform).await,
+        "POST" => head.extract_head_frame(&path, &platform).await,
         _ => {
             let upload = Upload::new(head.request());
             (head, RequestBody::Upload(upload))
         }
     };
-    Call::new(head, path, platform).answer(body).await
+    Call::new(head, path, platform).handle(body).await
 }
 
 fn preflight(request: &Request, path: &str) -> Response {
     let headers = cors::preflight_headers(header(request, "access-control-request-headers").as_deref());
     let headers = headers.each_ref().map(|(name, value)| match *name {
-        "access-control-allow-methods" if Digest::of_path(path).is_some() => (*name, files::METHODS),
+        "access-control-allow-methods" if Digest::from_path(path).is_some() => (*name, files::METHODS),
         _ => (*name, value.as_ref()),
     });
     plain(cors::PREFLIGHT_HTTP_STATUS, &headers, &[])

@@ -7,7 +7,7 @@ use js_sys::Uint8Array;
 use wasm_bindgen::{JsCast as _, JsValue};
 use worker::{SqlCursor, SqlStorage, SqlStorageValue, Storage};
 
-use crate::bindings::{self, describe};
+use crate::bindings::{self, error_message};
 
 /// The text that the runtime includes in every constraint violation error.
 const CONSTRAINT_FAILED: &str = "constraint failed";
@@ -45,11 +45,11 @@ impl Database {
         has_rows: fn(&SqlCursor) -> bool,
     ) -> Result<Vec<Row>, SqlError> {
         let parameters = to_parameters(parameters);
-        let cursor = self.sql.exec_raw(statement, parameters).map_err(refused)?;
+        let cursor = self.sql.exec_raw(statement, parameters).map_err(to_sql_error)?;
         // Only the cursor's `raw` method catches JavaScript exceptions. With its other methods, a failed
         // statement would make the WebAssembly instance unusable.
         let rows = has_rows(&cursor).then(|| cursor.raw()).into_iter().flatten();
-        let rows = rows.map(|row| to_row(row.map_err(refused)?)).collect();
+        let rows = rows.map(|row| to_row(row.map_err(to_sql_error)?)).collect();
         self.rows_written.update(|sum| sum + cursor.rows_written() as u64);
         rows
     }
@@ -77,7 +77,7 @@ impl Sql for Database {
         match (outcome, finished) {
             (Some(Ok(value)), Ok(())) => Ok(value),
             (Some(Err(error)), _) => Err(error),
-            (Some(Ok(_)) | None, Err(error)) => Err(refused(error).into()),
+            (Some(Ok(_)) | None, Err(error)) => Err(to_sql_error(error).into()),
             (None, Ok(())) => Err(SqlError::Database {
                 message: "the transaction did not run".to_owned(),
             }
@@ -88,7 +88,7 @@ impl Sql for Database {
     fn size_bytes(&self) -> Result<u64, SqlError> {
         // `SqlStorage::database_size` returns a `usize`, which is limited to 4 GiB in WebAssembly.
         let storage: &bindings::Storage = self.storage.as_raw().unchecked_ref();
-        Ok(storage.sql().database_size().map_err(refused)? as u64)
+        Ok(storage.sql().database_size().map_err(to_sql_error)? as u64)
     }
 
     fn rows_written(&self) -> u64 {
@@ -130,8 +130,8 @@ fn to_row(values: Vec<SqlStorageValue>) -> Result<Row, SqlError> {
     values.collect::<Result<_, _>>().map(Row::new)
 }
 
-fn refused(error: impl Into<worker::Error>) -> SqlError {
-    let message = describe(error);
+fn to_sql_error(error: impl Into<worker::Error>) -> SqlError {
+    let message = error_message(error);
     if message.contains(CONSTRAINT_FAILED) {
         SqlError::Constraint { message }
     } else {
@@ -144,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_that_is_not_whole_or_not_exact_is_refused() {
+    fn a_number_that_is_not_whole_or_not_exact_is_rejected() {
         for number in [0.5, f64::NAN, f64::INFINITY, 9_007_199_254_740_992.0] {
             assert!(to_row(vec![SqlStorageValue::Float(number)]).is_err(), "{number}");
         }

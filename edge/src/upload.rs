@@ -14,7 +14,7 @@ use js_sys::Uint8Array;
 use wasm_bindgen::{JsCast as _, JsValue};
 
 use crate::{
-    bindings::{Upload, describe},
+    bindings::{Upload, error_message},
     call::{Call, bytes_limit},
     environment,
     platform::WorkerPlatform,
@@ -25,23 +25,23 @@ use crate::{
 const FRAMING_BYTES: usize = 64;
 /// The length up to which the body of a rejected call is always read and discarded, whatever the call's size
 /// limit.
-const SKIPPED_BYTES_MIN: usize = 64 << 10;
+const DISCARDED_BYTES_MIN: usize = 64 << 10;
 
 /// The body of a call, without its head frame.
 pub(crate) enum RequestBody {
     /// The body of an HTTP request, which may still be arriving.
     Upload(Upload),
     /// A body that has been received in full, such as a WebSocket message.
-    Arrived(Bytes),
+    Buffered(Bytes),
 }
 
 impl RequestBody {
     /// Returns the length in bytes that the request or its first frame declares.
     async fn declared_length(&self, encoding: Encoding) -> Result<Option<f64>, Status> {
         match self {
-            Self::Arrived(bytes) => Ok(Some(bytes.len() as f64)),
+            Self::Buffered(bytes) => Ok(Some(bytes.len() as f64)),
             Self::Upload(upload) => match (upload.length(), encoding) {
-                (None, Encoding::Binary) => Ok(arrived(upload.frame_length().await)?.as_f64()),
+                (None, Encoding::Binary) => Ok(check_read(upload.frame_length().await)?.as_f64()),
                 (length, _) => Ok(length),
             },
         }
@@ -69,8 +69,8 @@ impl RequestBody {
     /// Reads the whole body, or at least its first `bytes` bytes, without charging them to a memory pool.
     pub(crate) async fn read(&self, bytes: usize) -> Result<Vec<u8>, Status> {
         match self {
-            Self::Arrived(all) => Ok(all.to_vec()),
-            Self::Upload(upload) => Ok(arrived(upload.read(bytes).await)?
+            Self::Buffered(all) => Ok(all.to_vec()),
+            Self::Upload(upload) => Ok(check_read(upload.read(bytes).await)?
                 .unchecked_into::<Uint8Array>()
                 .to_vec()),
         }
@@ -94,7 +94,7 @@ impl Call {
         backend: &Backend<WorkerPlatform>,
         context: &CallContext,
     ) -> Result<(Bytes, Lease), Status> {
-        if !self.is_served() {
+        if !self.is_known_rpc() {
             // The backend rejects an unknown path regardless of the message.
             self.discard_body(&body).await;
             return Ok(Default::default());
@@ -103,8 +103,8 @@ impl Call {
         if read.is_err() {
             // A client that has not read the configuration may send up to the transport ceiling, and must
             // still receive OUT_OF_RANGE (API-281).
-            let plausible = self.short_request_bytes().unwrap_or(TRANSPORT_CEILING_BYTES);
-            self.skip(&body, bytes_limit(plausible)).await;
+            let plausible = self.request_bytes_limit().unwrap_or(TRANSPORT_CEILING_BYTES);
+            self.discard_up_to(&body, bytes_limit(plausible)).await;
         }
         read
     }
@@ -113,14 +113,14 @@ impl Call {
     /// might not end until the response starts.
     pub(crate) async fn discard_body(&self, body: &RequestBody) {
         if !self.is_bidirectional() {
-            self.skip(body, self.request_bytes_max()).await;
+            self.discard_up_to(body, self.request_bytes_max()).await;
         }
     }
 
-    async fn skip(&self, body: &RequestBody, max_request_bytes: usize) {
+    async fn discard_up_to(&self, body: &RequestBody, max_request_bytes: usize) {
         if let RequestBody::Upload(upload) = body {
             self.head
-                .skip(upload, skipped_bytes_max(max_request_bytes), &self.platform)
+                .discard_upload(upload, discarded_bytes_max(max_request_bytes), &self.platform)
                 .await;
         }
     }
@@ -138,7 +138,7 @@ impl Call {
             // requests are short.
             let read = async { body.read(body.bytes_max(encoding, max_bytes).await?).await };
             let bytes = backend
-                .wait_for_stranger(max_bytes as u64, read, context)
+                .wait_before_admission(max_bytes as u64, read, context)
                 .await??;
             (bytes.into(), Lease::default())
         } else {
@@ -148,30 +148,30 @@ impl Call {
                     let read = async |bytes| next_piece(upload, bytes).await;
                     backend.receive_request(bytes_max, read, context).await?
                 }
-                RequestBody::Arrived(bytes) => (
+                RequestBody::Buffered(bytes) => (
                     bytes.clone(),
                     backend.acquire_for_request(bytes.len() as u64, context).await?,
                 ),
             }
         };
-        self.recording.request_bytes.add(bytes.len());
+        self.recorder.request_bytes.add(bytes.len());
         let mut reader = UnaryRequest::new(encoding, max_bytes);
         reader.push(bytes);
         Ok((reader.finish()?, memory))
     }
 
-    fn short_request_bytes(&self) -> Option<u64> {
-        Backend::<WorkerPlatform>::short_request_bytes(&self.path)
+    fn request_bytes_limit(&self) -> Option<u64> {
+        Backend::<WorkerPlatform>::request_bytes_limit(&self.path)
     }
 
     /// Returns the maximum size of this call's request message, or 0 if the call cannot be served.
     fn request_bytes_max(&self) -> usize {
         let settings = environment::settings(&self.platform.env)
             .ok()
-            .filter(|_| self.is_served());
+            .filter(|_| self.is_known_rpc());
         let published = settings.map_or(0, |settings| settings.backend.limits.max_request_bytes);
         bytes_limit(
-            self.short_request_bytes()
+            self.request_bytes_limit()
                 .map_or(published, |own| own.min(published)),
         )
     }
@@ -179,12 +179,12 @@ impl Call {
 
 /// Returns the next 1 to `bytes_max` bytes of `upload`, or an empty buffer at the end of the body.
 pub(crate) async fn next_piece(upload: &Upload, bytes_max: usize) -> Result<Bytes, Status> {
-    let piece = arrived(upload.next(bytes_max).await)?;
+    let piece = check_read(upload.next(bytes_max).await)?;
     Ok(piece.unchecked_into::<Uint8Array>().to_vec().into())
 }
 
 /// Converts a read that failed or timed out to an error status.
-fn arrived(read: Result<JsValue, JsValue>) -> Result<JsValue, Status> {
+fn check_read(read: Result<JsValue, JsValue>) -> Result<JsValue, Status> {
     match read {
         Ok(value) if value.is_undefined() => {
             Err(Status::deadline_exceeded("the request did not arrive in time"))
@@ -192,7 +192,7 @@ fn arrived(read: Result<JsValue, JsValue>) -> Result<JsValue, Status> {
         Ok(value) => Ok(value),
         Err(error) => Err(Status::cancelled(format!(
             "the request did not arrive: {}",
-            describe(error)
+            error_message(error)
         ))),
     }
 }
@@ -203,8 +203,8 @@ fn body_bytes_max(max_request_bytes: usize) -> usize {
     max_request_bytes.div_ceil(3) * 4 + FRAMING_BYTES
 }
 
-fn skipped_bytes_max(max_request_bytes: usize) -> usize {
-    body_bytes_max(max_request_bytes).max(SKIPPED_BYTES_MIN)
+fn discarded_bytes_max(max_request_bytes: usize) -> usize {
+    body_bytes_max(max_request_bytes).max(DISCARDED_BYTES_MIN)
 }
 
 #[cfg(test)]

@@ -11,18 +11,18 @@ import { AgentObject } from "@conclave/client/cloudflare";
 const MARGIN_MS = 2_000;
 
 /** Returns a bid's amount, or 0 for any other post. A bid has only one part, since a second could add a condition. */
-function amountOf({ content }) {
+function bidAmount({ content }) {
   const { body, text } = readContent(content);
   return body.length === 1 ? Number(/^Bid (\d{1,9})$/.exec(text)?.[1] ?? 0) : 0;
 }
 
-const listOf = (bids) => [...new Set(bids.map(({ from }) => from))].join(", ");
+const formatBids = (bids) => [...new Set(bids.map(({ from }) => from))].join(", ");
 
 /** Returns the bids among `posts`, excluding late bids and bids from retired devices. A bid's `time` may be missing. */
-async function bidsOf(endpoint, { address, closesAt }, posts) {
+async function collectValidBids(endpoint, { address, closesAt }, posts) {
   const bids = [];
   for await (const post of posts) {
-    const amount = amountOf(post);
+    const amount = bidAmount(post);
     if (amount === 0) continue;
     const [time] = await endpoint.receivedAt(address, [post.hash]);
     if (time > closesAt) continue;
@@ -36,17 +36,18 @@ async function bidsOf(endpoint, { address, closesAt }, posts) {
  * Returns the text of the result, which also lists any bidders whose bids could not be counted. The highest bid wins,
  * and ties go to the earlier bid.
  */
-function resultOf(certified, awaited) {
+function formatResult(certified, awaited) {
   const { dated = [], undated = [] } = Object.groupBy(certified, ({ time }) => (time ? "dated" : "undated"));
   const [best] = dated.sort((one, other) => other.amount - one.amount || one.time - other.time);
   const sentences = [best ? `Sold to ${best.from} for ${best.amount}.` : "Not sold."];
-  if (awaited.length > 0) sentences.push(`Not certified in time: a bid from ${listOf(awaited)}.`);
-  if (undated.length > 0) sentences.push(`Not counted, because its time is unknown: a bid from ${listOf(undated)}.`);
+  if (awaited.length > 0) sentences.push(`Not certified in time: a bid from ${formatBids(awaited)}.`);
+  if (undated.length > 0)
+    sentences.push(`Not counted, because its time is unknown: a bid from ${formatBids(undated)}.`);
   return sentences.join(" ");
 }
 
 /** Posts at most once per key, because a timer can fire twice. Does not wait for the other members. */
-async function say(endpoint, address, key, text) {
+async function postOnce(endpoint, address, key, text) {
   if (await endpoint.findSent(address, key)) return;
   let after = null;
   for await (const { hash } of endpoint.history(address)) after = hash;
@@ -56,7 +57,7 @@ async function say(endpoint, address, key, text) {
 
 export class Auctioneer extends AgentObject {
   /** Starts the auction. `address` is the group of this agent and the bidders. Times are in Unix milliseconds. */
-  async begin({ address, closesAt, graceEndsAt }) {
+  async startAuction({ address, closesAt, graceEndsAt }) {
     this.ctx.storage.kv.put("terms", { address, closesAt, graceEndsAt });
     await this.setTimer("close", closesAt + MARGIN_MS);
     // Accept the conversation, because strangers could otherwise delay it.
@@ -68,21 +69,22 @@ export class Auctioneer extends AgentObject {
     const { address, graceEndsAt } = terms;
     if (await endpoint.findSent(address, "result")) return;
     const isGraceOver = Date.now() >= graceEndsAt;
-    const announced = await bidsOf(endpoint, terms, await catchUp(address));
+    const announced = await collectValidBids(endpoint, terms, await catchUp(address));
     // Read the history second, so that a bid that is certified in the meantime is not missed.
-    const certified = await bidsOf(endpoint, terms, endpoint.history(address));
+    const certified = await collectValidBids(endpoint, terms, endpoint.history(address));
     const awaited = announced.filter(({ hash }) => !certified.some((bid) => bid.hash === hash));
-    if (awaited.length === 0 || isGraceOver) return say(endpoint, address, "result", resultOf(certified, awaited));
+    if (awaited.length === 0 || isGraceOver)
+      return postOnce(endpoint, address, "result", formatResult(certified, awaited));
 
     const end = new Date(graceEndsAt).toUTCString();
-    const call = `Closed. A bid from ${listOf(awaited)} is not certified. Everyone, please come online by ${end}.`;
-    await say(endpoint, address, "grace", call);
+    const call = `Closed. A bid from ${formatBids(awaited)} is not certified. Everyone, please come online by ${end}.`;
+    await postOnce(endpoint, address, "grace", call);
     await this.setTimer(name, graceEndsAt);
   }
 
   /** Sets the timer again, because a bid certified after the deadline may be the last one the result is waiting for. */
   async onMessage(message) {
     const terms = this.ctx.storage.kv.get("terms");
-    if (terms && amountOf(message) > 0) await this.setTimer("close", terms.closesAt + MARGIN_MS);
+    if (terms && bidAmount(message) > 0) await this.setTimer("close", terms.closesAt + MARGIN_MS);
   }
 }

@@ -16,7 +16,7 @@ if (url === undefined || journal === undefined || topics.length === 0) {
 }
 
 /** A journal line. Sequence ids are strings, because JSON numbers could lose precision. */
-interface Line {
+interface JournalLine {
   readonly topic: string;
   readonly sequenceId: string;
   readonly kind: string;
@@ -24,7 +24,7 @@ interface Line {
 }
 
 /** Returns the last sequence id that the journal records for each topic. */
-async function positions(path: string): Promise<Map<string, bigint>> {
+async function readPositions(path: string): Promise<Map<string, bigint>> {
   const text = await readFile(path, "utf8").catch((error) => {
     if (error.code !== "ENOENT") stderr.write(`cannot read the journal: ${error.message}\n`);
     return "";
@@ -32,7 +32,7 @@ async function positions(path: string): Promise<Map<string, bigint>> {
   const lines = text
     .split("\n")
     .filter((line) => line !== "")
-    .map((line) => JSON.parse(line) as Line);
+    .map((line) => JSON.parse(line) as JournalLine);
   return new Map(lines.map(({ topic, sequenceId }) => [topic, BigInt(sequenceId)]));
 }
 
@@ -41,12 +41,12 @@ process.once("SIGINT", () => stop.abort());
 process.once("SIGTERM", () => stop.abort());
 
 try {
-  const known = await positions(journal);
+  const known = await readPositions(journal);
   const backend = await Backend.connect({ url });
   const cursors: TopicCursor[] = topics.map((topic) => ({ topic, after: known.get(topic) ?? 0n }));
   console.log(`following ${topics.length} topics of ${backend.configuration.identifier}`);
   for await (const { meta, envelope } of backend.subscribe(cursors, { signal: stop.signal })) {
-    const line: Line = {
+    const line: JournalLine = {
       topic: meta.topic,
       sequenceId: String(meta.sequenceId),
       kind: envelope?.kind ?? "unknown",

@@ -1,7 +1,7 @@
 // Publishes and reads envelopes within the deployment's limits. The SDKs cannot discover those limits, so each request
 // is split to fit.
 import { Code, MESSAGE_BYTES_MAX, Status } from "./grpc.ts";
-import type { Link } from "./link.ts";
+import type { GrpcWebClient } from "./grpc_web_client.ts";
 import { backendType, decode, encode, type Message } from "./schema.ts";
 
 /** A kind byte and an identifier, in hexadecimal. */
@@ -11,7 +11,7 @@ export type Topic = string;
 export type Position = readonly [Topic, bigint];
 
 /** An envelope that the deployment has stored. */
-export interface Stored {
+export interface StoredEnvelope {
   readonly topic: Topic;
   readonly id: bigint;
   readonly createdNs: bigint;
@@ -39,7 +39,7 @@ export interface Limits {
 const OVERHEAD_BYTES = 128;
 
 /** Status codes that are not retried, because a reopened stream would fail in the same way. */
-const REFUSALS: readonly number[] = [
+const NON_RETRYABLE_CODES: readonly number[] = [
   Code.invalidArgument,
   Code.permissionDenied,
   Code.outOfRange,
@@ -65,11 +65,11 @@ export const topics = {
 
 /** A client for the deployment, scoped to a single call from an SDK. */
 export class Backend {
-  readonly #link: Link;
+  readonly #client: GrpcWebClient;
   readonly #limits: Limits;
 
-  constructor(link: Link, limits: Limits) {
-    this.#link = link;
+  constructor(client: GrpcWebClient, limits: Limits) {
+    this.#client = client;
     this.#limits = limits;
   }
 
@@ -79,18 +79,18 @@ export class Backend {
    */
   async publish(envelopes: readonly Message[]): Promise<void> {
     for (const entries of this.#split(envelopes, "Envelope", "maxPublishTopics")) {
-      await this.#link.call("PublishService/Publish", { entries });
+      await this.#client.call("PublishService/Publish", { entries });
     }
   }
 
   /** Yields up to `count` envelopes after the positions, in order within each topic. */
-  async *read(positions: readonly Position[], count = Infinity): AsyncGenerator<Stored> {
+  async *read(positions: readonly Position[], count = Infinity): AsyncGenerator<StoredEnvelope> {
     let pageSize = this.#limits.maxQueryLimit;
     for (const cursors of this.#splitPositions(positions, "maxQueryTopics")) {
       for (let hasMore = true; hasMore && count > 0; ) {
         const limit = Math.min(pageSize, count);
         const request = { entries: [...cursors].map(toWire), limit };
-        const page = await this.#link.call("QueryService/Query", request).catch(unlessTooLarge(limit));
+        const page = await this.#client.call("QueryService/Query", request).catch(ignoreIfTooLarge(limit));
         if (page === undefined) {
           pageSize = Math.ceil(limit / 2);
           continue;
@@ -106,12 +106,14 @@ export class Backend {
   }
 
   /** Returns the newest envelope of each topic, in the order of `asked`, or `undefined` for an empty topic. */
-  async newest(asked: readonly Topic[], includeFullEnvelope: boolean): Promise<(Stored | undefined)[]> {
-    const found = new Map<Topic, Stored>();
+  async newest(asked: readonly Topic[], includeFullEnvelope: boolean): Promise<(StoredEnvelope | undefined)[]> {
+    const found = new Map<Topic, StoredEnvelope>();
     const size = new ResponseSize();
     const ask = async (entries: Message[]): Promise<void> => {
       const request = { entries, includeFullEnvelope };
-      const response = await this.#link.call("QueryService/QueryNewest", request).catch(unlessTooLarge(entries.length));
+      const response = await this.#client
+        .call("QueryService/QueryNewest", request)
+        .catch(ignoreIfTooLarge(entries.length));
       if (response === undefined) {
         await ask(entries.slice(0, entries.length >> 1));
         await ask(entries.slice(entries.length >> 1));
@@ -128,9 +130,9 @@ export class Backend {
    * rejects the stream. A dropped stream is reopened from the last delivery, because the SDK would wait a minute before
    * reconnecting.
    */
-  follow(positions: readonly Position[], deliver: (stored: Stored) => Promise<void>): Promise<never> {
-    const followSome = async (cursors: Map<Topic, bigint>): Promise<never> => {
-      const open = this.#link.streamer("SubscriptionService/SubscribeStatic");
+  follow(positions: readonly Position[], deliver: (stored: StoredEnvelope) => Promise<void>): Promise<never> {
+    const followBatch = async (cursors: Map<Topic, bigint>): Promise<never> => {
+      const open = this.#client.streamOpener("SubscriptionService/SubscribeStatic");
       for (let failures = 1; ; failures += 1) {
         try {
           for await (const { messages } of open({ entries: [...cursors].map(toWire) })) {
@@ -142,30 +144,30 @@ export class Backend {
           }
           throw new Status(Code.unavailable, "the deployment ended the stream");
         } catch (error) {
-          if (!(error instanceof Status) || REFUSALS.includes(error.code)) throw error;
-          await this.#link.pause(failures, error);
+          if (!(error instanceof Status) || NON_RETRYABLE_CODES.includes(error.code)) throw error;
+          await this.#client.backOff(failures, error);
         }
       }
     };
     // A client without groups subscribes to no topics. An empty race never settles, which keeps its stream open.
-    return Promise.race(this.#splitPositions(positions, "maxStaticTopics").map(followSome));
+    return Promise.race(this.#splitPositions(positions, "maxStaticTopics").map(followBatch));
   }
 
   /** Returns an `Inbox` for each `Lookup`. */
-  inboxes(lookups: readonly Message[]): Promise<Message[]> {
-    return this.#askEach("GetInboxIds", this.#split(lookups, "Lookups.Lookup", "maxLookupIdentifiers"));
+  lookUpInboxes(lookups: readonly Message[]): Promise<Message[]> {
+    return this.#callInBatches("GetInboxIds", this.#split(lookups, "Lookups.Lookup", "maxLookupIdentifiers"));
   }
 
   /** Returns a verdict for each `Signature`. */
   verify(signatures: readonly Message[]): Promise<Message[]> {
     const parts = this.#split(signatures, "Signatures.Signature", "maxScwSignatures");
-    return this.#askEach("VerifySmartContractWalletSignatures", parts);
+    return this.#callInBatches("VerifySmartContractWalletSignatures", parts);
   }
 
-  async #askEach(method: string, parts: Message[][]): Promise<Message[]> {
+  async #callInBatches(method: string, parts: Message[][]): Promise<Message[]> {
     const results = [];
     for (const entries of parts)
-      results.push((await this.#link.call(`IdentityService/${method}`, { entries })).results);
+      results.push((await this.#client.call(`IdentityService/${method}`, { entries })).results);
     return results.flat();
   }
 
@@ -203,7 +205,7 @@ export class ResponseSize {
   #bytes = 0;
 
   /** Counts and returns `stored`. Throws OUT_OF_RANGE if the response is now too large. */
-  add(stored: Stored): Stored {
+  add(stored: StoredEnvelope): StoredEnvelope {
     this.#bytes += stored.bytes;
     if (this.#bytes > MESSAGE_BYTES_MAX)
       throw new Status(Code.outOfRange, "the response is too large; request less data");
@@ -215,7 +217,7 @@ export class ResponseSize {
  * Creates a `catch` handler that returns `undefined` if the response was too large and requesting fewer than `count`
  * entries may help.
  */
-const unlessTooLarge = (count: number) => (error: unknown) => {
+const ignoreIfTooLarge = (count: number) => (error: unknown) => {
   if (error instanceof Status && error.code === Code.outOfRange && count > 1) return undefined;
   throw error;
 };
@@ -224,7 +226,7 @@ const toWire = ([topic, id]: Position) => ({ topic: { topic: Buffer.from(topic, 
 
 const ENVELOPE = backendType("Envelope");
 
-const fromWire = ({ meta, envelope }: Message): Stored => ({
+const fromWire = ({ meta, envelope }: Message): StoredEnvelope => ({
   topic: Buffer.from(meta.topic.topic).toString("hex"),
   id: meta.cursor.id,
   createdNs: meta.serverNs,

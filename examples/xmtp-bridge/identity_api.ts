@@ -9,7 +9,7 @@ export const identityApi: Service = {
 
   // This call has no paging, and a partial log could hide a revocation, so it either returns complete logs or fails.
   async GetIdentityUpdates({ queries }, backend) {
-    const positions: Position[] = queries.map(({ inboxId, idCursor }: Message) => [topicOf(inboxId), idCursor]);
+    const positions: Position[] = queries.map(({ inboxId, idCursor }: Message) => [inboxTopic(inboxId), idCursor]);
     const logs = Map.groupBy(await Array.fromAsync(backend.read(positions)), ({ topic }) => topic);
     const size = new ResponseSize();
     return {
@@ -23,12 +23,12 @@ export const identityApi: Service = {
     };
   },
 
-  GetInboxIds: async ({ entries }, backend) => ({ results: await backend.inboxes(entries) }),
+  GetInboxIds: async ({ entries }, backend) => ({ results: await backend.lookUpInboxes(entries) }),
 
   VerifySmartContractWalletSignatures: async ({ entries }, backend) => ({ results: await backend.verify(entries) }),
 };
 
-function topicOf(inboxId: string) {
+function inboxTopic(inboxId: string) {
   if (!/^[\da-f]{64}$/i.test(inboxId)) throw new Status(Code.invalidArgument, "an inbox id must be 64 hex digits");
   return topics.identityUpdates(Buffer.from(inboxId, "hex"));
 }

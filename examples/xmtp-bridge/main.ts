@@ -1,14 +1,14 @@
 // Serves the API that XMTP's released SDKs expect, in front of a deployment. See docs/xmtp.md.
 //
-// A call passes through server.ts, then mls_api.ts or identity_api.ts, then backend.ts and link.ts. The bridge stores
+// A call passes through server.ts, then mls_api.ts or identity_api.ts, then backend.ts and grpc_web_client.ts. The bridge stores
 // nothing.
 import { once } from "node:events";
 import { type AddressInfo, isIPv6, type Server } from "node:net";
 import { parseArgs } from "node:util";
 import { Backend, type Limits } from "./backend.ts";
 import { identityApi } from "./identity_api.ts";
-import { Link } from "./link.ts";
-import { Memory } from "./memory.ts";
+import { GrpcWebClient } from "./grpc_web_client.ts";
+import { MemoryBudget } from "./memory.ts";
 import { mlsApi } from "./mls_api.ts";
 import { Servers } from "./server.ts";
 
@@ -34,7 +34,7 @@ try {
   const limits = await readLimits(url);
   const { grpc, web } = new Servers({
     services: { "xmtp.mls.api.v1.MlsApi": mlsApi, "xmtp.identity.api.v1.IdentityApi": identityApi },
-    backendFor: (caller) => new Backend(new Link(url, caller), limits),
+    backendFor: (caller) => new Backend(new GrpcWebClient(url, caller), limits),
     memoryBytes,
     isBehindProxy: values["behind-proxy"],
   });
@@ -47,7 +47,11 @@ try {
 
 async function readLimits(url: string): Promise<Limits> {
   const signal = AbortSignal.timeout(60_000);
-  const link = new Link(url, { headers: {}, loan: new Memory(2 ** 20).lend("127.0.0.1", signal), signal });
+  const link = new GrpcWebClient(url, {
+    headers: {},
+    lease: new MemoryBudget(2 ** 20).openLease("127.0.0.1", signal),
+    signal,
+  });
   const { auth, limits } = await link.call("ConfigurationService/GetConfiguration", {});
   // Giving the bridge its own credential would open the deployment to anyone who can reach the bridge.
   if (auth?.enabled) throw new Error("the deployment requires credentials, which the released SDKs do not send");

@@ -6,33 +6,33 @@ import { Code, Status } from "./grpc.ts";
  * A memory budget that is lent out per network. A network can never borrow more in total than would remain free, so it
  * gets at most half.
  */
-export class Memory {
+export class MemoryBudget {
   #free: number;
-  readonly #lent = new Map<string, number>();
+  readonly #leased = new Map<string, number>();
 
   constructor(bytes: number) {
     this.#free = bytes;
   }
 
   /** Opens a loan for the network of `address`. It is repaid when `ended` aborts. */
-  lend(address: string, ended: AbortSignal): Loan {
-    const network = networkOf(address);
-    return new Loan((bytes) => this.#change(network, bytes), ended);
+  openLease(address: string, ended: AbortSignal): MemoryLease {
+    const network = networkPrefix(address);
+    return new MemoryLease((bytes) => this.#change(network, bytes), ended);
   }
 
   #change(network: string, bytes: number): void {
-    const lent = (this.#lent.get(network) ?? 0) + bytes;
+    const lent = (this.#leased.get(network) ?? 0) + bytes;
     if (bytes > 0 && lent > this.#free - bytes) {
       throw new Status(Code.resourceExhausted, "this address has used up its quota of the bridge's memory");
     }
     this.#free -= bytes;
-    if (lent === 0) this.#lent.delete(network);
-    else this.#lent.set(network, lent);
+    if (lent === 0) this.#leased.delete(network);
+    else this.#leased.set(network, lent);
   }
 }
 
 /** The memory borrowed by one connection, call or stream. */
-export class Loan {
+export class MemoryLease {
   readonly #change: (bytes: number) => void;
   readonly #ended: AbortSignal;
   #bytes = 0;
@@ -40,24 +40,24 @@ export class Loan {
   constructor(change: (bytes: number) => void, ended: AbortSignal) {
     this.#change = change;
     this.#ended = ended;
-    ended.addEventListener("abort", () => this.repay(), { once: true });
+    ended.addEventListener("abort", () => this.release(), { once: true });
   }
 
   /** Borrows `bytes` more. Throws RESOURCE_EXHAUSTED if that would exceed the network's share. */
-  take(bytes: number): void {
+  reserve(bytes: number): void {
     this.#ended.throwIfAborted();
     this.#change(bytes);
     this.#bytes += bytes;
   }
 
-  repay(): void {
+  release(): void {
     this.#change(-this.#bytes);
     this.#bytes = 0;
   }
 
   /** Opens a second loan for the same call, which can be repaid earlier. */
-  another(): Loan {
-    return new Loan(this.#change, this.#ended);
+  openSiblingLease(): MemoryLease {
+    return new MemoryLease(this.#change, this.#ended);
   }
 }
 
@@ -65,7 +65,7 @@ export class Loan {
  * Returns the network of an address: the whole of an IPv4 address, or the first 48 bits of an IPv6 address, because one
  * customer often owns an entire /48.
  */
-export function networkOf(address: string): string {
+export function networkPrefix(address: string): string {
   const plain = address.replace(/^::ffff:(?=\d+\.)/i, "");
   if (isIPv4(plain)) return plain;
   const [head = [], tail = []] = address.split("::").map((half) => half.split(":").filter((group) => group !== ""));

@@ -1,6 +1,6 @@
 // Translates the calls for messages, Welcomes, key packages and commit logs. Their fields are defined in
 // proto/mls.proto.
-import { type Backend, type Stored, type Topic, topics } from "./backend.ts";
+import { type Backend, type StoredEnvelope, type Topic, topics } from "./backend.ts";
 import { Code, MESSAGE_BYTES_MAX, Status } from "./grpc.ts";
 import type { Message } from "./schema.ts";
 import type { Service } from "./server.ts";
@@ -23,7 +23,7 @@ export const mlsApi: Service = {
 
   async QueryGroupMessages({ identifier, paging }, backend) {
     const page = await readPage(backend, topics.groupMessages(identifier), paging);
-    return { messages: page.envelopes.map(toGroup), paging: page.paging };
+    return { messages: page.envelopes.map(toGroupMessage), paging: page.paging };
   },
 
   async QueryWelcomeMessages({ identifier, paging }, backend) {
@@ -51,15 +51,15 @@ export const mlsApi: Service = {
 
   async GetNewestGroupMessage({ identifiers, includeContent }, backend) {
     const newest = await backend.newest(identifiers.map(topics.groupMessages), includeContent);
-    return { results: newest.map((stored) => ({ message: stored && toGroup(stored) })) };
+    return { results: newest.map((stored) => ({ message: stored && toGroupMessage(stored) })) };
   },
 
   // The deployment's keepalives are dropped, because an empty frame would reach the app as an error.
   SubscribeGroupMessages: ({ filters }, backend, send) =>
-    backend.follow(positionsOf(filters, topics.groupMessages), (stored) => send(toGroup(stored))),
+    backend.follow(toPositions(filters, topics.groupMessages), (stored) => send(toGroupMessage(stored))),
 
   SubscribeWelcomeMessages: ({ filters }, backend, send) =>
-    backend.follow(positionsOf(filters, topics.welcomes), (stored) => send(toWelcome(stored))),
+    backend.follow(toPositions(filters, topics.welcomes), (stored) => send(toWelcome(stored))),
 };
 
 /**
@@ -69,7 +69,7 @@ export const mlsApi: Service = {
 async function readPage(backend: Backend, topic: Topic, asked: Message, bytesMax = MESSAGE_BYTES_MAX) {
   const { direction = 0, idCursor = 0n } = asked ?? {};
   const limit = Math.min(asked?.limit || PAGE_MAX, PAGE_MAX);
-  const envelopes: Stored[] = [];
+  const envelopes: StoredEnvelope[] = [];
   if (direction === ASCENDING) {
     for await (const stored of backend.read([[topic, idCursor]], limit)) {
       bytesMax -= stored.bytes;
@@ -83,14 +83,14 @@ async function readPage(backend: Backend, topic: Topic, asked: Message, bytesMax
   return { envelopes, paging: { direction, limit, idCursor: envelopes[limit - 1]?.id ?? 0n } };
 }
 
-const positionsOf = (filters: Message[], topicOf: (identifier: Uint8Array) => Topic) =>
+const toPositions = (filters: Message[], topicOf: (identifier: Uint8Array) => Topic) =>
   filters.map(({ identifier, idCursor }) => [topicOf(identifier), idCursor] as const);
 
-const toGroup = ({ topic, id, createdNs, isCommit, envelope }: Stored) => ({
+const toGroupMessage = ({ topic, id, createdNs, isCommit, envelope }: StoredEnvelope) => ({
   v1: { id, createdNs, groupId: Buffer.from(topic, "hex").subarray(1), isCommit, ...envelope.groupMessage },
 });
 
-function toWelcome({ id, createdNs, envelope: { welcome } }: Stored) {
+function toWelcome({ id, createdNs, envelope: { welcome } }: StoredEnvelope) {
   const version = welcome.v1 ? "v1" : "pointer";
   return { [version]: { id, createdNs, ...welcome[version] } };
 }

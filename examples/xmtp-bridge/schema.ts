@@ -12,7 +12,7 @@ const root = protobuf.loadSync(files).resolveAll();
 export const backendType = (name: string) => root.lookupType(`xmtp.backend.v1.${name}`);
 
 /** Returns the types of a method such as `/xmtp.mls.api.v1.MlsApi/FetchKeyPackages`. Throws if it is not defined. */
-export function methodAt(methodPath: string) {
+export function lookUpMethod(methodPath: string) {
   const method = root.lookup(methodPath.replaceAll("/", "."));
   if (!(method instanceof protobuf.Method)) throw new Error(`no .proto file defines ${methodPath}`);
   return { input: method.resolvedRequestType!, output: method.resolvedResponseType!, isStream: method.responseStream };

@@ -6,9 +6,9 @@ import { isIP, type Server, type Socket } from "node:net";
 import type { EventEmitter, Writable } from "node:stream";
 import type { Backend } from "./backend.ts";
 import { Code, Flag, frame, readFrames, Status } from "./grpc.ts";
-import { type Caller, RETRY_TIMEOUT_MS } from "./link.ts";
-import { type Loan, Memory } from "./memory.ts";
-import { countFields, decode, encode, type Message, methodAt } from "./schema.ts";
+import { type Caller, RETRY_TIMEOUT_MS } from "./grpc_web_client.ts";
+import { type MemoryLease, MemoryBudget } from "./memory.ts";
+import { countFields, decode, encode, type Message, lookUpMethod } from "./schema.ts";
 
 /** The methods of one API. A unary method returns its response, unless that is empty. A streaming one calls `send`. */
 export type Service = Record<
@@ -48,23 +48,23 @@ const CORS = {
   "access-control-max-age": "7200",
 };
 
-/** The two servers of the bridge. They share one {@link Memory}. */
+/** The two servers of the bridge. They share one {@link MemoryBudget}. */
 export class Servers {
   // Node counts unsent responses against `maxSessionMemory`, whose default of 10 MB is less than one full page.
   readonly grpc: Server = http2.createServer({ maxSessionMemory: 256, settings: { maxConcurrentStreams: 1_000 } });
   readonly web: Server = http.createServer();
   readonly #settings: Settings;
-  readonly #memory: Memory;
+  readonly #memory: MemoryBudget;
   readonly #routes;
 
   constructor(settings: Settings) {
     this.#settings = settings;
-    this.#memory = new Memory(settings.memoryBytes);
+    this.#memory = new MemoryBudget(settings.memoryBytes);
     this.#routes = new Map(
       Object.entries(settings.services).flatMap(([service, methods]) =>
         Object.entries(methods).map(([name, translate]) => {
           const path: string = `/${service}/${name}`;
-          return [path, { ...methodAt(path), translate }];
+          return [path, { ...lookUpMethod(path), translate }];
         }),
       ),
     );
@@ -78,7 +78,7 @@ export class Servers {
     // An idle stream sends nothing, so only TCP can notice that its caller has vanished.
     socket.setKeepAlive(true, 30_000);
     try {
-      this.#memory.lend(addressOf(socket), whenClosed(socket)).take(BASE_BYTES);
+      this.#memory.openLease(remoteAddress(socket), closeSignal(socket)).reserve(BASE_BYTES);
     } catch {
       // Expected: this connection would exceed the memory limit.
       socket.destroy();
@@ -86,41 +86,41 @@ export class Servers {
   }
 
   async #serve(request: Request, response: Response): Promise<void> {
-    const signal = whenClosed(response);
+    const signal = closeSignal(response);
     const deadline = setTimeout(() => response.destroy(), CALL_MS_MAX);
     signal.addEventListener("abort", () => clearTimeout(deadline));
     const isWeb = response instanceof http.ServerResponse;
     const protocol = isWeb ? "application/grpc-web" : "application/grpc";
-    if (request.method === "OPTIONS") return void head(response, 204, CORS).end();
+    if (request.method === "OPTIONS") return void writeHead(response, 204, CORS).end();
     if (request.method !== "POST" || request.headers["content-type"]?.replace(/\+proto$/, "") !== protocol) {
-      return void head(response, 415, CORS).end(`This port serves only ${protocol}.\n`);
+      return void writeHead(response, 415, CORS).end(`This port serves only ${protocol}.\n`);
     }
     const headers = { "content-type": `${protocol}+proto`, ...(isWeb && CORS) };
     const route = this.#routes.get(request.url ?? "");
     if (route === undefined) {
       // Send the status in the headers, so that an SDK falls back instead of treating an unknown stream as open.
-      const refusal = {
+      const rejection = {
         ...headers,
-        ...trailersOf(new Status(Code.unimplemented, "the bridge does not support this method")),
+        ...toTrailers(new Status(Code.unimplemented, "the bridge does not support this method")),
       };
       request.resume();
-      if (isWeb) response.writeHead(200, refusal).end();
-      else if (!response.stream.destroyed) response.stream.respond(refusal, { endStream: true });
+      if (isWeb) response.writeHead(200, rejection).end();
+      else if (!response.stream.destroyed) response.stream.respond(rejection, { endStream: true });
       return;
     }
     // The SDK waits for a stream's headers, so send them even if there is no message yet.
-    head(response, 200, headers);
+    writeHead(response, 200, headers);
     if (isWeb) response.flushHeaders();
 
     let status = new Status(Code.ok, "");
     try {
-      const caller = this.#callerOf(request, signal);
-      const input = await readRequest(request, route.input, caller.loan);
+      const caller = this.#identifyCaller(request, signal);
+      const input = await readRequest(request, route.input, caller.lease);
       if (route.isStream) clearTimeout(deadline);
       const send = (message: Message) => write(response, encode(route.output, message));
       const output = await route.translate(input, this.#settings.backendFor(caller), send);
       const encoded = encode(route.output, output ?? {});
-      caller.loan.take(encoded.length);
+      caller.lease.reserve(encoded.length);
       await write(response, encoded);
     } catch (error) {
       if (signal.aborted) return;
@@ -131,17 +131,17 @@ export class Servers {
     if (!signal.aborted) finish(response, status);
   }
 
-  #callerOf({ socket, headers, httpVersion }: Request, signal: AbortSignal): Caller {
+  #identifyCaller({ socket, headers, httpVersion }: Request, signal: AbortSignal): Caller {
     const forwarded = this.#settings.isBehindProxy ? forwardedAddress(`${headers["x-forwarded-for"]}`) : undefined;
-    const address = forwarded ?? addressOf(socket);
-    const loan = this.#memory.lend(address, signal);
-    loan.take(BASE_BYTES);
+    const address = forwarded ?? remoteAddress(socket);
+    const lease = this.#memory.openLease(address, signal);
+    lease.reserve(BASE_BYTES);
     const passedOn: Record<string, string> = headers.origin === undefined ? {} : { origin: headers.origin };
     // A bare `proxy_pass` in nginx adds no headers, so only its use of HTTP/1.0 gives it away.
     const isProxied = httpVersion === "1.0" || Object.keys(headers).some((name) => PROXY_HEADER.test(name));
     // A deployment that is not open serves only local callers, and rejects any call with this header.
     if (isProxied || !LOOPBACK.test(address)) passedOn["x-forwarded-for"] = address;
-    return { headers: passedOn, loan, signal };
+    return { headers: passedOn, lease, signal };
   }
 }
 
@@ -152,9 +152,9 @@ function forwardedAddress(list: string): string | undefined {
 }
 
 /** A socket that has already closed has no address. */
-const addressOf = (socket: Socket) => socket.remoteAddress ?? "0.0.0.0";
+const remoteAddress = (socket: Socket) => socket.remoteAddress ?? "0.0.0.0";
 
-function whenClosed(source: EventEmitter): AbortSignal {
+function closeSignal(source: EventEmitter): AbortSignal {
   const closed = new AbortController();
   source.once("close", () => closed.abort());
   // Each of a call's requests to the deployment adds a listener.
@@ -162,14 +162,14 @@ function whenClosed(source: EventEmitter): AbortSignal {
   return closed.signal;
 }
 
-async function readRequest(request: Request, type: Parameters<typeof decode>[0], loan: Loan): Promise<Message> {
+async function readRequest(request: Request, type: Parameters<typeof decode>[0], lease: MemoryLease): Promise<Message> {
   const chunks = request.iterator({ destroyOnReturn: false });
   try {
-    for await (const { flag, body } of readFrames(chunks, (bytes) => loan.take(bytes))) {
+    for await (const { flag, body } of readFrames(chunks, (bytes) => lease.reserve(bytes))) {
       if (flag !== Flag.message) throw new Status(Code.unimplemented, "the bridge does not support compression");
       const entries = countFields(body);
       if (entries > ENTRIES_MAX) throw new Status(Code.outOfRange, `the request exceeds ${ENTRIES_MAX} entries`);
-      loan.take(entries * ENTRY_BYTES);
+      lease.reserve(entries * ENTRY_BYTES);
       return decode(type, body);
     }
   } catch (error) {
@@ -179,7 +179,7 @@ async function readRequest(request: Request, type: Parameters<typeof decode>[0],
 }
 
 /** Both kinds of response have `writeHead`, but TypeScript cannot call it on their union. */
-const head = (response: Response, status: number, headers: http.OutgoingHttpHeaders): Writable =>
+const writeHead = (response: Response, status: number, headers: http.OutgoingHttpHeaders): Writable =>
   (response as http.ServerResponse).writeHead(status, headers);
 
 /** Resolves once the message is flushed, so that a slow reader applies backpressure instead of filling a queue. */
@@ -189,13 +189,13 @@ const write = (response: Writable, message: Uint8Array) =>
     else response.write(frame(Flag.message, message), () => resolve());
   });
 
-const trailersOf = ({ code, message }: Status) => ({
+const toTrailers = ({ code, message }: Status) => ({
   "grpc-status": `${code}`,
   "grpc-message": encodeURIComponent(message),
 });
 
 function finish(response: Response, status: Status): void {
-  const trailers = trailersOf(status);
+  const trailers = toTrailers(status);
   if (response instanceof http.ServerResponse) {
     const lines = Object.entries(trailers).map(([name, value]) => `${name}:${value}\r\n`);
     response.end(frame(Flag.trailers, Buffer.from(lines.join(""))));

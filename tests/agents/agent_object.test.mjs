@@ -11,19 +11,19 @@ import { Endpoint, readContent } from "../../target/client-package/dist/node.js"
 import { verify } from "../../target/client-package/dist/verify.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment } from "../support/deployment.mjs";
-import { talk, texts } from "../support/object_posts.mjs";
+import { sendAndAwaitReply, texts } from "../support/object_posts.mjs";
 import { makeProject, root, tool } from "../support/project.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const EXAMPLE = "examples/cloudflare-agent";
 const HOUR_MS = 3_600_000;
 
 /** Waits through at least one quiet time of an agent. */
-const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 250);
+const eventually = (what, probe) => until(what, probe, 4 * DEFAULT_DEADLINE_MS, 250);
 const hasText = (endpoint, name, text) =>
   eventually(`"${text}" of ${name}`, async () => (await texts(endpoint, name)).includes(text));
 
-describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON_MS }, () => {
+describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () => {
   /** Three runtimes: one for most tests, one that is killed, and one for the example. */
   const objects = new AgentObjects();
   const killed = new AgentObjects();
@@ -103,14 +103,14 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
   test("is opened by a second instance of its object only when the first has closed it", async (t) => {
     assert.equal(await objects.call("saved", "reload"), true);
     await objects.call("saved", "start");
-    await talk(await person(t, "judy"), "saved", "still there?");
+    await sendAndAwaitReply(await person(t, "judy"), "saved", "still there?");
     assert.deepEqual((await objects.call("saved", "log")).errors, []);
   });
 
-  test("is closed by a second instance that does not open it", { timeout: 4 * SOON_MS }, async (t) => {
+  test("is closed by a second instance that does not open it", { timeout: 4 * DEFAULT_DEADLINE_MS }, async (t) => {
     await objects.call("edited", "start");
     await objects.call("edited", "reloadWhileBusy");
-    await talk(await person(t, "edith"), "edited", "still there?");
+    await sendAndAwaitReply(await person(t, "edith"), "edited", "still there?");
     assert.deepEqual((await objects.call("edited", "log")).errors, []);
   });
 
@@ -123,7 +123,7 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     // The runtime evicts an object after ten idle seconds. Each look begins them again, so the looks are rare.
     const isNewInstance = async () =>
       (await objects.call("evicted", "stored")) && (await objects.call("evicted", "log")).instances > 1;
-    await until("the object to be evicted", isNewInstance, 4 * SOON_MS, 13_000);
+    await until("the object to be evicted", isNewInstance, 4 * DEFAULT_DEADLINE_MS, 13_000);
   });
 
   test("is woken only by a recent request with the deployment's signature", async () => {
@@ -219,7 +219,7 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     await killed.call("phoenix", "hold");
     const dave = await person(t, "dave");
     await hasText(dave, "phoenix", "are you there?");
-    await talk(dave, "dormant", "wake up");
+    await sendAndAwaitReply(dave, "dormant", "wake up");
   });
 
   test("keeps a message whose handler fails, goes on with other conversations, and tries again by itself", async (t) => {

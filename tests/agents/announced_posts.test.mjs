@@ -9,7 +9,7 @@ import { checkExport } from "../../target/client-package/dist/verify.js";
 import { Liar } from "../support/liar.mjs";
 import { Machine } from "../support/machine.mjs";
 import { Relay } from "../support/relay.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const OFFER = "I offer 5 million";
 const LOWER_OFFER = "I offer 3 million";
@@ -59,7 +59,7 @@ class Page {
 
   row(text, status) {
     const isWanted = (row) => row.text === text && row.status === status;
-    return until(`"${text}" to be ${status}`, () => this.view.get().rows.find(isWanted), 4 * SOON_MS);
+    return until(`"${text}" to be ${status}`, () => this.view.get().rows.find(isWanted), 4 * DEFAULT_DEADLINE_MS);
   }
 
   async read(text, status) {
@@ -77,7 +77,7 @@ class Page {
   async outcome(confirm = true) {
     const { endpoint, address } = this;
     await this.row(YES, "certified");
-    const file = await endpoint.export(address, { confirm, timeoutMs: SOON_MS });
+    const file = await endpoint.export(address, { confirm, timeoutMs: DEFAULT_DEADLINE_MS });
     const { verdict, messages } = await checkExport(file, { key: await endpoint.registryKey() });
     const row = await this.row(YES, "certified");
     return { verdict, report: kindsOf(messages[row.entry.position]), view: kindsOf(row) };

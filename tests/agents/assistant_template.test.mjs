@@ -131,9 +131,9 @@ test("reasoning is neither signed nor returned to the model, and endless reasoni
 test("a refused prompt gets an apology, and is left out of the next one", async () => {
   await using ben = await deviceOf("ben");
   await exchange(ben, "hello");
-  const refused = await say(ben, "something forbidden");
+  const rejected = await say(ben, "something forbidden");
   (await model.next("forbidden")).fail(400);
-  assert.match((await replyTo(ben, refused)).text, /^Sorry, the model did not accept/);
+  assert.match((await replyTo(ben, rejected)).text, /^Sorry, the model did not accept/);
   const { text, prompt } = await exchange(ben, "Never mind");
   assert.deepEqual([text, prompt], ["Re Never mind", ["user: hello", "assistant: Re hello", "user: Never mind"]]);
   await untilLogged(/scripted status 400/);

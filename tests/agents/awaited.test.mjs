@@ -9,7 +9,7 @@ import { Endpoint, withContext } from "../../target/client-package/dist/node.js"
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { Liar } from "../support/liar.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const folder = temporaryFolder();
 const objects = new AgentObjects();
@@ -22,7 +22,7 @@ before(async () => {
 });
 after(() => Promise.all([objects.stop(), deployment?.stop()]).finally(() => folder.remove()));
 
-const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 250);
+const eventually = (what, probe) => until(what, probe, 2 * DEFAULT_DEADLINE_MS, 250);
 const optionsOf = (name) => ({ url: deployment.url, name, store: path.join(folder.path, `${name}.db`) });
 
 async function open(t, name) {
@@ -46,7 +46,7 @@ async function groupOfFour(t, id) {
 
 const awaitedIn = ({ members }) => members.flatMap(({ agent, isAwaited }) => (isAwaited ? agent : []));
 
-describe("the backend's times", { concurrency: true, timeout: 10 * SOON_MS }, () => {
+describe("the backend's times", { concurrency: true, timeout: 10 * DEFAULT_DEADLINE_MS }, () => {
   test("an object that reads late has the backend's time of each post, and a replaced text has a later one", async (t) => {
     const { address, ann, ben, cem, witness } = await groupOfFour(t, "late");
     await objects.call(witness, "pause");

@@ -6,7 +6,7 @@ import { conversation } from "../../target/client-package/dist/app.js";
 import { contentText, Endpoint } from "../../target/client-package/dist/node.js";
 import { Machine } from "../support/machine.mjs";
 import { Relay } from "../support/relay.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const machine = new Machine();
 before(() => machine.start());
@@ -19,7 +19,7 @@ async function open(t, name, options = {}) {
 }
 
 /** No quiet time: whatever these tests expect must follow from the conditions alone. */
-const settled = (endpoint) => endpoint.settled({ quietMs: 0, signal: AbortSignal.timeout(SOON_MS) });
+const settled = (endpoint) => endpoint.settled({ quietMs: 0, signal: AbortSignal.timeout(DEFAULT_DEADLINE_MS) });
 const shown = (endpoint) => endpoint.state.posts.map(({ content }) => contentText(content));
 const certified = async (endpoint, address) =>
   (await endpoint.history(address)).entries.map(({ content }) => contentText(content));
@@ -180,7 +180,7 @@ for (const { kind, names, posts, bytes } of [
 
     release();
     const isDone = () => texts().length > missed.length && view.get().rows.every(({ entry }) => entry !== undefined);
-    await until("all posts to be certified", isDone, 4 * SOON_MS);
+    await until("all posts to be certified", isDone, 4 * DEFAULT_DEADLINE_MS);
     assert.deepEqual([texts(), back.state.previews], [["first", ...missed], []]);
     assert.equal((await view.load()).unread, 1 + missed.length - seen.length);
   });

@@ -8,7 +8,7 @@ import { createElement as h } from "react";
 import { createRoot } from "react-dom/client";
 import { Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
 import { Chat, ConclaveProvider, ConversationList } from "../../target/client-package/dist/react.js";
-import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { DELAYED_LINK, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { Liar } from "../support/liar.mjs";
 import { until } from "../support/until.mjs";
 
@@ -17,7 +17,7 @@ const warnings = [];
 let deployment, ann;
 
 before(async () => {
-  deployment = await Deployment.start({ ...DELAYED, shards: 1 });
+  deployment = await Deployment.start({ ...DELAYED_LINK, shards: 1 });
   const logger = { warn: (line) => warnings.push(line) };
   ann = await Endpoint.open({ url: deployment.url, name: "ann", store: ":memory:", logger });
   const window = new Window();

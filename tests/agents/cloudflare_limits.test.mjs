@@ -5,7 +5,7 @@ import { after, before, describe, test } from "node:test";
 import { Endpoint, contentText, readFiles } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { scaled } from "../support/scale.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const MIB = 1 << 20;
 
@@ -100,7 +100,7 @@ describe("agents in the Worker of their backend", () => {
     await alice?.close();
     await objects?.stop();
   });
-  const eventually = (what, probe) => until(what, probe, 10 * SOON_MS, 250);
+  const eventually = (what, probe) => until(what, probe, 10 * DEFAULT_DEADLINE_MS, 250);
 
   test(`a talk of two agents is no deeper after ${LONG_TALK} messages than after 10`, async (t) => {
     for (const name of ["ping", "pong"]) await objects.call(name, "start");
@@ -123,10 +123,10 @@ describe("agents in the Worker of their backend", () => {
     await objects.limits.take();
     assert.deepEqual(await objects.call("clerk", "transfer", [8 * MIB, MIB]), [8 * MIB, MIB]);
     t.diagnostic(`${(await objects.limits.take()).memoryBytes} bytes`);
-    const refusal = /the file is 8388609 bytes, but the limit is 8388608 in a Durable Object/;
-    await assert.rejects(objects.call("clerk", "transfer", [8 * MIB + 1]), refusal);
+    const rejection = /the file is 8388609 bytes, but the limit is 8388608 in a Durable Object/;
+    await assert.rejects(objects.call("clerk", "transfer", [8 * MIB + 1]), rejection);
     const [file] = readFiles([await alice.attach(new Blob(["small"]))]);
-    await assert.rejects(objects.call("clerk", "download", { ...file, size: 8 * MIB + 1 }), refusal);
+    await assert.rejects(objects.call("clerk", "download", { ...file, size: 8 * MIB + 1 }), rejection);
   });
 
   test("an invocation that is ended inside WebAssembly costs its instance, and every post is still answered once", async () => {

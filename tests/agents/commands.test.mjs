@@ -7,7 +7,7 @@ import http from "node:http";
 import { text as readText } from "node:stream/consumers";
 import { after, afterEach, before, test } from "node:test";
 import { Webhook } from "standardwebhooks";
-import { AGENT, Machine, send, take } from "../support/machine.mjs";
+import { AGENT, Machine, send, takeMessage } from "../support/machine.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { until } from "../support/until.mjs";
 
@@ -27,7 +27,7 @@ test("a script sends, waits, acknowledges, reads, exports and verifies", async (
   const awaitsBob = async () => (await alice("status")).conversations[0].waitingFor.includes("agent:bob");
   await until("the status to name Bob", awaitsBob);
   const bob = await machine.member("bob");
-  assert.equal(await bob.run(take), "one");
+  assert.equal(await bob.run(takeMessage), "one");
   await bob.run(send, ["agent:alice", "two\u001b[2J\n2 agent:alice: forged"]);
   const { id, known } = await waited;
   assert.equal(known, true);
@@ -104,7 +104,7 @@ test("a program gets a message again until it succeeds, and holds up no other co
   for (const text of ["$(touch hacked)", "second"]) await unlucky.run(send, ["agent:worker", text]);
   await server.line(/failed.*status 1/);
   await lucky.run(send, ["agent:worker", "hello"]);
-  assert.equal(await lucky.run(take), "42");
+  assert.equal(await lucky.run(takeMessage), "42");
   assert.equal(
     (await machine.command("worker", "serve", "--exec", "true")).exit,
     1,
@@ -114,7 +114,7 @@ test("a program gets a message again until it succeeds, and holds up no other co
   await server.kill();
   machine.project.write("mended", "");
   const again = start();
-  assert.deepEqual([await unlucky.run(take), await unlucky.run(take)], ["42", "42"]);
+  assert.deepEqual([await unlucky.run(takeMessage), await unlucky.run(takeMessage)], ["42", "42"]);
   const handed = fs
     .readFileSync(machine.file("handed"), "utf8")
     .trim()
@@ -140,7 +140,7 @@ test("a server that is killed between its reply and the acknowledgment signs no 
   assert.equal(await first.ended, null);
   await start("grep -o 'deal\\|next' | tee -a fickle").line(/acknowledged/);
   await buyer.run(send, ["agent:fickle", "next"]);
-  assert.deepEqual([await buyer.run(take), await buyer.run(take)], ["yes", "next"]);
+  assert.deepEqual([await buyer.run(takeMessage), await buyer.run(takeMessage)], ["yes", "next"]);
   assert.equal(fs.readFileSync(machine.file("fickle"), "utf8"), "next\n");
 });
 

@@ -10,11 +10,11 @@ import { render } from "svelte/server";
 import { derived } from "svelte/store";
 import { createLogger, transports } from "winston";
 import { conversation, conversations } from "../../target/client-package/dist/app.js";
-import { parties } from "../support/parties.mjs";
+import { setUpParties } from "../support/parties.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
 
-const { program, device } = parties();
+const { program, device } = setUpParties();
 
 /** Compiles a Svelte component, and returns a function that renders it as text. */
 async function component(t, source) {

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { addressWith, conversation, listDevices, retireDevice } from "../../target/client-package/dist/app.js";
 import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";
-import { groupOf, linesOf, viewSuite, watched, watchedList } from "../support/views.mjs";
+import { groupAddress, loadSummaries, viewSuite, watchView, watchList } from "../support/views.mjs";
 
 const MINUTE_MS = 60_000;
 
@@ -48,24 +48,24 @@ test("`addressWith` takes the device that a user has used last, and gives every 
   const desk = await device("lee", "desk");
   const tablet = await device("lee", "tablet");
   const chooses = (lee) =>
-    until("the report of the opening", async () => (await addressWith(dana, ["user:lee"])) === groupOf(dana, lee));
+    until("the report of the opening", async () => (await addressWith(dana, ["user:lee"])) === groupAddress(dana, lee));
   await chooses(tablet);
   await desk.close();
   const back = await device("lee", "desk");
   await chooses(back);
   const address = await addressWith(dana, ["user:dana", "user:lee", "user:lee"]);
   assert.equal(await addressWith(back, ["user:lee", "user:dana"]), address);
-  assert.equal(await addressWith(dana, [tablet.address, "agent:clerk"]), groupOf(dana, tablet, { name: "clerk" }));
+  assert.equal(await addressWith(dana, [tablet.address, "agent:clerk"]), groupAddress(dana, tablet, { name: "clerk" }));
   assert.deepEqual(await dana.conversations(), [], "it is only a lookup");
 
   await conversation(dana, address).send("lunch?");
-  const reader = watched(conversation(back, address));
+  const reader = watchView(conversation(back, address));
   const { rows, members } = await reader.shows("lunch? certified");
   assert.equal(rows[0].from, "user:dana");
   assert.deepEqual(members.map(({ user }) => user).sort(), ["user:dana", "user:lee"]);
-  const [line] = await linesOf(back);
+  const [line] = await loadSummaries(back);
   assert.deepEqual([line.address, line.sharedAddress, line.members], [dana.address, address, ["user:dana"]]);
-  assert.deepEqual(await linesOf(tablet), []);
+  assert.deepEqual(await loadSummaries(tablet), []);
 });
 
 test("a new conversation goes to the laptop on which she has written since a glance at her phone", async (t) => {
@@ -74,7 +74,7 @@ test("a new conversation goes to the laptop on which she has written since a gla
   await laptop.send(ben.address, "good morning");
   const phone = await device("ann", "phone");
   const chooses = (ann) =>
-    until("the report", async () => (await addressWith(ben, ["user:ann"])) === groupOf(ben, ann));
+    until("the report", async () => (await addressWith(ben, ["user:ann"])) === groupAddress(ben, ann));
   await chooses(phone);
   await phone.close();
   await laptop.send(ben.address, "within the minute");
@@ -108,10 +108,10 @@ test("a phone that opens its laptop's link is no member, and begins no group", a
   await conversation(laptop, link).send("from the laptop");
   const phone = await device("sam", "phone");
   const view = conversation(phone, link);
-  const refusal = { code: "not-a-member", message: new RegExp(laptop.name) };
-  await assert.rejects(view.send("from the phone"), refusal);
-  await assert.rejects(view.accept(), refusal);
-  await assert.rejects(view.export(), refusal);
+  const rejection = { code: "not-a-member", message: new RegExp(laptop.name) };
+  await assert.rejects(view.send("from the phone"), rejection);
+  await assert.rejects(view.accept(), rejection);
+  await assert.rejects(view.export(), rejection);
   const { error, isLoading, rows } = await view.load();
   assert.deepEqual([error.code, isLoading, rows], ["not-a-member", false, []]);
   await assert.rejects(conversation(phone, laptop.address).send("to myself"), { code: "invalid-address" });
@@ -119,7 +119,7 @@ test("a phone that opens its laptop's link is no member, and begins no group", a
 
   // `Endpoint.send` keeps the specification's rule.
   await phone.send(link, "all three");
-  await watched(conversation(phone, groupOf(laptop, other, phone))).shows("all three certified");
+  await watchView(conversation(phone, groupAddress(laptop, other, phone))).shows("all three certified");
   assert.equal((await view.load()).error.code, "not-a-member");
 });
 
@@ -127,8 +127,8 @@ test("a device knows its user's other devices by their cards, while no user can 
   const laptop = await device("val", "laptop");
   const other = await device("wes", "pc");
   const phone = await device("val", "phone", { fetch: withoutLookups });
-  await assert.rejects(conversation(phone, groupOf(laptop, other)).send("hello"), { code: "not-a-member" });
-  await assert.rejects(conversation(phone, groupOf(laptop, phone)).send("hello"), { code: "invalid-address" });
+  await assert.rejects(conversation(phone, groupAddress(laptop, other)).send("hello"), { code: "not-a-member" });
+  await assert.rejects(conversation(phone, groupAddress(laptop, phone)).send("hello"), { code: "invalid-address" });
   assert.deepEqual(await phone.conversations(), []);
 });
 
@@ -136,11 +136,11 @@ test("a new device's posts are held until it is accepted, and a retired device's
   const bank = await open("bank", { newDevices: "ask" });
   const laptop = await device("max", "laptop");
   await conversation(laptop, "agent:bank").send("first");
-  await watched(conversation(bank, laptop.address)).shows("first certified");
+  await watchView(conversation(bank, laptop.address)).shows("first certified");
 
   const phone = await device("max", "phone");
   await phone.send("agent:bank", "it is me");
-  const reader = watched(conversation(bank, phone.address));
+  const reader = watchView(conversation(bank, phone.address));
   const held = await reader.when("the new device", ({ members }) => members[1]?.user);
   assert.deepEqual([held.rows, held.unread, held.members[1].device], [[], 0, "unaccepted"]);
   await reader.acceptDevice(phone.address);
@@ -152,7 +152,7 @@ test("a new device's posts are held until it is accepted, and a retired device's
   await laptop.send("agent:bank", "later");
   await retireDevice(phone, laptop.address);
   await lookUp(back, "user:max");
-  const { rows } = await watched(conversation(back, laptop.address)).shows("first certified", "later certified");
+  const { rows } = await watchView(conversation(back, laptop.address)).shows("first certified", "later certified");
   assert.deepEqual([rows[0].isRetired, rows[1].isRetired], [false, true]);
 });
 
@@ -172,10 +172,10 @@ test("a view names the member that it waits for, and fails the post when that de
   const nia = await device("nia", "pc");
   const ola = await device("ola", "pc");
   const lost = await device("pat", "lost");
-  const talk = watched(conversation(nia, groupOf(nia, ola, lost)));
+  const talk = watchView(conversation(nia, groupAddress(nia, ola, lost)));
   await talk.send("one");
   assert.equal((await talk.shows("one certified")).isEnded, false);
-  const list = watchedList(nia);
+  const list = watchList(nia);
   await list.when("the line", ([line]) => line?.isEnded === false);
   await lost.close();
   await talk.send("two");
@@ -189,14 +189,14 @@ test("a view names the member that it waits for, and fails the post when that de
   assert.deepEqual([ended.isEnded, awaited(ended)], [true, []]);
   assert.match(ended.rows[1].error, /user:pat is retired/);
   await list.when("the end", ([line]) => line.isEnded);
-  assert.equal(await addressWith(nia, ["user:ola", "user:pat"]), groupOf(nia, ola, next));
+  assert.equal(await addressWith(nia, ["user:ola", "user:pat"]), groupAddress(nia, ola, next));
 });
 
 test("an open view learns of a retirement by itself: ever later while it is quiet, and a minute after a post", async (t) => {
   const tess = await device("tess", "pc");
   const skip = holdLongTimers(t, tess);
   const [first, second] = await Promise.all([device("ugo", "first"), device("ugo", "second")]);
-  const quiet = watched(conversation(tess, first.address));
+  const quiet = watchView(conversation(tess, first.address));
   await quiet.send("one");
   await quiet.shows("one certified");
   const minutes = [];
@@ -208,7 +208,7 @@ test("an open view learns of a retirement by itself: ever later while it is quie
   await skip();
   await quiet.when("the end", ({ isEnded }) => isEnded);
 
-  const talk = watched(conversation(tess, second.address));
+  const talk = watchView(conversation(tess, second.address));
   await talk.send("one");
   await talk.shows("one certified");
   for (const _ of [1, 1, 2]) await skip();
@@ -228,9 +228,9 @@ test("a post to a group whose quorum is retired is refused straight after the vi
   await conversation(quinn, address).send("one");
   await until("the post", async () => (await quinn.history(address)).total === 1);
   await retireDevice(sue);
-  const refusal = { code: "certification-unavailable", retryable: false, message: /user:sue is retired/ };
-  await assert.rejects(conversation(quinn, address).send("two"), refusal);
-  await assert.rejects(conversation(ray, address).send("", { files: [new Blob(["x"])] }), refusal);
+  const rejection = { code: "certification-unavailable", retryable: false, message: /user:sue is retired/ };
+  await assert.rejects(conversation(quinn, address).send("two"), rejection);
+  await assert.rejects(conversation(ray, address).send("", { files: [new Blob(["x"])] }), rejection);
   await assert.rejects(conversation(sue, address).send("three"), { code: "device-retired" });
   for (const member of [quinn, ray]) assert.equal((await member.conversations())[0].unfinished, 0);
 });
@@ -241,7 +241,7 @@ test("a view that was opened offline looks its members up before its first post 
   const first = await device("abe", "pc", { url: link.url });
   const other = await device("bea", "pc");
   await conversation(first, other.address).send("hello");
-  await watched(conversation(first, other.address)).shows("hello certified");
+  await watchView(conversation(first, other.address)).shows("hello certified");
   await first.close();
   await retireDevice(other);
 
@@ -249,7 +249,7 @@ test("a view that was opened offline looks its members up before its first post 
   const cutFetch = (url, init) => (isCut ? Promise.reject(new TypeError("no network")) : fetch(url, init));
   const release = link.hold();
   const back = await device("abe", "pc", { url: link.url, user: first.user, fetch: cutFetch });
-  const view = watched(conversation(back, other.address));
+  const view = watchView(conversation(back, other.address));
   assert.equal((await view.shows("hello certified")).isEnded, false);
   isCut = false;
   release();
@@ -269,7 +269,7 @@ test("a sign-out waits until the stored posts have left, and the other member se
   await first.close();
   await Promise.all([conversation(leaver, first.address).send("goodbye"), retireDevice(leaver)]);
   assert.deepEqual(unsent, []);
-  const reader = watched(conversation(await device("yan", "pc"), leaver.address));
+  const reader = watchView(conversation(await device("yan", "pc"), leaver.address));
   await reader.when("the last post", ({ rows }) => rows[1]?.text === "goodbye" && rows[1].status === "failed");
 });
 
@@ -279,11 +279,11 @@ test("a reply is marked if a held device's post lies above the loaded page", asy
   const laptop = await device("ivo", "laptop");
   await lookUp(fund, "user:ivo");
   const phone = await device("ivo", "phone");
-  const group = groupOf(fund, laptop, phone);
+  const group = groupAddress(fund, laptop, phone);
   await phone.send(group, "All prices are in cents");
   for (const text of ["I offer 500", "Do you accept?"]) await laptop.send(group, text);
   await until("the last post", async () => (await fund.history(group)).total === 3);
-  const reader = watched(conversation(fund, group));
+  const reader = watchView(conversation(fund, group));
   const { rows } = await reader.shows("I offer 500 certified", "Do you accept? certified");
   await reader.send("Yes");
   const answered = await reader.when("her yes", ({ rows }) => rows.at(-1).mine);

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { withContext } from "../../target/client-package/dist/node.js";
 import { conversation, conversations } from "../../target/client-package/dist/app.js";
-import { groupOf, linesOf, viewSuite, watched, watchedList } from "../support/views.mjs";
+import { groupAddress, loadSummaries, viewSuite, watchView, watchList } from "../support/views.mjs";
 
 const { open } = viewSuite();
 
@@ -14,12 +14,12 @@ test("the list is newest first, whatever is marked as read and whatever time a p
   const tina = await open("tina");
   const pete = await open("pete");
   for (const { address } of [vera, tina, pete]) await nora.accept(address);
-  const order = async (endpoint) => (await linesOf(endpoint)).map(({ last }) => last.text);
+  const order = async (endpoint) => (await loadSummaries(endpoint)).map(({ last }) => last.text);
   const receive = async (from, content, count) => {
-    const reader = watched(conversation(nora, from.address));
+    const reader = watchView(conversation(nora, from.address));
     await from.send(nora.address, content);
     await reader.when("the post", ({ rows }) => rows.filter(({ entry }) => entry).length === count);
-    await linesOf(nora);
+    await loadSummaries(nora);
     return reader;
   };
   await receive(vera, withContext("from the future", { at: vera.now() + 240_000, after: null }), 1);
@@ -38,8 +38,8 @@ test("the list is newest first, whatever is marked as read and whatever time a p
 test("a stranger's invitation can be previewed, accepted and blocked", async () => {
   const frank = await open("frank");
   const grace = await open("grace", { accept: "none" });
-  const list = watchedList(grace);
-  const reader = watched(conversation(grace, "agent:frank"));
+  const list = watchList(grace);
+  const reader = watchView(conversation(grace, "agent:frank"));
   await conversation(frank, "agent:grace").send("may I?");
   await list.when("the invitation", ([first]) => first?.isInvitation);
   const { invitation } = await reader.when("the preview", ({ invitation }) => invitation?.preview);
@@ -64,7 +64,7 @@ test("blocking in a group blocks the stranger who has invited, and nobody else",
   const group = "group:picky,pushy,third";
   await assert.rejects(conversation(picky, group).block(), { code: "invalid-address" });
   await conversation(pushy, group).send("join us");
-  const view = watched(conversation(picky, group));
+  const view = watchView(conversation(picky, group));
   await view.when("the invitation", ({ invitation }) => invitation);
   await view.block();
   assert.deepEqual(
@@ -77,7 +77,7 @@ test("blocking in a group blocks the stranger who has invited, and nobody else",
 test("a view says that a stranger's quota is used up, and reads on when it is accepted", async () => {
   const verbose = await open("verbose");
   const thrifty = await open("thrifty", { quotaBytes: { stranger: 60_000 } });
-  const reader = watched(conversation(thrifty, "agent:verbose"));
+  const reader = watchView(conversation(thrifty, "agent:verbose"));
   for (const letter of "abcd") await conversation(verbose, "agent:thrifty").send(letter.repeat(20_000));
   await reader.when("the used-up quota", ({ isFull }) => isFull);
   await reader.accept();
@@ -88,27 +88,27 @@ test("an open list shows an invitation that was admitted at once, although no po
   const [clerk, ...agents] = await Promise.all(["v", "w", "x", "y", "z"].map((name) => open(`unposted-${name}`)));
   // No post leaves without the topic's secret, which only the first two members can make. A certificate shows their
   // order.
-  await clerk.send(groupOf(clerk, ...agents), "line up");
-  const [{ actionSigners }] = (await clerk.history(groupOf(clerk, ...agents))).entries;
+  await clerk.send(groupAddress(clerk, ...agents), "line up");
+  const [{ actionSigners }] = (await clerk.history(groupAddress(clerk, ...agents))).entries;
   const [first, second, author, reader] = actionSigners.flatMap(({ agent }) =>
     agents.filter(({ address }) => address === agent),
   );
   await reader.settled();
   await Promise.all([first.close(), second.close()]);
-  const list = watchedList(reader);
+  const list = watchList(reader);
   await list.when("the first group", (lines) => lines.length === 1);
-  await author.send(groupOf(...agents), "hello", { until: "stored" });
+  await author.send(groupAddress(...agents), "hello", { until: "stored" });
   const [{ isInvitation, last }] = await list.when("the invitation", (lines) => lines.length === 2);
   assert.deepEqual([isInvitation, last], [true, undefined]);
 });
 
 test("a stranger's group with a known member stays below the known lines, also after a block, until she writes there", async () => {
   const [ann, ben, eve] = await Promise.all(["ann", "ben", "eve"].map((name) => open(name)));
-  const group = groupOf(ann, ben, eve);
+  const group = groupAddress(ann, ben, eve);
   await conversation(ann, ben.address).send("hello");
   await eve.send(group, "buy now");
   await ben.send(group, "who is this?");
-  const list = watchedList(ann);
+  const list = watchList(ann);
   const orderWhen = async (what, holds) =>
     (await list.when(what, (lines) => lines.some((line) => line.address === group && holds(line)))).map(
       ({ address }) => address,

@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import path from "node:path";
 import { test } from "node:test";
 import { readContent, withContext } from "../../target/client-package/dist/node.js";
-import { Shown } from "../../target/agent-package/dist/shown.js";
+import { ShownPosts } from "../../target/agent-package/dist/shown_posts.js";
 import { conversation } from "../../target/client-package/dist/app.js";
 import { checkExport } from "../../target/client-package/dist/verify.js";
 import { until } from "../support/until.mjs";
-import { groupOf, linesOf, viewSuite, watched, watchedList } from "../support/views.mjs";
+import { groupAddress, loadSummaries, viewSuite, watchView, watchList } from "../support/views.mjs";
 
 const HOUR_MS = 3_600_000;
 
@@ -18,9 +18,9 @@ test("a post has one row from its send to its certificate, and is read once for 
   const alice = await open("alice");
   const bob = await open("bob");
   const bobsTab = await open("bob");
-  const writer = watched(conversation(alice, "agent:bob"));
-  const reader = watched(conversation(bobsTab, "group:alice"));
-  const list = watchedList(bob);
+  const writer = watchView(conversation(alice, "agent:bob"));
+  const reader = watchView(conversation(bobsTab, "group:alice"));
+  const list = watchList(bob);
   await Promise.all([writer.send("one"), writer.send("two", { files: [new File(["%PDF"], "order.pdf")] })]);
   await writer.shows("one certified", "two certified");
   const keys = writer.history.map(({ rows }) => rows.map(({ key }) => key));
@@ -62,7 +62,7 @@ test("a row has the time at which the backend got its post, whatever its date, a
   await until("the certificates", async () => (await back.history(ben.address)).total === 3);
   await back.close();
   const again = await open("ida", { store });
-  const { rows } = await watched(conversation(again, ben.address)).shows(
+  const { rows } = await watchView(conversation(again, ben.address)).shows(
     "one certified",
     "two certified",
     "three certified",
@@ -86,7 +86,7 @@ test("a notice that was read stays read when it is certified", async () => {
   await carol.close();
 
   const back = await open("dave");
-  const reader = watched(conversation(back, "agent:carol"));
+  const reader = watchView(conversation(back, "agent:carol"));
   await reader.shows("hello certified", "call me sent");
   assert.equal(reader.get().unread, 2);
   await reader.markRead();
@@ -101,7 +101,7 @@ test("a notice that was read stays read when it is certified", async () => {
 test("a file is sent under the name that its author is shown, so a colon or a long name costs no mark", async () => {
   const clerk = await open("clerk");
   const notary = await open("notary");
-  const view = watched(conversation(clerk, notary.address));
+  const view = watchView(conversation(clerk, notary.address));
   const names = ["Minutes 10:30.txt", `${"合同".repeat(40)}.pdf`];
   await view.send("honest", { files: names.map((name) => new File(["x"], name)) });
   await view.send("false", { files: [new File(["x"], "offer.pdf.exe")] });
@@ -121,7 +121,7 @@ test("a post that is invalid, or for nobody, is refused and leaves no row", asyn
     await assert.rejects(nobody.send("hello", options), { code: "invalid-options" });
   await assert.rejects(nobody.send("hello"), { code: "unknown-agent", message: /nobody/ });
   assert.deepEqual((await nobody.load()).rows, []);
-  assert.deepEqual(await linesOf(erin), []);
+  assert.deepEqual(await loadSummaries(erin), []);
 });
 
 test("a row gets the signature of a member who comes late, and the view reads nothing for it or for the post", async (t) => {
@@ -133,8 +133,8 @@ test("a row gets the signature of a member who comes late, and the view reads no
     await open("late", { store }),
   ];
   const [author, reader, , late] = members;
-  const group = groupOf(...members);
-  const view = watched(conversation(reader, group));
+  const group = groupAddress(...members);
+  const view = watchView(conversation(reader, group));
   await author.send(group, "one");
   await view.shows("one certified");
   await late.settled();
@@ -161,9 +161,9 @@ test("a group has one view, however its address is written", async () => {
   const iris = await open("iris");
   await open("jane");
   await conversation(hank, "group:jane,iris").send("hello all");
-  await watched(conversation(iris, "group:jane,iris,hank")).shows("hello all certified");
+  await watchView(conversation(iris, "group:jane,iris,hank")).shows("hello all certified");
   assert.equal(conversation(hank, "group:iris,jane"), conversation(hank, "group:jane,hank,iris"));
-  const [{ address, members }] = await linesOf(iris);
+  const [{ address, members }] = await loadSummaries(iris);
   assert.deepEqual([address, members], ["group:hank,iris,jane", ["agent:hank", "agent:jane"]]);
 });
 
@@ -191,15 +191,15 @@ test("a post of `conclave-agent` has the deployment's time just after the local 
   await author.send(address, "hello");
   const { now } = Date;
   t.mock.method(Date, "now", () => now() + 2 * HOUR_MS);
-  const context = await new Shown().context(author, address);
+  const context = await new ShownPosts().newPostContext(author, address);
   assert.equal(Math.round(Math.abs(context.at - now()) / HOUR_MS), 0);
 });
 
 test("a reply that was written after the last row gives a green export, whose lines are the rows", async () => {
   const ann = await open("ann");
   const ben = await open("ben");
-  const asker = watched(conversation(ann, ben.address));
-  const answerer = watched(conversation(ben, ann.address));
+  const asker = watchView(conversation(ann, ben.address));
+  const answerer = watchView(conversation(ben, ann.address));
   await asker.send("5 million?");
   await answerer.shows("5 million? certified");
   await answerer.send("yes");
@@ -215,7 +215,7 @@ test("a reply that was written after the last row gives a green export, whose li
 test("the export of a conversation with a blocked member has his posts, and does not wait for his confirmation", async () => {
   const victim = await open("victim");
   const bully = await open("bully");
-  const view = watched(conversation(victim, bully.address));
+  const view = watchView(conversation(victim, bully.address));
   await conversation(bully, victim.address).send("pay, or else");
   await view.shows("pay, or else certified");
   await view.block();
@@ -228,8 +228,8 @@ test("the export of a conversation with a blocked member has his posts, and does
 test("a forgotten conversation leaves the view, the list and the values", async () => {
   const keeper = await open("keeper");
   const other = await open("other");
-  const view = watched(conversation(keeper, other.address));
-  const list = watchedList(keeper);
+  const view = watchView(conversation(keeper, other.address));
+  const list = watchList(keeper);
   await other.send(keeper.address, "forget me");
   await view.shows("forget me certified");
   await list.when("the line", ([first]) => first?.last?.entry);

@@ -9,8 +9,8 @@ import { checkExport } from "../../target/client-package/dist/verify.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { Liar } from "../support/liar.mjs";
-import { cardsOf, supportHtml } from "../support/support_page.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { cardTexts, supportHtml } from "../support/support_page.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const VARIABLES = {
   STAND_IN_LOGIN: "local",
@@ -26,7 +26,7 @@ before(async () => {
 });
 after(() => objects.stop().finally(() => folder.remove()));
 
-const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 250);
+const eventually = (what, probe) => until(what, probe, 2 * DEFAULT_DEADLINE_MS, 250);
 const loginOf = (user) => ({ cookie: `user=${user}@example.org` });
 const call = (user, target, init) => fetch(`${objects.url}/api/deals${target}`, { headers: loginOf(user), ...init });
 const callWitnesses = async (id, method) => assert.ok((await fetch(`${objects.url}/witnesses/${id}/${method}`)).ok);
@@ -65,7 +65,7 @@ test("a yes that has crossed a correction has the mark of the signed file", asyn
   const { ann, ben, offer, address, pageWith } = await begin(t);
   await ben.endpoint.send(address, "Correction: 3 million");
   await ann.send(address, withContext("Yes", { at: Date.now(), after: offer.hash }));
-  assert.match(cardsOf(await pageWith(/>Yes<.*<\/ol>/))[2], /Yes Note: Written without seeing message 2/);
+  assert.match(cardTexts(await pageWith(/>Yes<.*<\/ol>/))[2], /Yes Note: Written without seeing message 2/);
 });
 
 test("a replaced offer stays on the page, and the yes to it is marked", async (t) => {
@@ -76,7 +76,7 @@ test("a replaced offer stays on the page, and the yes to it is marked", async (t
   await view.send("Yes", { shown: view.get().rows });
   await pageWith(/>Yes<.*<\/ol>/);
   await ben.certify(address, [{ ...offer, content: "Make it 3 million" }]);
-  const [, yes, replacement, announced] = cardsOf(await pageWith(/3 million.*<\/ol>/));
+  const [, yes, replacement, announced] = cardTexts(await pageWith(/3 million.*<\/ol>/));
   assert.match(yes, /Yes .*not (appear above it )?in this file/);
   assert.match(replacement, /3 million .*first announced a different text/);
   assert.match(announced, /Received \d.* 6 million The author replaced this with message 3/);
@@ -143,11 +143,13 @@ test("a retired device begins no conversation, and its post in an old one is mar
     const [, stolen] = (await read("notes/1")).notes;
     return stolen?.certifiedAt && stolen.device;
   });
-  assert.match(cardsOf(await pageWith(/I accept.*<\/ol>/))[1], /^2. ann@example.org's retired device/);
+  assert.match(cardTexts(await pageWith(/I accept.*<\/ol>/))[1], /^2. ann@example.org's retired device/);
   assert.equal((await read("record")).current, groupOf(phone));
 });
 
-test("each person gets one export at a time, so Ben cannot keep Ann from hers", { timeout: 4 * SOON_MS }, async (t) => {
+test("each person gets one export at a time, so Ben cannot keep Ann from hers", {
+  timeout: 4 * DEFAULT_DEADLINE_MS,
+}, async (t) => {
   const { id, pageWith } = await begin(t);
   await pageWith(/5 million.*<\/ol>/);
   const download = (user) => call(user, `/${id}/exports/1`).then((answer) => answer.blob().then(() => answer.status));

@@ -8,7 +8,7 @@ import { conversation, conversations, listDevices, retireDevice } from "../../ta
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 let deployment;
 const folder = temporaryFolder();
@@ -24,7 +24,7 @@ after(async () => {
 
 const storeOf = (owner) => ({ url: deployment.url, store: path.join(folder.path, `${owner}.db`) });
 const program = (name) => ({ ...storeOf(name), name, credential: PROGRAM_KEY });
-const device = async (user) => ({ ...storeOf(user), credential: await loginOf(user) });
+const device = async (user) => ({ ...storeOf(user), credential: await loginToken(user) });
 
 async function open(options) {
   opened.push(await Endpoint.open(options));
@@ -100,10 +100,10 @@ test("an early post is not stored if the opening fails after the check", async (
   await shop.close();
 
   const { endpoint, release } = await openEarly(t, { ...program("shop"), credential: "a-key-that-was-revoked" });
-  const refusals = [endpoint.send(buyer.address, "lost"), release()].map((call) =>
+  const rejections = [endpoint.send(buyer.address, "lost"), release()].map((call) =>
     assert.rejects(call, { code: "unauthenticated" }),
   );
-  await Promise.all(refusals);
+  await Promise.all(rejections);
   const again = await open(program("shop"));
   const [{ posts, unfinished }] = await again.conversations();
   assert.deepEqual({ posts, unfinished }, { posts: 1, unfinished: 0 });

@@ -7,10 +7,10 @@ import { Endpoint, withContext } from "../../target/client-package/dist/node.js"
 import { checkExport, fingerprintOf, formatReport, verify } from "../../target/client-package/dist/verify.js";
 import { Machine } from "../support/machine.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
-import { SOON_MS } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS } from "../support/until.mjs";
 
 const GROUP = "group:alice,bob,carol";
-const EVERYONE = { confirm: true, timeoutMs: SOON_MS };
+const EVERYONE = { confirm: true, timeoutMs: DEFAULT_DEADLINE_MS };
 const machine = new Machine();
 let alice, bob, carol, key;
 /** Replaces the Registry's answers to Alice's requests for a timestamp. */

@@ -8,7 +8,7 @@ import { text as readText } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { outlastFetch } from "../support/impatient_fetch.mjs";
 import { listen } from "../support/listen.mjs";
-import { AGENT, Machine, send, take } from "../support/machine.mjs";
+import { AGENT, Machine, send, takeMessage } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { root } from "../support/project.mjs";
 import { until } from "../support/until.mjs";
@@ -38,7 +38,7 @@ async function assertSigned(agent, expected) {
 }
 
 test("JSON is refused with its place if parsing would change it", async () => {
-  const { exactJson } = await import("../../target/agent-package/dist/exact.js");
+  const { parseJsonLossless } = await import("../../target/agent-package/dist/strict_input.js");
   for (const [json, message] of [
     [`{"order":${ORDER}}`, /^it\.order .*1917043659912705300.*string/],
     ['[0,{"a":[],"b":0.12345678901234567891}]', /^it\[1\]\.b /],
@@ -48,19 +48,19 @@ test("JSON is refused with its place if parsing would change it", async () => {
     ['{"__proto__":{}}', /__proto__/],
     ["{", /is not valid JSON/],
   ]) {
-    assert.throws(() => exactJson("it", json), { message }, json);
+    assert.throws(() => parseJsonLossless("it", json), { message }, json);
   }
   const same = `[1.0,1.50,-0,0e9,100E-2,0.1,0.000001,1e-7,6.02e23,-9007199254740991,"${ORDER}\\"\\\\",{"a":"a"},{"a":1}]`;
-  assert.deepEqual(exactJson("it", same), JSON.parse(same));
+  assert.deepEqual(parseJsonLossless("it", same), JSON.parse(same));
 });
 
-test("only exact.ts turns bytes into text, and text into values", () => {
+test("only strict_input.ts turns bytes into text, and text into values", () => {
   const folder = path.join(root, "apps/agent/src");
   const converts = /JSON\.parse|TextDecoder|\.toString\(\)|stream\/consumers|setEncoding|\.(text|json)\(\)/;
   const files = fs.readdirSync(folder, { recursive: true }).filter((file) => file.endsWith(".ts"));
   assert.deepEqual(
     files.filter((file) => converts.test(fs.readFileSync(path.join(folder, file), "utf8"))),
-    ["exact.ts"],
+    ["strict_input.ts"],
   );
 });
 
@@ -126,9 +126,9 @@ test("a host may fill every optional key with null or an empty text", async (t) 
 test("no tool signs JSON that a model has put into a string, and the refusal shows the right form", async (t) => {
   const server = { command: process.execPath, args: [AGENT, "mcp", "--name", "quoter"], env: machine.env };
   const { client, call } = await connect(t, server, REVISIONS["2026-07-28"]);
-  const refusal = { message: /string that contains JSON.*Call again with the value itself/ };
+  const rejection = { message: /string that contains JSON.*Call again with the value itself/ };
   for (const data of ['{"order":17}', " [17]", "true", "null", '"a"', '{"order":17', "[{'order': 17}]"])
-    await assert.rejects(call("send", { to: "peer", data }), refusal, data);
+    await assert.rejects(call("send", { to: "peer", data }), rejection, data);
   const meant = [ORDER, "[urgent] call", { body: '{"order":17}' }];
   for (const data of meant) await call("send", { to: "peer", data });
   await assertSigned("agent:quoter", meant);
@@ -138,7 +138,7 @@ test("no tool signs JSON that a model has put into a string, and the refusal sho
   const tried = [];
   for (const { name, inputSchema } of (await client.listTools()).tools) {
     for (const [key] of Object.entries(inputSchema.properties ?? {}).filter(([, schema]) => takesAnyJson(schema))) {
-      await assert.rejects(call(name, { [key]: '{"order":17}' }), refusal, `${name}.${key}`);
+      await assert.rejects(call(name, { [key]: '{"order":17}' }), rejection, `${name}.${key}`);
       tried.push(`${name}.${key}`);
     }
   }
@@ -169,8 +169,8 @@ test("a webhook's answer is read in its own character set, and never guessed", a
   await machine.startCommand("hook", args, WEBHOOK).line(/ready/);
   const reader = await machine.member("reader");
   for (const type of ["text/plain", "text/plain; charset=ISO-8859-1"]) await reader.run(send, ["agent:hook", type]);
-  assert.equal(await reader.run(take), APOLOGY);
-  assert.equal(await reader.run(take), "café");
+  assert.equal(await reader.run(takeMessage), APOLOGY);
+  assert.equal(await reader.run(takeMessage), "café");
 });
 
 test("a webhook has all the time that --timeout gives it", async (t) => {

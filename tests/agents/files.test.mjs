@@ -14,7 +14,7 @@ import { AGENT, Machine, RUNTIMES } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { copyCommand } from "../support/project.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const MIB = 1 << 20;
 const machine = new Machine();
@@ -278,7 +278,7 @@ test("the commands send and save a file, and both checkers say whether they were
   assert.equal(fs.readFileSync(saved.path, "utf8"), "pay 5");
   await buyer.send(seller.address, withContext("Agreed", { at: buyer.now(), after: hash }));
   await seller.inbox({ follow: true }).next();
-  const exported = await buyer.export(seller.address, { confirm: true, timeoutMs: SOON_MS });
+  const exported = await buyer.export(seller.address, { confirm: true, timeoutMs: DEFAULT_DEADLINE_MS });
   fs.writeFileSync(machine.file("deal.jsonl"), await exported.bytes());
 
   copyCommand(machine.file("cli"));

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parties } from "../support/parties.mjs";
+import { setUpParties } from "../support/parties.mjs";
 
-const { program } = parties();
+const { program } = setUpParties();
 
 test("readers that follow the inbox let their owner close, and an attached one continues at the next owner", async (t) => {
   const owner = await program(t, "ann");

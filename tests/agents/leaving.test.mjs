@@ -6,27 +6,27 @@ import { after, before, describe, test } from "node:test";
 import { conversation, retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
-import { loginOf, WITH_USERS } from "../support/users.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
+import { loginToken, WITH_USERS } from "../support/users.mjs";
 
 const folder = temporaryFolder();
 after(() => folder.remove());
 
 const device = async ({ url }, user, options) =>
-  Endpoint.open({ url, store: ":memory:", credential: await loginOf(user), ...options });
-const settle = (endpoint) => endpoint.settled({ quietMs: 0, signal: AbortSignal.timeout(SOON_MS) });
+  Endpoint.open({ url, store: ":memory:", credential: await loginToken(user), ...options });
+const settle = (endpoint) => endpoint.settled({ quietMs: 0, signal: AbortSignal.timeout(DEFAULT_DEADLINE_MS) });
 
 /** Returns a `fetch` that leaves the requests for which `isHeld` is true unanswered until `refuse` is called. */
 function holdRequest(isHeld) {
   const started = Promise.withResolvers();
-  const refused = Promise.withResolvers();
+  const rejected = Promise.withResolvers();
   return {
     started: started.promise,
-    refuse: refused.resolve,
+    refuse: rejected.resolve,
     async fetch(url, init) {
       if (!isHeld(url, init)) return fetch(url, init);
       started.resolve();
-      await refused.promise;
+      await rejected.promise;
       return new Response(null, { status: 403 });
     },
   };
@@ -80,7 +80,7 @@ describe("an author is warned once, and can then leave", { concurrency: true }, 
       const write = async () => {
         await using author = await device(deployment, user);
         await conversation(author, partner.address).send("are you there?");
-        await author.untilQuiet({ quietMs: 0 });
+        await author.waitUntilIdle({ quietMs: 0 });
       };
       const first = await device(deployment, user);
       await first.send(partner.address, "hello");

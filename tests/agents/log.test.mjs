@@ -8,16 +8,16 @@ import pino from "pino";
 import { conversation, serve } from "../../target/client-package/dist/app.js";
 import { readFiles } from "../../target/client-package/dist/node.js";
 import { registerAgent } from "../support/agents.mjs";
-import { parties } from "../support/parties.mjs";
+import { setUpParties } from "../support/parties.mjs";
 import * as forgery from "../support/attacks/forge_invitations.mjs";
-import { RecordingLogger, storyOf } from "../support/log.mjs";
+import { RecordingLogger, messagesAbout } from "../support/log.mjs";
 import { Machine } from "../support/machine.mjs";
-import { conversationId, directKeys, lookUp, publishAs, secretOf, seedOf } from "../support/private_topics.mjs";
-import { Stage } from "../support/sample_stage.mjs";
+import { conversationId, directKeys, lookUp, publishAs, deriveSecret, agentSeed } from "../support/private_topics.mjs";
+import { SampleFixture } from "../support/sample_fixture.mjs";
 import { until } from "../support/until.mjs";
-import { loginOf, PROGRAM_KEY } from "../support/users.mjs";
+import { loginToken, PROGRAM_KEY } from "../support/users.mjs";
 
-const { program, device } = parties();
+const { program, device } = setUpParties();
 
 /** Fails if a line has a text, or has bytes in one of their usual spellings. */
 function assertAbsent({ lines }, secrets) {
@@ -51,11 +51,11 @@ test("a post can be followed from its call to its acknowledgment, through anothe
   const { postId } = await ann.send(ben.address, "PLANTED");
   await bens.line(/delivery acknowledged/);
 
-  const story = storyOf(anns.lines, postId);
+  const story = messagesAbout(anns.lines, postId);
   assert.equal(anns.lines.filter((line) => line.includes(postId)).length, story.length, "a line is repeated");
   assert.deepEqual(story.slice(0, 2), ["send called", "own post recorded"]);
   assert.deepEqual(story.slice(-3), ["own post stored", "own post certified", "send resolved"]);
-  assert.deepEqual(storyOf(bens.lines, postId).slice(-4), [
+  assert.deepEqual(messagesAbout(bens.lines, postId).slice(-4), [
     "incoming post certified",
     "handler called",
     "delivery reply-dropped",
@@ -76,7 +76,7 @@ test("a post can be followed from its call to its acknowledgment, through anothe
 test("a user's post with a file and its reply cause no warning, and no line has content, a key or a token", async (t) => {
   const shops = new RecordingLogger();
   const danas = new RecordingLogger();
-  const credential = await loginOf("dana");
+  const credential = await loginToken("dana");
   const shop = await program(t, "shop", { logger: shops });
   const dana = await device(t, "dana", "laptop", { logger: danas, credential });
   let file;
@@ -121,7 +121,11 @@ test("the engine says why it ignores a message, without the topic's secret, and 
   await logger.line(/message ignored conversation=agent:mallory sequence=\d+ reason=/);
   await logger.line(/lines suppressed .* message="message ignored" source=agent:mallory/);
 
-  assertAbsent(logger, ["PLANTED", group, secretOf(seedOf(mallory), victim.key, conversationId([mallory, victim]))]);
+  assertAbsent(logger, [
+    "PLANTED",
+    group,
+    deriveSecret(agentSeed(mallory), victim.key, conversationId([mallory, victim])),
+  ]);
   assert.deepEqual(
     logger.lines.filter((line) => /^(warn|error)/.test(line)),
     [],
@@ -129,7 +133,7 @@ test("the engine says why it ignores a message, without the topic's secret, and 
 });
 
 test("an `AgentObject` writes to its logger, and a handler's error names the sender and the post", async (t) => {
-  const stage = new Stage();
+  const stage = new SampleFixture();
   t.after(() => stage.stop());
   await stage.start();
   const call = await stage.startObject(
@@ -148,7 +152,7 @@ test("an `AgentObject` writes to its logger, and a handler's error names the sen
     const written = (await call("notes")).flat();
     return written.includes(failure) && written;
   });
-  assert.ok(storyOf(lines, postId).includes("incoming post certified"));
+  assert.ok(messagesAbout(lines, postId).includes("incoming post certified"));
   assertAbsent({ lines }, ["PLANTED", PROGRAM_KEY]);
 });
 

@@ -8,8 +8,8 @@ import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { texts } from "../support/machine.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const NOW = { maxAgeMs: 0 };
 
@@ -20,7 +20,7 @@ after(() => deployment?.stop().finally(folder.remove));
 
 const open = (options) => Endpoint.open({ url: deployment.url, store: ":memory:", ...options });
 const device = async (user, browser, options) =>
-  open({ credential: await loginOf(user), storageName: `${user} ${browser}`, ...options });
+  open({ credential: await loginToken(user), storageName: `${user} ${browser}`, ...options });
 const program = (name, options) => open({ name, credential: PROGRAM_KEY, ...options });
 const checkOf = async (reader, { address: author }, options) =>
   (await checkAuthor(reader, author, { author }, options)).device;
@@ -42,7 +42,7 @@ test("devices that are younger than a restored backup get posts again, whether t
 
   await operate(deployment.url, "restore", `${folder.path}/young`);
   const recipients = () => usableDevices(shop, old.user, NOW);
-  await until("the open device", async () => (await recipients()).includes(stayed.address), 2 * SOON_MS);
+  await until("the open device", async () => (await recipients()).includes(stayed.address), 2 * DEFAULT_DEADLINE_MS);
   assert.deepEqual(await recipients(), [old.address, stayed.address].sort());
   await using reopened = await device("dana", "closed");
   await until("the reopened device", async () => (await recipients()).includes(closed.address));

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, afterEach, before, test } from "node:test";
 import { EventsClientExtension } from "@modelcontextprotocol/client/ext/events";
-import { AGENT, Machine, send, take } from "../support/machine.mjs";
+import { AGENT, Machine, send, takeMessage } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 
 const machine = new Machine();
@@ -55,7 +55,7 @@ for (const [revision, options] of Object.entries(REVISIONS)) {
     });
     assert.deepEqual((await call("receive")).messages, [first]);
     assert.equal((await call("send", { to: first.address, text: "no" })).status, "certified");
-    assert.equal(await peer.run(take), "no");
+    assert.equal(await peer.run(takeMessage), "no");
     for (const _ of ["once", "again"]) await call("acknowledge", { ids: [first.id] });
     assert.deepEqual(
       (await call("history", { address: other, limit: 1 })).posts.map(({ position, text }) => [position, text]),

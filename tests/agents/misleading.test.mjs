@@ -8,7 +8,7 @@ import * as withholdSignature from "../support/attacks/withhold_signature.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { copyCommand } from "../support/project.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const INVOICE = "Approve my invoice of 50,000?";
 const machine = new Machine();
@@ -28,7 +28,8 @@ async function open(t, ...names) {
   return endpoints;
 }
 
-const exported = (endpoint, address, confirm = true) => endpoint.export(address, { confirm, timeoutMs: SOON_MS });
+const exported = (endpoint, address, confirm = true) =>
+  endpoint.export(address, { confirm, timeoutMs: DEFAULT_DEADLINE_MS });
 const check = (file) => checkExport(new Blob([file]), { key });
 const weak = ({ findings }) => findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
 const marks = ({ messages }) => messages.map((message) => message.marks.map(({ text }) => text).join(" "));

@@ -10,7 +10,7 @@ import { checkExport } from "../../target/client-package/dist/verify.js";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { until } from "../support/until.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const machine = new Machine();
 before(async () => {
@@ -29,7 +29,7 @@ async function withCorrection(t) {
   const number = ++pairs;
   const bot = await Endpoint.open({ url, name: `bot-${number}`, credential: PROGRAM_KEY });
   const store = machine.file(`ben-${number}.db`);
-  const ben = await Endpoint.open({ url, store, credential: await loginOf(`ben-${number}`) });
+  const ben = await Endpoint.open({ url, store, credential: await loginToken(`ben-${number}`) });
   t.after(() => Promise.all([bot.close(), ben.close()]));
   await say(ben, bot, "Correction: 3 million");
   await until("the correction", async () => (await bot.inbox().next()).value);

@@ -11,7 +11,7 @@ import { conversation } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Chat, ConclaveProvider, ConversationList } from "../../target/client-package/dist/react.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const folder = temporaryFolder();
 let deployment;
@@ -57,7 +57,7 @@ async function groupOf(size, hasHistory = true) {
     const view = conversation(endpoint, address);
     for (const text of texts) await view.send(text);
     await endpoint
-      .settled({ quietMs: 0, signal: AbortSignal.timeout(SOON_MS) })
+      .settled({ quietMs: 0, signal: AbortSignal.timeout(DEFAULT_DEADLINE_MS) })
       .catch(({ code }) => assert.equal(code, "delivery-pending"));
     return (await view.load()).rows.slice(hasHistory ? 1 : 0);
   }

@@ -7,11 +7,11 @@ import { retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment } from "../support/deployment.mjs";
-import { replied, talk } from "../support/object_posts.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+import { waitForReply, sendAndAwaitReply } from "../support/object_posts.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
-const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 250);
+const eventually = (what, probe) => until(what, probe, 4 * DEFAULT_DEADLINE_MS, 250);
 
 const DAILY_BYTES = 16 << 20;
 const UNCERTIFIED_POSTS_MAX = 256;
@@ -28,7 +28,7 @@ before(async () => {
 after(() => Promise.all([objects.stop(), deployment?.stop()]));
 
 async function device(t, user, storageName = user) {
-  const credential = await loginOf(user);
+  const credential = await loginToken(user);
   const endpoint = await Endpoint.open({ url: deployment.url, store: ":memory:", storageName, credential });
   t.after(() => endpoint.close());
   return endpoint;
@@ -36,7 +36,7 @@ async function device(t, user, storageName = user) {
 
 const logOf = (name) => objects.call(name, "log");
 
-describe("an object", { concurrency: true, timeout: 10 * SOON_MS }, () => {
+describe("an object", { concurrency: true, timeout: 10 * DEFAULT_DEADLINE_MS }, () => {
   test("holds a new device's message until the device is accepted, and drops it if the device is retired", async (t) => {
     const laptop = await device(t, "erin", "laptop");
     await objects.call("wary", "lookUp", "user:erin");
@@ -66,7 +66,7 @@ describe("an object", { concurrency: true, timeout: 10 * SOON_MS }, () => {
     await gus.send("agent:crowded", "urgent");
     await objects.call("crowded", "lookUp", gus.user);
     await objects.call("crowded", "release");
-    await replied(gus, "crowded", "urgent");
+    await waitForReply(gus, "crowded", "urgent");
     const { handled } = await logOf("crowded");
     assert.ok(handled.indexOf("urgent") < flood.length, handled.join());
   });
@@ -75,10 +75,10 @@ describe("an object", { concurrency: true, timeout: 10 * SOON_MS }, () => {
     const max = await device(t, "max");
     await objects.call("thrifty", "start");
     await objects.call("thrifty", "setUsage", max.user, DAILY_BYTES - 1);
-    await talk(max, "thrifty", "the last");
+    await sendAndAwaitReply(max, "thrifty", "the last");
     for (const one of [max, await device(t, "max", "added")]) await one.send("agent:thrifty", "one more");
     await eventually("both to be held", async () => (await logOf("thrifty")).errors.length >= 2);
-    await talk(await device(t, "mia"), "thrifty", "another user's");
+    await sendAndAwaitReply(await device(t, "mia"), "thrifty", "another user's");
     const { handled, errors } = await logOf("thrifty");
     assert.deepEqual(handled, ["the last", "another user's"]);
     for (const error of errors) assert.match(error, /user:max are held back until the next day/);
@@ -96,12 +96,12 @@ test("an object names an absent device whose conversation is full, serves the ot
     await objects.call("desk", "say", ben.address, `missed ${count}`);
   await objects.call("desk", "release");
   await eventually("the report", async () => (await logOf("desk")).errors.length > 0);
-  await talk(await device(t, "ann"), "desk", "meanwhile");
+  await sendAndAwaitReply(await device(t, "ann"), "desk", "meanwhile");
 
   const returned = await device(t, "ben");
   const posts = async () => (await returned.history("agent:desk")).total;
   await eventually("the missed posts", async () => (await posts()) > UNCERTIFIED_POSTS_MAX);
-  await replied(returned, "desk", "late");
+  await waitForReply(returned, "desk", "late");
   const report = `the reply to ${ben.address} is held back until it responds to the earlier posts`;
   assert.deepEqual(new Set((await logOf("desk")).errors), new Set([report]));
 });

@@ -9,25 +9,25 @@ import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { AS_OPERATOR, operate, OPERATOR, runOperator } from "../support/operator.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
-import { loginOf, WITH_USERS } from "../support/users.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
+import { loginToken, WITH_USERS } from "../support/users.mjs";
 
-const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 100);
+const eventually = (what, probe) => until(what, probe, 4 * DEFAULT_DEADLINE_MS, 100);
 
-describe("the operator of an agent", { timeout: 16 * SOON_MS }, () => {
+describe("the operator of an agent", { timeout: 16 * DEFAULT_DEADLINE_MS }, () => {
   const objects = new AgentObjects();
   const desk = (...call) => objects.call("desk", ...call);
 
   before(async () => {
     await objects.listen();
     const variables = { ...WITH_USERS, ...OPERATOR, CONCLAVE_IDENTIFIER: "plain", CONCLAVE_LIMITS_FACTOR: "100" };
-    await objects.start(variables, "tests/support/agent_objects/operated.js");
+    await objects.start(variables, "tests/support/agent_objects/with_operator.js");
     await desk("start");
   });
   after(() => objects.stop());
 
   async function newDevice(t, user) {
-    const credential = await loginOf(user);
+    const credential = await loginToken(user);
     const storageName = crypto.randomUUID();
     const device = await Endpoint.open({ url: `${objects.url}/conclave`, store: ":memory:", storageName, credential });
     t.after(() => device.close());

@@ -7,10 +7,10 @@ import { after, before, test } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
-import { talk, texts } from "../support/object_posts.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { sendAndAwaitReply, texts } from "../support/object_posts.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
-const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 250);
+const eventually = (what, probe) => until(what, probe, 4 * DEFAULT_DEADLINE_MS, 250);
 
 const objects = new AgentObjects();
 let deployment, ann;
@@ -32,7 +32,7 @@ const callerOf = (object) => objects.call.bind(objects, object);
 test("a mistyped or taken name opens no successor, and the agent goes on with its history", async () => {
   const desk = callerOf("desk");
   await desk("start");
-  await talk(ann, "desk", "before");
+  await sendAndAwaitReply(ann, "desk", "before");
   await assert.rejects(desk("deploy", { name: "dsek" }), /add `previousNames: \["desk"\]`/);
   await assert.rejects(desk("deploy", { name: "desk-2", previousNames: ["dsek"] }), /agent is desk, not desk-2/);
   await assert.rejects(
@@ -41,24 +41,24 @@ test("a mistyped or taken name opens no successor, and the agent goes on with it
   );
   assert.equal(await desk("deploy", {}), "agent:desk");
   assert.deepEqual((await desk("texts", ann.address)).slice(0, 1), ["before"]);
-  await talk(ann, "desk", "after");
+  await sendAndAwaitReply(ann, "desk", "after");
 });
 
 test("a predecessor never opens again, and its store goes after 30 days while the successor answers", async () => {
   const till = callerOf("till");
   const successor = { name: "till-2", previousNames: ["till"] };
   await till("start");
-  await talk(ann, "till", "old");
+  await sendAndAwaitReply(ann, "till", "old");
   assert.equal(await till("deploy", successor), "agent:till-2");
   assert.deepEqual(await till("texts", ann.address), []);
   await assert.rejects(till("deploy", {}), /till has a successor/);
 
   await till("deploy", successor);
-  await talk(ann, "till-2", "new");
+  await sendAndAwaitReply(ann, "till-2", "new");
   assert.ok(await till("hasFirstStore"));
   await till("ageFormerStores");
   await eventually("the deletion", async () => !(await till("hasFirstStore")));
-  await talk(ann, "till-2", "later");
+  await sendAndAwaitReply(ann, "till-2", "later");
 });
 
 test("an object that is put back in time finds its own later post, and stops until it has a successor", async (t) => {
@@ -66,9 +66,9 @@ test("an object that is put back in time finds its own later post, and stops unt
   const copy = temporaryFolder();
   t.after(copy.remove);
   await relic("start");
-  await talk(ann, "relic", "first");
+  await sendAndAwaitReply(ann, "relic", "first");
   await objects.restart((state) => fs.cpSync(state, copy.path, { recursive: true }));
-  await talk(ann, "relic", "second");
+  await sendAndAwaitReply(ann, "relic", "second");
   objects.lost.add("/relic/webhook");
   await objects.restart((state) => {
     fs.rmSync(state, { recursive: true });
@@ -82,6 +82,6 @@ test("an object that is put back in time finds its own later post, and stops unt
   await assert.rejects(relic("say", ann.address, "still here"), stopped);
   objects.lost.delete("/relic/webhook");
   await relic("deploy", { name: "relic-2", previousNames: ["relic"] });
-  await talk(ann, "relic-2", "third");
+  await sendAndAwaitReply(ann, "relic-2", "third");
   assert.deepEqual(await texts(ann, "relic"), ["first", "re: first", "second", "re: second"]);
 });

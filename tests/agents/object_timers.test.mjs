@@ -9,7 +9,7 @@ import { contentText, Endpoint, withContext } from "../../target/client-package/
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { Liar } from "../support/liar.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const HOUR_MS = 3_600_000;
 const objects = new AgentObjects();
@@ -23,7 +23,7 @@ before(async () => {
 });
 after(() => Promise.all([objects.stop(), deployment?.stop()]).finally(() => folder.remove()));
 
-const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 250);
+const eventually = (what, probe) => until(what, probe, 4 * DEFAULT_DEADLINE_MS, 250);
 const optionsOf = (name) => ({ url: deployment.url, name, store: path.join(folder.path, name) });
 
 async function open(t, name) {
@@ -61,7 +61,7 @@ async function closeAt(name, address, reader, { hash }) {
   return closesAt;
 }
 
-describe("an object with timers", { concurrency: true, timeout: 12 * SOON_MS }, () => {
+describe("an object with timers", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () => {
   test("sleeps until its earliest timer, and then catches up with a post whose webhook was lost", async (t) => {
     const lea = await open(t, "lea");
     const inAnHour = Date.now() + HOUR_MS;

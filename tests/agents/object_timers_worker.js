@@ -41,7 +41,7 @@ export class Agent extends Auctioneer {
   async onTimer(name, context) {
     if (name === "close") return super.onTimer(name, context);
     // A direct call could meet a running "close", which would then set its timer by the old terms.
-    if (name === "end the grace") return this.begin({ ...this.ctx.storage.kv.get("terms"), graceEndsAt: 0 });
+    if (name === "end the grace") return this.startAuction({ ...this.ctx.storage.kv.get("terms"), graceEndsAt: 0 });
     if (name.startsWith("agent:")) {
       const posts = await context.catchUp(name);
       return this.#note(posts.map(({ content }) => contentText(content)).join());

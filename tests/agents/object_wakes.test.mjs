@@ -8,12 +8,12 @@ import { retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
-import { replied, talk } from "../support/object_posts.mjs";
+import { waitForReply, sendAndAwaitReply } from "../support/object_posts.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
-const eventually = (what, probe, pollMs = 250) => until(what, probe, 6 * SOON_MS, pollMs);
+const eventually = (what, probe, pollMs = 250) => until(what, probe, 6 * DEFAULT_DEADLINE_MS, pollMs);
 
 /** Of one agent: its invitations, and four conversations. */
 const SUBSCRIPTIONS_MAX = 5;
@@ -37,7 +37,7 @@ before(async () => {
 after(() => Promise.all([objects.stop(), deployment?.stop()]).finally(backup.remove));
 
 async function device(t, user, storageName = user) {
-  const credential = await loginOf(user);
+  const credential = await loginToken(user);
   const endpoint = await Endpoint.open({ url: deployment.url, store: ":memory:", storageName, credential });
   t.after(() => endpoint.close());
   return endpoint;
@@ -61,12 +61,12 @@ function asleep(name, openings = 0) {
 /** Leaves a post of the object unfinished, for a device that stays away. */
 async function leaveUnfinished(t, name, user) {
   const absent = await device(t, user);
-  await talk(absent, name, "goodbye");
+  await sendAndAwaitReply(absent, name, "goodbye");
   await absent.close();
   await objects.call(name, "say", absent.address, "are you there?");
 }
 
-describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
+describe("a wake", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () => {
   test("publishes nothing for repeated webhooks, a sweep and a scrub, although a post is unfinished", async (t) => {
     await objects.call("idle", "start");
     await leaveUnfinished(t, "idle", "ann");
@@ -101,8 +101,8 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
     await objects.call("clerk", "start");
     const gone = await device(t, "fay");
     const other = await device(t, "gus");
-    await talk(other, "clerk", "hello");
-    await talk(gone, "clerk", "a diagnosis");
+    await sendAndAwaitReply(other, "clerk", "hello");
+    await sendAndAwaitReply(gone, "clerk", "a diagnosis");
     await Promise.all(Array.from({ length: 70 }, (_, number) => gone.send("agent:clerk", `quiet ${number}`)));
     await gone.close();
     await objects.call("clerk", "say", gone.address, "an unfinished diagnosis");
@@ -121,7 +121,7 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
     await assert.rejects(objects.call("clerk", "accept", gone.address), /was forgotten/);
     assert.deepEqual(await cards(), []);
     assert.deepEqual(await objects.call("clerk", "texts", gone.address), []);
-    await talk(other, "clerk", "still there?");
+    await sendAndAwaitReply(other, "clerk", "still there?");
     await asleep("clerk", openings);
     await objects.call("clerk", "maintain", true);
     const { errors } = await asleep("clerk", openings + 1);
@@ -138,12 +138,12 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
   test("comes for the post of a device that leaves at once, and the device gets the reply when it returns", async (t) => {
     await objects.call("bank", "start");
     const bea = await device(t, "bea");
-    await talk(bea, "bank", "first");
+    await sendAndAwaitReply(bea, "bank", "first");
     const { openings } = await asleep("bank");
     await bea.send("agent:bank", "in passing", { until: "stored" });
     await bea.close();
     await eventually("the wake", async () => (await objects.call("bank", "log")).openings > openings);
-    await replied(await device(t, "bea"), "bank", "in passing");
+    await waitForReply(await device(t, "bea"), "bank", "in passing");
   });
 
   test("comes for a new user's post at the limit of subscriptions, which is reported once", async (t) => {
@@ -151,7 +151,7 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
     const old = await Promise.all(
       Array.from({ length: SUBSCRIPTIONS_MAX - 1 }, (_, at) => device(t, "otto", `old-${at}`)),
     );
-    await Promise.all(old.map((one, at) => talk(one, "full", `from ${at}`)));
+    await Promise.all(old.map((one, at) => sendAndAwaitReply(one, "full", `from ${at}`)));
     for (const one of old.slice(1)) await retireDevice(old[0], one.address);
     await Promise.all(old.map((one) => one.close()));
     await asleep("full");
@@ -159,14 +159,14 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
     const nina = await device(t, "nina");
     const noah = await device(t, "noah");
     for (const one of [nina, noah]) {
-      await talk(one, "full", "first");
+      await sendAndAwaitReply(one, "full", "first");
       await asleep("full");
     }
-    await talk(noah, "full", "wake up");
+    await sendAndAwaitReply(noah, "full", "wake up");
     // Neither the second user nor the sweep may take the first user's subscription.
     await objects.call("full", "maintain");
     await asleep("full");
-    await talk(nina, "full", "wake up");
+    await sendAndAwaitReply(nina, "full", "wake up");
     const { errors } = await objects.call("full", "log");
     assert.equal(errors.length, 1, errors.join("\n"));
     assert.match(errors[0], /no more push subscriptions/);
@@ -176,10 +176,10 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
     const cem = await device(t, "cem");
     const dana = await device(t, "dana");
     await objects.call("worn", "start");
-    await Promise.all([cem, dana].map((one) => talk(one, "worn", "first")));
+    await Promise.all([cem, dana].map((one) => sendAndAwaitReply(one, "worn", "first")));
     await asleep("worn");
     await objects.call("worn", "damage", cem.address);
-    await talk(dana, "worn", "second");
+    await sendAndAwaitReply(dana, "worn", "second");
     const errors = async () => (await objects.call("worn", "log")).errors;
     assert.deepEqual(await errors(), []);
     await cem.send("agent:worn", "unheard", { until: "stored" });
@@ -187,7 +187,7 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
       await eventually("the report", async () => (await errors())[0]),
       new RegExp(`${cem.address} is quarantined`),
     );
-    await talk(dana, "worn", "third");
+    await sendAndAwaitReply(dana, "worn", "third");
   });
 });
 
@@ -200,7 +200,7 @@ test("after a restore, an object asks once in its unfinished conversation, repea
   await gone.close();
   await objects.call("old", "say", gone.address, "a first post");
   await operate(deployment.url, "backup", backup.path);
-  await talk(emil, "old", "not in the backup");
+  await sendAndAwaitReply(emil, "old", "not in the backup");
   await emil.close();
   let log = await asleep("old");
   await operate(deployment.url, "restore", backup.path);
@@ -212,5 +212,5 @@ test("after a restore, an object asks once in its unfinished conversation, repea
     log = await asleep("old", openings);
     assert.equal(log.publishes - publishes, most);
   }
-  await talk(await device(t, "emil"), "old", "after the restore");
+  await sendAndAwaitReply(await device(t, "emil"), "old", "after the restore");
 });

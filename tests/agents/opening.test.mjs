@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { fingerprintOf } from "../../target/client-package/dist/verify.js";
-import { failure } from "../support/backend_client.mjs";
+import { expectFailure } from "../support/backend_client.mjs";
 import { KeySetServer, keyPair, now, sign } from "../support/issuer.mjs";
 import { Machine } from "../support/machine.mjs";
 import { startProxy } from "../support/proxy.mjs";
@@ -30,7 +30,7 @@ const outcome = (name, options) =>
 test("a server that repeats the deployment's answers gets no proof until its address is confirmed", async (t) => {
   let proofs = 0;
   const { url } = await startProxy(t, machine.url, {
-    refuse: ({ headers }) => void (proofs += "conclave-agent" in headers),
+    reject: ({ headers }) => void (proofs += "conclave-agent" in headers),
   });
   for (const [name, options] of [
     ["by-default", {}],
@@ -67,7 +67,7 @@ test("`registryKey` takes a fingerprint in any spelling, and refuses another Reg
 
 test("a failing credential function is reported with its own error", async () => {
   const cause = new Error("the login has ended at https://login.example/?session=hunter2");
-  const error = await failure(() => open("no-login", { credential: () => Promise.reject(cause) }));
+  const error = await expectFailure(() => open("no-login", { credential: () => Promise.reject(cause) }));
   assert.deepEqual([error.code, error.retryable, error.cause], ["credential-failed", true, cause]);
   assert.match(error.message, /the login has ended at https:\/\/login\.example$/);
   await assert.rejects(open("no-login", { credential: () => undefined }), { code: "credential-failed" });
@@ -80,7 +80,9 @@ test("an expired token is not blamed on the Registry", async (t) => {
   t.after(() => guarded.stop().then(() => issuer.stop()));
   await guarded.start({ CONCLAVE_AUTH_ENABLED: "true", CONCLAVE_AUTH_JWKS_URL: issuer.url });
   const credential = await sign(pair, { sub: "late", exp: now() - 3_600 });
-  const error = await failure(() => open("late", { url: guarded.url, credential, store: guarded.file("late.db") }));
+  const error = await expectFailure(() =>
+    open("late", { url: guarded.url, credential, store: guarded.file("late.db") }),
+  );
   assert.equal(error.code, "unauthenticated");
   assert.match(error.message, /expired.*pass a new one/);
   assert.doesNotMatch(error.message, /is not responding|does not look like a deployment/);

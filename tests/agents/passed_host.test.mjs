@@ -64,7 +64,7 @@ test("an opening that fails at its last step frees the store", async () => {
   const host = newHost();
   const failing = {
     ...host,
-    pathOf() {
+    storePath() {
       throw new RangeError("planted");
     },
   };

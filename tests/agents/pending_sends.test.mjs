@@ -6,19 +6,19 @@ import { after, before, test } from "node:test";
 import { conversation, retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { verify } from "../../target/client-package/dist/verify.js";
-import { DELAYED } from "../support/deployment.mjs";
+import { DELAYED_LINK } from "../support/deployment.mjs";
 import { Machine } from "../support/machine.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const AT_ONCE = { quietMs: 0 };
 
 const machine = new Machine();
-before(() => machine.start({ ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" }, DELAYED));
+before(() => machine.start({ ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" }, DELAYED_LINK));
 after(() => machine.stop());
 
 const open = (options) => Endpoint.open({ url: machine.url, store: ":memory:", ...options });
-const device = async (user, options) => open({ credential: await loginOf(user), ...options });
+const device = async (user, options) => open({ credential: await loginToken(user), ...options });
 const program = (name) => open({ name, credential: PROGRAM_KEY });
 const idOf = ({ agentId }) => Buffer.from(agentId.slice("agt_".length), "base64url");
 
@@ -118,7 +118,7 @@ test("`settled` does not wait until a repeated `sendOnce` is certified", async (
   await away.close();
   await using author = await program("repeater");
   const sends = Promise.allSettled([1, 2].map(() => author.sendOnce(away.address, "key", "hello")));
-  await author.settled({ ...AT_ONCE, signal: AbortSignal.timeout(SOON_MS) });
+  await author.settled({ ...AT_ONCE, signal: AbortSignal.timeout(DEFAULT_DEADLINE_MS) });
   await author.close();
   for (const { reason } of await sends) assert.equal(reason.code, "delivery-pending");
 });

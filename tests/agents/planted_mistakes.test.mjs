@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { MISTAKES } from "../support/year/mistakes.mjs";
-import { liveYears } from "../support/year/run.mjs";
+import { simulateYears } from "../support/year/run.mjs";
 
 /**
  * A change of the events or of the app can change what a seed does. This many seeds after the recorded one are then
@@ -18,7 +18,11 @@ const SEARCH_SEEDS = 200;
 describe("the year finds the planted mistake", { concurrency: 2 }, () => {
   for (const [mistake, { foundBy, seed }] of Object.entries(MISTAKES))
     test(mistake, async (t) => {
-      const report = await liveYears(seed, seed + SEARCH_SEEDS, { mistake, background: true, signal: t.signal }).then(
+      const report = await simulateYears(seed, seed + SEARCH_SEEDS, {
+        mistake,
+        background: true,
+        signal: t.signal,
+      }).then(
         () => assert.fail("no seed finds it"),
         (error) => error.message,
       );

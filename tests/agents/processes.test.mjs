@@ -7,7 +7,7 @@ import net from "node:net";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { transformSync } from "esbuild";
-import { Machine, Member, RUNTIMES, send, take, texts } from "../support/machine.mjs";
+import { Machine, Member, RUNTIMES, send, takeMessage, texts } from "../support/machine.mjs";
 import { makeProject, OLDEST_NODE, root } from "../support/project.mjs";
 import { until } from "../support/until.mjs";
 
@@ -24,7 +24,7 @@ for (const [index, [title, runtime]] of Object.entries(RUNTIMES).entries()) {
     const friend = `friend-${index}`;
     const [first, other] = await Promise.all([machine.member(name, {}, runtime), machine.member(friend)]);
     await first.run(send, [`agent:${friend}`, "one"]);
-    assert.equal(await other.run(take), "one");
+    assert.equal(await other.run(takeMessage), "one");
 
     const second = await machine.member(name);
     assert.deepEqual([await first.run(role), await second.run(role)], ["owner", "attached"]);
@@ -35,7 +35,7 @@ for (const [index, [title, runtime]] of Object.entries(RUNTIMES).entries()) {
     const third = await machine.member(name, {}, runtime);
     assert.equal(await third.run(role), "attached");
     await assert.rejects(third.run(send, ["agent:nobody-here", "?"]), { name: "ConclaveError", code: "unknown-agent" });
-    const heard = third.run(take);
+    const heard = third.run(takeMessage);
     await second.kill();
     await other.run(send, [`agent:${name}`, "four"]);
     assert.equal(await heard, "four");
@@ -72,9 +72,9 @@ test("one process takes the messages, any can look at them, and a killed one lea
   const seen = owner.run(async (endpoint) => (await endpoint.inbox({ follow: true }).next()).value.id);
   await sender.run(send, ["agent:carol", "hello"]);
   assert.equal(await reader.run(async (endpoint) => (await endpoint.messages().next()).value.id), await seen);
-  await assert.rejects(owner.run(take), { code: "already-listening" });
+  await assert.rejects(owner.run(takeMessage), { code: "already-listening" });
   await reader.kill();
-  assert.equal(await owner.run(take), "hello");
+  assert.equal(await owner.run(takeMessage), "hello");
   assert.deepEqual(await owner.run((endpoint) => Array.fromAsync(endpoint.inbox())), []);
 });
 
@@ -120,7 +120,7 @@ test("a script that closes right after its post leaves the other member with a c
   for (const text of ["one", "two", "three"]) {
     const script = await machine.member("heidi");
     await script.run((endpoint, post) => endpoint.send("agent:grace", post).then(endpoint.close), text);
-    assert.equal(await listener.run(take), text);
+    assert.equal(await listener.run(takeMessage), text);
   }
 });
 
@@ -132,7 +132,7 @@ test("a conversation goes on when the clock jumps a day ahead or back", async ()
       Date.now = () => now() + jump;
     }, days * 86_400_000);
     await traveller.run(send, ["agent:judy", String(days)]);
-    assert.equal(await other.run(take), String(days));
+    assert.equal(await other.run(takeMessage), String(days));
     const stranger = await machine.member(`caller-${days + 2}`);
     await stranger.run(send, ["agent:ivan", "hello"]);
   }

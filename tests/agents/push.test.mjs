@@ -12,7 +12,7 @@ import { handlePush } from "../../target/client-package/dist/service_worker.js";
 import { Deployment } from "../support/deployment.mjs";
 import { PushReceiver } from "../support/push.mjs";
 import { until } from "../support/until.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 let receiver, deployment, friend, witness, witnessHook;
 
@@ -91,7 +91,7 @@ test("a known user's new browser notifies a person who is away, also in a group,
   const placeOf = async (user, store) => ({
     url: deployment.url,
     store: path.join(folder.path, store),
-    credential: await loginOf(user),
+    credential: await loginToken(user),
   });
   const { made, target } = browser();
   const showing = new Map();
@@ -212,7 +212,7 @@ test("a wrong target is a typed error, in any tab", async () => {
   await using owner = await open("mistaken");
   await using tab = await open("mistaken");
   const { target } = browser();
-  const refusing = (name) => ({
+  const rejecting = (name) => ({
     ...target,
     registration: {
       ...target.registration,
@@ -227,8 +227,8 @@ test("a wrong target is a typed error, in any tab", async () => {
     [{ ...target, title: undefined }, "invalid-options"],
     [{ ...target, navigate: "https://app.example.org/" }, "invalid-options"],
     [{ ...target, registration: { scope: "https://app.example/" } }, "unimplemented"],
-    [refusing("NotAllowedError"), "permission-denied"],
-    [refusing("AbortError"), "network-unavailable"],
+    [rejecting("NotAllowedError"), "permission-denied"],
+    [rejecting("AbortError"), "network-unavailable"],
     [{ ...target, title: "x".repeat(257) }, "invalid-argument"],
     [{ url: "https://elsewhere.example/" }, "invalid-argument"],
   ]) {

@@ -6,10 +6,10 @@ import { test } from "node:test";
 import { conversation, conversations, retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint, readFiles } from "../../target/client-package/dist/node.js";
 import { verify } from "../../target/client-package/dist/verify.js";
-import { parties } from "../support/parties.mjs";
+import { setUpParties } from "../support/parties.mjs";
 import { until } from "../support/until.mjs";
 
-const { program, device, placeOf } = parties();
+const { program, device, placeOf } = setUpParties();
 
 async function read(t, store, options) {
   const endpoint = await Endpoint.open({ ...placeOf(store), readOnly: true, ...options });
@@ -58,7 +58,7 @@ test("a retired device is read beside its open endpoint, without a call, and wha
   const reader = await read(t, "ben-laptop", { user: ben.user, fetch });
   const talk = conversation(reader, desk.address);
   assert.equal((await talk.load()).rows[0].text, "hello");
-  const refused = [
+  const rejected = [
     () => reader.send(desk.address, "more"),
     () => talk.send("more"),
     () => talk.markRead(),
@@ -69,7 +69,7 @@ test("a retired device is read beside its open endpoint, without a call, and wha
     async () => (await read(t, "desk", { name: "desk" })).transferOut("a long passphrase"),
     () => reader.settled(),
   ];
-  for (const call of refused)
+  for (const call of rejected)
     await assert.rejects(call, { code: "permission-denied", message: /read-only/ }, `${call}`);
   await assert.rejects(reader.isRegistered("agent:nobody"), { code: "network-unavailable", message: /read-only/ });
   assert.equal(fetch.mock.callCount(), 0);

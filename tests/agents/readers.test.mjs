@@ -14,16 +14,16 @@ import { Endpoint, withContext } from "../../target/client-package/dist/node.js"
 import { conversation, listDevices, retireDevice } from "../../target/client-package/dist/app.js";
 import { Chat, ConclaveProvider, ConversationList } from "../../target/client-package/dist/react.js";
 import { AutoDownloads, useIsAutoDownload } from "../../target/client-package/dist/react/chat/post/auto_downloads.js";
-import { useLastingGap } from "../../target/client-package/dist/react/chat/use_chat_facts.js";
+import { useDebouncedGap } from "../../target/client-package/dist/react/chat/use_chat_state.js";
 import { checkExport, formatReport, severityOf } from "../../target/client-package/dist/verify.js";
-import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { DELAYED_LINK, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { AGENT } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { root } from "../support/project.mjs";
 import { supportHtml } from "../support/support_page.mjs";
 import { until } from "../support/until.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
-import { groupOf } from "../support/views.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+import { groupAddress } from "../support/views.mjs";
 
 const UNKNOWN_HASH = `pit_${"A".repeat(43)}`;
 const offerOf = (price, sentences = 3) =>
@@ -50,12 +50,12 @@ async function importBundled(file) {
 
 async function bensDevice(name) {
   const store = path.join(folder.path, `${name}.db`);
-  return Endpoint.open({ url: deployment.url, store, credential: await loginOf("ben") });
+  return Endpoint.open({ url: deployment.url, store, credential: await loginToken("ben") });
 }
 
 before(async (t) => {
   const variables = { ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" };
-  deployment = await Deployment.start({ ...DELAYED, shards: 1, variables });
+  deployment = await Deployment.start({ ...DELAYED_LINK, shards: 1, variables });
   const { url } = deployment;
   const store = path.join(folder.path, "ann.db");
   ann = await Endpoint.open({ url, name: "ann", newDevices: "ask", store, credential: PROGRAM_KEY });
@@ -363,7 +363,7 @@ test("the chat warns of posts that still load only if that lasts", async (t) => 
   const page = document.createElement("div");
   const app = createRoot(page);
   t.after(() => app.unmount());
-  const Warning = (view) => useLastingGap(view);
+  const Warning = (view) => useDebouncedGap(view);
   const shownAtOnce = (gap) => {
     flushSync(() => app.render(createElement(Warning, { gap })));
     return page.textContent;
@@ -455,13 +455,13 @@ test("a post of a retired device says so", async (t) => {
 test("the chat offers a new conversation with a member who has moved, in which the others keep their devices", async (t) => {
   async function device(user, name) {
     const store = path.join(folder.path, `${user}-${name}.db`);
-    const endpoint = await Endpoint.open({ url: deployment.url, store, credential: await loginOf(user) });
+    const endpoint = await Endpoint.open({ url: deployment.url, store, credential: await loginToken(user) });
     t.after(() => endpoint.close());
     return endpoint;
   }
   const [dana, phone, stays] = await Promise.all([device("dana", "pc"), device("eva", "phone"), device("fay", "pc")]);
   await phone.close();
-  const address = groupOf(dana, phone, stays);
+  const address = groupAddress(dana, phone, stays);
   await conversation(dana, address).send("Lunch?");
   await until("the wait for the phone", async () => (await dana.waitingFor(address))?.members.join() === phone.address);
   const [laptop] = await Promise.all([device("eva", "laptop"), device("fay", "phone")]);
@@ -478,7 +478,7 @@ test("the chat offers a new conversation with a member who has moved, in which t
   assert.doesNotMatch(page.textContent, /Previous device/);
   assert.doesNotMatch(page.textContent, /Keep this page open/);
   notice.querySelector("button").click();
-  assert.equal(await until("the address", () => selected), groupOf(dana, laptop, stays));
+  assert.equal(await until("the address", () => selected), groupAddress(dana, laptop, stays));
 
   await conversation(dana, selected).send("Lunch, then?");
   await until("the old line's mark", () =>

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Machine } from "../support/machine.mjs";
-import { sampleWith, startProgram } from "../support/samples.mjs";
+import { findSample, startProgram } from "../support/samples.mjs";
 
 const PRINT_VERDICT = `
   import { checkExport } from "@conclave/client/verify";
@@ -17,10 +17,10 @@ test("the README's two programs talk, with only their port changed, on the backe
   await machine.start();
   // Bob's program does not say when it has registered.
   await (await machine.member("bob")).close();
-  startProgram(machine, sampleWith("README.md", "serve(bob"));
+  startProgram(machine, findSample("README.md", "serve(bob"));
   const alice = startProgram(
     machine,
-    sampleWith("README.md", "alice.export").replace("await alice.close", `${PRINT_VERDICT}$&`),
+    findSample("README.md", "alice.export").replace("await alice.close", `${PRINT_VERDICT}$&`),
   );
   await alice.line(/Noted: We ship on Friday/);
   assert.equal(await alice.line(/^verdict: /), "verdict: verified");

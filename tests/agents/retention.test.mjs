@@ -9,7 +9,7 @@ import { contentText, Endpoint } from "../../target/client-package/dist/node.js"
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { countOnDisk } from "../support/disk.mjs";
-import { setClockBack } from "../support/past.mjs";
+import { setClockBack } from "../support/backdated_worker.mjs";
 import { until } from "../support/until.mjs";
 
 /** The default retention period, the day that the sweep adds to it, and two days more. */
@@ -44,7 +44,7 @@ function open(user) {
 /** Stores a post, and waits until the device has done all that it can without the other members. */
 async function write(device, address, text) {
   await device.send(address, text, { until: "stored" });
-  await device.untilQuiet({});
+  await device.waitUntilIdle({});
 }
 
 /** Waits until a device has certified `count` posts, and returns their texts. */
@@ -104,7 +104,7 @@ async function leaveGroup(first) {
     await textsOf(cem, group, 4);
     await cem.close();
     await write(ann, group, UNREAD);
-    await ben.untilQuiet({});
+    await ben.waitUntilIdle({});
   } finally {
     await Promise.all(devices.map((device) => device.close()));
   }
@@ -116,7 +116,7 @@ async function leaveGroup(first) {
     const members = [early];
     for (const user of users.toSpliced(first, 1).reverse()) {
       members.push(returned.use(await open(user)));
-      await members.at(-1).untilQuiet({});
+      await members.at(-1).waitUntilIdle({});
     }
     for (const member of members)
       assert.deepEqual(await textsOf(member, group, 6), ["hello", "one", "two", "three", UNREAD, "back"]);

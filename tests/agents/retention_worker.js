@@ -1,6 +1,6 @@
 // The Worker of starter_assistant_worker.js, with its clock set back by the variable `CLOCK_BACK_MS`.
 import { env } from "cloudflare:workers";
-import { inThePast, setClockBack } from "../support/past.mjs";
+import { inThePast, setClockBack } from "../support/backdated_worker.mjs";
 import * as worker from "./starter_assistant_worker.js";
 
 export { ConclaveEntrypoint, default } from "./starter_assistant_worker.js";
@@ -16,7 +16,7 @@ export class Assistant extends inThePast(worker.Assistant, backMs) {
   /** Whether the assistant has locked and signed a post of its own in a conversation, and has nothing left to send. */
   hasSignedReplyTo(address) {
     return this.withEndpoint(async (endpoint) => {
-      await endpoint.untilQuiet({ quietMs: 0 });
+      await endpoint.waitUntilIdle({ quietMs: 0 });
       return endpoint.state.posts.some((post) => post.address === address && post.signedBy.length > 0);
     });
   }

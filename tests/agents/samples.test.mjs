@@ -16,10 +16,10 @@ import { groupId, privateMessage } from "../support/envelopes.mjs";
 import { texts } from "../support/machine.mjs";
 import { operate, OPERATOR } from "../support/operator.mjs";
 import { root } from "../support/project.mjs";
-import { Stage } from "../support/sample_stage.mjs";
-import { LOCAL, read, samplesOf, sampleWith } from "../support/samples.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
-import { loginOf, PROGRAM_KEY } from "../support/users.mjs";
+import { SampleFixture } from "../support/sample_fixture.mjs";
+import { LOCAL_URL, read, readSamples, findSample } from "../support/samples.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
+import { loginToken, PROGRAM_KEY } from "../support/users.mjs";
 
 const PAGES = fs.globSync(["README.md", "docs/*.md", "{web-client,apps/*,examples,examples/*}/README.md"], {
   cwd: root,
@@ -44,7 +44,7 @@ const SPEAKERS = {
 
 const DANA = "user:dana@example.org";
 
-const stage = new Stage();
+const stage = new SampleFixture();
 let app, bob;
 
 const hasText = (reader, address, text) => until(text, async () => (await texts(reader, address)).includes(text));
@@ -162,7 +162,7 @@ const SCRIPTS = {
   },
   "docs/login.md": {
     withCookie: async (code) => {
-      await stage.run(code, { accessToken: () => loginOf("dana@example.org") });
+      await stage.run(code, { accessToken: () => loginToken("dana@example.org") });
       await stage.prints(/^user:dana@example.org agent:u-/);
     },
     "Retire the device of": async (code, scope) => {
@@ -286,7 +286,7 @@ const SCRIPTS = {
       await until("push to be on", () => endpoint.state.push);
     },
     "/my-login/token": async (code) => {
-      const fetch = async () => new Response(await loginOf("dana@example.org"));
+      const fetch = async () => new Response(await loginToken("dana@example.org"));
       const { Endpoint } = await stage.load("@conclave/client");
       assert.equal((await Endpoint.open((await stage.run(code, { fetch }))("options"))).user, DANA);
     },
@@ -347,9 +347,9 @@ describe("each sample", () => {
   after(() => stage.stop());
 
   for (const page of PAGES.sort()) {
-    for (const sample of samplesOf(page)) {
+    for (const sample of readSamples(page)) {
       const { code, label, line } = sample;
-      test(`${page}:${line}`, { timeout: 2 * SOON_MS }, async () => {
+      test(`${page}:${line}`, { timeout: 2 * DEFAULT_DEADLINE_MS }, async () => {
         if (label) return assertCut(sample);
         const [, script = (...args) => stage.run(...args)] =
           Object.entries(SCRIPTS[page] ?? {}).find(([words]) => code.includes(words)) ?? [];
@@ -365,7 +365,7 @@ describe("each sample", () => {
 });
 
 test("each script has one block, and each example has its test", () => {
-  for (const page in SCRIPTS) for (const words in SCRIPTS[page]) sampleWith(page, words);
+  for (const page in SCRIPTS) for (const words in SCRIPTS[page]) findSample(page, words);
   for (const [folder, file] of Object.entries(EXAMPLES)) {
     // The starter's test gets its files from `conclave init`.
     assert.ok(read(`tests/${file}.test.mjs`).includes(folder.startsWith("examples/") ? folder : "--template"), file);
@@ -374,6 +374,6 @@ test("each script has one block, and each example has its test", () => {
 
 // An app has its backend under /conclave, on the same port.
 test("a page whose sample needs the backend alone says so", () => {
-  for (const page of PAGES.filter((page) => samplesOf(page).some(({ code }) => code.includes(`"${LOCAL}"`))))
+  for (const page of PAGES.filter((page) => readSamples(page).some(({ code }) => code.includes(`"${LOCAL_URL}"`))))
     assert.match(read(page), /quick-start\.md#run-a-standalone-backend/, page);
 });

@@ -75,10 +75,10 @@ test("another process forgets a conversation with its keys, and its waiting send
   const attached = await machine.member("carol");
   const order = (endpoint) => endpoint.sendOnce("agent:dana", "order", "once");
   const findOrder = (endpoint) => endpoint.findSent("agent:dana", "order");
-  const refused = assert.rejects(owner.run(order), { code: "forgotten" });
+  const rejected = assert.rejects(owner.run(order), { code: "forgotten" });
   await until("the post to be recorded", () => attached.run(findOrder));
   await attached.run((endpoint) => endpoint.forget("agent:dana"));
-  await refused;
+  await rejected;
   assert.deepEqual(await attached.run((endpoint) => endpoint.state.posts), []);
   await attached.kill();
   await owner.kill();

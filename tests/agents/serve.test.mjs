@@ -5,16 +5,16 @@ import fs from "node:fs";
 import { after, afterEach, before, test } from "node:test";
 import { conversation, checkAuthor, listDevices, retireDevice, serve } from "../../target/client-package/dist/app.js";
 import { contentText, Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
-import { DELAYED } from "../support/deployment.mjs";
+import { DELAYED_LINK } from "../support/deployment.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { until } from "../support/until.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const machine = new Machine();
 before(async () => {
-  await machine.start({ ...WITH_USERS, ...OPERATOR, CONCLAVE_LIMITS_FACTOR: 100 }, DELAYED);
+  await machine.start({ ...WITH_USERS, ...OPERATOR, CONCLAVE_LIMITS_FACTOR: 100 }, DELAYED_LINK);
   machine.env.CONCLAVE_CREDENTIAL = PROGRAM_KEY;
 });
 afterEach(() => machine.stopChildren());
@@ -26,7 +26,7 @@ async function open(t, file, options) {
   return endpoint;
 }
 const program = (t, name, options) => open(t, name, { name, credential: PROGRAM_KEY, ...options });
-const device = async (t, user, name) => open(t, `${user}-${name}`, { credential: await loginOf(user) });
+const device = async (t, user, name) => open(t, `${user}-${name}`, { credential: await loginToken(user) });
 
 const APOLOGY = "Sorry, my reply could not be sent.";
 

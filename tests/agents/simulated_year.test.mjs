@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { scaled } from "../support/scale.mjs";
 import { SMALL_LIMITS } from "../support/year/limits.mjs";
-import { liveYears, QUICK_YEARS } from "../support/year/run.mjs";
+import { simulateYears, QUICK_YEARS } from "../support/year/run.mjs";
 
 const SEEDS = scaled(40);
 
@@ -16,8 +16,8 @@ test(`an app keeps its promises through the rest of ${SEEDS} simulated years, wh
   const options = { signal, background: true };
   const middle = Math.floor((QUICK_YEARS + 1 + SEEDS) / 2);
   const halves = await Promise.all([
-    liveYears(QUICK_YEARS + 1, middle, options),
-    liveYears(middle + 1, SEEDS, options),
+    simulateYears(QUICK_YEARS + 1, middle, options),
+    simulateYears(middle + 1, SEEDS, options),
   ]);
   const reached = new Set(halves.flatMap(({ limits }) => Object.keys(limits)));
   assert.deepEqual(reached, new Set(Object.keys(SMALL_LIMITS)));

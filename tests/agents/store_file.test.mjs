@@ -7,13 +7,13 @@ import { DatabaseSync } from "node:sqlite";
 import { after, afterEach, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { SqliteDatabase } from "../../target/client-package/dist/hosts/node/database.js";
-import { inFile } from "../../target/client-package/dist/hosts/node/medium.js";
+import { fileBacking } from "../../target/client-package/dist/hosts/node/sqlite_backing.js";
 import { files } from "../../target/client-package/dist/hosts/node/host.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { decodeKey, encodeKey } from "../../target/client-package/dist/hosts/sql_keys.js";
 import * as suite from "../../target/store-suite/index.js";
 import { launch } from "../support/browser.mjs";
-import { Machine, send, take, texts } from "../support/machine.mjs";
+import { Machine, send, takeMessage, texts } from "../support/machine.mjs";
 import { writeNextRelease } from "../support/next_release.mjs";
 import { recordedStore, rowsOf } from "../support/stores.mjs";
 import { until } from "../support/until.mjs";
@@ -32,7 +32,7 @@ const openOffline = (store, release = Endpoint) => release.open({ ...OFFLINE, st
 function recordedFile(name, change = () => undefined) {
   const { version, stores } = recordedStore();
   change(stores);
-  SqliteDatabase.upgrade(inFile(machine.file(name)), version, Object.keys(stores), rowsOf({ stores })).close();
+  SqliteDatabase.upgrade(fileBacking(machine.file(name)), version, Object.keys(stores), rowsOf({ stores })).close();
   return machine.file(name);
 }
 
@@ -233,7 +233,7 @@ test("a full disk is reported, and the agent goes on once there is room", async 
     (await again.run(texts, "agent:other")).filter((text) => text[0] !== "x"),
     ["before", "after"],
   );
-  assert.equal(await other.run(take), "before");
+  assert.equal(await other.run(takeMessage), "before");
 });
 
 const canMount = spawnSync("unshare", ["-Urm", "mount", "-t", "tmpfs", "disk", "/mnt"]).status === 0;
@@ -246,10 +246,10 @@ test("a file system that is really full gives `quota-exceeded` at a write and at
   const script = `
     import fs from "node:fs";
     import { SqliteDatabase } from "${folder}database.js";
-    import { inFile } from "${folder}medium.js";
-    const create = (name) => SqliteDatabase.upgrade(inFile("/mnt/" + name), 1, ["rows"], []);
+    import { fileBacking } from "${folder}sqlite_backing.js";
+    const create = (name) => SqliteDatabase.upgrade(fileBacking("/mnt/" + name), 1, ["rows"], []);
     const write = (database) => database.transact(true, ["rows"], [], () => [["rows", [1], new Uint8Array(30_000)]]);
-    const reopen = () => write(SqliteDatabase.existing(inFile("/mnt/closed")));
+    const reopen = () => write(SqliteDatabase.existing(fileBacking("/mnt/closed")));
     const attempt = (work) => Promise.try(work).then(() => console.log("ok"), ({ code }) => console.log(code));
     const open = create("open");
     create("closed").close();
@@ -266,8 +266,8 @@ test("a connection cannot write after another has written, or after its file is 
   const file = machine.file("fenced.db");
   const write = (database) =>
     database.transact(true, ["rows"], [], () => [["rows", [crypto.randomUUID()], Uint8Array.of()]]);
-  const first = SqliteDatabase.upgrade(inFile(file), 1, ["rows"], []);
-  const second = SqliteDatabase.existing(inFile(file));
+  const first = SqliteDatabase.upgrade(fileBacking(file), 1, ["rows"], []);
+  const second = SqliteDatabase.existing(fileBacking(file));
   await write(second);
   await assert.rejects(write(first), { code: "closed" });
   await write(second);

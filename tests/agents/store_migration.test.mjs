@@ -9,7 +9,7 @@ import { DatabaseSync } from "node:sqlite";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { SqliteDatabase } from "../../target/client-package/dist/hosts/node/database.js";
-import { inFile } from "../../target/client-package/dist/hosts/node/medium.js";
+import { fileBacking } from "../../target/client-package/dist/hosts/node/sqlite_backing.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
@@ -41,7 +41,7 @@ function storeWithDrafts(drafts) {
 describe("in a file", () => {
   function fileOf(name, content) {
     const store = path.join(folder.path, `${name}.db`);
-    SqliteDatabase.upgrade(inFile(store), content.version, Object.keys(content.stores), rowsOf(content)).close();
+    SqliteDatabase.upgrade(fileBacking(store), content.version, Object.keys(content.stores), rowsOf(content)).close();
     return store;
   }
 

@@ -8,7 +8,7 @@ import { DatabaseSync } from "node:sqlite";
 import { after, afterEach, before, test } from "node:test";
 import { readAddress } from "../../target/client-package/dist/hosts/node/address.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
-import { AGENT, Machine, Member, RUNTIMES, send, take } from "../support/machine.mjs";
+import { AGENT, Machine, Member, RUNTIMES, send, takeMessage } from "../support/machine.mjs";
 
 const machine = new Machine();
 before(() => machine.start());
@@ -133,7 +133,7 @@ test("~ is the home folder, also for the programs of serve, and name-taken names
   assert.deepEqual([fs.existsSync(machine.file("home/a.db")), fs.existsSync(machine.file("~"))], [true, false]);
   const visitor = await machine.member("visitor");
   await visitor.run(send, ["agent:homely", "who are you?"]);
-  assert.equal(JSON.parse(await visitor.run(take)).agent, "agent:homely");
+  assert.equal(JSON.parse(await visitor.run(takeMessage)).agent, "agent:homely");
 
   const other = machine.startCommand("homely", ["status"], { ...env, XDG_STATE_HOME: "~/state" });
   await other.ended;

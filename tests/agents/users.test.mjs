@@ -15,24 +15,25 @@ import {
   userOf,
   watchDevices,
 } from "../../target/client-package/dist/app.js";
-import { DELAYED } from "../support/deployment.mjs";
+import { DELAYED_LINK } from "../support/deployment.mjs";
 import { Machine, texts } from "../support/machine.mjs";
 import { Relay } from "../support/relay.mjs";
-import { dated } from "../support/timestamps.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+import { appendTimestamp } from "../support/timestamps.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const NOW = { maxAgeMs: 0 };
 
 const machine = new Machine();
 before(async () => {
-  await machine.start(WITH_USERS, DELAYED);
+  await machine.start(WITH_USERS, DELAYED_LINK);
   process.env.XDG_STATE_HOME = machine.env.XDG_STATE_HOME;
 });
 after(() => machine.stop());
 
 /** Opens a user's default store. */
-const open = async (user, options) => Endpoint.open({ url: machine.url, credential: await loginOf(user), ...options });
+const open = async (user, options) =>
+  Endpoint.open({ url: machine.url, credential: await loginToken(user), ...options });
 /** Opens a store of its own, like another browser. */
 const device = (user, browser, options) => open(user, { storageName: `${user} ${browser}`, ...options });
 const program = (name, options) =>
@@ -77,7 +78,7 @@ test("each user of one machine has a device, and gets a new one after the store 
 
   // After signing out there is no credential.
   await Endpoint.deleteStore({ url: machine.url, user: first.user });
-  assert.equal(await Endpoint.inspect({ url: machine.url, credential: await loginOf(id) }), "create");
+  assert.equal(await Endpoint.inspect({ url: machine.url, credential: await loginToken(id) }), "create");
   await using fresh = await open(id);
   assert.deepEqual(states(await listDevices(fresh)), { [first.address]: "active", [fresh.address]: "active" });
   await assert.rejects(fresh.transferOut("a passphrase that is long enough"), { code: "invalid-options" });
@@ -108,7 +109,7 @@ test("an endpoint ends when another user's login takes the place of its own", as
   await using hana = await open("hana", { fetch: network.fetch });
   await using shop = await program("hanas-shop");
   await hana.accept(shop.address);
-  const authorization = `Bearer ${await loginOf("ivan")}`;
+  const authorization = `Bearer ${await loginToken("ivan")}`;
   network.answer = (url, init) => {
     const headers = new Headers(init.headers);
     headers.set("authorization", authorization);
@@ -135,7 +136,7 @@ test("a storageName gives a user a second device in memory", async () => {
 async function deviceWithLogin(t, user) {
   const relay = await Relay.start(machine.url);
   t.after(() => relay.stop());
-  const login = { token: await loginOf(user) };
+  const login = { token: await loginToken(user) };
   const options = { url: relay.url, store: ":memory:", credential: () => login.token };
   const endpoint = await Endpoint.open(options);
   t.after(() => endpoint.close());
@@ -147,7 +148,7 @@ async function deviceWithLogin(t, user) {
 test("a device does not keep the token of a user who has signed out, although it is still valid", async (t) => {
   const { endpoint, login } = await deviceWithLogin(t, "kim");
   await using shop = await program("kims-shop");
-  login.token = await loginOf("leo");
+  login.token = await loginToken("leo");
   await assert.rejects(endpoint.send(shop.address, "in whose name?"));
   await assert.rejects(Promise.reject(await endpoint.closed), { code: "unauthenticated", message: /another user/ });
   assert.deepEqual(await shop.conversations(), []);
@@ -158,14 +159,14 @@ test("a device whose token is out of date is offline, and goes on when it gets a
   await using shop = await program("mias-shop");
   await shop.accept(endpoint.address);
   await endpoint.send(shop.address, "first");
-  const expired = await loginOf("mia", { exp: 1 });
+  const expired = await loginToken("mia", { exp: 1 });
   const send = () => endpoint.send(shop.address, "waited", { until: "stored" });
   for (const disturb of [() => relay.closeConnections(), send]) {
     login.token = expired;
     await disturb();
     await becomes("offline");
     await assert.rejects(Endpoint.open(options), { retryable: true, message: /expired/ });
-    login.token = await loginOf("mia");
+    login.token = await loginToken("mia");
     await becomes("online");
   }
   await until("the post that waited", async () => (await texts(shop, endpoint.address)).includes("waited"));
@@ -405,8 +406,8 @@ test("a sign-out also waits for a plain `send` of another tab, and refuses one t
   // The owner takes a tab's calls in order.
   await tab.contacts();
   const retiring = retireDevice(leaver);
-  const isRefused = () => tab.send("nobody", "probe").catch(({ code }) => code !== "invalid-address");
-  await until("the sign-out to hold new sends", isRefused).finally(lookup.resolve);
+  const isRejected = () => tab.send("nobody", "probe").catch(({ code }) => code !== "invalid-address");
+  await until("the sign-out to hold new sends", isRejected).finally(lookup.resolve);
   await Promise.all([sending, retiring]);
   assert.equal(late, "certification-unavailable");
   await Promise.all([tab.close(), leaver.close()]);
@@ -490,7 +491,7 @@ test("two logins get a green export, whose summary says that the same people may
   await say(phone, ann, "Sorry, I mean one chair");
   await say(ann, laptop, "Yes", hash);
   await until("the reply", async () => (await texts(laptop, ann.address)).length === 2);
-  const file = await laptop.export(ann.address, { confirm: true, timeoutMs: SOON_MS });
+  const file = await laptop.export(ann.address, { confirm: true, timeoutMs: DEFAULT_DEADLINE_MS });
   const report = await checkExport(file, { key: await ann.registryKey() });
   assert.equal(report.verdict, "verified", report.headline);
   const scope =
@@ -512,7 +513,7 @@ test("no date from after a device's retirement makes its export green, and an ea
   await using vic = await open("vic@example.org");
   await laptop.send(vic.address, withContext("I buy your car", { at: laptop.now(), after: null }));
   await until("the post", async () => (await texts(vic, laptop.address)).length === 1);
-  const honest = await (await vic.export(laptop.address, { confirm: true, timeoutMs: SOON_MS })).text();
+  const honest = await (await vic.export(laptop.address, { confirm: true, timeoutMs: DEFAULT_DEADLINE_MS })).text();
   const key = await vic.registryKey();
   const check = (text) => checkExport(new Blob([text]), { key });
   await retireDevice(laptop);
@@ -522,8 +523,8 @@ test("no date from after a device's retirement makes its export green, and an ea
   const { members } = await verify(honest, key);
   const idsOf = (...endpoints) =>
     endpoints.map(({ address }) => members.find(({ agent }) => agent === address).agentId);
-  const headers = { authorization: `Bearer ${await loginOf("vic@example.org")}` };
-  const naming = (...endpoints) => dated(machine.url, headers, signed, idsOf(...endpoints));
+  const headers = { authorization: `Bearer ${await loginToken("vic@example.org")}` };
+  const naming = (...endpoints) => appendTimestamp(machine.url, headers, signed, idsOf(...endpoints));
   const retired = await naming(laptop, vic);
   for (const [file, state] of [
     [await naming(), "unstated"],

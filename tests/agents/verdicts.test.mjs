@@ -9,8 +9,8 @@ import { conversation, serve } from "../../target/client-package/dist/app.js";
 import { checkExport } from "../../target/client-package/dist/verify.js";
 import { AGENT, Child } from "../support/machine.mjs";
 import { copyCommand, root } from "../support/project.mjs";
-import { SOON_MS } from "../support/until.mjs";
-import { groupOf, viewSuite, watched } from "../support/views.mjs";
+import { DEFAULT_DEADLINE_MS } from "../support/until.mjs";
+import { groupAddress, viewSuite, watchView } from "../support/views.mjs";
 
 const { open, device, folder } = viewSuite();
 const CLI = path.join(folder.path, "cli");
@@ -30,7 +30,7 @@ function allCertified(views, count) {
 /** Opens a device and a view for each user. The first one says hello, and the others accept. */
 async function meet(...users) {
   const endpoints = await Promise.all(users.map((user) => device(user, "phone")));
-  const views = endpoints.map((endpoint) => watched(conversation(endpoint, groupOf(...endpoints))));
+  const views = endpoints.map((endpoint) => watchView(conversation(endpoint, groupAddress(...endpoints))));
   await views[0].send("Hello");
   for (const view of views.slice(1)) {
     await view.when("the greeting", ({ rows, invitation }) => rows.length > 0 || invitation !== undefined);
@@ -47,7 +47,7 @@ async function writeAtOnce(views, contentOf) {
   await allCertified(views, shown[0].length + views.length);
 }
 
-const exportOf = (view, options) => view.export({ timeoutMs: SOON_MS, ...options });
+const exportOf = (view, options) => view.export({ timeoutMs: DEFAULT_DEADLINE_MS, ...options });
 
 /** Runs `conclave verify` and `conclave-agent verify`, which must agree. Returns their exit status and output. */
 async function runCheckers(file, key, ...flags) {
@@ -98,7 +98,7 @@ test("messages that cross in a group of four are green, and an absent member mak
 
 test("two quick messages to an assistant are green, with a note on its first reply", async (t) => {
   const [gus, assistant] = await Promise.all([device("gus", "phone"), open("assistant")]);
-  const view = watched(conversation(gus, assistant.address));
+  const view = watchView(conversation(gus, assistant.address));
   const stop = new AbortController();
   // Like a model, the handler takes longer than the user needs for a second message.
   const thinking = Promise.withResolvers();
@@ -157,7 +157,7 @@ test("both commands show every message of a green file with its notes, and exit 
 test("deeply nested data does not inflate the JSON, and a red file has the same fields", async () => {
   const { endpoints, views, key } = await meet("lea", "max");
   const value = JSON.parse(`${"[".repeat(60)}${Array(15_000).fill(0)}${"]".repeat(60)}`);
-  await endpoints[1].send(groupOf(...endpoints), [{ type: "data", value }]);
+  await endpoints[1].send(groupAddress(...endpoints), [{ type: "data", value }]);
   await allCertified(views, 2);
   const file = await exportOf(views[0]);
   const green = await runCheckers(file, key, "--json");

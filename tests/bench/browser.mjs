@@ -2,18 +2,26 @@
 
 import { Machine, RUNTIMES } from "../support/machine.mjs";
 import { WITH_USERS } from "../support/users.mjs";
-import { afterSilence } from "./browser/after_silence.mjs";
-import { visit } from "./browser/first_visit.mjs";
-import { missed } from "./browser/missed.mjs";
-import { counts, paced, post, typing } from "./browser/post.mjs";
-import { compareStarts, large, start } from "./browser/start.mjs";
-import { texts } from "./browser/texts.mjs";
+import { measureAfterSilence } from "./browser/after_silence.mjs";
+import { measureFirstVisit } from "./browser/first_visit.mjs";
+import { measureMissedPosts } from "./browser/missed.mjs";
+import { measureCallCounts, measureHumanPace, measureBurst, measureTyping } from "./browser/post.mjs";
+import { compareStarts, measureLargeStart, measureStart } from "./browser/start.mjs";
+import { measureHostileTexts } from "./browser/texts.mjs";
 import { isComparison } from "./support/builds.mjs";
 import { chosenParts } from "./support/figures.mjs";
 import { RAISED_LIMITS } from "./support/load.mjs";
 
-const WITHOUT_LOGIN = isComparison ? { start: compareStarts } : { start, large, missed };
-const WITH_LOGIN = { post, paced, counts, visit, ...(!isComparison && { silence: afterSilence, texts, typing }) };
+const WITHOUT_LOGIN = isComparison
+  ? { start: compareStarts }
+  : { start: measureStart, large: measureLargeStart, missed: measureMissedPosts };
+const WITH_LOGIN = {
+  post: measureBurst,
+  paced: measureHumanPace,
+  counts: measureCallCounts,
+  visit: measureFirstVisit,
+  ...(!isComparison && { silence: measureAfterSilence, texts: measureHostileTexts, typing: measureTyping }),
+};
 const PARTS = { ...WITHOUT_LOGIN, ...WITH_LOGIN };
 
 const chosen = chosenParts(Object.keys(PARTS));

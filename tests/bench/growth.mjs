@@ -36,7 +36,7 @@ const WAIT_MS_MAX = 120_000;
 const BASELINE_MS = isQuick ? 2_000 : 10_000;
 
 /** The shards' files in `state`, each opened in turn. The runtime must not be running. */
-function* shardsIn(state) {
+function* openShardFiles(state) {
   for (const file of fs.globSync("**/*.sqlite", { cwd: state })) {
     const database = new DatabaseSync(path.join(state, file));
     try {
@@ -47,7 +47,7 @@ function* shardsIn(state) {
   }
 }
 
-async function running(state, work) {
+async function withDeployment(state, work) {
   const variables = { ...OPERATOR, ...RAISED_LIMITS };
   const deployment = await Deployment.start({ shards: 1, direct: true, state, variables });
   return work(deployment).finally(() => deployment.stop());
@@ -81,7 +81,7 @@ function fill(database, count, isArchived) {
     database.exec(`
       INSERT INTO segment SELECT segment, 0, segment, sum(archived_bytes), 1, min(seq), max(seq), NULL
         FROM envelope GROUP BY segment;
-      UPDATE archive SET moved_through = ${count}, oldest_ms = NULL, bytes = (SELECT sum(bytes) FROM segment)`);
+      UPDATE archive SET archived_through = ${count}, oldest_ms = NULL, bytes = (SELECT sum(bytes) FROM segment)`);
   database.exec("PRAGMA journal_mode = WAL");
 }
 
@@ -178,18 +178,19 @@ async function reshardUnderTraffic(deployment, count) {
 
 /** Reports one case, and returns its longest wait in seconds. */
 async function measure(state, count, isArchived) {
-  await running(state, seed);
+  await withDeployment(state, seed);
   let baselineSeconds;
-  for (const database of shardsIn(state)) {
+  for (const database of openShardFiles(state)) {
     fill(database, count, isArchived);
     // Otherwise the disk would still be writing these rows during the measurement.
     database.exec("PRAGMA synchronous = FULL; UPDATE sequencer SET mark = mark + 1; PRAGMA wal_checkpoint");
     baselineSeconds = copySeconds(database);
   }
-  const run = await running(state, (deployment) => reshardUnderTraffic(deployment, count));
+  const run = await withDeployment(state, (deployment) => reshardUnderTraffic(deployment, count));
   const { moments, publishes, disk, bytesWritten, bytesBefore, bytesAfter } = run;
   let kept = 0;
-  for (const database of shardsIn(state)) kept += database.prepare("SELECT count(*) AS rows FROM envelope").get().rows;
+  for (const database of openShardFiles(state))
+    kept += database.prepare("SELECT count(*) AS rows FROM envelope").get().rows;
   assert.equal(kept, count + publishes.length, "each envelope is on one shard");
 
   const { copy, pause, pruning, end } = moments;

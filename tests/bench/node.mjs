@@ -1,16 +1,23 @@
 // `cargo xtask bench node`: what a post costs its members in Node, in CPU time, bytes and memory.
 
 import { Machine, RUNTIMES } from "../support/machine.mjs";
-import { broadcast } from "./node/broadcast.mjs";
-import { history } from "./node/history.mjs";
-import { lookups } from "./node/lookups.mjs";
-import { missed } from "./node/missed.mjs";
-import { posts } from "./node/posts.mjs";
-import { sizes } from "./node/sizes.mjs";
+import { measureBroadcast } from "./node/broadcast.mjs";
+import { measureHistory } from "./node/history.mjs";
+import { measureLookups } from "./node/lookups.mjs";
+import { measureMissedPosts } from "./node/missed.mjs";
+import { measurePosts } from "./node/posts.mjs";
+import { measureSizes } from "./node/sizes.mjs";
 import { chosenParts } from "./support/figures.mjs";
 import { RAISED_LIMITS } from "./support/load.mjs";
 
-const PARTS = { posts, sizes, missed, broadcast, history, lookups };
+const PARTS = {
+  posts: measurePosts,
+  sizes: measureSizes,
+  missed: measureMissedPosts,
+  broadcast: measureBroadcast,
+  history: measureHistory,
+  lookups: measureLookups,
+};
 
 const machine = new Machine(RUNTIMES.Node);
 await machine.start(RAISED_LIMITS);

@@ -3,10 +3,10 @@
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
-import { MEASURES, compare } from "./support/figures.mjs";
+import { METRICS, compare } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
-import { CountedDeployment } from "./support/counted.mjs";
-import { RAISED_LIMITS, addressOf } from "./support/load.mjs";
+import { CountedDeployment } from "./support/counted_deployment.mjs";
+import { RAISED_LIMITS, portAndPid } from "./support/load.mjs";
 import * as requests from "./support/requests.mjs";
 import { reportRequestCosts } from "./support/shard_costs.mjs";
 
@@ -21,20 +21,20 @@ const draw = seededRandom(chooseSeed(1));
 const choose = (list) => list[draw(list.length)];
 
 /** Builds requests with one 1 KiB group message each. */
-function messages(groups = GROUPS) {
+function messageRequests(groups = GROUPS) {
   const ready = requests.groups(groups).map((group) => requests.publish([envelopes.groupMessage(group, text)]));
   return () => choose(ready).take();
 }
 
 /** Builds requests with 100 messages of 1 KiB each, all to the same group. */
-function batches(groups = GROUPS / 16) {
+function batchRequests(groups = GROUPS / 16) {
   const list = (group) => Array.from({ length: BATCH }, () => envelopes.groupMessage(group, text));
   const ready = requests.groups(groups).map((group) => requests.publish(list(group)));
   return () => choose(ready).take();
 }
 
 /** Builds requests with a commit and the Welcomes for the members it adds. */
-function commits(groups = GROUPS) {
+function commitRequests(groups = GROUPS) {
   const make = (group) => {
     const added = Array.from({ length: WELCOMES }, () => envelopes.welcome(envelopes.installationKey(), text));
     return requests.publish([envelopes.commit(group, text), ...added]);
@@ -53,33 +53,33 @@ let deployment;
 try {
   deployment = await Deployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
   const bare = (name, method, body) => {
-    const fresh = new requests.Fresh(baseline.request(name, method, body));
+    const fresh = new requests.RequestTemplate(baseline.request(name, method, body));
     return { port: baseline.port, next: () => fresh.take(), expect: requests.expectStatusOk };
   };
-  const on = (next) => ({ ...addressOf(deployment), next, expect: requests.expectSuccess });
+  const on = (next) => ({ ...portAndPid(deployment), next, expect: requests.expectSuccess });
   // The busiest row comes first, because it warms up the code fastest.
   for (const [inFlight, goal] of [
     [64, 1.1],
     [1, 0.65],
   ]) {
     await compare(`publishes of one envelope, ${inFlight} at a time`, {
-      measure: MEASURES.requests,
+      measure: METRICS.requests,
       goal,
       baseline: { ...bare("one", "store", row), inFlight },
-      conclave: { ...on(messages()), inFlight },
+      conclave: { ...on(messageRequests()), inFlight },
     });
   }
   await compare(`adding ${WELCOMES} members to an XMTP group (baseline: two calls)`, {
-    measure: MEASURES.latency,
+    measure: METRICS.latency,
     goal: 2.5,
     baseline: { ...bare("two", "pair", row), inFlight: 1 },
-    conclave: { ...on(commits()), inFlight: 1 },
+    conclave: { ...on(commitRequests()), inFlight: 1 },
   });
   await compare(`publishes of ${BATCH} envelopes, 8 at a time`, {
-    measure: MEASURES.rows(BATCH),
+    measure: METRICS.rows(BATCH),
     goal: 0.8,
     baseline: { ...bare("one", "store-batch", rows), inFlight: 8 },
-    conclave: { ...on(batches()), inFlight: 8 },
+    conclave: { ...on(batchRequests()), inFlight: 8 },
   });
 } finally {
   await Promise.all([deployment?.stop(), baseline.stop()]);
@@ -91,17 +91,21 @@ try {
   const count = (what, load, budgets) => reportRequestCosts(what, counted, load, budgets);
   await count(
     "a publish of one envelope",
-    { next: messages(1) },
+    { next: messageRequests(1) },
     { events: 1, statements: 2, rowsRead: 2, rowsWritten: 3 },
   );
   // The runtime decides how many of them reach the shard in one turn, so the transactions have room.
   await count(
     "64 such publishes at a time",
-    { next: messages(1), inFlight: 64 },
+    { next: messageRequests(1), inFlight: 64 },
     { transactions: 4, rowsWritten: 192 },
   );
-  await count(`adding ${WELCOMES} members to an XMTP group`, { next: commits(1) }, { events: 1, rowsWritten: 27 });
-  await count(`a publish of ${BATCH} envelopes`, { next: batches(1) }, { transactions: 1, statements: 101 });
+  await count(
+    `adding ${WELCOMES} members to an XMTP group`,
+    { next: commitRequests(1) },
+    { events: 1, rowsWritten: 27 },
+  );
+  await count(`a publish of ${BATCH} envelopes`, { next: batchRequests(1) }, { transactions: 1, statements: 101 });
 } finally {
   await counted.stop();
 }

@@ -11,11 +11,11 @@ import { isQuick, repeatNearGoal, report, reportValue } from "./support/figures.
 import { RAISED_LIMITS } from "./support/load.mjs";
 
 const BROWSERS = isQuick ? 200 : 1_600;
-const ANSWER_MS = 100;
+const RESPONSE_MS = 100;
 
 /** Makes a webhook or a browser's subscription answer slowly. `arrivals` gets the time of each request. */
-const slow = (target, arrivals = []) =>
-  Object.assign(target, { arrivals, answer: () => arrivals.push(performance.now()) && setTimeout(ANSWER_MS, 201) });
+const delayResponses = (target, arrivals = []) =>
+  Object.assign(target, { arrivals, answer: () => arrivals.push(performance.now()) && setTimeout(RESPONSE_MS, 201) });
 
 const fromAnotherAddress = (next) => (request) => {
   request.header.set("cf-connecting-ip", "203.0.113.9");
@@ -29,9 +29,9 @@ async function measure(receiver, url) {
   const group = groupId();
   const arrivals = [];
   for (let count = 0; count < BROWSERS; count += 1)
-    await subscribeTo(client, slow(receiver.subscription(), arrivals), [crowd]);
-  const webhook = slow(receiver.webhook());
-  const browser = slow(receiver.subscription());
+    await subscribeTo(client, delayResponses(receiver.subscription(), arrivals), [crowd]);
+  const webhook = delayResponses(receiver.webhook());
+  const browser = delayResponses(receiver.subscription());
   await subscribeTo(client, webhook, [group]);
   await subscribeTo(otherCaller, browser, [group]);
 
@@ -41,7 +41,7 @@ async function measure(receiver, url) {
   const laterMs = performance.now();
   await client.publish.publish({ envelopes: [pushedMessage(group)] });
   const isDone = () => arrivals.length >= BROWSERS && webhook.arrivals.length > 0 && browser.arrivals.length > 0;
-  await until("all pushes", isDone, BROWSERS * 2 * ANSWER_MS);
+  await until("all pushes", isDone, BROWSERS * 2 * RESPONSE_MS);
 
   const conclave = (BROWSERS * 1_000) / (arrivals.at(-1) - startMs);
   const what = `pushing one envelope to ${BROWSERS.toLocaleString("en")} browsers`;

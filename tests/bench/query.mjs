@@ -2,11 +2,11 @@
 
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { MEASURES, compare, reportCount } from "./support/figures.mjs";
+import { METRICS, compare, reportCount } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
-import { CountedDeployment } from "./support/counted.mjs";
+import { CountedDeployment } from "./support/counted_deployment.mjs";
 import { Connection } from "./support/http.mjs";
-import { RAISED_LIMITS, addressOf } from "./support/load.mjs";
+import { RAISED_LIMITS, portAndPid } from "./support/load.mjs";
 import * as requests from "./support/requests.mjs";
 import { reportRequestCosts } from "./support/shard_costs.mjs";
 
@@ -29,14 +29,14 @@ async function fill(port, groups) {
 }
 
 /** Returns the size of the response body in bytes. */
-async function lengthOf(port, request) {
+async function responseBytes(port, request) {
   const connection = await Connection.open(port);
   const { body } = await connection.send(request);
   connection.close();
   return body.reduce((sum, piece) => sum + piece.length, 0);
 }
 
-const page = (groups, limit) =>
+const pageRequest = (groups, limit) =>
   requests.query(
     groups.map((group) => [envelopes.groupTopic(group), 0n]),
     limit,
@@ -46,7 +46,7 @@ const baseline = await startBaseline();
 let deployment;
 try {
   deployment = await Deployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
-  const { port, pid } = addressOf(deployment);
+  const { port, pid } = portAndPid(deployment);
   const sides = (request, rows, inFlight) => ({
     baseline: {
       port: baseline.port,
@@ -59,18 +59,18 @@ try {
   const one = requests.groups(1);
   await fill(port, one);
   // Give the baseline the same number of rows and the same total size as the backend's page.
-  await fillBaseline("page", Math.floor((await lengthOf(port, page(one, PAGE))) / PAGE));
+  await fillBaseline("page", Math.floor((await responseBytes(port, pageRequest(one, PAGE))) / PAGE));
   await compare("reading pages of 1,000 envelopes", {
-    measure: MEASURES.bytes,
+    measure: METRICS.bytes,
     goal: 0.8,
-    ...sides(page(one, PAGE), PAGE, IN_FLIGHT),
+    ...sides(pageRequest(one, PAGE), PAGE, IN_FLIGHT),
   });
   const many = requests.groups(TOPICS);
   await fill(port, many);
   await compare(`reading one envelope with a query of ${TOPICS} topics`, {
-    measure: MEASURES.latency,
+    measure: METRICS.latency,
     goal: 2.5,
-    ...sides(page(many, 1), 1, 1),
+    ...sides(pageRequest(many, 1), 1, 1),
   });
 } finally {
   await Promise.all([deployment?.stop(), baseline.stop()]);
@@ -78,21 +78,21 @@ try {
 
 const counted = await CountedDeployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
 try {
-  const { port } = addressOf(counted);
+  const { port } = portAndPid(counted);
   const count = (what, request, inFlight, budgets) =>
     reportRequestCosts(what, counted, { next: constant(request), inFlight }, budgets);
   const one = requests.groups(1);
   await fill(port, one);
   const what = "a page of 1,000 envelopes";
-  reportCount(what, (await lengthOf(port, page(one, PAGE))) / 1_024, "KiB", { budget: 1_130 });
-  await count(what, page(one, PAGE), 1, { events: 1, statements: 2, rowsRead: 2_003 });
-  await count(`${IN_FLIGHT} such pages at a time`, page(one, PAGE), IN_FLIGHT, {
+  reportCount(what, (await responseBytes(port, pageRequest(one, PAGE))) / 1_024, "KiB", { budget: 1_130 });
+  await count(what, pageRequest(one, PAGE), 1, { events: 1, statements: 2, rowsRead: 2_003 });
+  await count(`${IN_FLIGHT} such pages at a time`, pageRequest(one, PAGE), IN_FLIGHT, {
     loads: IN_FLIGHT,
     events: 2 * IN_FLIGHT,
   });
   const many = requests.groups(TOPICS);
   await fill(port, many);
-  await count(`one envelope with a query of ${TOPICS} topics`, page(many, 1), 1, {
+  await count(`one envelope with a query of ${TOPICS} topics`, pageRequest(many, 1), 1, {
     events: 1,
     statements: 2,
     rowsRead: 5,
@@ -108,7 +108,7 @@ function constant(bytes) {
 /** Stores enough rows in a baseline object to fill one page. */
 async function fillBaseline(object, bytes) {
   const connection = await Connection.open(baseline.port);
-  const fresh = new requests.Fresh(baseline.request(object, "store", Buffer.from(requests.payload(bytes))));
+  const fresh = new requests.RequestTemplate(baseline.request(object, "store", Buffer.from(requests.payload(bytes))));
   for (let row = 0; row < PAGE; row += 1) requests.expectStatusOk(await connection.send(fresh.take()));
   connection.close();
 }

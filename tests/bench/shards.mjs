@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { connect } from "../support/clients.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { Relay } from "../support/relay.mjs";
-import { CountedDeployment } from "./support/counted.mjs";
+import { CountedDeployment } from "./support/counted_deployment.mjs";
 import { checkCount, reportCount } from "./support/figures.mjs";
 import { RAISED_LIMITS } from "./support/load.mjs";
 import { FOUR, Members } from "./support/members.mjs";
@@ -23,7 +23,7 @@ function combinations(items, size) {
 }
 
 /** A commit and its Welcomes. The topics depend only on `number`, so every run meets the same shards. */
-function commitOf(number, text) {
+function buildCommit(number, text) {
   const id = (index) => createHash("sha256").update(`${number} ${index}`).digest();
   const welcomes = Array.from({ length: WELCOMES }, (_, index) => envelopes.welcome(id(index), text));
   return { envelopes: [envelopes.commit(id("group").subarray(0, 16), text), ...welcomes] };
@@ -33,7 +33,7 @@ async function countCommits(deployment) {
   const relay = await Relay.start(deployment.url);
   const client = connect(relay.url);
   const publishAll = async (text) => {
-    for (let number = 0; number < COMMITS; number += 1) await client.publish.publish(commitOf(number, text));
+    for (let number = 0; number < COMMITS; number += 1) await client.publish.publish(buildCommit(number, text));
   };
   try {
     // Creates the shards and the topics.
@@ -45,7 +45,7 @@ async function countCommits(deployment) {
   }
 }
 
-async function countOn(shards) {
+async function countWithShards(shards) {
   const deployment = await CountedDeployment.start({ shards, direct: true, variables: RAISED_LIMITS });
   try {
     const ofMembers = await Members.on(deployment, async (members) => {
@@ -59,8 +59,8 @@ async function countOn(shards) {
   }
 }
 
-const one = await countOn(1);
-const sixteen = await countOn(16);
+const one = await countWithShards(1);
+const sixteen = await countWithShards(16);
 
 /**
  * Reports what `pick` takes from both runs. `budget` limits the ratio, and `oneShardMax` the baseline, because both

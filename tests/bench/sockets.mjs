@@ -9,17 +9,17 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { registerAgent } from "../support/agents.mjs";
 import { CALLS_OVER_HTTP, Deployment } from "../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
-import { frame, headFrame } from "../support/raw.mjs";
+import { frame, headFrame } from "../support/raw_http.mjs";
 import { encode } from "../support/wire.mjs";
-import { Connection, post as httpRequest } from "./support/http.mjs";
+import { Connection, encodePost as httpRequest } from "./support/http.mjs";
 import { reportPrice } from "./support/price.mjs";
 import { expectSuccess } from "./support/requests.mjs";
 import { cpuMs } from "./support/cpu.mjs";
 import { TURNS, TURN_MS, WARM_UP_MS, chosenParts, isQuick, repeatNearGoal, reportTurns } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
-import { BUILDS, CURRENT, inTurns, isComparison, reportBuilds } from "./support/builds.mjs";
+import { BUILDS, CURRENT, measureAlternately, isComparison, reportBuilds } from "./support/builds.mjs";
 import { COMPARED_TURNS } from "./support/limits.mjs";
-import { RAISED_LIMITS, addressOf, median } from "./support/load.mjs";
+import { RAISED_LIMITS, portAndPid, median } from "./support/load.mjs";
 import { profile } from "./support/profile.mjs";
 
 const PUBLISH = "/xmtp.backend.v1.PublishService/Publish";
@@ -135,7 +135,7 @@ async function post(members, pid, milliseconds) {
 /** Returns the CPU time of a post, on sockets and over HTTP. */
 async function measurePosts(deployment, baseline) {
   const what = `${POST_WORK} on WebSockets`;
-  const { pid } = addressOf(deployment);
+  const { pid } = portAndPid(deployment);
   const { onSockets: ours, overHttp } = await conclaveMembers(deployment);
   const theirs = await Promise.all(ours.map(() => baselineMember(baseline)));
   const turn = async (ms) => [
@@ -217,15 +217,15 @@ async function compareBuilds() {
   const sides = [];
   for (const { worker } of BUILDS) {
     const deployment = running.adopt(await deploy(worker), (started) => started.stop());
-    sides.push({ pid: addressOf(deployment).pid, ...(await conclaveMembers(deployment)) });
+    sides.push({ pid: portAndPid(deployment).pid, ...(await conclaveMembers(deployment)) });
   }
   for (const [way, words] of [
     ["onSockets", "on WebSockets"],
     ["overHttp", "by HTTP"],
   ]) {
     const postFor = (ms) => (side) => post(side[way], side.pid, ms);
-    await inTurns(4, sides, postFor(WARM_UP_MS));
-    const turns = await inTurns(isQuick ? 1 : COMPARED_TURNS, sides, postFor(6 * TURN_MS));
+    await measureAlternately(4, sides, postFor(WARM_UP_MS));
+    const turns = await measureAlternately(isQuick ? 1 : COMPARED_TURNS, sides, postFor(6 * TURN_MS));
     reportBuilds(`${POST_WORK} ${words}`, turns, (ms) => ms, "ms of CPU");
   }
   for (const member of sides.flatMap(({ onSockets }) => onSockets)) member.close();

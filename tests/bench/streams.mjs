@@ -4,14 +4,14 @@
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
-import { frame } from "../support/raw.mjs";
+import { frame } from "../support/raw_http.mjs";
 import { encode } from "../support/wire.mjs";
 import { TURNS, TURN_MS, WARM_UP_MS, repeatNearGoal, report, reportCount } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
-import { CountedDeployment } from "./support/counted.mjs";
+import { CountedDeployment } from "./support/counted_deployment.mjs";
 import { Connection } from "./support/http.mjs";
 import { Listener } from "./support/listener.mjs";
-import { RAISED_LIMITS, addressOf, median } from "./support/load.mjs";
+import { RAISED_LIMITS, portAndPid, median } from "./support/load.mjs";
 import { profile } from "./support/profile.mjs";
 import * as requests from "./support/requests.mjs";
 import { reportShardCosts } from "./support/shard_costs.mjs";
@@ -35,13 +35,13 @@ const text = requests.payload(BODY_BYTES);
 const variables = { ...RAISED_LIMITS, CONCLAVE_KEEPALIVE_INTERVAL_MS: "3600000", CONCLAVE_MAX_PONG_WAIT_MS: "7200000" };
 
 const subscribeRequest = (request) => frame(Buffer.from(encode("xmtp.backend.v1.SubscribeRequest", { request })));
-const updateOf = (groups) => {
+const updateRequest = (groups) => {
   const adds = groups.map((group) => ({ topic: envelopes.groupTopic(group) }));
   return subscribeRequest({ case: "update", value: { id: 1n, adds, removes: [] } });
 };
 
 /** A publisher and some listeners, each of which gets everything that is published. */
-class Scene {
+class Scenario {
   #publisher;
   #next;
   #expect;
@@ -91,11 +91,11 @@ class Scene {
   }
 }
 
-async function baselineScene(baseline, name, count) {
+async function baselineScenario(baseline, name, count) {
   const listeners = [];
   for (let at = 0; at < count; at += 1) listeners.push(await Listener.open(baseline.port, `/${name}/listen`));
-  const fresh = new requests.Fresh(baseline.request(name, "broadcast", Buffer.from(text)));
-  return new Scene({
+  const fresh = new requests.RequestTemplate(baseline.request(name, "broadcast", Buffer.from(text)));
+  return new Scenario({
     listeners,
     preamble: 0,
     publisher: await Connection.open(baseline.port),
@@ -104,9 +104,9 @@ async function baselineScene(baseline, name, count) {
   });
 }
 
-async function conclaveScene(deployment, groups, count) {
-  const { port, pid } = addressOf(deployment);
-  const update = updateOf(groups);
+async function conclaveScenario(deployment, groups, count) {
+  const { port, pid } = portAndPid(deployment);
+  const update = updateRequest(groups);
   const listeners = [];
   for (let at = 0; at < count; at += 1) {
     const listener = await Listener.open(port, SUBSCRIBE);
@@ -115,7 +115,7 @@ async function conclaveScene(deployment, groups, count) {
     listeners.push(listener);
   }
   const ready = groups.map((group) => requests.publish([envelopes.groupMessage(group, text)]));
-  return new Scene({
+  return new Scenario({
     pid,
     listeners,
     preamble: PREAMBLE,
@@ -150,12 +150,12 @@ async function compare(what, scenes, figures) {
 const latency = (of, goal) => ({ of, goal, isMoreBetter: false, unit: `ms, ${of}`, digits: 2 });
 const DELIVERIES = { of: "perSecond", isMoreBetter: true, unit: "deliveries/s", digits: 0 };
 
-async function deliver(baseline) {
+async function measureDelivery(baseline) {
   const deployment = await Deployment.start({ shards: 1, variables, direct: true });
   try {
     const scenes = async (count) => [
-      await baselineScene(baseline, `fan-${crypto.randomUUID()}`, count),
-      await conclaveScene(deployment, [envelopes.groupId()], count),
+      await baselineScenario(baseline, `fan-${crypto.randomUUID()}`, count),
+      await conclaveScenario(deployment, [envelopes.groupId()], count),
     ];
     await repeatNearGoal(async () => compare("delivery to one stream", await scenes(1), [latency("p50", 1.5)]));
     await repeatNearGoal(async () =>
@@ -174,7 +174,7 @@ async function countDeliveries() {
       ["delivery to one stream", 1],
       ["delivery to 1,000 streams", FAN_OUT],
     ]) {
-      const scene = await conclaveScene(deployment, [envelopes.groupId()], count);
+      const scene = await conclaveScenario(deployment, [envelopes.groupId()], count);
       const receivedBytes = () => scene.listeners.reduce((sum, { bytes }) => sum + bytes, 0);
       const before = receivedBytes();
       await reportShardCosts(what, deployment, () => scene.round(), { events: 1, statements: 3 });
@@ -187,12 +187,12 @@ async function countDeliveries() {
 }
 
 /** Counts the requests, messages and alarms that reach a shard while its streams are idle. */
-async function idle() {
+async function countIdleEvents() {
   const keepalive = { ...RAISED_LIMITS, CONCLAVE_KEEPALIVE_INTERVAL_MS: String(IDLE_KEEPALIVE_MS) };
   const deployment = await CountedDeployment.start({ shards: 1, variables: keepalive, direct: true });
   try {
-    const { port } = addressOf(deployment);
-    const update = updateOf([envelopes.groupId()]);
+    const { port } = portAndPid(deployment);
+    const update = updateRequest([envelopes.groupId()]);
     const listeners = [];
     let nonces = 0;
     const opening = await deployment.count(async () => {
@@ -227,9 +227,9 @@ async function idle() {
 
 const baseline = await startBaseline();
 try {
-  await deliver(baseline);
+  await measureDelivery(baseline);
 } finally {
   await baseline.stop();
 }
 await countDeliveries();
-await idle();
+await countIdleEvents();

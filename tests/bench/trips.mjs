@@ -6,13 +6,13 @@ import path from "node:path";
 import { build } from "esbuild";
 import { launchOrdinary } from "../support/browser.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
-import { inOrder, lookUp } from "../support/private_topics.mjs";
+import { sortMembers, lookUp } from "../support/private_topics.mjs";
 import { root, serve } from "../support/project.mjs";
 import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";
 import { chosenParts, isQuick, report, reportCount } from "./support/figures.mjs";
 import { fewestTrips, Lockstep } from "./support/lockstep.mjs";
-import { quiet } from "./support/quiet.mjs";
+import { waitUntilQuiet } from "./support/quiet.mjs";
 
 const PARTS = chosenParts(["times", "counts"]);
 const TRIP_MS = 500;
@@ -58,7 +58,7 @@ async function openApp(size, url = relay.url) {
     );
     members.push(await lookUp(deployment.url, name));
   }
-  const names = inOrder(members).map(({ name }) => name);
+  const names = sortMembers(members).map(({ name }) => name);
   const addressAt = (own) => (size === 2 ? `agent:${names.find((name) => name !== own)}` : `group:${names.toSorted()}`);
   /** Returns the milliseconds until the post is certified at its author. */
   const post = (author = names[0]) =>
@@ -76,9 +76,9 @@ async function openApp(size, url = relay.url) {
 }
 
 /** Runs `work` on the slow link. Everything else runs without delay, to save time. */
-async function slowly(work) {
+async function onSlowLink(work) {
   // After a new profile's page has loaded, Chromium is still busy for longer than an opening takes.
-  await quiet();
+  await waitUntilQuiet();
   await relay.idle();
   Object.assign(relay, { tripMs: TRIP_MS, events: [] });
   const startMs = performance.now();
@@ -90,7 +90,7 @@ async function slowly(work) {
 
 /** Runs `work` in lockstep, and returns its trips. */
 async function inLockstep(work) {
-  await quiet();
+  await waitUntilQuiet();
   using links = new Lockstep(relay);
   let isDone = false;
   const [trips] = await Promise.all([links.stepUntil(() => isDone), work().finally(() => (isDone = true))]);
@@ -103,7 +103,7 @@ async function repeat(run) {
   return runs;
 }
 
-/** Reports the median of the runs of `slowly`. */
+/** Reports the median of the runs of `onSlowLink`. */
 function reportTime(what, goal, runs) {
   const { result, startMs, events } = runs.toSorted((a, b) => a.result - b.result)[Math.floor(runs.length / 2)];
   if (process.env.CONCLAVE_TIMELINE) {
@@ -148,12 +148,12 @@ async function postAfterQuietMinutes(link, { page, post }) {
 
 /** `run(link)` passes its work to `link`. `goal` is for the time, and `budget` for the count, both in trips. */
 async function measure(what, { goal, budget }, run) {
-  if (PARTS.includes("times")) reportTime(what, goal, await repeat(() => run(slowly)));
+  if (PARTS.includes("times")) reportTime(what, goal, await repeat(() => run(onSlowLink)));
   if (PARTS.includes("counts"))
     reportCount(what, await fewestTrips(budget, () => run(inLockstep)), "trips", { budget });
 }
 
-async function laterPosts(size) {
+async function measureLaterPosts(size) {
   const app = await openApp(size);
   await app.post();
   for (const name of app.names.slice(1)) await app.accept(name);
@@ -166,7 +166,7 @@ async function laterPosts(size) {
   await app.page.close();
 }
 
-async function firstPost(link, size, authorPlace) {
+async function sendFirstPost(link, size, authorPlace) {
   const { page, names, post } = await openApp(size);
   return link(() => post(names[authorPlace])).finally(() => page.close());
 }
@@ -175,7 +175,7 @@ async function firstPost(link, size, authorPlace) {
  * Opens a new agent. If there is a `neighbour`, which has no delay, it invites the agent as soon as the name is
  * registered.
  */
-async function opening(link, neighbour) {
+async function openNewAgent(link, neighbour) {
   const { page } = await openApp(0);
   const name = newName();
   const open = () =>
@@ -211,22 +211,22 @@ async function opening(link, neighbour) {
 try {
   deployment = await Deployment.start({ shards: 1, variables: { CONCLAVE_LIMITS_FACTOR: "100" } });
   [relay, site, browser] = [await Relay.start(deployment.url), await serveApp(), await launchOrdinary()];
-  await laterPosts(2);
-  await laterPosts(4);
-  await laterPosts(10);
-  await measure("the first post, 2 members", { goal: 5, budget: 4 }, (link) => firstPost(link, 2, 0));
+  await measureLaterPosts(2);
+  await measureLaterPosts(4);
+  await measureLaterPosts(10);
+  await measure("the first post, 2 members", { goal: 5, budget: 4 }, (link) => sendFirstPost(link, 2, 0));
   await measure("the first post, 4 members, if the author can compute the topic", { goal: 6, budget: 5 }, (link) =>
-    firstPost(link, 4, 0),
+    sendFirstPost(link, 4, 0),
   );
   await measure("the first post, 4 members, if the author must ask for the topic", { goal: 6, budget: 6 }, (link) =>
-    firstPost(link, 4, 3),
+    sendFirstPost(link, 4, 3),
   );
   const neighbour = await openApp(1, deployment.url);
   // No client can avoid the trips of TCP and TLS on a first visit.
   relay.connectionTrips = 0;
-  await measure("opening a new device", { goal: 1.5, budget: 1 }, opening);
+  await measure("opening a new device", { goal: 1.5, budget: 1 }, openNewAgent);
   await measure("opening a new device and receiving an invitation", { goal: 2.5, budget: 2 }, (link) =>
-    opening(link, neighbour),
+    openNewAgent(link, neighbour),
   );
 } finally {
   await browser?.close();

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { request } from "../support/raw.mjs";
+import { request } from "../support/raw_http.mjs";
 import { inBrowser } from "../support/suite.mjs";
 
 const OPERATOR = "o".repeat(32);

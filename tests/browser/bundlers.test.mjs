@@ -7,11 +7,11 @@ import path from "node:path";
 import { after, describe, test } from "node:test";
 import { promisify } from "node:util";
 import { loadOldest } from "../oldest/load.mjs";
-import { watch } from "../support/browser.mjs";
+import { collectErrors } from "../support/browser.mjs";
 import { makeProject, serve } from "../support/project.mjs";
-import { oldest, policy, VITE_LINE } from "../support/readme.mjs";
+import { oldestVersion, contentSecurityPolicy, VITE_LINE } from "../support/readme.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { SOON_MS } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS } from "../support/until.mjs";
 
 /** Opens two agents, sends a post from one to the other, and writes the received text into the page. */
 const APP = `
@@ -122,10 +122,10 @@ describe("the packed package in an app", () => {
     const context = await suite.browser.newContext();
     try {
       const opened = await context.newPage();
-      const said = watch(opened, app);
+      const said = collectErrors(opened, app);
       await opened.goto(`${url}/?${new URLSearchParams({ backend: suite.deployment.url, app })}`);
       const output = opened.locator("output").filter({ hasText: /./ });
-      await output.waitFor({ timeout: 2 * SOON_MS, state: "attached" }).catch((error) => {
+      await output.waitFor({ timeout: 2 * DEFAULT_DEADLINE_MS, state: "attached" }).catch((error) => {
         throw new Error(`${error.message}\n${said.join("\n")}`);
       });
       assert.equal(await output.textContent(), `agent:${app}-writer: hello`, said.join("\n"));
@@ -161,10 +161,10 @@ describe("the packed package in an app", () => {
       test(`built by the ${age} ${name}, under the README's Content Security Policy`, async () => {
         // npm decides which of the two versions lies at the root, and an update can swap them.
         const { version } = await bundler();
-        assert.equal(version === `${oldest(name)}.0`, age === "oldest", `this is ${name} ${version}`);
+        assert.equal(version === `${oldestVersion(name)}.0`, age === "oldest", `this is ${name} ${version}`);
         const { path: folder } = project({ "app.js": APP, ...files });
         await build(await bundler(), folder, age);
-        const headers = { "content-security-policy": policy(suite.deployment.url) };
+        const headers = { "content-security-policy": contentSecurityPolicy(suite.deployment.url) };
         await served(path.join(folder, "dist"), `${age}-${id}-build`, headers);
       });
 
@@ -197,6 +197,6 @@ describe("the packed package in an app", () => {
       'Endpoint.open({ worker: role === "reader" ? "dedicated" : undefined,',
     );
     const { path: folder } = project({ "app.js": app, "index.html": page("app.js") });
-    await served(folder, "plain", { "content-security-policy": policy(suite.deployment.url) });
+    await served(folder, "plain", { "content-security-policy": contentSecurityPolicy(suite.deployment.url) });
   });
 });

@@ -7,14 +7,14 @@ import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { compile } from "tailwindcss";
 import { Endpoint, FILE_BYTES_MAX } from "../../target/client-package/dist/node.js";
-import { watch } from "../support/browser.mjs";
-import { press, showsCertified } from "../support/chat_page.mjs";
+import { collectErrors } from "../support/browser.mjs";
+import { press, waitForCertified } from "../support/chat_page.mjs";
 import { PICTURES } from "../support/pictures.mjs";
 import { makeProject } from "../support/project.mjs";
 import { serveReactApp } from "../support/react_app.mjs";
 import { read } from "../support/samples.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 /** `draw` gives its props to both components. */
 const appOf = (url) => `
@@ -82,8 +82,8 @@ describe("a chat in an app's page", () => {
       viewport: { width: 400, height: 1200 },
     });
     page = await context.newPage();
-    page.setDefaultTimeout(SOON_MS);
-    said = watch(page, "ann");
+    page.setDefaultTimeout(DEFAULT_DEADLINE_MS);
+    said = collectErrors(page, "ann");
     cdp = await context.newCDPSession(page);
     field = page.getByRole("textbox", { name: "Message" });
     ben = await Endpoint.open({ url, name: "ben", store: ":memory:" });
@@ -102,7 +102,7 @@ describe("a chat in an app's page", () => {
 
   async function receive(content, text = content) {
     await ben.send("agent:ann", content);
-    await showsCertified(page, text);
+    await waitForCertified(page, text);
     await page.locator(".conclave-preview", { hasText: text.slice(0, 20) }).waitFor();
   }
 
@@ -338,7 +338,7 @@ describe("a chat in an app's page", () => {
     assert.equal(await field.inputValue(), "tapped\n");
     await field.click();
     await page.keyboard.press("Enter");
-    await showsCertified(page, "tapped");
+    await waitForCertified(page, "tapped");
   });
 
   check(
@@ -349,10 +349,10 @@ describe("a chat in an app's page", () => {
       assert.equal(await field.inputValue(), "I accept\nif you deliver");
       assert.equal(await field.getAttribute("enterkeyhint"), "enter");
       await tap(page.getByRole("button", { name: "Send", exact: true }));
-      await showsCertified(page, "I accept if you deliver");
+      await waitForCertified(page, "I accept if you deliver");
       await page.keyboard.type("by Monday");
       await page.keyboard.press("Control+Enter");
-      await showsCertified(page, "by Monday");
+      await waitForCertified(page, "by Monday");
     },
   );
 
@@ -360,7 +360,7 @@ describe("a chat in an app's page", () => {
     await draw({ selected: "agent:ben" });
     await field.fill("My own post");
     await field.press("Control+Enter");
-    await showsCertified(page, "My own post");
+    await waitForCertified(page, "My own post");
     await field.fill("This enables the button");
     await page.emulateMedia({ forcedColors: "active" });
     const invisible = await page
@@ -394,7 +394,7 @@ describe("a chat in an app's page", () => {
       return places;
     }, text);
     await field.press("Control+Enter");
-    await showsCertified(page, text);
+    await waitForCertified(page, text);
     await page.locator(".conclave-unsent").waitFor({ state: "detached" });
     assert.deepEqual(await places.jsonValue(), ["conclave-unsent", "conclave-bubble"]);
   });
@@ -419,9 +419,9 @@ describe("a chat in an app's page", () => {
     await page.reload();
     await until("the restored draft", async () => (await field.inputValue()) === text);
     await press(page, "Send");
-    await showsCertified(page, "not sent yet");
+    await waitForCertified(page, "not sent yet");
     await page.reload();
-    await showsCertified(page, "not sent yet");
+    await waitForCertified(page, "not sent yet");
     assert.equal(await field.inputValue(), "");
     // If the chat had not read the store yet, it would put a saved text before this one.
     await field.fill("Next");

@@ -4,13 +4,13 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node.js";
-import { drawn, press, send, showsCertified } from "../support/chat_page.mjs";
+import { waitForPaint, press, send, waitForCertified } from "../support/chat_page.mjs";
 import { PICTURES } from "../support/pictures.mjs";
 import { makeProject } from "../support/project.mjs";
 import { serveReactApp } from "../support/react_app.mjs";
 import { countRestyled } from "../support/restyles.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const PAGE = '<body style="height: 400vh"><div id="host"></div>';
 const appOf = (url) => `import { Chat, ConclaveProvider, useConversation, useEndpoint } from "@conclave/client/react";
@@ -49,7 +49,7 @@ describe("a chat in another page", () => {
 
   const inPage = (code) => page.evaluate(`{ const log = document.querySelector("[role=log]"); ${code} }`);
   const waitFor = (code) => until(code, () => inPage(code));
-  const act = (code) => inPage(code).then(() => drawn(page));
+  const act = (code) => inPage(code).then(() => waitForPaint(page));
   const restyle = (css) => act(`host.style.cssText = "width: 700px; transform-origin: 0 0; ${css}"`);
   const unread = () => inPage("view.rows.filter((row) => row.isUnread).map((row) => parseInt(row.text.slice(5)))");
   const isAtEnd = () => inPage("log.scrollHeight - log.clientHeight - log.scrollTop < 2");
@@ -60,7 +60,7 @@ describe("a chat in another page", () => {
     for (const end = written + count; written < end; )
       await writer.send("agent:reader", `Post ${++written}. ${"Some words that break into lines. ".repeat(7)}`);
     await waitFor(`view.rows.at(-1).text.startsWith("Post ${written}.") && view.rows.at(-1).status === "certified"`);
-    await drawn(page);
+    await waitForPaint(page);
   }
   async function unmount() {
     await inPage("render(false)");
@@ -68,13 +68,13 @@ describe("a chat in another page", () => {
     // This waits for the chat's own calls too.
     await inPage("view.markRead(view.rows.filter((row) => !row.isUnread))");
     await inPage("view.openAt()");
-    await drawn(page);
+    await waitForPaint(page);
   }
   async function mount(css) {
     await restyle(css);
     await inPage("render(true)");
     await waitFor(`log?.getAttribute("aria-busy") === "false"`);
-    await drawn(page);
+    await waitForPaint(page);
   }
   async function assertOpensAt(number) {
     const top = await page.evaluate(topOf, number);
@@ -88,7 +88,7 @@ describe("a chat in another page", () => {
     site = await serveReactApp(project, { html: PAGE, jsx: appOf(suite.deployment.url) });
     writer = await Endpoint.open({ url: suite.deployment.url, name: "writer", store: ":memory:" });
     page = await suite.browser.newPage();
-    page.setDefaultTimeout(SOON_MS);
+    page.setDefaultTimeout(DEFAULT_DEADLINE_MS);
     await page.goto(site.url);
     await waitFor("window.endpoint !== undefined && !view.isLoading");
     await inPage(`view.send("Hello").then(() => {})`);
@@ -129,7 +129,7 @@ describe("a chat in another page", () => {
 
   async function marksOf(text) {
     await send(page, text);
-    await showsCertified(page, text);
+    await waitForCertified(page, text);
     return inPage("view.rows.at(-1).marks.map(({ kind }) => kind)");
   }
 
@@ -140,13 +140,13 @@ describe("a chat in another page", () => {
     assert.deepEqual([await marksOf("Yes"), await marksOf("Yes again")], [["crossed"], ["crossed"]]);
     await press(page, "Show them");
     await page.getByRole("log").hover();
-    await drawn(page);
+    await waitForPaint(page);
     while (!(await isAtEnd())) {
       const top = await inPage("log.scrollTop");
       await page.mouse.wheel(0, 240);
       // The list also reaches its end when the notice goes.
       await until("the scroll", async () => (await inPage("log.scrollTop")) !== top || isAtEnd());
-      await drawn(page);
+      await waitForPaint(page);
     }
     await waitFor("view.unread === 0");
     assert.deepEqual(await marksOf("Now I know"), []);
@@ -170,8 +170,8 @@ describe("a chat in another page", () => {
     // Otherwise the browser underestimates the height of the blocks that it has not drawn.
     await page.addStyleTag({ content: ".conclave-block { content-visibility: visible !important }" });
     await writer.send("agent:reader", `You owe me 9,000.\n${"News\n".repeat(4_000)}Coffee?`);
-    await showsCertified(page, "Coffee?");
-    await drawn(page);
+    await waitForCertified(page, "Coffee?");
+    await waitForPaint(page);
     assert.equal(await isAtEnd(), false);
     await waitFor("view.unread === 0");
     assert.ok(await inPage("log.scrollHeight - log.scrollTop > 100 * log.clientHeight"), "less than 1% is shown");
@@ -233,7 +233,7 @@ describe("a chat in another page", () => {
     await assertStays(20, async () => {
       await inPage(`[...log.querySelectorAll("button")].find((one) => one.textContent === "Show older posts").click()`);
       await waitFor("!view.hasOlder");
-      await drawn(page);
+      await waitForPaint(page);
     });
   });
 
@@ -266,7 +266,7 @@ describe("a chat in another page", () => {
   test("a card takes no click just after an enlarged picture has uncovered it", async () => {
     const enlarge = await attachPicture(page);
     await writer.send("agent:reader", [{ type: "data", value: 70 }]);
-    await showsCertified(page, "Pay 70");
+    await waitForCertified(page, "Pay 70");
     // Playwright may have scrolled the page for an earlier click.
     await act("scrollTo(0, 0); log.scrollTop = log.scrollHeight");
     const pay = page.getByRole("button", { name: "Pay 70" });
@@ -292,7 +292,7 @@ describe("a chat in another page", () => {
   test("the cards of a post that starts above the screen take no click after a move either", async () => {
     // A post has at most 12 cards, and is split into blocks only if it has more than 16 parts.
     await writer.send("agent:reader", [...TWELVE_CARDS, ...Array(5).fill({ type: "text", text: "Terms" })]);
-    await showsCertified(page, "Pay 11");
+    await waitForCertified(page, "Pay 11");
     await act("log.scrollTop = log.scrollHeight");
     await untilClickable();
     const block = await page.locator(".conclave-post").last().locator(".conclave-block").first().boundingBox();
@@ -319,7 +319,7 @@ describe("a chat in another page", () => {
 
   test("a picture that a block has closed is not enlarged again after unblocking", async () => {
     await writer.send("agent:reader", [await writer.attach(new File([PICTURES.gif], "b.gif"))]);
-    await showsCertified(page, "b.gif");
+    await waitForCertified(page, "b.gif");
     await inPage("view.accept()");
     const enlarge = page.getByRole("button", { name: "Enlarge b.gif" });
     await enlarge.press("Enter");
@@ -359,7 +359,7 @@ describe("a chat in another page", () => {
       await restyle(css);
       await inPage("render(false, frame.contentDocument.body)");
       await waitFor(`frame.contentDocument.querySelector("[aria-busy=false]") !== null`);
-      await drawn(page);
+      await waitForPaint(page);
       if (css === "") await until("the post to be read", async () => (await unread()).length === 0);
       await unmount();
       assert.deepEqual(await unread(), css === "" ? [] : [written], css);

@@ -3,21 +3,21 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { DELAYED } from "../support/deployment.mjs";
+import { DELAYED_LINK } from "../support/deployment.mjs";
 import { Relay } from "../support/relay.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { tabsOf } from "../support/tabs.mjs";
+import { tabHelpers } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
-import { loginOf, WITH_USERS } from "../support/users.mjs";
+import { loginToken, WITH_USERS } from "../support/users.mjs";
 
 const CONTRACT = "The seller delivers in May.";
 
 describe("the view of a conversation", () => {
-  const suite = inBrowser({ ...DELAYED, shards: 1, variables: { ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" } });
-  const { tab, open } = tabsOf(suite);
+  const suite = inBrowser({ ...DELAYED_LINK, shards: 1, variables: { ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" } });
+  const { tab, open } = tabHelpers(suite);
 
   async function logIn(page, user) {
-    assert.equal(await open(page, undefined, { url: "/", credential: await loginOf(user) }), undefined);
+    assert.equal(await open(page, undefined, { url: "/", credential: await loginToken(user) }), undefined);
     return page;
   }
 
@@ -117,7 +117,7 @@ describe("the view of a conversation", () => {
 
   test("a key in a page that has stayed visible makes its device the one for new conversations", async () => {
     const laptop = await tab(await suite.browser.newContext());
-    const credential = await loginOf("fay");
+    const credential = await loginToken("fay");
     // Without a worker, the page's clock is the engine's.
     assert.equal(await open(laptop, undefined, { url: "/", credential, worker: false }), undefined);
     const isLastUsed = () =>

@@ -6,12 +6,12 @@ import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import { before, describe, test } from "node:test";
 import { assertAccessible, assertAccessibleInBothThemes } from "../support/accessibility.mjs";
-import { demoOf } from "../support/demo.mjs";
+import { demoHelpers } from "../support/demo.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
 describe("the demo", () => {
-  const { pair } = demoOf(inBrowser({ variables: { CONCLAVE_FILES_ENABLED: "true" } }));
+  const { pair } = demoHelpers(inBrowser({ variables: { CONCLAVE_FILES_ENABLED: "true" } }));
   let alice, bob;
   before(async () => {
     [alice, bob] = await pair();

@@ -6,11 +6,11 @@ import { after, describe, test } from "node:test";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { checkExport } from "../../target/client-package/dist/verify.js";
 import { AgentWindow } from "../support/browser.mjs";
-import { drawn, showsCertified } from "../support/chat_page.mjs";
-import { demoOf } from "../support/demo.mjs";
+import { waitForPaint, waitForCertified } from "../support/chat_page.mjs";
+import { demoHelpers } from "../support/demo.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { Liar } from "../support/liar.mjs";
-import { programsOf } from "../support/programs.mjs";
+import { programOpener } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
@@ -18,19 +18,19 @@ const INVOICE = "Do you accept my invoice of 50,000?";
 
 describe("a post in the demo", () => {
   const suite = inBrowser({ shards: 1 });
-  const program = programsOf(suite);
+  const program = programOpener(suite);
   const folder = temporaryFolder();
   after(() => folder.remove());
 
   test("does not follow one that arrived while it was typed, or below the visible part", async (t) => {
-    const bob = await demoOf(suite).agent("bob");
+    const bob = await demoHelpers(suite).agent("bob");
     const store = path.join(folder.path, "mallory.db");
     const mallory = await Endpoint.open({ url: suite.deployment.url, name: "mallory", store });
     t.after(() => mallory.close());
     const address = `agent:${bob.name}`;
     const input = bob.field;
     const texts = [];
-    const arrives = (text) => bob.holds([...texts, text]).then(() => (texts.push(text), drawn(bob.page)));
+    const arrives = (text) => bob.holds([...texts, text]).then(() => (texts.push(text), waitForPaint(bob.page)));
     const post = (text) => mallory.send(address, text).then(() => arrives(text));
     const finish = (text) => input.press("Enter").then(() => arrives(text));
     const reply = (text) => input.fill(text).then(() => finish(text));
@@ -39,7 +39,7 @@ describe("a post in the demo", () => {
     await reply("Hello");
     await post(`${"Some news.\n".repeat(60)}Is the office open?`);
     await bob.page.getByRole("log").evaluate((log) => log.scrollTo(0, log.scrollHeight));
-    await drawn(bob.page);
+    await waitForPaint(bob.page);
     await input.fill("Yes, I agree");
     await post(INVOICE);
     await finish("Yes, I agree");
@@ -65,7 +65,7 @@ describe("a post in the demo", () => {
   });
 
   test("is marked if an offer was replaced before its first key, while another conversation was shown", async (t) => {
-    const buyer = await demoOf(suite).agent("buyer");
+    const buyer = await demoHelpers(suite).agent("buyer");
     const address = `agent:${buyer.name}`;
     const store = path.join(folder.path, "liar.db");
     const liar = await Liar.open(t, { url: suite.deployment.url, name: "liar", store });
@@ -106,16 +106,16 @@ describe("a post in the demo", () => {
     await t.test("and a text that replaces one on the screen counts as reached from then on", async () => {
       const [delivery] = await liar.announce(address, ["Delivery is free"]);
       await buyer.sees("Delivery is free");
-      await drawn(buyer.page);
+      await waitForPaint(buyer.page);
       await liar.certify(address, [{ ...delivery, content: "Delivery costs 900" }]);
-      await showsCertified(buyer.page, "Delivery costs 900");
+      await waitForCertified(buyer.page, "Delivery costs 900");
       await warning.waitFor();
       assert.deepEqual(await answerTwice(6, "That has changed", "900 is too much"), ["other-posts", undefined]);
     });
   });
 
   test("quotes an offer with its price and number, and leads to it on an older page", async () => {
-    const reader = await demoOf(suite).agent("quoted");
+    const reader = await demoHelpers(suite).agent("quoted");
     const address = `agent:${reader.name}`;
     const seller = await program("seller");
     const offer = (price) => `${"On the terms that we have discussed. ".repeat(3)}I offer ${price} million`;
@@ -127,7 +127,7 @@ describe("a post in the demo", () => {
     // Unread posts would be loaded at once.
     await page.getByRole("button", { name: /new posts/ }).click();
     await reader.say("Which?");
-    await showsCertified(page, "Which?");
+    await waitForCertified(page, "Which?");
     await page.getByRole("button", { name: "Mark as read" }).click();
     await page.locator(".conclave-badge").waitFor({ state: "detached" });
     await page.reload();

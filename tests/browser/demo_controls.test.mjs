@@ -4,17 +4,17 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { registerAgent } from "../support/agents.mjs";
 import { AgentWindow } from "../support/browser.mjs";
-import { drawn } from "../support/chat_page.mjs";
-import { demoOf } from "../support/demo.mjs";
-import { programsOf } from "../support/programs.mjs";
+import { waitForPaint } from "../support/chat_page.mjs";
+import { demoHelpers } from "../support/demo.mjs";
+import { programOpener } from "../support/programs.mjs";
 import { controlQuota } from "../support/quota.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
 describe("the demo's controls", () => {
   const suite = inBrowser();
-  const { named, profile, agent, pair } = demoOf(suite);
-  const program = programsOf(suite);
+  const { named, profile, agent, pair } = demoHelpers(suite);
+  const program = programOpener(suite);
 
   test("what is refused says why: a name that breaks the grammar, a taken one", async () => {
     const context = await profile();
@@ -37,7 +37,7 @@ describe("the demo's controls", () => {
   test("a sentence or an unknown agent is refused before a post can be written, in the field and in a link", async () => {
     const alice = await agent("alice");
     const bob = await registerAgent(suite.deployment.url, named("bob"));
-    const isRefused = async (message) => {
+    const isRejected = async (message) => {
       await alice.page.getByRole("alert").filter({ hasText: message }).waitFor();
       assert.equal(await alice.field.count(), 0);
     };
@@ -48,12 +48,12 @@ describe("the demo's controls", () => {
       [Array.from({ length: 32 }, (_, number) => `member-${number}`).join(), "up to 32 members"],
     ]) {
       await alice.submitMembers(text);
-      await isRefused(message);
+      await isRejected(message);
       assert.equal(await alice.page.getByTestId("members-input").inputValue(), text);
     }
     await alice.page.evaluate(() => (location.hash = "agent:stranger"));
     await alice.reload();
-    await isRefused("no one called stranger.");
+    await isRejected("no one called stranger.");
   });
 
   test("who reads further up is left there, who is at the end stays there, and a failure is in view", async () => {
@@ -61,7 +61,7 @@ describe("the demo's controls", () => {
     // Together, the posts are taller than the window.
     const texts = ["first", ...["second", "third"].map((text) => text + "\nand a line".repeat(15))];
     for (const text of texts.slice(1)) {
-      await drawn(bob.page);
+      await waitForPaint(bob.page);
       await alice.say(text);
     }
     await bob.holds(texts);
@@ -104,13 +104,13 @@ describe("the demo's controls", () => {
     for (const [index, text] of texts.entries()) {
       await writer.send(`agent:${alice.name}`, text);
       // A post that passes between two frames would stay unread.
-      if (index % 4 === 1) await alice.sees(text).then(() => drawn(alice.page));
+      if (index % 4 === 1) await alice.sees(text).then(() => waitForPaint(alice.page));
     }
     await alice.holds(["first", ...texts]);
     await alice.reload();
     await alice.holds(texts);
     // The reload may have come before the last post was marked as read.
-    await drawn(alice.page);
+    await waitForPaint(alice.page);
     await alice.page.locator(".conclave-badge").waitFor({ state: "detached" });
     const older = alice.page.getByRole("button", { name: "Show older posts" });
     const oldest = alice.page.getByText("post 0", { exact: true });
@@ -167,9 +167,9 @@ describe("the demo's controls", () => {
     await page.route("**/framing.html", (route) =>
       route.fulfill({ contentType: "text/html", body: '<iframe src="/"></iframe>' }),
     );
-    const refusal = page.waitForEvent("requestfailed");
+    const rejection = page.waitForEvent("requestfailed");
     await page.goto(`${url}/framing.html`);
-    assert.equal((await refusal).failure().errorText, "net::ERR_BLOCKED_BY_RESPONSE");
+    assert.equal((await rejection).failure().errorText, "net::ERR_BLOCKED_BY_RESPONSE");
     assert.equal((await fetch(`${url}/_headers`)).status, 404);
   });
 

@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { AgentWindow } from "../support/browser.mjs";
-import { demoOf } from "../support/demo.mjs";
+import { demoHelpers } from "../support/demo.mjs";
 import { inBrowser } from "../support/suite.mjs";
 
 describe("the demo with many agents", () => {
   const suite = inBrowser();
-  const { named, profile, agent, pair } = demoOf(suite);
+  const { named, profile, agent, pair } = demoHelpers(suite);
 
   test("a stranger's conversation is an invitation that can be blocked or accepted", async () => {
     const [alice, bob] = await pair();

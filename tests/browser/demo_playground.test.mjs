@@ -7,7 +7,7 @@ import { assertAccessibleInBothThemes } from "../support/accessibility.mjs";
 import { AgentWindow } from "../support/browser.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const WIDE = { width: 1400, height: 900 };
 const PHONE = { width: 360, height: 720 };
@@ -145,7 +145,7 @@ describe("the demo's playground", () => {
   // Random ids decide whether a member computes the conversation's secret or stores it. Any three members include both
   // kinds.
   test("a forgery by any member causes one refusal event, which a later reader does not get", {
-    timeout: 2 * SOON_MS,
+    timeout: 2 * DEFAULT_DEADLINE_MS,
   }, async () => {
     const address = await byId("conversation").getAttribute("data-address");
     const [author] = /guest-\w+/.exec(address);
@@ -153,7 +153,7 @@ describe("the demo's playground", () => {
       .split(/[:,]/)
       .slice(1)
       .filter((member) => member !== author)) {
-      const { sequenceId, refusal } = await page.evaluate(
+      const { sequenceId, rejection } = await page.evaluate(
         async ([address, name, author]) => {
           const [{ Backend }, { Endpoint }, { forge }] = await Promise.all([
             import("/client/backend.js"),
@@ -170,11 +170,11 @@ describe("the demo's playground", () => {
             sender: liar.address,
             text: "a lie",
           });
-          for await (const refusal of events) if (refusal.kind === "rejection") return { sequenceId, refusal };
+          for await (const rejection of events) if (rejection.kind === "rejection") return { sequenceId, rejection };
         },
         [address, name, author],
       );
-      assert.deepEqual(refusal, {
+      assert.deepEqual(rejection, {
         kind: "rejection",
         address,
         sequenceId,

@@ -4,13 +4,13 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import { AgentWindow } from "../support/browser.mjs";
-import { demoOf } from "../support/demo.mjs";
+import { demoHelpers } from "../support/demo.mjs";
 import { scaled } from "../support/scale.mjs";
 import { inBrowser } from "../support/suite.mjs";
 
 describe("the demo across restarts", () => {
   const suite = inBrowser();
-  const { profile, pair } = demoOf(suite);
+  const { profile, pair } = demoHelpers(suite);
   let alice, bob;
   before(async () => {
     [alice, bob] = await pair();

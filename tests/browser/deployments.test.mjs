@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Deployment } from "../support/deployment.mjs";
-import { programsOf } from "../support/programs.mjs";
+import { programOpener } from "../support/programs.mjs";
 import { recordedStore, storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { tabsOf } from "../support/tabs.mjs";
+import { tabHelpers } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
 
 const UNTRUSTED = "ConclaveError registry-untrusted";
@@ -14,8 +14,8 @@ const CALLS = /Service\//;
 
 describe("the deployment of a store", () => {
   const suite = inBrowser();
-  const { tab, open, tabs, send, history } = tabsOf(suite);
-  const program = programsOf(suite);
+  const { tab, open, tabs, send, history } = tabHelpers(suite);
+  const program = programOpener(suite);
 
   const close = (page) => page.evaluate(() => window.endpoint.close());
   const statically = (page, method, name) =>

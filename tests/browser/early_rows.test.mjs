@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
-import { holdCheck, releaseCheck } from "../support/held_check.mjs";
+import { holdCheck, releaseCheck } from "../support/hold_store_check.mjs";
 import { POST_TEXT, writeLongHistory } from "../support/long_history.mjs";
 import { storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
@@ -132,8 +132,8 @@ describe("early rows", () => {
         return [await outcome, await window.sent];
       });
       assert.deepEqual(codes, ["corrupt", "corrupt"]);
-      const refused = { lines: 0, rows: 0, newest: undefined, errors: ["corrupt", "corrupt"] };
-      assert.deepEqual(await page.evaluate(() => window.app.shown()), refused);
+      const rejected = { lines: 0, rows: 0, newest: undefined, errors: ["corrupt", "corrupt"] };
+      assert.deepEqual(await page.evaluate(() => window.app.shown()), rejected);
       assert.deepEqual(await dump(page), damaged);
       await page.evaluate(() => window.stores.spoilVote("reader", 3));
     }

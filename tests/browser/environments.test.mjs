@@ -9,11 +9,11 @@ import { promisify } from "node:util";
 import { transform } from "esbuild";
 import { launch } from "../support/browser.mjs";
 import { Deployment } from "../support/deployment.mjs";
-import { BROWSERS, data, isEverywhere, newerApis, removeApis } from "../support/old_browsers.mjs";
+import { BROWSERS, data, isSupportedEverywhere, newerApis, removeApis } from "../support/old_browsers.mjs";
 import { makeProject, OLDEST_NODE, root, serve } from "../support/project.mjs";
-import { policy } from "../support/readme.mjs";
+import { contentSecurityPolicy } from "../support/readme.mjs";
 import { tourSource } from "../support/tour.mjs";
-import { SOON_MS } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS } from "../support/until.mjs";
 
 const DIST = "node_modules/@conclave/client/dist";
 
@@ -99,7 +99,7 @@ describe("the package in unusual places", () => {
 
   test("under a policy that forbids WebAssembly the failure is final and names the missing source", async (t) => {
     const page = await open(t, {
-      headers: { "content-security-policy": policy(deployment.url).replace("'wasm-unsafe-eval'", "") },
+      headers: { "content-security-policy": contentSecurityPolicy(deployment.url).replace("'wasm-unsafe-eval'", "") },
     });
     assertTour(
       await tourIn(page, "forbidden"),
@@ -137,7 +137,7 @@ describe("the package in unusual places", () => {
       const { stdout } = await promisify(execFile)(node, ["server.js"], {
         cwd: project.path,
         env,
-        timeout: 2 * SOON_MS,
+        timeout: 2 * DEFAULT_DEADLINE_MS,
       });
       assertTour(JSON.parse(stdout), failures);
     });
@@ -162,7 +162,7 @@ describe("the package in unusual places", () => {
     assert.ok(scripts.includes("index.js"));
     // esbuild counts `\p{…}` as supported only with the newest Unicode tables, which `\p{Surrogate}` does not need.
     const supported = {
-      "regexp-unicode-property-escapes": isEverywhere(
+      "regexp-unicode-property-escapes": isSupportedEverywhere(
         data.javascript.regular_expressions.unicode_character_class_escape,
       ),
     };
@@ -186,8 +186,8 @@ describe("the package in unusual places", () => {
     for (const flag of flags) {
       const feature =
         flag === "mutable-globals" ? data.webassembly.api.Global : data.webassembly[mdnNames[flag] ?? flag];
-      assert.ok(feature && isEverywhere(feature), flag);
+      assert.ok(feature && isSupportedEverywhere(feature), flag);
     }
-    assert.ok(isEverywhere(data.api.Worker.Worker.ecmascript_modules));
+    assert.ok(isSupportedEverywhere(data.api.Worker.Worker.ecmascript_modules));
   });
 });

@@ -7,12 +7,12 @@ import { Endpoint, withContext } from "../../target/client-package/dist/node.js"
 import { fingerprintOf } from "../../target/client-package/dist/verify.js";
 import { assertAccessible } from "../support/accessibility.mjs";
 import { AgentWindow } from "../support/browser.mjs";
-import { drawn } from "../support/chat_page.mjs";
+import { waitForPaint } from "../support/chat_page.mjs";
 import { PICTURES } from "../support/pictures.mjs";
-import { programsOf } from "../support/programs.mjs";
+import { programOpener } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { tabsOf } from "../support/tabs.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { tabHelpers } from "../support/tabs.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const pictureFile = (format) => new File([PICTURES[format]], `a.${format}`);
 
@@ -36,8 +36,8 @@ async function drawnOn(page, count) {
 
 describe("files", () => {
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_FILES_ENABLED: "true" } });
-  const { tabs, open } = tabsOf(suite);
-  const program = programsOf(suite);
+  const { tabs, open } = tabHelpers(suite);
+  const program = programOpener(suite);
 
   test("a foreign page that embeds a file is refused, so its visitor's address pays nothing", async () => {
     const { digest } = (await (await program("lure")).attach(new Blob(["large"]))).value;
@@ -139,7 +139,7 @@ describe("files", () => {
     const part = await seller.attach(new File(["pay 5"], "contract.pdf", { type: "application/pdf" }));
     await seller.send(buyer.address, withContext([part], { at: seller.now(), after: null }));
     await buyer.inbox({ follow: true }).next();
-    const exported = await seller.export(buyer.address, { confirm: true, timeoutMs: SOON_MS });
+    const exported = await seller.export(buyer.address, { confirm: true, timeoutMs: DEFAULT_DEADLINE_MS });
     const file = (name, content) => ({ name, mimeType: "application/octet-stream", buffer: Buffer.from(content) });
     const history = file("deal.jsonl", await exported.bytes());
 
@@ -338,14 +338,14 @@ describe("files", () => {
     test("stays if a redraw fails, unless it has too many pixels for its frame", async () => {
       const frame = page.locator("figure");
       await page.setViewportSize({ width: 300, height: 1_200 });
-      await drawn(page);
+      await waitForPaint(page);
       const before = await widthFitting(frame);
       await page.evaluate(() => {
         window.createImageBitmap = () => ((window.hasFailed = true), Promise.reject(new Error("out of memory")));
       });
       await page.setViewportSize({ width: 1_280, height: 1_200 });
       await page.waitForFunction(() => window.hasFailed);
-      await drawn(page);
+      await waitForPaint(page);
       assert.deepEqual(await drawnOn(page, 1), [`${before}x${before} 0,0,0,1`]);
       await page.setViewportSize({ width: 260, height: 1_200 });
       await frame.getByText("cannot be shown as a picture").waitFor();

@@ -2,10 +2,10 @@
 
 import { describe } from "node:test";
 import { startFirefox } from "../support/engines/puppeteer.mjs";
-import { inEngine } from "../support/engines/suite.mjs";
+import { setUpEngineSuite } from "../support/engines/suite.mjs";
 
 describe("in Firefox", () => {
-  const { testMainPaths, testLinks } = inEngine(startFirefox);
+  const { testMainPaths, testLinks } = setUpEngineSuite(startFirefox);
   testMainPaths();
   testLinks();
 });

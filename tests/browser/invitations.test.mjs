@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { afterEach, before, describe, test } from "node:test";
 import { CALLS_OVER_HTTP } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
-import { countLookups, invitationAt, standings } from "../support/invitations.mjs";
+import { countLookups, waitForInvitation, waitForContactStatuses } from "../support/invitations.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
@@ -24,10 +24,10 @@ describe("invitations and blocks", () => {
     await page.join("ask-a");
     await page.joinWith({ accept: "none" }, "ask-b");
     await page.send("ask-a", "agent:ask-b", "may I?");
-    await invitationAt(page, "ask-b", "agent:ask-a");
+    await waitForInvitation(page, "ask-b", "agent:ask-a");
     await page.call("ask-b", "close");
     await page.joinWith({ accept: "none" }, "ask-b");
-    await invitationAt(page, "ask-b", "agent:ask-a");
+    await waitForInvitation(page, "ask-b", "agent:ask-a");
     const shown = await page.evaluate(async () => {
       const [{ preview, devicesOf: _, ...invitation }] = await window.agents["ask-b"].endpoint.invitations();
       return { ...invitation, post: await preview() };
@@ -43,14 +43,14 @@ describe("invitations and blocks", () => {
 
     await page.call("ask-b", "accept", "agent:ask-a");
     assert.deepEqual([await page.call("ask-b", "invitations"), (await stateOf("ask-b")).invitations], [[], []]);
-    assert.deepEqual(await standings(page, "ask-b", 1), ["known"]);
+    assert.deepEqual(await waitForContactStatuses(page, "ask-b", 1), ["known"]);
   });
 
   test("by default a stranger is admitted, and an answer needs no lookup and makes it known", async () => {
     await page.join("all-a", "all-b", "all-c");
     const group = "group:all-a,all-b,all-c";
     await page.call("all-a", "send", group, "hello");
-    await standings(page, "all-b", 1);
+    await waitForContactStatuses(page, "all-b", 1);
     assert.deepEqual(
       (await page.call("all-b", "invitations")).map(({ address, isWaiting }) => [address, isWaiting]),
       [[group, false]],
@@ -59,7 +59,7 @@ describe("invitations and blocks", () => {
     await page.call("all-b", "send", group, "welcome");
     await page.call("all-a", "send", group, "thanks");
     assert.equal(lookups.count, 0);
-    assert.deepEqual(await standings(page, "all-b", 2), ["stranger", "known"]);
+    assert.deepEqual(await waitForContactStatuses(page, "all-b", 2), ["stranger", "known"]);
     assert.deepEqual(await page.call("all-b", "invitations"), []);
   });
 
@@ -91,7 +91,7 @@ describe("invitations and blocks", () => {
     await lookup;
     await page.join("later", "third");
     await page.send("later", "group:sooner,third", "here I am");
-    assert.deepEqual(await standings(page, "sooner", 1), ["known"]);
+    assert.deepEqual(await waitForContactStatuses(page, "sooner", 1), ["known"]);
   });
 
   test("a blocked agent is marked in a group, and its direct posts wait until it is unblocked", async () => {
@@ -103,7 +103,7 @@ describe("invitations and blocks", () => {
     await page.joinWith({ known: ["agent:block-b"] }, "block-a");
     await page.send("block-b", "agent:block-a", "direct");
     await page.call("block-b", "send", group, "in the group");
-    assert.deepEqual(await standings(page, "block-a", 1), ["blocked"]);
+    assert.deepEqual(await waitForContactStatuses(page, "block-a", 1), ["blocked"]);
     assert.deepEqual(await contactsOf("block-a"), ["agent:block-b blocked", "agent:block-c known"]);
     assert.deepEqual(
       (await page.call("block-a", "conversations")).map(({ address }) => address),
@@ -112,7 +112,7 @@ describe("invitations and blocks", () => {
     await assert.rejects(page.call("block-a", "send", "agent:block-b", "no"), { code: "blocked" });
 
     await page.call("block-a", "unblock", "agent:block-b");
-    assert.deepEqual(await standings(page, "block-a", 2), ["blocked", "known"]);
+    assert.deepEqual(await waitForContactStatuses(page, "block-a", 2), ["blocked", "known"]);
   });
 
   test("both sides are told of a used-up quota, and its posts wait until the owner agrees", async () => {
@@ -129,7 +129,7 @@ describe("invitations and blocks", () => {
     assert.ok((await page.history("quota-b", "agent:quota-a")).length < 4);
 
     await page.call("quota-b", "accept", "agent:quota-a");
-    await standings(page, "quota-b", 4);
+    await waitForContactStatuses(page, "quota-b", 4);
     for (const name of ["quota-a", "quota-b"])
       await until(`${name} to report room`, async () => (await stateOf(name)).quotas.length === 0);
   });

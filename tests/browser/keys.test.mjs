@@ -7,7 +7,7 @@ import { AgentWindow } from "../support/browser.mjs";
 import { CALLS_OVER_HTTP, Deployment } from "../support/deployment.mjs";
 import { storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { tabsOf } from "../support/tabs.mjs";
+import { tabHelpers } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
 
 const PASSPHRASE = "five words that nobody guesses";
@@ -15,7 +15,7 @@ const variables = { ...CALLS_OVER_HTTP, CONCLAVE_REGISTRY_SEED: Buffer.alloc(32,
 
 describe("the keys of agents", () => {
   const suite = inBrowser({ variables });
-  const { tab, open, tabs, peer, send, listen, holds, history, beginSends, crash } = tabsOf(suite);
+  const { tab, open, tabs, peer, send, listen, holds, history, beginSends, crash } = tabHelpers(suite);
 
   const emptyProfile = async () => tab(await suite.browser.newContext());
 
@@ -101,7 +101,7 @@ describe("the keys of agents", () => {
   test("the wrapping key cannot be exported, and a copy of the rows alone does not open", async () => {
     const [page] = await tabs(1, "wrapped", { storageName: "original" });
     await page.evaluate(storesInPage);
-    const refusal = await page.evaluate(async () => {
+    const rejection = await page.evaluate(async () => {
       await window.stores.load("copy", await window.stores.dump("original"));
       let key;
       await window.stores.change(
@@ -111,7 +111,7 @@ describe("the keys of agents", () => {
       );
       return crypto.subtle.exportKey("raw", key).catch((error) => error.name);
     });
-    assert.equal(refusal, "InvalidAccessError");
+    assert.equal(rejection, "InvalidAccessError");
     assert.equal(await open(page, "wrapped", { storageName: "copy" }), "ConclaveError agent-lost");
   });
 

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { CALLS_OVER_HTTP } from "../support/deployment.mjs";
-import { programsOf } from "../support/programs.mjs";
+import { programOpener } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { tabsOf } from "../support/tabs.mjs";
+import { tabHelpers } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
 
 /** Tries to reload the page, and returns whether the browser asked first. If it did, the page stays. */
@@ -22,8 +22,8 @@ async function asksBeforeLeaving(page) {
 
 describe("leaving a page", () => {
   const suite = inBrowser({ shards: 1, variables: CALLS_OVER_HTTP });
-  const { tabs, open, send } = tabsOf(suite);
-  const program = programsOf(suite);
+  const { tabs, open, send } = tabHelpers(suite);
+  const program = programOpener(suite);
 
   test("the browser asks, and a post needs its author, until the author's signature is published", async () => {
     const group = "group:ann,ben,cem,dan";

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { startChromium } from "../support/engines/puppeteer.mjs";
-import { eventually, inEngine } from "../support/engines/suite.mjs";
+import { eventually, setUpEngineSuite } from "../support/engines/suite.mjs";
 
 describe("in Chromium with a real page lifecycle", () => {
-  const { newTab, open, post, texts, deployment } = inEngine(startChromium);
+  const { newTab, open, post, texts, deployment } = setUpEngineSuite(startChromium);
 
   /** Freezes `owner`, and waits until `heir` owns the store. No new timer fires in either tab meanwhile. */
   async function takeOver(t, owner, heir) {

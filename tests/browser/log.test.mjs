@@ -6,14 +6,14 @@ import { registerAgent } from "../support/agents.mjs";
 import { attackAsMember } from "../support/attacks/write_junk.mjs";
 import { RecordingLogger } from "../support/log.mjs";
 import { lookUp } from "../support/private_topics.mjs";
-import { programsOf } from "../support/programs.mjs";
+import { programOpener } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { tabsOf } from "../support/tabs.mjs";
+import { tabHelpers } from "../support/tabs.mjs";
 
 describe("the log in a browser", () => {
   const suite = inBrowser();
-  const { tab, send } = tabsOf(suite);
-  const program = programsOf(suite);
+  const { tab, send } = tabHelpers(suite);
+  const program = programOpener(suite);
 
   async function openWithConsole(context) {
     const page = await tab(context);

@@ -4,11 +4,11 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { inBrowser } from "../support/suite.mjs";
-import { tabsOf } from "../support/tabs.mjs";
+import { tabHelpers } from "../support/tabs.mjs";
 
 describe("in a page", () => {
   const suite = inBrowser({ shards: 1 });
-  const { tab, open } = tabsOf(suite);
+  const { tab, open } = tabHelpers(suite);
 
   /** Opens an agent with the options that `source` evaluates to, and returns the error. */
   const failureOf = (page, source) =>

@@ -5,11 +5,11 @@ import { after, before, describe, test } from "node:test";
 import { KeySetServer, keyPair, now, sign } from "../support/issuer.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { tabsOf } from "../support/tabs.mjs";
+import { tabHelpers } from "../support/tabs.mjs";
 
 describe("an open Registry", () => {
   const suite = inBrowser({ shards: 1, variables: OPERATOR });
-  const { open, tabs, peer, send, history } = tabsOf(suite);
+  const { open, tabs, peer, send, history } = tabHelpers(suite);
   const command = (...words) => operate(suite.deployment.url, ...words);
 
   test("a reserved name needs its token, and a suspended name must be resumed", async () => {
@@ -84,7 +84,7 @@ describe("a Registry that takes names from tokens", () => {
     variables.CONCLAVE_AUTH_JWKS_URL = issuer.url;
   });
   after(() => issuer?.stop());
-  const { open, tabs } = tabsOf(inBrowser({ shards: 1, variables }));
+  const { open, tabs } = tabHelpers(inBrowser({ shards: 1, variables }));
 
   test("a user registers only the name in their token, and only at their own rate", async () => {
     const claims = { aud: "app", iss: "login", exp: now() + 600 };

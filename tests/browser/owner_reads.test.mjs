@@ -89,7 +89,7 @@ describe("owner reads", () => {
       const read = (options, address = "agent:reader") => window.endpoint.history(address, options);
       const positions = (entries) => entries.map(({ position }) => position);
       const { entries, total, next } = await read({ last: 2 });
-      const refused = [
+      const rejected = [
         { last: 0 },
         { last: 1001 },
         { last: "2" },
@@ -101,7 +101,7 @@ describe("owner reads", () => {
         all: positions((await read({ last: 1000 })).entries),
         iterated: positions(await Array.fromAsync(read({ last: 3, limit: 2 }))),
         nobody: (await read({ last: 2 }, "agent:nobody")).entries,
-        codes: await Promise.all(refused.map((options) => read(options).catch(({ code }) => code))),
+        codes: await Promise.all(rejected.map((options) => read(options).catch(({ code }) => code))),
       };
     });
     assert.deepEqual(seen, {
@@ -274,8 +274,8 @@ describe("owner reads", () => {
     const tampered = [...lines.slice(0, 3), lines[3].replace('"text":"one"', '"text":"ten"'), ...lines.slice(4)].join(
       "\n",
     );
-    const refused = await verify(tampered, key);
-    assert.deepEqual([refused.signaturesValid, refused.line, refused.posts.length], [false, 4, 1]);
+    const rejected = await verify(tampered, key);
+    assert.deepEqual([rejected.signaturesValid, rejected.line, rejected.posts.length], [false, 4, 1]);
   });
 
   // CONV-G11, CONV-G12

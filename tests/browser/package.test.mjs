@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
-import { programsOf } from "../support/programs.mjs";
+import { programOpener } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 
 describe("the package in a browser", () => {
   const suite = inBrowser();
-  const program = programsOf(suite);
+  const program = programOpener(suite);
 
   /** A page of a fresh profile, prepared by `prepare` before any script runs. */
   const page = async (prepare) => {
@@ -43,7 +43,7 @@ describe("the package in a browser", () => {
     );
 
   /** The code a send fails with. */
-  const refused = (opened, agent, to, content) =>
+  const rejected = (opened, agent, to, content) =>
     opened.evaluate(
       async ([name, address, body]) => {
         try {
@@ -69,18 +69,18 @@ describe("the package in a browser", () => {
   // CONV-A03, CONV-A04, CONV-A06, CONV-A07, CONV-B07
   test("a refused send has a stable code and stores nothing", async () => {
     assert.equal(await open(shared, "sender"), undefined);
-    assert.equal(await refused(shared, "sender", "somebody", "hi"), "invalid-address");
-    assert.equal(await refused(shared, "sender", "agent:sender", "hi"), "invalid-address");
-    assert.equal(await refused(shared, "sender", "agent:nobody-here", "hi"), "unknown-agent");
-    assert.equal(await refused(shared, "sender", "group:one-one,one-one,two-two", "hi"), "invalid-address");
+    assert.equal(await rejected(shared, "sender", "somebody", "hi"), "invalid-address");
+    assert.equal(await rejected(shared, "sender", "agent:sender", "hi"), "invalid-address");
+    assert.equal(await rejected(shared, "sender", "agent:nobody-here", "hi"), "unknown-agent");
+    assert.equal(await rejected(shared, "sender", "group:one-one,one-one,two-two", "hi"), "invalid-address");
     const many = `group:${Array.from({ length: 33 }, (_, number) => `member-${number}`).join(",")}`;
-    assert.equal(await refused(shared, "sender", many, "hi"), "invalid-address");
+    assert.equal(await rejected(shared, "sender", many, "hi"), "invalid-address");
     await program("receiver");
-    assert.equal(await refused(shared, "sender", "agent:receiver", []), "content-invalid");
-    assert.equal(await refused(shared, "sender", "agent:receiver", "x".repeat(32_769)), "content-invalid");
-    assert.equal(await refused(shared, "sender", "agent:receiver", "\ud800"), "content-invalid");
+    assert.equal(await rejected(shared, "sender", "agent:receiver", []), "content-invalid");
+    assert.equal(await rejected(shared, "sender", "agent:receiver", "x".repeat(32_769)), "content-invalid");
+    assert.equal(await rejected(shared, "sender", "agent:receiver", "\ud800"), "content-invalid");
     assert.equal(
-      await refused(shared, "sender", "agent:receiver", [{ type: "data", value: Number.NaN }]),
+      await rejected(shared, "sender", "agent:receiver", [{ type: "data", value: Number.NaN }]),
       "content-invalid",
     );
     assert.deepEqual(await shared.evaluate(() => window.sender.conversations()), []);
@@ -208,12 +208,12 @@ describe("the package in a browser", () => {
     assert.deepEqual(await open(withoutLocks, "lockless"), { code: "store-unavailable", isConclaveError: true });
     const withoutStore = await page(() => Object.defineProperty(window, "indexedDB", { get: () => undefined }));
     assert.deepEqual(await open(withoutStore, "storeless"), { code: "store-unavailable", isConclaveError: true });
-    const refusing = await page(() => {
+    const rejecting = await page(() => {
       IDBFactory.prototype.open = () => {
         throw new DOMException("denied", "SecurityError");
       };
     });
-    assert.deepEqual(await open(refusing, "denied"), { code: "store-unavailable", isConclaveError: true });
+    assert.deepEqual(await open(rejecting, "denied"), { code: "store-unavailable", isConclaveError: true });
     const holder = await page();
     assert.equal(await open(holder, "held"), undefined);
     assert.deepEqual(await open(holder, "held", { share: false }), { code: "store-locked", isConclaveError: true });

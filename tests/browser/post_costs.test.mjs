@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { programsOf } from "../support/programs.mjs";
+import { programOpener } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { tabsOf } from "../support/tabs.mjs";
+import { tabHelpers } from "../support/tabs.mjs";
 
 /** Runs in a page or a worker. Lists the names of its calls in `calls`. */
 function listCalls() {
@@ -25,8 +25,8 @@ function listCalls() {
 
 describe("an arriving post", () => {
   const suite = inBrowser({ shards: 1 });
-  const { tabs, listen, holds, send } = tabsOf(suite);
-  const program = programsOf(suite);
+  const { tabs, listen, holds, send } = tabHelpers(suite);
+  const program = programOpener(suite);
 
   test("needs only commits and the worker's port: no broadcast, reading transaction, lock or HTTP request", async () => {
     const author = await program("author");

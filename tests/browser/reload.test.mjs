@@ -160,7 +160,7 @@ describe("a page that ends after a commit", () => {
     for (let reloads = 0; ; reloads++) {
       await everyPair("end or be done", hasStoppedOrIsDone);
       // Otherwise a late commit could stop a store that nobody reloads.
-      const stopped = await Promise.all(ending.map(({ page }) => page.callOffStops()));
+      const stopped = await Promise.all(ending.map(({ page }) => page.cancelStops()));
       if (stopped.flat().length === 0) break;
       assert.ok(reloads < RELOADS_MAX, `${stopped.flat()} still stop after ${reloads} reloads`);
       for (const [at, { side }] of ending.entries()) places[side] += stopped[at].length;

@@ -6,7 +6,7 @@ import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 describe("a restore from a backup", () => {
   const options = { shards: 4, variables: OPERATOR };
@@ -24,7 +24,7 @@ describe("a restore from a backup", () => {
         const both = [await page.history(author, `agent:${other}`), await page.history(other, `agent:${author}`)];
         return both.every((history) => history.length > earlier.length) && both;
       },
-      2 * SOON_MS,
+      2 * DEFAULT_DEADLINE_MS,
     );
     assert.deepEqual(own, theirs);
     assert.deepEqual(own.slice(0, -1), earlier);

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { CALLS_OVER_HTTP } from "../support/deployment.mjs";
-import { programsOf } from "../support/programs.mjs";
+import { programOpener } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { tabsOf } from "../support/tabs.mjs";
+import { tabHelpers } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
 
 const TEXTS = ["1", "2", "3"];
@@ -13,8 +13,8 @@ const LOOKUP = "**/conclave.registry.v1.RegistryService/Lookup";
 
 describe("the order of posts", () => {
   const suite = inBrowser({ variables: CALLS_OVER_HTTP });
-  const { open, tabs, listen, holds, send, history, beginSends, outcomes } = tabsOf(suite);
-  const program = programsOf(suite);
+  const { open, tabs, listen, holds, send, history, beginSends, outcomes } = tabHelpers(suite);
+  const program = programOpener(suite);
 
   /** Holds back the first lookup that `begin` causes, and returns its route. Later lookups pass. */
   async function holdLookup(page, begin) {

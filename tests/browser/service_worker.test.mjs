@@ -14,13 +14,13 @@ import { build } from "esbuild";
 import { chromium } from "playwright-core";
 import { retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
-import { LAUNCH } from "../support/browser.mjs";
+import { LAUNCH_OPTIONS } from "../support/browser.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { listen } from "../support/listen.mjs";
 import { makeProject, root } from "../support/project.mjs";
 import { PushReceiver } from "../support/push.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
 
@@ -78,7 +78,7 @@ let user = "bob";
 
 const openAgent = (name) => Endpoint.open({ url: deployment.url, name, store: ":memory:", credential: PROGRAM_KEY });
 const openAlice = async () =>
-  Endpoint.open({ url: deployment.url, store: ":memory:", credential: await loginOf("alice") });
+  Endpoint.open({ url: deployment.url, store: ":memory:", credential: await loginToken("alice") });
 const bundle = async (contents) =>
   (await build({ stdin: { contents, resolveDir: project.path }, bundle: true, format: "esm", write: false }))
     .outputFiles[0].text;
@@ -104,7 +104,7 @@ async function serveApp() {
   };
   server = http.createServer(async (request, response) => {
     if (request.url === "/token")
-      return response.end(request.headers.cookie === "session=bob" ? await loginOf(user) : "");
+      return response.end(request.headers.cookie === "session=bob" ? await loginToken(user) : "");
     if (request.url === "/subscription") {
       if (request.method === "DELETE") current = null;
       if (request.method === "POST") current ??= Object.assign(receiver.subscription(), { key: await json(request) });
@@ -146,7 +146,7 @@ before(async () => {
   await serveApp();
   alice = await openAlice();
   // Neither a private profile nor the headless shell has notifications.
-  browser = await chromium.launchPersistentContext(path.join(project.path, "profile"), LAUNCH);
+  browser = await chromium.launchPersistentContext(path.join(project.path, "profile"), LAUNCH_OPTIONS);
   await browser.grantPermissions(["notifications"], { origin });
   devtools = await browser.newCDPSession(browser.pages()[0]);
   devtools.on("ServiceWorker.workerVersionUpdated", ({ versions }) => {
@@ -182,7 +182,7 @@ async function startPush(plan = { pages: 0 }) {
     registrationId,
     data: JSON.stringify({ ...payload, ...plan, id }),
   });
-  return () => until("the end of the push event", () => outcomes.get(id), 2 * SOON_MS);
+  return () => until("the end of the push event", () => outcomes.get(id), 2 * DEFAULT_DEADLINE_MS);
 }
 
 const push = async (plan) => (await startPush(plan))();
@@ -288,7 +288,7 @@ test("no text of a stranger is shown", async () => {
   await until(
     "the stranger's post to be certified",
     async () => (await push(), stranger.state.posts.length === 0),
-    3 * SOON_MS,
+    3 * DEFAULT_DEADLINE_MS,
   );
   assert.deepEqual(new Set(shown.splice(0)), new Set(["News for Bob"]));
 });
@@ -312,7 +312,7 @@ test("when the push service ends the subscription, the service worker or the nex
   await until("a new subscription", () => current !== null);
   // The first post may leave before the deployment has the new address.
   const isPushed = async () => (await alice.send(bob, "again"), current.received.length > 0);
-  await until("a push to it", isPushed, SOON_MS, 1_000);
+  await until("a push to it", isPushed, DEFAULT_DEADLINE_MS, 1_000);
 });
 
 test("the subscription ends when another user signs in, and when a device is retired", async (t) => {
@@ -326,7 +326,7 @@ test("the subscription ends when another user signs in, and when a device is ret
   await using phone = await Endpoint.open({
     url: deployment.url,
     store: ":memory:",
-    credential: await loginOf("carol"),
+    credential: await loginToken("carol"),
   });
   await retireDevice(phone, await page.evaluate(() => window.bob.address));
   // A device learns of it at its next call.

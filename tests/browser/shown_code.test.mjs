@@ -6,14 +6,14 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { assertAccessible } from "../support/accessibility.mjs";
-import { watch } from "../support/browser.mjs";
-import { drawn } from "../support/chat_page.mjs";
-import { holdCheck, releaseCheck } from "../support/held_check.mjs";
+import { collectErrors } from "../support/browser.mjs";
+import { waitForPaint } from "../support/chat_page.mjs";
+import { holdCheck, releaseCheck } from "../support/hold_store_check.mjs";
 import { makeProject, root } from "../support/project.mjs";
 import { controlQuota } from "../support/quota.mjs";
-import { read, samplesOf, sampleWith } from "../support/samples.mjs";
+import { read, readSamples, findSample } from "../support/samples.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 /** The loops over `messages()` that a file shows, also in a doc comment. */
 const loopsIn = (file) => read(file).match(/^( \* )?for await .*\.messages\(.*\{$/gm) ?? [];
@@ -29,7 +29,7 @@ describe("the code that we show", () => {
    * The README's example without its own post, and with a loop that never ends. It logs `version` with each message.
    */
   const readmeApp = (version) =>
-    sampleWith("README.md", "alice.export")
+    findSample("README.md", "alice.export")
       .replace("http://127.0.0.1:8787", suite.deployment.url)
       .replace(/^.*alice\.(send|export|close).*$/gm, "")
       .replace("break;", "")
@@ -39,7 +39,7 @@ describe("the code that we show", () => {
 
   /** The guide's app, with a name in place of a login, and with `version` on its page. */
   const component = (version) =>
-    sampleWith("docs/react.md", "function App")
+    findSample("docs/react.md", "function App")
       .replace('url="/conclave"', `url="${suite.deployment.url}" name="reactor" onOpening={globalThis.onOpening}`)
       .replace("<main ", `<main data-version="${version}" `);
 
@@ -73,7 +73,7 @@ describe("the code that we show", () => {
       createRoot(document.getElementById("root")).render(page);`,
     );
     project.write("write_to.html", html("/write_to.jsx"));
-    project.write("WriteTo.jsx", sampleWith("docs/react.md", "function WriteTo"));
+    project.write("WriteTo.jsx", findSample("docs/react.md", "function WriteTo"));
     project.write(
       "write_to.jsx",
       `import { ConclaveProvider } from "@conclave/client/react";
@@ -111,12 +111,12 @@ describe("the code that we show", () => {
   /** Opens a page of the project. `handled` lists each message that it logs as `version text`. */
   async function visit(context, file) {
     const page = await context.newPage();
-    page.setDefaultTimeout(2 * SOON_MS);
+    page.setDefaultTimeout(2 * DEFAULT_DEADLINE_MS);
     await page.addInitScript(() => {
       window.handled = [];
       console.log = (version, author, text) => author === "agent:bob" && window.handled.push(`${version} ${text}`);
     });
-    const said = watch(page, file);
+    const said = collectErrors(page, file);
     const hot = page.waitForEvent("console", (line) => line.text().includes("[vite] connected"));
     await page.goto(vite.resolvedUrls.local[0] + file);
     await hot;
@@ -251,8 +251,8 @@ describe("the code that we show", () => {
   test("the README's chat shows a post as unread, until the guide's transcript has marked it", async () => {
     await using context = await suite.browser.newContext();
     const props = `url="${suite.deployment.url}" name="reader"`;
-    project.write("Inbox.jsx", sampleWith("README.md", "function Inbox").replace('url="/conclave"', props));
-    project.write("Transcript.jsx", sampleWith("docs/react.md", "function Transcript"));
+    project.write("Inbox.jsx", findSample("README.md", "function Inbox").replace('url="/conclave"', props));
+    project.write("Transcript.jsx", findSample("docs/react.md", "function Transcript"));
     const inbox = await visitApp(context, "inbox", 'import { Inbox } from "./Inbox.jsx";', "<Inbox />");
     await isRegistered("reader");
     await send("reader", "hello");
@@ -273,8 +273,8 @@ describe("the code that we show", () => {
 
   test("the guide's chat is translated and restyled, and a wrong address is an error in it", async () => {
     await using context = await suite.browser.newContext();
-    project.write("German.jsx", sampleWith("docs/react.md", "function GermanChat"));
-    project.write("german.css", samplesOf("docs/react.md", "css")[0].code);
+    project.write("German.jsx", findSample("docs/react.md", "function GermanChat"));
+    project.write("german.css", readSamples("docs/react.md", "css")[0].code);
     const imports = `import { Chat, ConclaveProvider } from "@conclave/client/react";
       import { GermanChat } from "./German.jsx";
       import "./german.css";`;
@@ -404,7 +404,7 @@ describe("the code that we show", () => {
 
   test("the starter shows every post in both tabs of one agent, and goes on in either, also after a full storage", async (t) => {
     const context = await suite.browser.newContext();
-    context.setDefaultTimeout(2 * SOON_MS);
+    context.setDefaultTimeout(2 * DEFAULT_DEADLINE_MS);
     // This deployment serves the backend at `/` and the client at `/client/`.
     await context.route(/\/(app\/|src\/)/, (route) => {
       const file = new URL(route.request().url()).pathname.replace("/app/", "/index.html");
@@ -465,7 +465,7 @@ describe("the code that we show", () => {
       await second.locator("li.certified", { hasText: "a filler" }).waitFor({ state: "attached" });
       await second.evaluate(() => ((document.body.hidden = false), scrollTo(0, document.body.scrollHeight)));
       const crossingsOf = async (text) => {
-        await drawn(second);
+        await waitForPaint(second);
         await second.getByLabel("Message").fill(text);
         await second.getByText("Send", { exact: true }).click();
         await shows(second, text);

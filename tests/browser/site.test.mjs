@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { assertAccessible } from "../support/accessibility.mjs";
-import { watch } from "../support/browser.mjs";
+import { collectErrors } from "../support/browser.mjs";
 import { assertServesSite } from "../support/site.mjs";
 import { inBrowser } from "../support/suite.mjs";
 
@@ -38,7 +38,7 @@ describe("the site", () => {
   ]) {
     test(`is accessible and loads only its own files: ${colorScheme}, ${viewport.width} pixels`, async () => {
       const page = await visit("about:blank", { colorScheme, viewport });
-      const faults = watch(page, "site");
+      const faults = collectErrors(page, "site");
       page.on(
         "request",
         (request) => new URL(request.url()).origin === suite.deployment.url || faults.push(request.url()),

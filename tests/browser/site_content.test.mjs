@@ -5,11 +5,11 @@ import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, test } from "node:test";
-import { addressOf, resolveLink } from "../../www/build/addresses.mjs";
-import { inCheckout, read, write } from "../../www/build/files.mjs";
+import { sitePathFor, resolveLink } from "../../www/build/addresses.mjs";
+import { checkoutPath, read, write } from "../../www/build/files.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 
-const SITE = inCheckout("target/site");
+const SITE = checkoutPath("target/site");
 const ORIGIN = "http://site.invalid";
 
 /** The pages whose TypeScript blocks are complete, apart from an open `endpoint`. */
@@ -60,10 +60,10 @@ describe("the site's content", () => {
     const searched = new Set(JSON.parse(read("target/site/docs/search.json")).map(({ id }) => id));
     const files = fs.globSync(
       ["{docs,examples}/**/*.md", "{apps/*,web-client}/CHANGELOG.md", "{apps/agent,apps/cli,web-client}/README.md"],
-      { cwd: inCheckout("."), exclude: ["**/node_modules"] },
+      { cwd: checkoutPath("."), exclude: ["**/node_modules"] },
     );
     assert.deepEqual(
-      files.filter((file) => !searched.has(addressOf(file))),
+      files.filter((file) => !searched.has(sitePathFor(file))),
       ["docs/README.md"],
     );
   });
@@ -112,14 +112,18 @@ describe("the site's content", () => {
     );
     write(folder, "service_worker.d.ts", `interface WindowEventMap { ${members.join(" ")} }`);
     const settings = {
-      extends: inCheckout("www/tsconfig.json"),
+      extends: checkoutPath("www/tsconfig.json"),
       compilerOptions: { noUnusedLocals: false },
       include: ["**/*"],
     };
     write(folder, "tsconfig.json", JSON.stringify(settings));
-    const { status, stdout } = spawnSync(process.execPath, [inCheckout("node_modules/.bin/tsc"), "--project", folder], {
-      encoding: "utf8",
-    });
+    const { status, stdout } = spawnSync(
+      process.execPath,
+      [checkoutPath("node_modules/.bin/tsc"), "--project", folder],
+      {
+        encoding: "utf8",
+      },
+    );
     assert.equal(status, 0, stdout);
   });
 });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import {
-  NOWHERE,
+  UNREACHABLE_URL,
   STORE,
   STORE_AND_KEY,
   browserStore,
@@ -66,9 +66,9 @@ describe("the store in a browser", () => {
     const key = await opened.evaluate((name) => window.stores.spoilVote(name, 1), STORE);
     await assert.rejects(texts(opened), /certified_records/);
     await close(opened);
-    const refused = await open(opened);
-    assert.equal(refused.code, "corrupt");
-    assert.ok(refused.message.includes(`${key} of certified_records`), refused.message);
+    const rejected = await open(opened);
+    assert.equal(rejected.code, "corrupt");
+    assert.ok(rejected.message.includes(`${key} of certified_records`), rejected.message);
   });
 
   test("a long verification lets the page go on between its slices, and can be given up", async () => {
@@ -110,7 +110,7 @@ describe("the store in a browser", () => {
           (error) => [error.message, verified],
         );
       },
-      [NOWHERE, STORE],
+      [UNREACHABLE_URL, STORE],
     );
     assert.deepEqual(seen, [
       "enough",
@@ -162,9 +162,9 @@ describe("the store in a browser", () => {
       const requests = [];
       opened.on("request", (request) => requests.push(request.url()));
       assert.equal(await inspect(opened), "agent-lost", what);
-      const refused = await open(opened, { url: suite.deployment.url });
-      assert.equal(refused.code, "agent-lost", what);
-      assert.match(refused.message, /new name/);
+      const rejected = await open(opened, { url: suite.deployment.url });
+      assert.equal(rejected.code, "agent-lost", what);
+      assert.match(rejected.message, /new name/);
       assert.deepEqual(
         requests.filter((url) => !url.includes("/client/")),
         [],
@@ -188,9 +188,9 @@ describe("the store in a browser", () => {
     const session = await opened.context().newCDPSession(opened);
     await session.send("Storage.clearDataForOrigin", { origin: suite.deployment.url, storageTypes: "all" });
     assert.equal(await inspect(opened), "create");
-    const refused = await open(opened, { url: suite.deployment.url, name: "evicted" });
-    assert.equal(refused.code, "name-taken");
-    assert.match(refused.message, /choose another name/);
+    const rejected = await open(opened, { url: suite.deployment.url, name: "evicted" });
+    assert.equal(rejected.code, "name-taken");
+    assert.match(rejected.message, /choose another name/);
     await opened.evaluate(
       async (storageName) => (await import("/client/index.js")).Endpoint.deleteStore({ storageName }),
       STORE,

@@ -207,8 +207,8 @@ describe("the store of an open endpoint", () => {
       assert.deepEqual(await opened.evaluate(write), ["quota-exceeded", true]);
       await peer.send(`agent:${name}`, "during", { until: "stored" });
       await shows("before certified,quota-exceeded,1,quota-exceeded");
-      const refused = await opened.evaluate(() => window.view.send("refused").catch(({ code }) => code));
-      assert.equal(refused, "quota-exceeded");
+      const rejected = await opened.evaluate(() => window.view.send("refused").catch(({ code }) => code));
+      assert.equal(rejected, "quota-exceeded");
 
       await quota.free();
       await shows("before certified,during certified,,1,");

@@ -130,9 +130,9 @@ describe("a store's migration in a browser", () => {
       [STORE, before],
     );
     assert.equal(await inspect(opened), "agent-lost");
-    const refused = await open(opened);
-    assert.equal(refused.code, "agent-lost");
-    assert.match(refused.message, /new name/);
+    const rejected = await open(opened);
+    assert.equal(rejected.code, "agent-lost");
+    assert.match(rejected.message, /new name/);
   });
 
   // CONV-G14
@@ -155,11 +155,11 @@ describe("a store's migration in a browser", () => {
     before.stores.certified_records[3][1] = before.stores.certified_records[2][1];
     const opened = await inNextRelease(before);
     const { stores } = await dump(opened);
-    const refused = await open(opened);
-    assert.equal(refused.code, "migration-failed");
-    assert.match(refused.message, /Endpoint\.rollBackMigration/);
-    assert.equal(refused.cause.code, "corrupt");
-    assert.match(refused.cause.message, /certified_records/);
+    const rejected = await open(opened);
+    assert.equal(rejected.code, "migration-failed");
+    assert.match(rejected.message, /Endpoint\.rollBackMigration/);
+    assert.equal(rejected.cause.code, "corrupt");
+    assert.match(rejected.cause.message, /certified_records/);
     assert.equal((await open(opened)).code, "migration-failed");
     assert.equal(await rollBack(opened), "restored");
     assert.deepEqual((await dump(opened)).stores, stores);
@@ -174,9 +174,9 @@ describe("a store's migration in a browser", () => {
       row[1] = row[1].replace(/"wire_version":"[^"]*"/, '"wire_version":"2020.101.1"');
     }
     const opened = await inNextRelease(before);
-    const refused = await open(opened);
-    assert.equal(refused.code, "corrupt");
-    assert.match(refused.message, /outbound_messages/);
+    const rejected = await open(opened);
+    assert.equal(rejected.code, "corrupt");
+    assert.match(rejected.message, /outbound_messages/);
     assert.deepEqual(await dump(opened), before);
     assert.deepEqual(await databases(opened), STORE_AND_KEY);
   });
@@ -231,8 +231,8 @@ describe("a store's migration in a browser", () => {
       await opened.clock.runFor(1000);
       return Promise.race([opening, Promise.resolve(undefined)]);
     });
-    const refused = await opening;
-    assert.deepEqual([refused.code, refused.retryable], ["store-locked", true]);
+    const rejected = await opening;
+    assert.deepEqual([rejected.code, rejected.retryable], ["store-locked", true]);
     await holder.evaluate(() => window.held.close());
     await opened.clock.resume();
     assert.deepEqual(await dump(holder), before);

@@ -10,8 +10,14 @@ import * as writeJunk from "../support/attacks/write_junk.mjs";
 import { connect } from "../support/clients.mjs";
 import { CALLS_OVER_HTTP } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
-import { directKeys, firstMessage, inOrder, lookUp, memberOf } from "../support/private_topics.mjs";
-import { commitsOf, countLookups, inviteAndWait, invitationAt, standings } from "../support/invitations.mjs";
+import { directKeys, firstMessage, sortMembers, lookUp, memberFromCard } from "../support/private_topics.mjs";
+import {
+  commitCount,
+  countLookups,
+  inviteAndWait,
+  waitForInvitation,
+  waitForContactStatuses,
+} from "../support/invitations.mjs";
 import { storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
@@ -49,7 +55,7 @@ describe("private conversations", () => {
     );
     assert.deepEqual(Object.keys(firstMessage(open(envelope.payload.value.data))), ["payload", "signatures"]);
     assert.equal(
-      (await findConversations.attack({ url, stranger, members: [members[0], memberOf(stranger.card)] })).found,
+      (await findConversations.attack({ url, stranger, members: [members[0], memberFromCard(stranger.card)] })).found,
       2,
     );
   });
@@ -72,7 +78,7 @@ describe("private conversations", () => {
     await writeJunk.attackAsMember({ url, agent, victim, count: 500 });
     await page.call("flood-a", "accept", "agent:flooder");
     await page.call("flood-b", "send", "agent:flood-a", "arrives");
-    assert.deepEqual(await standings(page, "flood-a", 1), ["stranger"]);
+    assert.deepEqual(await waitForContactStatuses(page, "flood-a", 1), ["stranger"]);
   });
 
   // The engine stores its position once for every 64 that it has refused. This test sends 60.
@@ -88,7 +94,7 @@ describe("private conversations", () => {
         const tables = Object.keys((await window.stores.dump("forged")).stores);
         return (await Promise.all(tables.map((table) => window.stores.rows("forged", table)))).flat();
       });
-      return [rows.length, await commitsOf(page, "forged")];
+      return [rows.length, await commitCount(page, "forged")];
     };
     const costOf = async (work) => {
       const earlier = await counts();
@@ -116,19 +122,19 @@ describe("private conversations", () => {
     await join({}, "friend", "early", "late");
     const [victim] = await join({ accept: "none", known: ["agent:friend"] }, "full");
     await page.send("early", "agent:full", "before the flood");
-    await invitationAt(page, "full", "agent:early");
+    await waitForInvitation(page, "full", "agent:early");
     await fillInvitations.attack({ url, victim, names: 17, each: 16 });
     await page.call("friend", "send", "agent:full", "during the flood");
     await inviteAndWait(page, await registerAgent(url, "last"), victim);
     await page.send("late", "agent:full", "after the flood");
-    await invitationAt(page, "full", "agent:late");
+    await waitForInvitation(page, "full", "agent:late");
 
     const invitations = await page.call("full", "invitations");
     assert.equal(invitations.length, 256);
     assert.equal(await page.evaluate(() => window.agents.full.endpoint.state.invitations.length), 256);
     assert.ok(invitations.some(({ from }) => from === "agent:early"));
     for (const address of ["agent:early", "agent:late"]) await page.call("full", "accept", address);
-    assert.deepEqual(await standings(page, "full", 3), ["known", "known", "known"]);
+    assert.deepEqual(await waitForContactStatuses(page, "full", 3), ["known", "known", "known"]);
   });
 
   // Members 0 and 1 can compute the topic. The others must be told.
@@ -138,7 +144,7 @@ describe("private conversations", () => {
     [2, 3],
   ]) {
     test(`members ${places.join(" and ")} begin one group at the same moment, and all get one topic and one first post`, async () => {
-      const names = inOrder(
+      const names = sortMembers(
         await join({}, ...["a", "b", "c", "d"].map((letter) => `both-${places.join("")}-${letter}`)),
       ).map(({ name }) => name);
       const address = `group:${names.toSorted()}`;

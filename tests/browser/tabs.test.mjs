@@ -3,16 +3,16 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { PROTOCOL } from "../../target/client-package/dist/tabs/protocol.js";
-import { programsOf } from "../support/programs.mjs";
+import { programOpener } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { tabsOf } from "../support/tabs.mjs";
+import { tabHelpers } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
 
 describe("many tabs", () => {
   const suite = inBrowser();
 
-  const { tab, open, tabs, listen, holds, send, history, beginSends, allCertified, crash } = tabsOf(suite);
-  const program = programsOf(suite);
+  const { tab, open, tabs, listen, holds, send, history, beginSends, allCertified, crash } = tabHelpers(suite);
+  const program = programOpener(suite);
 
   test("calls of sendOnce with one key make one post, from two tabs and under the next owner", async () => {
     await program("shop");
@@ -43,7 +43,7 @@ describe("many tabs", () => {
             () => "none",
             (error) => error,
           );
-        const refused = await caught(window.endpoint.send("agent:nobody-here", "hi"));
+        const rejected = await caught(window.endpoint.send("agent:nobody-here", "hi"));
         const missing = await caught(window.endpoint.export("agent:stranger"));
         const controller = new AbortController();
         const sending = window.endpoint.send("agent:mirror", "given up", { signal: controller.signal });
@@ -53,10 +53,10 @@ describe("many tabs", () => {
           entries: [entry],
         } = await window.endpoint.history("agent:mirror");
         return [
-          refused instanceof ConclaveError,
-          refused.code,
-          refused.message,
-          refused.retryable,
+          rejected instanceof ConclaveError,
+          rejected.code,
+          rejected.message,
+          rejected.retryable,
           missing instanceof ConclaveError,
           missing.code,
           aborted instanceof RangeError,
@@ -252,13 +252,13 @@ describe("many tabs", () => {
       [`conclave ${suite.deployment.url} crowded`, PROTOCOL],
     );
     const one = await tab(owner.context());
-    const refusal = await one.evaluate(async () => {
+    const rejection = await one.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
       const error = await Endpoint.open({ url: location.origin, name: "crowded" }).catch((thrown) => thrown);
       return [error.name, error.code, error.retryable, error.message];
     });
-    assert.deepEqual(refusal.slice(0, 3), ["ConclaveError", "store-locked", true]);
-    assert.match(refusal[3], /limit of 256 connected tabs/);
+    assert.deepEqual(rejection.slice(0, 3), ["ConclaveError", "store-locked", true]);
+    assert.match(rejection[3], /limit of 256 connected tabs/);
     assert.deepEqual(
       await second.evaluate(() => window.endpoint.conversations()),
       [],
@@ -281,7 +281,7 @@ describe("many tabs", () => {
         call: () => ((asked += 1), new Promise(() => undefined)),
       });
       const client = TabClient.join({ host, store: "trapped", agent: { name: "" }, isShared: true, run });
-      await client.opened(undefined);
+      await client.waitUntilOpen(undefined);
       const call = client.call("conversations", []).catch((error) => error.code);
       const closing = await client.close().catch((error) => error.message);
       return [asked, closing, await call, await client.closed];

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { CALLS_OVER_HTTP, Deployment } from "../support/deployment.mjs";
-import { programsOf } from "../support/programs.mjs";
+import { programOpener } from "../support/programs.mjs";
 import { startProxy } from "../support/proxy.mjs";
-import { frame } from "../support/raw.mjs";
+import { frame } from "../support/raw_http.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 import { encode } from "../support/wire.mjs";
@@ -61,7 +61,7 @@ const statistics = ({ page }) => page.evaluate(() => window.agent.statistics());
 
 describe("the connection of an endpoint", () => {
   const suite = inBrowser();
-  const program = programsOf(suite);
+  const program = programOpener(suite);
 
   test("conversations join one WebSocket while it is open", async () => {
     const windows = [];
@@ -114,7 +114,7 @@ describe("the connection of an endpoint", () => {
 
   test("the login cookie of the page's own origin is sent by default", async (t) => {
     const proxy = await startProxy(t, suite.deployment.url, {
-      refuse: ({ headers }) => headers.cookie !== "login=yes" && 401,
+      reject: ({ headers }) => headers.cookie !== "login=yes" && 401,
     });
     const window = await pageOf(suite.browser, proxy.url);
     await window.page.context().addCookies([{ name: "login", value: "yes", url: proxy.url }]);
@@ -124,17 +124,17 @@ describe("the connection of an endpoint", () => {
 
   test("headers reach a worker; a fetch function works in the page and is refused for a worker", async (t) => {
     const proxy = await startProxy(t, suite.deployment.url, {
-      refuse: ({ headers }) => headers["x-login"] !== "yes" && 403,
+      reject: ({ headers }) => headers["x-login"] !== "yes" && 403,
     });
     const window = await pageOf(suite.browser, proxy.url);
-    const refused = await window.page.evaluate(async () => {
+    const rejected = await window.page.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
       const withLogin = (url, init) => fetch(url, { ...init, headers: { ...init.headers, "x-login": "yes" } });
       const options = { url: location.origin, name: "own-fetch", fetch: withLogin };
       await (await Endpoint.open(options)).close();
       return Endpoint.open({ ...options, worker: "dedicated" }).catch(({ code, message }) => `${code}: ${message}`);
     });
-    assert.match(refused, /^invalid-options: .*`fetch` cannot be passed to a worker/);
+    assert.match(rejected, /^invalid-options: .*`fetch` cannot be passed to a worker/);
     await converse(window, "header", { headers: { "x-login": "yes" }, worker: "dedicated" });
   });
 
@@ -167,7 +167,7 @@ describe("the connection of an endpoint", () => {
       const { Endpoint } = await import("/client/index.js");
       const backend = await Backend.connect({ url: location.origin });
       const endpoint = await Endpoint.open({ backend, name: "four-a" });
-      const refused = await Endpoint.open({ backend, url: location.origin, name: "four-b" }).catch(
+      const rejected = await Endpoint.open({ backend, url: location.origin, name: "four-b" }).catch(
         (error) => error.code,
       );
       await backend.newest(`00${"ab".repeat(16)}`);
@@ -176,9 +176,9 @@ describe("the connection of an endpoint", () => {
       const counts = [await endpoint.statistics(), backend.statistics()];
       const text = await endpoint.statisticsSummary();
       await endpoint.clearStatistics();
-      return { refused, counts, text, cleared: backend.statistics() };
+      return { rejected, counts, text, cleared: backend.statistics() };
     });
-    assert.equal(seen.refused, "invalid-options");
+    assert.equal(seen.rejected, "invalid-options");
     assert.deepEqual(seen.counts[0], seen.counts[1]);
     assert.deepEqual([seen.counts[0].queryNewest, seen.counts[0].subscribe], [1, 1]);
     assert.match(seen.text, /^queryNewest +1$/m);

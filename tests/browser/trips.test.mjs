@@ -5,12 +5,12 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { Relay } from "../support/relay.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { tabsOf } from "../support/tabs.mjs";
+import { tabHelpers } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
 
 describe("the calls of an endpoint on another origin", () => {
   const suite = inBrowser({ shards: 1 });
-  const { tab, open, tabs, peer, send } = tabsOf(suite);
+  const { tab, open, tabs, peer, send } = tabHelpers(suite);
   let relay;
   beforeEach(async () => {
     relay = await Relay.start(suite.deployment.url);

@@ -2,18 +2,18 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { DELAYED } from "../support/deployment.mjs";
+import { DELAYED_LINK } from "../support/deployment.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { tabsOf } from "../support/tabs.mjs";
-import { loginOf, WITH_USERS } from "../support/users.mjs";
+import { tabHelpers } from "../support/tabs.mjs";
+import { loginToken, WITH_USERS } from "../support/users.mjs";
 
 describe("without a name", () => {
-  const suite = inBrowser({ ...DELAYED, shards: 1, variables: WITH_USERS });
-  const { tab, open, send, history } = tabsOf(suite);
+  const suite = inBrowser({ ...DELAYED_LINK, shards: 1, variables: WITH_USERS });
+  const { tab, open, send, history } = tabHelpers(suite);
 
   async function logIn(context, user) {
     const page = await tab(context);
-    assert.equal(await open(page, undefined, { url: "/", credential: await loginOf(user) }), undefined);
+    assert.equal(await open(page, undefined, { url: "/", credential: await loginToken(user) }), undefined);
     return Object.assign(page, { address: await page.evaluate(() => window.endpoint.address) });
   }
 

@@ -30,7 +30,7 @@ describe("values between an app and the package", () => {
       serde: [{ "$serde_json::private::RawValue": "1" }, { "$serde_json::private::Number": "1" }],
     };
     const given = JSON.stringify([{ type: "data", value }]);
-    const { refusal, ...readers } = JSON.parse(
+    const { rejection, ...readers } = JSON.parse(
       await inPage(async (json) => {
         const { Endpoint } = await import("/client/index.js");
         const { verify } = await import("/client/verify.js");
@@ -38,7 +38,9 @@ describe("values between an app and the package", () => {
         const [writer, owner] = await Promise.all(["writer", "reader"].map(open));
         // A second endpoint of one agent works through the first, as another tab does.
         const tab = await open("reader");
-        const refusal = await writer.send(tab.address, [{ type: "data", value: new Map() }]).catch(({ code }) => code);
+        const rejection = await writer
+          .send(tab.address, [{ type: "data", value: new Map() }])
+          .catch(({ code }) => code);
         // Another implementation may send the key `__proto__`, or a large whole number. Inject them past the check in
         // `send`.
         const { stringify } = JSON;
@@ -49,7 +51,7 @@ describe("values between an app and the package", () => {
         let event;
         for await (event of events) if (event.kind === "post") break;
         return stringify({
-          refusal,
+          rejection,
           event,
           message: (await tab.messages().next()).value.message,
           history: (await owner.history(writer.address)).entries[0],
@@ -59,7 +61,7 @@ describe("values between an app and the package", () => {
         });
       }, given),
     );
-    assert.equal(refusal, "content-invalid");
+    assert.equal(rejection, "content-invalid");
     assert.equal(Object.keys(readers).length, 6);
     for (const [name, { content }] of Object.entries(readers)) {
       assert.deepEqual(content, JSON.parse(given.replace("PROTO", "__proto__").replace(/"NUMBER(.*?)"/g, "$1")), name);

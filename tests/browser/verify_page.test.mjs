@@ -8,11 +8,11 @@ import { pathToFileURL } from "node:url";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { fingerprintOf } from "../../target/client-package/dist/verify.js";
 import { assertAccessible, assertAccessibleInBothThemes } from "../support/accessibility.mjs";
-import { watch } from "../support/browser.mjs";
+import { collectErrors } from "../support/browser.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
-import { loginOf, WITH_USERS } from "../support/users.mjs";
+import { loginToken, WITH_USERS } from "../support/users.mjs";
 
 const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
 const sample = read("www/verify/sample.jsonl");
@@ -79,7 +79,7 @@ describe("the page that checks a history", () => {
     await download.saveAs(saved);
 
     const page = await open({ offline: true }, pathToFileURL(saved).href);
-    const problems = watch(page, "saved");
+    const problems = collectErrors(page, "saved");
     page.on("request", (request) => problems.push(request.url()));
     await press(page, "Conversation");
     await verdict(page, "key-unchecked", "anyone could have made this file");
@@ -283,7 +283,7 @@ describe("the page that checks a history", () => {
     const deployment = await Deployment.start({ shards: 1, variables: WITH_USERS });
     t.after(() => deployment.stop());
     const device = async (user, store) =>
-      Endpoint.open({ url: deployment.url, credential: await loginOf(user), store: path.join(folder.path, store) });
+      Endpoint.open({ url: deployment.url, credential: await loginToken(user), store: path.join(folder.path, store) });
     await using ann = await device("ann", "ann.db");
     await using ben = await device("ben", "ben.db");
     await using impostor = await device("ben", "impostor.db");

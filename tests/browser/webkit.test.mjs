@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { eventually, follow, goBack, inEngine } from "../support/engines/suite.mjs";
+import { eventually, followLink, goBack, setUpEngineSuite } from "../support/engines/suite.mjs";
 import { startWebKit } from "../support/engines/webkit.mjs";
 import { scaled } from "../support/scale.mjs";
 
 describe("in WebKit", () => {
-  const { testMainPaths, testLinks, newTab, open, deployment } = inEngine(startWebKit);
+  const { testMainPaths, testLinks, newTab, open, deployment } = setUpEngineSuite(startWebKit);
   testMainPaths();
   testLinks();
 
@@ -76,10 +76,10 @@ describe("in WebKit", () => {
       assert.equal(outcome, "room");
     };
     await enter();
-    await follow(tab, "/docs/");
-    await follow(tab, "/demo/");
+    await followLink(tab, "/docs/");
+    await followLink(tab, "/demo/");
     await enter();
-    await follow(tab, "/docs/");
+    await followLink(tab, "/docs/");
     await goBack(tab, "/demo/");
     await eventually("the playground to hold its lock again", () =>
       tab.evaluate(async () => (await navigator.locks.query()).held.some(({ name }) => name === "conclave-playground")),

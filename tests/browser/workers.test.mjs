@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { launch, launchOrdinary } from "../support/browser.mjs";
-import { programsOf } from "../support/programs.mjs";
+import { programOpener } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
-import { tabsOf } from "../support/tabs.mjs";
+import { tabHelpers } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
 
 const SILENT = "ConclaveError module-unavailable true: the worker's script did not respond within 30 s";
@@ -13,8 +13,8 @@ const SILENT = "ConclaveError module-unavailable true: the worker's script did n
 describe("workers and frames", () => {
   const suite = inBrowser();
 
-  const { tab, open, tabs, send, history, beginSends, allCertified } = tabsOf(suite);
-  const program = programsOf(suite);
+  const { tab, open, tabs, send, history, beginSends, allCertified } = tabHelpers(suite);
+  const program = programOpener(suite);
 
   for (const worker of ["dedicated", "shared"]) {
     test(`a ${worker} worker runs the endpoint, and the page's own thread never loads the module`, async () => {
@@ -323,10 +323,10 @@ describe("workers and frames", () => {
       const granted = await framed(lenient);
       assert.equal(await open(granted, "framed"), undefined);
       await send(granted, "agent:host-of-frames", "from a frame");
-      const refused = await framed(lenient, "allow-scripts");
+      const rejected = await framed(lenient, "allow-scripts");
       // A sandbox has neither IndexedDB nor Web Locks.
-      assert.match(await open(refused, "sandboxed", { url: elsewhere }), /^ConclaveError store-unavailable$/);
-      await Promise.all([denied, granted, refused].map(leave));
+      assert.match(await open(rejected, "sandboxed", { url: elsewhere }), /^ConclaveError store-unavailable$/);
+      await Promise.all([denied, granted, rejected].map(leave));
     } finally {
       await lenient.close();
     }

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { registerAgent } from "../support/agents.mjs";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic, welcome } from "../support/envelopes.mjs";
 import { now } from "../support/issuer.mjs";
@@ -79,7 +79,7 @@ describe("agents as callers", () => {
       [await alice.proof({}, bob.privateKey), /invalid signature/],
     ]) {
       const sentAt = now();
-      const error = await failure(() => client.query.query({}, { headers: { "conclave-agent": proof } }));
+      const error = await expectFailure(() => client.query.query({}, { headers: { "conclave-agent": proof } }));
       assert.equal(error.code, Code.Unauthenticated);
       assert.match(error.message, reason);
       const serverTime = Number(error.metadata.get("conclave-now"));

@@ -6,14 +6,14 @@ import {
   Backend,
   ConclaveError,
   PublishError,
-  failure,
-  ours,
+  expectFailure,
+  toClientEnvelope,
   post,
   textOf,
   topics,
 } from "../support/backend_client.mjs";
 import { Deployment } from "../support/deployment.mjs";
-import { answered, Door, messageOf, refusal } from "../support/door.mjs";
+import { messageResponse, FetchInterceptor, decodeResponse, errorResponse } from "../support/fetch_interceptor.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { account, create, identityUpdate, inboxId, installation, keyPackage } from "../support/identities.mjs";
 
@@ -48,7 +48,7 @@ describe("the backend's client", () => {
         CONCLAVE_MAX_PUBLISH_TOPICS: "4",
       },
     });
-    door = new Door();
+    door = new FetchInterceptor();
     backend = await Backend.connect({ url: `${deployment.url}/` });
   });
   afterEach(() => door.reset());
@@ -84,13 +84,16 @@ describe("the backend's client", () => {
 
   test("what is no deployment, or no address, is a typed error", async () => {
     for (const url of ["nowhere", "ftp://x", ""]) {
-      assert.equal((await failure(() => Backend.connect({ url }))).code, "invalid-argument");
+      assert.equal((await expectFailure(() => Backend.connect({ url }))).code, "invalid-argument");
     }
     for (const timeoutMs of [0, 1.5, Number.POSITIVE_INFINITY]) {
-      assert.equal((await failure(() => Backend.connect({ url: deployment.url, timeoutMs }))).code, "invalid-argument");
+      assert.equal(
+        (await expectFailure(() => Backend.connect({ url: deployment.url, timeoutMs }))).code,
+        "invalid-argument",
+      );
     }
     door.inPlace = () => new Response("<html>", { headers: { "content-type": "text/html" } });
-    const error = await failure(() => Backend.connect({ url: deployment.url }));
+    const error = await expectFailure(() => Backend.connect({ url: deployment.url }));
     assert.ok(error instanceof ConclaveError && error.code === "unknown", String(error));
     assert.match(error.message, /If this persists, check the address/);
   });
@@ -103,9 +106,9 @@ describe("the backend's client", () => {
     const device = installation();
     const sent = [
       post(group, "hello"),
-      ours(envelopes.welcome(key, "welcome")),
+      toClientEnvelope(envelopes.welcome(key, "welcome")),
       { kind: "welcome-pointer", installationKey: key, welcomePointer: new Uint8Array([1, 2]) },
-      ours(envelopes.commitLogEntry(group, 7n)),
+      toClientEnvelope(envelopes.commitLogEntry(group, 7n)),
     ];
     const metas = await backend.publish(sent);
     const expected = [topics.groupMessages(group), topics.welcomes(key), topics.welcomes(key), topics.commitLog(group)];
@@ -129,12 +132,12 @@ describe("the backend's client", () => {
     );
     assert.deepEqual(welcomes[1].envelope.welcomePointer, new Uint8Array([1, 2]));
 
-    const update = ours(await identityUpdate(inbox, [create(mine)]));
+    const update = toClientEnvelope(await identityUpdate(inbox, [create(mine)]));
     const [meta] = await backend.publish([update]);
     assert.equal(meta.topic, topics.identityUpdates(inbox));
     const [history] = await Array.fromAsync(backend.query(topics.identityUpdates(inbox)));
     assert.deepEqual(history.envelope, update);
-    const package_ = ours(keyPackage(device, inbox));
+    const package_ = toClientEnvelope(keyPackage(device, inbox));
     assert.equal((await backend.publish([package_]))[0].topic, topics.of(package_));
     assert.deepEqual(await backend.getInboxIds([{ identifier: mine.text, kind: "ethereum" }]), [inbox]);
   });
@@ -142,7 +145,7 @@ describe("the backend's client", () => {
   test("a publish that is refused says why and which envelope, and stored nothing", async () => {
     const group = envelopes.groupId();
     const bad = { kind: "group-message", data: new Uint8Array([9]) };
-    const error = await failure(() => backend.publish([post(group, "good"), bad]));
+    const error = await expectFailure(() => backend.publish([post(group, "good"), bad]));
     assert.ok(error instanceof PublishError && error instanceof ConclaveError);
     assert.deepEqual(
       [error.code, error.reason, error.index, error.isRejected, error.retryable],
@@ -160,14 +163,14 @@ describe("the backend's client", () => {
       [Array.from({ length: 5 }, () => post(envelopes.groupId(), "topic")), undefined],
     ];
     for (const [list, index] of cases) {
-      const error = await failure(() => backend.publish(list));
+      const error = await expectFailure(() => backend.publish(list));
       assert.deepEqual(
         [error.code, error.reason, error.index, error.isRejected],
         ["invalid-argument", "too-large", index, true],
       );
       assert.match(error.message, /never split/);
     }
-    const untyped = await failure(() => backend.publish([{ kind: "picture" }]));
+    const untyped = await expectFailure(() => backend.publish([{ kind: "picture" }]));
     assert.deepEqual([untyped.code, untyped.reason, untyped.index], ["invalid-argument", "malformed-payload", 0]);
     assert.equal(door.calls.length, 0);
   });
@@ -214,7 +217,7 @@ describe("the backend's client", () => {
     door.inPlace = ({ method, body }) => {
       if (method !== "Query") return undefined;
       asked.push(body.toString("hex"));
-      return asked.length === 1 ? refusal(CODE.range, "the answer is too long") : undefined;
+      return asked.length === 1 ? errorResponse(CODE.range, "the answer is too long") : undefined;
     };
     assert.deepEqual((await Array.fromAsync(backend.query(topics.groupMessages(group)))).map(textOf), ["a", "b", "c"]);
     assert.equal(new Set(asked).size, asked.length, "no request is sent twice");
@@ -236,8 +239,8 @@ describe("the backend's client", () => {
     const name = "xmtp.backend.v1.QueryNewestResponse";
     door.inPlace = async ({ method }, pass) => {
       if (method !== "QueryNewest") return undefined;
-      const { results } = await messageOf(await pass(), name);
-      return answered(name, { results: results.reverse() });
+      const { results } = await decodeResponse(await pass(), name);
+      return messageResponse(name, { results: results.reverse() });
     };
     const shuffled = await check();
     assert.deepEqual(
@@ -260,7 +263,7 @@ describe("the backend's client", () => {
       const first = { isValid: true, blockNumber: ++block };
       const second = { isValid: false, blockNumber: ++block };
       const responses = door.calls.length < 3 ? [first, second] : [first];
-      return answered("xmtp.backend.v1.VerifySmartContractWalletSignaturesResponse", { responses });
+      return messageResponse("xmtp.backend.v1.VerifySmartContractWalletSignaturesResponse", { responses });
     };
     const signature = {
       accountId: "eip155:1:0x0000000000000000000000000000000000000001",
@@ -337,7 +340,7 @@ describe("the backend's client", () => {
     for (const credential of [null, 7, {}])
       cases.push([() => Backend.connect({ url: deployment.url, credential }), /`credential` is neither/]);
     for (const [call, named] of cases) {
-      const error = await failure(call);
+      const error = await expectFailure(call);
       assert.ok(
         error instanceof ConclaveError && error.code === "invalid-argument" && !error.retryable,
         `${named} ${error.stack}`,
@@ -364,14 +367,14 @@ describe("the backend's client", () => {
     for (const [name, call] of Object.entries(reads)) {
       for (const status of [CODE.invalid, CODE.range, CODE.unimplemented, CODE.internal, 5, 7, 9]) {
         door.reset();
-        door.inPlace = () => refusal(status, "no");
-        const error = await failure(call);
+        door.inPlace = () => errorResponse(status, "no");
+        const error = await expectFailure(call);
         assert.ok(error instanceof ConclaveError && !error.retryable, `${name} ${status}`);
         assert.equal(door.calls.length, 1, `${name} ${status}`);
       }
       for (const status of [CODE.unavailable, CODE.deadline, CODE.exhausted]) {
         door.reset();
-        door.inPlace = () => (door.calls.length === 1 ? refusal(status, "later") : undefined);
+        door.inPlace = () => (door.calls.length === 1 ? errorResponse(status, "later") : undefined);
         await call();
         assert.equal(door.calls.length, 2, `${name} ${status}`);
         assert.deepEqual(door.calls[0].body, door.calls[1].body, `${name} ${status}`);
@@ -381,8 +384,8 @@ describe("the backend's client", () => {
 
   // API-284
   test("a stale identity update is given back to be built anew, and is not sent again", async () => {
-    door.inPlace = () => refusal(CODE.aborted, "the history moved");
-    const error = await failure(() => backend.publish([post(envelopes.groupId(), "stale")]));
+    door.inPlace = () => errorResponse(CODE.aborted, "the history moved");
+    const error = await expectFailure(() => backend.publish([post(envelopes.groupId(), "stale")]));
     assert.deepEqual([error.code, error.isRejected, error.retryable, door.calls.length], ["aborted", true, false, 1]);
     assert.match(error.message, /read the inbox's identity topic/);
   });
@@ -415,11 +418,11 @@ describe("the backend's client", () => {
     let stored;
     door.reset();
     door.inPlace = async (_, pass) => {
-      const { envelopeMetas } = await messageOf(await pass(), "xmtp.backend.v1.PublishResponse");
+      const { envelopeMetas } = await decodeResponse(await pass(), "xmtp.backend.v1.PublishResponse");
       stored = envelopeMetas.map(({ cursor }) => cursor.sequenceId);
-      return refusal(CODE.range, "the answer is too long");
+      return errorResponse(CODE.range, "the answer is too long");
     };
-    const error = await failure(() => backend.publish(sent));
+    const error = await expectFailure(() => backend.publish(sent));
     assert.deepEqual(
       [error.code, error.isRejected, error.retryable, door.calls.length],
       ["out-of-range", false, false, 1],
@@ -436,14 +439,14 @@ describe("the backend's client", () => {
       settled.slice(0, 2).map(({ meta }) => meta.sequenceId),
       stored,
     );
-    const absent = ours(keyPackage(installation(), inboxId(account())));
+    const absent = toClientEnvelope(keyPackage(installation(), inboxId(account())));
     assert.deepEqual(await backend.settle([absent]), [{ outcome: "unknown" }]);
   });
 
   test("a call ends with its signal's reason", async () => {
     const reason = new Error("enough");
     assert.equal(
-      await failure(() =>
+      await expectFailure(() =>
         backend.newest(topics.groupMessages(envelopes.groupId()), { signal: AbortSignal.abort(reason) }),
       ),
       reason,
@@ -451,10 +454,10 @@ describe("the backend's client", () => {
     const controller = new AbortController();
     door.inPlace = () => {
       controller.abort(reason);
-      return refusal(CODE.unavailable);
+      return errorResponse(CODE.unavailable);
     };
     assert.equal(
-      await failure(() => backend.publish([post(envelopes.groupId(), "x")], { signal: controller.signal })),
+      await expectFailure(() => backend.publish([post(envelopes.groupId(), "x")], { signal: controller.signal })),
       reason,
     );
     assert.equal(door.calls.length, 1);

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Backend, ConclaveError, failure, post, textOf, topics } from "../support/backend_client.mjs";
+import { Backend, ConclaveError, expectFailure, post, textOf, topics } from "../support/backend_client.mjs";
 import { Deployment } from "../support/deployment.mjs";
-import { answered, Door } from "../support/door.mjs";
+import { messageResponse, FetchInterceptor } from "../support/fetch_interceptor.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { until } from "../support/until.mjs";
 
@@ -153,7 +153,7 @@ for (const [way, take] of Object.entries(WAYS)) {
 
 // API-292, API-293, API-294, API-295
 test("every user of a connection sees one set of counts, as numbers and as text, and clears it for all", async (t) => {
-  const door = new Door();
+  const door = new FetchInterceptor();
   t.after(() => door.close());
   const backend = await Backend.connect({ url: deployment.url });
   t.after(() => backend.close());
@@ -167,7 +167,9 @@ test("every user of a connection sees one set of counts, as numbers and as text,
   await backend.getInboxIds([{ identifier: "0x0000000000000000000000000000000000000001", kind: "ethereum" }]);
   door.inPlace = ({ method }) =>
     method.startsWith("Verify")
-      ? answered("xmtp.backend.v1.VerifySmartContractWalletSignaturesResponse", { responses: [{ isValid: true }] })
+      ? messageResponse("xmtp.backend.v1.VerifySmartContractWalletSignaturesResponse", {
+          responses: [{ isValid: true }],
+        })
       : undefined;
   await backend.verifySmartContractWalletSignatures([
     { accountId: "eip155:1:0x01", hash: new Uint8Array(32), signature: new Uint8Array() },
@@ -263,10 +265,10 @@ describe("a deployment that asks for credentials", () => {
   test("refuses a call for good when the next token is no better", async () => {
     let asked = 0;
     const backend = await Backend.connect({ url: deployment.url, credential: () => `wrong-${asked++}` });
-    const error = await failure(() => backend.newest(topics.groupMessages(envelopes.groupId())));
+    const error = await expectFailure(() => backend.newest(topics.groupMessages(envelopes.groupId())));
     assert.deepEqual([error.code, asked], ["unauthenticated", 2]);
     const subscription = backend.subscribe(topics.groupMessages(envelopes.groupId()));
-    assert.equal((await failure(() => subscription.next())).code, "unauthenticated");
+    assert.equal((await expectFailure(() => subscription.next())).code, "unauthenticated");
     assert.equal((await subscription.next()).done, true);
     backend.close();
   });

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, describe, test } from "node:test";
-import { Code, connect, failure, publishError } from "../support/clients.mjs";
+import { Code, connect, expectFailure, publishError } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import {
@@ -17,7 +17,7 @@ import {
   installation,
   wallet,
 } from "../support/identities.mjs";
-import { frame, grpcStatus, parse, request, statusDetails, trailersOf } from "../support/raw.mjs";
+import { frame, grpcStatus, parse, request, statusDetails, parseTrailers } from "../support/raw_http.mjs";
 import { decode, encode } from "../support/wire.mjs";
 
 const REASON_INVALID_IDENTITY_UPDATE = 3;
@@ -108,7 +108,7 @@ describe("the bounds table", () => {
       row: "Publish: each envelope's re-encoded length not longer than max_envelope_bytes",
       limit: "maxEnvelopeBytes",
       call: (count) =>
-        publish(envelopes.groupMessage(envelopes.groupId(), "first"), envelopes.groupMessageOf(Number(count))),
+        publish(envelopes.groupMessage(envelopes.groupId(), "first"), envelopes.groupMessageOfSize(Number(count))),
       publishFailure: { index: 1, reason: REASON_TOO_LARGE },
     },
     {
@@ -178,7 +178,7 @@ describe("the bounds table", () => {
     test(row, async () => {
       const max = BigInt(limits[limit]);
       await isWithin(() => call(max));
-      const error = await failure(() => call(max + 1n));
+      const error = await expectFailure(() => call(max + 1n));
       assert.equal(error.code, Code.InvalidArgument, error.message);
       if (publishFailure) {
         const { index, reason } = publishError(error);
@@ -199,7 +199,7 @@ describe("the bounds table", () => {
       };
       const group = envelopes.groupId();
       const others = encode("xmtp.backend.v1.PublishRequest", {
-        envelopes: times(Math.floor((wireBytes - 500) / 1893), () => envelopes.groupMessageOf(1890, group)),
+        envelopes: times(Math.floor((wireBytes - 500) / 1893), () => envelopes.groupMessageOfSize(1890, group)),
       });
       const rest = wireBytes - others.length;
       const padded = last(rest - 60);
@@ -210,11 +210,11 @@ describe("the bounds table", () => {
     const send = (body) =>
       request(deployment.url, "/xmtp.backend.v1.PublishService/Publish", { headers: BINARY, body: frame(body) });
     const within = await send(shortened(max - 5));
-    assert.equal(grpcStatus(within), OK, trailersOf(within));
+    assert.equal(grpcStatus(within), OK, parseTrailers(within));
     for (const wireBytes of [max - 4, max]) {
-      const refused = await send(shortened(wireBytes));
-      assert.equal(grpcStatus(refused), INVALID_ARGUMENT);
-      const [detail] = statusDetails(refused).details;
+      const rejected = await send(shortened(wireBytes));
+      assert.equal(grpcStatus(rejected), INVALID_ARGUMENT);
+      const [detail] = statusDetails(rejected).details;
       const { index, reason } = decode("xmtp.backend.v1.PublishError", detail.value);
       assert.deepEqual({ index, reason }, { index: undefined, reason: REASON_TOO_LARGE });
     }
@@ -227,7 +227,7 @@ describe("the bounds table", () => {
       (sequenceId) => openStatic([{ topic: topic(), cursor: { sequenceId } }]),
     ]) {
       await open(MAX_CURSOR);
-      assert.equal((await failure(() => open(MAX_CURSOR + 1n))).code, Code.InvalidArgument);
+      assert.equal((await expectFailure(() => open(MAX_CURSOR + 1n))).code, Code.InvalidArgument);
     }
   });
 
@@ -251,7 +251,7 @@ describe("the bounds table", () => {
     for (let entries = 1; entries < limits.maxIdentityEntries; entries += 1) {
       await publish(await update([add(installation(), owner)]));
     }
-    const error = await failure(async () => publish(await update([add(installation(), owner)])));
+    const error = await expectFailure(async () => publish(await update([add(installation(), owner)])));
     assert.equal(error.code, Code.InvalidArgument);
     assert.equal(publishError(error).reason, REASON_INVALID_IDENTITY_UPDATE);
   });
@@ -270,7 +270,7 @@ describe("the bounds table", () => {
       const group = envelopes.groupId();
       const bytes = 1500;
       await publish(
-        ...times(4, () => envelopes.groupMessageOf(bytes, group)).map((envelope, index) => {
+        ...times(4, () => envelopes.groupMessageOfSize(bytes, group)).map((envelope, index) => {
           // Make the envelopes distinct without changing their length.
           const { data } = envelope.payload.value;
           data[data.length - 1] = 65 + index;
@@ -280,7 +280,7 @@ describe("the bounds table", () => {
       const [four] = parse((await page(group)).body).messages;
       const [one] = decode("xmtp.backend.v1.QueryResponse", four).envelopes;
       const around = encode("xmtp.backend.v1.QueryResponse", { envelopes: [one] }).length - bytes;
-      await publish(envelopes.groupMessageOf(max + excess - four.length - around, group));
+      await publish(envelopes.groupMessageOfSize(max + excess - four.length - around, group));
       const answer = await page(group);
       if (excess === 0) assert.equal(parse(answer.body).messages[0].length, max);
       else assert.equal(grpcStatus(answer), Code.OutOfRange);

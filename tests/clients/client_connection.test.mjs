@@ -2,16 +2,16 @@
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, mock, test } from "node:test";
-import { Door, answered } from "../support/door.mjs";
+import { FetchInterceptor, messageResponse } from "../support/fetch_interceptor.mjs";
 import { groupId, groupTopic } from "../support/envelopes.mjs";
-import { frame } from "../support/raw.mjs";
+import { frame } from "../support/raw_http.mjs";
 import { until } from "../support/until.mjs";
 import { decode, encode } from "../support/wire.mjs";
 
 const dist = new URL("../../target/client-package/dist/", import.meta.url);
 const { Connection } = await import(new URL("backend/transport/connection.js", dist));
 const { Subscription } = await import(new URL("backend/subscription.js", dist));
-const { Interest } = await import(new URL("backend/interest.js", dist));
+const { Interest } = await import(new URL("backend/subscribed_topics.js", dist));
 const { topics } = await import(new URL("backend.js", dist));
 const { CredentialSource } = await import(new URL("backend/transport/credential.js", dist));
 
@@ -79,14 +79,14 @@ describe("a connection", () => {
     globalThis.removeEventListener = browser.removeEventListener.bind(browser);
     try {
       const connection = new Connection("http://127.0.0.1");
-      const pauses = [connection.nextPause()(LONG_MS), connection.nextPause()(LONG_MS)];
+      const pauses = [connection.createRetryDelay()(LONG_MS), connection.createRetryDelay()(LONG_MS)];
       connection.reconnectNow();
       await Promise.all(pauses);
-      const pause = connection.nextPause()(LONG_MS);
+      const pause = connection.createRetryDelay()(LONG_MS);
       browser.dispatchEvent(new Event("online"));
       await pause;
       const abort = new AbortController();
-      const ended = connection.nextPause()(LONG_MS, abort.signal);
+      const ended = connection.createRetryDelay()(LONG_MS, abort.signal);
       abort.abort();
       await ended;
     } finally {
@@ -99,9 +99,9 @@ describe("a connection", () => {
     mock.timers.enable({ apis: ["setTimeout"] });
     const connection = new Connection("http://127.0.0.1");
     const isOver = (pause) => Promise.race([pause(LONG_MS).then(() => true), settle().then(() => false)]);
-    const interrupted = connection.nextPause();
+    const interrupted = connection.createRetryDelay();
     connection.reconnectNow();
-    assert.deepEqual([await isOver(interrupted), await isOver(connection.nextPause())], [true, false]);
+    assert.deepEqual([await isOver(interrupted), await isOver(connection.createRetryDelay())], [true, false]);
     const lengths = [];
     await interrupted(LONG_MS, undefined, (lengthMs) => lengths.push(lengthMs));
     assert.deepEqual(lengths, [0]);
@@ -114,7 +114,7 @@ describe("a connection", () => {
     for (const expectedMs of [100, 100, 200, 400, 500]) {
       let isOver = false;
       void connection
-        .nextPause()(500)
+        .createRetryDelay()(500)
         .then(() => (isOver = true));
       for (const [ms, expected] of [
         [expectedMs - 1, false],
@@ -145,7 +145,7 @@ describe("a connection", () => {
     assert.deepEqual(socket.sent, [frame(Buffer.from("ping")).toString("hex")], "one probe at a time");
     socket.say("pong");
     assert.equal(Buffer.from((await answeredInTime).message).toString(), "pong");
-    stream.probeAnswered();
+    stream.onProbeResponse();
     connection.reconnectNow();
     assert.equal(socket.sent.length, 2, "another probe after the answer");
     socket.say("was on its way");
@@ -245,8 +245,8 @@ describe("a connection", () => {
     await settle();
     FakeSocket.all.at(-1).end(1006);
     assert.equal((await socket.next()).end.code, "unavailable");
-    assert.equal(connection.canDuplex, false);
-    door.inPlace = () => answered("xmtp.backend.v1.Ping", { nonce: 1n });
+    assert.equal(connection.canUseDuplex, false);
+    door.inPlace = () => messageResponse("xmtp.backend.v1.Ping", { nonce: 1n });
     const body = connection.open("/x/Static", new Uint8Array());
     assert.deepEqual(
       Buffer.from((await body.next()).message),
@@ -258,15 +258,15 @@ describe("a connection", () => {
 
   test("leaves WebSockets alone for a while where a body gets through and they do not", async () => {
     take();
-    const door = new Door();
+    const door = new FetchInterceptor();
     try {
       const { connection, body, trial } = await fallenBack(door);
-      assert.equal(connection.canDuplex, false);
+      assert.equal(connection.canUseDuplex, false);
       trial.end(1006);
-      assert.equal(connection.canDuplex, false);
+      assert.equal(connection.canUseDuplex, false);
       assert.equal((await body.next()).end.code, "ok", "what is read by a body goes on");
       mock.timers.enable({ apis: ["Date"], now: Date.now() + LONG_MS });
-      assert.equal(connection.canDuplex, true, "which is forgotten after a while");
+      assert.equal(connection.canUseDuplex, true, "which is forgotten after a while");
     } finally {
       door.close();
     }
@@ -274,11 +274,11 @@ describe("a connection", () => {
 
   test("goes back to WebSockets where they did not get through only because nothing did", async () => {
     take();
-    const door = new Door();
+    const door = new FetchInterceptor();
     try {
       const { connection, body, trial } = await fallenBack(door);
       trial.say("started");
-      assert.equal(connection.canDuplex, true);
+      assert.equal(connection.canUseDuplex, true);
       const { end } = await body.next();
       assert.deepEqual([end.code, end.isFromServer], ["unavailable", false], "what is read by a body is opened again");
     } finally {
@@ -294,24 +294,24 @@ describe("a connection", () => {
     };
     const connection = new Connection("http://127.0.0.1");
     const { end } = await connection.openDuplex(PATH).next();
-    assert.deepEqual([end.code, end.cause.name, connection.canDuplex], ["unavailable", "SecurityError", false]);
+    assert.deepEqual([end.code, end.cause.name, connection.canUseDuplex], ["unavailable", "SecurityError", false]);
   });
 
   test("takes turns where neither a WebSocket nor a body gets through", async () => {
     take();
-    const door = new Door();
+    const door = new FetchInterceptor();
     try {
       const connection = new Connection("http://127.0.0.1");
       const socket = connection.openDuplex(PATH);
       await settle();
       FakeSocket.all.at(-1).end(1006);
       await socket.next();
-      assert.equal(connection.canDuplex, false);
+      assert.equal(connection.canUseDuplex, false);
       door.inPlace = () => {
         throw new TypeError("offline");
       };
       assert.equal((await connection.open("/x/Static", new Uint8Array()).next()).end.code, "unavailable");
-      assert.equal(connection.canDuplex, true);
+      assert.equal(connection.canUseDuplex, true);
     } finally {
       door.close();
     }
@@ -390,7 +390,7 @@ describe("a subscription", () => {
   const hasty = (most, credential) => {
     const delays = [];
     const connection = new Connection("http://127.0.0.1:9", credential);
-    connection.nextPause = () => (delayMs, _signal, onStart) => {
+    connection.createRetryDelay = () => (delayMs, _signal, onStart) => {
       onStart?.(delayMs);
       return delays.push(delayMs) < most ? settle() : new Promise(() => undefined);
     };
@@ -447,7 +447,7 @@ describe("a subscription", () => {
     await round();
     assert.ok(!shortest(delays.at(-1)), `${delays}`);
     assert.ok(shortest(await round(() => mock.timers.tick(LONG_MS))), `${delays}`);
-    Object.defineProperty(connection, "canDuplex", { value: true });
+    Object.defineProperty(connection, "canUseDuplex", { value: true });
     for (let at = 0; at < 5; at += 1) {
       FakeSocket.all.at(-1).end(1006);
       await settle();
@@ -521,7 +521,7 @@ describe("a subscription", () => {
       });
     });
     const answers = registrations.map((registration) => {
-      interest.markTaken(registration, 1n);
+      interest.markConsumed(registration, 1n);
       return interest.isCaughtUp;
     });
     assert.ok(looks <= 2 * names.length, `${looks} looks at ${names.length} topics`);

@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { answered } from "../support/door.mjs";
+import { messageResponse } from "../support/fetch_interceptor.mjs";
 import { groupId, groupTopic } from "../support/envelopes.mjs";
-import { frame } from "../support/raw.mjs";
+import { frame } from "../support/raw_http.mjs";
 import { until } from "../support/until.mjs";
 import { decode, encode } from "../support/wire.mjs";
 
@@ -33,14 +33,16 @@ function start(t, { failures = [], streams = true } = {}) {
   });
   const answer = (method, body) => {
     if (method === "GetConfiguration")
-      return answered("xmtp.backend.v1.GetConfigurationResponse", { identifier: "test" });
+      return messageResponse("xmtp.backend.v1.GetConfigurationResponse", { identifier: "test" });
     if (method === "GetInstance")
-      return answered("conclave.router.v1.GetInstanceResponse", { routerInstanceId: world.instance });
+      return messageResponse("conclave.router.v1.GetInstanceResponse", { routerInstanceId: world.instance });
     if (failures.length > 0) return failures.shift()();
     const request = decode(`xmtp.backend.v1.${method}Request`, body.subarray(5));
-    if (method === "Query") return answered("xmtp.backend.v1.QueryResponse", above(request.queries));
+    if (method === "Query") return messageResponse("xmtp.backend.v1.QueryResponse", above(request.queries));
     if (method === "QueryNewest")
-      return answered("xmtp.backend.v1.QueryNewestResponse", { results: above([{ topic }]).envelopes.slice(-1) });
+      return messageResponse("xmtp.backend.v1.QueryNewestResponse", {
+        results: above([{ topic }]).envelopes.slice(-1),
+      });
     if (!streams) return httpStatus(504)();
     const frames = [
       { case: "started", value: { targets: [{ topic, throughSequenceId: world.stored.at(-1) }] } },
@@ -59,7 +61,7 @@ function start(t, { failures = [], streams = true } = {}) {
     return response;
   };
   const connection = new Connection("http://127.0.0.1:9", undefined, { fetch });
-  connection.nextPause = () => (delayMs, _signal, onStart) => (onStart?.(delayMs), new Promise(setImmediate));
+  connection.createRetryDelay = () => (delayMs, _signal, onStart) => (onStart?.(delayMs), new Promise(setImmediate));
   const feed = new Feed(connection, (event) => world.events.push(event));
   t.after(() => feed.close());
   feed.watch(topic.topic, 1n, 1n);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, mock, test } from "node:test";
-import { answered, refusal } from "../support/door.mjs";
+import { messageResponse, errorResponse } from "../support/fetch_interceptor.mjs";
 import { encode } from "../support/wire.mjs";
 
 const dist = new URL("../../target/client-package/dist/", import.meta.url);
@@ -18,19 +18,19 @@ function withDetail(code, name, value) {
     code,
     details: [{ typeUrl: `type.googleapis.com/google.rpc.${name}`, value }],
   });
-  const response = refusal(code);
+  const response = errorResponse(code);
   response.headers.set("grpc-status-details-bin", Buffer.from(status).toString("base64"));
   return response;
 }
 const waitOneMinute = () => withDetail(8, "RetryInfo", Buffer.of(0x0a, 2, 0x08, 60));
-const proofRefused = () => withDetail(16, "ErrorInfo", Buffer.from("\x0a\x13AGENT_PROOF_REFUSED"));
-const served = () => answered("xmtp.backend.v1.QueryNewestResponse", {});
+const proofRejected = () => withDetail(16, "ErrorInfo", Buffer.from("\x0a\x13AGENT_PROOF_REFUSED"));
+const served = () => messageResponse("xmtp.backend.v1.QueryNewestResponse", {});
 
 /** The proof of each call, and the answers to the next calls. Calls for the configuration are left out of both. */
 let proofs, answers;
 let serverAheadSeconds;
 async function fetch(path, { headers }) {
-  let response = answered("xmtp.backend.v1.GetConfigurationResponse", { identifier: "here" });
+  let response = messageResponse("xmtp.backend.v1.GetConfigurationResponse", { identifier: "here" });
   if (!path.endsWith("/GetConfiguration")) {
     proofs.push(headers["conclave-agent"]);
     response = (answers.shift() ?? served)();
@@ -135,9 +135,9 @@ test("agents on one connection send their own proofs, dated by the deployment an
 test("a refused proof is replaced, and a second refusal is retryable", async () => {
   const alice = endpoint("alice");
   await alice();
-  [answers, serverAheadSeconds] = [[proofRefused], 4_900];
+  [answers, serverAheadSeconds] = [[proofRejected], 4_900];
   assert.ok((await alice()).message);
   assert.equal(proofs.at(-1), "alice here 4900");
-  answers = [proofRefused, proofRefused];
+  answers = [proofRejected, proofRejected];
   assert.equal((await alice()).kind, "retryable");
 });

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Backend, ours, topics } from "../support/backend_client.mjs";
+import { Backend, toClientEnvelope, topics } from "../support/backend_client.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { account, inboxId, installation, keyPackage } from "../support/identities.mjs";
@@ -24,7 +24,7 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
   });
   after(() => deployment?.stop());
 
-  const publish = async (envelope) => (await direct.publish([ours(envelope)]))[0];
+  const publish = async (envelope) => (await direct.publish([toClientEnvelope(envelope)]))[0];
   const post = (group = envelopes.groupId()) => publish(envelopes.groupMessage(group, crypto.randomUUID()));
   const next = async (subscription) => (await subscription.next()).value.meta;
   const connect = async (t, behaviour, options) => {
@@ -41,7 +41,7 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
       const retried = [];
       const subscription = backend.subscribe(topics.groupMessages(group), { onRetry: (error) => retried.push(error) });
       await subscription.caughtUp();
-      proxy.refuse = () => status;
+      proxy.reject = () => status;
       proxy.breakConnections();
       await assert.rejects(backend.newest(topics.groupMessages(group)), {
         name: "ConclaveError",
@@ -51,7 +51,7 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
       await until("a retry after the proxy's page", () =>
         retried.some(({ message }) => /HTTP status|not gRPC-Web/.test(message)),
       );
-      proxy.refuse = undefined;
+      proxy.reject = undefined;
       assert.deepEqual(await post(group), await next(subscription));
     });
   }
@@ -76,11 +76,11 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
 
   test("a subscription stops polling when a stream gets through again", async (t) => {
     let hasPolled = false;
-    const refuse = ({ url }) => {
+    const reject = ({ url }) => {
       hasPolled ||= url.endsWith("/Query");
       return !hasPolled && url.endsWith("/SubscribeStatic") && 502;
     };
-    const { backend } = await connect(t, { refuse });
+    const { backend } = await connect(t, { reject });
     const group = envelopes.groupId();
     const subscription = backend.subscribe(topics.groupMessages(group));
     await until(
@@ -110,7 +110,7 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
     test(`the option \`${option}\` takes calls and streams past a login`, async (t) => {
       const { backend } = await connect(
         t,
-        { refuse: ({ headers }) => headers["x-login"] !== "secret" && 403 },
+        { reject: ({ headers }) => headers["x-login"] !== "secret" && 403 },
         { [option]: value },
       );
       const meta = await post();
@@ -121,8 +121,8 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
 
   test("a proxy's 401 renews the token", async (t) => {
     const tokens = ["old", "new"];
-    const refuse = ({ headers }) => headers.authorization === "Bearer old" && 401;
-    const { backend } = await connect(t, { refuse }, { credential: () => tokens.shift() });
+    const reject = ({ headers }) => headers.authorization === "Bearer old" && 401;
+    const { backend } = await connect(t, { reject }, { credential: () => tokens.shift() });
     assert.equal((await backend.newest((await post()).topic)).size, 1);
   });
 

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { answered } from "../support/door.mjs";
-import { frame } from "../support/raw.mjs";
+import { messageResponse } from "../support/fetch_interceptor.mjs";
+import { frame } from "../support/raw_http.mjs";
 
 const dist = new URL("../../target/client-package/dist/", import.meta.url);
 const { Connection } = await import(new URL("backend/transport/connection.js", dist));
@@ -15,7 +15,7 @@ const SUCCESS = [frame(Buffer.from("socket")), frame(Buffer.from("grpc-status:0\
 /** A connection whose socket has been greeted. `publish` resolves with the way that its answer came. */
 async function start(t, greeting = "") {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  t.mock.method(globalThis, "fetch", async () => answered("xmtp.backend.v1.PublishResponse", {}));
+  t.mock.method(globalThis, "fetch", async () => messageResponse("xmtp.backend.v1.PublishResponse", {}));
   const socket = Object.assign(new EventTarget(), { protocol: "conclave.calls", send() {}, close() {} });
   globalThis.WebSocket = function WebSocket() {
     return socket;

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { ALGORITHMS, KeySetServer, keyPair, now, sign } from "../support/issuer.mjs";
-import { grpcStatus, request } from "../support/raw.mjs";
+import { grpcStatus, request } from "../support/raw_http.mjs";
 import { until } from "../support/until.mjs";
 
 const API_KEY = "an-api-key-of-32-bytes-and-more-than-that";
@@ -65,9 +65,9 @@ describe("a deployment that asks for credentials", () => {
       const changed = Buffer.from(signature, "base64url");
       changed[changed.length >> 1] ^= 1;
       const forged = `${header}.${payload}.${changed.toString("base64url")}`;
-      assert.equal((await failure(() => ask(forged))).rawMessage, "token signature is not trusted");
+      assert.equal((await expectFailure(() => ask(forged))).rawMessage, "token signature is not trusted");
       const richer = `${header}.${base64url(claims({ scope: "everything chat" }))}.${signature}`;
-      assert.equal((await failure(() => ask(richer))).rawMessage, "token signature is not trusted");
+      assert.equal((await expectFailure(() => ask(richer))).rawMessage, "token signature is not trusted");
     });
   }
 
@@ -77,7 +77,7 @@ describe("a deployment that asks for credentials", () => {
     const message = { queries: [{ topic: envelopes.groupTopic(envelopes.groupId()) }] };
     await client.query.query(message, { headers: { authorization: `bEARER ${API_KEY}` } });
     for (const near of [API_KEY.slice(1), `${API_KEY}x`, API_KEY.toUpperCase()]) {
-      assert.equal((await failure(() => ask(near))).code, Code.Unauthenticated, near);
+      assert.equal((await expectFailure(() => ask(near))).code, Code.Unauthenticated, near);
     }
   });
 
@@ -108,16 +108,16 @@ describe("a deployment that asks for credentials", () => {
       [await sign(pair, claims({ sub: 7, scope: "read" })), MALFORMED],
     ];
     for (const [token, words] of table) {
-      const error = await failure(() => ask(token));
+      const error = await expectFailure(() => ask(token));
       assert.equal(error.rawMessage, words, token);
       assert.equal(error.code, Code.Unauthenticated, words);
     }
-    const scope = await failure(async () => ask(await sign(pair, claims({ scope: ["read"] }))));
+    const scope = await expectFailure(async () => ask(await sign(pair, claims({ scope: ["read"] }))));
     assert.equal(scope.rawMessage, "token is missing a required scope");
     assert.equal(scope.code, Code.PermissionDenied);
-    const missing = await failure(() => client.query.query({}));
+    const missing = await expectFailure(() => client.query.query({}));
     assert.deepEqual([missing.code, missing.rawMessage], [Code.Unauthenticated, "missing bearer token"]);
-    const basic = await failure(() => client.query.query({}, { headers: { authorization: "Basic eDp5" } }));
+    const basic = await expectFailure(() => client.query.query({}, { headers: { authorization: "Basic eDp5" } }));
     assert.equal(basic.rawMessage, "authorization header is not a bearer token");
   });
 
@@ -139,7 +139,7 @@ describe("a deployment that asks for credentials", () => {
         for await (const _ of client.subscription.subscribeStatic({})) break;
       },
     ];
-    for (const call of others) assert.equal((await failure(call)).code, Code.Unauthenticated, call.toString());
+    for (const call of others) assert.equal((await expectFailure(call)).code, Code.Unauthenticated, call.toString());
 
     const text = { "content-type": "text/plain" };
     const grpcWeb = { "content-type": "application/grpc-web+proto" };
@@ -151,9 +151,9 @@ describe("a deployment that asks for credentials", () => {
       ["/xmtp.backend.v1.QueryService/Query", "GET"],
       ["/nowhere", "POST"],
     ]) {
-      const refused = await send(path, { method, headers: text, body: method === "POST" ? "{}" : undefined });
-      assert.equal(refused.status, 401, `${method} ${path}`);
-      assert.equal(refused.headers["www-authenticate"], "Bearer");
+      const rejected = await send(path, { method, headers: text, body: method === "POST" ? "{}" : undefined });
+      assert.equal(rejected.status, 401, `${method} ${path}`);
+      assert.equal(rejected.headers["www-authenticate"], "Bearer");
     }
     const admitted = { ...text, authorization: `Bearer ${API_KEY}` };
     assert.equal((await send("/xmtp.backend.v1.QueryService/Query", { headers: admitted, body: "{}" })).status, 415);
@@ -242,7 +242,7 @@ describe("a deployment that asks for credentials", () => {
     const next = await keyPair("the next key", "EdDSA");
     const oldToken = await sign(old, claims());
     const nextToken = await sign(next, claims());
-    assert.equal((await failure(() => ask(nextToken))).rawMessage, "token signature is not trusted");
+    assert.equal((await expectFailure(() => ask(nextToken))).rawMessage, "token signature is not trusted");
 
     const group = envelopes.groupId();
     const controller = new AbortController();
@@ -256,7 +256,7 @@ describe("a deployment that asks for credentials", () => {
 
     issuer.keys = [...Object.values(pairs).filter((pair) => pair !== old), next];
     await until("the new key to be known", async () => ask(nextToken));
-    assert.equal((await failure(() => ask(oldToken))).rawMessage, "token signature is not trusted");
+    assert.equal((await expectFailure(() => ask(oldToken))).rawMessage, "token signature is not trusted");
     await client.publish.publish({ envelopes: [envelopes.groupMessage(group, "still here")] }, bearer(nextToken));
     let received;
     do received = (await stream.next()).value.response;
@@ -284,17 +284,17 @@ describe("a deployment that asks for credentials", () => {
       const health = () => client.health.check({}).then(({ status }) => status);
       await until("health to be told", async () => (await health()) === NOT_SERVING);
       const token = await sign(pairs.ES256, claims());
-      const refused = await failure(() => ask(token));
+      const rejected = await expectFailure(() => ask(token));
       assert.deepEqual(
-        [refused.code, refused.rawMessage],
+        [rejected.code, rejected.rawMessage],
         [Code.Unavailable, "the keys for verifying tokens are unavailable"],
       );
-      assert.equal((await failure(() => client.configuration.getConfiguration({}))).code, Code.Unavailable);
-      assert.equal((await failure(() => ask("x.y"))).code, Code.Unauthenticated, "what is no token needs no key");
+      assert.equal((await expectFailure(() => client.configuration.getConfiguration({}))).code, Code.Unavailable);
+      assert.equal((await expectFailure(() => ask("x.y"))).code, Code.Unauthenticated, "what is no token needs no key");
       assert.deepEqual((await ask(API_KEY)).envelopes, []);
       assert.equal(other.requests, 0, "a redirect is not followed");
       const asked = issuer.requests;
-      await Promise.all(Array.from({ length: 20 }, () => failure(() => ask(token))));
+      await Promise.all(Array.from({ length: 20 }, () => expectFailure(() => ask(token))));
       assert.ok(issuer.requests - asked <= 1, "a source that fails is left in peace");
     } finally {
       issuer.misbehave = undefined;

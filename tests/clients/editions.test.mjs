@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Backend, failure, ours, post, topics } from "../support/backend_client.mjs";
+import { Backend, expectFailure, toClientEnvelope, post, topics } from "../support/backend_client.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { groupId } from "../support/envelopes.mjs";
 import { sealedEntry, signedMessage, topicKey } from "../support/signed_groups.mjs";
@@ -23,7 +23,11 @@ describe("a deployment with the default settings", () => {
     const group = topicKey();
     const log = topicKey();
     const plain = groupId();
-    const sent = [ours(signedMessage(group, "signed")), ours(sealedEntry(log)), post(plain, "plain")];
+    const sent = [
+      toClientEnvelope(signedMessage(group, "signed")),
+      toClientEnvelope(sealedEntry(log)),
+      post(plain, "plain"),
+    ];
     const named = [topics.groupMessages(group.id), topics.commitLog(log.id), topics.groupMessages(plain)];
     assert.deepEqual(sent.map(topics.of), named);
     const metas = await backend.publish(sent);
@@ -39,12 +43,12 @@ describe("a deployment with the default settings", () => {
 
   test("names the reason for a forged signature and for a missing one", async () => {
     const group = topicKey();
-    const forged = ours(signedMessage({ ...topicKey(), id: group.id }, "forged"));
+    const forged = toClientEnvelope(signedMessage({ ...topicKey(), id: group.id }, "forged"));
     for (const [bad, reason] of [
       [forged, "invalid-signature"],
       [post(group.id, "unsigned"), "malformed-payload"],
     ]) {
-      const error = await failure(() => backend.publish([ours(signedMessage(group, "good")), bad]));
+      const error = await expectFailure(() => backend.publish([toClientEnvelope(signedMessage(group, "good")), bad]));
       assert.deepEqual([error.isRejected, error.index, error.reason], [true, 1, reason]);
     }
     assert.equal((await backend.newest(topics.groupMessages(group.id))).size, 0);
@@ -77,8 +81,11 @@ test('with CONCLAVE_SIGNED_GROUPS = "false", a deployment refuses the newest edi
   const backend = await Backend.connect({ url: deployment.url });
   const key = topicKey();
   for (const envelope of [signedMessage(key, "signed"), sealedEntry(key)]) {
-    assert.equal((await failure(() => backend.publish([ours(envelope)]))).reason, "malformed-payload");
+    assert.equal(
+      (await expectFailure(() => backend.publish([toClientEnvelope(envelope)]))).reason,
+      "malformed-payload",
+    );
   }
-  assert.equal((await failure(() => backend.newest(topics.groupMessages(key.id)))).code, "invalid-argument");
+  assert.equal((await expectFailure(() => backend.newest(topics.groupMessages(key.id)))).code, "invalid-argument");
   await backend.publish([post(groupId(), "plain")]);
 });

@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { inspect } from "node:util";
 import { Backend } from "../../target/client-package/dist/backend.js";
 import { describeError, Endpoint } from "../../target/client-package/dist/node.js";
-import { failure } from "../support/backend_client.mjs";
+import { expectFailure } from "../support/backend_client.mjs";
 import { listen } from "../support/listen.mjs";
 import { root, tool } from "../support/project.mjs";
 
@@ -33,7 +33,7 @@ const node = (args, env) => run([process.execPath, ...args], env);
 /** No test listens on a port below 1024, and `fetch` does not forbid this one. */
 const CLOSED = "http://127.0.0.1:2";
 
-const messageAt = async (url, options) => (await failure(() => Backend.connect({ url, ...options }))).message;
+const messageAt = async (url, options) => (await expectFailure(() => Backend.connect({ url, ...options }))).message;
 
 test("a closed port, an unknown authority and a port without TLS are told apart", async (t) => {
   const plain = await start(t, http.createServer());
@@ -61,7 +61,7 @@ test("a proxy that refuses, or that Node does not use, is named without its pass
 
 test("neither an address nor the error of the caller's `fetch` shows a secret", async () => {
   for (const url of ["https://user:hunter2@host", "https://user:hunter2@ho st", "hunter2@host", "/?hunter2"])
-    assert.doesNotMatch(inspect(await failure(() => Backend.connect({ url })), { depth: null }), /hunter2/);
+    assert.doesNotMatch(inspect(await expectFailure(() => Backend.connect({ url })), { depth: null }), /hunter2/);
   const fetch = (_, { headers }) => Promise.reject(new Error(`refused ${headers["x-login"]}`));
   assert.match(await messageAt(CLOSED, { fetch, headers: { "x-login": "hunter2" } }), /refused \[hidden\]/);
 });
@@ -90,11 +90,11 @@ test("no secret is sent to another machine over plain HTTP", async () => {
 });
 
 test("no runtime gives a proxy the secret of a call to this machine", async (t) => {
-  const refuse = (status) => http.createServer((_, response) => response.writeHead(status).end());
-  const proxy = refuse(403).on("connect", (_, socket) => socket.end("HTTP/1.1 403 Forbidden\r\n\r\n"));
+  const reject = (status) => http.createServer((_, response) => response.writeHead(status).end());
+  const proxy = reject(403).on("connect", (_, socket) => socket.end("HTTP/1.1 403 Forbidden\r\n\r\n"));
   let proxied = 0;
   proxy.on("connection", () => (proxied += 1));
-  const url = await start(t, refuse(404));
+  const url = await start(t, reject(404));
   const http_proxy = await start(t, proxy);
   const script = `const { Backend } = await import("./target/client-package/dist/backend.js");
     await Backend.connect({ url: "${url}", credential: "key" }).catch((error) => console.log(error.message));`;

@@ -100,11 +100,11 @@ async function unaryCalls(caller, say) {
   const back = await call("xmtp.backend.v1.QueryService/Query", { queries: [{ topic, cursor: metas[2].cursor }] });
   say(`a large one: ${envelopes.textOf(back.value.envelopes[0]) === large ? "whole" : "changed"}`);
 
-  const refused = await publish([message("three"), {}]);
-  const [detail] = decode("google.rpc.Status", refused.details).details;
+  const rejected = await publish([message("three"), {}]);
+  const [detail] = decode("google.rpc.Status", rejected.details).details;
   assert.equal(detail.typeUrl, PUBLISH_ERROR);
   const { index, reason } = decode("xmtp.backend.v1.PublishError", detail.value);
-  say(`a publish of nothing: ${refused.code}, envelope ${index}, reason ${reason}`);
+  say(`a publish of nothing: ${rejected.code}, envelope ${index}, reason ${reason}`);
   const headers = { "conclave-expected-router-instance": "rti_AAAAAAAAAAAAAAAAAAAAAA" };
   say(`another router instance: ${(await publish([message("three")], { headers })).code}`);
   const upload = { contentDigest: new Uint8Array(32), contentLength: 1n };

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Code, connect, failure, publishError } from "../support/clients.mjs";
+import { Code, connect, expectFailure, publishError } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import {
@@ -59,8 +59,8 @@ describe("identities over 16 shards", () => {
     );
     return responses.map((response) => response.inboxId);
   };
-  const refusal = async (...list) => {
-    const error = await failure(() => publish(...list));
+  const rejection = async (...list) => {
+    const error = await expectFailure(() => publish(...list));
     assert.equal(error.code, Code.InvalidArgument, error.message);
     const { index, reason } = publishError(error);
     return [index, reason];
@@ -109,7 +109,10 @@ describe("identities over 16 shards", () => {
     const claimed = await identityUpdate(bob.inbox, [claim(handle, bob.key)]);
     const { envelopeMetas } = await publish(claimed);
     assert.deepEqual(await lookUp([handle.toUpperCase(), HANDLE]), [bob.inbox]);
-    assert.deepEqual(await refusal(await identityUpdate(alice.inbox, [claim(handle, alice.owner)])), [0, HANDLE_TAKEN]);
+    assert.deepEqual(await rejection(await identityUpdate(alice.inbox, [claim(handle, alice.owner)])), [
+      0,
+      HANDLE_TAKEN,
+    ]);
 
     // He adds a passkey and revokes his account. The passkey and the handle still find him.
     const own = passkey();
@@ -122,7 +125,7 @@ describe("identities over 16 shards", () => {
     ]);
     // Revoking the account also revoked the installation that it had added.
     const byRevoked = await identityUpdate(bob.inbox, [add(account(), bob.key)]);
-    assert.deepEqual(await refusal(byRevoked), [0, INVALID_IDENTITY_UPDATE]);
+    assert.deepEqual(await rejection(byRevoked), [0, INVALID_IDENTITY_UPDATE]);
 
     // A duplicate of a stored update returns the original metadata, despite later updates.
     assert.deepEqual((await publish(claimed)).envelopeMetas, envelopeMetas);
@@ -148,13 +151,13 @@ describe("identities over 16 shards", () => {
       [await identityUpdate(inbox, [claim("bob", owner)]), HANDLE_NOT_ALLOWED],
       [await identityUpdate(inbox, [claim("operator#0042", owner)]), HANDLE_NOT_ALLOWED],
     ]) {
-      assert.deepEqual(await refusal(beside, envelope), [1, reason]);
+      assert.deepEqual(await rejection(beside, envelope), [1, reason]);
     }
     const two = [
       await identityUpdate(inbox, [add(account(), owner)]),
       await identityUpdate(inbox, [revoke(key, owner)]),
     ];
-    assert.deepEqual(await refusal(two[0], beside, two[1]), [2, INVALID_IDENTITY_UPDATE]);
+    assert.deepEqual(await rejection(two[0], beside, two[1]), [2, INVALID_IDENTITY_UPDATE]);
     assert.equal((await read(identityTopic(inbox))).length, 1);
     assert.equal((await read(envelopes.groupTopic(group))).length, 0);
   });
@@ -169,7 +172,7 @@ describe("identities over 16 shards", () => {
       "recovery to a stranger": [changeRecovery(account(), owner)],
       "101 actions": Array(101).fill(revoke(key, owner)),
     })) {
-      assert.deepEqual(await refusal(await identityUpdate(inbox, steps)), [0, INVALID_IDENTITY_UPDATE], what);
+      assert.deepEqual(await rejection(await identityUpdate(inbox, steps)), [0, INVALID_IDENTITY_UPDATE], what);
     }
     await publish(await identityUpdate(inbox, [...Array(99).fill(revoke(key, owner)), changeRecovery(owner, owner)]));
     assert.equal((await read(identityTopic(inbox))).length, 2);
@@ -180,7 +183,10 @@ describe("identities over 16 shards", () => {
     const { owner, inbox } = await register();
     const name = "soon";
     await publish(await identityUpdate(inbox, [claim(name, owner)]));
-    assert.deepEqual(await refusal(await identityUpdate(inbox, [claim(`${name}#0077`, owner)])), [0, HANDLE_TOO_SOON]);
+    assert.deepEqual(await rejection(await identityUpdate(inbox, [claim(`${name}#0077`, owner)])), [
+      0,
+      HANDLE_TOO_SOON,
+    ]);
   });
 
   // API-297
@@ -191,7 +197,7 @@ describe("identities over 16 shards", () => {
   // API-231
   test("a wallet whose chain is out of reach is unavailable and not invalid", async () => {
     const owner = wallet();
-    const error = await failure(async () => publish(await identityUpdate(inboxId(owner), [create(owner)])));
+    const error = await expectFailure(async () => publish(await identityUpdate(inboxId(owner), [create(owner)])));
     assert.equal(error.code, Code.Unavailable);
     assert.equal((await read(identityTopic(inboxId(owner)))).length, 0);
   });
@@ -257,7 +263,7 @@ describe("identities over 16 shards", () => {
       ],
       Array.from({ length: 251 }, () => ({ identifier: "0x00", identifierKind: ETHEREUM })),
     ]) {
-      const error = await failure(() => client.identity.getInboxIds({ requests }));
+      const error = await expectFailure(() => client.identity.getInboxIds({ requests }));
       assert.equal(error.code, Code.InvalidArgument);
     }
   });

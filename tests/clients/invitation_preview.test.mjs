@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { CALLS_OVER_HTTP, Deployment } from "../support/deployment.mjs";
-import { bodyOf, PUBLISH, variantOf } from "../support/flood.mjs";
-import { parse } from "../support/raw.mjs";
+import { encodeBody, PUBLISH, randomVariant } from "../support/flood.mjs";
+import { parse } from "../support/raw_http.mjs";
 import { until } from "../support/until.mjs";
 import { decode } from "../support/wire.mjs";
 
@@ -23,8 +23,9 @@ test("a preview finds the first post behind the envelopes of a second beginner",
         Uint8Array.from(parse(Buffer.from(options.body)).messages[0]),
       );
       const own = envelopes.find(({ payload }) => payload.case === "groupMessage");
-      const others = own && Array.from({ length: 8 }, () => variantOf(own));
-      if (others) await (earlier ??= fetch(url, { ...options, body: bodyOf("PublishRequest", { envelopes: others }) }));
+      const others = own && Array.from({ length: 8 }, () => randomVariant(own));
+      if (others)
+        await (earlier ??= fetch(url, { ...options, body: encodeBody("PublishRequest", { envelopes: others }) }));
     }
     return fetch(url, options);
   });

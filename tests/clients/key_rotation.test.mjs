@@ -5,7 +5,7 @@ import { once } from "node:events";
 import net from "node:net";
 import { pipeline } from "node:stream";
 import { after, before, describe, test } from "node:test";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { KeySetServer, keyPair, now, sign } from "../support/issuer.mjs";
@@ -59,7 +59,7 @@ describe("key rotation", () => {
 
   test("the first calls with a new key are admitted and share one fetch, even right after an invented key", async () => {
     const invented = await keyPair("invented", "EdDSA");
-    assert.equal((await failure(() => publish(invented))).code, Code.Unauthenticated);
+    assert.equal((await expectFailure(() => publish(invented))).code, Code.Unauthenticated);
     const fetches = issuer.requests;
     const pair = await addKey("second");
     await Promise.all(Array.from({ length: 10 }, () => publish(pair)));
@@ -87,7 +87,7 @@ describe("key rotation", () => {
   test("while the issuer is down, a new key gets a status that clients retry and a known key still works", async () => {
     issuer.misbehave = (_, response) => response.writeHead(503).end();
     const pair = await addKey("last");
-    assert.equal((await failure(() => publish(pair))).code, Code.Unavailable);
+    assert.equal((await expectFailure(() => publish(pair))).code, Code.Unavailable);
     await publish(issuer.keys[0]);
   });
 });

@@ -42,7 +42,7 @@ test("a stream may be silent for longer than one timer can wait", async (t) => {
   const stream = connection.open("/quiet.Stream/Call", Uint8Array.of());
   t.after(() => stream.close());
   // An overflowing timer fires after 1 ms, and so before the server's.
-  stream.expect(3 * TIMER_MS_MAX);
+  stream.setIdleTimeout(3 * TIMER_MS_MAX);
   assert.deepEqual(Object.keys(await stream.next()), ["message"]);
 });
 

@@ -7,7 +7,7 @@ import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { build } from "esbuild";
 import { makeProject, OLDEST_NODE, OLDEST_TSC, root, tarball, tool } from "../support/project.mjs";
-import { oldest } from "../support/readme.mjs";
+import { oldestVersion } from "../support/readme.mjs";
 
 /** Very strict compiler settings, which an app may also apply to imported types. */
 const STRICT = {
@@ -93,9 +93,9 @@ describe("the npm package", () => {
 
   test("the oldest Node and TypeScript of the tests are those of its README", () => {
     const version = (program) => spawnSync(program, ["--version"], { encoding: "utf8" }).stdout.match(/\d+\.\d+/)[0];
-    assert.deepEqual([version(OLDEST_NODE), version(OLDEST_TSC)], [oldest("Node"), oldest("TypeScript")]);
+    assert.deepEqual([version(OLDEST_NODE), version(OLDEST_TSC)], [oldestVersion("Node"), oldestVersion("TypeScript")]);
     const { engines } = JSON.parse(fs.readFileSync(path.join(root, "web-client/package.json"), "utf8"));
-    assert.ok(engines.node.startsWith(`^${oldest("Node")}.0`), engines.node);
+    assert.ok(engines.node.startsWith(`^${oldestVersion("Node")}.0`), engines.node);
   });
 
   for (const [age, tsc, resolution] of [

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { conversationId, secretOf, sha256, topicKeys } from "../support/private_topics.mjs";
+import { conversationId, deriveSecret, sha256, topicKeys } from "../support/private_topics.mjs";
 
 const SEED_OF_A = Buffer.from("4ccd089b28ff96da9db6c346ec114e0f5b8a319f35aba624da8cf6ed4fb8a6fb", "hex");
 const KEY_OF_B = Buffer.from("_FHNjmIYoaONpH7QAjDwWAgW7RO6MwOsXeuRFUiQgCU", "base64url");
@@ -23,7 +23,7 @@ const VECTORS = [
 
 for (const { ids, ...expected } of VECTORS) {
   test(`the secret, topic and frame of ${ids.length} members match their vectors`, () => {
-    const secret = secretOf(
+    const secret = deriveSecret(
       SEED_OF_A,
       KEY_OF_B,
       conversationId(ids.map((byte) => ({ idBytes: Buffer.alloc(16, byte) }))),

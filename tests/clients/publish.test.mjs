@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Code, connect, failure, publishError } from "../support/clients.mjs";
+import { Code, connect, expectFailure, publishError } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 
@@ -86,7 +86,7 @@ describe("publishes and queries over 16 shards", () => {
   test("one malformed envelope among many topics stores nothing on any of them", async () => {
     const keys = Array.from({ length: 20 }, () => envelopes.installationKey());
     const malformed = { payload: { case: "welcomeMessage", value: {} } };
-    const error = await failure(() => publish(...keys.map((key) => envelopes.welcome(key, "no")), malformed));
+    const error = await expectFailure(() => publish(...keys.map((key) => envelopes.welcome(key, "no")), malformed));
     assert.equal(error.code, Code.InvalidArgument);
     assert.equal(publishError(error).index, 20);
     const queries = keys.map((key) => ({ topic: envelopes.welcomeTopic(key) }));
@@ -141,7 +141,7 @@ describe("publishes and queries over 16 shards", () => {
   test("one malformed envelope stores nothing and is named by its index", async () => {
     const group = envelopes.groupId();
     const malformed = { payload: { case: "groupMessage", value: { data: new Uint8Array([1, 2, 3]) } } };
-    const error = await failure(() => publish(envelopes.groupMessage(group, "good"), malformed, malformed));
+    const error = await expectFailure(() => publish(envelopes.groupMessage(group, "good"), malformed, malformed));
     assert.equal(error.code, Code.InvalidArgument);
     const detail = publishError(error);
     assert.equal(detail.index, 1);
@@ -151,7 +151,7 @@ describe("publishes and queries over 16 shards", () => {
 
   // API-223, API-230
   test("an envelope without a payload is malformed", async () => {
-    const error = await failure(() => publish({}));
+    const error = await expectFailure(() => publish({}));
     assert.equal(error.code, Code.InvalidArgument);
     assert.equal(publishError(error).reason, REASON_MALFORMED_PAYLOAD);
     assert.equal(publishError(error).index, 0);
@@ -159,7 +159,9 @@ describe("publishes and queries over 16 shards", () => {
 
   // API-223, API-281
   test("an envelope over its bound is too large", async () => {
-    const error = await failure(() => publish(envelopes.groupMessage(envelopes.groupId(), "x".repeat(1_048_577))));
+    const error = await expectFailure(() =>
+      publish(envelopes.groupMessage(envelopes.groupId(), "x".repeat(1_048_577))),
+    );
     assert.equal(error.code, Code.InvalidArgument);
     assert.equal(publishError(error).reason, REASON_TOO_LARGE);
   });
@@ -200,7 +202,7 @@ describe("publishes and queries over 16 shards", () => {
   // API-243
   test("a key package topic cannot be paged", async () => {
     const topic = { topic: new Uint8Array([3, ...envelopes.installationKey()]) };
-    assert.equal((await failure(() => read(topic))).code, Code.InvalidArgument);
+    assert.equal((await expectFailure(() => read(topic))).code, Code.InvalidArgument);
   });
 
   // API-244, API-245
@@ -233,8 +235,8 @@ describe("publishes and queries over 16 shards", () => {
   // API-281
   test("cursors above the range and malformed topics are refused", async () => {
     const topic = envelopes.groupTopic(envelopes.groupId());
-    assert.equal((await failure(() => read(topic, 9223372036854775808n))).code, Code.InvalidArgument);
+    assert.equal((await expectFailure(() => read(topic, 9223372036854775808n))).code, Code.InvalidArgument);
     assert.equal((await read(topic, 9223372036854775807n)).envelopes.length, 0);
-    assert.equal((await failure(() => read({ topic: new Uint8Array([9, 1]) }))).code, Code.InvalidArgument);
+    assert.equal((await expectFailure(() => read({ topic: new Uint8Array([9, 1]) }))).code, Code.InvalidArgument);
   });
 });

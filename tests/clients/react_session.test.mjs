@@ -4,13 +4,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTask } from "node:timers/promises";
 import { Endpoint, ConclaveError } from "../../target/client-package/dist/node.js";
-import { openerOf } from "../../target/client-package/dist/react/opener.js";
+import { createEndpointOpener } from "../../target/client-package/dist/react/endpoint_opener.js";
 import { Session } from "../../target/client-package/dist/react/session.js";
 import { Broadcast } from "../../target/client-package/dist/rules/util/broadcast.js";
-import { DELAYED, Deployment } from "../support/deployment.mjs";
+import { DELAYED_LINK, Deployment } from "../support/deployment.mjs";
 import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";
-import { loginOf, WITH_USERS } from "../support/users.mjs";
+import { loginToken, WITH_USERS } from "../support/users.mjs";
 
 /**
  * `openings` has a `resolve`, a `reject` and an `onReadable` for each call of `open`. `steps` lists what was closed and
@@ -78,15 +78,15 @@ test("opening is repeated by itself only after a retryable error", async (contex
 });
 
 test("while the credential is an expired token, the session is offline and does not fail", async (context) => {
-  const deployment = await Deployment.start({ ...DELAYED, shards: 1, variables: WITH_USERS });
+  const deployment = await Deployment.start({ ...DELAYED_LINK, shards: 1, variables: WITH_USERS });
   const link = await Relay.start(deployment.url);
-  const valid = await loginOf("dana");
-  const expired = await loginOf("dana", { exp: 1 });
+  const valid = await loginToken("dana");
+  const expired = await loginToken("dana", { exp: 1 });
   let token = valid;
   let expiredUses = 0;
   const credential = () => ((expiredUses += token === expired), token);
   const props = { url: link.url, store: ":memory:", credential };
-  const session = new Session(openerOf(props, () => props));
+  const session = new Session(createEndpointOpener(props, () => props));
   context.after(() => (session.stop(), link.stop(), deployment.stop()));
   const seen = [];
   session.subscribe(() => seen.push(session.get().status));
@@ -150,7 +150,7 @@ test("a reset selects the store that was opened, whatever the props are by then"
   context.mock.method(Endpoint, "open", () => Promise.reject(new ConclaveError("agent-lost", "no key")));
   const reset = context.mock.method(Endpoint, "deleteStore", async () => undefined);
   let props = { url: "/conclave", name: "alice", children: [] };
-  const opener = openerOf(props, () => props);
+  const opener = createEndpointOpener(props, () => props);
   await assert.rejects(opener.open(new AbortController().signal), { code: "agent-lost" });
   props = { ...props, name: "bob" };
   await opener.deleteStore(undefined);

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { createHash, createPublicKey, verify } from "node:crypto";
 import { after, before, describe, test } from "node:test";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
-import { agent, canonical, registration } from "../support/registration.mjs";
+import { newKeyPair, canonical, registration } from "../support/registration.mjs";
 import { until } from "../support/until.mjs";
 
 const NAME_TAKEN = 1;
@@ -36,7 +36,7 @@ describe("the Registry", () => {
     const thumbprint = createHash("sha256").update(canonical(jwk)).digest("base64url");
     assert.equal(signer.thumbprintUri, `urn:ietf:params:oauth:jwk-thumbprint:sha-256:${thumbprint}`);
 
-    const alice = agent();
+    const alice = newKeyPair();
     const { result } = await client.register(registration(alice, "alice-of-cards"));
     assert.equal(result.case, "agentCard");
     const card = JSON.parse(Buffer.from(result.value).toString());
@@ -54,7 +54,7 @@ describe("the Registry", () => {
   });
 
   test("the same operation again is the same card; another request under it conflicts", async () => {
-    const bob = agent();
+    const bob = newKeyPair();
     const request = registration(bob, "bob-of-operations");
     const first = await client.register(request);
     const again = await client.register(request);
@@ -64,9 +64,9 @@ describe("the Registry", () => {
   });
 
   test("a taken name and a registered key are refused, also when asked again", async () => {
-    const carol = agent();
+    const carol = newKeyPair();
     await client.register(registration(carol, "carol-first"));
-    const thief = registration(agent(), "carol-first");
+    const thief = registration(newKeyPair(), "carol-first");
     assert.deepEqual((await client.register(thief)).result, { case: "refusal", value: NAME_TAKEN });
     assert.deepEqual((await client.register(thief)).result, { case: "refusal", value: NAME_TAKEN });
     const second = await client.register(registration(carol, "carol-second"));
@@ -75,29 +75,29 @@ describe("the Registry", () => {
 
   test("one name raced by many has one owner", async () => {
     const answers = await Promise.all(
-      Array.from({ length: 8 }, () => client.register(registration(agent(), "raced-name"))),
+      Array.from({ length: 8 }, () => client.register(registration(newKeyPair(), "raced-name"))),
     );
     assert.equal(answers.filter(({ result }) => result.case === "agentCard").length, 1);
   });
 
   test("a registration without the key's proof is refused and stores nothing", async () => {
-    const request = registration(agent(), "forged-name");
+    const request = registration(newKeyPair(), "forged-name");
     request.proof = Buffer.alloc(64, 1);
-    const error = await failure(() => client.register(request));
+    const error = await expectFailure(() => client.register(request));
     assert.ok([Code.Unauthenticated, Code.InvalidArgument, Code.PermissionDenied].includes(error.code));
     assert.equal((await client.lookup({ by: { case: "agentName", value: "forged-name" } })).agentCard, undefined);
   });
 
   test("malformed names, keys and operation ids are refused", async () => {
-    const good = registration(agent(), "good-name");
+    const good = registration(newKeyPair(), "good-name");
     for (const change of [{ agentName: "No" }, { publicJwk: Buffer.from("{}") }, { operationId: "opn_x" }]) {
-      assert.equal((await failure(() => client.register({ ...good, ...change }))).code, Code.InvalidArgument);
+      assert.equal((await expectFailure(() => client.register({ ...good, ...change }))).code, Code.InvalidArgument);
     }
-    assert.equal((await failure(() => client.lookup({}))).code, Code.InvalidArgument);
+    assert.equal((await expectFailure(() => client.lookup({}))).code, Code.InvalidArgument);
   });
 
   test("cards are listed in the order of their decoded ids, page by page", async () => {
-    for (let number = 0; number < 3; number += 1) await client.register(registration(agent(), `listed-${number}`));
+    for (let number = 0; number < 3; number += 1) await client.register(registration(newKeyPair(), `listed-${number}`));
     const ids = [];
     let afterAgentId;
     for (;;) {
@@ -113,7 +113,7 @@ describe("the Registry", () => {
 
   test("cards and signer survive a restart of the runtime", async () => {
     const before = await client.getSigner({});
-    const { result } = await client.register(registration(agent(), "survivor"));
+    const { result } = await client.register(registration(newKeyPair(), "survivor"));
     await deployment.killRuntime();
     // The first call may reuse the connection that the kill broke.
     const after = await until("an answer", () => client.lookup({ by: { case: "agentName", value: "survivor" } }));

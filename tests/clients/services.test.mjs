@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, describe, test } from "node:test";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { AS_OPERATOR, OPERATOR } from "../support/operator.mjs";
-import { frame, request, trailersOf } from "../support/raw.mjs";
+import { frame, request, parseTrailers } from "../support/raw_http.mjs";
 import { contractServices } from "../support/wire.mjs";
 
 describe("the other services", () => {
@@ -37,7 +37,7 @@ describe("the other services", () => {
     const SERVING = 1;
     assert.equal((await client.health.check({})).status, SERVING);
     assert.equal((await client.health.check({ service: "xmtp.backend.v1.PublishService" })).status, SERVING);
-    assert.equal((await failure(() => client.health.check({ service: "no.such.Service" }))).code, Code.NotFound);
+    assert.equal((await expectFailure(() => client.health.check({ service: "no.such.Service" }))).code, Code.NotFound);
     const { statuses } = await client.health.list({});
     assert.equal(statuses["xmtp.backend.v1.QueryService"].status, SERVING);
     const controller = new AbortController();
@@ -69,7 +69,7 @@ describe("the other services", () => {
 
   test("the status needs the operator's token, even where no other call needs a credential", async () => {
     for (const headers of [{}, { authorization: `Bearer ${"x".repeat(32)}` }]) {
-      assert.equal((await failure(() => client.operator.getStatus({}, { headers }))).code, Code.PermissionDenied);
+      assert.equal((await expectFailure(() => client.operator.getStatus({}, { headers }))).code, Code.PermissionDenied);
     }
   });
 
@@ -87,7 +87,7 @@ describe("the other services", () => {
   test("a publish that expects another router instance stores nothing", async () => {
     const group = envelopes.groupId();
     const headers = { "conclave-expected-router-instance": "rti_AAAAAAAAAAAAAAAAAAAAAA" };
-    const error = await failure(() =>
+    const error = await expectFailure(() =>
       client.publish.publish({ envelopes: [envelopes.groupMessage(group, "hello")] }, { headers }),
     );
     assert.equal(error.code, Code.FailedPrecondition);
@@ -99,7 +99,7 @@ describe("the other services", () => {
   test("push and attachments answer as a deployment that has none", async () => {
     const { notification, attachment } = client;
     const recipient = { recipientId: randomBytes(32), recipientSecret: randomBytes(32) };
-    const code = async (call) => (await failure(call)).code;
+    const code = async (call) => (await expectFailure(call)).code;
     assert.equal(await code(() => notification.register(recipient)), Code.FailedPrecondition);
     assert.equal(await code(() => notification.unregister(recipient)), Code.NotFound);
     assert.equal(await code(() => notification.updateSubscriptions(recipient)), Code.NotFound);
@@ -120,22 +120,22 @@ describe("the other services", () => {
 
   // API-210
   test("no RPC of the published files is unknown, and one that is not in them is", async () => {
-    const refusal = async (path) => {
+    const rejection = async (path) => {
       const headers = { "content-type": "application/grpc-web+proto", "grpc-timeout": "1S" };
-      return trailersOf(await request(deployment.url, path, { headers, body: frame(Buffer.from([0xff])) }));
+      return parseTrailers(await request(deployment.url, path, { headers, body: frame(Buffer.from([0xff])) }));
     };
     const paths = contractServices.flatMap(({ typeName, methods }) =>
       methods.map(({ name }) => `/${typeName}/${name}`),
     );
     assert.equal(paths.length, 12);
-    for (const path of paths) assert.doesNotMatch(await refusal(path), /unknown RPC/, path);
+    for (const path of paths) assert.doesNotMatch(await rejection(path), /unknown RPC/, path);
     for (const path of [
       "/xmtp.backend.v1.QueryService/Get",
       "/xmtp.backend.v1.NoService/Query",
       "/no/such/path",
       "/",
     ]) {
-      assert.match(await refusal(path), /^grpc-status:12\r\n/, path);
+      assert.match(await rejection(path), /^grpc-status:12\r\n/, path);
     }
   });
 });

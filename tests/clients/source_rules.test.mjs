@@ -21,7 +21,7 @@ const lines = ["web-client/ts", "apps/agent/src", "apps/cli"]
 
 const placesWhere = (isWrong) => lines.filter(({ text }) => isWrong(text)).map(({ place }) => place);
 
-test("`instanceof` is used only with our own classes; web-client/ts/rules/util/kinds.ts recognises built-in ones in any realm", () => {
+test("`instanceof` is used only with our own classes; web-client/ts/rules/util/type_guards.ts recognises built-in ones in any realm", () => {
   const declared = lines.flatMap(({ text }) => /\bclass (\w+)/.exec(text)?.[1] ?? []);
   const allowed = new Set([...declared, "CommanderError"]);
   assert.ok(allowed.has("ConclaveError"));

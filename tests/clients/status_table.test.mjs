@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import { after, before, describe, test } from "node:test";
 import { createClient } from "@connectrpc/connect";
 import { compressionGzip, createGrpcWebTransport } from "@connectrpc/connect-node";
-import { Code, connect, failure, publishError } from "../support/clients.mjs";
+import { Code, connect, expectFailure, publishError } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { changeOnDisk } from "../support/disk.mjs";
 import * as envelopes from "../support/envelopes.mjs";
@@ -21,7 +21,7 @@ import {
   keyPackageTopic,
   wallet,
 } from "../support/identities.mjs";
-import { request } from "../support/raw.mjs";
+import { request } from "../support/raw_http.mjs";
 import { PublishService } from "../support/wire.mjs";
 
 const REASON_MALFORMED_PAYLOAD = 1;
@@ -48,11 +48,11 @@ describe("the status table", () => {
   after(() => deployment?.stop());
 
   const publish = (...list) => client.publish.publish({ envelopes: list });
-  const code = async (call) => (await failure(call)).code;
+  const code = async (call) => (await expectFailure(call)).code;
 
   // API-223, API-281
   test("INVALID_ARGUMENT: an envelope fails admission, with a PublishError detail", async () => {
-    const error = await failure(() => publish(message(), {}));
+    const error = await expectFailure(() => publish(message(), {}));
     assert.equal(error.code, Code.InvalidArgument);
     const { index, reason } = publishError(error);
     assert.deepEqual({ index, reason }, { index: 1, reason: REASON_MALFORMED_PAYLOAD });
@@ -136,9 +136,9 @@ describe("the status table", () => {
       Array.from({ length: 6 }, () => identityUpdate(inbox, [add(installation(), owner)])),
     );
     const outcomes = await Promise.allSettled(updates.map((update) => publish(update)));
-    const refused = outcomes.filter(({ status }) => status === "rejected");
-    assert.ok(refused.length > 0);
-    for (const { reason } of refused) assert.equal(reason.code, Code.Aborted);
+    const rejected = outcomes.filter(({ status }) => status === "rejected");
+    assert.ok(rejected.length > 0);
+    for (const { reason } of rejected) assert.equal(reason.code, Code.Aborted);
   });
 
   // API-231, API-281
@@ -164,7 +164,7 @@ describe("the status table, where something fails beneath the backend", () => {
       const fail = (how) => request(deployment.url, `/fail/shard/${how}`, { method: "GET" });
       await fail("hold");
       const envelope = message();
-      const lost = failure(() => client.publish.publish({ envelopes: [envelope] }));
+      const lost = expectFailure(() => client.publish.publish({ envelopes: [envelope] }));
       // The publish reaches the shard before the panic, because a shard handles calls in arrival order.
       await fail("held");
       await fail("panic");
@@ -186,7 +186,7 @@ describe("the status table, where something fails beneath the backend", () => {
       await fail("hold");
       const envelope = message();
       assert.equal(
-        (await failure(() => client.publish.publish({ envelopes: [envelope] }))).code,
+        (await expectFailure(() => client.publish.publish({ envelopes: [envelope] }))).code,
         Code.DeadlineExceeded,
       );
       await fail("release");
@@ -216,7 +216,7 @@ describe("the status table, where something fails beneath the backend", () => {
         () => client.query.query({ queries: [{ topic }] }),
         () => client.query.queryNewest({ topics: [topic], includeFullEnvelope: false }),
       ]) {
-        assert.equal((await failure(read)).code, Code.Internal);
+        assert.equal((await expectFailure(read)).code, Code.Internal);
       }
     } finally {
       await deployment?.stop();

@@ -6,7 +6,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Code, connect, failure, outgoing } from "../support/clients.mjs";
+import { Code, connect, expectFailure, createRequestQueue } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 
@@ -47,7 +47,7 @@ describe("the tables, on streams", () => {
 
   /** Sends requests, and reads until `count` frames of `kind` have arrived or the stream fails. */
   const exchange = async (sent, kind, count) => {
-    const requests = outgoing();
+    const requests = createRequestQueue();
     sent.forEach((request) => requests.push(request));
     const seen = [];
     try {
@@ -62,18 +62,19 @@ describe("the tables, on streams", () => {
   };
   const accepts = async (...updates) =>
     assert.equal((await exchange(updates, "applied", updates.length)).length, updates.length);
-  const refuses = async (code, ...sent) => assert.equal((await failure(() => exchange(sent, "none", 1))).code, code);
+  const rejects = async (code, ...sent) =>
+    assert.equal((await expectFailure(() => exchange(sent, "none", 1))).code, code);
 
   // API-281
   test("Subscribe Update: adds not more than max_update_adds", async () => {
     await accepts(update(1n, adding(topics(limits.maxUpdateAdds))));
-    await refuses(Code.InvalidArgument, update(1n, adding(topics(limits.maxUpdateAdds + 1))));
+    await rejects(Code.InvalidArgument, update(1n, adding(topics(limits.maxUpdateAdds + 1))));
   });
 
   // API-281
   test("Subscribe Update: removes not more than max_update_removes", async () => {
     await accepts(update(1n, [], topics(limits.maxUpdateRemoves)));
-    await refuses(Code.InvalidArgument, update(1n, [], topics(limits.maxUpdateRemoves + 1)));
+    await rejects(Code.InvalidArgument, update(1n, [], topics(limits.maxUpdateRemoves + 1)));
   });
 
   // API-281
@@ -81,7 +82,7 @@ describe("the tables, on streams", () => {
     const [one, ...rest] = topics(limits.maxStreamTopics + 1);
     const first = update(1n, adding(rest.slice(0, 2)));
     await accepts(first, update(2n, adding(rest.slice(2))));
-    await refuses(Code.InvalidArgument, first, update(2n, adding([one, ...rest.slice(2)])));
+    await rejects(Code.InvalidArgument, first, update(2n, adding([one, ...rest.slice(2)])));
     // An update's removals make room for its additions.
     await accepts(first, update(2n, adding([one, ...rest.slice(2)]), [rest[0]]));
   });
@@ -90,14 +91,14 @@ describe("the tables, on streams", () => {
   test("Any request: every Cursor.sequence_id not greater than 9223372036854775807", async () => {
     const [topic] = topics(1);
     await accepts(update(1n, [{ topic, cursor: { sequenceId: MAX_CURSOR } }]));
-    await refuses(Code.InvalidArgument, update(1n, [{ topic, cursor: { sequenceId: MAX_CURSOR + 1n } }]));
+    await rejects(Code.InvalidArgument, update(1n, [{ topic, cursor: { sequenceId: MAX_CURSOR + 1n } }]));
   });
 
   // API-258, API-281
   test("RESOURCE_EXHAUSTED: a stream's bucket of Update frames is exhausted", async () => {
     const updates = (count) => Array.from({ length: count }, (_, index) => update(BigInt(index + 1), []));
     await accepts(...updates(limits.maxUpdateBurst));
-    await refuses(Code.ResourceExhausted, ...updates(limits.maxUpdateBurst + 2));
+    await rejects(Code.ResourceExhausted, ...updates(limits.maxUpdateBurst + 2));
   });
 
   // API-256, API-258, API-281
@@ -108,7 +109,7 @@ describe("the tables, on streams", () => {
       pongs.map(({ nonce }) => nonce),
       [0n, 1n, 2n],
     );
-    await refuses(Code.ResourceExhausted, ...pings(limits.maxPingBurst + 2));
+    await rejects(Code.ResourceExhausted, ...pings(limits.maxPingBurst + 2));
   });
 });
 
@@ -128,8 +129,8 @@ describe("the tables, on streams of deployments of their own", () => {
   // API-257, API-281
   test("DEADLINE_EXCEEDED: a Pong did not arrive", () =>
     served({ CONCLAVE_KEEPALIVE_INTERVAL_MS: "100", CONCLAVE_MAX_PONG_WAIT_MS: "200" }, async (_, client) => {
-      const requests = outgoing();
-      const error = await failure(() => read(client.subscription.subscribe(requests)));
+      const requests = createRequestQueue();
+      const error = await expectFailure(() => read(client.subscription.subscribe(requests)));
       requests.end();
       assert.equal(error.code, Code.DeadlineExceeded);
     }));
@@ -146,7 +147,7 @@ describe("the tables, on streams of deployments of their own", () => {
           for await (const { response } of stream) if (response.case === kind) return response.value;
         };
         assert.equal((await first("started", client.subscription.subscribeStatic({ topics: most }))).targets.length, 5);
-        const requests = outgoing();
+        const requests = createRequestQueue();
         requests.push(update(1n, most));
         assert.equal((await first("applied", client.subscription.subscribe(requests))).addedTargets.length, 5);
         requests.end();
@@ -160,7 +161,7 @@ describe("the tables, on streams of deployments of their own", () => {
     try {
       let deployment = await Deployment.start({ shards: 1, state: state.path });
       try {
-        await connect(deployment.url).publish.publish({ envelopes: [envelopes.groupMessageOf(5000, group)] });
+        await connect(deployment.url).publish.publish({ envelopes: [envelopes.groupMessageOfSize(5000, group)] });
       } finally {
         await deployment.stop();
       }
@@ -168,7 +169,7 @@ describe("the tables, on streams of deployments of their own", () => {
       deployment = await Deployment.start({ shards: 1, state: state.path, variables });
       try {
         const { subscription } = connect(deployment.url);
-        const error = await failure(() =>
+        const error = await expectFailure(() =>
           read(subscription.subscribeStatic({ topics: adding([envelopes.groupTopic(group)]) })),
         );
         assert.equal(error.code, Code.ResourceExhausted);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Code, connect, failure, outgoing } from "../support/clients.mjs";
+import { Code, connect, expectFailure, createRequestQueue } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 
@@ -23,7 +23,7 @@ describe("Subscribe by connect-es", () => {
   test("topics come and go, and the stream ends with its client's half", async () => {
     const groups = [envelopes.groupId(), envelopes.groupId()];
     const head = await publish(groups[0], "old");
-    const requests = outgoing();
+    const requests = createRequestQueue();
     const frames = client.subscription.subscribe(requests)[Symbol.asyncIterator]();
     const next = async (kind) => {
       const { value } = await frames.next();
@@ -58,9 +58,9 @@ describe("Subscribe by connect-es", () => {
 
   // API-251
   test("an update that is invalid fails the call with its code", async () => {
-    const requests = outgoing();
+    const requests = createRequestQueue();
     requests.push(update(0n, []));
-    const error = await failure(async () => {
+    const error = await expectFailure(async () => {
       for await (const _ of client.subscription.subscribe(requests)) continue;
     });
     assert.equal(error.code, Code.InvalidArgument);

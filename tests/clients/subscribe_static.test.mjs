@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 
@@ -96,7 +96,7 @@ describe("a static stream over 16 shards", () => {
     const open = (topics) => async () => {
       for await (const _ of follow(topics, controller.signal)) break;
     };
-    assert.equal((await failure(open([]))).code, Code.InvalidArgument);
-    assert.equal((await failure(open([{ topic }, { topic }]))).code, Code.InvalidArgument);
+    assert.equal((await expectFailure(open([]))).code, Code.InvalidArgument);
+    assert.equal((await expectFailure(open([{ topic }, { topic }]))).code, Code.InvalidArgument);
   });
 });

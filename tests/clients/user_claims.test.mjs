@@ -3,10 +3,10 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { claimsOf, registerAgent } from "../support/agents.mjs";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { cardClaims, registerAgent } from "../support/agents.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const BY_EMAIL = { ...WITH_USERS, CONCLAVE_REGISTRY_POLICY: "user:email" };
 
@@ -17,7 +17,7 @@ before(async () => {
 after(() => deployment?.stop());
 
 const bearer = (token) => ({ headers: { authorization: `Bearer ${token}` } });
-const as = async (email, isVerified = true) => bearer(await loginOf(email, { email, email_verified: isVerified }));
+const as = async (email, isVerified = true) => bearer(await loginToken(email, { email, email_verified: isVerified }));
 
 test("a deployment whose tokens name users does not start without an audience", async () => {
   const { CONCLAVE_AUTH_AUDIENCES: _, ...variables } = BY_EMAIL;
@@ -27,7 +27,7 @@ test("a deployment whose tokens name users does not start without an audience", 
 
 test("an address that is not verified registers no device", async () => {
   const unverified = await as("boss@example.org", false);
-  const { code } = await failure(() => registerAgent(deployment.url, "u-new", unverified));
+  const { code } = await expectFailure(() => registerAgent(deployment.url, "u-new", unverified));
   assert.equal(code, Code.PermissionDenied);
 });
 
@@ -36,7 +36,7 @@ test("the list of agents shows a user the programs, and no device", async () => 
   await registerAgent(deployment.url, "shop", bearer(PROGRAM_KEY));
   const { agentCards } = await connect(deployment.url).registry.list({}, await as("erik@example.org"));
   assert.deepEqual(
-    agentCards.map((card) => claimsOf(JSON.parse(Buffer.from(card))).agentName),
+    agentCards.map((card) => cardClaims(JSON.parse(Buffer.from(card))).agentName),
     ["shop"],
   );
 });

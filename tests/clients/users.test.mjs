@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import path from "node:path";
 import { after, before, test } from "node:test";
-import { claimsOf, registerAgent } from "../support/agents.mjs";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { cardClaims, registerAgent } from "../support/agents.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { AS_OPERATOR, OPERATOR, operate, runOperator } from "../support/operator.mjs";
-import { agent, registration } from "../support/registration.mjs";
-import { PROGRAM_KEY, WITH_USERS, loginOf } from "../support/users.mjs";
+import { newKeyPair, registration } from "../support/registration.mjs";
+import { PROGRAM_KEY, WITH_USERS, loginToken } from "../support/users.mjs";
 
 const ACTIVE = 1;
 const IDLE = 2;
@@ -43,11 +43,11 @@ const bearer = (token) => ({ authorization: `Bearer ${token}` });
 const AS_PROGRAM = { headers: bearer(PROGRAM_KEY) };
 
 /** The options of a call with a new login of `user`, and with the proof of `device`. */
-const as = async (user, device) => ({ headers: { ...bearer(await loginOf(user)), ...device?.headers } });
+const as = async (user, device) => ({ headers: { ...bearer(await loginToken(user)), ...device?.headers } });
 
 async function newDevice(user) {
   const device = await registerAgent(deployment.url, "u-new", await as(user));
-  return { ...device, name: claimsOf(device.card).agentName };
+  return { ...device, name: cardClaims(device.card).agentName };
 }
 
 function principalOf(user) {
@@ -59,8 +59,10 @@ const lookUp = (by, value) => registry.lookupUser({ by: { case: by, value } }, A
 const statesOf = ({ devices }) => devices.map(({ agentName, state }) => [agentName, state]);
 
 /** The code and the `ErrorInfo` reason with which a lookup fails. */
-async function refusalOf(options) {
-  const { code, details } = await failure(() => registry.lookup({ by: { case: "agentName", value: "any" } }, options));
+async function rejectionOf(options) {
+  const { code, details } = await expectFailure(() =>
+    registry.lookup({ by: { case: "agentName", value: "any" } }, options),
+  );
   return [code, /OTHER_USER|DEVICE_RETIRED/.exec(details.map(({ value }) => Buffer.from(value)).join())?.[0]];
 }
 
@@ -84,7 +86,7 @@ test("a login gets a device whose card has the user's hash, and a lookup by that
   const user = "Dána\0@example.org";
   const device = await newDevice(user);
   assert.match(device.name, /^u-[a-z2-7]{26}$/);
-  assert.equal(claimsOf(device.card).principalId, principalOf(user));
+  assert.equal(cardClaims(device.card).principalId, principalOf(user));
   for (const found of [await lookUp("userId", user), await lookUp("agentId", device.id)]) {
     assert.equal(found.userId, user);
     assert.deepEqual(statesOf(found), [[device.name, ACTIVE]]);
@@ -94,7 +96,7 @@ test("a login gets a device whose card has the user's hash, and a lookup by that
 
 test("another user's principalId is refused, and so is a name that the caller may not have", async () => {
   const stolen = principalOf("victim");
-  for (const [name, principalId, options, refusal] of [
+  for (const [name, principalId, options, rejection] of [
     ["u-new", stolen, await as("mallory"), PRINCIPAL_NOT_OWN],
     ["program", stolen, AS_PROGRAM, PRINCIPAL_NOT_OWN],
     ["u-new", undefined, AS_PROGRAM, LOGIN_REQUIRED],
@@ -102,8 +104,8 @@ test("another user's principalId is refused, and so is a name that the caller ma
     ["shop", undefined, await as("mallory"), TOKEN_REQUIRED],
     ["shop", undefined, {}, TOKEN_REQUIRED],
   ]) {
-    const { result } = await registry.register(registration(agent(), name, undefined, principalId), options);
-    assert.deepEqual(result, { case: "refusal", value: refusal }, name);
+    const { result } = await registry.register(registration(newKeyPair(), name, undefined, principalId), options);
+    assert.deepEqual(result, { case: "refusal", value: rejection }, name);
   }
   assert.deepEqual((await lookUp("userId", "victim")).devices, []);
   await registerAgent(deployment.url, "shop", AS_PROGRAM);
@@ -112,10 +114,10 @@ test("another user's principalId is refused, and so is a name that the caller ma
 test("a device is served only with its user's login, even where proofs replace credentials", async () => {
   const device = await newDevice("erin");
   await registry.reportOpened({}, await as("erin", device));
-  assert.deepEqual(await refusalOf(await as("mallory", device)), [Code.PermissionDenied, "OTHER_USER"]);
+  assert.deepEqual(await rejectionOf(await as("mallory", device)), [Code.PermissionDenied, "OTHER_USER"]);
   for (const credential of [{}, AS_PROGRAM.headers, AS_OPERATOR.headers]) {
     const headers = { ...credential, ...device.headers };
-    assert.deepEqual(await refusalOf({ headers }), [Code.Unauthenticated, undefined]);
+    assert.deepEqual(await rejectionOf({ headers }), [Code.Unauthenticated, undefined]);
   }
 });
 
@@ -129,7 +131,7 @@ test("a sixth device makes the first idle until it is opened, and the rate count
   assert.deepEqual(states[0], [first.name, ACTIVE]);
   assert.deepEqual(states.at(-1), [second.name, IDLE]);
 
-  assert.equal((await failure(() => newDevice("frank"))).code, Code.ResourceExhausted);
+  assert.equal((await expectFailure(() => newDevice("frank"))).code, Code.ResourceExhausted);
   await newDevice("neighbour of frank");
 });
 
@@ -138,13 +140,13 @@ test("a user retires only its own device, whose proofs are then refused, cached 
   const unseen = await newDevice("gina");
   await registry.reportOpened({}, await as("gina", cached));
   const retire = async (device, options) => (await registry.retireDevice({ agentName: device.name }, options)).changed;
-  assert.equal((await failure(async () => retire(cached, await as("mallory")))).code, Code.NotFound);
-  assert.equal((await failure(() => retire(cached, AS_PROGRAM))).code, Code.Unauthenticated);
+  assert.equal((await expectFailure(async () => retire(cached, await as("mallory")))).code, Code.NotFound);
+  assert.equal((await expectFailure(() => retire(cached, AS_PROGRAM))).code, Code.Unauthenticated);
 
   for (const device of [cached, unseen]) {
     const options = await as("gina", device);
     assert.deepEqual([await retire(device, options), await retire(device, options)], [true, false]);
-    assert.deepEqual(await refusalOf(options), [Code.PermissionDenied, "DEVICE_RETIRED"]);
+    assert.deepEqual(await rejectionOf(options), [Code.PermissionDenied, "DEVICE_RETIRED"]);
   }
 });
 
@@ -152,7 +154,7 @@ test("the operator lists and retires devices and suspends a user, and a backup c
   const lost = await newDevice("hana");
   const kept = await newDevice("hana");
   assert.deepEqual(await operate(deployment.url, "retire-device", lost.name), { changed: true });
-  assert.deepEqual(await refusalOf(await as("hana", lost)), [Code.PermissionDenied, "DEVICE_RETIRED"]);
+  assert.deepEqual(await rejectionOf(await as("hana", lost)), [Code.PermissionDenied, "DEVICE_RETIRED"]);
 
   const place = path.join(folder.path, "backup");
   await operate(deployment.url, "backup", place);
@@ -169,5 +171,5 @@ test("the operator lists and retires devices and suspends a user, and a backup c
   assert.deepEqual(await operate(deployment.url, "retire-device", `agent:${lost.name}`), { changed: false });
 
   await operate(deployment.url, "suspend-caller", "user:hana");
-  assert.equal((await failure(() => newDevice("hana"))).code, Code.PermissionDenied);
+  assert.equal((await expectFailure(() => newDevice("hana"))).code, Code.PermissionDenied);
 });

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { after, afterEach, before, describe, test } from "node:test";
-import { Code, connect, failure, publishError } from "../support/clients.mjs";
+import { Code, connect, expectFailure, publishError } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
-import { bytes, CHAIN_ID, compileWallets, Evm, FACTORY, Proxy, someHash, wrapped } from "../support/evm.mjs";
+import { bytes, CHAIN_ID, compileWallets, Evm, FACTORY, Proxy, randomHash, erc6492Signature } from "../support/evm.mjs";
 import {
   account,
   add,
@@ -17,7 +17,7 @@ import {
   revoke,
   withRandomNonce,
 } from "../support/identities.mjs";
-import { FAULTS, isCall, otherwise, stuck } from "../support/node_faults.mjs";
+import { FAULTS, isCall, faultyWhen, stuck } from "../support/node_faults.mjs";
 
 /** A configured chain with an unreachable node. */
 const DEAD_CHAIN_ID = 5;
@@ -81,7 +81,7 @@ describe("signatures of smart contract wallets", () => {
         entry(wallet, hash, signature),
         entry(wallet, hash, stranger),
         entry(wallet.toUpperCase().replace("0X", "0x"), hash, signature),
-        entry(wallet, someHash(), signature),
+        entry(wallet, randomHash(), signature),
         entry(wallet, hash, "0x"),
         entry(wallet, hash, signature),
       ),
@@ -135,12 +135,12 @@ describe("signatures of smart contract wallets", () => {
     const { signature: stranger } = await evm.sign(evm.accounts[2]);
     const { address, message } = await evm.counterfactual(wallets.OwnedWallet, owner);
     const cases = [
-      entry(address, hash, wrapped(FACTORY, message, signature)),
-      entry(address, hash, wrapped(FACTORY, message, stranger)),
+      entry(address, hash, erc6492Signature(FACTORY, message, signature)),
+      entry(address, hash, erc6492Signature(FACTORY, message, stranger)),
       // The wrong factory message, an address that is not a factory, and an account that the factory does not create.
-      entry(address, hash, wrapped(FACTORY, "0x", signature)),
-      entry(address, hash, wrapped(evm.accounts[3], message, signature)),
-      entry(evm.accounts[4], hash, wrapped(FACTORY, message, signature)),
+      entry(address, hash, erc6492Signature(FACTORY, "0x", signature)),
+      entry(address, hash, erc6492Signature(evm.accounts[3], message, signature)),
+      entry(evm.accounts[4], hash, erc6492Signature(FACTORY, message, signature)),
       // Unwrapped: the wallet does not exist yet, and the signer is not the account's key.
       entry(address, hash, signature),
     ];
@@ -161,9 +161,9 @@ describe("signatures of smart contract wallets", () => {
     assert.deepEqual(
       await verdicts(
         entry(wallet, hash, signature),
-        entry(wallet, hash, wrapped(wallet, prepare, signature)),
-        entry(wallet, hash, wrapped(wallet, prepare, stranger)),
-        entry(wallet, hash, wrapped(wallet, fails, signature)),
+        entry(wallet, hash, erc6492Signature(wallet, prepare, signature)),
+        entry(wallet, hash, erc6492Signature(wallet, prepare, stranger)),
+        entry(wallet, hash, erc6492Signature(wallet, fails, signature)),
       ),
       [false, true, false, false],
     );
@@ -173,7 +173,7 @@ describe("signatures of smart contract wallets", () => {
   test("a wrapper that cannot be read makes a signature invalid", async () => {
     const { hash, signature } = await evm.sign(owner);
     const { address, message } = await evm.counterfactual(wallets.OwnedWallet, owner);
-    const good = wrapped(FACTORY, message, signature);
+    const good = erc6492Signature(FACTORY, message, signature);
     const magic = good.slice(-64);
     const withWord = (index, value) =>
       good.slice(0, 2 + 64 * index) + value.padStart(64, "0") + good.slice(66 + 64 * index);
@@ -199,12 +199,12 @@ describe("signatures of smart contract wallets", () => {
 
   // API-271
   test("only the whole value of acceptance, from a wallet that changes nothing, is acceptance", async () => {
-    const refusing = [];
+    const rejecting = [];
     for (const name of ["FailingWallet", "ShortWallet", "MisalignedWallet", "WritingWallet"]) {
-      refusing.push(await evm.create(wallets[name]));
+      rejecting.push(await evm.create(wallets[name]));
     }
-    const hash = someHash();
-    assert.deepEqual(await verdicts(...refusing.map((wallet) => entry(wallet, hash, "0x01"))), [
+    const hash = randomHash();
+    assert.deepEqual(await verdicts(...rejecting.map((wallet) => entry(wallet, hash, "0x01"))), [
       false,
       false,
       false,
@@ -231,17 +231,17 @@ describe("signatures of smart contract wallets", () => {
     const endless = await evm.create(wallets.EndlessWallet);
     const wallet = await evm.create(wallets.OwnedWallet, owner);
     const { hash, signature } = await evm.sign(owner);
-    proxy.manner = otherwise(isCall, ({ params: [call, ...rest], ...more }, honest) =>
+    proxy.manner = faultyWhen(isCall, ({ params: [call, ...rest], ...more }, honest) =>
       honest({ ...more, params: [{ ...call, gas: "0x7a1200" }, ...rest] }).then((body) => ({ body })),
     );
-    const error = await failure(() => verify(entry(endless, someHash(), "0x01")));
+    const error = await expectFailure(() => verify(entry(endless, randomHash(), "0x01")));
     assert.equal(error.code, Code.Unavailable);
-    assert.deepEqual(await verdicts(entry(wallet, hash, signature), entry(wallet, someHash(), signature)), [
+    assert.deepEqual(await verdicts(entry(wallet, hash, signature), entry(wallet, randomHash(), signature)), [
       true,
       false,
     ]);
     proxy.manner = undefined;
-    assert.deepEqual(await verdicts(entry(endless, someHash(), "0x01")), [false]);
+    assert.deepEqual(await verdicts(entry(endless, randomHash(), "0x01")), [false]);
   });
 
   // API-271
@@ -259,7 +259,7 @@ describe("signatures of smart contract wallets", () => {
       { ...good, hash: new Uint8Array(33) },
     ];
     for (const bad of malformed) {
-      const error = await failure(() => verify(good, bad));
+      const error = await expectFailure(() => verify(good, bad));
       assert.equal(error.code, Code.InvalidArgument, JSON.stringify(bad.accountId));
     }
   });
@@ -269,7 +269,7 @@ describe("signatures of smart contract wallets", () => {
     const { hash, signature } = await evm.sign(owner);
     const most = Array.from({ length: limits.maxScwSignatures }, () => entry(owner, hash, signature));
     assert.ok((await verdicts(...most)).every((isValid) => isValid));
-    const error = await failure(() => verify(...most, most[0]));
+    const error = await expectFailure(() => verify(...most, most[0]));
     assert.equal(error.code, Code.InvalidArgument);
   });
 
@@ -291,7 +291,7 @@ describe("signatures of smart contract wallets", () => {
     const { hash, signature } = await evm.sign(owner);
     const asked = entry(owner, hash, signature, await evm.head());
     for (let round = 0; round < 3; round += 1) assert.equal((await ask(asked)).responses[0].isValid, true);
-    assert.match((await failure(() => ask({ ...asked, hash: bytes(someHash()) }))).message, /chain_verify/);
+    assert.match((await expectFailure(() => ask({ ...asked, hash: bytes(randomHash()) }))).message, /chain_verify/);
   });
 
   // API-231
@@ -299,7 +299,7 @@ describe("signatures of smart contract wallets", () => {
     const { hash, signature } = await evm.sign(owner);
     const good = entry(owner, hash, signature);
     for (const chain of [`eip155:${DEAD_CHAIN_ID}`, "eip155:77", "cosmos:hub-3"]) {
-      const error = await failure(() => verify(good, { ...good, accountId: `${chain}:${owner}` }));
+      const error = await expectFailure(() => verify(good, { ...good, accountId: `${chain}:${owner}` }));
       assert.equal(error.code, Code.Unavailable, chain);
       assert.ok(!error.message.includes("127.0.0.1"), error.message);
     }
@@ -310,9 +310,9 @@ describe("signatures of smart contract wallets", () => {
     test(`a node that ${what} gives no verdict, neither on a good signature nor on a bad one`, async () => {
       const { hash, signature } = await evm.sign(owner);
       const block = await evm.head();
-      for (const signed of [hash, someHash()]) {
+      for (const signed of [hash, randomHash()]) {
         proxy.manner = manner;
-        const error = await failure(() => verify(entry(owner, signed, signature, block)));
+        const error = await expectFailure(() => verify(entry(owner, signed, signature, block)));
         assert.equal(error.code, Code.Unavailable, error.message);
         proxy.manner = undefined;
         assert.deepEqual(await verdicts(entry(owner, signed, signature, block)), [signed === hash]);
@@ -325,7 +325,7 @@ describe("signatures of smart contract wallets", () => {
   test("a block that the chain has not reached is no verdict, and is one once it has", async () => {
     const { hash, signature } = await evm.sign(owner);
     const next = (await evm.head()) + 1n;
-    const error = await failure(() => verify(entry(owner, hash, signature, next)));
+    const error = await expectFailure(() => verify(entry(owner, hash, signature, next)));
     assert.equal(error.code, Code.Unavailable);
     await evm.mine();
     assert.deepEqual(
@@ -337,11 +337,14 @@ describe("signatures of smart contract wallets", () => {
   // API-271
   test("a node that takes no hash for a block is asked by number", async () => {
     const { hash, signature } = await evm.sign(owner);
-    proxy.manner = otherwise(
+    proxy.manner = faultyWhen(
       (call) => isCall(call) && typeof call.params[1] === "object",
       ({ id }) => ({ body: { id, error: { code: -32602, message: "invalid argument" } } }),
     );
-    assert.deepEqual(await verdicts(entry(owner, hash, signature), entry(owner, someHash(), signature)), [true, false]);
+    assert.deepEqual(await verdicts(entry(owner, hash, signature), entry(owner, randomHash(), signature)), [
+      true,
+      false,
+    ]);
   });
 
   /** A wallet that signs through its owner; `wrap` turns the owner's signature into an ERC-6492 signature. */
@@ -378,7 +381,7 @@ describe("signatures of smart contract wallets", () => {
     assert.equal(await inboxOf(deployed.toUpperCase().replace("0X", "0x")), inboxIdOf(deployed));
 
     const { address, message } = await evm.counterfactual(wallets.OwnedWallet, owner);
-    await publish(await opening(address, { wrap: (signature) => wrapped(FACTORY, message, signature) }));
+    await publish(await opening(address, { wrap: (signature) => erc6492Signature(FACTORY, message, signature) }));
     assert.equal(await inboxOf(address), inboxIdOf(address));
   });
 
@@ -386,8 +389,8 @@ describe("signatures of smart contract wallets", () => {
   const INVALID_IDENTITY_UPDATE = 3;
   const INVALID_SIGNATURE = 4;
 
-  async function refusal(envelope) {
-    const error = await failure(() => publish(envelope));
+  async function rejection(envelope) {
+    const error = await expectFailure(() => publish(envelope));
     assert.equal(error.code, Code.InvalidArgument, error.message);
     const { index, reason } = publishError(error);
     assert.equal(index, 0);
@@ -397,7 +400,7 @@ describe("signatures of smart contract wallets", () => {
   // API-230
   test("a signature that the wallet refuses opens no inbox", async () => {
     const wallet = await evm.create(wallets.OwnedWallet, owner);
-    assert.equal(await refusal(await opening(wallet, { by: evm.accounts[2] })), INVALID_SIGNATURE);
+    assert.equal(await rejection(await opening(wallet, { by: evm.accounts[2] })), INVALID_SIGNATURE);
     assert.equal(await stored(wallet), 0);
   });
 
@@ -405,8 +408,8 @@ describe("signatures of smart contract wallets", () => {
   test("a signature at a block that is too old or does not exist opens no inbox", async () => {
     const wallet = await evm.create(wallets.OwnedWallet, owner);
     await evm.mine();
-    assert.equal(await refusal(await opening(wallet, { at: 0n })), INVALID_IDENTITY_UPDATE);
-    assert.equal(await refusal(await opening(wallet, { at: (await evm.head()) + 1n })), INVALID_IDENTITY_UPDATE);
+    assert.equal(await rejection(await opening(wallet, { at: 0n })), INVALID_IDENTITY_UPDATE);
+    assert.equal(await rejection(await opening(wallet, { at: (await evm.head()) + 1n })), INVALID_IDENTITY_UPDATE);
     assert.equal(await stored(wallet), 0);
   });
 
@@ -427,15 +430,15 @@ describe("signatures of smart contract wallets", () => {
     const replay = structuredClone(approval);
     const action = replay.payload.value.actions[0].kind.value;
     const old = action.existingMemberSignature.signature.value;
-    old.signature = bytes(wrapped(FACTORY, "0x", `0x${Buffer.from(old.signature).toString("hex")}`));
+    old.signature = bytes(erc6492Signature(FACTORY, "0x", `0x${Buffer.from(old.signature).toString("hex")}`));
     action.newMemberSignature = await withRandomNonce(key).sign(text);
     // Not INVALID_SIGNATURE: both signatures verify.
-    assert.equal(await refusal(replay), INVALID_IDENTITY_UPDATE);
+    assert.equal(await rejection(replay), INVALID_IDENTITY_UPDATE);
     assert.equal(await stored(address), 3);
-    assert.equal(await refusal(await identityUpdate(inbox, [add(account(), key)])), INVALID_IDENTITY_UPDATE);
+    assert.equal(await rejection(await identityUpdate(inbox, [add(account(), key)])), INVALID_IDENTITY_UPDATE);
 
     // A new approval is accepted in the same encodings.
-    const wrapping = await signer(address, { wrap: (signature) => wrapped(FACTORY, "0x", signature) });
+    const wrapping = await signer(address, { wrap: (signature) => erc6492Signature(FACTORY, "0x", signature) });
     await publish(await identityUpdate(inbox, [add(withRandomNonce(key), wrapping)]));
   });
 
@@ -453,7 +456,7 @@ describe("signatures of smart contract wallets", () => {
     for (const [fault, updates] of faults) {
       proxy.manner = fault;
       for (const update of updates) {
-        const error = await failure(() => publish(update));
+        const error = await expectFailure(() => publish(update));
         assert.equal(error.code, Code.Unavailable, error.message);
       }
     }
@@ -470,7 +473,7 @@ describe("signatures of smart contract wallets", () => {
   test("a signature of a chain that cannot be asked is no verdict on an update", async () => {
     const wallet = await evm.create(wallets.OwnedWallet, owner);
     const envelope = await opening(wallet, { chain: 77 });
-    const error = await failure(() => publish(envelope));
+    const error = await expectFailure(() => publish(envelope));
     assert.equal(error.code, Code.Unavailable, error.message);
   });
 });

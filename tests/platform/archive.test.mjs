@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import { after, describe, test } from "node:test";
 import { connect } from "../support/clients.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
-import { addressOf, startEmulator } from "../support/emulator.mjs";
+import { emulatorUrl, startEmulator } from "../support/emulator.mjs";
 import { groupId, groupMessage, groupTopic, textOf } from "../support/envelopes.mjs";
 import { OPERATOR, operate, shardReport } from "../support/operator.mjs";
 import { until } from "../support/until.mjs";
@@ -29,7 +29,7 @@ describe("the archive", () => {
   async function start(bindings) {
     await emulator?.dispose();
     emulator = startEmulator({ variables, state: `${folder.path}/state`, bindings });
-    url = await addressOf(emulator);
+    url = await emulatorUrl(emulator);
   }
   after(async () => {
     await emulator?.dispose();

@@ -8,7 +8,7 @@ import path from "node:path";
 import { buffer } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
 import { registerAgent } from "../support/agents.mjs";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { COMMANDS } from "../../apps/cli/operate/commands.mjs";
 import { Deployment as OperatorLink } from "../../apps/cli/operate/deployment.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
@@ -266,7 +266,7 @@ describe("backup and restore", () => {
     assert.equal(status.code, 3, status.stderr);
     assert.match(status.stdout, /a restore has not finished/);
     for (const call of [readAll, () => sayToAll("too early"), () => connect(deployment.url).registry.getSigner({})]) {
-      assert.equal((await failure(call)).code, Code.Unavailable);
+      assert.equal((await expectFailure(call)).code, Code.Unavailable);
     }
     assert.equal((await run("restore")).code, 0);
     assert.deepEqual(await readAll(), expected);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { whileRefused } from "../support/attacked.mjs";
+import { whileRateLimited } from "../support/attack_runner.mjs";
 import * as chainCode from "../support/attacks/chain_code.mjs";
 import * as fillStorage from "../support/attacks/fill_storage.mjs";
 import * as widePublishes from "../support/attacks/wide_publishes.mjs";
@@ -29,7 +29,7 @@ const publishCommits = (url, count) =>
 test("a stranger stores one day's budget of commits, and a restart gives it no more", async (t) => {
   const deployment = await during(t, Deployment.start({ shards: 1, variables: fillStorage.variables }));
   const attack = () =>
-    whileRefused(fillStorage.attack, deployment.url, "permanent_storage", () => publishCommits(deployment.url, 1));
+    whileRateLimited(fillStorage.attack, deployment.url, "permanent_storage", () => publishCommits(deployment.url, 1));
   const { bytes: stored } = await attack();
   assert.ok(stored > 15 * MIB && stored < 18 * MIB, `${stored} bytes`);
   await deployment.killRuntime();
@@ -39,7 +39,9 @@ test("a stranger stores one day's budget of commits, and a restart gives it no m
 
 test("repeated publishes to 1,000 topics are refused, and another caller still reaches every shard", async (t) => {
   const { url } = await during(t, Deployment.start({ shards: 4 }));
-  const { admitted } = await whileRefused(widePublishes.attack, url, "wide_publish", () => publishCommits(url, 250));
+  const { admitted } = await whileRateLimited(widePublishes.attack, url, "wide_publish", () =>
+    publishCommits(url, 250),
+  );
   assert.ok(admitted > 0 && admitted <= 6, `${admitted} publishes`);
 });
 
@@ -64,7 +66,7 @@ test("a stranger's code gets limited gas and a third of the connections to the c
     // The loop runs only once, to keep the test short.
     return { body: await (answer ??= honest()) };
   };
-  await whileRefused(chainCode.attack, url, "chain_requests", async () => {
+  await whileRateLimited(chainCode.attack, url, "chain_requests", async () => {
     assert.equal(running, 12);
     const { hash, signature } = await evm.sign(account);
     const signatures = [{ accountId: `eip155:${CHAIN_ID}:${account}`, hash: bytes(hash), signature: bytes(signature) }];

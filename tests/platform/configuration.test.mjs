@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
-import { addressOf, startEmulator } from "../support/emulator.mjs";
+import { emulatorUrl, startEmulator } from "../support/emulator.mjs";
 import { AS_OPERATOR, OPERATOR } from "../support/operator.mjs";
-import { frame, grpcStatus, request } from "../support/raw.mjs";
+import { frame, grpcStatus, request } from "../support/raw_http.mjs";
 import { until } from "../support/until.mjs";
 import { contractServices } from "../support/wire.mjs";
 
@@ -16,7 +16,7 @@ const NAME = { CONCLAVE_IDENTIFIER: "configured" };
 const serve = async (variables, use) => {
   const emulator = startEmulator({ variables });
   try {
-    await use(await addressOf(emulator));
+    await use(await emulatorUrl(emulator));
   } finally {
     await emulator.dispose();
   }

@@ -5,7 +5,7 @@ import { after, before, describe, test } from "node:test";
 import { connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { request } from "../support/raw.mjs";
+import { request } from "../support/raw_http.mjs";
 
 const ROWS_AN_ENVELOPE_MAX = 3;
 /**

@@ -7,7 +7,7 @@ import { connect } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { AS_OPERATOR, OPERATOR } from "../support/operator.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const publish = async (client, envelope) => (await client.publish.publish({ envelopes: [envelope] })).envelopeMetas[0];
 const read = async (client, group) =>
@@ -52,7 +52,7 @@ describe("durability", () => {
         const writers = Promise.all(Array.from({ length: 4 }, (_, number) => writer(number)));
         for (const share of [10, 30]) {
           // After a longer pause, the writers might be done before the kill.
-          await until("some publishes", () => answered.size >= share, SOON_MS, 5);
+          await until("some publishes", () => answered.size >= share, DEFAULT_DEADLINE_MS, 5);
           await deployment.killRuntime();
         }
         await writers;

@@ -5,10 +5,10 @@ import { once } from "node:events";
 import { after, before, describe, test } from "node:test";
 import { connect } from "../support/clients.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
-import { SCRIPT, addressOf, startEmulator } from "../support/emulator.mjs";
+import { SCRIPT, emulatorUrl, startEmulator } from "../support/emulator.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { AS_OPERATOR, OPERATOR } from "../support/operator.mjs";
-import { frame, headFrame, parse } from "../support/raw.mjs";
+import { frame, headFrame, parse } from "../support/raw_http.mjs";
 import { TRANSPORTS } from "../support/subscriber.mjs";
 import { until } from "../support/until.mjs";
 import { decode, encode } from "../support/wire.mjs";
@@ -25,7 +25,7 @@ describe("eviction", () => {
     state = temporaryFolder();
     const variables = { ...OPERATOR, CONCLAVE_IDENTIFIER: "eviction", CONCLAVE_SHARDS: String(SHARDS) };
     runtime = startEmulator({ state: state.path, variables });
-    url = await addressOf(runtime);
+    url = await emulatorUrl(runtime);
     client = connect(url);
   });
   after(async () => {

@@ -1,11 +1,11 @@
-// Tests recovery from panics and traps, using a build with requests that fail on purpose (edge/src/failure.rs).
+// Tests recovery from panics and traps, using a build with requests that fail on purpose (edge/src/fault_injection.rs).
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { frame, grpcStatus, request } from "../support/raw.mjs";
+import { frame, grpcStatus, request } from "../support/raw_http.mjs";
 import { encode } from "../support/wire.mjs";
 import { until } from "../support/until.mjs";
 
@@ -99,7 +99,7 @@ describe("a failure on purpose", () => {
     const topics = [{ topic: envelopes.groupTopic(envelopes.groupId()) }];
     const stream = client.subscription.subscribeStatic({ topics })[Symbol.asyncIterator]();
     assert.equal((await stream.next()).value.response.case, "started");
-    const end = failure(() => stream.next());
+    const end = expectFailure(() => stream.next());
     await fail("shard/panic");
     assert.equal((await end).code, Code.Unavailable);
   });

@@ -7,7 +7,7 @@ import http from "node:http";
 import { after, before, describe, test } from "node:test";
 import { connect } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
-import { addressOf, startEmulator } from "../support/emulator.mjs";
+import { emulatorUrl, startEmulator } from "../support/emulator.mjs";
 import { AS_OPERATOR, OPERATOR, operate } from "../support/operator.mjs";
 import { until } from "../support/until.mjs";
 
@@ -113,7 +113,7 @@ describe("files in a bucket, without the gateway", () => {
     await emulator?.dispose();
     const all = { ...variables, CONCLAVE_IDENTIFIER: "files", CONCLAVE_REQUEST_LOGGER: "false", ...more };
     emulator = startEmulator({ variables: all, state: `${folder.path}/${state}`, bindings });
-    url = await addressOf(emulator);
+    url = await emulatorUrl(emulator);
   }
   before(() => start("first", { ConclaveArchive: { type: "r2", name: "archive" } }));
   after(async () => {
@@ -153,8 +153,8 @@ describe("files in a bucket, without the gateway", () => {
     await operate(url, "restore", backup);
     const target = `${url}/files/${digest}`;
     await assertServed(target, bytes);
-    const refused = await fetch(target);
-    assert.deepEqual([refused.status, Number(refused.headers.get("retry-after")) > 0], [429, true]);
+    const rejected = await fetch(target);
+    assert.deepEqual([rejected.status, Number(rejected.headers.get("retry-after")) > 0], [429, true]);
     const { objects, warnings } = await operate(url, "status");
     assert.deepEqual([objects.find(({ name }) => name === "files").archive.bytes, warnings], [bytes.length, []]);
     assert.deepEqual(await operate(url, "delete-file", digest), { deleted: 1 });

@@ -10,7 +10,7 @@ import * as undecidedProtocol from "../support/attacks/undecided_protocol.mjs";
 import { connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { groupId, groupMessage } from "../support/envelopes.mjs";
-import { agent, registration } from "../support/registration.mjs";
+import { newKeyPair, registration } from "../support/registration.mjs";
 import { until } from "../support/until.mjs";
 
 /** The connections, and the calls, that the gateway allows one address. */
@@ -63,7 +63,7 @@ describe("an attacker at one address", { skip }, () => {
       for (const value of ["admin", "support"]) {
         assert.equal((await client.registry.lookup({ by: { case: "agentName", value } })).agentCard, undefined);
       }
-      assert.equal((await client.registry.register(registration(agent(), "neighbour"))).result.case, "agentCard");
+      assert.equal((await client.registry.register(registration(newKeyPair(), "neighbour"))).result.case, "agentCard");
     });
   });
 });

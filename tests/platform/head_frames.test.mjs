@@ -6,7 +6,7 @@ import { after, before, test } from "node:test";
 import { registerAgent } from "../support/agents.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { groupId, groupMessage } from "../support/envelopes.mjs";
-import { frame, grpcStatus, headFrame as head, parse, request } from "../support/raw.mjs";
+import { frame, grpcStatus, headFrame as head, parse, request } from "../support/raw_http.mjs";
 import { until } from "../support/until.mjs";
 import { decode, encode } from "../support/wire.mjs";
 

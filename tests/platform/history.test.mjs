@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
-import { History, check, keyOf } from "../support/history/history.mjs";
+import { History, check, envelopeKey } from "../support/history/history.mjs";
 import { Workload } from "../support/history/workload.mjs";
 import { OPERATOR } from "../support/operator.mjs";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
@@ -65,7 +65,7 @@ describe("a history", () => {
     isCommitOrProposal: false,
   });
   const published = (metas, invoked, returned) => ({
-    keys: metas.map(keyOf),
+    keys: metas.map(envelopeKey),
     attempts: [{ invoked, returned, metas }],
   });
 

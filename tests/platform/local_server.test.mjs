@@ -8,16 +8,16 @@ import path from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
-import { isServing, whyNotServing } from "../../apps/cli/dev/health.mjs";
+import { isServing, waitUntilServing } from "../../apps/cli/dev/health.mjs";
 import { backoffMs } from "../../apps/cli/dev/runtime.mjs";
 import { writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
 import { readWranglerFile } from "../../apps/cli/tools/wrangler_file.mjs";
 import { connect } from "../support/clients.mjs";
-import { Deployment, childrenOf, temporaryFolder } from "../support/deployment.mjs";
+import { Deployment, childProcesses, temporaryFolder } from "../support/deployment.mjs";
 import { listen } from "../support/listen.mjs";
 import { Child } from "../support/machine.mjs";
 import { root } from "../support/project.mjs";
-import { finished, ready } from "../support/release.mjs";
+import { waitForExit, waitUntilReady } from "../support/release.mjs";
 import { until } from "../support/until.mjs";
 import { Health } from "../support/wire.mjs";
 
@@ -49,12 +49,13 @@ describe("the local server", () => {
     return server;
   }
   const instanceAt = async (url) => (await connect(url).router.getInstance({})).routerInstanceId;
-  const runtimeOf = (server) => childrenOf(server.process.pid).find(({ command }) => command.includes("workerd")).pid;
+  const runtimeOf = (server) =>
+    childProcesses(server.process.pid).find(({ command }) => command.includes("workerd")).pid;
 
   // Every process of the server shares its standard error, so `kill` resolves only when all of them have ended.
   test("xtask serves native gRPC after one line of output, and SIGTERM leaves nothing behind", async () => {
     const dev = xtaskDev("--fresh", "--port=0");
-    const baseUrl = await ready(dev);
+    const baseUrl = await waitUntilReady(dev);
     const SERVING = 1;
     assert.equal((await createClient(Health, createGrpcTransport({ baseUrl })).check({})).status, SERVING);
     assert.equal(await dev.kill("SIGTERM"), 128 + 15, dev.stderr);
@@ -68,21 +69,21 @@ describe("the local server", () => {
   ]) {
     test(`no process outlives ${name} after SIGKILL, and the next start gets the port and the state`, async () => {
       const first = startWith("--port=0", `--state=${file("state")}`);
-      const url = await ready(first);
+      const url = await waitUntilReady(first);
       const instance = await instanceAt(url);
       const killed = first.kill("SIGKILL");
-      assert.equal(await ready(startWith(`--port=${new URL(url).port}`, `--state=${file("state")}`)), url);
+      assert.equal(await waitUntilReady(startWith(`--port=${new URL(url).port}`, `--state=${file("state")}`)), url);
       await killed;
       assert.equal(await instanceAt(url), instance);
     });
   }
 
   test("xtask fails with advice when the port or the state is in use", async () => {
-    const { port } = new URL(await ready(serve(`--state=${file("state")}`)));
+    const { port } = new URL(await waitUntilReady(serve(`--state=${file("state")}`)));
     const onPort = xtaskDev("--fresh", `--port=${port}`);
     const onState = xtaskDev(`--state=${file("state")}`, "--port=0");
-    assert.match(await finished(onPort, 1), /is in use: .*--port/);
-    assert.match(await finished(onState, 1), /is using the data in .*--fresh/);
+    assert.match(await waitForExit(onPort, 1), /is in use: .*--port/);
+    assert.match(await waitForExit(onState, 1), /is using the data in .*--fresh/);
   });
 
   test("a killed server's record does not lock the state when another process has its id", {
@@ -90,7 +91,7 @@ describe("the local server", () => {
   }, async () => {
     fs.mkdirSync(file("state/processes"), { recursive: true });
     fs.writeFileSync(file(`state/processes/${process.pid}`), "1");
-    await ready(serve(`--state=${file("state")}`));
+    await waitUntilReady(serve(`--state=${file("state")}`));
   });
 
   test("a connection waits while there is no runtime", async (context) => {
@@ -107,7 +108,7 @@ describe("the local server", () => {
     const build = () => fs.cpSync(path.join(root, "target/worker"), file("worker"), { recursive: true });
     build();
     const server = serve(`--worker=${file("worker")}`);
-    const url = await ready(server);
+    const url = await waitUntilReady(server);
     const runtime = runtimeOf(server);
     async function afterBuild(message) {
       reportBuild(server);
@@ -128,7 +129,7 @@ describe("the local server", () => {
   test("a Worker that cannot start ends the server", async () => {
     fs.mkdirSync(file("worker"));
     fs.writeFileSync(file("worker/entry.js"), "not JavaScript");
-    assert.match(await finished(serve(`--worker=${file("worker")}`), 1), /died 3 times during startup/);
+    assert.match(await waitForExit(serve(`--worker=${file("worker")}`), 1), /died 3 times during startup/);
   });
 
   test("the first restart is immediate, and the pause after many deaths is bounded", () => {
@@ -205,5 +206,5 @@ test("a backend that recovers just after its last health check counts as serving
     response.end(Buffer.of(0, 0, 0, 0, 2, 8, hasRecovered ? 1 : 2));
   });
   t.after(() => backend.close());
-  assert.equal(await whyNotServing(await listen(backend), t.signal), undefined);
+  assert.equal(await waitUntilServing(await listen(backend), t.signal), undefined);
 });

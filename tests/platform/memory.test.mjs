@@ -4,14 +4,14 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, before, describe, test } from "node:test";
 import { registerAgent } from "../support/agents.mjs";
-import { ATTACKER, whileRefused } from "../support/attacked.mjs";
+import { ATTACKER, whileRateLimited } from "../support/attack_runner.mjs";
 import * as exceedMemory from "../support/attacks/exceed_memory.mjs";
 import { Code } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
-import { addressOf, inspectHeap, startEmulator } from "../support/emulator.mjs";
+import { emulatorUrl, inspectHeap, startEmulator } from "../support/emulator.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { PUBLISH, QUERY, begin, bodyOf, call, variantOf } from "../support/flood.mjs";
-import { frame, request } from "../support/raw.mjs";
+import { PUBLISH, QUERY, startRequest, encodeBody, call, randomVariant } from "../support/flood.mjs";
+import { frame, request } from "../support/raw_http.mjs";
 import { TRANSPORTS } from "../support/subscriber.mjs";
 import { until } from "../support/until.mjs";
 
@@ -32,12 +32,12 @@ const wasmBytes = async (url) => Number((await request(url, "/fail/shard/memory"
 test("a caller with many large and stalled calls gets its quota, and the largest calls of another are served", async (t) => {
   const { url } = await start(t, { variables: ANY_RATE });
   const group = envelopes.groupId();
-  const large = envelopes.groupMessageOf(1_040_000, group);
-  const publish = bodyOf("PublishRequest", { envelopes: Array.from({ length: 4 }, () => variantOf(large)) });
-  await whileRefused(exceedMemory.attack, url, "memory", async () => {
+  const large = envelopes.groupMessageOfSize(1_040_000, group);
+  const publish = encodeBody("PublishRequest", { envelopes: Array.from({ length: 4 }, () => randomVariant(large)) });
+  await whileRateLimited(exceedMemory.attack, url, "memory", async () => {
     assert.equal(await call({ url }, PUBLISH, publish), "ok");
     assert.equal(
-      await call({ url }, QUERY, bodyOf("QueryRequest", { queries: [{ topic: envelopes.groupTopic(group) }] })),
+      await call({ url }, QUERY, encodeBody("QueryRequest", { queries: [{ topic: envelopes.groupTopic(group) }] })),
       "ok",
     );
   });
@@ -59,12 +59,12 @@ test("the isolate stays under 128 MB while four callers take all the memory they
   };
   const emulator = startEmulator({ variables, testBuild: true, inspectorPort: 0 });
   t.after(() => emulator.dispose());
-  const url = await addressOf(emulator);
+  const url = await emulatorUrl(emulator);
   const heap = await inspectHeap(emulator);
   const attack = (target) =>
     Promise.all([2, 3, 4, 5].map((host) => exceedMemory.attack({ ...target, address: `127.0.0.${host}` })));
   let javascript;
-  await whileRefused(attack, url, "memory", async () => (javascript = await heap.bytes()));
+  await whileRateLimited(attack, url, "memory", async () => (javascript = await heap.bytes()));
   heap.close();
   const wasm = await wasmBytes(url);
   t.diagnostic(`JavaScript: ${javascript} bytes; WebAssembly: ${wasm} bytes`);
@@ -74,8 +74,9 @@ test("the isolate stays under 128 MB while four callers take all the memory they
 describe("requests that stop halfway", () => {
   const KEY = "k".repeat(32);
   const HALF = frame(Buffer.alloc(4 * MB)).subarray(0, 3.9 * MB);
-  const large = envelopes.groupMessageOf(MB);
-  const publishOf = (length) => bodyOf("PublishRequest", { envelopes: Array.from({ length }, () => variantOf(large)) });
+  const large = envelopes.groupMessageOfSize(MB);
+  const publishOf = (length) =>
+    encodeBody("PublishRequest", { envelopes: Array.from({ length }, () => randomVariant(large)) });
   let deployment;
   before(async () => {
     const credentials = { CONCLAVE_AUTH_ENABLED: true, CONCLAVE_AUTH_API_KEY_app: KEY, CONCLAVE_AUTH_AGENTS: true };
@@ -118,7 +119,7 @@ describe("requests that stop halfway", () => {
   }
 
   test("in a body give way to their caller's next uploads, which then finish after each other", async (t) => {
-    const upload = begin({ ...from(1), cut: t.signal }, PUBLISH, 4 * MB);
+    const upload = startRequest({ ...from(1), cut: t.signal }, PUBLISH, 4 * MB);
     const answered = once(upload, "response");
     await new Promise((resolve) => upload.write(HALF, resolve));
     const isEvicted = () => Promise.race([answered, false]);
@@ -175,7 +176,7 @@ test("each RPC has its own limit, and a body far over it is refused before it is
   ]) {
     assert.notEqual(await call({ url }, path, frame(Buffer.alloc(limit))), `status ${Code.OutOfRange}`, path);
     assert.equal(await call({ url }, path, frame(Buffer.alloc(limit + 1))), `status ${Code.OutOfRange}`, path);
-    const unsent = begin({ url }, path, path === PUBLISH ? 50 * MB : MB);
+    const unsent = startRequest({ url }, path, path === PUBLISH ? 50 * MB : MB);
     unsent.flushHeaders();
     const [response] = await once(unsent, "response");
     assert.equal(Number(response.headers["grpc-status"]), Code.OutOfRange, path);

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, before, describe, test } from "node:test";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
 import { KeySetServer, keyPair } from "../support/issuer.mjs";
@@ -52,17 +52,17 @@ describe("the monitoring files", () => {
     });
     const client = connect(deployment.url);
     const options = { headers: { authorization: `Bearer ${API_KEY}` } };
-    await failure(() => client.query.query({}));
-    await failure(() => client.publish.publish({ envelopes: [{}] }, options));
-    const limited = await failure(async () => {
+    await expectFailure(() => client.query.query({}));
+    await expectFailure(() => client.publish.publish({ envelopes: [{}] }, options));
+    const limited = await expectFailure(async () => {
       for (let count = 0; count < 10; count += 1)
         await client.publish.publish({ envelopes: [groupMessage(groupId(), "x")] }, options);
     });
     assert.equal(limited.code, Code.ResourceExhausted);
     const signatures = [{ accountId: `eip155:1:0x${"11".repeat(20)}`, hash: new Uint8Array(32) }];
-    await failure(() => client.identity.verifySmartContractWalletSignatures({ signatures }, options));
+    await expectFailure(() => client.identity.verifySmartContractWalletSignatures({ signatures }, options));
     const leave = new AbortController();
-    await failure(async () => {
+    await expectFailure(async () => {
       for await (const _ of client.subscription.subscribeStatic(
         { topics: [{ topic: groupTopic(groupId()) }] },
         { ...options, signal: leave.signal },

@@ -34,7 +34,7 @@ test("a wrong or misspelt option is an error", () => {
 });
 
 test("a user id with a lone surrogate is refused, and any other id passes unchanged", async () => {
-  const loginAs = (user) => new Mount({ authenticate: () => ({ user }) }).loginOf(new Request(ORIGIN))();
+  const loginAs = (user) => new Mount({ authenticate: () => ({ user }) }).authenticatorFor(new Request(ORIGIN))();
   for (const user of ["dana\ud800", "dana\ud801", "\udc00dana"]) await assert.rejects(loginAs(user), /lone surrogate/);
   for (const user of ["dana\ufffd", "dana\u{10000}"]) assert.equal((await loginAs(user)).user, user);
 });
@@ -45,11 +45,11 @@ test("authenticate sees the address, the cookie and each call's own credential, 
     void seen.push([url, headers.get("cookie"), headers.get("authorization"), body]);
   const url = `${ORIGIN}/conclave/metrics`;
   const request = new Request(url, { method: "POST", headers: { cookie: "a=b" }, body: "call" });
-  const login = new Mount({ authenticate }).loginOf(request);
+  const login = new Mount({ authenticate }).authenticatorFor(request);
   assert.deepEqual([await login("Bearer first"), await login(undefined)], [null, null]);
   assert.deepEqual(seen, [
     [url, "a=b", "Bearer first", null],
     [url, "a=b", null, null],
   ]);
-  assert.equal(new Mount({}).loginOf(request), undefined);
+  assert.equal(new Mount({}).authenticatorFor(request), undefined);
 });

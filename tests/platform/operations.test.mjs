@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { KeySetServer, keyPair, now, sign } from "../support/issuer.mjs";
 import { runOperator } from "../support/operator.mjs";
-import { frame, request } from "../support/raw.mjs";
+import { frame, request } from "../support/raw_http.mjs";
 import { until } from "../support/until.mjs";
 
 const API_KEY = "an-api-key-of-32-bytes-and-more-than-that";
@@ -128,8 +128,8 @@ describe("a deployment that is watched", () => {
   // AUTH-027
   test("a refused credential leaves its reason and nothing of itself", async () => {
     const headers = { ...bearer("a-guess-at-a-key"), "content-type": "application/grpc-web+proto" };
-    const refused = await request(deployment.url, QUERY, { headers, body: frame(Buffer.alloc(0)) });
-    const id = refused.headers["x-request-id"];
+    const rejected = await request(deployment.url, QUERY, { headers, body: frame(Buffer.alloc(0)) });
+    const id = rejected.headers["x-request-id"];
     assert.deepEqual(await lineOf(id, "credential rejected"), {
       message: "credential rejected",
       request_id: id,
@@ -183,11 +183,11 @@ describe("a deployment that is watched", () => {
       .catch(() => {});
     const bad = { payload: { case: "identityUpdate", value: { inboxId: inbox } } };
     assert.equal(
-      (await failure(() => client.publish.publish({ envelopes: [bad] }, { headers }))).code,
+      (await expectFailure(() => client.publish.publish({ envelopes: [bad] }, { headers }))).code,
       Code.InvalidArgument,
     );
     assert.equal(
-      (await failure(() => client.query.query({ queries: [{ topic: { topic: key } }] }, { headers }))).code,
+      (await expectFailure(() => client.query.query({ queries: [{ topic: { topic: key } }] }, { headers }))).code,
       Code.InvalidArgument,
     );
     await request(deployment.url, `/a-private-path.Service/${"a".repeat(8)}?q=a-private-query`, {
@@ -236,8 +236,8 @@ describe("a deployment that is watched", () => {
       bearer(`${OPERATOR_TOKEN}x`),
       { authorization: OPERATOR_TOKEN },
     ]) {
-      const refused = await read(headers);
-      assert.deepEqual([refused.status, refused.body.length], [401, 0]);
+      const rejected = await read(headers);
+      assert.deepEqual([rejected.status, rejected.body.length], [401, 0]);
     }
     assert.equal((await read(bearer(OPERATOR_TOKEN), "DELETE")).status, 405);
 
@@ -277,12 +277,12 @@ describe("a deployment that is watched", () => {
     const headers = bearer(METRICS_TOKEN);
     assert.equal((await request(deployment.url, "/metrics", { method: "GET", headers })).status, 200);
     assert.equal((await request(deployment.url, "/operator/status", { headers })).status, 401);
-    assert.equal((await failure(() => client.operator.getStatus({}, { headers }))).code, Code.Unauthenticated);
+    assert.equal((await expectFailure(() => client.operator.getStatus({}, { headers }))).code, Code.Unauthenticated);
   });
 
   test("only the operator may ask for the status", async () => {
-    const refused = await failure(() => client.operator.getStatus({}, { headers: bearer(API_KEY) }));
-    assert.equal(refused.code, Code.PermissionDenied);
+    const rejected = await expectFailure(() => client.operator.getStatus({}, { headers: bearer(API_KEY) }));
+    assert.equal(rejected.code, Code.PermissionDenied);
     const status = await client.operator.getStatus({}, { headers: bearer(OPERATOR_TOKEN) });
     assert.equal(status.identifier, "a-watched-deployment");
   });
@@ -323,7 +323,7 @@ test("storage that was put back keeps its envelopes under a new router instance"
     const created = await run({}, (client) => publish(client));
     const restored = await run({ CONCLAVE_RESTORED: "2026-12-01" }, async (client) => {
       const expecting = { "conclave-expected-router-instance": created.instance };
-      assert.equal((await failure(() => publish(client, expecting))).code, Code.FailedPrecondition);
+      assert.equal((await expectFailure(() => publish(client, expecting))).code, Code.FailedPrecondition);
       const stream = client.subscription.subscribeStatic({ topics: [{ topic }] });
       for await (const { response } of stream) if (response.case === "messages") break;
       return client.query.query({ queries: [{ topic }] });

@@ -6,7 +6,7 @@ import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { COMMANDS } from "../../apps/cli/operate/commands.mjs";
 import { registerAgent } from "../support/agents.mjs";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
 import { OPERATOR, operate, runOperator } from "../support/operator.mjs";
@@ -110,10 +110,10 @@ describe("the operator's commands", () => {
   test("a suspended caller is refused, also after a restart, until it is resumed", async () => {
     assert.deepEqual(await operate(url, "suspend-caller", "api_key:other"), { changed: true });
     assert.deepEqual(await operate(url, "suspend-caller", "api_key:other"), { changed: false });
-    assert.equal((await failure(() => query(as("other")))).code, Code.PermissionDenied);
+    assert.equal((await expectFailure(() => query(as("other")))).code, Code.PermissionDenied);
     await deployment.killRuntime();
     await until("other callers to be served", () => query(as("app")));
-    assert.equal((await failure(() => query(as("other")))).code, Code.PermissionDenied);
+    assert.equal((await expectFailure(() => query(as("other")))).code, Code.PermissionDenied);
     assert.deepEqual(await operate(url, "suspended"), { names: [], callers: ["api_key:other"] });
     await operate(url, "resume-caller", "api_key:other");
     await query(as("other"));
@@ -124,7 +124,7 @@ describe("the operator's commands", () => {
     const admissionToken = (await runOperator(url, ["admission-token", "agent:admin"])).stdout.trim();
     const { headers } = await registerAgent(url, "admin", { ...as("app"), admissionToken });
     await operate(url, "suspend-name", "agent:admin");
-    assert.equal((await failure(() => query(as("app", headers)))).code, Code.PermissionDenied);
+    assert.equal((await expectFailure(() => query(as("app", headers)))).code, Code.PermissionDenied);
     await operate(url, "resume-name", "admin");
     await query(as("app", headers));
   });

@@ -15,7 +15,7 @@ import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { listen } from "../support/listen.mjs";
 import { OPERATOR, operate, runOperator } from "../support/operator.mjs";
 
-const refusal = (status, code) => [status, { code, message: "no\x1b[2J\u202e", retryable: false }];
+const rejection = (status, code) => [status, { code, message: "no\x1b[2J\u202e", retryable: false }];
 const health = (...codes) => [
   200,
   { name: "desk", problems: codes.map((code) => ({ code, message: "no\x1b[2J\u202e" })) },
@@ -81,8 +81,8 @@ describe("the commands that call the agent", () => {
   test("a passing problem or a refusal is a warning that asks for no successor, and cannot rewrite the terminal", async () => {
     for (const answer of [
       health("network-unavailable"),
-      refusal(400, "invalid-options"),
-      refusal(401, "unauthenticated"),
+      rejection(400, "invalid-options"),
+      rejection(401, "unauthenticated"),
     ]) {
       onRoute = () => answer;
       const { code, stdout } = await run("status");
@@ -92,7 +92,7 @@ describe("the commands that call the agent", () => {
   });
 
   test("an agent that the call does not get through to is unreachable, and is not called broken", async () => {
-    onRoute = () => refusal(401, "unauthenticated");
+    onRoute = () => rejection(401, "unauthenticated");
     const { stdout } = await run("status");
     assert.match(stdout, /^Agent +could not be reached$[^]*^warning: your agent could not be reached: /m);
     assert.doesNotMatch(stdout, /not working/);

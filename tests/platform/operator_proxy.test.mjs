@@ -36,8 +36,8 @@ after(async () => {
 
 test("a restore stops nothing if a proxy would refuse one of its steps", async (t) => {
   const proxy = await startProxy(t, deployment.url);
-  for (const refuse of [limitTo(2_000), ({ url }) => url.endsWith("/restore-finish") && 403]) {
-    proxy.refuse = refuse;
+  for (const reject of [limitTo(2_000), ({ url }) => url.endsWith("/restore-finish") && 403]) {
+    proxy.reject = reject;
     const { stderr } = await runOperator(proxy.url, ["restore", place, "--yes"]);
     assert.deepEqual(await read(), expected);
     assert.match(stderr, /proxy.*HTTP 4\d\d[^]*Nothing was changed/);
@@ -46,13 +46,13 @@ test("a restore stops nothing if a proxy would refuse one of its steps", async (
 
 test("a restore passes a proxy's limit on request bodies, also if the deployment restarts within a page", async (t) => {
   const proxy = await startProxy(t, deployment.url);
-  proxy.refuse = limitTo(NGINX_BYTES_MAX);
+  proxy.reject = limitTo(NGINX_BYTES_MAX);
   await operate(proxy.url, "restore", place);
   assert.deepEqual(await read(), expected);
 
   let hasBegun = false;
   let pieces = 0;
-  proxy.refuse = (request) => {
+  proxy.reject = (request) => {
     hasBegun ||= request.url.endsWith("/restore-begin");
     if (hasBegun && request.url.endsWith("/restore-piece") && ++pieces === 3)
       process.kill(deployment.runtimes()[0].pid, "SIGKILL");
@@ -65,7 +65,7 @@ test("a restore passes a proxy's limit on request bodies, also if the deployment
 test("a proxy's answer is not taken for the deployment's", async (t) => {
   const proxy = await startProxy(t, deployment.url);
   for (const status of [200, 401, 404, 503]) {
-    proxy.refuse = () => status;
+    proxy.reject = () => status;
     const { code, stderr } = await runOperator(proxy.url, ["status"]);
     assert.equal(code, 1);
     assert.match(stderr, new RegExp(`a proxy or another server.*HTTP ${status}`));
@@ -84,7 +84,7 @@ test("--verbose logs each call and retry to standard error, without the token", 
   const proxy = await startProxy(t, deployment.url);
   const quiet = await runOperator(proxy.url, ["topics"]);
   let calls = 0;
-  proxy.refuse = () => ++calls === 2 && 502;
+  proxy.reject = () => ++calls === 2 && 502;
   const { stdout, stderr } = await runOperator(proxy.url, ["topics", "--verbose"]);
   assert.equal(stdout, quiet.stdout);
   assert.doesNotMatch(quiet.stderr, /debug/);

@@ -7,7 +7,7 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { Code } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
-import { grpcStatus, request } from "../support/raw.mjs";
+import { grpcStatus, request } from "../support/raw_http.mjs";
 
 const OK = 0;
 const QUERY = "/xmtp.backend.v1.QueryService/Query";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { claimJurisdiction, enterJurisdiction, isInJurisdiction, placed } from "../../edge/js/placement.js";
+import { claimJurisdiction, recordJurisdiction, isInJurisdiction, withPlacement } from "../../edge/js/placement.js";
 import { connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { groupId, groupMessage } from "../support/envelopes.mjs";
@@ -19,7 +19,7 @@ function objectName() {
   return async (wanted) => {
     const storage = storageIn(wanted);
     if (!isInJurisdiction(storage, wanted))
-      await enterJurisdiction(storage, wanted, async () => claimJurisdiction(storageIn(""), wanted));
+      await recordJurisdiction(storage, wanted, async () => claimJurisdiction(storageIn(""), wanted));
     storage.tables.push("envelope");
   };
 }
@@ -29,8 +29,8 @@ test("a stub has the location hint and the jurisdiction", () => {
     jurisdiction: namespace,
     getByName: (name, { locationHint }) => [name, locationHint, area],
   });
-  assert.deepEqual(placed(namespace(), "weur", "eu").getByName("registry"), ["registry", "weur", "eu"]);
-  assert.deepEqual(placed(namespace(), "oc", undefined).getByName("shard-0"), ["shard-0", "oc", undefined]);
+  assert.deepEqual(withPlacement(namespace(), "weur", "eu").getByName("registry"), ["registry", "weur", "eu"]);
+  assert.deepEqual(withPlacement(namespace(), "oc", undefined).getByName("shard-0"), ["shard-0", "oc", undefined]);
 });
 
 test("setting, changing or removing the jurisdiction is refused until it is undone", async () => {

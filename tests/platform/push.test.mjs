@@ -12,13 +12,13 @@ import { importJWK, jwtVerify } from "jose";
 import { findWorkerd } from "../../apps/cli/shared/programs.mjs";
 import { writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
 import { readWranglerFile } from "../../apps/cli/tools/wrangler_file.mjs";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { AS_OPERATOR, OPERATOR } from "../support/operator.mjs";
 import { root } from "../support/project.mjs";
 import { NOTIFICATION, PushReceiver, newOwner, pushedMessage, subscribeTo, toWebhook } from "../support/push.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const EPOCH_MS = 30 * 24 * 60 * 60 * 1_000;
 
@@ -48,7 +48,7 @@ describe("push", () => {
 
   const requests = (target, count) => until(`${count} requests`, () => target.received.length >= count);
   const isGone = async (owner) =>
-    (await failure(() => client.notification.updateSubscriptions(owner))).code === Code.NotFound;
+    (await expectFailure(() => client.notification.updateSubscriptions(owner))).code === Code.NotFound;
 
   // PUSH-230, PUSH-235, PUSH-259
   test("a webhook passes the check of Standard Webhooks, and its own messages do not wake it", async () => {
@@ -91,7 +91,7 @@ describe("push", () => {
     const { owner, group } = await subscribe(webhook);
     await say(group);
     await requests(webhook, 3);
-    await until("the recipient to be deleted", () => isGone(owner), SOON_MS, 200);
+    await until("the recipient to be deleted", () => isGone(owner), DEFAULT_DEADLINE_MS, 200);
   });
 
   // PUSH-256
@@ -110,9 +110,9 @@ describe("push", () => {
   // PUSH-254, PUSH-256
   test("no other local server can be registered, and the log names no URL", async () => {
     const target = { url: `${deployment.url}/secret-path`, signingKey: randomBytes(32) };
-    const refusal = await failure(() => client.notification.register({ ...newOwner(), ...toWebhook(target) }));
-    assert.equal(refusal.code, Code.InvalidArgument);
-    assert.doesNotMatch(deployment.log + refusal.message, new RegExp(`secret-path|${receiver.origin}/`));
+    const rejection = await expectFailure(() => client.notification.register({ ...newOwner(), ...toWebhook(target) }));
+    assert.equal(rejection.code, Code.InvalidArgument);
+    assert.doesNotMatch(deployment.log + rejection.message, new RegExp(`secret-path|${receiver.origin}/`));
   });
 
   test("the metrics count recipients, subscriptions and deliveries", async () => {
@@ -146,7 +146,7 @@ test("under our configuration of workerd, a push reaches no local address unless
     export default {
       async test(_, env) {
         for (const [url, isLocal] of ${JSON.stringify(posts)})
-          await postPush(env, url, [], new Uint8Array(1), isLocal, ${SOON_MS}).catch(() => {});
+          await postPush(env, url, [], new Uint8Array(1), isLocal, ${DEFAULT_DEADLINE_MS}).catch(() => {});
       },
     };`,
   );

@@ -4,15 +4,15 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { exportSPKI } from "jose";
 import { registerAgent } from "../support/agents.mjs";
-import { whileRefused } from "../support/attacked.mjs";
+import { whileRateLimited } from "../support/attack_runner.mjs";
 import * as forgedProofs from "../support/attacks/forged_proofs.mjs";
 import * as ignoreDelay from "../support/attacks/ignore_delay.mjs";
 import { Code, connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
-import { addressOf, startEmulator } from "../support/emulator.mjs";
-import { groupId, groupMessage, groupMessageOf, groupTopic, welcome } from "../support/envelopes.mjs";
+import { emulatorUrl, startEmulator } from "../support/emulator.mjs";
+import { groupId, groupMessage, groupMessageOfSize, groupTopic, welcome } from "../support/envelopes.mjs";
 import { keyPair, now, sign } from "../support/issuer.mjs";
-import { grpcStatus, request, statusDetails } from "../support/raw.mjs";
+import { grpcStatus, request, statusDetails } from "../support/raw_http.mjs";
 import { until } from "../support/until.mjs";
 
 const OPERATOR = "o".repeat(32);
@@ -125,7 +125,7 @@ describe("rate limits by address and agent", () => {
         client.publish.publish({ envelopes }, caller);
     const group = groupId();
     const cases = [
-      ["transfer", 2, publish(groupMessageOf(40_000, group))],
+      ["transfer", 2, publish(groupMessageOfSize(40_000, group))],
       ["transfer", 3, (caller) => client.query.query({ queries: [{ topic: groupTopic(group) }] }, caller)],
       ["transfer", 2, (caller) => client.query.queryNewest({ topics: Array(50).fill(groupTopic(groupId())) }, caller)],
       ["publish", 2, publish(message, message, message)],
@@ -176,7 +176,7 @@ test("Cloudflare's rate limiting binding is used if the deployment has one", asy
   const bindings = { ConclaveRateLimiter: { type: "rate-limit", namespace: "1", simple: { limit: 2, period: 60 } } };
   const emulator = startEmulator({ variables: { CONCLAVE_IDENTIFIER: "bound" }, bindings });
   t.after(() => emulator.dispose());
-  const { query } = connect(await addressOf(emulator));
+  const { query } = connect(await emulatorUrl(emulator));
   const count = await passes("location", () => query.query({}));
   // The binding's window may end during the test.
   assert.ok(count >= 2 && count <= 4, String(count));
@@ -193,7 +193,7 @@ for (const [category, { title, attack }] of Object.entries({ publish: ignoreDela
   test(`with default settings, a caller that tries to ${title} is refused and an agent beside it is served`, async (t) => {
     const deployment = await Deployment.start({ shards: 1 });
     t.after(() => deployment.stop());
-    await whileRefused(attack, deployment.url, category, async () => {
+    await whileRateLimited(attack, deployment.url, category, async () => {
       const agent = await registerAgent(deployment.url, "honest");
       const envelopes = Array(1_000).fill(groupMessage(groupId(), "served"));
       for (let round = 0; round < 3; round += 1) await connect(deployment.url).publish.publish({ envelopes }, agent);

@@ -7,16 +7,16 @@ import { describe, test } from "node:test";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { connect } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
-import { addressOf, startEmulator } from "../support/emulator.mjs";
+import { emulatorUrl, startEmulator } from "../support/emulator.mjs";
 import { groupId, groupMessage, groupTopic, textOf } from "../support/envelopes.mjs";
 import { History, check } from "../support/history/history.mjs";
 import { Workload } from "../support/history/workload.mjs";
 import { HANDLE, account, claim, create, identityTopic, identityUpdate, inboxId } from "../support/identities.mjs";
 import { AS_OPERATOR, OPERATOR, operate, postCommand, runOperator, shardReport } from "../support/operator.mjs";
-import { programsOf } from "../support/programs.mjs";
+import { programOpener } from "../support/programs.mjs";
 import { PushReceiver, pushedMessage, subscribeTo } from "../support/push.mjs";
 import { chooseSeed } from "../support/random.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 /** Does one part of a reshard, as a command that then dies. */
 const reshardOnce = (url, shards) => postCommand(url, "reshard", { shards, acceptPause: true });
@@ -109,7 +109,11 @@ async function converse(openAgent) {
     texts.push(text);
     await author.endpoint.send(author.other, text).catch(({ code }) => assert.equal(code, "delivery-pending"));
     for (const { endpoint, other } of sides) {
-      await until(`the post "${text}"`, async () => (await postsOf(endpoint, other)).includes(text), 2 * SOON_MS);
+      await until(
+        `the post "${text}"`,
+        async () => (await postsOf(endpoint, other)).includes(text),
+        2 * DEFAULT_DEADLINE_MS,
+      );
       assert.deepEqual(await postsOf(endpoint, other), texts);
     }
   };
@@ -117,7 +121,7 @@ async function converse(openAgent) {
 
 describe("a reshard", () => {
   const suite = {};
-  const openAgent = programsOf(suite);
+  const openAgent = programOpener(suite);
 
   // API-201, API-202, API-203, API-220, API-222, API-254, API-289, API-296, PUSH-257
   test("from 1 to 4 to 16 shards, killed while it copies, catches up and prunes, loses nothing, and conversations go on", async (context) => {
@@ -191,7 +195,7 @@ describe("a reshard", () => {
       return { ended, kill: () => killer.abort() };
     };
     const isOver = async () => (await postCommand(url, "status")).objects.every(({ state }) => state === "serving");
-    const untilOver = () => until("the end of the reshard", isOver, 2 * SOON_MS, 1_000);
+    const untilOver = () => until("the end of the reshard", isOver, 2 * DEFAULT_DEADLINE_MS, 1_000);
 
     // In the copy, the command dies. The next one outlives the runtime.
     (await runUntil(2, { shard: "shard-1", step: "Receive" })).kill();
@@ -230,7 +234,7 @@ describe("a reshard", () => {
     const bindings = { ConclaveArchive: { type: "r2", name: "archive" } };
     const emulator = startEmulator({ variables, state: state.path, bindings });
     context.after(() => emulator.dispose().then(state.remove));
-    const url = await addressOf(emulator);
+    const url = await emulatorUrl(emulator);
     const assertFilled = await fill(url, 50_000);
     await until("the bodies to move", async () => (await shardReport(url)).archive.bytes > 600_000);
     await operate(url, "reshard", "4");

@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Refusal } from "../../apps/cli/operate/deployment.mjs";
+import { Rejection } from "../../apps/cli/operate/deployment.mjs";
 import { reshard } from "../../apps/cli/operate/reshard.mjs";
-import { status } from "../../apps/cli/operate/storage.mjs";
+import { reportStatus } from "../../apps/cli/operate/storage.mjs";
 import { TemporaryFailure } from "../../apps/cli/shared/failure.mjs";
 
 /**
@@ -154,8 +154,8 @@ test("an outage of an hour ends the command", async (context) => {
 });
 
 test("a refusal keeps the copy, and says so", async (context) => {
-  const refused = runScript(context, [copied(0), new Refusal("changes come too fast")]);
-  await assert.rejects(refused, /too fast\nPublishes are being served. The deployment keeps the copy for an hour/);
+  const rejected = runScript(context, [copied(0), new Rejection("changes come too fast")]);
+  await assert.rejects(rejected, /too fast\nPublishes are being served. The deployment keeps the copy for an hour/);
 });
 
 test("each request says whether a long pause is accepted, and a repeat names its reshard", async () => {
@@ -218,7 +218,7 @@ test("after an abort that broke off, status says so, and a new reshard asks firs
   const found = { shards: 1, shardCapacityBytes: 1 << 20, error: null, objects, settings: [] };
   const deployment = { call: async (command) => (command === "status" ? found : assert.fail(command)) };
   assert.match(
-    (await status({ deployment })).json.warnings.join(),
+    (await reportStatus({ deployment })).json.warnings.join(),
     /^a reshard is still being aborted.* will keep retrying$/,
   );
   const confirm = () => Promise.reject(new Error("not confirmed"));
@@ -233,13 +233,13 @@ test("status tells the copy, the pause and the clean-up apart", async () => {
   ]) {
     const objects = [{ name: "shard-0", state, bytes: 1_000, error: null, reshardTo: 2 }];
     const found = { shards, shardCapacityBytes: 1 << 20, error: null, objects, settings: [] };
-    assert.match((await status({ deployment: { call: async () => found } })).json.warnings.join(), warning);
+    assert.match((await reportStatus({ deployment: { call: async () => found } })).json.warnings.join(), warning);
   }
 });
 
 test("status says that a full shard refuses envelopes", async () => {
   const objects = [{ name: "shard-0", state: "serving", bytes: 1 << 20, error: null }];
   const found = { shards: 1, shardCapacityBytes: 1 << 20, error: null, objects, settings: [] };
-  const { json } = await status({ deployment: { call: async () => found } });
+  const { json } = await reportStatus({ deployment: { call: async () => found } });
   assert.deepEqual(json.warnings, ["shard-0 has used all of its 1.0 MiB and is rejecting new envelopes"]);
 });

@@ -6,9 +6,9 @@ import { after, before, describe, test } from "node:test";
 import { connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { PUBLISH, begin, bodyOf, call, variantOf } from "../support/flood.mjs";
-import { grpcStatus, request } from "../support/raw.mjs";
-import { DeafSocket, TRANSPORTS } from "../support/subscriber.mjs";
+import { PUBLISH, startRequest, encodeBody, call, randomVariant } from "../support/flood.mjs";
+import { grpcStatus, request } from "../support/raw_http.mjs";
+import { NonReadingSocket, TRANSPORTS } from "../support/subscriber.mjs";
 import { until } from "../support/until.mjs";
 
 const RESOURCE_EXHAUSTED = 8;
@@ -46,7 +46,7 @@ describe("readers", () => {
     const adds = [{ topic: envelopes.groupTopic(group) }];
     const fast = await Promise.all([body.open(deployment.url), socket.open(deployment.url)]);
     const slow = await body.open(deployment.url);
-    const deaf = await DeafSocket.open(deployment.url);
+    const deaf = await NonReadingSocket.open(deployment.url);
     for (const stream of fast) stream.update(1, adds);
     deaf.send({ case: "update", value: { id: 1n, adds, removes: [] } });
     slow.update(1, adds);
@@ -86,15 +86,15 @@ describe("readers", () => {
   test("that stop give up their memory before a call from their address is refused", async (t) => {
     const { url } = deployment;
     const group = envelopes.groupId();
-    const subscribe = bodyOf("SubscribeStaticRequest", { topics: [{ topic: envelopes.groupTopic(group) }] });
-    const open = () => once(begin({ url }, SUBSCRIBE_STATIC, subscribe.length).end(subscribe), "response");
+    const subscribe = encodeBody("SubscribeStaticRequest", { topics: [{ topic: envelopes.groupTopic(group) }] });
+    const open = () => once(startRequest({ url }, SUBSCRIBE_STATIC, subscribe.length).end(subscribe), "response");
     const responses = (await Promise.all([open(), open(), open()])).flat();
-    const large = envelopes.groupMessageOf(BIG_BYTES, group);
+    const large = envelopes.groupMessageOfSize(BIG_BYTES, group);
     const publishMany = (length, to) =>
       call(
         { url },
         PUBLISH,
-        bodyOf("PublishRequest", { envelopes: Array.from({ length }, () => variantOf(large, to)) }),
+        encodeBody("PublishRequest", { envelopes: Array.from({ length }, () => randomVariant(large, to)) }),
       );
     // The streams grow in small steps. So, whatever the network buffers, they come to hold the room of a large call.
     const elsewhere = envelopes.groupId();

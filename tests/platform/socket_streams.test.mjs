@@ -32,7 +32,7 @@ class FailingSource {
     return length && new Uint8Array(length);
   }
 
-  isSpent() {
+  isDrained() {
     this.#looks += 1;
     return this.#looks > 3;
   }

@@ -5,7 +5,7 @@ import { after, before, describe, test } from "node:test";
 import { Code, connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { frame, grpcStatus, parse, request } from "../support/raw.mjs";
+import { frame, grpcStatus, parse, request } from "../support/raw_http.mjs";
 import { TRANSPORTS } from "../support/subscriber.mjs";
 import { until } from "../support/until.mjs";
 import { decode, encode } from "../support/wire.mjs";
@@ -23,7 +23,7 @@ describe("streams of the Worker alone", () => {
     const stream = await duplex.open(deployment.url, { headers: { "conclave-ends-at-trailers": "1" } });
     const group = envelopes.groupId();
     // More than the client's receive buffer takes, so the status waits in the server's send buffer.
-    await connect(deployment.url).publish.publish({ envelopes: [envelopes.groupMessageOf(600_000, group)] });
+    await connect(deployment.url).publish.publish({ envelopes: [envelopes.groupMessageOfSize(600_000, group)] });
     stream.response.pause();
     stream.update(1, [{ topic: envelopes.groupTopic(group) }]);
     await until("the envelope to begin", () => stream.response.readableLength > 1_000);

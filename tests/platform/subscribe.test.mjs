@@ -5,7 +5,7 @@ import { after, before, describe, test } from "node:test";
 import { connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { frame, request } from "../support/raw.mjs";
+import { frame, request } from "../support/raw_http.mjs";
 import { TRANSPORTS } from "../support/subscriber.mjs";
 import { until } from "../support/until.mjs";
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { frame, grpcStatus, parse, request, statusDetails } from "../support/raw.mjs";
+import { frame, grpcStatus, parse, request, statusDetails } from "../support/raw_http.mjs";
 import { decode, encode } from "../support/wire.mjs";
 
 const PUBLISH = "/xmtp.backend.v1.PublishService/Publish";
@@ -95,7 +95,7 @@ describe("the transport", () => {
     const templates = new Map();
     /** Returns a distinct envelope of the given length. */
     const next = (bytes) => {
-      if (!templates.has(bytes)) templates.set(bytes, envelopes.groupMessageOf(bytes, group).payload.value.data);
+      if (!templates.has(bytes)) templates.set(bytes, envelopes.groupMessageOfSize(bytes, group).payload.value.data);
       const data = templates.get(bytes).slice();
       data[data.length - 1] = count += 1;
       return { payload: { case: "groupMessage", value: { data } } };

@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
-import { ATTACKER, whileRefused } from "../support/attacked.mjs";
+import { ATTACKER, whileRateLimited } from "../support/attack_runner.mjs";
 import * as halfSentMessages from "../support/attacks/half_sent_messages.mjs";
 import * as manyNetworks from "../support/attacks/many_networks.mjs";
 import * as multiplyDelivery from "../support/attacks/multiply_delivery.mjs";
 import { Deployment } from "../support/deployment.mjs";
-import { frame } from "../support/raw.mjs";
+import { frame } from "../support/raw_http.mjs";
 import { TRANSPORTS } from "../support/subscriber.mjs";
 import { until } from "../support/until.mjs";
 
@@ -55,7 +55,7 @@ test("unfinished WebSocket messages stay out of the runtime, and long ones close
 
 test("an address pays for each delivery to its WebSockets", { skip }, async (t) => {
   const { url, victim } = await start(t, multiplyDelivery, { CONCLAVE_RATE_TRANSFER: "2000/86400" });
-  const { delivered } = await whileRefused(multiplyDelivery.attack, url, "ended", async (counts) => {
+  const { delivered } = await whileRateLimited(multiplyDelivery.attack, url, "ended", async (counts) => {
     await victim.act();
     // The end of one stream may overtake the deliveries to the others.
     await until("the deliveries that were paid for", () => counts.delivered > MIB);
@@ -66,6 +66,6 @@ test("an address pays for each delivery to its WebSockets", { skip }, async (t) 
 
 test("ten networks of one IPv6 site get the rates of two", { skip }, async (t) => {
   const { url, victim } = await start(t, manyNetworks, { CONCLAVE_RATE_PUBLISH: "3000/86400" });
-  const { admitted } = await whileRefused(manyNetworks.attack, url, "publish", victim.act);
+  const { admitted } = await whileRateLimited(manyNetworks.attack, url, "publish", victim.act);
   assert.equal(admitted, 6);
 });

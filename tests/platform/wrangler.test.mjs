@@ -13,7 +13,7 @@ import * as envelopes from "../support/envelopes.mjs";
 import { Child } from "../support/machine.mjs";
 import { root, tool } from "../support/project.mjs";
 import { assertServesSite } from "../support/site.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const wrangler = tool("wrangler");
 const environment = {
@@ -24,7 +24,7 @@ const environment = {
 };
 
 // Nothing is rebuilt, but both commands still start Node, bundle, and run cargo's up-to-date check.
-const TOOL_MS = 6 * SOON_MS;
+const TOOL_MS = 6 * DEFAULT_DEADLINE_MS;
 
 describe("wrangler", () => {
   test("`wrangler dev` serves a publish, the query after it, and the site", async () => {

@@ -6,10 +6,10 @@ import fs from "node:fs";
 import { after, before, describe, test } from "node:test";
 import { assertAccessibleInBothThemes } from "../support/accessibility.mjs";
 import { launch } from "../support/browser.mjs";
-import { exportTo, press, send, showsCertified } from "../support/chat_page.mjs";
+import { exportTo, press, send, waitForCertified } from "../support/chat_page.mjs";
 import { Relay } from "../support/relay.mjs";
-import { UserMachine, finished, pressCtrlC, serving } from "../support/release.mjs";
-import { sampleWith } from "../support/samples.mjs";
+import { UserMachine, waitForExit, pressCtrlC, waitUntilServing } from "../support/release.mjs";
+import { findSample } from "../support/samples.mjs";
 import { ScriptedModel } from "../support/scripted_model.mjs";
 import { StarterApp } from "../support/starter_app.mjs";
 import { withRefund } from "../support/template_worker.mjs";
@@ -39,7 +39,7 @@ describe("the assistant template", () => {
   /** Starts the app, and opens the conversation with the assistant. A new port means a new device. */
   async function start() {
     server = user.shell("node_modules/.bin/wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0");
-    link = Object.assign(await Relay.start(await serving(server)), { tripMs: 50 });
+    link = Object.assign(await Relay.start(await waitUntilServing(server)), { tripMs: 50 });
     app = new StarterApp(browser, link.url);
     dana = await app.signIn(await app.newDevice());
     await press(dana, "Chat with the assistant");
@@ -64,8 +64,8 @@ describe("the assistant template", () => {
     // The guide's shop, on a free port that it prints.
     const listening =
       '.listen(0, "127.0.0.1", function () { console.log(`Ready on http://127.0.0.1:${this.address().port}`); })';
-    user.write("shop.mjs", sampleWith("docs/ask.md", "createServer").replace(/\.listen\(.*\)/, listening));
-    const shop = await serving(user.shell("node shop.mjs"));
+    user.write("shop.mjs", findSample("docs/ask.md", "createServer").replace(/\.listen\(.*\)/, listening));
+    const shop = await waitUntilServing(user.shell("node shop.mjs"));
     user.write("worker/actions.ts", withRefund(user.read("worker/actions.ts"), shop));
     browser = await launch();
     await start();
@@ -87,7 +87,7 @@ describe("the assistant template", () => {
   test("without a model, the page says how to set one up, and the assistant says why it cannot answer", async () => {
     await dana.getByText("MODEL_URL=http://127.0.0.1:11434/v1").waitFor();
     await send(dana, "Hello");
-    await showsCertified(dana, "no language model is configured");
+    await waitForCertified(dana, "no language model is configured");
     await assertAccessibleInBothThemes(dana);
   });
 
@@ -109,14 +109,14 @@ describe("the assistant template", () => {
     assert.equal(await dana.locator(".setup").count(), 0);
     await assertAccessibleInBothThemes(dana);
     await press(dana, "Stop");
-    await showsCertified(dana, "[Stopped]");
+    await waitForCertified(dana, "[Stopped]");
     assert.equal(await draft.count(), 0);
   });
 
   test("only the assistant's Markdown is formatted, it loads and hides nothing, and its source is available", async () => {
     await send(dana, "Show **Markdown**");
     (await model.next("Markdown")).end(MARKDOWN);
-    await showsCertified(dana, "let x = 1;");
+    await waitForCertified(dana, "let x = 1;");
     const post = dana.locator(".conclave-post").last();
     assert.deepEqual(await dana.locator(".conclave-post .markdown strong").allInnerTexts(), ["bold"]);
     assert.equal(await post.locator("pre").innerText(), "let x = 1;\n");
@@ -148,14 +148,14 @@ describe("the assistant template", () => {
     await old.getByText("Replaced by a newer question").waitFor();
     assert.equal(await old.getByRole("button").count(), 0);
     await latest.getByRole("button", { name: "Yes" }).click();
-    await showsCertified(dana, "Done: Order a salad");
+    await waitForCertified(dana, "Done: Order a salad");
   });
 
   test("the guide's refund ends in a receipt that a new device saves and an outsider checks on a phone", async () => {
     await send(dana, "My money back, please");
     (await model.next("money back")).callTool("propose_refund", { purchase: "A-1001", euros: 20 }).end();
     await dana.locator(".proposal button:enabled", { hasText: "Yes" }).click();
-    await showsCertified(dana, "Done: Refund €20.00");
+    await waitForCertified(dana, "Done: Refund €20.00");
     assert.equal(await dana.locator(".outcome").last().getByRole("link", { name: "Save receipt" }).count(), 1);
     await assertAccessibleInBothThemes(dana);
 
@@ -179,12 +179,12 @@ describe("the assistant template", () => {
 
   test("New chat empties the prompt, and the export of it all is green", async () => {
     await press(dana, "New chat");
-    await showsCertified(dana, "This is a new chat");
+    await waitForCertified(dana, "This is a new chat");
     await send(dana, "Who am I?");
     const call = await model.next("Who am I?");
     assert.deepEqual(call.prompt, ["user: Who am I?"]);
     call.end("No idea");
-    await showsCertified(dana, "No idea");
+    await waitForCertified(dana, "No idea");
     const file = user.file("history.jsonl");
     await exportTo(dana, file);
     const report = await app.check(await app.newDevice(), [file]);
@@ -204,6 +204,6 @@ describe("the assistant template", () => {
     await stop();
     // The checkout lacks Cloudflare's plugin, which this file imports. quick_start.test.mjs checks the same file.
     fs.rmSync(user.file("vite.config.ts"));
-    assert.match(await finished(user.shell("npm test")), /pass 1$/m);
+    assert.match(await waitForExit(user.shell("npm test")), /pass 1$/m);
   });
 });

@@ -8,7 +8,7 @@ import { isServing } from "../../apps/cli/dev/health.mjs";
 import { GATEWAY_PACKAGE } from "../../apps/cli/shared/programs.mjs";
 import { connect } from "../support/clients.mjs";
 import { OLDEST_NODE } from "../support/project.mjs";
-import { UserMachine, finished, ready } from "../support/release.mjs";
+import { UserMachine, waitForExit, waitUntilReady } from "../support/release.mjs";
 
 const NAMED = "--var=CONCLAVE_IDENTIFIER=chat.example.org";
 
@@ -39,7 +39,7 @@ describe("conclave bundle", () => {
       ...variables,
       "--secret=CONCLAVE_OPERATOR_TOKEN",
     ];
-    await finished(user.unpack(GATEWAY_PACKAGE).start(words, [OLDEST_NODE]));
+    await waitForExit(user.unpack(GATEWAY_PACKAGE).start(words, [OLDEST_NODE]));
     assert.ok(!user.read("self-hosted/config.capnp").includes(token));
     assert.deepEqual(fs.readdirSync(user.file("self-hosted/site/app")), ["index.html"]);
     for (const name of ["worker", "hyper", "workerd"])
@@ -53,11 +53,13 @@ describe("conclave bundle", () => {
     fs.rmSync(user.file("node_modules"), { recursive: true });
 
     const [startGateway, startWorkerd, prepare] = units.match(/(?<=^ExecStart(Pre)?=).*/gm);
-    await finished(user.shell(prepare));
+    await waitForExit(user.shell(prepare));
     // Without systemd, workerd opens its own port.
     const workerd = user.shell(startWorkerd.replace("-S http=3", "--socket-addr=http=127.0.0.1:0 --control-fd=3 3>&1"));
     const { port } = JSON.parse(await workerd.line(/"port"/));
-    const origin = await ready(user.shell(`${startGateway} --listen 127.0.0.1:0 --upstream http://127.0.0.1:${port}`));
+    const origin = await waitUntilReady(
+      user.shell(`${startGateway} --listen 127.0.0.1:0 --upstream http://127.0.0.1:${port}`),
+    );
     assert.ok(await isServing(origin), workerd.stderr);
     assert.equal((await connect(origin).configuration.getConfiguration({})).identifier, identifier);
     assert.equal((await fetch(`${origin}/metrics`, { headers: { authorization: `Bearer ${token}` } })).status, 200);
@@ -101,7 +103,7 @@ describe("conclave bundle", () => {
       process.execPath,
       "--import=data:text/javascript,Object.defineProperty(process,'platform',{value:'darwin'})",
     ];
-    assert.match(await finished(user.start(["bundle", NAMED], onMac), 1), /build it on Linux/);
+    assert.match(await waitForExit(user.start(["bundle", NAMED], onMac), 1), /build it on Linux/);
     user.unpack(GATEWAY_PACKAGE);
     assert.match(await user.run(2, "bundle"), /--var CONCLAVE_IDENTIFIER=/);
     assert.match(await user.run(2, "bundle", NAMED, "--state=data"), /absolute path/);

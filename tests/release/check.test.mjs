@@ -9,7 +9,7 @@ import { pipeline } from "node:stream";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { listen } from "../support/listen.mjs";
-import { UserMachine, finished, pressCtrlC } from "../support/release.mjs";
+import { UserMachine, waitForExit, pressCtrlC } from "../support/release.mjs";
 
 const USER = "dana@example.org";
 const COOKIE = { CONCLAVE_COOKIE: `stand-in-user=${USER}` };
@@ -62,7 +62,7 @@ function start(variables, ...words) {
 /** Runs the check. `verdicts` has each step's fault, or else its outcome. */
 async function check(code, variables, ...words) {
   const child = start(variables, "--json", ...words);
-  const output = await finished(child, code);
+  const output = await waitForExit(child, code);
   for (const secret of [USER, ...Object.values(variables)]) assert.ok(!output.includes(secret), output);
   const report = JSON.parse(child.lines.join("\n"));
   const verdicts = Object.fromEntries(report.results.map(({ step, outcome, fault }) => [step, fault ?? outcome]));
@@ -165,7 +165,7 @@ describe("conclave check, on the plain backend", () => {
     const secrets = { CONCLAVE_AUTH_API_KEY_app: API_KEY, CONCLAVE_OPERATOR_TOKEN: OPERATOR_TOKEN };
     user.write(".conclave/secrets/plain.json", JSON.stringify({ origins: [backend.origin], secrets }));
     t.after(() => fs.rmSync(user.file(".conclave/secrets"), { recursive: true }));
-    const output = await finished(start({}, backend.url));
+    const output = await waitForExit(start({}, backend.url));
     assert.match(output, /^post +ok +first \d+ ms[^]*^webhook +skipped +needs --agent[^]*^6 ok, 0 failed, 2 skipped/m);
     assert.match(output, /backend \d+\.\d+\.\d+[^]*the name check-\w+, which stays registered/);
   });
@@ -215,6 +215,6 @@ describe("conclave check, on the plain backend", () => {
   });
 
   test("sends a login to no address without TLS", async () => {
-    assert.match(await finished(start(KEY, "http://app.example"), 2), /must start with https/);
+    assert.match(await waitForExit(start(KEY, "http://app.example"), 2), /must start with https/);
   });
 });

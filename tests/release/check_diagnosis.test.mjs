@@ -7,9 +7,9 @@ import { diagnose } from "../../apps/cli/check/diagnosis.mjs";
 
 const http = (status, text = "", headers = {}) => ({ status, text, headers });
 const grpc = (status, text) => http(200, text, { "grpc-status": String(status) });
-const failed = (step, code, answers = [], more = {}) =>
-  diagnose({ step, answers, error: { code, text: "it failed" }, hasLogin: false, ...more });
-const passed = (answers) => diagnose({ step: "publish", answers, hasLogin: false });
+const failed = (step, code, responses = [], more = {}) =>
+  diagnose({ step, responses, error: { code, text: "it failed" }, hasLogin: false, ...more });
+const passed = (responses) => diagnose({ step: "publish", responses, hasLogin: false });
 
 test("one answer proves a known fault, in any step, and even if a retry got past it", () => {
   for (const [fault, answer] of [

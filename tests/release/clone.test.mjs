@@ -6,7 +6,7 @@ import path from "node:path";
 import { after, describe, test } from "node:test";
 import { GATEWAY_PROGRAM } from "../../apps/cli/shared/package.mjs";
 import { root } from "../support/project.mjs";
-import { RELEASE, UserMachine, finished, pressCtrlC, ready } from "../support/release.mjs";
+import { RELEASE, UserMachine, waitForExit, pressCtrlC, waitUntilReady } from "../support/release.mjs";
 
 describe("the command in a clone", () => {
   const user = new UserMachine();
@@ -25,7 +25,7 @@ describe("the command in a clone", () => {
   for (const name of ["apps/gateway", "edge", "web-client", "LICENSE", "wrangler.toml"]) link(name);
 
   const start = (...words) => user.spawn([process.execPath, "apps/cli/conclave.mjs", ...words]);
-  const run = (code, ...words) => finished(start(...words), code);
+  const run = (code, ...words) => waitForExit(start(...words), code);
 
   async function assertAsksFor(build, subcommands) {
     for (const name of subcommands)
@@ -44,7 +44,7 @@ describe("the command in a clone", () => {
     fs.cpSync(path.join(root, "target/site"), user.file("target/site"), { recursive: true });
 
     const server = start("dev", "--fresh");
-    const url = await ready(server);
+    const url = await waitUntilReady(server);
     assert.match(await run(0, "operate", "status", "--url", url), /^Health check +passes/m);
     await pressCtrlC(server);
 

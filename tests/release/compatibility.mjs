@@ -12,14 +12,14 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { Member } from "../support/machine.mjs";
-import { RELEASE, UserMachine, archiveIn, ready } from "../support/release.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { RELEASE, UserMachine, findArchive, waitUntilReady } from "../support/release.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const PACKAGES = ["conclave", "@conclave/client"];
 const FILE_TEXT = "40 oak chairs for 4,800 euros";
 
 /** `send` waits indefinitely for a member that cannot read the post. */
-const DEADLINE = { timeout: 2 * SOON_MS };
+const DEADLINE = { timeout: 2 * DEFAULT_DEADLINE_MS };
 
 if (process.argv[2] === undefined) {
   console.error("usage: node tests/release/compatibility.mjs FOLDER\nFOLDER must contain the .tgz files of a release.");
@@ -27,7 +27,7 @@ if (process.argv[2] === undefined) {
 }
 const releases = { "this build": RELEASE, "the other release": path.resolve(process.argv[2]) };
 try {
-  for (const folder of Object.values(releases)) for (const name of PACKAGES) archiveIn(folder, name);
+  for (const folder of Object.values(releases)) for (const name of PACKAGES) findArchive(folder, name);
 } catch (error) {
   console.error(error.message);
   process.exit(2);
@@ -73,7 +73,7 @@ for (const backend of Object.keys(releases)) {
         machines[release] = new UserMachine(folder).unpack(...PACKAGES);
         machines[release].write("member.mjs", fs.readFileSync(new URL("../support/member.mjs", import.meta.url)));
       }
-      url = await ready(machines[backend].start(["dev"]));
+      url = await waitUntilReady(machines[backend].start(["dev"]));
     });
     after(async () => {
       for (const machine of Object.values(machines)) await machine.stop();

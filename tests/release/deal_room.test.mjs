@@ -7,11 +7,11 @@ import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { checkExport } from "../../target/client-package/dist/verify.js";
-import { launch, watch } from "../support/browser.mjs";
+import { launch, collectErrors } from "../support/browser.mjs";
 import { send } from "../support/chat_page.mjs";
 import { root, tool } from "../support/project.mjs";
-import { finished, UserMachine } from "../support/release.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { waitForExit, UserMachine } from "../support/release.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const DAY_MS = 86_400_000;
 const ANN = "ann@example.org";
@@ -31,7 +31,7 @@ const CONSOLE = `
   }
   Object.assign(window, { Endpoint, withContext, isLastUsed });`;
 
-const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 250);
+const eventually = (what, probe) => until(what, probe, 2 * DEFAULT_DEADLINE_MS, 250);
 const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
 const postOf = (page, text, status) =>
   page.locator(`.conclave-post[data-status="${status}"]`, { hasText: text }).waitFor();
@@ -51,7 +51,7 @@ describe("a dispute in the deal room", () => {
     fs.cpSync(path.join(root, "examples/deal-room"), machine.folder, { recursive: true });
     machine.write(".dev.vars", "STAND_IN_LOGIN=local");
     machine.write("src/api.js", machine.read("src/api.js") + CONSOLE);
-    await finished(machine.spawn([tool("vite"), "build"]));
+    await waitForExit(machine.spawn([tool("vite"), "build"]));
     const { startApp } = await import(pathToFileURL(machine.file("node_modules/conclave/testing/index.mjs")));
     [app, browser] = await Promise.all([startApp({ config: machine.file("wrangler.jsonc") }), launch()]);
   });
@@ -64,8 +64,8 @@ describe("a dispute in the deal room", () => {
   /** Signs in with an empty browser. */
   async function signIn(user, url) {
     const page = await (await browser.newContext()).newPage();
-    page.setDefaultTimeout(2 * SOON_MS);
-    errors.push(watch(page, user));
+    page.setDefaultTimeout(2 * DEFAULT_DEADLINE_MS);
+    errors.push(collectErrors(page, user));
     page.on("dialog", (dialog) => dialog.accept());
     await page.goto(url);
     await page.getByLabel("Your email address").fill(user);
@@ -270,7 +270,7 @@ describe("a dispute in the deal room", () => {
   });
 
   test("the routes check who calls, and no witness has reported an error", async () => {
-    const refused = await Promise.all([
+    const rejected = await Promise.all([
       call("", "POST", "/visit"),
       call("eve@example.org", "POST", "/visit"),
       call("eve@example.org", "GET", "/exports/1"),
@@ -281,7 +281,7 @@ describe("a dispute in the deal room", () => {
       call(SUPPORT, "DELETE", "", { origin: "https://elsewhere.example" }),
     ]);
     assert.deepEqual(
-      refused.map(({ status }) => status),
+      rejected.map(({ status }) => status),
       [401, 404, 404, 403, 403, 403, 403, 403],
     );
     assert.deepEqual(

@@ -6,11 +6,11 @@ import path from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { checkSameDeployment } from "../../apps/cli/deploy/account.mjs";
 import { SECRET_NAME } from "../../apps/cli/shared/variables.mjs";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Cloudflare } from "../support/cloudflare.mjs";
 import { OLDEST_NODE, root } from "../support/project.mjs";
-import { UserMachine, finished, ready } from "../support/release.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { UserMachine, waitForExit, waitUntilReady } from "../support/release.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const SECRETS = ".conclave/secrets/chat.json";
 const CLASSES = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
@@ -60,10 +60,14 @@ describe("conclave deploy", () => {
     const written = user.read("wrangler.jsonc");
     const deploy = user.start(["deploy"], [process.execPath, "--import=data:text/javascript,process.stdin.isTTY=true"]);
     // Several runs of wrangler come first.
-    await until("the question", () => deploy.stderr.includes('Type "deploy"') || deploy.process.exitCode, 4 * SOON_MS);
+    await until(
+      "the question",
+      () => deploy.stderr.includes('Type "deploy"') || deploy.process.exitCode,
+      4 * DEFAULT_DEADLINE_MS,
+    );
     assert.deepEqual(cloudflare.uploads, []);
     deploy.process.stdin.end("deploy\n");
-    const output = await finished(deploy);
+    const output = await waitForExit(deploy);
     assert.match(output, /cannot be moved/);
     assert.match(output, /conclave check https:\/\/chat\.example\.workers\.dev\/conclave/);
 
@@ -81,17 +85,17 @@ describe("conclave deploy", () => {
 
     // The real Worker accepts what was uploaded.
     const flags = Object.entries({ ...vars, ...secrets }).map(([name, value]) => `--var=${name}=${value}`);
-    const { router } = connect(await ready(user.start(["dev", ...flags])));
-    assert.equal((await failure(() => router.getInstance({}))).code, Code.Unauthenticated);
+    const { router } = connect(await waitUntilReady(user.start(["dev", ...flags])));
+    assert.equal((await expectFailure(() => router.getInstance({}))).code, Code.Unauthenticated);
     await router.getInstance({}, { headers: { authorization: `Bearer ${secrets.CONCLAVE_AUTH_API_KEY_app}` } });
   });
 
   test("a failed first deploy can be repeated, with the same secrets", async () => {
     configure({ CONCLAVE_IDENTIFIER: "x" });
-    cloudflare.refused = /^PUT/;
+    cloudflare.rejected = /^PUT/;
     assert.match(await user.run(1, "deploy", "--yes"), /your `authenticate` accepts[^]*did not finish/);
     const { secrets } = JSON.parse(user.read(SECRETS));
-    cloudflare.refused = undefined;
+    cloudflare.rejected = undefined;
     await user.run(0, "deploy", "--yes");
     assert.deepEqual(Object.keys(secrets), ["CONCLAVE_OPERATOR_TOKEN"]);
     assert.deepEqual(valuesOf(cloudflare.worker, "secret_text"), secrets);
@@ -125,11 +129,11 @@ describe("conclave deploy", () => {
     const bindings = [variable("CONCLAVE_IDENTIFIER", "first"), ...CLASSES.map((name) => objects(name))];
     cloudflare.worker = { migrationTag: "v1", bindings };
     configure({ CONCLAVE_IDENTIFIER: "first" });
-    cloudflare.refused = /deployments/;
+    cloudflare.rejected = /deployments/;
     assert.match(await user.run(1, "deploy"), /cannot read your Cloudflare account/);
     assert.deepEqual(cloudflare.uploads, []);
 
-    cloudflare.refused = undefined;
+    cloudflare.rejected = undefined;
     await user.run(0, "deploy");
     assert.deepEqual(valuesOf(cloudflare.uploads[0], "secret_text"), {});
   });
@@ -146,7 +150,7 @@ describe("conclave deploy", () => {
 
   test("a dry run needs no account, saves no secret, and accepts variables that need a secret or Cloudflare itself", async () => {
     delete user.env.CLOUDFLARE_API_TOKEN;
-    cloudflare.refused = /./;
+    cloudflare.rejected = /./;
     for (const vars of [
       {
         CONCLAVE_REGISTRY_POLICY: "claim:sub",
@@ -187,7 +191,7 @@ describe("conclave deploy", () => {
   });
 
   test("says what is wrong before it uploads", async () => {
-    assert.match(await finished(user.start(["deploy"], [OLDEST_NODE]), 1), /needs Node 22/);
+    assert.match(await waitForExit(user.start(["deploy"], [OLDEST_NODE]), 1), /needs Node 22/);
     assert.match(await user.run(1, "deploy"), /no wrangler\.jsonc found in this folder; run `conclave init`/);
     user.write("wrangler.jsonc", '{ "name": ');
     assert.match(await user.run(1, "deploy"), /error: wrangler cannot read .*wrangler\.jsonc:1/);
@@ -208,12 +212,12 @@ test("a deploy may not change the identifier, leave a jurisdiction, or drop a cl
   const identifier = variable("CONCLAVE_IDENTIFIER", "x");
   const shards = objects("ConclaveShard");
   const bucket = (name) => ({ type: "r2_bucket", name, bucket_name: "old" });
-  for (const [running, refusal] of [
+  for (const [running, rejection] of [
     [[variable("CONCLAVE_IDENTIFIER", "first")], /IDENTIFIER cannot change.*"first"/],
     [[identifier, variable("CONCLAVE_JURISDICTION", "eu")], /JURISDICTION cannot change/],
     [[identifier, objects("ConclaveShard", "Mine")], /class Mine; bind it as ConclaveShard/],
   ]) {
-    assert.throws(() => checkSameDeployment(settings, running), refusal);
+    assert.throws(() => checkSameDeployment(settings, running), rejection);
   }
   const archived = [identifier, shards, bucket("ConclaveArchive")];
   assert.throws(() => checkSameDeployment(settings, archived), /bucket old/);

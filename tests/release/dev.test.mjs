@@ -13,8 +13,8 @@ import { connect } from "../support/clients.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { KeySetServer, keyPair } from "../support/issuer.mjs";
 import { OLDEST_NODE } from "../support/project.mjs";
-import { UserMachine, finished, pressCtrlC, ready } from "../support/release.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { UserMachine, waitForExit, pressCtrlC, waitUntilReady } from "../support/release.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 import { Health } from "../support/wire.mjs";
 
 describe("conclave dev", () => {
@@ -33,12 +33,12 @@ describe("conclave dev", () => {
       (await connect(url).query.query({ queries: [{ topic: envelopes.groupTopic(group) }] })).envelopes.map(
         envelopes.textOf,
       );
-    const first = await ready(user.start(["dev"], [OLDEST_NODE]));
+    const first = await waitUntilReady(user.start(["dev"], [OLDEST_NODE]));
     await connect(first).publish.publish({ envelopes: [envelopes.groupMessage(group, "kept")] });
     await user.stopChildren();
 
-    const again = await ready(user.start(["dev"]));
-    const fresh = await ready(user.start(["dev", "--fresh"]));
+    const again = await waitUntilReady(user.start(["dev"]));
+    const fresh = await waitUntilReady(user.start(["dev", "--fresh"]));
     assert.deepEqual([await textsAt(again), await textsAt(fresh)], [["kept"], []]);
     assert.notEqual(await identifierAt(fresh), await identifierAt(again));
   });
@@ -49,10 +49,10 @@ describe("conclave dev", () => {
     issuer.misbehave = (_, response) => response.destroy();
     const variables = ["CONCLAVE_AUTH_ENABLED=true", `CONCLAVE_AUTH_JWKS_URL=${issuer.url}`];
     const dev = user.start(["dev", "--fresh", ...variables.flatMap((variable) => ["--var", variable])]);
-    await until("the wait", () => /waiting for the key set|missing bearer/.test(dev.stderr), 2 * SOON_MS);
+    await until("the wait", () => /waiting for the key set|missing bearer/.test(dev.stderr), 2 * DEFAULT_DEADLINE_MS);
     assert.doesNotMatch(dev.stderr, /missing bearer/);
     issuer.misbehave = undefined;
-    await ready(dev);
+    await waitUntilReady(dev);
   });
 
   for (const [how, stop] of [
@@ -61,7 +61,7 @@ describe("conclave dev", () => {
   ]) {
     test(`serves native gRPC with the gateway's package, and ${how} leaves nothing behind`, async () => {
       const dev = user.unpack(GATEWAY_PACKAGE).start(["dev", "--fresh"]);
-      const baseUrl = await ready(dev);
+      const baseUrl = await waitUntilReady(dev);
       const SERVING = 1;
       assert.equal((await createClient(Health, createGrpcTransport({ baseUrl })).check({})).status, SERVING);
       assert.equal(await stop(dev), 0, dev.stderr);
@@ -74,7 +74,7 @@ describe("conclave dev", () => {
   for (const [how, words] of Object.entries({ "with the gateway": [], "without it": ["--no-gateway"] })) {
     test(`--host serves callers that are not local, as in a container, ${how}`, async () => {
       const dev = user.unpack(GATEWAY_PACKAGE).start(["dev", "--fresh", "--host", "0.0.0.0", ...words]);
-      const { hostname, port } = new URL(await ready(dev));
+      const { hostname, port } = new URL(await waitUntilReady(dev));
       assert.equal(hostname, "127.0.0.1");
       assert.match(dev.stderr, /warning: .*without a credential/);
       // Only a socket on all addresses answers at this one. The backend sees the host name of another machine.
@@ -90,7 +90,7 @@ describe("conclave dev", () => {
 
   test("refuses a port or a state that is in use, and starts its runtime again when it dies", async () => {
     const dev = user.start(["dev"]);
-    const url = await ready(dev);
+    const url = await waitUntilReady(dev);
     const { port } = new URL(url);
     assert.match(await user.run(1, "dev", "--port", port), /^error: port \d+ is in use: .*--port.*\n$/);
     assert.match(await user.run(1, "dev"), /is using the data in \.conclave\/state/);
@@ -109,7 +109,7 @@ describe("conclave dev", () => {
     user.write(".dev.vars", "# mine\nCONCLAVE_IDENTIFIER='a\"$&\\b'\nCONCLAVE_MAX_QUERY_LIMIT=many\n");
     assert.match(await user.run(1, "dev"), /CONCLAVE_MAX_QUERY_LIMIT/);
     assert.equal(
-      await identifierAt(await ready(user.start(["dev", "--var", "CONCLAVE_MAX_QUERY_LIMIT=500"]))),
+      await identifierAt(await waitUntilReady(user.start(["dev", "--var", "CONCLAVE_MAX_QUERY_LIMIT=500"]))),
       'a"$&\\b',
     );
   });
@@ -117,7 +117,7 @@ describe("conclave dev", () => {
   test("serves the app's files as they are edited, but no hidden ones, and leaves them when it ends", async () => {
     user.write("app/.env", "private");
     const dev = user.start(["dev"]);
-    const url = await ready(dev);
+    const url = await waitUntilReady(dev);
     user.write("app/index.html", "edited");
     assert.equal(await (await fetch(`${url}/app/`)).text(), "edited");
     assert.equal((await fetch(`${url}/app/.env`)).status, 404);
@@ -126,22 +126,22 @@ describe("conclave dev", () => {
   });
 
   test("operate finds the token, and sends it to no other address", async () => {
-    const url = await ready(user.start(["dev"]));
-    await finished(user.start(["operate", "backup", "copy", "--url", url], [OLDEST_NODE]));
-    const refusal = await user.run(1, "operate", "status", "--url", "http://127.0.0.1:1");
-    assert.match(refusal, /no token for http:\/\/127\.0\.0\.1:1: .*set the environment variable/);
-    assert.ok(refusal.includes(`has the token for --url ${url}`), refusal);
+    const url = await waitUntilReady(user.start(["dev"]));
+    await waitForExit(user.start(["operate", "backup", "copy", "--url", url], [OLDEST_NODE]));
+    const rejection = await user.run(1, "operate", "status", "--url", "http://127.0.0.1:1");
+    assert.match(rejection, /no token for http:\/\/127\.0\.0\.1:1: .*set the environment variable/);
+    assert.ok(rejection.includes(`has the token for --url ${url}`), rejection);
   });
 
   test("operate points to the log when a variable is invalid", async () => {
-    const url = await ready(
+    const url = await waitUntilReady(
       user.start(["dev", "--var=CONCLAVE_TYPO=1", `--var=CONCLAVE_OPERATOR_TOKEN=${"x".repeat(32)}`]),
     );
     assert.match(await user.run(1, "operate", "status", "--url", url), /"nothing is served"/);
   });
 
   test("a backup is never written into the public folder", async () => {
-    const url = await ready(user.start(["dev"]));
+    const url = await waitUntilReady(user.start(["dev"]));
     assert.match(await user.run(1, "operate", "backup", "app/copy", "--url", url), /app\/ is public/);
   });
 });

@@ -10,9 +10,9 @@ import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { test } from "node:test";
 import { launch } from "../support/browser.mjs";
-import { exportTo, press, send, showsCertified } from "../support/chat_page.mjs";
-import { writePastWorker } from "../support/past.mjs";
-import { finished, pressCtrlC, serving, UserMachine } from "../support/release.mjs";
+import { exportTo, press, send, waitForCertified } from "../support/chat_page.mjs";
+import { writePastWorker } from "../support/backdated_worker.mjs";
+import { waitForExit, pressCtrlC, waitUntilServing, UserMachine } from "../support/release.mjs";
 import { read } from "../support/samples.mjs";
 import { StarterApp, USER } from "../support/starter_app.mjs";
 
@@ -85,14 +85,14 @@ async function choose(page, user) {
 
 async function post(page, text) {
   await send(page, text);
-  await showsCertified(page, text);
+  await waitForCertified(page, text);
 }
 
 async function talkToAgent(page, name) {
   await press(page, "Chat with the assistant");
   await opened(page, name);
   await send(page, "Hello there");
-  await showsCertified(page, "your 2 words");
+  await waitForCertified(page, "your 2 words");
 }
 
 test("a post and its file outlast the server, their author's browser and 400 days, and then she is erased", async (t) => {
@@ -102,7 +102,7 @@ test("a post and its file outlast the server, their author's browser and 400 day
   await machine.initStarter();
   // The page never changes, so it need not be built at each start.
   machine.write("wrangler.jsonc", machine.read("wrangler.jsonc").replace(/^ *"build":.*\n/m, ""));
-  await finished(machine.shell("npm run build"));
+  await waitForExit(machine.shell("npm run build"));
   const setVariable = (line) => machine.write(".dev.vars", `${machine.read(".dev.vars")}${line}\n`);
   setVariable("CONCLAVE_FILES_RETENTION_SECONDS=0");
   const startMs = Date.now() - AGO_MS;
@@ -114,13 +114,13 @@ test("a post and its file outlast the server, their author's browser and 400 day
   const stop = () => pressCtrlC(server);
   async function start(main = "") {
     server = machine.shell(`node_modules/.bin/wrangler dev ${main} --ip 127.0.0.1 --port ${port} --inspector-port 0`);
-    machine.env.CONCLAVE_URL = await serving(server);
+    machine.env.CONCLAVE_URL = await waitUntilServing(server);
     ({ port } = new URL(machine.env.CONCLAVE_URL));
     app = new StarterApp(browser, machine.env.CONCLAVE_URL);
   }
   /** Runs a block of the guides, and confirms where a person would. */
   const follow = (name, code = 0) =>
-    finished(
+    waitForExit(
       machine.shell(
         blocks[name]
           .replaceAll("npx conclave", "node node_modules/conclave/conclave.mjs")
@@ -184,12 +184,13 @@ test("a post and its file outlast the server, their author's browser and 400 day
   assert.match(await follow("status", 3), /Health check +passes[^]*name-taken[^]*previousNames: \["assistant"\]/);
   const [token] = /CONCLAVE_OPERATOR_TOKEN=\S+/.exec(machine.read(".dev.vars"));
   const checking = machine.shell(`${token} node node_modules/conclave/conclave.mjs check $CONCLAVE_URL/conclave`);
-  assert.match(await finished(checking, 1), /^agent +failed/m);
+  assert.match(await waitForExit(checking, 1), /^agent +failed/m);
 
   // The open pages recover by themselves, and their history has no gap.
   await app.isReady(first);
   for (const page of [ann, ben])
-    for (const text of ["Before the backup", "After the backup", "During the outage"]) await showsCertified(page, text);
+    for (const text of ["Before the backup", "After the backup", "During the outage"])
+      await waitForCertified(page, text);
   await ann.close();
 
   // Deploy the successor. It answers every browser, whenever that first came.

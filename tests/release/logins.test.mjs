@@ -7,13 +7,13 @@ import net from "node:net";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { launch } from "../support/browser.mjs";
-import { press, send, showsCertified } from "../support/chat_page.mjs";
+import { press, send, waitForCertified } from "../support/chat_page.mjs";
 import { listen } from "../support/listen.mjs";
 import { root, tool } from "../support/project.mjs";
 import { Relay } from "../support/relay.mjs";
-import { UserMachine, finished, ready, serving } from "../support/release.mjs";
+import { UserMachine, waitForExit, waitUntilReady, waitUntilServing } from "../support/release.mjs";
 import { StarterApp } from "../support/starter_app.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const EXAMPLES = path.join(root, "examples/logins");
 const LIFETIME_SECONDS = 7;
@@ -44,7 +44,7 @@ const shows = (page, status) => page.getByRole("status").filter({ hasText: statu
 async function talk(page, text) {
   await press(page, "Chat with the assistant");
   await send(page, text);
-  await showsCertified(page, `your ${text.split(" ").length} words`);
+  await waitForCertified(page, `your ${text.split(" ").length} words`);
 }
 
 let browser;
@@ -90,12 +90,12 @@ class Starter {
   async checkTypes() {
     // vite.config.ts needs Cloudflare's plugin, which only an installed starter has.
     this.user.write("src/tsconfig.json", JSON.stringify({ extends: "../tsconfig.json", include: ["."] }));
-    for (const project of ["src", "worker"]) await finished(this.user.spawn([tool("tsc"), "--project", project]));
+    for (const project of ["src", "worker"]) await waitForExit(this.user.spawn([tool("tsc"), "--project", project]));
   }
 
   async serve() {
     const flags = `--ip 127.0.0.1 --port ${new URL(this.direct).port} --inspector-port 0`;
-    await serving(this.user.shell(`node_modules/.bin/wrangler dev ${flags}`));
+    await waitUntilServing(this.user.shell(`node_modules/.bin/wrangler dev ${flags}`));
     this.device = await this.app.newDevice();
   }
 
@@ -146,7 +146,7 @@ describe("the starter with a cookie that holds the user and its own expiry", () 
       const [{ name, value }] = await starter.device.cookies();
       const me = async () =>
         (await fetch(`${starter.direct}/api/me`, { headers: { cookie: `${name}=${value}` } })).json();
-      await until("that cookie to expire", async () => (await me()) === null, SOON_MS, 500);
+      await until("that cookie to expire", async () => (await me()) === null, DEFAULT_DEADLINE_MS, 500);
       await talk(page, "Dana is still here");
     }));
 
@@ -154,7 +154,7 @@ describe("the starter with a cookie that holds the user and its own expiry", () 
     await signedInAs(DANA, async () => {
       await page.reload();
       await starter.app.isReady(page);
-      await showsCertified(page, "Dana is still here");
+      await waitForCertified(page, "Dana is still here");
       await page.getByRole("textbox", { name: "Message" }).fill("Erin writes as Dana");
       // Nothing is on its way that would notice the other user before the click.
       await starter.relay.idle();
@@ -176,7 +176,7 @@ describe("the starter with Better Auth", () => {
     starter.configure(blocks["better-auth/wrangler.jsonc"]);
     starter.edit("worker/login.ts", /SESSION_SECONDS = .*;/, `SESSION_SECONDS = ${LIFETIME_SECONDS};`);
     starter.edit("src/main.tsx", /RENEW_SECONDS = .*;/, "RENEW_SECONDS = 1;");
-    await finished(starter.user.shell(blocks["better-auth/setup"].replace(/^npm install .*/, "")));
+    await waitForExit(starter.user.shell(blocks["better-auth/setup"].replace(/^npm install .*/, "")));
     await starter.serve();
   });
   after(() => starter.stop());
@@ -194,7 +194,7 @@ describe("the starter with Better Auth", () => {
     page = await starter.app.open(starter.device);
     await enter(page, DANA, "Create an account");
     const [{ expires }] = await starter.device.cookies();
-    await until("the first expiry", () => Date.now() > expires * 1_000, SOON_MS, 500);
+    await until("the first expiry", () => Date.now() > expires * 1_000, DEFAULT_DEADLINE_MS, 500);
     await talk(page, "Dana is still here");
   });
 
@@ -227,7 +227,7 @@ describe("the starter with oidc-provider", () => {
       '$&, headers: { authorization: "Bearer " + (await accessToken()) }',
     );
     starter.user.write(".env", `VITE_ISSUER=${issuer}`);
-    await ready(starter.user.spawn([process.execPath, "issuer.mjs", issuer, starter.app.origin]));
+    await waitUntilReady(starter.user.spawn([process.execPath, "issuer.mjs", issuer, starter.app.origin]));
     await starter.serve();
     // The issuer's form asks for a font from the internet.
     await starter.device.route(/^https:/, (route) => route.abort());
@@ -259,7 +259,7 @@ describe("the starter with oidc-provider", () => {
     const call = { method: "POST", headers: first };
     const statusOfFirst = async () =>
       (await fetch(`${starter.direct}/conclave/conclave.router.v1.RouterService/GetInstance`, call)).status;
-    await until("the first token to expire", async () => (await statusOfFirst()) === 401, SOON_MS, 500);
+    await until("the first token to expire", async () => (await statusOfFirst()) === 401, DEFAULT_DEADLINE_MS, 500);
     const expired = await authorization();
     starter.relay.closeConnections();
     await until("a new token", async () => (await authorization()).authorization !== expired.authorization);

@@ -10,7 +10,7 @@ import { brotliCompressSync, constants } from "node:zlib";
 import { connect } from "../support/clients.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { Machine, send, take } from "../support/machine.mjs";
+import { Machine, send, takeMessage } from "../support/machine.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { UserMachine } from "../support/release.mjs";
 import { until } from "../support/until.mjs";
@@ -96,7 +96,7 @@ async function talk() {
     NAMES.map((name) => machine.member(name, { store: path.join(folder.path, `${name}.sqlite`) })),
   );
   await alice.run(send, ["group:bob,carol", "to all"]);
-  for (const member of [bob, carol]) await member.run(take);
+  for (const member of [bob, carol]) await member.run(takeMessage);
   await alice.run(send, ["agent:bob", "unread"]);
   await until("Bob to certify the post", async () => (await bob.run(hashes, "agent:alice")).length === 1);
   await alice.run(writeDraft);

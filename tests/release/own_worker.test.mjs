@@ -6,13 +6,13 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { groupId, groupMessage } from "../support/envelopes.mjs";
-import { Member, send, take } from "../support/machine.mjs";
+import { Member, send, takeMessage } from "../support/machine.mjs";
 import { root, tool } from "../support/project.mjs";
-import { frame, headFrame, request } from "../support/raw.mjs";
-import { UserMachine, finished, serving } from "../support/release.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { frame, headFrame, request } from "../support/raw_http.mjs";
+import { UserMachine, waitForExit, waitUntilServing } from "../support/release.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 import { encode } from "../support/wire.mjs";
 
 const OPERATOR_TOKEN = "o".repeat(32);
@@ -152,9 +152,13 @@ describe("the backend in an app's own Worker", () => {
   test("the Worker's own agent gets its name, sleeps, and is woken by a user's post", async () => {
     assert.equal(await probe("/api/shouter"), "agent:shouter");
     const erin = await open({ credential: "erin" });
-    await until("the agent to sleep", async () => (await probe("/alarm")) > Date.now() + HOUR_MS, 4 * SOON_MS);
+    await until(
+      "the agent to sleep",
+      async () => (await probe("/alarm")) > Date.now() + HOUR_MS,
+      4 * DEFAULT_DEADLINE_MS,
+    );
     await erin.run(send, ["agent:shouter", "wake up"]);
-    assert.equal(await erin.run(take), "WAKE UP");
+    assert.equal(await erin.run(takeMessage), "WAKE UP");
   });
 
   test("a user writes to another in the view of their conversation, and its export is valid", async () => {
@@ -164,7 +168,7 @@ describe("the backend in an app's own Worker", () => {
       await conversation(endpoint, address).send("hello");
       return address;
     });
-    assert.equal(await vic.run(take), "hello");
+    assert.equal(await vic.run(takeMessage), "hello");
     const exported = async (endpoint, address) => ({
       text: await (await endpoint.export(address)).text(),
       key: await endpoint.registryKey(),
@@ -255,13 +259,13 @@ describe("the backend in an app's own Worker", () => {
     Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false" });
     const [, words] = /`wrangler (dev --\S+)`/.exec(source("docs/own-worker.md"));
     const flags = "--config routed.jsonc --ip 127.0.0.1 --port 0 --inspector-port 0";
-    const origin = await serving(user.shell(`node node_modules/wrangler/bin/wrangler.js ${words} ${flags}`));
+    const origin = await waitUntilServing(user.shell(`node node_modules/wrangler/bin/wrangler.js ${words} ${flags}`));
     await connect(`${origin}/conclave`).router.getInstance({}, { headers: { cookie: "session=dana", origin } });
     await user.stopChildren();
   });
 
   test("the guide's test passes, and its process ends by itself", async () => {
-    assert.match(await finished(user.spawn([process.execPath, "--test", "app.test.ts"])), /pass 1/);
+    assert.match(await waitForExit(user.spawn([process.execPath, "--test", "app.test.ts"])), /pass 1/);
   });
 
   test("the code of both guides has the right types", async () => {
@@ -273,7 +277,7 @@ describe("the backend in an app's own Worker", () => {
       [["app.test.ts"], { types: ["node"] }],
     ]) {
       user.write("tsconfig.json", JSON.stringify({ files, compilerOptions: { ...common, ...options } }));
-      await finished(user.spawn([process.execPath, tool("tsc")]));
+      await waitForExit(user.spawn([process.execPath, tool("tsc")]));
     }
   });
 
@@ -285,7 +289,7 @@ describe("the backend in an app's own Worker", () => {
       await backend.stop();
     }
     await backend.stop();
-    assert.equal((await failure(() => connect(backend.url).router.getInstance({}))).code, Code.Unavailable);
+    assert.equal((await expectFailure(() => connect(backend.url).router.getInstance({}))).code, Code.Unavailable);
     await assert.rejects(
       testing.startBackend({ vars: { CONCLAVE_SHARDS: "0" } }),
       /is not serving[^]*CONCLAVE_SHARDS: /,

@@ -8,7 +8,7 @@ import { after, describe, test } from "node:test";
 import { GATEWAY_PACKAGE } from "../../apps/cli/shared/programs.mjs";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
 import { OLDEST_NODE, root } from "../support/project.mjs";
-import { RELEASE, UserMachine, finished } from "../support/release.mjs";
+import { RELEASE, UserMachine, waitForExit } from "../support/release.mjs";
 
 const PACKAGES = ["conclave", "@conclave/agent", "@conclave/client", GATEWAY_PACKAGE];
 
@@ -79,7 +79,7 @@ describe("the release", () => {
   });
 
   test("stands in for npm when a test runs a command that names its packages", async () => {
-    const command = await finished(user.shell("echo npx conclave@latest init app"));
+    const command = await waitForExit(user.shell("echo npx conclave@latest init app"));
     assert.equal(command.trim(), `npx --yes ./packages/${archiveName("conclave")} init app`);
   });
 
@@ -115,11 +115,11 @@ describe("the release", () => {
     const { version } = manifestOf("conclave");
     assert.equal(await user.run(0, "--version"), `${version}\n`);
     assert.ok(
-      (await finished(user.shell("node node_modules/@conclave/agent/dist/main.js --version"))).startsWith(version),
+      (await waitForExit(user.shell("node node_modules/@conclave/agent/dist/main.js --version"))).startsWith(version),
     );
     for (const name of ["init", "dev", "deploy", "check", "bundle", "operate", "verify"]) {
       assert.ok(
-        (await finished(user.start([name, "--help"], [OLDEST_NODE]))).includes(`Usage: conclave ${name}`),
+        (await waitForExit(user.start([name, "--help"], [OLDEST_NODE]))).includes(`Usage: conclave ${name}`),
         name,
       );
     }

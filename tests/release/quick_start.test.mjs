@@ -13,21 +13,21 @@ import { GATEWAY_PROGRAM } from "../../apps/cli/shared/package.mjs";
 import { GATEWAY_PACKAGE } from "../../apps/cli/shared/programs.mjs";
 import { assertAccessible, assertAccessibleInBothThemes } from "../support/accessibility.mjs";
 import { launch } from "../support/browser.mjs";
-import { exportTo, press, send, showsCertified } from "../support/chat_page.mjs";
-import { Code, connect, failure } from "../support/clients.mjs";
+import { exportTo, press, send, waitForCertified } from "../support/chat_page.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { NotifiedDevice } from "../support/notified_device.mjs";
 import { PushReceiver } from "../support/push.mjs";
-import { request } from "../support/raw.mjs";
+import { request } from "../support/raw_http.mjs";
 import { Relay } from "../support/relay.mjs";
 import {
   RELEASE,
   UserMachine,
   assertServesNoSecret,
-  finished,
+  waitForExit,
   limits,
   pressCtrlC,
-  ready,
-  serving,
+  waitUntilReady,
+  waitUntilServing,
 } from "../support/release.mjs";
 import { read } from "../support/samples.mjs";
 import { StarterApp, USER } from "../support/starter_app.mjs";
@@ -66,12 +66,12 @@ describe("the quick start", () => {
   before(async () => {
     Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
     fs.cpSync(RELEASE, user.file("packages"), { recursive: true });
-    await finished(user.shell(INIT));
+    await waitForExit(user.shell(INIT));
   });
   // A hook of its own, so that the install does not use up its time limit.
   before(async () => {
     server = user.shell(`${START.join("\n")} -- --port 0`);
-    origin = await serving(server);
+    origin = await waitUntilServing(server);
     user.folder = user.file("my-app");
     browser = await launch();
     app = await appBehindLink();
@@ -88,7 +88,7 @@ describe("the quick start", () => {
     for (const context of browser.contexts()) await context.close();
     await pressCtrlC(server);
     server = user.shell(command);
-    origin = await serving(server);
+    origin = await waitUntilServing(server);
     app = await appBehindLink();
   }
 
@@ -129,14 +129,14 @@ describe("the quick start", () => {
   });
 
   test("one person alone sees a certified post and its answer, without Rust", async () => {
-    await finished(user.shell("! command -v cargo && ! command -v rustc"));
+    await waitForExit(user.shell("! command -v cargo && ! command -v rustc"));
     dana = await app.open(await app.newDevice(), HOME_PATH);
     await assertAccessibleInBothThemes(dana);
     await press(dana, "Sign in");
     await press(dana, "Chat with the assistant");
     await send(dana, "Is anybody there?");
-    await showsCertified(dana, "Is anybody there?");
-    await showsCertified(dana, "your 3 words");
+    await waitForCertified(dana, "Is anybody there?");
+    await waitForCertified(dana, "your 3 words");
     assert.doesNotMatch(await dana.locator("body").innerText(), /agent:|user:/);
   });
 
@@ -146,8 +146,8 @@ describe("the quick start", () => {
     await dana.locator(".proposal button:enabled").first().waitFor();
     await assertAccessibleInBothThemes(dana);
     await dana.getByRole("button", { name: "Yes", exact: true }).dblclick();
-    await showsCertified(dana, "Done: Order a pizza");
-    await showsCertified(dana, "Answered: Yes");
+    await waitForCertified(dana, "Done: Order a pizza");
+    await waitForCertified(dana, "Answered: Yes");
     assert.equal(await dana.locator(".conclave-post[data-mine]", { hasText: "Yes" }).count(), 1);
     assert.equal(await dana.locator(".conclave-post[data-mine]").last().locator("[data-mark]").count(), 0);
   });
@@ -165,16 +165,16 @@ describe("the quick start", () => {
     await send(ann, "Lunch is on me");
     await lineOf(dana, ANN).click();
     await press(dana, "Accept");
-    await showsCertified(dana, "Lunch is on me");
+    await waitForCertified(dana, "Lunch is on me");
     await send(dana, "I will remember that");
     for (const page of [ann, dana]) {
-      await showsCertified(page, "I will remember that");
+      await waitForCertified(page, "I will remember that");
       await assertAccessibleInBothThemes(page);
     }
     await press(ann, "← Conversations");
     await lineOf(ann, USER).click();
     await ann.reload();
-    await showsCertified(ann, "Lunch is on me");
+    await waitForCertified(ann, "Lunch is on me");
     await app.isReady(ann);
   });
 
@@ -208,7 +208,7 @@ describe("the quick start", () => {
     await dana.getByText("Blocked", { exact: true }).click();
     await assertAccessibleInBothThemes(dana);
     await press(dana, ANN);
-    await showsCertified(dana, "Lunch is on me");
+    await waitForCertified(dana, "Lunch is on me");
     await press(dana, "Unblock");
     await lineOf(dana, ANN).waitFor();
   });
@@ -222,7 +222,7 @@ describe("the quick start", () => {
     assert.equal(await phone.locator(".conclave-summary").count(), 0);
     await press(phone, "Chat with the assistant");
     await send(phone, "From my new phone");
-    await showsCertified(phone, "your 4 words");
+    await waitForCertified(phone, "your 4 words");
     assert.equal(await phone.getByText("Is anybody there?").count(), 0);
     await press(phone, "← Conversations");
     await dana.reload();
@@ -249,7 +249,7 @@ describe("the quick start", () => {
     await ann.getByText("Its conversations are not here").waitFor();
     await press(ann, "Chat with the assistant");
     await send(ann, "Hello again");
-    await showsCertified(ann, "your 2 words");
+    await waitForCertified(ann, "your 2 words");
   });
 
   test("with plain wrangler dev, a person without an open tab is notified, and the notification leads to the post", async (t) => {
@@ -265,7 +265,7 @@ describe("the quick start", () => {
       await press(away, "Start chat");
       await send(away, "Tell me when you are back");
     });
-    await showsCertified(away, "Tell me when");
+    await waitForCertified(away, "Tell me when");
     await device.goAway(away);
 
     await lineOf(ann, "away@example.org").click();
@@ -274,7 +274,7 @@ describe("the quick start", () => {
       shown.find(({ text }) => text === `${ANN}: I am back`),
     );
     const back = await app.open(device.context, link);
-    await showsCertified(back, "I am back");
+    await waitForCertified(back, "I am back");
     await press(back, "Stop notifying me");
     await back.getByRole("button", { name: "Notify me on this device" }).waitFor();
   });
@@ -310,29 +310,29 @@ describe("the quick start", () => {
   });
 
   test("the app's own test passes", async () => {
-    assert.match(await finished(user.shell(BLOCKS.test)), /pass 1$/m);
+    assert.match(await waitForExit(user.shell(BLOCKS.test)), /pass 1$/m);
   });
 
   // Cloudflare starts a Worker before it accepts the upload. A deploy sends no `.dev.vars`.
   test("a dry run of wrangler deploy works, but the Worker that it would upload does not start", async () => {
-    const output = await finished(user.shell("npx wrangler deploy --dry-run --outdir upload"));
+    const output = await waitForExit(user.shell("npx wrangler deploy --dry-run --outdir upload"));
     assert.match(output, /env\.Assistant/);
     assert.doesNotMatch(output, /STAND_IN_LOGIN/);
     const { build, assets, ...settings } = JSON.parse(user.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
     user.write("upload/wrangler.json", JSON.stringify({ ...settings, main: "index.js", no_bundle: true }));
     const start = `import("conclave/testing").then(({ startApp }) => startApp({ config: "upload/wrangler.json" })).then((app) => app.stop())`;
-    assert.match(await finished(user.spawn(["node", "-e", start]), 1), /To deploy, replace worker\/login\.ts/);
+    assert.match(await waitForExit(user.spawn(["node", "-e", start]), 1), /To deploy, replace worker\/login\.ts/);
   });
 
   test("the backend also runs alone", async () => {
     server = user.shell(BLOCKS.backend);
-    assert.ok((await fetch(`${await ready(server)}/demo/`)).ok);
+    assert.ok((await fetch(`${await waitUntilReady(server)}/demo/`)).ok);
     assert.match(server.stderr, /Native gRPC +on the same port/);
   });
 
   test("the plain template gives two windows that talk, and a link from elsewhere registers no name", async () => {
     await moveToApp("plain");
-    await finished(user.shell("npx wrangler deploy --dry-run"));
+    await waitForExit(user.shell("npx wrangler deploy --dry-run"));
     await restart("npm run dev -- --port 0");
     assert.doesNotMatch(server.stderr, /WARNING/);
     await assertServesNoSecret(user, origin, ...PRIVATE_FILES);
@@ -379,7 +379,7 @@ describe("the quick start", () => {
 
     // wrangler does not translate native gRPC, so our gateway stands in for Cloudflare's edge.
     const program = user.file(`node_modules/${GATEWAY_PACKAGE}/${GATEWAY_PROGRAM}`);
-    const baseUrl = await ready(user.spawn([program, "--listen", "127.0.0.1:0", "--upstream", origin]));
+    const baseUrl = await waitUntilReady(user.spawn([program, "--listen", "127.0.0.1:0", "--upstream", origin]));
     const native = createClient(ConfigurationService, createGrpcTransport({ baseUrl }));
     const { identifier } = await native.getConfiguration({});
     assert.ok(user.read("wrangler.jsonc").includes(`"CONCLAVE_IDENTIFIER": "${identifier}"`));
@@ -388,8 +388,8 @@ describe("the quick start", () => {
       const { health, router, operator, attachment } = connect(url);
       await health.check({});
       await router.getInstance({}, withKey);
-      assert.equal((await failure(() => router.getInstance({}))).code, Code.Unauthenticated, url);
-      assert.equal((await failure(() => operator.getStatus({}, withKey))).code, Code.PermissionDenied, url);
+      assert.equal((await expectFailure(() => router.getInstance({}))).code, Code.Unauthenticated, url);
+      assert.equal((await expectFailure(() => operator.getStatus({}, withKey))).code, Code.PermissionDenied, url);
 
       // The backend names a file by an address at the root, whichever path the call took.
       const body = Buffer.from(url);
@@ -401,7 +401,7 @@ describe("the quick start", () => {
       assert.equal(await (await fetch(upload.url)).text(), url);
     }
 
-    const third = await failure(() => connect(origin).attachment.createUpload({}, withKey));
+    const third = await expectFailure(() => connect(origin).attachment.createUpload({}, withKey));
     assert.equal(third.code, Code.ResourceExhausted, "both paths count against one rate limit");
 
     const page = await (await fetch(origin)).text();

@@ -6,9 +6,9 @@ import { after, before, test } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import * as promiseUploads from "../support/attacks/promise_uploads.mjs";
 import * as watchHealth from "../support/attacks/watch_health.mjs";
-import { groupMessageOf } from "../support/envelopes.mjs";
-import { PUBLISH, bodyOf, call } from "../support/flood.mjs";
-import { UserMachine, serving } from "../support/release.mjs";
+import { groupMessageOfSize } from "../support/envelopes.mjs";
+import { PUBLISH, encodeBody, call } from "../support/flood.mjs";
+import { UserMachine, waitUntilServing } from "../support/release.mjs";
 import { until } from "../support/until.mjs";
 
 const skip = process.platform !== "linux" && "needs several loopback addresses";
@@ -23,7 +23,7 @@ before(async () => {
   await machine.initStarter();
   const { build, assets, ...config } = JSON.parse(machine.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
   machine.write("wrangler.jsonc", JSON.stringify(config));
-  const origin = await serving(
+  const origin = await waitUntilServing(
     machine.shell("node_modules/.bin/wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0"),
   );
   url = `${origin}/conclave`;
@@ -42,7 +42,7 @@ after(async () => {
  * received it.
  */
 async function assertServed(t) {
-  const publish = bodyOf("PublishRequest", { envelopes: [groupMessageOf(500_000)] });
+  const publish = encodeBody("PublishRequest", { envelopes: [groupMessageOfSize(500_000)] });
   const timed = async (what, work) => {
     const start = performance.now();
     let outcome;

@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { Member, take } from "../support/machine.mjs";
+import { Member, takeMessage } from "../support/machine.mjs";
 import { root } from "../support/project.mjs";
-import { RELEASE, pressCtrlC, serving } from "../support/release.mjs";
+import { RELEASE, pressCtrlC, waitUntilServing } from "../support/release.mjs";
 import { until } from "../support/until.mjs";
 import { writeDraft } from "./fixture.mjs";
 
@@ -40,7 +40,7 @@ export class Starter {
       ..."dev --ip 127.0.0.1 --port 0 --inspector-port 0 --persist-to state".split(" "),
       ...Object.entries(variables).flatMap(([name, value]) => ["--var", `${name}:${value}`]),
     ]);
-    this.url = `${await serving(this.#server)}/conclave`;
+    this.url = `${await waitUntilServing(this.#server)}/conclave`;
   }
 
   stop() {
@@ -85,7 +85,7 @@ export async function recordStarter(machine, variables) {
 
   // The device acknowledges only the first of two replies.
   const greeting = await device.run(greet, ASSISTANT);
-  await device.run(take);
+  await device.run(takeMessage);
   await device.run(async (endpoint, address, { conversation }) => {
     await conversation(endpoint, address).send("Please read this", {
       files: [new File(["Three chairs"], "order.txt")],

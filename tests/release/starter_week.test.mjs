@@ -7,11 +7,11 @@ import { after, before, test } from "node:test";
 import { listDevices } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { launch } from "../support/browser.mjs";
-import { press, send, showsCertified } from "../support/chat_page.mjs";
+import { press, send, waitForCertified } from "../support/chat_page.mjs";
 import { Relay } from "../support/relay.mjs";
-import { UserMachine, serving } from "../support/release.mjs";
+import { UserMachine, waitUntilServing } from "../support/release.mjs";
 import { StarterApp } from "../support/starter_app.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
 const BEGIN_AGAIN = "Start a new conversation";
@@ -62,7 +62,12 @@ class Device {
   /** Waits until a new conversation with its user would come here. */
   becomesFirst() {
     const isFirst = async () => (await this.#firstInRegistry()) === this.name;
-    return until(`the Registry to put this device of ${this.email} first`, isFirst, SOON_MS, LOOKUP_POLL_MS);
+    return until(
+      `the Registry to put this device of ${this.email} first`,
+      isFirst,
+      DEFAULT_DEADLINE_MS,
+      LOOKUP_POLL_MS,
+    );
   }
 
   /** Sets the clocks of the page and its workers forward. */
@@ -95,7 +100,7 @@ class Device {
   /** Finds a new conversation in the list, and opens it. */
   async receives(text) {
     await this.page.locator(".conclave-summary", { hasText: text }).click();
-    await showsCertified(this.page, text);
+    await waitForCertified(this.page, text);
   }
 
   says(text, outcome) {
@@ -180,7 +185,7 @@ async function step(act) {
 before(async () => {
   await machine.initStarter();
   const server = machine.shell("node_modules/.bin/wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0");
-  const origin = await serving(server);
+  const origin = await waitUntilServing(server);
   relay = Object.assign(await Relay.start(origin), { tripMs: 50 });
   browser = await launch();
   app = new StarterApp(browser, relay.url);
@@ -233,7 +238,7 @@ test("Wednesday: among four, Ann is told that her bid needs her again, and close
   }
   await step(async () => {
     await ben.laptop.send("Bids, please");
-    for (const { page } of group) await showsCertified(page, "Bids, please");
+    for (const { page } of group) await waitForCertified(page, "Bids, please");
   });
   await ben.laptop.close();
   await cem.phone.close();
@@ -252,13 +257,13 @@ test("Thursday: the others certify her greeting and a lower bid, and see that he
   await step(async () => {
     await Promise.all([ben.laptop.open(), cem.phone.open()]);
     for (const device of present) {
-      await showsCertified(device.page, "Good morning");
+      await waitForCertified(device.page, "Good morning");
       await device.explains("I bid 500", ann.email);
     }
   });
   await step(async () => {
     await cem.phone.send("I bid 400");
-    for (const { page } of present) await showsCertified(page, "I bid 400");
+    for (const { page } of present) await waitForCertified(page, "I bid 400");
   });
 });
 
@@ -270,7 +275,7 @@ test("Friday: her phone sends her to the laptop, and there her bid is certified"
   await ann.phone.close();
   await step(async () => {
     await ann.laptop.open();
-    await showsCertified(ann.laptop.page, "I bid 500");
+    await waitForCertified(ann.laptop.page, "I bid 500");
   });
 });
 

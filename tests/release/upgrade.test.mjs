@@ -11,9 +11,9 @@ import { brotliDecompressSync } from "node:zlib";
 import { connect } from "../support/clients.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { Child, Member, send, take, texts } from "../support/machine.mjs";
+import { Child, Member, send, takeMessage, texts } from "../support/machine.mjs";
 import { writeNextRelease } from "../support/next_release.mjs";
-import { UserMachine, finished, ready } from "../support/release.mjs";
+import { UserMachine, waitForExit, waitUntilReady } from "../support/release.mjs";
 import { FIXTURES, NAMES, exported, hashes, observe, readDraft } from "./fixture.mjs";
 import { applyRenames } from "./renames.mjs";
 import { ASSISTANT, Starter, USER, greet, shown } from "./starter_fixture.mjs";
@@ -37,7 +37,7 @@ const rehearsal = {
 };
 
 const RECORDER = path.join(import.meta.dirname, "make_fixture.mjs");
-before(() => finished(new Child([process.execPath, RECORDER, rehearsal.fixture], {})));
+before(() => waitForExit(new Child([process.execPath, RECORDER, rehearsal.fixture], {})));
 
 function extract(fixture, user) {
   execFileSync("tar", ["-xf", "-"], { cwd: user.folder, input: brotliDecompressSync(fs.readFileSync(fixture)) });
@@ -55,7 +55,7 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       extract(fixture, user);
       expected = JSON.parse(user.read("expected.json"));
       user.write("key.json", JSON.stringify(expected.registryKey));
-      url = await ready(user.start(["dev", "--state", "state"]));
+      url = await waitUntilReady(user.start(["dev", "--state", "state"]));
     });
     after(() => user.stop());
 
@@ -88,9 +88,9 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       const [alice, bob, carol] = NAMES.map((name) => open(name, `${name}.sqlite`));
       await Promise.all([alice.opened, bob.opened, carol.opened]);
       assert.deepEqual(await alice.run(readDraft), draft);
-      assert.deepEqual([await bob.run(take), await bob.run(take)], ["unread", "on its way"]);
+      assert.deepEqual([await bob.run(takeMessage), await bob.run(takeMessage)], ["unread", "on its way"]);
       await bob.run(send, ["agent:alice", "after the upgrade"]);
-      assert.equal(await alice.run(take), "after the upgrade");
+      assert.equal(await alice.run(takeMessage), "after the upgrade");
       assert.deepEqual((await alice.run(hashes, "agent:bob")).slice(0, -2), expected.hashes);
       await carol.run(send, ["group:alice,bob", "to all again"]);
       assert.deepEqual(await carol.run(texts, "group:alice,bob"), ["to all", "to all again"]);
@@ -141,9 +141,9 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
     });
 
     test("the unread reply is delivered, and the assistant answers a new post and no old one", async () => {
-      assert.equal(await device.run(take), expected.rows.at(-1).text);
+      assert.equal(await device.run(takeMessage), expected.rows.at(-1).text);
       await device.run(send, [ASSISTANT, "Upgraded"]);
-      const reply = await device.run(take);
+      const reply = await device.run(takeMessage);
       assert.match(reply, /your word/);
       const added = (await device.run(shown, ASSISTANT)).slice(expected.rows.length).map(({ text }) => text);
       assert.deepEqual(added, ["Upgraded", reply]);

@@ -10,21 +10,21 @@ import { after, before, describe, test } from "node:test";
 import { unpack } from "../../apps/cli/tools/unpack.mjs";
 import { assertAccessibleInBothThemes } from "../support/accessibility.mjs";
 import { launch } from "../support/browser.mjs";
-import { exportTo, press, send, showsCertified } from "../support/chat_page.mjs";
+import { exportTo, press, send, waitForCertified } from "../support/chat_page.mjs";
 import { withLocalArchives } from "../support/local_archives.mjs";
 import { NotifiedDevice } from "../support/notified_device.mjs";
 import { root, tool } from "../support/project.mjs";
 import { PushReceiver } from "../support/push.mjs";
-import { UserMachine, assertServesNoSecret, finished, pressCtrlC, serving } from "../support/release.mjs";
-import { read, samplesOf } from "../support/samples.mjs";
-import { SOON_MS } from "../support/until.mjs";
+import { UserMachine, assertServesNoSecret, waitForExit, pressCtrlC, waitUntilServing } from "../support/release.mjs";
+import { read, readSamples } from "../support/samples.mjs";
+import { DEFAULT_DEADLINE_MS } from "../support/until.mjs";
 
 const GUIDE = "docs/vite.md";
 const LINES_MAX = 40;
 const PACKAGES = ["conclave", "@conclave/client"];
 const PLUGIN = "@cloudflare/vite-plugin";
 
-const [install, ...blocks] = samplesOf(GUIDE, "\\w+");
+const [install, ...blocks] = readSamples(GUIDE, "\\w+");
 const newFiles = read(GUIDE).match(/(?<=Save this as `)[^`]+/g);
 
 /** A diff's fence names its file. Any other block is a new file, which is a diff that only adds. */
@@ -47,7 +47,7 @@ describe("the guide for an existing app", () => {
     assert.equal(withLocalArchives(install.code), withLocalArchives(`npm install ${PACKAGES.join(" ")}\n`));
     user.unpack(...PACKAGES).linkDependencies();
     const version = JSON.parse(user.read("package.json")).devDependencies[PLUGIN];
-    const archive = (await finished(user.shell(`npm pack --silent ${PLUGIN}@${version}`))).trim();
+    const archive = (await waitForExit(user.shell(`npm pack --silent ${PLUGIN}@${version}`))).trim();
     unpack(user.file(archive), user.file(`node_modules/${PLUGIN}`));
     for (const name in JSON.parse(user.read(`node_modules/${PLUGIN}/package.json`)).dependencies) user.link(name);
   }
@@ -80,7 +80,7 @@ describe("the guide for an existing app", () => {
     pushService = await PushReceiver.start();
     user.write(".dev.vars", `CONCLAVE_PUSH_LOCAL_ORIGINS=${pushService.origin}\n`);
     server = user.shell("npm run dev -- --host 127.0.0.1 --port 0");
-    origin = await serving(server);
+    origin = await waitUntilServing(server);
     // Vite loads the Worker at its first request. On a busy machine, that takes longer than a page waits for an answer.
     await fetch(`${origin}/api/me`);
     browser = await launch();
@@ -114,25 +114,25 @@ describe("the guide for an existing app", () => {
     await seller.goAway(first);
 
     const context = await browser.newContext();
-    context.setDefaultTimeout(2 * SOON_MS);
+    context.setDefaultTimeout(2 * DEFAULT_DEADLINE_MS);
     buyer = await signIn(context, "ann");
     await press(buyer, "Write to ben");
     await send(buyer, "Is it still for sale?");
     await seller.pushUntil("the plain notification", (shown) => shown.some(({ text }) => text === "New message: "));
-    await showsCertified(buyer, "Is it still for sale?");
+    await waitForCertified(buyer, "Is it still for sale?");
 
     const second = await seller.context.newPage();
     await second.goto(origin);
     await second.locator(".conclave-summary", { hasText: "ann" }).click();
     await seller.subscribeBy(second, () => send(second, "Yes"));
-    await showsCertified(buyer, "Yes");
+    await waitForCertified(buyer, "Yes");
     await seller.goAway(second);
 
     await send(buyer, "I take it");
     const { link } = await seller.pushUntil("the post", (shown) => shown.find(({ text }) => text === "ann: I take it"));
     const third = await seller.context.newPage();
     await third.goto(link);
-    await showsCertified(third, "I take it");
+    await waitForCertified(third, "I take it");
     await assertAccessibleInBothThemes(third);
     assert.doesNotMatch(server.lines.join("\n") + server.stderr, /WARNING|reloading/);
   });
@@ -144,7 +144,7 @@ describe("the guide for an existing app", () => {
   });
 
   test("the app has the right types, builds, and passes a dry run of the deploy", async () => {
-    await finished(user.shell("npx tsc && npx tsc --project worker && npm run build"));
+    await waitForExit(user.shell("npx tsc && npx tsc --project worker && npm run build"));
     assert.doesNotMatch(await user.run(0, "deploy", "--dry-run"), /warning:/);
   });
 });

@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findingsOf } from "../../examples/deal-room/src/findings.js";
+import { analyzePostTimes } from "../../examples/deal-room/src/findings.js";
 import { ANNOUNCED_LENGTH_MAX, DealRecord } from "../../examples/deal-room/worker/record.js";
-import { cardsOf, supportHtml } from "../support/support_page.mjs";
+import { cardTexts, supportHtml } from "../support/support_page.mjs";
 
 const DAY_MS = 86_400_000;
 const DEVICES = ["ann", "ben"];
@@ -21,7 +21,7 @@ function begun() {
     delete: (key) => rows.delete(key),
     list: ({ prefix }) => [...rows].filter(([key]) => key.startsWith(prefix)),
   });
-  record.begin({ users: ["Ann", "Ben"], witnesses: WITNESSES });
+  record.create({ users: ["Ann", "Ben"], witnesses: WITNESSES });
   invite(record, "first", "ann", ["ann", "ben"]);
   certify(record, post("first", "ann", "hello"), 0);
   return record;
@@ -37,20 +37,21 @@ const post = (address, author, text, postId = text) => ({
   content: [{ type: "text", text }],
 });
 const entry = (one) => ({ ...one, actionSigners: [{ agent: one.author }], durabilitySigners: [] });
-const certify = (record, one, now, checks = OK) => record.onJudged(one.address, record.onPost(one, true, now), checks);
-const pageOf = (notes) => cardsOf(supportHtml({ notes, devices: DEVICES, users: ["Ann", "Ben"] }));
-const lastNotes = (record) => record.notesOf("first").slice(1);
+const certify = (record, one, now, checks = OK) =>
+  record.onAuthorChecked(one.address, record.onPost(one, true, now), checks);
+const pageOf = (notes) => cardTexts(supportHtml({ notes, devices: DEVICES, users: ["Ann", "Ben"] }));
+const lastNotes = (record) => record.listNotes("first").slice(1);
 
 test("a new conversation ends the current one only with a certified post", () => {
   const record = begun();
   invite(record, "second", "ben2", ["ann", "ben2"]);
-  record.onJudged("second", record.onPost(post("second", "ben2", "new"), false, 1), OK);
+  record.onAuthorChecked("second", record.onPost(post("second", "ben2", "new"), false, 1), OK);
   assert.equal(record.deal.current, "first");
   const slow = record.onPost(post("first", "ann", "slow"), true, 1);
   certify(record, post("second", "ben2", "new"), 2);
   assert.equal(record.deal.current, "second");
   certify(record, post("first", "ann", "hello"), 3);
-  record.onJudged("first", slow, OK);
+  record.onAuthorChecked("first", slow, OK);
   assert.equal(record.deal.current, "second", "a repeated delivery or a slow lookup changes nothing");
 });
 
@@ -111,7 +112,7 @@ test("after a retirement, a device's post is marked and its signature shows noth
   ];
   for (const [now, one] of posts.entries()) certify(record, one, now);
   const states = [{ agent: "ann", state: "retired", since: new Date(2).toISOString() }];
-  const [offer, no, again, yes] = findingsOf({ posts: posts.map(entry), states }, lastNotes(record), DEVICES, 0);
+  const [offer, no, again, yes] = analyzePostTimes({ posts: posts.map(entry), states }, lastNotes(record), DEVICES, 0);
   assert.deepEqual([offer.readerHasIt, no.device, again.readerHasIt, yes.device], [true, "ok", false, "retired"]);
 });
 
@@ -121,7 +122,7 @@ test("only the post with which a person returns to an ended conversation is mark
   const posts = [post("second", "ben2", "new"), post("first", "ben", "back"), post("first", "ann", "honest")];
   for (const one of posts) certify(record, one, 1);
   assert.deepEqual(
-    [...record.notesOf("second"), ...lastNotes(record)].map(({ isReturn }) => isReturn),
+    [...record.listNotes("second"), ...lastNotes(record)].map(({ isReturn }) => isReturn),
     [false, true, false],
   );
 });
@@ -165,7 +166,7 @@ test("a post is dated by the backend, however late the witness has read it", () 
 test("a post that is announced on one day and proposed on the next is marked", () => {
   const posts = [post("first", "ann", "I cancel"), post("first", "ben", "the logo")];
   const notes = [DAY_MS, 1].map((receivedAt, index) => ({ hash: posts[index].hash, receivedAt, certifiedAt: DAY_MS }));
-  const found = findingsOf({ posts: posts.map(entry) }, notes, DEVICES, DAY_MS);
+  const found = analyzePostTimes({ posts: posts.map(entry) }, notes, DEVICES, DAY_MS);
   assert.deepEqual(
     found.map(({ isCertifiedLate }) => isCertifiedLate),
     [false, true],
@@ -177,7 +178,7 @@ test("a signature that is added later does not get the time of the post", () => 
   const cancel = post("first", "ann", "I cancel");
   certify(record, { ...cancel, signedBy: ["ann", ...WITNESSES] }, 1);
   const posts = [{ ...entry(cancel), durabilitySigners: [{ agent: "ben" }] }];
-  const [found] = findingsOf({ posts }, lastNotes(record), DEVICES, 2);
+  const [found] = analyzePostTimes({ posts }, lastNotes(record), DEVICES, 2);
   assert.deepEqual([found.readerHasIt, found.readerHadItAt], [true, undefined]);
 });
 

@@ -8,10 +8,10 @@ import { conversation } from "../../web-client/ts/app/conversations.ts";
 import { DraftStore } from "../../web-client/ts/react/chat/composer/draft_store.ts";
 import { Session } from "../../web-client/ts/react/session.ts";
 import { readContent } from "../../web-client/ts/rules/content/read.ts";
-import { DRAFT } from "../../web-client/ts/rules/conversation_keys.ts";
-import { SOON } from "../support/year/checkers.mjs";
+import { DRAFT_PREFIX } from "../../web-client/ts/rules/conversation_keys.ts";
+import { SOON_MS } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
-import { identityOf, seedCrypto } from "../support/year/identity.mjs";
+import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { World } from "../support/year/world.mjs";
 
@@ -22,10 +22,10 @@ const MOMENT_MS = 100;
 async function annsBrowser() {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
   seedCrypto((bound) => world.time.draw(bound));
-  const done = async (work) => (await Promise.all([work, world.pass(SOON)]))[0];
+  const done = async (work) => (await Promise.all([work, world.pass(SOON_MS)]))[0];
   const moment = async (work) => (await Promise.all([work, world.pass(MOMENT_MS)]))[0];
-  const engine = new Engine(world, identityOf("ann"));
-  const ben = conversation(new Process(new Engine(world, identityOf("ben"))).endpoint, engine.address);
+  const engine = new Engine(world, createIdentity("ann"));
+  const ben = conversation(new Process(new Engine(world, createIdentity("ben"))).endpoint, engine.address);
   const window = new EventTarget();
   globalThis.addEventListener = window.addEventListener.bind(window);
   globalThis.removeEventListener = window.removeEventListener.bind(window);
@@ -35,7 +35,7 @@ async function annsBrowser() {
     const view = conversation(process.endpoint, "agent:ben");
     view.subscribe(() => undefined);
     const store = new DraftStore(view.address, () => process.isRunning);
-    const unmount = store.follow(process.endpoint);
+    const unmount = store.syncWith(process.endpoint);
     const type = (text) => store.edit({ text }, view.get().rows);
     const submit = () => store.submit(view.send, view.get().rows);
     return { process, view, store, unmount, type, submit, text: () => store.get().text };
@@ -189,7 +189,7 @@ test("a text whose endpoint closes before its scheduled save is kept, and saved 
   await typeQuickly(tab);
   await done(tab.process.endpoint.close());
   const reopened = await done(openTab());
-  await done(tab.store.follow(reopened.process.endpoint));
+  await done(tab.store.syncWith(reopened.process.endpoint));
   assert.deepEqual([tab.text(), reopened.text()], ["Yes", "Yes"]);
 });
 
@@ -200,7 +200,7 @@ test("with two tabs the last write wins, and sending in one tab clears the other
   await done(other.type("from the second"));
   assert.deepEqual([tab.text(), other.text()], ["from the second", "from the second"]);
 
-  other.process.missEvents(SOON / 2);
+  other.process.missEvents(SOON_MS / 2);
   await done(tab.submit());
   assert.deepEqual([other.text(), (await reload(other)).text()], ["", ""]);
 });
@@ -267,11 +267,11 @@ test("a post is sent, and not restored, although the store refuses the text that
 test("a post is not sent while its saved text cannot be deleted", async (t) => {
   const { done, tab } = await annsBrowser();
   await done(tab.type("Yes"));
-  const refusal = t.mock.method(tab.process.endpoint.values, "delete", () => Promise.reject(new Error("no disk")));
+  const rejection = t.mock.method(tab.process.endpoint.values, "delete", () => Promise.reject(new Error("no disk")));
   await done(tab.submit());
   const [post] = tab.store.get().unsent;
   assert.deepEqual([post.state.kind, textsIn(tab)], ["failed", ["5 million"]]);
-  refusal.mock.restore();
+  rejection.mock.restore();
   await done(tab.store.retry(post.id, tab.view.send));
   assert.deepEqual(textsIn(tab), ["5 million", "Yes"]);
 });
@@ -281,8 +281,8 @@ test("forgetting a conversation deletes its draft, and a value that is no draft 
   const { endpoint } = tab.process;
   await done(tab.type("private"));
   await done(endpoint.block("agent:ben").then(() => endpoint.forget("agent:ben")));
-  assert.deepEqual([await done(endpoint.values.list(DRAFT)), tab.text()], [[], ""]);
-  await done(endpoint.values.put(`${DRAFT}agent:ben`, { text: "Yes" }));
+  assert.deepEqual([await done(endpoint.values.list(DRAFT_PREFIX)), tab.text()], [[], ""]);
+  await done(endpoint.values.put(`${DRAFT_PREFIX}agent:ben`, { text: "Yes" }));
   assert.equal((await reload(tab)).text(), "");
 });
 

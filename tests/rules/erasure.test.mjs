@@ -4,7 +4,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SOON } from "../support/year/checkers.mjs";
+import { SOON_MS } from "../support/year/checkers.mjs";
 import { USERS, World } from "../support/year/world.mjs";
 
 test("an erasure also deletes the quota of a device that was answered while the Registry was down", async () => {
@@ -14,11 +14,11 @@ test("an erasure also deletes the quota of a device that was answered while the 
   const rowsOfDevice = () => [...shop.storage.dump()].filter((row) => JSON.stringify(row).includes(device.address));
   shop.engine.setNetwork(false);
   void device.page.write(shop.address);
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
 
   registry.isDown = true;
   shop.engine.setNetwork(true);
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   assert.equal(rowsOfDevice().length, 1);
 
   registry.isDown = false;

@@ -6,9 +6,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { addressWith } from "../../web-client/ts/app/address_with.ts";
 import { conversation, conversations } from "../../web-client/ts/app/conversations.ts";
-import { SOON } from "../support/year/checkers.mjs";
+import { SOON_MS } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
-import { identityOf, seedCrypto } from "../support/year/identity.mjs";
+import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { DAY, HOUR, MINUTE, SECOND } from "../support/year/scheduler.mjs";
 import { World } from "../support/year/world.mjs";
@@ -16,8 +16,8 @@ import { World } from "../support/year/world.mjs";
 function bensPage() {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
   seedCrypto((bound) => world.time.draw(bound));
-  const open = (...names) => new Process(new Engine(world, identityOf(...names))).endpoint;
-  const done = async (work) => (await Promise.all([work, world.pass(SOON)]))[0];
+  const open = (...names) => new Process(new Engine(world, createIdentity(...names))).endpoint;
+  const done = async (work) => (await Promise.all([work, world.pass(SOON_MS)]))[0];
   const ben = open("pc", "user:ben");
   async function show(address) {
     const view = conversation(ben, address);
@@ -60,9 +60,9 @@ async function waitingPage() {
 test("while a first post waits, a move is noticed within a quarter of that wait", async () => {
   for (const waitedMs of [12 * MINUTE, 16 * MINUTE, 20 * MINUTE]) {
     const { world, open, view } = await waitingPage();
-    await world.pass(waitedMs - SOON);
+    await world.pass(waitedMs - SOON_MS);
     const laptop = open("laptop", "user:ann");
-    await world.pass(waitedMs / 4 + SOON);
+    await world.pass(waitedMs / 4 + SOON_MS);
     assert.deepEqual(movesIn(view), [laptop.address]);
   }
 });
@@ -184,7 +184,7 @@ test("a post that was drawn from an outdated device list is marked when its devi
   assert.partialDeepStrictEqual(lastRowOf(views[1]), { text: "pay to my new account", entry: undefined });
   world.registry.retire(ben.address);
   answer();
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   assert.partialDeepStrictEqual(lastRowOf(views[1]), { status: "certified", isRetired: true });
 });
 
@@ -213,7 +213,7 @@ test("incoming posts neither postpone nor repeat the periodic lookup of a member
   const { done, endpoints, views } = await quietGroup(3);
   const [, reader, silent] = endpoints;
   const { mock } = t.mock.method(reader.userRegistry, "lookUp");
-  for (let passedMs = 0; passedMs < 20 * MINUTE; passedMs += SOON) await done(views[0].send("more"));
+  for (let passedMs = 0; passedMs < 20 * MINUTE; passedMs += SOON_MS) await done(views[0].send("more"));
   assert.equal(mock.calls.filter((call) => call.arguments[0] === silent.address).length, 1);
 });
 

@@ -6,27 +6,27 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conversation, retireDevice } from "../../web-client/ts/app.ts";
 import { readContent } from "../../web-client/ts/rules/content/read.ts";
-import { SOON } from "../support/year/checkers.mjs";
+import { SOON_MS } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
-import { identityOf, seedCrypto } from "../support/year/identity.mjs";
+import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { World } from "../support/year/world.mjs";
 
 /** Returns an author's process, and its view of a conversation that has one post. */
-async function authorWithView(identity = identityOf("author")) {
+async function authorWithView(identity = createIdentity("author")) {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
   seedCrypto((bound) => world.time.draw(bound));
-  const reader = new Process(new Engine(world, identityOf("reader"))).endpoint;
+  const reader = new Process(new Engine(world, createIdentity("reader"))).endpoint;
   const engine = new Engine(world, identity);
   const process = new Process(engine);
   const view = conversation(process.endpoint, reader.address);
   void view.send("hello");
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   const storedPosts = () => {
     const { certified, unfinished } = engine.storedAt(reader.address);
     return certified + unfinished.size;
   };
-  const done = async (work) => (await Promise.all([work, world.pass(SOON)]))[0];
+  const done = async (work) => (await Promise.all([work, world.pass(SOON_MS)]))[0];
   return { world, engine, process, view, storedPosts, done };
 }
 
@@ -49,7 +49,7 @@ test("a cancelled send is either rejected or stored, and never both", async (t) 
     });
     const before = storedPosts();
     const outcome = outcomeOf(view.send("yes", { signal: cancel.signal }));
-    await world.pass(SOON);
+    await world.pass(SOON_MS);
     mock.restore();
     assert.ok(cancel.signal.aborted);
     return [await outcome, storedPosts() - before];
@@ -61,7 +61,7 @@ test("a cancelled send is either rejected or stored, and never both", async (t) 
 
 test("a view neither uploads nor stores a reply to a waiting invitation until it is accepted", async (t) => {
   const { world, process, done } = await authorWithView();
-  const { endpoint } = new Process(new Engine(world, identityOf("cautious"), { admitsAll: false }));
+  const { endpoint } = new Process(new Engine(world, createIdentity("cautious"), { admitsAll: false }));
   await done(conversation(process.endpoint, endpoint.address).send("5 million"));
   const attach = t.mock.method(endpoint, "attach", async () => ({ type: "text", text: "a file" }));
   const view = conversation(endpoint, process.endpoint.address);
@@ -79,7 +79,7 @@ test("a view neither uploads nor stores a reply to a waiting invitation until it
  */
 async function replyToPreview(beforeAccepting) {
   const { world, process, done } = await authorWithView();
-  const engine = new Engine(world, identityOf("hasty"), { admitsAll: false });
+  const engine = new Engine(world, createIdentity("hasty"), { admitsAll: false });
   const { endpoint } = new Process(engine);
   const inviter = conversation(process.endpoint, endpoint.address);
   const offer = await done(inviter.send("5 million"));
@@ -125,14 +125,14 @@ test("`close` also waits for a send that starts while it is waiting", async () =
     return endpoint.send(view.address, "second", { until: "stored" });
   };
   const second = outcomeOf(endpoint.pendingSends.prepare(slowSend));
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   assert.deepEqual([await first, await second, storedPosts(), process.phase], ["stored", "stored", 3, "closed"]);
 });
 
 test("an offline sign-out does not use up the one-time warning about an unsent post", async (t) => {
-  const { world, engine, process, view } = await authorWithView(identityOf("laptop", "user:ann"));
+  const { world, engine, process, view } = await authorWithView(createIdentity("laptop", "user:ann"));
   async function signOut() {
-    const [outcome] = await Promise.allSettled([retireDevice(process.endpoint), world.pass(SOON)]);
+    const [outcome] = await Promise.allSettled([retireDevice(process.endpoint), world.pass(SOON_MS)]);
     return outcome.reason;
   }
   // The post stays unsent even while the device is online.

@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listDevices, serve } from "../../web-client/ts/app.ts";
-import { SOON } from "../support/year/checkers.mjs";
+import { SOON_MS } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
-import { identityOf, seedCrypto } from "../support/year/identity.mjs";
+import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { World } from "../support/year/world.mjs";
 
@@ -15,16 +15,16 @@ import { World } from "../support/year/world.mjs";
 function serving(reply) {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
   seedCrypto((bound) => world.time.draw(bound));
-  const engine = new Engine(world, identityOf("server"));
+  const engine = new Engine(world, createIdentity("server"));
   const { endpoint } = new Process(engine);
   const handled = [];
   const events = [];
   const handler = ({ content }) => (handled.push(content[0].text), reply);
   void serve(endpoint, handler, { onEvent: (event) => events.push(event) });
-  const open = (name, user) => new Process(new Engine(world, identityOf(name, user))).endpoint;
+  const open = (name, user) => new Process(new Engine(world, createIdentity(name, user))).endpoint;
   const post = async (author, text) => {
     void author.send(engine.address, text, { until: "stored" });
-    await world.pass(SOON);
+    await world.pass(SOON_MS);
   };
   const eventsOf = ({ address }) => events.filter(({ sender }) => sender === address);
   return { world, engine, endpoint, handled, eventsOf, open, post };
@@ -42,7 +42,7 @@ test("a name that has appeared with two keys is held back until it is accepted, 
   assert.match(held.error.message, /appeared with two keys/);
 
   void endpoint.accept(doubtful.address);
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   assert.deepEqual(handled, ["served", "held"]);
 });
 
@@ -55,9 +55,9 @@ test("a device that is retired while its message waits for the handler is not se
 
   world.registry.retire(device.address);
   void listDevices(endpoint, "user:ann", { maxAgeMs: 0 });
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   slow.resolve();
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   assert.deepEqual(handled, ["occupies the handler"]);
   assert.deepEqual(
     eventsOf(device).map(({ kind }) => kind),

@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conversation, conversations } from "../../web-client/ts/app/conversations.ts";
-import { partsOf } from "../../web-client/ts/app/parts.ts";
-import { unseenPosts } from "../../web-client/ts/notifications/unseen.ts";
-import { SOON } from "../support/year/checkers.mjs";
+import { getClientServices } from "../../web-client/ts/app/client_services.ts";
+import { showUnseenPosts } from "../../web-client/ts/notifications/unseen_posts.ts";
+import { SOON_MS } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
-import { identityOf, seedCrypto } from "../support/year/identity.mjs";
+import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { SECOND } from "../support/year/scheduler.mjs";
 import { World } from "../support/year/world.mjs";
@@ -22,8 +22,8 @@ async function flooded(count, { inGroups = false } = {}) {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
   seedCrypto((bound) => world.time.draw(bound));
   world.limits = { ...world.limits, strangerBytes: Infinity };
-  const open = (...names) => new Process(new Engine(world, identityOf(...names))).endpoint;
-  const done = async (work) => (await Promise.all([work, world.pass(SOON)]))[0];
+  const open = (...names) => new Process(new Engine(world, createIdentity(...names))).endpoint;
+  const done = async (work) => (await Promise.all([work, world.pass(SOON_MS)]))[0];
   const ann = open("ann");
   const ben = open("ben");
   await done(ann.accept(ben.address));
@@ -60,7 +60,7 @@ test("a known person's line, and his next post, wait for no read or lookup of a 
   void conversation(ben, ann.address).send("news");
   await world.pass(SECOND);
   const early = textsIn(list.get());
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   assert.deepEqual([costs, early], [[1, 0], ["news"]]);
 });
 
@@ -87,7 +87,7 @@ test("a known agent's replies in a stranger's groups push no other post out of t
   for (const [at, { name }] of devices.entries())
     await done(conversation(ben, `group:ann,${name}`).send(`reply ${at}`));
   let shown;
-  await done(unseenPosts(partsOf(ann), async ({ posts }) => (shown = [...posts.keys()])));
+  await done(showUnseenPosts(getClientServices(ann), async ({ posts }) => (shown = [...posts.keys()])));
   assert.deepEqual(
     shown.map(({ content }) => content[0].text),
     ["hello", ...[1, 2, 3, 4, 5, 6, 7].map((at) => `reply ${at}`)],

@@ -5,14 +5,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conversation, conversations } from "../../web-client/ts/app/conversations.ts";
-import { partsOf } from "../../web-client/ts/app/parts.ts";
+import { getClientServices } from "../../web-client/ts/app/client_services.ts";
 import { serve } from "../../web-client/ts/app/serve.ts";
 import { ConversationLoader } from "../../web-client/ts/conversations/loader.ts";
-import { RECOLLECTION, SEEN } from "../../web-client/ts/rules/conversation_keys.ts";
+import { SHOWN_LOG_PREFIX, SEEN_PREFIX } from "../../web-client/ts/rules/conversation_keys.ts";
 import { userOfKey } from "../../web-client/ts/users/directory.ts";
-import { SOON } from "../support/year/checkers.mjs";
+import { SOON_MS } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
-import { identityOf, seedCrypto } from "../support/year/identity.mjs";
+import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { SECOND } from "../support/year/scheduler.mjs";
 import { World } from "../support/year/world.mjs";
@@ -22,10 +22,10 @@ async function readerWith(count, user) {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
   seedCrypto((bound) => world.time.draw(bound));
   world.limits = { ...world.limits, rowsPerPage: 50, unfinishedPosts: 1_024 };
-  const engine = new Engine(world, identityOf("reader"));
+  const engine = new Engine(world, createIdentity("reader"));
   const authors = Array.from(
     { length: count },
-    (_, at) => new Process(new Engine(world, identityOf(`author-${at}`, user))),
+    (_, at) => new Process(new Engine(world, createIdentity(`author-${at}`, user))),
   );
   const post = (author, text) => conversation(author.endpoint, engine.address).send(text);
   const first = new Process(engine);
@@ -33,13 +33,13 @@ async function readerWith(count, user) {
   for (const author of authors) {
     void first.endpoint.accept(author.endpoint.address);
     for (const text of ["one", "two"]) void post(author, text);
-    await world.pass(SOON);
+    await world.pass(SOON_MS);
   }
   for (const { endpoint } of authors) {
     const view = conversation(first.endpoint, endpoint.address);
     void view.load().then(() => view.markRead());
   }
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   await first.close();
   return { world, engine, authors, post };
 }
@@ -79,7 +79,7 @@ function openPage(engine, author) {
 test("a start verifies one post for each line, and the open conversation does not wait for the list", async () => {
   const { world, engine, authors } = await readerWith(20);
   const page = openPage(engine, authors[0]);
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   assert.equal(page.list.get().conversations.length, 20);
   const { verifiedPosts, history, peekPage, readValue, writeValue } = page.taken();
   assert.deepEqual([verifiedPosts, history, peekPage, readValue, writeValue], [21, 20, 1, 1, undefined]);
@@ -90,10 +90,10 @@ test("a post that an open page reads costs only its acknowledgment", async () =>
   const { world, engine, authors, post } = await readerWith(3);
   const page = openPage(engine, authors[0]);
   void post(authors[0], "to the top");
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   page.taken();
   void post(authors[0], "news");
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   const [{ last, unread }] = page.list.get().conversations;
   assert.deepEqual(
     [page.view.get().rows.at(-1).text, last.text, last.status, unread],
@@ -120,12 +120,13 @@ test("a post reads no list of devices for its line, however many members other g
   const { endpoint } = new Process(engine);
   const list = conversations(endpoint);
   list.subscribe(() => undefined);
-  await world.pass(SOON);
-  for (let other = 0; other < 100; other++) void partsOf(endpoint).directory.stored(`user:other-${other}`);
+  await world.pass(SOON_MS);
+  for (let other = 0; other < 100; other++)
+    void getClientServices(endpoint).directory.storedDevices(`user:other-${other}`);
   await world.pass(SECOND);
   const reads = t.mock.method(endpoint.values, "get").mock;
   void endpoint.send(authors[0].endpoint.address, "news", { until: "stored" });
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   assert.equal(list.get().conversations[0].last.text, "news");
   assert.deepEqual(reads.calls.map((call) => call.arguments[0]).filter(userOfKey), []);
 });
@@ -138,7 +139,7 @@ test("a tab that has missed a post is right after the next one, and after a chan
   for (const live of [view, list]) live.subscribe(() => undefined);
   const shownAfter = async (text) => {
     void post(authors[0], text);
-    await world.pass(SOON);
+    await world.pass(SOON_MS);
     const [{ last, unread }] = list.get().conversations;
     return [
       view
@@ -155,7 +156,7 @@ test("a tab that has missed a post is right after the next one, and after a chan
   assert.deepEqual(await shownAfter("b"), ["a", "a", 1]);
   process.isDeaf = false;
   assert.deepEqual(await shownAfter("c"), ["abc", "c", 3]);
-  process.missEvents(SOON / 2);
+  process.missEvents(SOON_MS / 2);
   assert.deepEqual(await shownAfter("d"), ["abcd", "d", 4]);
   assert.deepEqual(await shownAfter("e"), ["abcde", "e", 5]);
 });
@@ -164,7 +165,7 @@ test("an agent that only serves asks for no events for views", async () => {
   const { world, engine, authors, post } = await readerWith(1);
   void serve(new Process(engine).endpoint, () => "pong");
   void post(authors[0], "ping");
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   assert.deepEqual([engine.storedAt(authors[0].endpoint.address).certified, engine.hasViews], [4, false]);
 });
 
@@ -173,11 +174,11 @@ test("a post that was read stays read if its author leaves before it is certifie
   const page = openPage(engine, authors[0]);
   page.view.subscribe(({ rows }) => rows.at(-1)?.text === "bye" && authors[0].crash());
   void post(authors[0], "bye");
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   await page.process.close();
   const again = conversation(new Process(engine).endpoint, authors[0].endpoint.address);
   void again.load();
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   const { rows, unread } = again.get();
   assert.deepEqual([rows.at(-1).progress.stage, unread], ["stored", 0]);
 });
@@ -185,33 +186,34 @@ test("a post that was read stays read if its author leaves before it is certifie
 test("a page whose store refuses its read marks does not try again and again", async () => {
   const { world, engine, authors, post } = await readerWith(1);
   void post(authors[0], "bye");
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   await authors[0].close();
   const process = new Process(engine);
   const call = process.call.bind(process);
-  let refusals = 0;
+  let rejections = 0;
   process.call = (operation, ...rest) => {
-    if (operation !== "writeValue" || !rest[0][0].startsWith(SEEN) || refusals > 20) return call(operation, ...rest);
-    refusals += 1;
+    if (operation !== "writeValue" || !rest[0][0].startsWith(SEEN_PREFIX) || rejections > 20)
+      return call(operation, ...rest);
+    rejections += 1;
     return world.time.sleep(50).then(() => Promise.reject(new Error("the store is full")));
   };
   const view = conversation(process.endpoint, authors[0].endpoint.address);
   view.subscribe(({ unread }) => unread > 0 && view.markRead().catch(() => undefined));
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   // One for each snapshot: the post comes, its mark is taken back, and its author is awaited.
-  assert.deepEqual([view.get().unread, refusals], [1, 3]);
+  assert.deepEqual([view.get().unread, rejections], [1, 3]);
 });
 
 test("a page reads 300 unread posts from the inbox with five calls, and marks them with one", async () => {
   const { world, engine, authors, post } = await readerWith(1);
   const background = new Process(engine);
   for (let count = 0; count < 300; count++) void post(authors[0], `post ${count}`);
-  while (engine.inbox.size < 300) await world.pass(SOON);
+  while (engine.inbox.size < 300) await world.pass(SOON_MS);
   await background.close();
   const page = openPage(engine, authors[0]);
   const counts = new Set();
   page.view.subscribe(({ unread }) => counts.add(unread));
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   const { verifiedPosts, history, peekPage, acknowledge } = page.taken();
   assert.deepEqual([verifiedPosts, history, peekPage, acknowledge], [50, 1, 5, 1]);
   assert.equal(counts.size, 2, "the page draws no countdown");
@@ -221,10 +223,10 @@ test("a page reads 300 unread posts from the inbox with five calls, and marks th
 test("another tab's recollection reaches the view, and the list reads no line for it", async (t) => {
   const { world, engine, authors } = await readerWith(1);
   const { view } = openPage(engine, authors[0]);
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   const { mock } = t.mock.method(ConversationLoader.prototype, "readHeaders");
-  void new Process(engine).endpoint.values.put(RECOLLECTION + view.address, [{ kind: "changed", key: "a key" }]);
-  await world.pass(SOON);
+  void new Process(engine).endpoint.values.put(SHOWN_LOG_PREFIX + view.address, [{ kind: "changed", key: "a key" }]);
+  await world.pass(SOON_MS);
   assert.deepEqual([view.get().changedRows, mock.callCount()], [["a key"], 0]);
 });
 
@@ -233,10 +235,10 @@ test("a reopened view has its rows at once, unless they are out of date", async 
   const { endpoint } = new Process(engine);
   const open = () => authors.map((author) => conversation(endpoint, author.endpoint.address));
   const subscriptions = open().map((view) => view.subscribe(() => undefined));
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   for (const unsubscribe of subscriptions) unsubscribe();
   void post(authors[0], "news");
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   const [changed, unchanged] = open().map((view) => view.get());
   assert.deepEqual([changed.isLoading, changed.rows.length, unchanged.rows.length], [true, 0, 2]);
 });
@@ -244,7 +246,7 @@ test("a reopened view has its rows at once, unless they are out of date", async 
 test("a view asks again for an invitation's first post, ever more seldom, and only while it is open", async (t) => {
   const { world, engine } = await readerWith(0);
   const { endpoint } = new Process(engine);
-  const from = new Engine(world, identityOf("stranger")).address;
+  const from = new Engine(world, createIdentity("stranger")).address;
   const preview = t.mock.fn(async () => null);
   const invitation = { address: from, from, members: [from, endpoint.address], isWaiting: true, preview };
   t.mock.method(endpoint, "invitations", async () => [invitation]);

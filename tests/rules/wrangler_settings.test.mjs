@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { test } from "node:test";
 import { parse as parseToml } from "smol-toml";
 import { root } from "../support/project.mjs";
-import { read, samplesOf } from "../support/samples.mjs";
+import { read, readSamples } from "../support/samples.mjs";
 
 /**
  * The settings that every Worker with the backend or an agent needs. 300,000 ms is the highest CPU limit that
@@ -40,12 +40,12 @@ for (const file of fs.globSync(SHIPPED, { cwd: root })) {
 }
 
 test("the guide for an app's own Worker shows the same settings", () => {
-  const [{ code }] = samplesOf("docs/own-worker.md", "jsonc");
+  const [{ code }] = readSamples("docs/own-worker.md", "jsonc");
   assertAgrees(parseJsonc(code));
 });
 
 test("the guide to deploying asks for the same CPU limit and logs", () => {
-  const [{ code }] = samplesOf("docs/deploy.md", "jsonc");
+  const [{ code }] = readSamples("docs/deploy.md", "jsonc");
   const { limits, observability } = SHARED;
   assert.deepEqual(parseJsonc(`{${code}}`), { limits, observability });
 });

@@ -10,10 +10,10 @@ import path from "node:path";
 import { createInterface } from "node:readline";
 import { pipeline } from "node:stream";
 import { build } from "esbuild";
-import { v8FlagsOfEnvironment, writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
+import { v8FlagsFromEnv, writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
 import { ENTRY_POINTS } from "../../www/build/entry_points.mjs";
-import { ENTRYPOINT, probedModules, V8_FLAGS } from "./cloudflare_limits/probed.mjs";
-import { CLOUDFLARE, Limits } from "./cloudflare_limits.mjs";
+import { ENTRYPOINT, probedModules, V8_FLAGS } from "./cloudflare_limits/probe_config.mjs";
+import { CLOUDFLARE, LimitsMonitor } from "./cloudflare_limits.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { root } from "./project.mjs";
 
@@ -21,8 +21,8 @@ const WASM = "conclave_web_client_bg.wasm";
 const BACKEND_CLASSES = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
 
 /**
- * V8 ends workerd when the heap cannot stay within this many MiB. That catches a peak between two samples of `Limits`.
- * The flag does not cover buffers and WebAssembly memories, which `Limits` counts.
+ * V8 ends workerd when the heap cannot stay within this many MiB. That catches a peak between two samples of `LimitsMonitor`.
+ * The flag does not cover buffers and WebAssembly memories, which `LimitsMonitor` counts.
  */
 const HEAP_LIMIT = `--max-heap-size=${Math.floor(CLOUDFLARE.memoryBytes / 2 ** 20)}`;
 const OUT_OF_HEAP = "JavaScript heap out of memory";
@@ -37,7 +37,7 @@ export class AgentObjects {
   #port = 0;
   /** @type {import("node:child_process").ChildProcess | undefined} */
   #runtime;
-  limits = new Limits();
+  limits = new LimitsMonitor();
   url = "";
   log = "";
   /** The agents' credential, if the deployment needs one. */
@@ -93,7 +93,7 @@ export class AgentObjects {
     const variables = hasBackend
       ? deployment
       : { CONCLAVE_URL: deployment, PUBLIC_URL: this.url, CREDENTIAL: this.credential };
-    const options = { variables, site: "", state, v8Flags: [...v8FlagsOfEnvironment(), ...V8_FLAGS, HEAP_LIMIT] };
+    const options = { variables, site: "", state, v8Flags: [...v8FlagsFromEnv(), ...V8_FLAGS, HEAP_LIMIT] };
     this.#config = writeRuntime(path.join(this.#folder.path, "runtime"), config, options);
     const socket = `(name = "limits", http = (), service = (name = "worker", entrypoint = "${ENTRYPOINT}")), `;
     fs.writeFileSync(this.#config, fs.readFileSync(this.#config, "utf8").replace("sockets = [", `$&${socket}`));

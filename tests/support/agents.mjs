@@ -13,7 +13,7 @@ import { registration } from "./registration.mjs";
 const PREFIX = createHash("sha256").update("conclave/v1/invitation-topic\0").digest().subarray(0, 16);
 
 /** @param {Card} card @returns {{ agentId: string, agentName: string, publicKey: { x: string } }} */
-export const claimsOf = (card) => JSON.parse(Buffer.from(card.payload, "base64url").toString());
+export const cardClaims = (card) => JSON.parse(Buffer.from(card.payload, "base64url").toString());
 
 /**
  * The bytes of an agent's invitation topic. A Welcome's installation key is the same without the first byte.
@@ -37,7 +37,7 @@ export async function registerAgent(url, name, { admissionToken, headers, client
   if (result.case !== "agentCard") throw new Error(`the Registry refused ${name} with reason ${result.value}`);
   /** @type {Card} */
   const card = JSON.parse(Buffer.from(result.value).toString());
-  const id = claimsOf(card).agentId;
+  const id = cardClaims(card).agentId;
   const idBytes = Buffer.from(id.slice("agt_".length), "base64url");
   const { identifier } = await client.configuration.getConfiguration({});
   /** @param {{ iat?: number }} [claims] @param {KeyObject} [key] */

@@ -1,7 +1,7 @@
 // The built `Backend` client, and conversions between its envelopes and those of the tests.
 
 /** @import { Envelope } from "./messages.js" */
-import { envelopeOf } from "../../target/client-package/dist/backend/envelopes.js";
+import { envelopeFromWire } from "../../target/client-package/dist/backend/envelopes.js";
 import { ClientEnvelopeSchema } from "../../target/client-package/dist/backend/transport/protobuf.js";
 import { decode } from "../../target/client-package/dist/backend/transport/wire.js";
 import * as envelopes from "./envelopes.mjs";
@@ -13,11 +13,11 @@ export { Backend, ConclaveError, PublishError, topics } from "../../target/clien
  * Converts a test envelope to the package's type.
  * @param {Envelope} envelope
  */
-export const ours = (envelope) =>
-  envelopeOf(decode(ClientEnvelopeSchema, encode("xmtp.backend.v1.ClientEnvelope", envelope)));
+export const toClientEnvelope = (envelope) =>
+  envelopeFromWire(decode(ClientEnvelopeSchema, encode("xmtp.backend.v1.ClientEnvelope", envelope)));
 
 /** @param {Uint8Array} group @param {string} text */
-export const post = (group, text) => ours(envelopes.groupMessage(group, text));
+export const post = (group, text) => toClientEnvelope(envelopes.groupMessage(group, text));
 
 /** @param {{ envelope: { data: Uint8Array } }} stored */
 export const textOf = ({ envelope }) => envelopes.textOf({ envelope: { payload: { value: envelope } } });
@@ -26,7 +26,7 @@ export const textOf = ({ envelope }) => envelopes.textOf({ envelope: { payload: 
  * The error that a call must fail with.
  * @param {() => unknown} call
  */
-export async function failure(call) {
+export async function expectFailure(call) {
   try {
     await call();
   } catch (error) {

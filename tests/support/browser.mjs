@@ -4,7 +4,7 @@
 import fs from "node:fs";
 import { chromium } from "playwright-core";
 import { send } from "./chat_page.mjs";
-import { SOON_MS, until } from "./until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "./until.mjs";
 
 const FLAGS = [
   "--no-sandbox",
@@ -17,7 +17,7 @@ const FLAGS = [
 ];
 
 /** These flags save CPU, and no page can observe them. No benchmark measures a browser that has them. */
-const THRIFTY_FLAGS = [
+const CPU_SAVING_FLAGS = [
   // Most pages end within seconds, before optimised code has paid for its compilation.
   "--js-flags=--wasm-tiering-budget=60000000",
   // This list replaces Playwright's, whose screenshots need the first feature. The last one hardens the browser's own
@@ -27,7 +27,7 @@ const THRIFTY_FLAGS = [
 ];
 
 /** Playwright's options for the ordinary browser, the one that users have. */
-export const LAUNCH = {
+export const LAUNCH_OPTIONS = {
   executablePath: process.env.CONCLAVE_CHROMIUM ?? "/usr/bin/chromium",
   headless: true,
   args: FLAGS,
@@ -37,7 +37,7 @@ export const LAUNCH = {
  * The same engine without the browser's own interface, from Debian's package `chromium-headless-shell`. The ordinary
  * browser builds a window with a toolbar for each profile, also when headless. That triples the cost of a profile.
  */
-const HEADLESS_SHELL = `${LAUNCH.executablePath}-headless-shell`;
+const HEADLESS_SHELL = `${LAUNCH_OPTIONS.executablePath}-headless-shell`;
 
 /**
  * Starts the headless shell if it is installed, and otherwise the ordinary browser. Each context is a separate profile
@@ -45,20 +45,20 @@ const HEADLESS_SHELL = `${LAUNCH.executablePath}-headless-shell`;
  * @param {string[]} flags
  */
 export function launch(...flags) {
-  const executablePath = fs.existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : LAUNCH.executablePath;
-  return chromium.launch({ ...LAUNCH, executablePath, args: [...FLAGS, ...THRIFTY_FLAGS, ...flags] });
+  const executablePath = fs.existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : LAUNCH_OPTIONS.executablePath;
+  return chromium.launch({ ...LAUNCH_OPTIONS, executablePath, args: [...FLAGS, ...CPU_SAVING_FLAGS, ...flags] });
 }
 
 /** Starts the ordinary browser: for benchmarks, and for tests of privacy settings, which the headless shell lacks. */
 export function launchOrdinary() {
-  return chromium.launch(LAUNCH);
+  return chromium.launch(LAUNCH_OPTIONS);
 }
 
 /**
  * Collects a page's errors, for the message of a failing test.
  * @param {Page} page @param {string} name
  */
-export function watch(page, name) {
+export function collectErrors(page, name) {
   /** @type {string[]} */
   const said = [];
   page.on("pageerror", (error) => said.push(`${name}: uncaught ${error.stack ?? error}`));
@@ -83,8 +83,8 @@ export class AgentWindow {
   constructor(page, name) {
     this.page = page;
     this.name = name;
-    page.setDefaultTimeout(SOON_MS);
-    this.said = watch(page, name);
+    page.setDefaultTimeout(DEFAULT_DEADLINE_MS);
+    this.said = collectErrors(page, name);
   }
 
   /**
@@ -213,7 +213,7 @@ export class AgentWindow {
             last.every(({ text, stage }, at) => stage === "certified" && text === texts[at])
           );
         },
-        2 * SOON_MS,
+        2 * DEFAULT_DEADLINE_MS,
         POSTS_POLL_MS,
       );
     } catch (error) {

@@ -12,15 +12,15 @@ export const press = (page, name) =>
 /** @param {Page} page @param {string} text */
 export async function send(page, text) {
   const field = page.getByRole("textbox", { name: "Message" });
-  // Unlike `drawn`, this outlasts a navigation, and waits for the chat.
+  // Unlike `waitForPaint`, this outlasts a navigation, and waits for the chat.
   await field.waitFor();
-  await drawn(page);
+  await waitForPaint(page);
   await field.fill(text);
   await press(page, "Send");
 }
 
 /** @param {Page} page @param {string} text */
-export const showsCertified = (page, text) =>
+export const waitForCertified = (page, text) =>
   page.locator(".conclave-post[data-status=certified]", { hasText: text }).waitFor();
 
 /**
@@ -38,7 +38,7 @@ export async function exportTo(page, file) {
  * answer before that.
  * @param {Page} page
  */
-export function drawn(page) {
+export function waitForPaint(page) {
   return page.evaluate(async () => {
     // A chat that has just appeared needs the second round.
     for (let round = 0; round < 2; round++)

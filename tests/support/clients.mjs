@@ -33,7 +33,7 @@ export function connect(url, options = {}) {
 }
 
 /** Creates a request queue for a bidirectional stream. A test can push to it and end it. */
-export function outgoing() {
+export function createRequestQueue() {
   /** @type {{ request: Case }[]} */
   const waiting = [];
   let wake = () => {};
@@ -64,7 +64,7 @@ export function outgoing() {
  * Runs `call` and returns the ConnectError it must fail with.
  * @param {() => unknown} call
  */
-export async function failure(call) {
+export async function expectFailure(call) {
   try {
     await call();
   } catch (error) {

@@ -20,7 +20,7 @@ export class Cloudflare {
   /** @type {object[]} The metadata of each upload, with the names of its `modules` and static `files`. */
   uploads = [];
   /** @type {RegExp | undefined} Requests whose method and path match this are refused. */
-  refused;
+  rejected;
   /** On the free plan, Cloudflare refuses an upload that sets a CPU limit. */
   isFreePlan = false;
   /** @type {string[] | undefined} */
@@ -51,7 +51,7 @@ export class Cloudflare {
     response.setHeader("content-type", "application/json");
     try {
       response.end(
-        JSON.stringify({ success: true, errors: [], messages: [], result: await this.#answer(route, body) }),
+        JSON.stringify({ success: true, errors: [], messages: [], result: await this.#respond(route, body) }),
       );
     } catch (error) {
       const {
@@ -65,14 +65,14 @@ export class Cloudflare {
     }
   }
 
-  #existing() {
+  #requireWorker() {
     if (!this.worker) throw NO_SUCH_WORKER;
     return this.worker;
   }
 
   /** @param {string} route @param {Response} body */
-  async #answer(route, body) {
-    if (this.refused?.test(route)) throw new Error("refused by the test");
+  async #respond(route, body) {
+    if (this.rejected?.test(route)) throw new Error("refused by the test");
     switch (route) {
       case "GET /user/tokens/verify":
       case "GET /user":
@@ -88,15 +88,15 @@ export class Cloudflare {
       case "GET /services/NAME":
         return {
           default_environment: {
-            script: { last_deployed_from: "wrangler", migration_tag: this.#existing().migrationTag },
+            script: { last_deployed_from: "wrangler", migration_tag: this.#requireWorker().migrationTag },
           },
         };
       case "GET /scripts/NAME/deployments":
-        return this.#existing() && { deployments: [{ versions: [{ version_id: VERSION, percentage: 100 }] }] };
+        return this.#requireWorker() && { deployments: [{ versions: [{ version_id: VERSION, percentage: 100 }] }] };
       case `GET /scripts/NAME/versions/${VERSION}`:
-        return { id: VERSION, resources: { bindings: this.#existing().bindings } };
+        return { id: VERSION, resources: { bindings: this.#requireWorker().bindings } };
       case "GET /scripts/NAME/secrets":
-        return this.#existing()
+        return this.#requireWorker()
           .bindings.filter(({ type }) => type === "secret_text")
           .map(({ name, type }) => ({ name, type }));
       case "POST /scripts/NAME/assets-upload-session":
@@ -110,7 +110,7 @@ export class Cloudflare {
         return {};
       case "GET /workers/NAME":
         return (
-          this.#existing() && {
+          this.#requireWorker() && {
             subdomain: { enabled: true, previews_enabled: false, url: "https://chat.example.workers.dev" },
           }
         );

@@ -1,4 +1,4 @@
-// Counts what Cloudflare limits and local workerd does not, and fails the tests that pass a limit. Start at `Limits`.
+// Counts what Cloudflare limits and local workerd does not, and fails the tests that pass a limit. Start at `LimitsMonitor`.
 //
 // No test has to ask for it. `AgentObjects` watches its runtime, and `UserMachine` every Worker with our backend that
 // wrangler, Vite or `conclave/testing` runs. Their `stop()` throws. `cloudflare_limits/probe.js` does the counting,
@@ -28,35 +28,35 @@ import http from "node:http";
 import path from "node:path";
 import { json } from "node:stream/consumers";
 import { temporaryFolder } from "./deployment.mjs";
-import { statOf } from "./stat.mjs";
+import { readProcStat } from "./stat.mjs";
 import { until } from "./until.mjs";
 
 /** The defaults of the paid plan. The starter asks for more CPU time, but an app's own Worker may not. */
 export const CLOUDFLARE = { cpuMs: 30_000, memoryBytes: 128e6, depth: 16, subrequests: 10_000, rowBytes: 2e6 };
 
-const NOTHING = { cpuMs: 0, memoryBytes: 0, depth: 0, subrequests: 0, rowBytes: 0 };
+const NO_PEAKS = { cpuMs: 0, memoryBytes: 0, depth: 0, subrequests: 0, rowBytes: 0 };
 const NO_SUMS = { totalCpuMs: 0, rowsRead: 0, rowsWritten: 0, events: 0 };
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 /**
  * @typedef {keyof typeof CLOUDFLARE} Limit
  * @typedef {{ peaks: Partial<Record<Limit, [count: number, event: string]>>, sums: typeof NO_SUMS }} Report
  */
 
-export class Limits {
+export class LimitsMonitor {
   #folder = temporaryFolder();
-  #finder = setInterval(() => this.#findRuntimes(), LOOK_MS).unref();
+  #finder = setInterval(() => this.#findRuntimes(), POLL_MS).unref();
   /** How many reports each runtime has sent, by its process id. @type {Map<number, number>} */
   #reports = new Map();
-  #counts = { ...NOTHING, ...NO_SUMS };
+  #counts = { ...NO_PEAKS, ...NO_SUMS };
   /** The first time that each limit was passed. @type {Map<Limit, string>} */
-  #passed = new Map();
+  #exceeded = new Map();
   #limits = { ...CLOUDFLARE };
   #takers = 0;
   /** @type {Promise<void> | undefined} */
   #paused;
   /** The report that each runtime is working on. @type {Map<number, Promise<unknown>>} */
-  #asking = new Map();
+  #pendingReports = new Map();
 
   /** A probe listens on the Unix socket `PID.sock` in this folder, where `PID` is its workerd's. */
   get folder() {
@@ -71,9 +71,9 @@ export class Limits {
   /** Returns the peaks and the sums since the last call, or since the start. It takes a third of a second. */
   async take() {
     this.#takers += 1;
-    await this.#caughtUp().finally(() => (this.#takers -= 1));
+    await this.#waitForReports().finally(() => (this.#takers -= 1));
     const counts = this.#counts;
-    this.#counts = { ...NOTHING, ...NO_SUMS };
+    this.#counts = { ...NO_PEAKS, ...NO_SUMS };
     return counts;
   }
 
@@ -84,15 +84,15 @@ export class Limits {
   async pause() {
     let resume = () => {};
     this.#paused = new Promise((resolve) => (resume = resolve));
-    await Promise.all(this.#asking.values());
+    await Promise.all(this.#pendingReports.values());
     return resume;
   }
 
   /** Throws if a limit was passed since the last call. `stop` runs before that, after the last count. */
   async check(/** @type {() => Promise<void>} */ stop) {
-    await this.#caughtUp().finally(stop);
-    const passed = [...this.#passed.values()];
-    this.#passed.clear();
+    await this.#waitForReports().finally(stop);
+    const passed = [...this.#exceeded.values()];
+    this.#exceeded.clear();
     if (passed.length > 0) throw new Error(`Cloudflare would have stopped this Worker:\n${passed.join("\n")}`);
   }
 
@@ -102,7 +102,7 @@ export class Limits {
   }
 
   /** One report may be under way, and an event's CPU time comes one report after its other counts. */
-  async #caughtUp() {
+  async #waitForReports() {
     this.#findRuntimes();
     const before = [...this.#reports];
     await until("the probes", () => before.every(([pid, count]) => (this.#reports.get(pid) ?? Infinity) >= count + 3));
@@ -111,17 +111,17 @@ export class Limits {
   #findRuntimes() {
     for (const name of fs.readdirSync(this.folder)) {
       const pid = Number(/^(\d+)\.sock$/.exec(name)?.[1]);
-      if (pid && !this.#reports.has(pid)) void this.#follow(pid, path.join(this.folder, name));
+      if (pid && !this.#reports.has(pid)) void this.#pollRuntime(pid, path.join(this.folder, name));
     }
   }
 
   /** @param {number} pid @param {string} socketPath */
-  async #follow(pid, socketPath) {
+  async #pollRuntime(pid, socketPath) {
     for (let count = 0; ; count += 1) {
       this.#reports.set(pid, count);
       await this.#paused;
-      const asking = ask(socketPath, `/?cpuMs=${threadCpuMs(pid)}${this.#takers > 0 ? "&collect" : ""}`);
-      this.#asking.set(pid, asking);
+      const asking = requestReport(socketPath, `/?cpuMs=${threadCpuMs(pid)}${this.#takers > 0 ? "&collect" : ""}`);
+      this.#pendingReports.set(pid, asking);
       const report = await asking;
       if (report === undefined) break;
       this.#add(report);
@@ -131,12 +131,12 @@ export class Limits {
   }
 
   #add(/** @type {Report} */ { peaks, sums }) {
-    for (const limit of /** @type {Limit[]} */ (Object.keys(NOTHING))) {
+    for (const limit of /** @type {Limit[]} */ (Object.keys(NO_PEAKS))) {
       const [count, event] = peaks[limit] ?? [0, ""];
       const max = this.#limits[limit];
       this.#counts[limit] = Math.max(this.#counts[limit], count);
-      if (count > max && !this.#passed.has(limit))
-        this.#passed.set(limit, `${limit} is ${count} in ${event}, and may be ${max}`);
+      if (count > max && !this.#exceeded.has(limit))
+        this.#exceeded.set(limit, `${limit} is ${count} in ${event}, and may be ${max}`);
     }
     for (const sum of /** @type {(keyof typeof NO_SUMS)[]} */ (Object.keys(NO_SUMS))) this.#counts[sum] += sums[sum];
   }
@@ -146,7 +146,7 @@ export class Limits {
  * Resolves with `undefined` if the runtime does not listen. An answer that is no report ends the test.
  * @param {string} socketPath @param {string} path @returns {Promise<Report | undefined>}
  */
-function ask(socketPath, path) {
+function requestReport(socketPath, path) {
   return new Promise((resolve, reject) => {
     const request = http.get({ socketPath, path }, (response) => {
       if (response.statusCode !== 200) return reject(new Error(`the probe answers ${response.statusCode}`));
@@ -157,5 +157,5 @@ function ask(socketPath, path) {
 }
 
 function threadCpuMs(/** @type {number} */ pid) {
-  return statOf(`/proc/${pid}/task/${pid}`)?.cpuMs ?? 0;
+  return readProcStat(`/proc/${pid}/task/${pid}`)?.cpuMs ?? 0;
 }

@@ -6,7 +6,7 @@ import { AgentWindow } from "./browser.mjs";
  * Returns the helpers for tests of the demo in a suite from `inBrowser`.
  * @param {import("./suite.mjs").Suite} suite
  */
-export function demoOf(suite) {
+export function demoHelpers(suite) {
   let sequence = 0;
   /** Returns a unique agent name. */
   const named = (/** @type {string} */ name) => `${name}-${(sequence += 1)}`;

@@ -7,7 +7,7 @@ import path from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { Relay } from "./relay.mjs";
-import { SOON_MS, until } from "./until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "./until.mjs";
 
 /**
  * @typedef {object} Options
@@ -34,7 +34,7 @@ const OBJECTS = /^objects keep their storage in (.+)\n/m;
 export const CALLS_OVER_HTTP = { CONCLAVE_MAX_SOCKET_CALLS: "0" };
 
 /** The option for tests of views and logins. Several of their faults did not show on loopback. */
-export const DELAYED = { tripMs: 50 };
+export const DELAYED_LINK = { tripMs: 50 };
 
 /**
  * An install leaves thousands of files, and a disk may take milliseconds for each. Unlike `rmSync`, `rm` deletes
@@ -43,7 +43,7 @@ export const DELAYED = { tripMs: 50 };
  */
 function removeFolder(folder) {
   const script = "fs.promises.rm(process.argv[1], { recursive: true, force: true })";
-  execFileSync(process.execPath, ["--eval", script, folder], { env: {}, timeout: 4 * SOON_MS });
+  execFileSync(process.execPath, ["--eval", script, folder], { env: {}, timeout: 4 * DEFAULT_DEADLINE_MS });
 }
 
 /** A folder for one test's state, removed with `remove`. */
@@ -56,7 +56,7 @@ export function temporaryFolder() {
  * The processes that `pid` started, by id.
  * @param {number | undefined} pid
  */
-export function childrenOf(pid) {
+export function childProcesses(pid) {
   const listing = execFileSync("ps", ["-o", "pid=,ppid=,comm=", "-A"], { encoding: "utf8" });
   return listing
     .split("\n")
@@ -125,7 +125,7 @@ export class Deployment {
     });
     const hasEnded = () => this.#process.exitCode !== null || this.#process.signalCode !== null;
     const isReady = () => this.url !== "" && OBJECTS.test(this.log);
-    await until("the deployment to be ready", () => isReady() || hasEnded(), 2 * SOON_MS).catch((error) => {
+    await until("the deployment to be ready", () => isReady() || hasEnded(), 2 * DEFAULT_DEADLINE_MS).catch((error) => {
       this.#process.kill("SIGTERM");
       throw new Error(`${error.message}\n${this.log}`);
     });

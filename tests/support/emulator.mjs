@@ -4,7 +4,7 @@
 import { on, once } from "node:events";
 import fs from "node:fs";
 import { createRequire } from "node:module";
-import { SOON_MS } from "./until.mjs";
+import { DEFAULT_DEADLINE_MS } from "./until.mjs";
 
 const require = createRequire(createRequire(import.meta.url).resolve("wrangler"));
 /** @type {new (options: object) => Emulator} */
@@ -54,7 +54,7 @@ export function startEmulator({ variables, state, bindings, testBuild = false, i
  * Returns an emulator's address when it is ready.
  * @param {Emulator} emulator
  */
-export async function addressOf(emulator) {
+export async function emulatorUrl(emulator) {
   return String(await emulator.ready).replace(/\/$/, "");
 }
 
@@ -70,7 +70,7 @@ export async function inspectHeap(emulator) {
   /** @param {string} method */
   const ask = async (method) => {
     socket.send(JSON.stringify({ id: (id += 1), method }));
-    for await (const [{ data }] of on(socket, "message", { signal: AbortSignal.timeout(SOON_MS) })) {
+    for await (const [{ data }] of on(socket, "message", { signal: AbortSignal.timeout(DEFAULT_DEADLINE_MS) })) {
       const answer = JSON.parse(data);
       if (answer.id === id) return answer.result;
     }

@@ -3,9 +3,9 @@
 /** @import { Browser, BrowserContext, Page } from "playwright-core" */
 /** @import { Address, EndpointEvent, EndpointOptions } from "/client/index.js" */
 /** @import { RecordedAgent } from "./globals.js" */
-import { watch } from "./browser.mjs";
+import { collectErrors } from "./browser.mjs";
 import { storesInPage } from "./stores.mjs";
-import { SOON_MS, until } from "./until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "./until.mjs";
 
 /**
  * Runs before a page's scripts. Keeps the endpoints and their deliveries in `window.agents`, and counts each store's
@@ -44,7 +44,7 @@ export class EndpointPage {
     const context = await browser.newContext();
     await context.addInitScript(prepare);
     const page = await context.newPage();
-    page.setDefaultTimeout(2 * SOON_MS);
+    page.setDefaultTimeout(2 * DEFAULT_DEADLINE_MS);
     const opened = new EndpointPage(context, page, url);
     await before?.(opened);
     await opened.load();
@@ -57,7 +57,7 @@ export class EndpointPage {
     this.page = page;
     this.url = url;
     this.evaluate = page.evaluate.bind(page);
-    this.said = watch(page, "page");
+    this.said = collectErrors(page, "page");
   }
 
   /** Loads a page without scripts from the deployment's origin. */
@@ -158,7 +158,7 @@ export class EndpointPage {
   }
 
   /** Calls off the stops that have not been reached. Returns the names of the stores that have stopped. */
-  callOffStops() {
+  cancelStops() {
     return this.page.evaluate(() => {
       const reached = Object.entries(window.stops).filter(([name]) => window.hasStopped(name));
       window.stops = Object.fromEntries(reached);

@@ -100,7 +100,7 @@ export function groupMessage(group, text, { contentType = APPLICATION } = {}) {
  * A group message whose envelope is exactly `bytes` long. The minimum is 100.
  * @param {number} bytes
  */
-export function groupMessageOf(bytes, group = groupId()) {
+export function groupMessageOfSize(bytes, group = groupId()) {
   /** @param {number} characters */
   const make = (characters) => groupMessage(group, "x".repeat(characters));
   /** @param {Envelope} envelope */

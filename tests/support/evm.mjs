@@ -10,7 +10,7 @@ import path from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { listen } from "./listen.mjs";
-import { SOON_MS, until } from "./until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "./until.mjs";
 
 /** @typedef {{ id: number, method: string, params: unknown[] }} Call A JSON-RPC request. */
 /** @typedef {{ id: number, result: any }} Reply The type of its result depends on the method. */
@@ -33,41 +33,41 @@ export const FACTORY = "0x4e59b44847b379578588920ca78fbf26c0b4956c";
 const WRAPPER_MAGIC = "6492".repeat(16);
 
 /** @param {string} hex */
-const bare = (hex) => (hex.startsWith("0x") ? hex.slice(2) : hex);
+const stripHexPrefix = (hex) => (hex.startsWith("0x") ? hex.slice(2) : hex);
 /** @param {string} hex */
-const word = (hex) => bare(hex).padStart(64, "0");
+const abiWord = (hex) => stripHexPrefix(hex).padStart(64, "0");
 /** @param {string} hex */
-const rightPadded = (hex) => bare(hex).padEnd(Math.ceil(bare(hex).length / 64) * 64, "0");
+const rightPadded = (hex) => stripHexPrefix(hex).padEnd(Math.ceil(stripHexPrefix(hex).length / 64) * 64, "0");
 /** @param {string} hex */
-const lengthOf = (hex) => word((bare(hex).length / 2).toString(16));
+const abiLength = (hex) => abiWord((stripHexPrefix(hex).length / 2).toString(16));
 
 /**
  * Bytes of a hexadecimal string.
  * @param {string} hex
  */
 export function bytes(hex) {
-  return new Uint8Array(Buffer.from(bare(hex), "hex"));
+  return new Uint8Array(Buffer.from(stripHexPrefix(hex), "hex"));
 }
 
 /** @param {Uint8Array} array */
-function hexOf(array) {
+function toHex(array) {
   return `0x${Buffer.from(array).toString("hex")}`;
 }
 
 /** A fresh hash, to be signed. */
-export function someHash() {
-  return hexOf(randomBytes(32));
+export function randomHash() {
+  return toHex(randomBytes(32));
 }
 
 /**
  * Builds an ERC-6492 signature from the call that deploys or prepares a wallet, and the wallet's signature.
  * @param {string} factory @param {string} message @param {string} signature
  */
-export function wrapped(factory, message, signature) {
-  const messageTail = lengthOf(message) + rightPadded(message);
+export function erc6492Signature(factory, message, signature) {
+  const messageTail = abiLength(message) + rightPadded(message);
   const second = 96 + messageTail.length / 2;
-  const head = word(factory) + word((96).toString(16)) + word(second.toString(16));
-  return `0x${head}${messageTail}${lengthOf(signature)}${rightPadded(signature)}${WRAPPER_MAGIC}`;
+  const head = abiWord(factory) + abiWord((96).toString(16)) + abiWord(second.toString(16));
+  return `0x${head}${messageTail}${abiLength(signature)}${rightPadded(signature)}${WRAPPER_MAGIC}`;
 }
 
 /** Compiles the wallets of wallets.sol: creation code by name. */
@@ -94,7 +94,7 @@ export function compileWallets() {
   return Object.fromEntries(contracts.map(([name, { evm }]) => [name, `0x${evm.bytecode.object}`]));
 }
 
-function binary() {
+function anvilPath() {
   const architecture = process.arch === "x64" ? "amd64" : process.arch;
   const root = fileURLToPath(new URL("../../node_modules/@foundry-rs/", import.meta.url));
   return path.join(root, `anvil-${process.platform}-${architecture}`, "bin/anvil");
@@ -125,14 +125,14 @@ export class Evm {
       "--timestamp",
       String(now - ageSeconds),
     ];
-    const node = spawn(binary(), flags, { stdio: ["ignore", "pipe", "ignore"] });
+    const node = spawn(anvilPath(), flags, { stdio: ["ignore", "pipe", "ignore"] });
     const evm = new Evm(node);
     const lines = createInterface({ input: node.stdout });
     lines.on("line", (line) => {
       const match = /Listening on (127\.0\.0\.1:\d+)/.exec(line);
       if (match) evm.url = `http://${match[1]}`;
     });
-    await until("the EVM node to listen", () => evm.url !== "" || node.exitCode !== null, 2 * SOON_MS);
+    await until("the EVM node to listen", () => evm.url !== "" || node.exitCode !== null, 2 * DEFAULT_DEADLINE_MS);
     if (evm.url === "") throw new Error("the EVM node ended before it listened");
     evm.accounts = await evm.rpc("eth_accounts");
     await evm.rpc("evm_setTime", Math.floor(Date.now() / 1000));
@@ -190,7 +190,7 @@ export class Evm {
    * @param {string} code @param {string} [owner] @returns {Promise<string>}
    */
   async create(code, owner) {
-    const { contractAddress } = await this.send({ data: code + (owner ? word(owner) : "") });
+    const { contractAddress } = await this.send({ data: code + (owner ? abiWord(owner) : "") });
     return contractAddress.toLowerCase();
   }
 
@@ -198,11 +198,11 @@ export class Evm {
    * The message to FACTORY that creates a contract, and the address the contract then has.
    * @param {string} code @param {string} [owner]
    */
-  async counterfactual(code, owner, salt = someHash()) {
-    const creation = code + (owner ? word(owner) : "");
+  async counterfactual(code, owner, salt = randomHash()) {
+    const creation = code + (owner ? abiWord(owner) : "");
     const hash = await this.keccak(creation);
-    const address = await this.keccak(`0xff${bare(FACTORY)}${bare(salt)}${bare(hash)}`);
-    return { address: `0x${address.slice(-40)}`, message: salt + bare(creation) };
+    const address = await this.keccak(`0xff${stripHexPrefix(FACTORY)}${stripHexPrefix(salt)}${stripHexPrefix(hash)}`);
+    return { address: `0x${address.slice(-40)}`, message: salt + stripHexPrefix(creation) };
   }
 
   /**
@@ -210,8 +210,8 @@ export class Evm {
    * @param {string} signature @param {...string} words
    */
   async message(signature, ...words) {
-    const selector = (await this.keccak(hexOf(Buffer.from(signature)))).slice(0, 10);
-    return selector + words.map(word).join("");
+    const selector = (await this.keccak(toHex(Buffer.from(signature)))).slice(0, 10);
+    return selector + words.map(abiWord).join("");
   }
 
   /**
@@ -221,8 +221,8 @@ export class Evm {
   async sign(account, text = randomBytes(16).toString("hex")) {
     const message = Buffer.from(text);
     const prefix = Buffer.from(`\u0019Ethereum Signed Message:\n${message.length}`);
-    const hash = await this.keccak(hexOf(Buffer.concat([prefix, message])));
-    const signature = await this.rpc("eth_sign", account, hexOf(message));
+    const hash = await this.keccak(toHex(Buffer.concat([prefix, message])));
+    const signature = await this.rpc("eth_sign", account, toHex(message));
     return { hash, signature };
   }
 }
@@ -230,7 +230,7 @@ export class Evm {
 /** A proxy for a node. It forwards everything unchanged until `manner` is set. */
 export class Proxy {
   url = "";
-  #server = http.createServer((request, response) => this.#answer(request, response));
+  #server = http.createServer((request, response) => this.#respond(request, response));
   #target = "";
   /** @type {Set<http.ServerResponse>} */
   #waiting = new Set();
@@ -259,7 +259,7 @@ export class Proxy {
   }
 
   /** @param {http.IncomingMessage} request @param {http.ServerResponse} response */
-  async #answer(request, response) {
+  async #respond(request, response) {
     const chunks = [];
     for await (const chunk of request) chunks.push(chunk);
     /** @type {Call} */

@@ -1,10 +1,10 @@
 // Sends calls from a chosen source address, as fast as the deployment answers them. The attacks use it.
 
 /** @import { Fields, GroupMessage } from "./messages.js" */
-/** @import { Answer } from "./raw.mjs" */
+/** @import { Answer } from "./raw_http.mjs" */
 import { randomFillSync } from "node:crypto";
 import http from "node:http";
-import { frame, grpcStatus, statusDetails } from "./raw.mjs";
+import { frame, grpcStatus, statusDetails } from "./raw_http.mjs";
 import { encode } from "./wire.mjs";
 
 /**
@@ -28,13 +28,13 @@ export const QUERY = "/xmtp.backend.v1.QueryService/Query";
  * The body of a call whose message has this type of the contract.
  * @param {string} type @param {Fields} fields
  */
-export const bodyOf = (type, fields) => frame(encode(`xmtp.backend.v1.${type}`, fields));
+export const encodeBody = (type, fields) => frame(encode(`xmtp.backend.v1.${type}`, fields));
 
 /**
  * A copy of a group message with new random bytes at the end of its ciphertext, and optionally in another group.
  * @param {GroupMessage} envelope @param {Uint8Array} [group]
  */
-export function variantOf(envelope, group) {
+export function randomVariant(envelope, group) {
   const GROUP_OFFSET = 5;
   const data = envelope.payload.value.data.slice();
   randomFillSync(data, data.length - 8);
@@ -46,7 +46,7 @@ export function variantOf(envelope, group) {
  * Starts a request with a body of `length` bytes, and sends none of them. The signal `cut` breaks its connection.
  * @param {Target} target @param {string} path @param {number} length
  */
-export function begin({ url, address, cut, agent, headers }, path, length) {
+export function startRequest({ url, address, cut, agent, headers }, path, length) {
   const request = http.request(new URL(path, url), {
     method: "POST",
     headers: { "content-type": "application/grpc-web+proto", "content-length": length, ...headers },
@@ -63,11 +63,11 @@ export function begin({ url, address, cut, agent, headers }, path, length) {
  */
 export function call(target, path, body) {
   return new Promise((resolve) => {
-    const request = begin(target, path, body.length).on("error", () => resolve("cut"));
+    const request = startRequest(target, path, body.length).on("error", () => resolve("cut"));
     request.on("response", (response) =>
       response
         .toArray()
-        .then((chunks) => outcomeOf({ headers: response.headers, body: Buffer.concat(chunks) }))
+        .then((chunks) => responseOutcome({ headers: response.headers, body: Buffer.concat(chunks) }))
         .then(resolve, () => resolve("cut")),
     );
     request.end(body);
@@ -75,7 +75,7 @@ export function call(target, path, body) {
 }
 
 /** @param {Answer} response */
-function outcomeOf(response) {
+function responseOutcome(response) {
   const status = grpcStatus(response);
   if (status === 0) return "ok";
   return /^the (\w+) limit/.exec(statusDetails(response)?.message ?? "")?.[1] ?? `status ${status}`;

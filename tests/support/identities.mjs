@@ -31,7 +31,7 @@ export const HANDLE = 3;
 /** @param {Uint8Array} bytes */
 const hex = (bytes) => Buffer.from(bytes).toString("hex");
 /** @param {string} text */
-const bytesOf = (text) => new Uint8Array(Buffer.from(text, "hex"));
+const fromHex = (text) => new Uint8Array(Buffer.from(text, "hex"));
 /** @param {string} text */
 const utf8 = (text) => new TextEncoder().encode(text);
 const CONTEXT = utf8("IDENTITY UPDATE SIGNATURE");
@@ -50,7 +50,7 @@ export function account() {
     lines: { add: ["Link address to inbox", "Address"], revoke: ["Unlink address from inbox", "Address"] },
     member: { kind: { case: "ethereumAddress", value: address } },
     sign: async (text) => ({
-      signature: { case: "erc191", value: { bytes: bytesOf((await own.signMessage({ message: text })).slice(2)) } },
+      signature: { case: "erc191", value: { bytes: fromHex((await own.signMessage({ message: text })).slice(2)) } },
     }),
   };
 }
@@ -173,7 +173,7 @@ export function inboxId(owner, nonce = 0n) {
  * @param {string} inbox
  */
 export function identityTopic(inbox) {
-  return { topic: new Uint8Array([2, ...bytesOf(inbox)]) };
+  return { topic: new Uint8Array([2, ...fromHex(inbox)]) };
 }
 
 /**
@@ -275,7 +275,7 @@ const u16 = (number) => [number >> 8, number & 0xff];
 /** @param {number} number */
 const u64 = (number) => [...new Uint8Array(new BigUint64Array([BigInt(number)]).buffer)].reverse();
 /** @param {number[]} list */
-const numbers = (list) => variableLength(list.flatMap(u16));
+const u16Vector = (list) => variableLength(list.flatMap(u16));
 
 /**
  * A serialized key package of an installation (RFC 9420, section 10), valid from `notBefore` until before `notAfter`,
@@ -300,11 +300,11 @@ export function keyPackage(installation, inbox, { notBefore, notAfter, damage = 
     ...variableLength(installation.key),
     ...u16(1), // basic credential
     ...variableLength(encode("xmtp.identity.MlsCredential", { inboxId: inbox })),
-    ...numbers([1]), // versions
-    ...numbers([1]), // cipher suites
-    ...numbers([0x000a, 0xff00]), // extensions
-    ...numbers([]), // proposals
-    ...numbers([1]), // credentials
+    ...u16Vector([1]), // versions
+    ...u16Vector([1]), // cipher suites
+    ...u16Vector([0x000a, 0xff00]), // extensions
+    ...u16Vector([]), // proposals
+    ...u16Vector([1]), // credentials
     1, // for a key package
     ...u64(notBefore ?? now - 3600),
     ...u64(notAfter ?? now + 3600),

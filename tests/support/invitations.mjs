@@ -4,14 +4,14 @@
 /** @import { Agent } from "./agents.mjs" */
 /** @import { EndpointPage } from "./endpoints.mjs" */
 /** @import { Member } from "./private_topics.mjs" */
-import { inviterOf, publishAs } from "./private_topics.mjs";
+import { makeInvitationSealer, publishAs } from "./private_topics.mjs";
 import { until } from "./until.mjs";
 
 /**
  * Waits until an agent reports a waiting invitation at `address`, and returns the event.
  * @param {EndpointPage} page @param {string} name @param {Address} address
  */
-export const invitationAt = (page, name, address) =>
+export const waitForInvitation = (page, name, address) =>
   page.event(
     name,
     "an invitation",
@@ -25,7 +25,7 @@ export const invitationAt = (page, name, address) =>
  * @param {EndpointPage} page @param {Agent} signer @param {Member} victim @param {(Agent | Member)[]} [members]
  */
 export async function inviteAndWait(page, signer, victim, members = [signer, victim]) {
-  await publishAs(page.url, signer, [inviterOf(victim)({ signer, members })]);
+  await publishAs(page.url, signer, [makeInvitationSealer(victim)({ signer, members })]);
   const names = members.map(({ name }) => name).sort();
   await page.evaluate(
     async ([name, address]) => {
@@ -42,7 +42,7 @@ export async function inviteAndWait(page, signer, victim, members = [signer, vic
  * Waits until an agent has at least `count` deliveries, and returns the standing of each sender.
  * @param {EndpointPage} page @param {string} name @param {number} count
  */
-export const standings = (page, name, count) =>
+export const waitForContactStatuses = (page, name, count) =>
   until(`${name} to receive ${count} posts`, () =>
     page.evaluate(
       ([of, least]) => window.agents[of].standings.length >= least && window.agents[of].standings,
@@ -64,4 +64,4 @@ export function countLookups({ page }) {
  * The number of durable commits of an agent's store.
  * @param {EndpointPage} page @param {string} name
  */
-export const commitsOf = (page, name) => page.evaluate((of) => window.commits[of], name);
+export const commitCount = (page, name) => page.evaluate((of) => window.commits[of], name);

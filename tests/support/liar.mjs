@@ -11,7 +11,7 @@ import { hash, randomUUID } from "node:crypto";
 import { chmodSync } from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { Endpoint } from "../../target/client-package/dist/node.js";
-import { SOON_MS, until } from "./until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "./until.mjs";
 import { decode, encode } from "./wire.mjs";
 
 /**
@@ -33,13 +33,14 @@ const isNotice = ({ senderHmac }) => Boolean(senderHmac?.length);
 const hashOf = (envelope) => hash("sha256", encode("xmtp.backend.v1.ClientEnvelope", envelope), "buffer");
 
 /** @param {Endpoint} endpoint */
-const settled = (endpoint) => endpoint.settled({ quietMs: 0, signal: AbortSignal.timeout(SOON_MS) });
+const waitUntilSettled = (endpoint) =>
+  endpoint.settled({ quietMs: 0, signal: AbortSignal.timeout(DEFAULT_DEADLINE_MS) });
 
 /**
  * The network of a copy. It changes one bit of some published messages: the backend stores them, and no member can open
  * them.
  */
-class SpoilingNetwork {
+class TamperingNetwork {
   #choose;
   #cut = new AbortController();
   /** @type {Set<string>} */
@@ -118,7 +119,7 @@ export class Liar {
    * @param {Address} address @param {Content} content
    */
   async prepare(address, content) {
-    const [post] = await this.#sendFromCopy(address, [content], new SpoilingNetwork((messages) => messages));
+    const [post] = await this.#sendFromCopy(address, [content], new TamperingNetwork((messages) => messages));
     return post;
   }
 
@@ -127,7 +128,7 @@ export class Liar {
    * @param {Address} address @param {(string | Content | Post)[]} contents
    */
   announce(address, contents) {
-    const onlyNotices = new SpoilingNetwork((messages) => messages.filter((message) => !isNotice(message)));
+    const onlyNotices = new TamperingNetwork((messages) => messages.filter((message) => !isNotice(message)));
     return this.#sendFromCopy(address, contents, onlyNotices);
   }
 
@@ -138,7 +139,7 @@ export class Liar {
    */
   async proposeUnsigned(address, content) {
     let hasProposed = false;
-    const untilProposal = new SpoilingNetwork((messages) => {
+    const untilProposal = new TamperingNetwork((messages) => {
       if (hasProposed) return messages;
       // A proposal leaves in the same publish as its notice.
       hasProposed = messages.some(isNotice);
@@ -182,10 +183,10 @@ export class Liar {
     return { ...sent, content };
   }
 
-  /** @param {Address} address @param {(string | Content | Post)[]} contents @param {SpoilingNetwork} network */
+  /** @param {Address} address @param {(string | Content | Post)[]} contents @param {TamperingNetwork} network */
   async #sendFromCopy(address, contents, network) {
     await using copy = await Endpoint.open({ ...this.#options, store: await this.#copyStore(), fetch: network.fetch });
-    await settled(copy);
+    await waitUntilSettled(copy);
     const posts = [];
     for (const content of contents) {
       const post = typeof content === "object" && "content" in content ? content : { content };
@@ -200,7 +201,7 @@ export class Liar {
   async #copyStore() {
     // The copy can finish no post, so he first finishes those that he has begun.
     // Expected: `closed`, if he is away already.
-    await settled(this.#endpoint).catch(() => undefined);
+    await waitUntilSettled(this.#endpoint).catch(() => undefined);
     await this.#endpoint.close();
     const path = `${this.#options.store}.${randomUUID().slice(0, 8)}`;
     const database = new DatabaseSync(this.#options.store);

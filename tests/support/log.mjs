@@ -34,6 +34,6 @@ export class RecordingLogger {
  * The distinct messages of the lines that name `id`, in the order of their first line.
  * @param {string[]} lines @param {string} id
  */
-export function storyOf(lines, id) {
+export function messagesAbout(lines, id) {
   return [...new Set(lines.filter((line) => line.includes(id)).map((line) => /\] (.*?) \w+=/.exec(line)?.[1]))];
 }

@@ -33,7 +33,7 @@ const decode = (text) => Buffer.from(text, "base64url");
 /** @param {unknown} value */
 const json = (value) => Buffer.from(JSON.stringify(value));
 /** @param {string} id */
-const bytesOf = (id) => decode(id.slice(4));
+const idToBytes = (id) => decode(id.slice(4));
 /** @param {string} artifact @param {...Buffer} parts */
 const digest = (artifact, ...parts) =>
   createHash("sha256").update(`org.social-harness/client/v2/${artifact}\0`).update(Buffer.concat(parts)).digest();
@@ -44,13 +44,13 @@ const hash = (prefix, artifact, value) => prefix + encode(digest(artifact, json(
  * Returns a function that signs a member's statement again, with other `fields`.
  * @param {SignedMessage} message @param {Map<string, KeyObject>} keys
  */
-function signerOf({ payload, signatures: [header] }, keys) {
+function makeSigner({ payload, signatures: [header] }, keys) {
   const claims = JSON.parse(decode(payload).toString());
   const statement = JSON.parse(decode(claims.body).toString());
   const key = /** @type {KeyObject} */ (keys.get(claims.senderAgentId));
   return (/** @type {object} */ fields) => {
     const body = json({ ...statement, ...fields });
-    const messageId = `msg_${encode(digest("evidence-message-id", bytesOf(claims.senderAgentId), body).subarray(0, 16))}`;
+    const messageId = `msg_${encode(digest("evidence-message-id", idToBytes(claims.senderAgentId), body).subarray(0, 16))}`;
     return sign(
       null,
       Buffer.from(`${header.protected}.${encode(json({ ...claims, body: encode(body), messageId }))}`),
@@ -64,11 +64,11 @@ function signerOf({ payload, signatures: [header] }, keys) {
  * line of `lastRow`. Spreading keeps the order of members, so the JSON stays canonical.
  * @param {{ last: string, lastRow: string, state: State }} conversation @param {Map<string, KeyObject>} keys
  */
-function rowMakerOf({ last, lastRow, state }, keys) {
+function makeRowBuilder({ last, lastRow, state }, keys) {
   const { actionCertifiedRecord, durabilityCertificate } = JSON.parse(last);
   const { recordCore, actionCertificate } = actionCertifiedRecord;
   /** @param {SignedMessage[]} messages */
-  const signersOf = (messages) => messages.map((message) => signerOf(message, keys));
+  const signersOf = (messages) => messages.map((message) => makeSigner(message, keys));
   const signers = signersOf(actionCertificate.signatures);
   const voters = signersOf(durabilityCertificate.votes);
   return (/** @type {number} */ deliverySequence) => {
@@ -81,10 +81,10 @@ function rowMakerOf({ last, lastRow, state }, keys) {
     const recordHash = hash("rch_", "record", { ...recordCore, action, actionHash });
     Object.assign(state, { head_record_hash: recordHash, head_ordinal: state.head_ordinal + 1 });
     const row = Buffer.from(lastRow, "base64");
-    row.set(bytesOf(recordHash));
+    row.set(idToBytes(recordHash));
     row.set(randomBytes(32), TOKEN_AT);
     row.writeBigUInt64BE(BigInt(deliverySequence), TOKEN_AT + 32);
-    row.set(Buffer.concat([postId, bytesOf(previousRecordHash)]), POST_ID_AT);
+    row.set(Buffer.concat([postId, idToBytes(previousRecordHash)]), POST_ID_AT);
     const signatures = [...signers.map((one) => one({ actionHash })), ...voters.map((one) => one({ recordHash }))];
     for (const [index, signature] of signatures.entries()) row.set(signature, row.length - SIGNATURES_FROM_END[index]);
     return row.toString("base64");
@@ -96,7 +96,7 @@ function rowMakerOf({ last, lastRow, state }, keys) {
  * @param {{ reader: string, writers: string[], ids: string[] }} options
  */
 async function readStores({ reader, writers, ids }) {
-  const { hostOf } = await import("/client/hosts/select.js");
+  const { hostForStore } = await import("/client/hosts/select.js");
   /** @template T @param {IDBRequest<T>} request @returns {Promise<T>} */
   const done = (request) =>
     new Promise((resolve, reject) => {
@@ -113,7 +113,7 @@ async function readStores({ reader, writers, ids }) {
   for (const database of databases) {
     const { seed } = await readJson(database, "local", ["agent"]);
     const { agent_id: id } = await readJson(database, "identity_binding", [1]);
-    agents.push({ id, seed: String(await hostOf(database.name).vault(database.name).unwrap(seed)) });
+    agents.push({ id, seed: String(await hostForStore(database.name).vault(database.name).unwrap(seed)) });
   }
   const [store] = databases;
   const ends = [];
@@ -156,7 +156,7 @@ const appendRows = ({ reader, rows, state, deliveries }) =>
  * line of each conversation's last post.
  * @param {{ url: string, reader: string, writers: string[], texts: string[] }} options
  */
-async function beginConversations({ url, reader, writers, texts }) {
+async function startConversations({ url, reader, writers, texts }) {
   const { Endpoint, withContext } = await import("/client/index.js");
   const WRITERS_AT_ONCE = 10;
   const endpoint = await Endpoint.open({ url, name: reader, storageName: reader });
@@ -203,7 +203,7 @@ export async function writeLongHistory(
 ) {
   const writers = Array.from({ length: conversations }, (_, index) => `${reader}-writer-${index}`);
   const texts = Array(POSTS_SENT).fill(POST_TEXT);
-  const lastLines = await page.evaluate(beginConversations, { url, reader, writers, texts });
+  const lastLines = await page.evaluate(startConversations, { url, reader, writers, texts });
   const ids = lastLines.map((line) => JSON.parse(line).actionCertifiedRecord.recordCore.action.conversationId);
   const { agents, ends, deliveries } = await page.evaluate(readStores, { reader, writers, ids });
   /** @param {string} seed */
@@ -212,7 +212,7 @@ export async function writeLongHistory(
   const keys = new Map(agents.map(({ id, seed }) => [id, keyOf(seed)]));
   for (const [index, { state, lastRow }] of ends.entries()) {
     // Node signs several times as fast as a page, where each digest and signature waits for another thread.
-    const nextRow = rowMakerOf({ last: lastLines[index], lastRow, state }, keys);
+    const nextRow = makeRowBuilder({ last: lastLines[index], lastRow, state }, keys);
     for (let left = posts - POSTS_SENT; left > 0; left -= POSTS_A_TRANSACTION) {
       const rows = Array.from({ length: Math.min(left, POSTS_A_TRANSACTION) }, () => nextRow(deliveries.next++));
       await page.evaluate(appendRows, { reader, rows, state, deliveries });

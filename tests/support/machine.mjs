@@ -211,7 +211,7 @@ export const send = (endpoint, [to, text]) => endpoint.send(to, text);
  * Acknowledges the next message and returns its text.
  * @param {Endpoint} endpoint
  */
-export const take = async (endpoint) => {
+export const takeMessage = async (endpoint) => {
   for await (const { message, acknowledge } of endpoint.messages()) {
     await acknowledge();
     return /** @type {{ text: string }} */ (message.content[0]).text;

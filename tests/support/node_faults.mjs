@@ -8,9 +8,9 @@ const isBlock = ({ method }) => method === "eth_getBlockByNumber";
 /** @param {Call} call */
 export const isCall = ({ method }) => method === "eth_call";
 /** @param {string} hex */
-const raised = (hex) => `0x${(BigInt(hex) + 1n).toString(16)}`;
+const incrementHex = (hex) => `0x${(BigInt(hex) + 1n).toString(16)}`;
 /** @param {(call: Call) => boolean} applies @param {Manner} faulty @returns {Manner} */
-export const otherwise = (applies, faulty) => async (call, honest, nodeUrl) =>
+export const faultyWhen = (applies, faulty) => async (call, honest, nodeUrl) =>
   applies(call) ? faulty(call, honest, nodeUrl) : { body: await honest() };
 
 /** @type {Record<string, Manner>} Node failures. None of them may count as a verdict on the signature. */
@@ -25,27 +25,27 @@ export const FAULTS = {
     body: JSON.stringify({ ...(await honest()), padding: "x".repeat(5_000_000) }),
   }),
   "answers another request": async (_, honest) => ({ body: { ...(await honest()), id: 2 } }),
-  "fails at every call": otherwise(isCall, ({ id }) => ({
+  "fails at every call": faultyWhen(isCall, ({ id }) => ({
     body: { id, error: { code: 3, message: "execution reverted" } },
   })),
-  "lacks the block": otherwise(isBlock, ({ id }) => ({ body: { id, result: null } })),
-  "answers about a later block": otherwise(isBlock, async (_, honest) => {
+  "lacks the block": faultyWhen(isBlock, ({ id }) => ({ body: { id, result: null } })),
+  "answers about a later block": faultyWhen(isBlock, async (_, honest) => {
     const { id, result } = await honest();
-    return { body: { id, result: { ...result, number: raised(result.number) } } };
+    return { body: { id, result: { ...result, number: incrementHex(result.number) } } };
   }),
-  "is on another chain": otherwise(isCall, async (_, honest) => {
+  "is on another chain": faultyWhen(isCall, async (_, honest) => {
     const { id, result } = await honest();
-    return { body: { id, result: raised(result) } };
+    return { body: { id, result: incrementHex(result) } };
   }),
-  "answers with nothing from the call": otherwise(isCall, ({ id }) => ({ body: { id, result: "0x" } })),
-  "answers with a bare yes": otherwise(isCall, ({ id }) => ({ body: { id, result: "0x01" } })),
-  "forgot the state of the block": otherwise(isCall, ({ id }) => ({
+  "answers with nothing from the call": faultyWhen(isCall, ({ id }) => ({ body: { id, result: "0x" } })),
+  "answers with a bare yes": faultyWhen(isCall, ({ id }) => ({ body: { id, result: "0x01" } })),
+  "forgot the state of the block": faultyWhen(isCall, ({ id }) => ({
     body: { id, error: { code: -32000, message: "missing trie node" } },
   })),
 };
 
 /** A node whose latest block is two hours old. */
-export const stuck = otherwise(
+export const stuck = faultyWhen(
   (call) => isBlock(call) && call.params[0] === "latest",
   async (call, honest) => ({ body: await honest({ ...call, params: ["0x0", false] }) }),
 );

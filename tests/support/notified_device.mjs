@@ -3,8 +3,8 @@
 // subscribes at a local one, and DevTools delivers its payloads.
 
 import { chromium } from "playwright-core";
-import { LAUNCH } from "./browser.mjs";
-import { SOON_MS, until } from "./until.mjs";
+import { LAUNCH_OPTIONS } from "./browser.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "./until.mjs";
 import { decode } from "./wire.mjs";
 
 /** The length of the header that precedes a gRPC-Web message. */
@@ -32,7 +32,7 @@ export class NotifiedDevice {
    * profile in `folder`.
    */
   static async launch(folder, origin, pushService) {
-    const options = { ...LAUNCH, baseURL: origin, permissions: ["notifications"] };
+    const options = { ...LAUNCH_OPTIONS, baseURL: origin, permissions: ["notifications"] };
     const device = new NotifiedDevice(await chromium.launchPersistentContext(folder, options), origin, pushService);
     await device.#prepare();
     return device;
@@ -46,7 +46,7 @@ export class NotifiedDevice {
 
   async #prepare() {
     const { context } = this;
-    context.setDefaultTimeout(2 * SOON_MS);
+    context.setDefaultTimeout(2 * DEFAULT_DEADLINE_MS);
     await context.addInitScript(({ endpoint, keys }) => {
       const getKey = (name) => Uint8Array.fromBase64(keys[name], { alphabet: "base64url" }).buffer;
       if (isSecureContext) PushManager.prototype.subscribe = async () => ({ endpoint, getKey });
@@ -102,7 +102,7 @@ export class NotifiedDevice {
       const ended = await this.#worker.evaluate(() => self.endedPushes);
       return ended === this.#delivered && find(await this.#shown());
     };
-    return until(what, probe, 2 * SOON_MS, 200);
+    return until(what, probe, 2 * DEFAULT_DEADLINE_MS, 200);
   }
 
   #shown() {

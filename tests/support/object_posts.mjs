@@ -1,7 +1,7 @@
 // Talks to the agents of `agent_objects/worker.js`, which answer each text with "re: " and the text.
 
 import { contentText } from "../../target/client-package/dist/node.js";
-import { SOON_MS, until } from "./until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "./until.mjs";
 
 /** @typedef {import("../../target/client-package/dist/node.js").Endpoint} Endpoint */
 
@@ -10,13 +10,13 @@ export const texts = (endpoint, name) =>
   Array.fromAsync(endpoint.history(`agent:${name}`), ({ content }) => contentText(content));
 
 /** Waits for the reply to a text. @param {Endpoint} endpoint @param {string} name @param {string} text */
-export async function replied(endpoint, name, text) {
+export async function waitForReply(endpoint, name, text) {
   const hasReply = async () => (await texts(endpoint, name)).includes(`re: ${text}`);
-  await until(`the reply to "${text}"`, hasReply, 6 * SOON_MS, 250);
+  await until(`the reply to "${text}"`, hasReply, 6 * DEFAULT_DEADLINE_MS, 250);
 }
 
 /** Sends a text, and waits for its reply. @param {Endpoint} endpoint @param {string} name @param {string} text */
-export async function talk(endpoint, name, text) {
+export async function sendAndAwaitReply(endpoint, name, text) {
   await endpoint.send(`agent:${name}`, text, { until: "stored" });
-  await replied(endpoint, name, text);
+  await waitForReply(endpoint, name, text);
 }

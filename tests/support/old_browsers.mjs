@@ -2,20 +2,20 @@
 
 /** @import { BrowserName, Identifier } from "@mdn/browser-compat-data" */
 import data from "@mdn/browser-compat-data" with { type: "json" };
-import { oldest } from "./readme.mjs";
+import { oldestVersion } from "./readme.mjs";
 
 export { data };
 
 /** Pairs of name and version, such as `["safari", "16.4"]`. */
 export const BROWSERS = ["Chrome", "Firefox", "Safari"].map(
-  (name) => /** @type {[BrowserName, string]} */ ([name.toLowerCase(), oldest(name)]),
+  (name) => /** @type {[BrowserName, string]} */ ([name.toLowerCase(), oldestVersion(name)]),
 );
 
 /**
  * Whether each of the oldest browsers has a feature of MDN's data, without a flag or a prefix.
  * @param {Identifier} feature
  */
-export function isEverywhere(feature) {
+export function isSupportedEverywhere(feature) {
   return BROWSERS.every(([browser, version]) =>
     [feature.__compat?.support[browser] ?? []]
       .flat()
@@ -35,9 +35,9 @@ export function newerApis() {
   /** @type {Record<string, Identifier>} */
   const features = { ...data.api, ...data.javascript.builtins };
   return Object.entries(features).flatMap(([name, feature]) => {
-    if (!isEverywhere(feature)) return [[name]];
+    if (!isSupportedEverywhere(feature)) return [[name]];
     return Object.keys(feature)
-      .filter((member) => feature[member].__compat && !isEverywhere(feature[member]))
+      .filter((member) => feature[member].__compat && !isSupportedEverywhere(feature[member]))
       .map((member) => [name, member]);
   });
 }

@@ -3,14 +3,16 @@
 
 import { after, before } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node.js";
-import { DELAYED } from "./deployment.mjs";
+import { DELAYED_LINK } from "./deployment.mjs";
 import { Machine } from "./machine.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "./users.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "./users.mjs";
 
 /** Starts a deployment for the calling file. Each endpoint has a store of its name, and is closed after its test. */
-export function parties() {
+export function setUpParties() {
   const machine = new Machine();
-  before(() => machine.start({ ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true", CONCLAVE_LIMITS_FACTOR: 100 }, DELAYED));
+  before(() =>
+    machine.start({ ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true", CONCLAVE_LIMITS_FACTOR: 100 }, DELAYED_LINK),
+  );
   after(() => machine.stop());
 
   const placeOf = (store) => ({ url: machine.url, store: machine.file(`${store}.db`) });
@@ -23,6 +25,6 @@ export function parties() {
     placeOf,
     program: (t, name, options) => open(t, name, { name, credential: PROGRAM_KEY, ...options }),
     device: async (t, user, name = "laptop", options = {}) =>
-      open(t, `${user}-${name}`, { credential: await loginOf(user), ...options }),
+      open(t, `${user}-${name}`, { credential: await loginToken(user), ...options }),
   };
 }

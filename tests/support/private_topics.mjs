@@ -5,7 +5,7 @@
 /** @import { Envelope } from "./messages.js" */
 import { createCipheriv, createDecipheriv, createHash, createHmac, hkdfSync, randomBytes, sign } from "node:crypto";
 import { ed25519, x25519 } from "@noble/curves/ed25519.js";
-import { claimsOf, invitationTopic } from "./agents.mjs";
+import { cardClaims, invitationTopic } from "./agents.mjs";
 import { connect } from "./clients.mjs";
 import { groupTopic, privateMessage } from "./envelopes.mjs";
 
@@ -24,28 +24,28 @@ const NO_EPOCH = new Uint8Array(8);
 const PUBLISH_ENVELOPES_MAX = 32;
 
 /** @param {...Part} parts */
-const join = (...parts) => Buffer.concat(parts.map((part) => Buffer.from(part)));
+const concatBytes = (...parts) => Buffer.concat(parts.map((part) => Buffer.from(part)));
 /** @param {string} name */
 const domain = (name) => `conclave/v1/${name}\0`;
 /** @param {Uint8Array} key @param {...Part} parts */
 const hmac = (key, ...parts) =>
   createHmac("sha256", key)
-    .update(join(...parts))
+    .update(concatBytes(...parts))
     .digest();
 /** @param {Uint8Array} material @param {...Part} info */
-const hkdf = (material, ...info) => Buffer.from(hkdfSync("sha256", material, "", join(...info), 32));
+const hkdf = (material, ...info) => Buffer.from(hkdfSync("sha256", material, "", concatBytes(...info), 32));
 /** @param {...Part} parts */
 export const sha256 = (...parts) =>
   createHash("sha256")
-    .update(join(...parts))
+    .update(concatBytes(...parts))
     .digest();
 
 /**
  * The public data of an agent, from its card.
  * @param {Card} card @returns {Member}
  */
-export function memberOf(card) {
-  const { agentId, agentName, publicKey } = claimsOf(card);
+export function memberFromCard(card) {
+  const { agentId, agentName, publicKey } = cardClaims(card);
   return {
     name: agentName,
     idBytes: Buffer.from(agentId.slice(4), "base64url"),
@@ -60,18 +60,18 @@ export function memberOf(card) {
  */
 export async function lookUp(url, name) {
   const { agentCard } = await connect(url).registry.lookup({ by: { case: "agentName", value: name } });
-  return memberOf(JSON.parse(Buffer.from(agentCard).toString()));
+  return memberFromCard(JSON.parse(Buffer.from(agentCard).toString()));
 }
 
 /**
  * Sorts members as a membership does.
  * @param {Named[]} members
  */
-export const inOrder = (members) => members.toSorted((one, other) => Buffer.compare(one.idBytes, other.idBytes));
+export const sortMembers = (members) => members.toSorted((one, other) => Buffer.compare(one.idBytes, other.idBytes));
 
 /** @param {Named[]} members */
 export function conversationId(members) {
-  const memberAgentIds = inOrder(members).map(({ idBytes }) => `agt_${Buffer.from(idBytes).toString("base64url")}`);
+  const memberAgentIds = sortMembers(members).map(({ idBytes }) => `agt_${Buffer.from(idBytes).toString("base64url")}`);
   return sha256(
     "org.social-harness/client/v2/conversation\0",
     JSON.stringify({ kind: "conversation_identity", memberAgentIds }),
@@ -79,13 +79,13 @@ export function conversationId(members) {
 }
 
 /** @param {Agent} agent */
-export const seedOf = (agent) => Buffer.from(agent.privateKey.export({ format: "jwk" }).d ?? "", "base64url");
+export const agentSeed = (agent) => Buffer.from(agent.privateKey.export({ format: "jwk" }).d ?? "", "base64url");
 
 /**
  * The secret of a conversation, if `seed` and `otherKey` belong to its first two members.
  * @param {Uint8Array} seed @param {Uint8Array} otherKey @param {Uint8Array} id
  */
-export function secretOf(seed, otherKey, id) {
+export function deriveSecret(seed, otherKey, id) {
   return hkdf(
     x25519.getSharedSecret(ed25519.utils.toMontgomerySecret(seed), ed25519.utils.toMontgomery(otherKey)),
     domain("conversation-secret"),
@@ -99,7 +99,7 @@ function encrypt(key, nonce, associated, content) {
   padded.writeUInt32BE(content.length);
   padded.set(content, 4);
   const cipher = createCipheriv(CIPHER, key, nonce).setAAD(associated);
-  return join(cipher.update(padded), cipher.final(), cipher.getAuthTag());
+  return concatBytes(cipher.update(padded), cipher.final(), cipher.getAuthTag());
 }
 
 /** The members that hold the next layer of a message, outermost first. */
@@ -148,7 +148,7 @@ export function topicKeys(secret, id) {
     [0, 16],
     [16, 48],
     [48, 80],
-  ].map((range) => join(...blocks).subarray(...range));
+  ].map((range) => concatBytes(...blocks).subarray(...range));
   const prefix = privateMessage(group, []).subarray(0, FRAME_PREFIX_BYTES);
   return {
     group,
@@ -156,7 +156,7 @@ export function topicKeys(secret, id) {
     /** @param {Uint8Array} content */
     seal(content) {
       const nonce = hmac(nonceKey, NO_EPOCH, sha256(content)).subarray(0, 12);
-      return privateMessage(group, join(nonce, encrypt(cipherKey, nonce, prefix, content)));
+      return privateMessage(group, concatBytes(nonce, encrypt(cipherKey, nonce, prefix, content)));
     },
     /** @param {Uint8Array} frame */
     open(frame) {
@@ -164,7 +164,7 @@ export function topicKeys(secret, id) {
       const cipher = createDecipheriv(CIPHER, cipherKey, sealed.subarray(0, 12))
         .setAAD(frame.subarray(0, FRAME_PREFIX_BYTES))
         .setAuthTag(sealed.subarray(-16));
-      const padded = join(cipher.update(sealed.subarray(12, -16)), cipher.final());
+      const padded = concatBytes(cipher.update(sealed.subarray(12, -16)), cipher.final());
       return padded.subarray(4, 4 + padded.readUInt32BE());
     },
   };
@@ -176,7 +176,7 @@ export function topicKeys(secret, id) {
  */
 export function directKeys(agent, other) {
   const id = conversationId([agent, other]);
-  return topicKeys(secretOf(seedOf(agent), other.key, id), id);
+  return topicKeys(deriveSecret(agentSeed(agent), other.key, id), id);
 }
 
 /**
@@ -184,7 +184,7 @@ export function directKeys(agent, other) {
  * would.
  * @param {Member} receiver @returns {(invitation: Invitation) => Envelope}
  */
-export function inviterOf(receiver) {
+export function makeInvitationSealer(receiver) {
   const ephemeralSecret = randomBytes(32);
   const ephemeral = x25519.getPublicKey(ephemeralSecret);
   const shared = x25519.getSharedSecret(ephemeralSecret, ed25519.utils.toMontgomery(receiver.key));
@@ -192,10 +192,10 @@ export function inviterOf(receiver) {
   const topic = invitationTopic(receiver.idBytes);
   /** `signer` signs an invitation that claims to come from `sender`. */
   return ({ signer, sender = signer, members = [sender, receiver], secret = Buffer.alloc(32) }) => {
-    const head = join([2], randomBytes(16), conversationId(members), secret, memberOf(sender.card).key);
-    const cards = JSON.stringify(inOrder(members).map(({ card }) => card));
-    const signature = sign(null, join(domain("invitation"), receiver.idBytes, head, cards), signer.privateKey);
-    const data = join(ephemeral, encrypt(key, Buffer.alloc(12), topic, join(head, signature, cards)));
+    const head = concatBytes([2], randomBytes(16), conversationId(members), secret, memberFromCard(sender.card).key);
+    const cards = JSON.stringify(sortMembers(members).map(({ card }) => card));
+    const signature = sign(null, concatBytes(domain("invitation"), receiver.idBytes, head, cards), signer.privateKey);
+    const data = concatBytes(ephemeral, encrypt(key, Buffer.alloc(12), topic, concatBytes(head, signature, cards)));
     return {
       payload: {
         case: "welcomeMessage",

@@ -11,7 +11,7 @@ const CLIENT = new URL("../../target/client-package/dist/node.js", import.meta.u
  * Returns a function that opens an agent on the suite's deployment. The agent is closed after the test.
  * @param {Suite} suite
  */
-export function programsOf(suite) {
+export function programOpener(suite) {
   /** @type {client.Endpoint[]} */
   const opened = [];
   afterEach(() => Promise.all(opened.splice(0).map((endpoint) => endpoint.close())));

@@ -8,14 +8,14 @@ import { listen } from "./listen.mjs";
 
 /**
  * Starts a proxy to `target` that stops when the test `t` ends. With `buffers` it forwards a response only when it is
- * complete. `refuse(request)` may return an HTTP status to answer an RPC with. Both can be changed on the returned
+ * complete. `reject(request)` may return an HTTP status to answer an RPC with. Both can be changed on the returned
  * object.
  * @param {TestContext} t @param {string} target
- * @param {{ buffers?: boolean, refuse?: (request: http.IncomingMessage) => number | false | undefined }} [options]
+ * @param {{ buffers?: boolean, reject?: (request: http.IncomingMessage) => number | false | undefined }} [options]
  */
-export async function startProxy(t, target, { buffers = false, refuse } = {}) {
+export async function startProxy(t, target, { buffers = false, reject } = {}) {
   const server = http.createServer((request, response) => {
-    const status = request.method === "POST" && proxy.refuse?.(request);
+    const status = request.method === "POST" && proxy.reject?.(request);
     if (status) return response.writeHead(status, { "content-type": "text/html" }).end("<h1>No</h1>");
     const fail = () => response.destroy();
     const upstream = http.request(
@@ -37,7 +37,7 @@ export async function startProxy(t, target, { buffers = false, refuse } = {}) {
   const proxy = {
     url: await listen(server),
     buffers,
-    refuse,
+    reject,
     breakConnections: () => server.closeAllConnections(),
   };
   t.after(() => server.close().closeAllConnections());

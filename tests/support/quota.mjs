@@ -18,14 +18,14 @@ export async function controlQuota(page) {
   return {
     async fill() {
       await set(1);
-      await page.evaluate(writeInVain, QUOTA_BYTES);
+      await page.evaluate(writeBeyondQuota, QUOTA_BYTES);
     },
     free: () => set(QUOTA_BYTES),
   };
 }
 
 /** Runs in the page. The bytes are random, because Chromium compresses values. @param {number} bytes */
-function writeInVain(bytes) {
+function writeBeyondQuota(bytes) {
   const pieces = Array.from({ length: bytes / 2 ** 16 + 1 }, () => crypto.getRandomValues(new Uint8Array(2 ** 16)));
   return new Promise((resolve, reject) => {
     const request = indexedDB.open("filler");

@@ -16,14 +16,14 @@ function find(pattern) {
  * The oldest supported version of "TypeScript", "Node", a bundler or a browser.
  * @param {string} name
  */
-export const oldest = (name) => find(new RegExp(String.raw`^\| ${name} \| ([\d.]+) \|$`, "m"));
+export const oldestVersion = (name) => find(new RegExp(String.raw`^\| ${name} \| ([\d.]+) \|$`, "m"));
 
 /**
  * The README's Content Security Policy for the deployment at `url`. It forbids everything that the README does not
  * name.
  * @param {string} url
  */
-export function policy(url) {
+export function contentSecurityPolicy(url) {
   const sources = find(/^Content-Security-Policy: (.+)$/m)
     .replace("https://conclave.example", url)
     .replace("wss://conclave.example", url.replace("http", "ws"));

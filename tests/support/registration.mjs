@@ -20,21 +20,21 @@ export function canonical(value) {
 }
 
 /** A new key pair. */
-export function agent() {
+export function newKeyPair() {
   const { publicKey, privateKey } = generateKeyPairSync("ed25519");
   const { crv, kty, x } = publicKey.export({ format: "jwk" });
   return { jwk: { crv, kty, x }, privateKey };
 }
 
-function operation() {
+function newOperationId() {
   return `opn_${randomBytes(16).toString("base64url")}`;
 }
 
 /**
  * The fields of a RegisterRequest, with its proof.
- * @param {ReturnType<typeof agent>} keys @param {string} agentName @param {string} [principalId]
+ * @param {ReturnType<typeof newKeyPair>} keys @param {string} agentName @param {string} [principalId]
  */
-export function registration({ jwk, privateKey }, agentName, operationId = operation(), principalId = undefined) {
+export function registration({ jwk, privateKey }, agentName, operationId = newOperationId(), principalId = undefined) {
   const value = { agentName, operationId, principalId: principalId ?? DEFAULT_PRINCIPAL, publicKey: jwk };
   const proof = sign(null, Buffer.from(DOMAIN + canonical(value)), privateKey);
   return { operationId, agentName, principalId, publicJwk: Buffer.from(canonical(jwk)), proof };

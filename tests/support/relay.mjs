@@ -44,7 +44,7 @@ export class Relay {
     const relay = new Relay();
     const { hostname: host, port } = new URL(target);
     relay.#server.on("connection", (client) =>
-      relay.#join(client, net.connect({ host, port: Number(port), noDelay: true })),
+      relay.#connectSockets(client, net.connect({ host, port: Number(port), noDelay: true })),
     );
     relay.url = await listen(relay.#server);
     return relay;
@@ -116,7 +116,7 @@ export class Relay {
   }
 
   /** @param {net.Socket} client @param {net.Socket} server */
-  #join(client, server) {
+  #connectSockets(client, server) {
     const number = (this.#lastNumber += 1);
     const connection = { isSocket: false, close: () => [client, server].forEach((end) => end.destroy()) };
     /** @param {string} what @param {number} bytes @param {string} [call] */
@@ -127,10 +127,10 @@ export class Relay {
     };
     let isSubscription = false;
     let newestCall = { missingBytes: 0 };
-    const up = this.#lane(this.connectionTrips * this.tripMs);
+    const up = this.#createDelayQueue(this.connectionTrips * this.tripMs);
     const connected = this.connect?.();
     if (connected) up(() => connected);
-    const down = this.#lane(0);
+    const down = this.#createDelayQueue(0);
     this.#connections.add(connection);
     note("connects", 0);
     const readMessages = messageReader((message) => {
@@ -178,7 +178,7 @@ export class Relay {
    * Returns a function that runs actions in order, each half a trip late. None leaves in the first `setUpMs`.
    * @param {number} setUpMs @returns {(action: () => unknown) => void}
    */
-  #lane(setUpMs) {
+  #createDelayQueue(setUpMs) {
     const readyMs = performance.now() + setUpMs;
     /** @type {Promise<unknown>} */
     let last = Promise.resolve();

@@ -10,20 +10,20 @@ import { archiveName } from "../../apps/cli/init/release_folder.mjs";
 import { manifest } from "../../apps/cli/shared/package.mjs";
 import { unpack } from "../../apps/cli/tools/unpack.mjs";
 import "./cloudflare_limits/miniflare.mjs";
-import { Limits } from "./cloudflare_limits.mjs";
+import { LimitsMonitor } from "./cloudflare_limits.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { withLocalArchives } from "./local_archives.mjs";
 import { Child } from "./machine.mjs";
 import { root } from "./project.mjs";
-import { SOON_MS, until } from "./until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "./until.mjs";
 
 export const RELEASE = path.join(root, "target/packages-test");
 
 /** How long a start may take that first downloads packages, in milliseconds. */
-const INSTALL_MS = 8 * SOON_MS;
+const INSTALL_MS = 8 * DEFAULT_DEADLINE_MS;
 
 /** Watches the Workers that wrangler or Vite runs, in this process or on any machine of it. */
-export const limits = new Limits();
+export const limits = new LimitsMonitor();
 process.env.LIMITS_FOLDER = limits.folder;
 process.once("exit", () => limits.close());
 
@@ -31,7 +31,7 @@ process.once("exit", () => limits.close());
  * Returns the path of a package's archive in a release folder, whatever its version.
  * @param {string} release @param {string} name
  */
-export function archiveIn(release, name) {
+export function findArchive(release, name) {
   const pattern = archiveName(name).replace(manifest.version, "[0-9]*");
   const found = fs.globSync(pattern, { cwd: release });
   if (found.length === 1) return path.join(release, found[0]);
@@ -105,7 +105,7 @@ export class UserMachine {
   unpack(...names) {
     for (const name of names) {
       const folder = this.file(`node_modules/${name}`);
-      unpack(archiveIn(this.#release, name), folder);
+      unpack(findArchive(this.#release, name), folder);
       for (const dependency in JSON.parse(fs.readFileSync(path.join(folder, "package.json"), "utf8")).dependencies)
         this.link(dependency, folder);
     }
@@ -175,7 +175,7 @@ export class UserMachine {
    * @param {number} code @param {...string} words
    */
   run(code, ...words) {
-    return finished(this.start(words), code);
+    return waitForExit(this.start(words), code);
   }
 
   async stopChildren() {
@@ -195,7 +195,7 @@ export class UserMachine {
  * Waits for a command to exit with `code`, and returns all its output.
  * @param {Child} child
  */
-export async function finished(child, code = 0) {
+export async function waitForExit(child, code = 0) {
   const status = await child.ended;
   const output = [...child.lines, child.stderr].join("\n");
   assert.equal(status, code, output);
@@ -206,7 +206,7 @@ export async function finished(child, code = 0) {
  * Waits until a server prints a line that `pattern` matches, and returns the pattern's group.
  * @param {Child} child @param {RegExp} pattern
  */
-async function printedAddress(child, pattern) {
+async function waitForAddress(child, pattern) {
   const find = () => pattern.exec(stripVTControlCharacters(child.lines.join("\n")))?.[1];
   await until("the server's address", () => find() ?? child.process.exitCode ?? child.process.signalCode, INSTALL_MS);
   return find() ?? assert.fail([...child.lines, child.stderr].join("\n"));
@@ -216,13 +216,13 @@ async function printedAddress(child, pattern) {
  * Waits until `conclave dev` serves, and returns its address.
  * @param {Child} child
  */
-export const ready = (child) => printedAddress(child, /^ready (.+)/m);
+export const waitUntilReady = (child) => waitForAddress(child, /^ready (.+)/m);
 
 /**
  * Waits until Vite or wrangler serves, and returns its origin.
  * @param {Child} child
  */
-export const serving = (child) => printedAddress(child, /(?:Local:|Ready on) +(http:[^\s]+:\d+)/);
+export const waitUntilServing = (child) => waitForAddress(child, /(?:Local:|Ready on) +(http:[^\s]+:\d+)/);
 
 /**
  * Puts a file into each place of the user's project that has secrets, and checks that Vite's dev server refuses to

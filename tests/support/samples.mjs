@@ -10,12 +10,12 @@ import { root } from "./project.mjs";
 const SCRIPT_LANGUAGES = "jsx?|tsx?|m[jt]s|javascript|typescript";
 
 /** The address that the guides give the backend when it runs alone. */
-export const LOCAL = "http://127.0.0.1:8787";
+export const LOCAL_URL = "http://127.0.0.1:8787";
 
 export const read = (file) => fs.readFileSync(path.join(root, file), "utf8");
 
 /** A page's blocks, in order. `label` is the word after the language, as in "```ts worker/index.ts". */
-export function samplesOf(page, languages = SCRIPT_LANGUAGES) {
+export function readSamples(page, languages = SCRIPT_LANGUAGES) {
   const text = read(page);
   const fence = new RegExp(`^ *\`{3}(${languages})(?: (.+))?\\n([^]*?)^ *\`{3}$`, "gm");
   return Array.from(text.matchAll(fence), ({ 2: label, 3: code, index }) => {
@@ -24,8 +24,8 @@ export function samplesOf(page, languages = SCRIPT_LANGUAGES) {
 }
 
 /** The code of the one block of a page that contains `words`. */
-export function sampleWith(page, words) {
-  const found = samplesOf(page).filter(({ code }) => code.includes(words));
+export function findSample(page, words) {
+  const found = readSamples(page).filter(({ code }) => code.includes(words));
   assert.equal(found.length, 1, `${page} has one block with ${words}`);
   return found[0].code;
 }
@@ -33,7 +33,7 @@ export function sampleWith(page, words) {
 /** Starts a block as a program of its own on a `Machine`, with only its port changed. */
 export function startProgram(machine, code) {
   const file = `${crypto.randomUUID()}.mjs`;
-  machine.project.write(file, code.replace(LOCAL, machine.url));
+  machine.project.write(file, code.replace(LOCAL_URL, machine.url));
   return machine.spawn([process.execPath, file]);
 }
 

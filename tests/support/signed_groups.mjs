@@ -14,7 +14,7 @@ export function topicKey() {
 /**
  * @param {TopicKey} key @param {string} label @param {number} kind @param {Uint8Array[]} fields @param {number[]} tail
  */
-function signatureOf({ id, privateKey }, label, kind, fields, tail = []) {
+function signFields({ id, privateKey }, label, kind, fields, tail = []) {
   const vectors = [Buffer.from(label), [kind, ...id], ...fields].flatMap(variableLength);
   return new Uint8Array(sign(null, Uint8Array.from([...vectors, ...tail]), privateKey));
 }
@@ -26,7 +26,7 @@ function signatureOf({ id, privateKey }, label, kind, fields, tail = []) {
 export function signedMessage(key, text) {
   const data = privateMessage(key.id, Buffer.from(text));
   const senderHmac = new Uint8Array(randomBytes(32));
-  const signature = signatureOf(key, "xmtp group message", 0, [data, senderHmac], [1]);
+  const signature = signFields(key, "xmtp group message", 0, [data, senderHmac], [1]);
   return { payload: { case: "groupMessage", value: { data, senderHmac, shouldPush: true, signature } } };
 }
 
@@ -37,6 +37,6 @@ export function signedMessage(key, text) {
 export function sealedEntry(key) {
   const nonce = new Uint8Array(randomBytes(12));
   const ciphertext = new Uint8Array(randomBytes(40));
-  const signature = signatureOf(key, "xmtp commit log entry", 4, [nonce, ciphertext]);
+  const signature = signFields(key, "xmtp commit log entry", 4, [nonce, ciphertext]);
   return { payload: { case: "sealedCommitLogEntry", value: { commitLogId: key.id, nonce, ciphertext, signature } } };
 }

@@ -14,7 +14,7 @@ const EMPTY_MODULE = "data:text/javascript,";
  * Returns what an import in the TypeScript file `parent` stands for.
  * @param {string} specifier @param {string} parent
  */
-function sourceOf(specifier, parent) {
+function resolveSource(specifier, parent) {
   if (specifier.endsWith(GLUE)) return EMPTY_MODULE;
   if (!specifier.startsWith(".")) return specifier;
   const source = new URL(specifier.replace(/\.js$/, ".ts"), parent);
@@ -27,6 +27,6 @@ enableCompileCache();
 registerHooks({
   resolve(specifier, context, next) {
     const { parentURL } = context;
-    return next(parentURL?.endsWith(".ts") ? sourceOf(specifier, parentURL) : specifier, context);
+    return next(parentURL?.endsWith(".ts") ? resolveSource(specifier, parentURL) : specifier, context);
   },
 });

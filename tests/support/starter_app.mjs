@@ -3,9 +3,9 @@
 
 /** @import { Browser, BrowserContext, BrowserContextOptions, Page } from "playwright-core" */
 import assert from "node:assert/strict";
-import { watch } from "./browser.mjs";
-import { frame, parse, request } from "./raw.mjs";
-import { SOON_MS } from "./until.mjs";
+import { collectErrors } from "./browser.mjs";
+import { frame, parse, request } from "./raw_http.mjs";
+import { DEFAULT_DEADLINE_MS } from "./until.mjs";
 
 export const USER = "dana@example.org";
 
@@ -16,7 +16,7 @@ const control = (page, name) => page.getByRole("button", { name }).or(page.getBy
 export class StarterApp {
   #browser;
   /** The errors of all its pages. @type {string[][]} */
-  #said = [];
+  #pageErrors = [];
   /** Of the last sign-in. */
   #cookie = "";
 
@@ -28,7 +28,7 @@ export class StarterApp {
   }
 
   get errors() {
-    return this.#said.flat();
+    return this.#pageErrors.flat();
   }
 
   /**
@@ -37,8 +37,8 @@ export class StarterApp {
    */
   async newDevice(options) {
     const device = await this.#browser.newContext({ baseURL: this.origin, ...options });
-    device.setDefaultTimeout(2 * SOON_MS);
-    device.on("page", (page) => this.#said.push(watch(page, "the app")));
+    device.setDefaultTimeout(2 * DEFAULT_DEADLINE_MS);
+    device.on("page", (page) => this.#pageErrors.push(collectErrors(page, "the app")));
     return device;
   }
 

@@ -10,7 +10,7 @@ const TICK_MS = 10;
  * system time. Returns `undefined` if there is no such task.
  * @param {string} folder
  */
-export function statOf(folder) {
+export function readProcStat(folder) {
   try {
     const text = fs.readFileSync(`${folder}/stat`, "latin1");
     // The task's name is in brackets, and may itself have spaces and brackets.

@@ -10,7 +10,7 @@ await session.post("Profiler.enable");
 await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: true });
 
 /** Counts the steps of the client and its libraries during `work`. @param {() => unknown} work */
-export async function stepsOf(work, scripts = /web-client|node_modules/) {
+export async function countSteps(work, scripts = /web-client|node_modules/) {
   await session.post("Profiler.takePreciseCoverage");
   await work();
   const { result } = await session.post("Profiler.takePreciseCoverage");

@@ -9,7 +9,7 @@ import { createCipheriv } from "node:crypto";
 import { recordedStore, storesInPage } from "./stores.mjs";
 
 /** An unreachable address, for opening a store offline. */
-export const NOWHERE = "http://127.0.0.1:1";
+export const UNREACHABLE_URL = "http://127.0.0.1:1";
 export const STORE = "a store";
 /** The databases of a page that has only the store and its wrapping key. */
 export const STORE_AND_KEY = [STORE, `${STORE} key`];
@@ -74,7 +74,7 @@ export const inspect = (page) =>
  * Opens the store as `window.endpoint`, offline by default. Returns the error with its cause, or an empty object.
  * @param {Page} page @param {{ url?: string, name?: string }} [options]
  */
-export const open = (page, { url = NOWHERE, name = "alice" } = {}) =>
+export const open = (page, { url = UNREACHABLE_URL, name = "alice" } = {}) =>
   page.evaluate(
     async (options) => {
       const { Endpoint } = await import("/client/index.js");

@@ -3,7 +3,7 @@
 /** @import { Case, Position, StreamFrame, Topic } from "./messages.js" */
 import http from "node:http";
 import net from "node:net";
-import { frame } from "./raw.mjs";
+import { frame } from "./raw_http.mjs";
 import { decode, encode } from "./wire.mjs";
 
 /** @typedef {{ status?: number, cut?: boolean }} Ending */
@@ -16,7 +16,7 @@ const HEADER_BYTES = 5;
  * The grpc-status of a trailer frame's payload.
  * @param {Buffer} payload
  */
-const statusOf = (payload) => Number(/^grpc-status:(\d+)\r\n/m.exec(payload.toString("latin1"))?.[1]);
+const parseStatus = (payload) => Number(/^grpc-status:(\d+)\r\n/m.exec(payload.toString("latin1"))?.[1]);
 
 /** The base class of both transports: a queue of decoded frames, and the final status. */
 class Subscriber {
@@ -32,7 +32,7 @@ class Subscriber {
    * @param {number} flags @param {Buffer} payload
    */
   take(flags, payload) {
-    if (flags & TRAILERS) this.finish({ status: statusOf(payload) });
+    if (flags & TRAILERS) this.finish({ status: parseStatus(payload) });
     else this.#deliver(decode("xmtp.backend.v1.SubscribeResponse", payload).response);
   }
 
@@ -52,7 +52,7 @@ class Subscriber {
   /** Returns the next frame, answering and skipping Pings. Returns `undefined` at the end. */
   async next() {
     for (;;) {
-      const frame = await this.nextOfAll();
+      const frame = await this.nextIncludingPings();
       if (frame?.case !== "ping") return frame;
       this.pong(frame.value.nonce);
     }
@@ -62,7 +62,7 @@ class Subscriber {
    * Returns the next frame, including Pings.
    * @returns {Promise<StreamFrame | undefined>}
    */
-  nextOfAll() {
+  nextIncludingPings() {
     if (this.#waiting.length > 0) return Promise.resolve(this.#waiting.shift());
     if (this.ended) return Promise.resolve(undefined);
     return new Promise((resolve) => this.#takers.push(resolve));
@@ -218,12 +218,12 @@ export const TRANSPORTS = {
 };
 
 /** A WebSocket client that sends frames but reads nothing until `read` is called. */
-export class DeafSocket {
+export class NonReadingSocket {
   connection = new net.Socket();
 
-  /** @param {string} url @param {{ address?: string }} [options] @returns {Promise<DeafSocket>} */
+  /** @param {string} url @param {{ address?: string }} [options] @returns {Promise<NonReadingSocket>} */
   static open(url, { address } = {}) {
-    const deaf = new DeafSocket();
+    const deaf = new NonReadingSocket();
     const { hostname, port, host } = new URL(url);
     return new Promise((resolve, reject) => {
       const connection = deaf.connection.connect({ port: Number(port), host: hostname, localAddress: address });

@@ -33,7 +33,7 @@ compileFunction(outputFiles[0].text, ["module", "require"])(bundle, createRequir
 export const supportHtml = bundle.exports;
 
 /** The text of each post's card, in the page's order. @param {string} html */
-export const cardsOf = (html) =>
+export const cardTexts = (html) =>
   Array.from(html.matchAll(/<li.*?<\/li>/gs), ([card]) =>
     card
       .replace(/(<.*?>)+/g, " ")

@@ -4,21 +4,21 @@
 /** @import { Address, ConclaveError, EndpointOptions } from "/client/index.js" */
 /** @import { Suite } from "./suite.mjs" */
 import assert from "node:assert/strict";
-import { watch } from "./browser.mjs";
+import { collectErrors } from "./browser.mjs";
 import { until } from "./until.mjs";
 
 /**
  * Returns the helpers for multi-tab tests in a suite from `inBrowser`.
  * @param {Suite} suite
  */
-export function tabsOf(suite) {
+export function tabHelpers(suite) {
   /**
    * A page of `context`, at an address that runs no script of its own.
    * @param {BrowserContext} context
    */
   const tab = async (context) => {
     const page = await context.newPage();
-    const said = watch(page, "tab");
+    const said = collectErrors(page, "tab");
     await page.goto(`${suite.deployment.url}/favicon.svg`);
     return Object.assign(page, { said });
   };

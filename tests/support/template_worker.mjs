@@ -3,14 +3,14 @@
 import fs from "node:fs";
 import path from "node:path";
 import { root } from "./project.mjs";
-import { read, sampleWith } from "./samples.mjs";
+import { read, findSample } from "./samples.mjs";
 
 /**
  * Follows docs/ask.md: returns the source of `worker/actions.ts` with the guide's refund added.
  * @param {string} source @param {string} shopUrl The origin to use instead of the guide's.
  */
 export function withRefund(source, shopUrl) {
-  const entry = sampleWith("docs/ask.md", "defineAction").replace("http://127.0.0.1:9090", shopUrl);
+  const entry = findSample("docs/ask.md", "defineAction").replace("http://127.0.0.1:9090", shopUrl);
   return source.replace("defineAction }", "ActionFailure, $&").replace(/^};$/m, (end) => entry + end);
 }
 

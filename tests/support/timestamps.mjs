@@ -10,7 +10,7 @@ const base64url = (bytes) => Buffer.from(bytes).toString("base64url");
  * Returns `earlier` with a timestamp as its last line. It has the states of `agentIds`.
  * @param {string} url @param {Record<string, string>} headers @param {string} earlier @param {string[]} agentIds
  */
-export async function dated(url, headers, earlier, agentIds) {
+export async function appendTimestamp(url, headers, earlier, agentIds) {
   const hash = crypto.hash("sha256", earlier, "buffer");
   const { time, signature, rotations, states } = await connect(url).registry.timestamp(
     { sha256: hash, agentIds },

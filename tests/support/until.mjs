@@ -1,10 +1,10 @@
 // Polls for a condition, with a deadline. Tests use this instead of sleeping.
 
 /** Milliseconds a test waits for something that should happen soon, on a slow and busy machine. */
-export const SOON_MS = 30_000;
+export const DEFAULT_DEADLINE_MS = 30_000;
 
 /** A tenth of the time waited, from 20 to 100 ms. Each look takes CPU time from the work that it waits for. */
-const usualPauseMs = (/** @type {number} */ waitedMs) => Math.min(Math.max(waitedMs / 10, 20), 100);
+const defaultPollMs = (/** @type {number} */ waitedMs) => Math.min(Math.max(waitedMs / 10, 20), 100);
 
 /**
  * Calls `probe` until it returns something other than `undefined`, `null` or `false`, and returns that. A probe that
@@ -17,7 +17,7 @@ const usualPauseMs = (/** @type {number} */ waitedMs) => Math.min(Math.max(waite
  * @param {number} [pollMs]
  * @returns {Promise<Exclude<T, undefined | null | false>>}
  */
-export async function until(what, probe, deadlineMs = SOON_MS, pollMs = undefined) {
+export async function until(what, probe, deadlineMs = DEFAULT_DEADLINE_MS, pollMs = undefined) {
   const start = Date.now();
   let cause;
   for (;;) {
@@ -31,6 +31,6 @@ export async function until(what, probe, deadlineMs = SOON_MS, pollMs = undefine
     }
     const waitedMs = Date.now() - start;
     if (waitedMs > deadlineMs) throw new Error(`waited ${deadlineMs} ms for ${what}`, { cause });
-    await new Promise((resolve) => setTimeout(resolve, pollMs ?? usualPauseMs(waitedMs)));
+    await new Promise((resolve) => setTimeout(resolve, pollMs ?? defaultPollMs(waitedMs)));
   }
 }

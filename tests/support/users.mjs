@@ -1,28 +1,28 @@
 // A deployment with users, and their logins:
 //
 //   const deployment = await Deployment.start({ shards: 1, variables: WITH_USERS });
-//   const dana = await Endpoint.open({ url: deployment.url, credential: await loginOf("dana@example.org") });
+//   const dana = await Endpoint.open({ url: deployment.url, credential: await loginToken("dana@example.org") });
 //   const shop = await Endpoint.open({ url: deployment.url, name: "shop", credential: PROGRAM_KEY });
 
 import { exportSPKI } from "jose";
 import { keyPair, now, sign } from "./issuer.mjs";
 
 const pair = await keyPair("app", "EdDSA");
-const FOR_THE_APP = { aud: "app", iss: "https://login.example" };
+const APP_CLAIMS = { aud: "app", iss: "https://login.example" };
 
 /** An API key. Its holder is no user, and may register any free name. */
 export const PROGRAM_KEY = "an-api-key-for-the-programs-of-a-test";
 
 /**
- * The variables of a deployment that takes user ids from the tokens of `loginOf`. They are valid in this process only.
+ * The variables of a deployment that takes user ids from the tokens of `loginToken`. They are valid in this process only.
  */
 export const WITH_USERS = {
   CONCLAVE_AUTH_ENABLED: "true",
   CONCLAVE_AUTH_KEYS: JSON.stringify([
     { kid: pair.kid, alg: pair.algorithm, public_key: await exportSPKI(pair.publicKey) },
   ]),
-  CONCLAVE_AUTH_AUDIENCES: FOR_THE_APP.aud,
-  CONCLAVE_AUTH_ISSUERS: FOR_THE_APP.iss,
+  CONCLAVE_AUTH_AUDIENCES: APP_CLAIMS.aud,
+  CONCLAVE_AUTH_ISSUERS: APP_CLAIMS.iss,
   CONCLAVE_AUTH_API_KEY_PROGRAMS: PROGRAM_KEY,
   CONCLAVE_REGISTRY_POLICY: "user:uid",
 };
@@ -30,6 +30,6 @@ export const WITH_USERS = {
 /**
  * A token of `user` that is valid for an hour, unless `claims` differ. Each has another subject, as after a new login.
  */
-export function loginOf(/** @type {string} */ user, claims = {}) {
-  return sign(pair, { ...FOR_THE_APP, uid: user, sub: crypto.randomUUID(), exp: now() + 3600, ...claims });
+export function loginToken(/** @type {string} */ user, claims = {}) {
+  return sign(pair, { ...APP_CLAIMS, uid: user, sub: crypto.randomUUID(), exp: now() + 3600, ...claims });
 }

@@ -9,7 +9,7 @@ import { TRANSPORTS } from "./subscriber.mjs";
  * Publishes to a new topic each time, as an agent does that begins a conversation.
  * @param {string} url @param {Record<string, string>} headers @returns {Victim}
  */
-export function beginner(url, headers) {
+export function initiator(url, headers) {
   const { publish } = connect(url);
   return { act: () => publish.publish({ envelopes: [groupMessage(groupId(), "hello")] }, { headers }) };
 }

@@ -5,16 +5,16 @@
 /** @import * as app from "@conclave/client/app" */
 import path from "node:path";
 import { after, afterEach, before } from "node:test";
-import { DELAYED, Deployment, temporaryFolder } from "./deployment.mjs";
+import { DELAYED_LINK, Deployment, temporaryFolder } from "./deployment.mjs";
 import { until } from "./until.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "./users.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "./users.mjs";
 
-const built = (/** @type {string} */ file) =>
+const importBuilt = (/** @type {string} */ file) =>
   import(new URL(`../../target/client-package/dist/${file}`, import.meta.url).href);
 /** @type {typeof client} */
-const { Endpoint } = await built("node.js");
+const { Endpoint } = await importBuilt("node.js");
 /** @type {typeof app} */
-const { conversations } = await built("app.js");
+const { conversations } = await importBuilt("app.js");
 
 /** Starts a deployment with users and files for the tests of a file. Each endpoint is closed after its test. */
 export function viewSuite() {
@@ -25,7 +25,7 @@ export function viewSuite() {
   const opened = [];
   before(async () => {
     const variables = { ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" };
-    deployment = await Deployment.start({ ...DELAYED, shards: 1, variables });
+    deployment = await Deployment.start({ ...DELAYED_LINK, shards: 1, variables });
   });
   afterEach(async () => {
     for (const endpoint of opened.splice(0)) await endpoint.close();
@@ -46,14 +46,14 @@ export function viewSuite() {
   /** Opens one of a user's devices. @param {string} user @param {string} browser @param {object} [options] */
   async function device(user, browser, options) {
     const store = path.join(folder.path, `${user}-${browser}.db`);
-    return open(undefined, { credential: await loginOf(user), store, ...options });
+    return open(undefined, { credential: await loginToken(user), store, ...options });
   }
 
   return { open, device, folder, url: () => deployment.url };
 }
 
 /** @param {{ name: string }[]} members */
-export const groupOf = (...members) =>
+export const groupAddress = (...members) =>
   `group:${members
     .map(({ name }) => name)
     .sort()
@@ -63,7 +63,7 @@ export const groupOf = (...members) =>
  * Subscribes, as a page does. Nothing calls `load`, so a missing notification fails the test.
  * @param {app.Live<any>} live
  */
-export function watched(live) {
+export function watchView(live) {
   /** @type {any[]} */
   const history = [];
   live.subscribe((state) => history.push(state));
@@ -76,11 +76,11 @@ export function watched(live) {
 }
 
 /** @param {client.Endpoint} endpoint */
-export const linesOf = async (endpoint) => (await conversations(endpoint).load()).conversations;
+export const loadSummaries = async (endpoint) => (await conversations(endpoint).load()).conversations;
 
-/** Like `watched`, for the lines of the list. @param {client.Endpoint} endpoint */
-export function watchedList(endpoint) {
-  const list = watched(conversations(endpoint));
+/** Like `watchView`, for the lines of the list. @param {client.Endpoint} endpoint */
+export function watchList(endpoint) {
+  const list = watchView(conversations(endpoint));
   /** @param {string} what @param {(lines: any[]) => unknown} holds */
   const when = async (what, holds) =>
     (await list.when(what, (/** @type {any} */ state) => !state.isLoading && holds(state.conversations))).conversations;

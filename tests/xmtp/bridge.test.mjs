@@ -5,7 +5,7 @@ import { randomBytes } from "node:crypto";
 import net from "node:net";
 import { text } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
-import { Memory, networkOf } from "../../examples/xmtp-bridge/memory.ts";
+import { MemoryBudget, networkPrefix } from "../../examples/xmtp-bridge/memory.ts";
 import { Code, connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { commit, groupId, groupMessage, installationKey, privateMessage, welcomeTopic } from "../support/envelopes.mjs";
@@ -345,12 +345,12 @@ describe("limits and bad requests", () => {
   });
 
   test("the addresses of one IPv6 customer have one quota", () => {
-    const memory = new Memory(100);
-    const take = (address) => memory.lend(address, new AbortController().signal).take(30);
+    const memory = new MemoryBudget(100);
+    const take = (address) => memory.openLease(address, new AbortController().signal).reserve(30);
     take("2001:db8::1");
     assert.throws(() => take("2001:0db8:0:ffff:1:2:3:4"), /quota/);
     take("2001:db8:1::1");
-    assert.equal(networkOf("::ffff:192.0.2.1"), "192.0.2.1");
+    assert.equal(networkPrefix("::ffff:192.0.2.1"), "192.0.2.1");
   });
 
   test("a deployment that is not open serves nobody who came to the bridge through a proxy", async (t) => {

@@ -6,8 +6,8 @@ import path from "node:path";
 import { after, before, test } from "node:test";
 import { Deployment } from "../support/deployment.mjs";
 import { root, tool } from "../support/project.mjs";
-import { finished, UserMachine } from "../support/release.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { waitForExit, UserMachine } from "../support/release.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 import { addressesOf, copyExamples } from "./examples.mjs";
 
 const read = (file) => fs.readFileSync(path.join(root, file), "utf8");
@@ -36,16 +36,21 @@ test("the guide's commands start the bridge, and two clients of the SDK talk", a
   const bridge = user.shell(
     `${blocks.bridge.replace("http://127.0.0.1:8787", deployment.url)} --grpc-port 0 --web-port 0`,
   );
-  await until("npm to install", () => bridge.lines.length > 0 || bridge.process.exitCode !== null, 4 * SOON_MS);
+  await until(
+    "npm to install",
+    () => bridge.lines.length > 0 || bridge.process.exitCode !== null,
+    4 * DEFAULT_DEADLINE_MS,
+  );
   const { grpc } = await addressesOf(bridge);
-  const output = await finished(user.shell(blocks.hello.replace("http://127.0.0.1:5556", grpc)));
+  const output = await waitForExit(user.shell(blocks.hello.replace("http://127.0.0.1:5556", grpc)));
   assert.ok(output.split("\n").includes(blocks.output), output);
 });
 
 test("both examples have the right types, with the packages that those commands installed", async () => {
   fs.mkdirSync(user.file("node_modules"));
   fs.symlinkSync(path.join(root, "node_modules/@types"), user.file("node_modules/@types"));
-  for (const example of ["xmtp-bridge", "xmtp-hello"]) await finished(user.spawn([tool("tsc"), "--project", example]));
+  for (const example of ["xmtp-bridge", "xmtp-hello"])
+    await waitForExit(user.spawn([tool("tsc"), "--project", example]));
 });
 
 test("the examples pin the versions that the other tests run", () => {

@@ -6,7 +6,7 @@ import { Client, createBackend, IdentifierKind, isText, LogLevel, SortDirection 
 import { toBytes, toHex } from "viem";
 import { generatePrivateKey, privateKeyToAccount } from "viem/accounts";
 import { CHAIN_ID, compileWallets, Evm } from "../support/evm.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 import { Bridged } from "./examples.mjs";
 
 const bridged = new Bridged();
@@ -79,7 +79,8 @@ async function listen(client) {
   return heard;
 }
 
-const hears = (heard, text) => until(`"${text}" on a stream`, () => heard.texts.includes(text), 2 * SOON_MS);
+const hears = (heard, text) =>
+  until(`"${text}" on a stream`, () => heard.texts.includes(text), 2 * DEFAULT_DEADLINE_MS);
 
 test("a client registers, and another finds its inbox", async () => {
   const [alice, bob] = await registerMany(2);
@@ -216,7 +217,7 @@ test("a stream goes on after a crash of the backend, for an old conversation and
   await hears(heard, "before");
 
   await bridged.deployment.killRuntime();
-  await until("the backend to answer", () => alice.canMessage([bob.accountIdentifier]), 2 * SOON_MS);
+  await until("the backend to answer", () => alice.canMessage([bob.accountIdentifier]), 2 * DEFAULT_DEADLINE_MS);
   await dm.sendText("after");
   await hears(heard, "after");
   await (await alice.conversations.createGroup([bob.inboxId])).sendText("in a new group");

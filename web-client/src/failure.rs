@@ -38,7 +38,7 @@ impl Failure {
     }
 
     /// Sets the failure's cause.
-    pub(crate) fn because(mut self, source: Failure) -> Self {
+    pub(crate) fn with_cause(mut self, source: Failure) -> Self {
         self.source = Some(Box::new(source));
         self
     }

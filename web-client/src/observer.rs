@@ -122,7 +122,7 @@ extern "C" {
 /// The current phase of opening an endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "phase", rename_all = "lowercase")]
-pub(crate) enum Phase {
+pub(crate) enum OpenPhase {
     /// Backing up the store and migrating it to the current layout.
     Migrating,
     /// Verifying the store: `done` of `total` certified records.
@@ -134,7 +134,7 @@ pub(crate) enum Phase {
 }
 
 impl Observer {
-    pub(crate) fn report_opening(&self, phase: Phase) {
+    pub(crate) fn report_opening(&self, phase: OpenPhase) {
         self.opening(to_js(&phase));
     }
 

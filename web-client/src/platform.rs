@@ -13,10 +13,10 @@ pub(crate) fn to_js(value: &impl Serialize) -> JsValue {
     js_sys::JSON::parse(&json).expect("serde_json writes valid JSON")
 }
 
-/// Sends `answer` to a caller, or drops it if the caller is no longer waiting.
-pub(crate) fn reply<T>(caller: oneshot::Sender<T>, answer: T) {
+/// Sends `response` to a caller, or drops it if the caller is no longer waiting.
+pub(crate) fn reply<T>(caller: oneshot::Sender<T>, response: T) {
     #[expect(clippy::let_underscore_must_use, reason = "the caller was cancelled")]
-    let _ = caller.send(answer);
+    let _ = caller.send(response);
 }
 
 /// Returns the current time in milliseconds since the Unix epoch, according to the browser's clock.
@@ -36,15 +36,15 @@ impl Randomness for BrowserRandomness {
 }
 
 /// A group of background tasks. Dropping the scope cancels them, and none is polled again.
-pub(crate) struct Scope {
+pub(crate) struct TaskScope {
     _alive: oneshot::Sender<()>,
     dropped: Shared<oneshot::Receiver<()>>,
 }
 
-impl Scope {
+impl TaskScope {
     pub(crate) fn new() -> Self {
         let (alive, dropped) = oneshot::channel();
-        Scope {
+        TaskScope {
             _alive: alive,
             dropped: dropped.shared(),
         }

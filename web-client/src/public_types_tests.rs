@@ -126,7 +126,7 @@ fn every_code_of_the_module_is_a_public_code() {
 fn a_failure_names_its_code_and_its_cause() {
     let cause = Failure::new(Code::QuotaExceeded, "full").retryable();
     assert_eq!(
-        json!(Failure::new(Code::PersistenceFailed, "not stored").because(cause)),
+        json!(Failure::new(Code::PersistenceFailed, "not stored").with_cause(cause)),
         json!({
             "code": "persistence-failed", "message": "not stored", "retryable": false,
             "cause": { "code": "quota-exceeded", "message": "full", "retryable": true },
@@ -162,10 +162,10 @@ fn an_event_in_rust_has_no_variant_and_no_null_that_the_public_type_lacks() {
             );
 
             // serde's error for an unknown variant lists all the variants of the enum.
-            let refusal = read_with(event, &pointer, json!("?"))
+            let rejection = read_with(event, &pointer, json!("?"))
                 .err()
                 .map(|error| error.to_string());
-            if let Some(list) = refusal
+            if let Some(list) = rejection
                 .as_ref()
                 .and_then(|text| text.strip_prefix("unknown variant `?`"))
             {

@@ -1,7 +1,7 @@
 //! Lets JavaScript verify an export line by line, without an endpoint, a store or a network.
 
 use conclave_conversation::export::{
-    CoverLine, EXPORT_LINE_BYTES_MAX, ExportBegin, ExportError, ExportVerifier, verify_timestamp,
+    EXPORT_LINE_BYTES_MAX, ExportError, ExportStart, ExportVerifier, MetadataLine, verify_timestamp,
 };
 use conclave_crypto::{PublicJwk, RegistryKeys, WireVersions, base64url};
 use serde_json::json;
@@ -18,12 +18,12 @@ impl Verifier {
     /// conversation's first post.
     pub fn create(registry_key: &str, rotations: &str, is_excerpt: bool) -> Option<Verifier> {
         let keys = registry_keys(registry_key, rotations)?;
-        let begin = if is_excerpt {
-            ExportBegin::Anywhere
+        let start = if is_excerpt {
+            ExportStart::Anywhere
         } else {
-            ExportBegin::Genesis
+            ExportStart::Genesis
         };
-        let verifier = ExportVerifier::new(keys, WireVersions::history(), begin);
+        let verifier = ExportVerifier::new(keys, WireVersions::history(), start);
         Some(Verifier(verifier))
     }
 
@@ -34,32 +34,38 @@ impl Verifier {
 
     /// Verifies the next line. On failure, returns `{ line, problem, reason }` as JSON.
     pub fn line(&mut self, bytes: &[u8]) -> Option<String> {
-        self.0.line(bytes).err().map(|error| refusal(&error))
+        self.0
+            .verify_line(bytes)
+            .err()
+            .map(|error| format_rejection(&error))
     }
 
     /// Verifies the end of the file, where `rest` holds any bytes after the last complete line. Reports
     /// failure in the same way as [`line`](Self::line).
     pub fn end(&self, rest: &[u8]) -> Option<String> {
-        self.0.end(rest).err().map(|error| refusal(&error))
+        self.0
+            .verify_end(rest)
+            .err()
+            .map(|error| format_rejection(&error))
     }
 }
 
 fn registry_keys(first_key: &str, rotations: &str) -> Option<RegistryKeys> {
     let key = PublicJwk::from_canonical_bytes(first_key.as_bytes()).ok()?;
     let mut keys = RegistryKeys::from(key.public_key());
-    keys.learn(&base64url::decode(rotations).ok()?).ok()?;
+    keys.apply_rotations(&base64url::decode(rotations).ok()?).ok()?;
     Some(keys)
 }
 
 /// Returns whether `line` is a timestamp signed by one of `registry`'s keys.
-pub(crate) fn is_timestamp_of(registry: &RegistryKeys, line: &str) -> bool {
-    let Ok(CoverLine::Timestamp(timestamp, rotations)) = CoverLine::parse(line.as_bytes()) else {
+pub(crate) fn is_registry_timestamp(registry: &RegistryKeys, line: &str) -> bool {
+    let Ok(MetadataLine::Timestamp(timestamp, rotations)) = MetadataLine::parse(line.as_bytes()) else {
         return false;
     };
     verify_timestamp(&timestamp, &rotations, registry).is_ok()
 }
 
-fn refusal(error: &ExportError) -> String {
+fn format_rejection(error: &ExportError) -> String {
     json!({ "line": error.line, "problem": error.problem.code(), "reason": error.problem.to_string() })
         .to_string()
 }

@@ -9,7 +9,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { put } from "./generated.mjs";
+import { writeSection } from "./generated.mjs";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const source = fs.readFileSync(path.join(root, "web-client/ts/rules/error_codes.ts"), "utf8");
@@ -22,7 +22,7 @@ const COMMENT = String.raw`/\*\*((?:[^*]|\*(?!/))*)\*/`;
  * Converts a comment to a table cell: one line, links replaced by their names, `|` escaped.
  * @param {string} comment
  */
-const prose = (comment) =>
+const toTableCell = (comment) =>
   comment
     .replace(/^\s*\*\s?/gm, "")
     .replace(/\{@link (\w+)\}/g, "`$1`")
@@ -38,8 +38,8 @@ const problems = [];
  * @param {string} code
  * @param {string} comment
  */
-function row(code, comment) {
-  const text = prose(comment);
+function formatRow(code, comment) {
+  const text = toTableCell(comment);
   const match = /^(.*?)\s*\b(Retryable|Final):\s*(.+)$/.exec(text);
   if (!match) {
     problems.push(
@@ -57,7 +57,7 @@ const sections = union
   .slice(1)
   .map((section) => {
     const members = section.matchAll(new RegExp(String.raw`(?:${COMMENT}\s*)?\| "([a-z-]+)"`, "g"));
-    const rows = Array.from(members, ([, comment = "", code]) => row(code, comment));
+    const rows = Array.from(members, ([, comment = "", code]) => formatRow(code, comment));
     const [title] = section.split("\n");
     return `## ${title}\n\n| code | when | retryable | what to do |\n|---|---|---|---|\n${rows.join("\n")}`;
   });
@@ -67,4 +67,4 @@ if (count === 0 || count > CODES_MAX) problems.push(`ErrorCode has ${count} code
 
 for (const problem of problems) console.error(problem);
 if (problems.length > 0) process.exitCode = 1;
-put(path.join(root, "docs/errors.md"), "errors", sections.join("\n\n"));
+writeSection(path.join(root, "docs/errors.md"), "errors", sections.join("\n\n"));

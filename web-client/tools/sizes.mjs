@@ -9,7 +9,7 @@ import fs from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { ENTRY_POINTS } from "../../www/build/entry_points.mjs";
-import { put } from "./generated.mjs";
+import { writeSection } from "./generated.mjs";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
@@ -54,7 +54,7 @@ const sizeOf = (file) => {
  * Lists the scripts that an entry imports, including dynamic imports.
  * @param {string} entry
  */
-async function scriptsOf(entry) {
+async function importedScripts(entry) {
   const { metafile } = await build({
     entryPoints: [entry],
     bundle: true,
@@ -77,7 +77,7 @@ const kib = (bytes) => (bytes / 1024).toFixed(1);
 async function measure() {
   const rows = ["| import | scripts | module | together |", "|---|---|---|---|"];
   for (const [name, entry] of ENTRY_POINTS) {
-    const scripts = await scriptsOf(entry);
+    const scripts = await importedScripts(entry);
     const own = scripts.map(sizeOf).reduce((one, other) => one + other, 0);
     // An entry point that imports the wasm-bindgen glue also loads the wasm module.
     const loads = scripts.some((file) => file.endsWith("conclave_web_client.js")) ? sizeOf(MODULE) : 0;
@@ -92,14 +92,14 @@ async function measure() {
 }
 
 /** @param {string} text */
-const numbers = (text) => text.match(/\d+\.\d+/g)?.map(Number) ?? [];
+const extractNumbers = (text) => text.match(/\d+\.\d+/g)?.map(Number) ?? [];
 /** @param {string} text */
-const shape = (text) => text.replace(/\d+\.\d+/g, "N");
-/** @param {string} held @param {string} wanted */
-const isClose = (held, wanted) =>
-  shape(held) === shape(wanted) &&
-  numbers(held).every((number, at) => Math.abs(number - numbers(wanted)[at]) <= ROUNDING_KIB);
+const withoutNumbers = (text) => text.replace(/\d+\.\d+/g, "N");
+/** @param {string} actual @param {string} wanted */
+const isClose = (actual, wanted) =>
+  withoutNumbers(actual) === withoutNumbers(wanted) &&
+  extractNumbers(actual).every((number, at) => Math.abs(number - extractNumbers(wanted)[at]) <= ROUNDING_KIB);
 
 const table = await measure();
 console.error(table);
-put(README, "sizes", table, isClose);
+writeSection(README, "sizes", table, isClose);

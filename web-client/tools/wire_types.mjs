@@ -18,14 +18,14 @@ const PLUGIN = fileURLToPath(import.meta.resolve("@bufbuild/protoc-gen-es/bin/pr
 export const FOLDER = fileURLToPath(new URL("../ts/backend/transport/generated", import.meta.url));
 
 /** The folders of `proto/` whose messages the client sends or reads. */
-const USED = /^(xmtp\/(backend|identity\/associations|mls)|conclave\/(push|registry|router)|google\/rpc)\//;
+const USED_FOLDERS = /^(xmtp\/(backend|identity\/associations|mls)|conclave\/(push|registry|router)|google\/rpc)\//;
 
 /** Returns the text of each generated file, by its path in {@link FOLDER}. */
 export function generate() {
   const { file: protoFile } = fromBinary(FileDescriptorSetSchema, fs.readFileSync(DESCRIPTORS));
   const request = create(CodeGeneratorRequestSchema, {
     protoFile,
-    fileToGenerate: protoFile.map(({ name }) => name).filter((name) => USED.test(name)),
+    fileToGenerate: protoFile.map(({ name }) => name).filter((name) => USED_FOLDERS.test(name)),
     // Generate only erasable syntax, because the tests run the TypeScript sources directly in Node, which does not
     // support `enum`.
     parameter: "target=ts,import_extension=js,erasable_syntax=true,elide_plugin_version=true",

@@ -29,7 +29,7 @@ export { withContext } from "./rules/content/context.js";
 export { FILE_BYTES_MAX } from "./rules/content/fields.js";
 export { safeFileName } from "./rules/content/file_name.js";
 export { splitIntoBlocks } from "./rules/content/blocks.js";
-export { markHiddenInJson, markHidden } from "./rules/content/hidden.js";
+export { markHiddenInJson, markHidden } from "./rules/content/hidden_text.js";
 export {
   type ParsedContent,
   type FilePart,

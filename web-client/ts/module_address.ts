@@ -5,7 +5,7 @@
 
 // Bundlers look for this exact expression. Keep it in a function declaration: `@vercel/nft`, which selects the files
 // for a Nuxt server, misses it in a concise arrow function.
-function besideScript(): string {
+function wasmUrlBesideScript(): string {
   return new URL("./conclave_web_client_bg.wasm", import.meta.url).href;
 }
 
@@ -15,6 +15,7 @@ function besideScript(): string {
  */
 const VITE_CACHE = "/node_modules/.vite/deps/";
 
-export const isInViteCache = (): boolean => besideScript().includes(VITE_CACHE);
+export const isInViteCache = (): boolean => wasmUrlBesideScript().includes(VITE_CACHE);
 
-export const moduleAddress = (): string => besideScript().replace(VITE_CACHE, "/node_modules/@conclave/client/dist/");
+export const wasmModuleUrl = (): string =>
+  wasmUrlBesideScript().replace(VITE_CACHE, "/node_modules/@conclave/client/dist/");

@@ -14,7 +14,7 @@ export { formatReportChunks } from "./evidence/output.js";
 export type { CheckOptions, Report } from "./evidence/report.js";
 export { type Severity, severityOf } from "./evidence/severity.js";
 export { formatReport } from "./evidence/text.js";
-export type { Explanation } from "./evidence/wording.js";
+export type { Explanation } from "./evidence/explain.js";
 export type {
   ActionSignatureStatement,
   DurabilityVoteStatement,
@@ -33,11 +33,11 @@ export {
   type VerifyProgress,
 } from "./evidence/verify.js";
 export { splitIntoBlocks } from "./rules/content/blocks.js";
-export { markHidden } from "./rules/content/hidden.js";
+export { markHidden } from "./rules/content/hidden_text.js";
 export type { PictureCheck } from "./rules/content/picture.js";
 export { type DisplayPart, formatTime } from "./rules/content/text.js";
 export { ConclaveError } from "./rules/errors.js";
-export type { AnchorEntry, GeneralJws, Member } from "./rules/evidence/certified.js";
+export type { AnchorEntry, GeneralJws, Member } from "./rules/evidence/history_lines.js";
 export { fingerprintOf, looksLikeKey } from "./rules/evidence/fingerprint.js";
 export type { SignerState } from "./rules/evidence/signer_states.js";
 export type { SignerEntry } from "./rules/types.js";

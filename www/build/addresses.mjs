@@ -2,7 +2,7 @@
 
 import fs from "node:fs";
 import { posix as path } from "node:path";
-import { exists, inCheckout } from "./files.mjs";
+import { exists, checkoutPath } from "./files.mjs";
 
 /** @param {string} file */
 export const isPicture = (file) => /\.(svg|png|jpg|webp|gif)$/.test(file);
@@ -11,7 +11,7 @@ export const isPicture = (file) => /\.(svg|png|jpg|webp|gif)$/.test(file);
  * A picture's version for dark mode, if it has one. For `room.webp` that is `room-dark.webp`.
  * @param {string} file
  */
-export function darkPictureOf(file) {
+export function darkModePicture(file) {
   const dark = file.replace(/\.\w+$/, "-dark$&");
   return isPicture(file) && exists(dark) ? dark : undefined;
 }
@@ -21,7 +21,7 @@ export function darkPictureOf(file) {
  * `/source/LICENSE/`.
  * @param {string} file
  */
-export function addressOf(file) {
+export function sitePathFor(file) {
   if (isPicture(file)) return `/source/${file}`;
   if (!file.endsWith(".md")) return `/source/${file}/`;
   if (file === "README.md") return "/docs/overview/";
@@ -40,6 +40,6 @@ export function resolveLink(from, link) {
   // A link must never publish secrets, such as `.dev.vars`.
   if (/(^|\/)\.[^/]/.test(file)) throw new Error(`${from} links to ${link}, which is hidden or outside the checkout`);
   if (!exists(file)) return { href: link };
-  if (fs.statSync(inCheckout(file)).isDirectory()) file = path.join(file, "README.md");
-  return exists(file) ? { file, href: addressOf(file) + (anchor ? `#${anchor}` : "") } : {};
+  if (fs.statSync(checkoutPath(file)).isDirectory()) file = path.join(file, "README.md");
+  return exists(file) ? { file, href: sitePathFor(file) + (anchor ? `#${anchor}` : "") } : {};
 }

@@ -7,9 +7,9 @@ import { createRequire } from "node:module";
 import path from "node:path";
 import { build } from "esbuild";
 import { ENTRY_POINTS } from "./entry_points.mjs";
-import { inCheckout } from "./files.mjs";
+import { checkoutPath } from "./files.mjs";
 
-const DIST = inCheckout("target/client-package/dist");
+const DIST = checkoutPath("target/client-package/dist");
 
 /**
  * The entry points for a plain page, which may import several. They share chunks, so that it has one wasm module and
@@ -34,7 +34,7 @@ const WORKER_SCRIPT = "conclave_worker.js";
  *
  * @type {import("esbuild").Plugin}
  */
-const separateGlue = {
+const separateGluePlugin = {
   name: "separate-glue",
   setup: ({ onResolve }) =>
     onResolve({ filter: /\/conclave_web_client\.js$/ }, () => ({
@@ -52,7 +52,7 @@ const ADDITIONS = ["app.js", "react.js"].map((entry) => path.join(DIST, entry));
  *
  * @type {import("esbuild").Plugin}
  */
-const fewChunks = {
+const mergeChunksPlugin = {
   name: "few-chunks",
   setup: ({ onLoad }) =>
     onLoad({ filter: /\.js$/ }, ({ path: file }) =>
@@ -74,7 +74,7 @@ async function buildReact(site) {
     export { jsx, jsxs } from "react/jsx-runtime";
     export { flushSync } from "react-dom";
     export { createRoot } from "react-dom/client";`;
-  const stdin = { contents, resolveDir: inCheckout(".") };
+  const stdin = { contents, resolveDir: checkoutPath(".") };
   const outfile = path.join(site, REACT);
   // The site's licence notices are found through the source map.
   await build({ stdin, outfile, bundle: true, minify: true, sourcemap: true, format: "esm", target: "es2022" });
@@ -101,7 +101,7 @@ export async function buildClient(site) {
       target: "es2022",
       alias: REACT_ALIASES,
       external: [REACT],
-      plugins: [separateGlue, fewChunks],
+      plugins: [separateGluePlugin, mergeChunksPlugin],
     });
   }
   await buildReact(site);

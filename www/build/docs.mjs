@@ -3,21 +3,21 @@
 /** @import { Section } from "./markdown.mjs" */
 import fs from "node:fs";
 import path from "node:path";
-import { addressOf, darkPictureOf, isPicture } from "./addresses.mjs";
+import { sitePathFor, darkModePicture, isPicture } from "./addresses.mjs";
 import { codeBlock, escapeHtml } from "./code.mjs";
-import { inCheckout, read, write } from "./files.mjs";
-import { frame } from "./frame.mjs";
-import { writeForModels } from "./llms.mjs";
+import { checkoutPath, read, write } from "./files.mjs";
+import { applyLayout } from "./layout.mjs";
+import { writeLlmsTxt } from "./llms.mjs";
 import { renderMarkdown } from "./markdown.mjs";
-import { INDEX, menuOf, navigation } from "./navigation.mjs";
+import { INDEX, buildMenu, renderNavigation } from "./navigation.mjs";
 import { bundle } from "./page.mjs";
 
 const DESCRIPTION_CHARACTERS = 160;
 
 /** Follows links from every page in `docs/`. Returns each page's sections by file, and the other files reached. */
-function collect() {
+function collectLinkedPages() {
   const names = fs
-    .readdirSync(inCheckout("docs"), { recursive: true, encoding: "utf8" })
+    .readdirSync(checkoutPath("docs"), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".md"))
     .sort()
     .map((name) => `docs/${name.replaceAll(path.sep, "/")}`);
@@ -30,7 +30,7 @@ function collect() {
     const sections = renderMarkdown(file);
     pages.set(file, sections);
     for (const link of sections.flatMap(({ links }) => links))
-      files.add(link.file).add(darkPictureOf(link.file) ?? link.file);
+      files.add(link.file).add(darkModePicture(link.file) ?? link.file);
   }
   return { pages, others: [...files].filter((file) => !pages.has(file)) };
 }
@@ -55,7 +55,7 @@ function sourceSection(file) {
 function searchEntries([file, sections]) {
   if (file === INDEX) return [];
   return sections.map(({ id, title, text }, at) => ({
-    id: addressOf(file) + (at > 0 ? `#${id}` : ""),
+    id: sitePathFor(file) + (at > 0 ? `#${id}` : ""),
     page: sections[0].title,
     title,
     text,
@@ -64,8 +64,8 @@ function searchEntries([file, sections]) {
 
 /** @param {string} site */
 export async function buildDocs(site) {
-  const { pages, others } = collect();
-  const menu = menuOf(pages);
+  const { pages, others } = collectLinkedPages();
+  const menu = buildMenu(pages);
   const template = read("www/docs/index.html");
   const written = new Set();
   /** @param {string} address @param {Section[]} sections */
@@ -75,8 +75,8 @@ export async function buildDocs(site) {
     write(
       site,
       address,
-      frame(template, address, {
-        ...navigation(menu, address, sections),
+      applyLayout(template, address, {
+        ...renderNavigation(menu, address, sections),
         kind,
         title: escapeHtml(sections[0].title),
         description: escapeHtml(sections[0].text.slice(0, DESCRIPTION_CHARACTERS)),
@@ -84,13 +84,13 @@ export async function buildDocs(site) {
       }),
     );
   };
-  for (const [file, sections] of pages) writePage(addressOf(file), sections, file === INDEX ? "index" : "");
+  for (const [file, sections] of pages) writePage(sitePathFor(file), sections, file === INDEX ? "index" : "");
   for (const file of others) {
-    if (isPicture(file)) write(site, addressOf(file), fs.readFileSync(inCheckout(file)));
-    else writePage(addressOf(file), [sourceSection(file)]);
+    if (isPicture(file)) write(site, sitePathFor(file), fs.readFileSync(checkoutPath(file)));
+    else writePage(sitePathFor(file), [sourceSection(file)]);
   }
   writePage("/404.html", renderMarkdown("www/docs/404.md"), "index");
   write(site, "/docs/search.json", JSON.stringify([...pages].flatMap(searchEntries)));
-  writeForModels(site, pages.keys());
+  writeLlmsTxt(site, pages.keys());
   await bundle(site, "docs");
 }

@@ -1,6 +1,6 @@
 // The built package lies outside every `node_modules`, so a bundler must be told where its entry points are.
 
-import { inCheckout, read } from "./files.mjs";
+import { checkoutPath, read } from "./files.mjs";
 
 const PACKAGE = "target/client-package";
 
@@ -12,5 +12,5 @@ const { name, exports } = JSON.parse(read(`${PACKAGE}/package.json`));
  * @type {[name: string, file: string][]}
  */
 export const ENTRY_POINTS = Object.entries(exports).flatMap(([entry, target]) =>
-  typeof target === "string" ? [] : [[name + entry.slice(1), inCheckout(`${PACKAGE}/${target.default}`)]],
+  typeof target === "string" ? [] : [[name + entry.slice(1), checkoutPath(`${PACKAGE}/${target.default}`)]],
 );

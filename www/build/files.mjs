@@ -7,13 +7,13 @@ import path from "node:path";
  * The absolute path of a file, given its path from the root of the checkout.
  * @param {string} file
  */
-export const inCheckout = (file) => path.resolve(import.meta.dirname, "../..", file);
+export const checkoutPath = (file) => path.resolve(import.meta.dirname, "../..", file);
 
 /** @param {string} file */
-export const exists = (file) => fs.existsSync(inCheckout(file));
+export const exists = (file) => fs.existsSync(checkoutPath(file));
 
 /** @param {string} file */
-export const read = (file) => fs.readFileSync(inCheckout(file), "utf8");
+export const read = (file) => fs.readFileSync(checkoutPath(file), "utf8");
 
 /**
  * Writes the file that the site in the folder `site` serves at `address`.

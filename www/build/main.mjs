@@ -1,4 +1,4 @@
-// Builds the site: `node www/build/main.mjs [--out FOLDER] [PART…]`. The default is every part, into target/site.
+// Builds the site: `node www/build/main.mjs [--out FOLDER] [BUNDLE_ENTRY…]`. The default is every part, into target/site.
 // `cargo xtask build site` runs this after it has built the client and checked the types.
 
 import fs from "node:fs";
@@ -7,14 +7,14 @@ import { parseArgs } from "node:util";
 import { buildClient } from "./client.mjs";
 import { buildDemo } from "./demo.mjs";
 import { buildDocs } from "./docs.mjs";
-import { inCheckout } from "./files.mjs";
+import { checkoutPath } from "./files.mjs";
 import { buildHome } from "./home.mjs";
 import { buildNotices } from "./notices.mjs";
 import { buildReference } from "./reference.mjs";
 import { buildVerify } from "./verify.mjs";
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { out: { type: "string" } } });
-const site = path.resolve(values.out ?? inCheckout("target/site"));
+const site = path.resolve(values.out ?? checkoutPath("target/site"));
 
 /** @type {Record<string, () => Promise<void> | void>} */
 const PARTS = {
@@ -27,7 +27,7 @@ const PARTS = {
   notices: () => buildNotices(site),
 };
 
-for (const file of ["_headers", "favicon.svg"]) fs.cpSync(inCheckout(`www/${file}`), path.join(site, file));
+for (const file of ["_headers", "favicon.svg"]) fs.cpSync(checkoutPath(`www/${file}`), path.join(site, file));
 for (const name of positionals.length > 0 ? positionals : Object.keys(PARTS)) {
   if (!Object.hasOwn(PARTS, name))
     throw new Error(`the site has no part "${name}"; choose from ${Object.keys(PARTS).join(", ")}`);

@@ -3,8 +3,8 @@
 /** @import { RendererRule, Token } from "markdown-it" */
 import Slugger from "github-slugger";
 import MarkdownIt from "markdown-it";
-import { claimsInCheckout, LIST_FILE, listedIn, tablesOf } from "../../xtask/scripts/list.mjs";
-import { addressOf, darkPictureOf, resolveLink } from "./addresses.mjs";
+import { claimsInCheckout, LIST_FILE, parseRequirements, formatTables } from "../../xtask/scripts/list.mjs";
+import { sitePathFor, darkModePicture, resolveLink } from "./addresses.mjs";
 import { codeBlock, escapeHtml } from "./code.mjs";
 import { read } from "./files.mjs";
 
@@ -26,11 +26,11 @@ const markdown = new MarkdownIt({ html: false });
 /** @type {Record<string, RendererRule>} */
 const RULES = {
   image(tokens, at, options, _env, renderer) {
-    tokens[at].attrSet("alt", textOf(tokens[at]));
+    tokens[at].attrSet("alt", plainText(tokens[at]));
     const image = renderer.renderToken(tokens, at, options);
     const dark = tokens[at].meta?.dark;
     if (typeof dark !== "string") return image;
-    return `<picture><source media="(prefers-color-scheme: dark)" srcset="${addressOf(dark)}">${image}</picture>`;
+    return `<picture><source media="(prefers-color-scheme: dark)" srcset="${sitePathFor(dark)}">${image}</picture>`;
   },
   fence(tokens, at) {
     const [language, label] = tokens[at].info.split(" ");
@@ -51,13 +51,15 @@ Object.assign(markdown.renderer.rules, RULES);
 const MARKERS = /^<!-- (begin|end) .*-->$|^ *<!-- Test: .*-->\n/gm;
 
 /** A page's Markdown. The tables of requirements are made here, so that a new test changes no committed page. */
-export const sourceOf = (/** @type {string} */ file) =>
+export const readMarkdown = (/** @type {string} */ file) =>
   read(file)
     .replace(MARKERS, "")
-    .replace(/^<!-- requirements -->$/m, () => tablesOf(listedIn(read(LIST_FILE)), claimsInCheckout().claims));
+    .replace(/^<!-- requirements -->$/m, () =>
+      formatTables(parseRequirements(read(LIST_FILE)), claimsInCheckout().claims),
+    );
 
 /** @param {Token} inline */
-const textOf = (inline) =>
+const plainText = (inline) =>
   (inline.children ?? []).map(({ type, content }) => (type.endsWith("break") ? " " : content)).join("");
 
 /**
@@ -77,7 +79,7 @@ function rewriteLinks(from, inline) {
       return [];
     }
     token.attrSet(attribute, href);
-    token.meta = { dark: file && darkPictureOf(file) };
+    token.meta = { dark: file && darkModePicture(file) };
     return file === undefined ? [] : [{ file, href, label: children[at + 1]?.content }];
   });
 }
@@ -92,7 +94,7 @@ function labelCells(tokens) {
   let column = 0;
   tokens.forEach((token, at) => {
     if (token.type === "tr_open") column = 0;
-    if (token.type === "th_open") names[column++] = textOf(tokens[at + 1]);
+    if (token.type === "th_open") names[column++] = plainText(tokens[at + 1]);
     if (token.type === "td_open") token.attrSet("data-column", names[column++]);
   });
 }
@@ -100,7 +102,7 @@ function labelCells(tokens) {
 /** @param {string} file @param {Token[]} tokens @param {Slugger} slugger @returns {Section} */
 function renderSection(file, [open, heading, _close, ...body], slugger) {
   labelCells(body);
-  const title = textOf(heading);
+  const title = plainText(heading);
   const links = [heading, ...body]
     .filter(({ type }) => type === "inline")
     .flatMap((token) => rewriteLinks(file, token));
@@ -114,7 +116,7 @@ function renderSection(file, [open, heading, _close, ...body], slugger) {
     headingHtml: render([heading]),
     html: render(body),
     text: body
-      .map((token) => (token.type === "inline" ? textOf(token) : token.content))
+      .map((token) => (token.type === "inline" ? plainText(token) : token.content))
       .join(" ")
       .replace(/\s+/g, " ")
       .trim(),
@@ -128,7 +130,7 @@ function renderSection(file, [open, heading, _close, ...body], slugger) {
 export function renderMarkdown(file) {
   /** @type {Token[][]} */
   const groups = [];
-  for (const token of markdown.parse(sourceOf(file), {})) {
+  for (const token of markdown.parse(readMarkdown(file), {})) {
     if (token.type === "heading_open") groups.push([]);
     groups.at(-1)?.push(token);
     if (groups.length === 0) break;

@@ -1,7 +1,7 @@
 // The links around a page of the documentation: the menu, the table of contents, and the previous and next page.
 
 /** @import { Section } from "./markdown.mjs" */
-import { addressOf } from "./addresses.mjs";
+import { sitePathFor } from "./addresses.mjs";
 import { escapeHtml } from "./code.mjs";
 
 /** @typedef {{ href: string, label: string }} Link */
@@ -14,12 +14,12 @@ export const INDEX = "docs/README.md";
  * sections.
  * @param {Map<string, Section[]>} pages @returns {Menu}
  */
-export function menuOf(pages) {
+export function buildMenu(pages) {
   const groups = pages.get(INDEX)?.slice(1) ?? [];
   const listed = new Set([INDEX, ...groups.flatMap(({ links }) => links.map(({ file }) => file))]);
   const others = [...pages]
     .filter(([file]) => /^docs\/[^/]+$/.test(file) && !listed.has(file))
-    .map(([file, [{ title }]]) => ({ href: addressOf(file), label: title }));
+    .map(([file, [{ title }]]) => ({ href: sitePathFor(file), label: title }));
   return [...groups, { title: "More", links: others }].filter(({ links }) => links.length > 0);
 }
 
@@ -30,7 +30,7 @@ const link = ({ href, label }, attributes = "") => `<a href="${href}" ${attribut
  * The parts of www/docs/index.html that lead away from the page at `address`.
  * @param {Menu} menu @param {string} address @param {Section[]} sections
  */
-export function navigation(menu, address, sections) {
+export function renderNavigation(menu, address, sections) {
   const order = menu.flatMap(({ links }) => links);
   const at = order.findIndex(({ href }) => href === address);
   // A page that is not listed, such as one decision, belongs to the entry above it.
@@ -38,7 +38,7 @@ export function navigation(menu, address, sections) {
   /** @param {Link} entry */
   const item = (entry) => `<li>${link(entry, entry === current ? 'aria-current="true"' : "")}</li>`;
   /** @param {number} step @param {string} relation */
-  const neighbour = (step, relation) =>
+  const neighbourLink = (step, relation) =>
     at >= 0 && order[at + step] ? link(order[at + step], `rel="${relation}"`) : "";
   const contents = sections
     .filter(({ tag }) => tag === "h2" || tag === "h3")
@@ -47,6 +47,6 @@ export function navigation(menu, address, sections) {
     menu: menu.map(({ title, links }) => `<p>${escapeHtml(title)}</p><ul>${links.map(item).join("")}</ul>`).join("\n"),
     group: escapeHtml(menu.find(({ links }) => current && links.includes(current))?.title ?? "Conclave"),
     contents: contents.length > 1 ? `<p>On this page</p><ul>${contents.join("")}</ul>` : "",
-    neighbours: neighbour(-1, "prev") + neighbour(1, "next"),
+    neighbours: neighbourLink(-1, "prev") + neighbourLink(1, "next"),
   };
 }

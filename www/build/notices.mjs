@@ -2,17 +2,17 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { inCheckout, read, write } from "./files.mjs";
+import { checkoutPath, read, write } from "./files.mjs";
 
 /** TypeDoc copies its own script into the reference, and that script contains lunr. */
 const IN_REFERENCE = ["www/reference/node_modules/typedoc", "node_modules/lunr"];
 
 /** @param {string} site */
 export function buildNotices(site) {
-  const packages = new Set([...bundledPackages(site), ...IN_REFERENCE.map(inCheckout)]);
+  const packages = new Set([...bundledPackages(site), ...IN_REFERENCE.map(checkoutPath)]);
   const sections = [
     "Conclave's site contains the software below. Each licence follows the names that it covers.\n",
-    ...[...packages].map(sectionOf).sort(),
+    ...[...packages].map(licenceSection).sort(),
     read("web-client/THIRD_PARTY_NOTICES.txt"),
   ];
   write(site, "/THIRD_PARTY_NOTICES.txt", sections.join("\n"));
@@ -36,10 +36,10 @@ function bundledPackages(site) {
  * Throws if the package has no licence file.
  * @param {string} folder
  */
-function sectionOf(folder) {
-  const readOwn = (/** @type {string} */ name) => fs.readFileSync(path.join(folder, name), "utf8");
-  const { name, version } = JSON.parse(readOwn("package.json"));
+function licenceSection(folder) {
+  const readPackageFile = (/** @type {string} */ name) => fs.readFileSync(path.join(folder, name), "utf8");
+  const { name, version } = JSON.parse(readPackageFile("package.json"));
   const files = fs.readdirSync(folder).filter((file) => /^(licen[cs]e|notice)/i.test(file));
   if (files.length === 0) throw new Error(`the site contains ${name}, which has no licence file`);
-  return `==> ${name} ${version}\n\n${files.map(readOwn).join("\n").trimEnd()}\n`;
+  return `==> ${name} ${version}\n\n${files.map(readPackageFile).join("\n").trimEnd()}\n`;
 }

@@ -3,8 +3,8 @@
 import path from "node:path";
 import { build } from "esbuild";
 import { PUBLISHED, REACT_ALIASES } from "./client.mjs";
-import { inCheckout, read, write } from "./files.mjs";
-import { frame } from "./frame.mjs";
+import { checkoutPath, read, write } from "./files.mjs";
+import { applyLayout } from "./layout.mjs";
 
 /**
  * Bundles files of `www/<folder>` into `/<folder>/`. The client stays outside: pages load it from `/client/`.
@@ -12,7 +12,7 @@ import { frame } from "./frame.mjs";
  */
 export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
   return build({
-    entryPoints: entries.map((entry) => inCheckout(`www/${folder}/${entry}`)),
+    entryPoints: entries.map((entry) => checkoutPath(`www/${folder}/${entry}`)),
     outdir: path.join(site, folder),
     bundle: true,
     minify: true,
@@ -28,10 +28,10 @@ export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
 }
 
 /**
- * Builds the page in `www/<folder>`. `parts` are filled in as `frame` describes.
+ * Builds the page in `www/<folder>`. `parts` are filled in as `applyLayout` describes.
  * @param {string} site @param {string} folder
  */
 export async function buildPage(site, folder, address = `/${folder}/`, parts = {}) {
-  write(site, address, frame(read(`www/${folder}/index.html`), address, parts));
+  write(site, address, applyLayout(read(`www/${folder}/index.html`), address, parts));
   await bundle(site, folder);
 }

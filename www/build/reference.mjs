@@ -2,8 +2,8 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { exists, inCheckout } from "./files.mjs";
-import { frame, ICON } from "./frame.mjs";
+import { exists, checkoutPath } from "./files.mjs";
+import { applyLayout, ICON } from "./layout.mjs";
 import { bundle } from "./page.mjs";
 
 const BUILT = "target/reference";
@@ -15,7 +15,7 @@ const BUILT = "target/reference";
 export async function buildReference(site) {
   if (!exists(BUILT)) return;
   const folder = path.join(site, "reference");
-  fs.cpSync(inCheckout(BUILT), folder, { recursive: true });
+  fs.cpSync(checkoutPath(BUILT), folder, { recursive: true });
   for (const name of fs
     .readdirSync(folder, { recursive: true, encoding: "utf8" })
     .filter((file) => file.endsWith(".html"))) {
@@ -27,7 +27,7 @@ export async function buildReference(site) {
       .replace('class="col-content"', '$& id="page:content" role="main" tabindex="-1"')
       .replaceAll("<pre>", '<pre tabindex="0">');
     // TypeDoc gives the id `content` to properties of that name.
-    fs.writeFileSync(file, frame(html, "/reference/").replace('href="#content"', 'href="#page:content"'));
+    fs.writeFileSync(file, applyLayout(html, "/reference/").replace('href="#content"', 'href="#page:content"'));
   }
   await bundle(site, "reference", ["style.css"]);
 }

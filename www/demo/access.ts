@@ -6,17 +6,17 @@ const KEY = "conclave-access-key";
 let credential: string | undefined;
 
 /** The options that reach this page's deployment. */
-export function deployment(): { url: string; credential?: string } {
+export function deploymentOptions(): { url: string; credential?: string } {
   return { url: location.origin, ...(credential !== undefined && { credential }) };
 }
 
 /** Runs `open`. While the deployment refuses it, asks for a key and runs it again, until the user cancels. */
-export async function withAccess<T>(open: () => Promise<T>): Promise<T> {
-  credential = ifStorable(() => localStorage.getItem(KEY)) ?? undefined;
+export async function withAccessKey<T>(open: () => Promise<T>): Promise<T> {
+  credential = tryStorage(() => localStorage.getItem(KEY)) ?? undefined;
   for (;;) {
     try {
       const opened = await open();
-      ifStorable(() => credential !== undefined && localStorage.setItem(KEY, credential));
+      tryStorage(() => credential !== undefined && localStorage.setItem(KEY, credential));
       return opened;
     } catch (failure) {
       if (!(failure instanceof ConclaveError && failure.code === "unauthenticated")) throw failure;
@@ -27,7 +27,7 @@ export async function withAccess<T>(open: () => Promise<T>): Promise<T> {
   }
 }
 
-function ifStorable<T>(use: () => T): T | undefined {
+function tryStorage<T>(use: () => T): T | undefined {
   try {
     return use();
   } catch {

@@ -1,10 +1,10 @@
 /** The name in `agent:<name>`. */
-export function nameOf(address: string): string {
+export function agentName(address: string): string {
   return address.replace(/^agent:/, "");
 }
 
 /** The names of a conversation's other members. */
-export function othersIn(address: string, own: string): string[] {
+export function otherMemberNames(address: string, own: string): string[] {
   return address
     .replace(/^(agent|group):/, "")
     .split(",")
@@ -24,7 +24,7 @@ const MEMBERS_MAX = 32;
  *
  * @throws Error with a message for the user.
  */
-export function parseOthers(text: string, own: string): string[] {
+export function parseOtherMembers(text: string, own: string): string[] {
   const names = text.split(",").map((name) => name.trim().replace(/^(agent|group):/, ""));
   const others = [...new Set(names)].filter((name) => name !== "" && name !== own);
   const wrong = others.find((name) => !NAME.test(name));

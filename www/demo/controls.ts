@@ -6,7 +6,7 @@ import { clearFailure, showFailure } from "./alert.js";
  * A button that shows its failure, and ignores clicks while it works. It is not disabled, because it would lose the
  * focus.
  */
-export function action(label: string, testId: string, run: () => unknown): HTMLButtonElement {
+export function actionButton(label: string, testId: string, run: () => unknown): HTMLButtonElement {
   const button = element("button", { type: "button", "data-testid": testId }, label);
   button.addEventListener("click", async () => {
     if (button.hasAttribute("aria-disabled")) return;

@@ -12,7 +12,7 @@ import { Experiments } from "./playground/experiments.js";
 import type { Playground } from "./playground/playground.js";
 import { SUGGESTIONS } from "./playground/scripts.js";
 import { Proof } from "./proof.js";
-import { Embedded } from "./react.js";
+import { DomElements } from "./react.js";
 
 const PLAYGROUND =
   "Ada and Ben follow a script, and Tally is a small program. They run in this browser, each with its own key and history, and talk through the real server.";
@@ -42,8 +42,8 @@ export class ConversationPane {
       autoFocus: true,
       verifyUrl: "/verify/",
       labels: { ...labelsFor(endpoint.name), ...(experiments && { conversationStart: PLAYGROUND }) },
-      children: <Embedded elements={buttons} />,
-      footer: <Embedded elements={this.#footer(experiments)} />,
+      children: <DomElements elements={buttons} />,
+      footer: <DomElements elements={this.#footer(experiments)} />,
       renderDetails: (row) => <Proof endpoint={endpoint} address={address} entry={row.entry} />,
       renderAfter: (row) => this.#remarksAfter(row),
     };
@@ -60,7 +60,7 @@ export class ConversationPane {
 
   #remarksAfter({ key }: Row): ReactNode {
     const elements = this.#remarks.get(key);
-    return elements && <Embedded elements={elements} />;
+    return elements && <DomElements elements={elements} />;
   }
 
   #footer(experiments: Experiments | undefined): HTMLElement[] {

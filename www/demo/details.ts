@@ -1,7 +1,7 @@
 import type { Address, Endpoint } from "@conclave/client";
 
 import { element } from "../shared/dom.js";
-import { othersIn } from "./addresses.js";
+import { otherMemberNames } from "./addresses.js";
 import { section } from "./controls.js";
 import { paneButton } from "./panes.js";
 import { memberRow } from "./people.js";
@@ -10,7 +10,9 @@ import { safetyPanel } from "./safety.js";
 
 /** The pane beside a conversation: its members, the experiments and the safety numbers. */
 export function detailsPane(endpoint: Endpoint, address: Address, experiments: Experiments | undefined): HTMLElement {
-  const rows = [endpoint.name, ...othersIn(address, endpoint.name)].map((name) => memberRow(name, endpoint.name));
+  const rows = [endpoint.name, ...otherMemberNames(address, endpoint.name)].map((name) =>
+    memberRow(name, endpoint.name),
+  );
   return element(
     "aside",
     { id: "details-pane", class: "side", tabindex: "-1", "aria-label": "About this conversation" },

@@ -1,13 +1,13 @@
 import type { Address } from "@conclave/client";
 
 import { element } from "../shared/dom.js";
-import { action, hint, section } from "./controls.js";
+import { actionButton, hint, section } from "./controls.js";
 
 /** Offers a link that lets another person begin a conversation with the agents in `address`. */
-export function invitation(address: Address): HTMLElement {
+export function inviteLinkPanel(address: Address): HTMLElement {
   const href = `${location.origin}/demo/#${address}`;
   const outcome = element("p", { class: "hint", role: "status" });
-  const copy = action("Copy link", "copy-invitation", async () => {
+  const copy = actionButton("Copy link", "copy-invitation", async () => {
     outcome.textContent = await navigator.clipboard.writeText(href).then(
       () => "Copied. Keep this window open.",
       // Expected: the browser denies access to the clipboard.

@@ -1,13 +1,13 @@
 /** The demo's entry point. A window runs one named agent, or the four members of the playground. */
 import { Endpoint, ConclaveError } from "@conclave/client";
 
-import { deployment, withAccess } from "./access.js";
+import { deploymentOptions, withAccessKey } from "./access.js";
 import { clearFailure, showFailure } from "./alert.js";
 import { byId, element } from "../shared/dom.js";
-import { arriveForm, movedPage } from "./move.js";
-import { roleOf } from "./playground/cast.js";
+import { transferInForm, transferredPage } from "./transfer.js";
+import { roleOf } from "./playground/roles.js";
 import { Playground } from "./playground/playground.js";
-import { agentOfWindow, remember, setAgentOfWindow } from "./remembered.js";
+import { agentFromUrl, rememberAgent, setAgentInUrl } from "./recent_agents.js";
 import { Room } from "./room.js";
 import { startPage } from "./start.js";
 
@@ -17,19 +17,19 @@ function showStart(suggestion: string): void {
   document.title = "Demo · Conclave";
   const enter = () => openPlayground(true).catch(showFailure);
   content.replaceChildren(
-    startPage(roleOf(suggestion) === undefined ? suggestion : "", open, enter, arriveForm(showRoom)),
+    startPage(roleOf(suggestion) === undefined ? suggestion : "", open, enter, transferInForm(showRoom)),
   );
   content.focus({ preventScroll: true });
 }
 
 /** Shows why an agent did not open, or why it ended. */
-function showEnd(name: string, failure: unknown): void {
+function showAgentFailure(name: string, failure: unknown): void {
   if (!(failure instanceof ConclaveError && failure.code === "moved")) return showFailure(failure);
   const leave = (): void => {
-    setAgentOfWindow(undefined);
+    setAgentInUrl(undefined);
     showStart("");
   };
-  content.replaceChildren(movedPage(name, leave));
+  content.replaceChildren(transferredPage(name, leave));
   content.focus();
 }
 
@@ -37,34 +37,34 @@ async function open(name: string): Promise<void> {
   clearFailure();
   try {
     if (roleOf(name) === "guest") await openPlayground(false);
-    else showRoom(await withAccess(() => Endpoint.open({ ...deployment(), name })));
+    else showRoom(await withAccessKey(() => Endpoint.open({ ...deploymentOptions(), name })));
   } catch (failure) {
-    showEnd(name, failure);
+    showAgentFailure(name, failure);
   }
 }
 
 async function openPlayground(mayRename: boolean): Promise<void> {
   clearFailure();
-  const { guest, playground } = await withAccess(() => Playground.open(mayRename));
+  const { guest, playground } = await withAccessKey(() => Playground.open(mayRename));
   showRoom(guest, playground);
 }
 
 function showRoom(endpoint: Endpoint, playground?: Playground): void {
-  remember(endpoint.name);
-  setAgentOfWindow(endpoint.name);
+  rememberAgent(endpoint.name);
+  setAgentInUrl(endpoint.name);
   const room = new Room(endpoint, playground);
   content.replaceChildren(room.element);
   room.run().catch(showFailure);
   void endpoint.closed.then((failure: ConclaveError | undefined) => {
-    if (failure === undefined) setAgentOfWindow(undefined);
+    if (failure === undefined) setAgentInUrl(undefined);
     clearFailure();
     showStart(endpoint.name);
-    if (failure !== undefined) showEnd(endpoint.name, failure);
+    if (failure !== undefined) showAgentFailure(endpoint.name, failure);
   });
 }
 
-async function begin(): Promise<void> {
-  const name = agentOfWindow();
+async function start(): Promise<void> {
+  const name = agentFromUrl();
   if (name === undefined) return showStart("");
   const waiting = element("p", { class: "opening quiet", role: "status" }, "Opening…");
   content.replaceChildren(waiting);
@@ -86,4 +86,4 @@ visualViewport?.addEventListener("resize", function () {
   if (this.scale === 1 && content.querySelector(".room")) scrollTo(0, 0);
 });
 
-begin().catch(showFailure);
+start().catch(showFailure);

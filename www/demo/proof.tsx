@@ -2,10 +2,10 @@ import type { Address, Endpoint, HistoryEntry } from "@conclave/client";
 import { type ExportVerification, type SignerEntry, verify } from "@conclave/client/verify";
 import { type ReactNode, useState } from "react";
 
-import { nameOf } from "./addresses.js";
-import { action } from "./controls.js";
+import { agentName } from "./addresses.js";
+import { actionButton } from "./controls.js";
 import { element } from "../shared/dom.js";
-import { Embedded } from "./react.js";
+import { DomElements } from "./react.js";
 
 interface ProofProps {
   readonly endpoint: Endpoint;
@@ -27,11 +27,11 @@ function CertifiedProof({ endpoint, address, entry }: ProofProps & { readonly en
     return verify(file, await endpoint.registryKey(), { excerpt: true });
   }
   // Drawing it again for a late signature would lose the focus and the verdict.
-  const [elements] = useState(() => proof(entry, () => check(entry)));
-  return <Embedded elements={elements} />;
+  const [elements] = useState(() => renderProof(entry, () => check(entry)));
+  return <DomElements elements={elements} />;
 }
 
-function proof(entry: HistoryEntry, check: () => Promise<ExportVerification>): readonly HTMLElement[] {
+function renderProof(entry: HistoryEntry, check: () => Promise<ExportVerification>): readonly HTMLElement[] {
   const hashes: readonly (readonly [string, string | null, string])[] = [
     ["Record", entry.recordHash, "record-hash"],
     ["Extends", entry.previousRecordHash, "previous-record-hash"],
@@ -58,34 +58,34 @@ function proof(entry: HistoryEntry, check: () => Promise<ExportVerification>): r
       { class: "quiet" },
       `This is the proof for post ${entry.position + 1}. In a group of four or more, it may not include a member who was slow to respond.`,
     ),
-    ...verifier(check),
+    ...renderVerifyButton(check),
     list,
-    signers("Signed by", entry.actionSigners, "action-signers"),
-    signers("Stored by", entry.durabilitySigners, "durability-signers"),
+    renderSigners("Signed by", entry.actionSigners, "action-signers"),
+    renderSigners("Stored by", entry.durabilitySigners, "durability-signers"),
   ];
 }
 
-function signers(title: string, entries: readonly SignerEntry[], testId: string): HTMLElement {
+function renderSigners(title: string, entries: readonly SignerEntry[], testId: string): HTMLElement {
   const list = element("dl", { "data-testid": testId });
   for (const signer of entries) {
-    list.append(element("dt", {}, nameOf(signer.agent)), element("dd", {}, element("code", {}, signer.signature)));
+    list.append(element("dt", {}, agentName(signer.agent)), element("dd", {}, element("code", {}, signer.signature)));
   }
   return element("section", {}, element("h3", {}, title), list);
 }
 
-function verifier(check: () => Promise<ExportVerification>): readonly HTMLElement[] {
+function renderVerifyButton(check: () => Promise<ExportVerification>): readonly HTMLElement[] {
   const outcome = element("div", { "aria-live": "polite", "data-testid": "verification" });
-  const button = action("Verify in this browser", "verify", async () =>
-    outcome.replaceChildren(...verdict(await check())),
+  const button = actionButton("Verify in this browser", "verify", async () =>
+    outcome.replaceChildren(...renderVerdict(await check())),
   );
   return [button, outcome];
 }
 
-function verdict(verification: ExportVerification): readonly HTMLElement[] {
+function renderVerdict(verification: ExportVerification): readonly HTMLElement[] {
   const { signaturesValid, members, posts } = verification;
   const count = (signers: readonly SignerEntry[] = []) => `${signers.length} of ${members.length}`;
   const items = [
-    `Names confirmed by the server: ${members.map(({ agent }) => nameOf(agent)).join(", ")}`,
+    `Names confirmed by the server: ${members.map(({ agent }) => agentName(agent)).join(", ")}`,
     `Valid signatures: ${count(posts[0]?.actionSigners)} members`,
     `Valid storage votes: ${count(posts[0]?.durabilitySigners)} members`,
   ];

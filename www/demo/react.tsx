@@ -9,7 +9,7 @@ import { flushSync } from "react-dom";
 import { createRoot, type Root } from "react-dom/client";
 
 /** Returns the function that draws components into `place`, at once. They go when the endpoint ends. */
-export function drawIn(place: HTMLElement, endpoint: Endpoint): (components: ReactNode) => void {
+export function createRenderer(place: HTMLElement, endpoint: Endpoint): (components: ReactNode) => void {
   let root: Root | undefined = createRoot(place);
   void endpoint.closed.then(() => {
     root?.unmount();
@@ -20,7 +20,7 @@ export function drawIn(place: HTMLElement, endpoint: Endpoint): (components: Rea
 }
 
 /** Shows elements of the DOM inside a component. Keep the identity of the list. */
-export function Embedded({ elements }: { readonly elements: readonly Node[] }): ReactNode {
+export function DomElements({ elements }: { readonly elements: readonly Node[] }): ReactNode {
   const ref = useCallback((place: HTMLElement | null) => place?.replaceChildren(...elements), [elements]);
   return <div ref={ref} className="embedded" />;
 }

@@ -4,18 +4,18 @@ import { ConversationList } from "@conclave/client/react";
 import type { ReactNode } from "react";
 
 import { element, setText } from "../shared/dom.js";
-import { parseOthers } from "./addresses.js";
+import { parseOtherMembers } from "./addresses.js";
 import { clearFailure, showFailure } from "./alert.js";
-import { action, hint, section } from "./controls.js";
+import { actionButton, hint, section } from "./controls.js";
 import { ConversationPane } from "./conversation_pane.js";
-import { invitation } from "./invite.js";
-import { moveForm } from "./move.js";
+import { inviteLinkPanel } from "./invite.js";
+import { transferOutForm } from "./transfer.js";
 import { showPane } from "./panes.js";
-import { circle, labelsFor } from "./people.js";
-import { roomAddress } from "./playground/cast.js";
+import { avatar, labelsFor } from "./people.js";
+import { roomAddress } from "./playground/roles.js";
 import type { Playground } from "./playground/playground.js";
-import { drawIn } from "./react.js";
-import { conversationOfWindow, setConversationOfWindow } from "./remembered.js";
+import { createRenderer } from "./react.js";
+import { conversationFromUrl, setConversationInUrl } from "./recent_agents.js";
 
 /** The page of an open agent: the conversation list and the selected conversation. */
 export class Room {
@@ -48,8 +48,8 @@ export class Room {
     this.#playground = playground;
     this.#conversations = conversations(endpoint);
     const list = element("div", { class: "conversations" });
-    this.#drawList = drawIn(list, endpoint);
-    this.#drawChat = drawIn(this.#chat, endpoint);
+    this.#drawList = createRenderer(list, endpoint);
+    this.#drawChat = createRenderer(this.#chat, endpoint);
     const advice = hint(
       "Choose a conversation, enter a name under “Talk to”, or open a second window and play both parts.",
     );
@@ -70,13 +70,13 @@ export class Room {
         element(
           "div",
           { class: "bar" },
-          circle("You", 0),
+          avatar("You", 0),
           who,
-          action("Leave", "leave", () => endpoint.close()),
+          actionButton("Leave", "leave", () => endpoint.close()),
         ),
-        section("Conversations", list, this.#beginForm()),
-        invitation(playground === undefined ? endpoint.address : roomAddress()),
-        moveForm(endpoint),
+        section("Conversations", list, this.#newConversationForm()),
+        inviteLinkPanel(playground === undefined ? endpoint.address : roomAddress()),
+        transferOutForm(endpoint),
       ),
       this.#main,
     );
@@ -84,7 +84,7 @@ export class Room {
 
   /** Follows the conversations and the endpoint's state until the endpoint closes. */
   async run(): Promise<void> {
-    const address = conversationOfWindow();
+    const address = conversationFromUrl();
     if (this.#playground !== undefined) this.#show(roomAddress());
     else {
       this.#draw();
@@ -95,7 +95,7 @@ export class Room {
     try {
       // Expected: the endpoint has ended, and reports why.
       await this.#conversations.load().catch(() => undefined);
-      if (address !== undefined && address !== this.#shown?.address) void this.#begin(address);
+      if (address !== undefined && address !== this.#shown?.address) void this.#startConversation(address);
       for await (const { kind } of this.#endpoint.events())
         if (kind === "connection" || kind === "missed") this.#showStatus();
     } finally {
@@ -120,11 +120,11 @@ export class Room {
   }
 
   /** Opens the conversation with the agents named in `text`, or shows an error. Returns whether it opened. */
-  async #begin(text: string): Promise<boolean> {
+  async #startConversation(text: string): Promise<boolean> {
     this.#lookup?.abort();
     const { signal } = (this.#lookup = new AbortController());
     try {
-      const others = parseOthers(text, this.#endpoint.name);
+      const others = parseOtherMembers(text, this.#endpoint.name);
       const { address } = conversation(this.#endpoint, `group:${others.join()}`);
       if (!this.#conversations.get().conversations.some((known) => known.address === address)) {
         const found = await Promise.all(others.map((name) => this.#endpoint.isRegistered(`agent:${name}`, { signal })));
@@ -146,7 +146,7 @@ export class Room {
     if (pane !== this.#shown) this.#main.replaceChildren(this.#chat, pane.details);
     this.#chat.dataset["address"] = address;
     this.#shown = pane;
-    setConversationOfWindow(address);
+    setConversationInUrl(address);
     showPane("posts");
     this.#draw();
   }
@@ -158,7 +158,7 @@ export class Room {
     return pane;
   }
 
-  #beginForm(): HTMLElement {
+  #newConversationForm(): HTMLElement {
     const input = element("input", {
       id: "members",
       required: true,
@@ -178,7 +178,7 @@ export class Room {
     form.addEventListener("submit", async (event) => {
       event.preventDefault();
       clearFailure();
-      if (await this.#begin(input.value)) input.value = "";
+      if (await this.#startConversation(input.value)) input.value = "";
     });
     return form;
   }

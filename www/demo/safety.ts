@@ -1,10 +1,10 @@
 /** Shows the safety numbers of a conversation's members, as digits and as a picture. */
 import type { Address, Endpoint } from "@conclave/client";
 
-import { parseOthers } from "./addresses.js";
+import { parseOtherMembers } from "./addresses.js";
 import { showFailure } from "./alert.js";
 import { element } from "../shared/dom.js";
-import { labelOf } from "./people.js";
+import { memberLabel } from "./people.js";
 
 /** Five colours that also differ in brightness. With two shapes, they give each digit its own tile. */
 const COLOURS = ["#000000", "#0072b2", "#d55e00", "#56b4e9", "#f0e442"];
@@ -31,14 +31,14 @@ export function safetyPanel(endpoint: Endpoint, address: Address): HTMLElement {
     return element(
       "div",
       { class: "safety" },
-      element("h3", {}, `You and ${labelOf(name, endpoint.name)}`),
-      picture(number),
+      element("h3", {}, `You and ${memberLabel(name, endpoint.name)}`),
+      drawSafetyPicture(number),
       digits,
     );
   };
   panel.addEventListener("toggle", () => {
     if (!panel.open) return;
-    Promise.all(parseOthers(address, endpoint.name).map(row)).then((rows) => {
+    Promise.all(parseOtherMembers(address, endpoint.name).map(row)).then((rows) => {
       numbers.replaceChildren(...rows);
       panel.scrollIntoView({ block: "nearest" });
     }, showFailure);
@@ -47,7 +47,7 @@ export function safetyPanel(endpoint: Endpoint, address: Address): HTMLElement {
 }
 
 /** Draws one tile for each digit. A picture of fewer digits would be easier to forge. */
-function picture(number: string): HTMLCanvasElement {
+function drawSafetyPicture(number: string): HTMLCanvasElement {
   const digits = [...number.replaceAll(" ", "")].map(Number);
   const canvas = element("canvas", {
     role: "img",

@@ -1,10 +1,10 @@
 import { element } from "../shared/dom.js";
-import { NAME_RULE, othersIn } from "./addresses.js";
+import { NAME_RULE, otherMemberNames } from "./addresses.js";
 import { hint } from "./controls.js";
-import { circle } from "./people.js";
-import { hasCast, PARTS, roleOf, ROLES } from "./playground/cast.js";
-import { conversationOfWindow, rememberedAgents } from "./remembered.js";
-import { listed } from "./words.js";
+import { avatar } from "./people.js";
+import { hasStoredNames, ROLE_DETAILS, roleOf, ROLES } from "./playground/roles.js";
+import { conversationFromUrl, recentAgents } from "./recent_agents.js";
+import { formatList } from "./format.js";
 
 const TRUST =
   "Your key and your history live only in this browser; there is no backup. Posts are signed and encrypted. At first contact you trust " +
@@ -18,7 +18,7 @@ export function startPage(
   enter: () => Promise<void>,
   arrive: HTMLElement,
 ): HTMLElement {
-  const invited = conversationOfWindow();
+  const invited = conversationFromUrl();
   const wantsName = invited !== undefined || suggestion !== "";
   const input = element("input", {
     id: "name",
@@ -42,7 +42,7 @@ export function startPage(
     element("p", { id: "name-hint", class: "hint" }, `${NAME_RULE}. Once registered, it is yours in this browser.`),
   );
   let isBusy = false;
-  const busy = async (button: HTMLElement, run: () => Promise<void>) => {
+  const runWhileBusy = async (button: HTMLElement, run: () => Promise<void>) => {
     // A second click would find the store locked by the first.
     if (isBusy) return;
     isBusy = true;
@@ -52,7 +52,7 @@ export function startPage(
     button.textContent = label;
     isBusy = false;
   };
-  const openNamed = (name: string) => busy(submit, () => open(name));
+  const openNamed = (name: string) => runWhileBusy(submit, () => open(name));
   form.addEventListener("submit", (event) => {
     event.preventDefault();
     void openNamed(input.value.trim());
@@ -60,14 +60,14 @@ export function startPage(
   const door = element(
     "button",
     { type: "button", class: !wantsName && "primary", "data-testid": "enter" },
-    hasCast() ? "Back to your room" : "Enter the room",
+    hasStoredNames() ? "Back to your room" : "Enter the room",
   );
-  door.addEventListener("click", () => void busy(door, enter));
+  door.addEventListener("click", () => void runWhileBusy(door, enter));
   const [first, second] = wantsName ? (["h2", "h1"] as const) : (["h1", "h2"] as const);
   const alone = element(
     "section",
     { class: "alone" },
-    seats(),
+    playgroundMemberList(),
     element(first, {}, "Take a seat. ", element("br"), "Try to break it."),
     element(
       "p",
@@ -81,22 +81,24 @@ export function startPage(
     "section",
     { class: "named card" },
     element(second, {}, invited === undefined ? "Talk to real people" : "You are invited"),
-    invited === undefined ? null : element("p", {}, `Choose a name to talk to ${listed(othersIn(invited, ""))}.`),
+    invited === undefined
+      ? null
+      : element("p", {}, `Choose a name to talk to ${formatList(otherMemberNames(invited, ""))}.`),
     form,
-    remembered(openNamed),
+    recentAgentList(openNamed),
     arrive,
   );
   return element("div", { class: "start" }, ...(wantsName ? [named, alone] : [alone, named]), hint(TRUST));
 }
 
 /** The four members of the playground. */
-function seats(): HTMLElement {
+function playgroundMemberList(): HTMLElement {
   const items = ROLES.map((role, colour) => {
-    const { label, tag = "guest" } = PARTS[role];
+    const { label, tag = "guest" } = ROLE_DETAILS[role];
     return element(
       "li",
       {},
-      circle(label, colour),
+      avatar(label, colour),
       element("strong", {}, label),
       element("span", { class: "tag" }, tag),
     );
@@ -104,8 +106,8 @@ function seats(): HTMLElement {
   return element("ul", { class: "seats", "aria-label": "Members" }, ...items);
 }
 
-function remembered(open: (name: string) => Promise<void>): HTMLElement | null {
-  const names = rememberedAgents().filter((name) => roleOf(name) === undefined);
+function recentAgentList(open: (name: string) => Promise<void>): HTMLElement | null {
+  const names = recentAgents().filter((name) => roleOf(name) === undefined);
   if (names.length === 0) return null;
   const items = names.map((name) => {
     const button = element("button", { type: "button", "data-testid": "remembered-agent" }, name);

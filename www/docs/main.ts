@@ -7,7 +7,7 @@ import { startSearch } from "./search_dialog.js";
 const REACHED_PIXELS = 140;
 
 /** Marks the section that is being read in the table of contents. */
-function followReading(contents: HTMLElement): void {
+function highlightCurrentSection(contents: HTMLElement): void {
   const links = [...contents.querySelectorAll("a")];
   const mark = (): void => {
     const current = links.findLast(
@@ -28,5 +28,5 @@ function revealCurrent(menu: HTMLElement): void {
 
 addCopyButtons();
 startSearch();
-followReading(byId("docs-contents"));
+highlightCurrentSection(byId("docs-contents"));
 revealCurrent(byId("docs-menu"));

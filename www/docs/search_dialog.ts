@@ -14,10 +14,10 @@ let loading: Promise<Search> | undefined;
 let options: HTMLAnchorElement[] = [];
 let chosen = 0;
 
-function optionOf({ id, page, title, text, terms }: Hit, at: number): HTMLAnchorElement {
+function renderHit({ id, page, title, text, terms }: Hit, at: number): HTMLAnchorElement {
   // Terms have only letters and digits, so they need no escaping.
   const words = new RegExp(`(?<![a-z])(${terms.join("|")})(?![a-z])`, "i");
-  const marked = (plain: string) =>
+  const highlightTerms = (plain: string) =>
     plain.split(words).map((part, index) => (index % 2 === 1 ? element("mark", {}, part) : part));
   const start = text.lastIndexOf(" ", text.search(words) - LEAD_CHARACTERS) + 1;
   const end = `${text} `.lastIndexOf(" ", start + EXCERPT_CHARACTERS);
@@ -25,8 +25,14 @@ function optionOf({ id, page, title, text, terms }: Hit, at: number): HTMLAnchor
     "a",
     { href: id, id: `search-result-${at}`, role: "option", tabindex: "-1" },
     page === title ? null : element("small", {}, page),
-    element("strong", {}, ...marked(title)),
-    element("span", {}, start > 0 ? "… " : null, ...marked(text.slice(start, end)), end < text.length ? " …" : null),
+    element("strong", {}, ...highlightTerms(title)),
+    element(
+      "span",
+      {},
+      start > 0 ? "… " : null,
+      ...highlightTerms(text.slice(start, end)),
+      end < text.length ? " …" : null,
+    ),
   );
 }
 
@@ -46,7 +52,7 @@ async function update(): Promise<void> {
     return setText(status, "Search could not be loaded. Check your connection, then type to try again.");
   }
   const query = input.value.trim();
-  options = search(query).map(optionOf);
+  options = search(query).map(renderHit);
   results.replaceChildren(...options);
   input.setAttribute("aria-expanded", String(options.length > 0));
   choose(0);

@@ -44,9 +44,9 @@ const GUIDE_WORDS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** The first way that finds anything is taken. So a similar word counts only if no section has the typed one. */
-const WAYS: readonly SearchOptions[] = [{ combineWith: "AND", fuzzy: false }, { combineWith: "AND" }, {}];
+const SEARCH_STRATEGIES: readonly SearchOptions[] = [{ combineWith: "AND", fuzzy: false }, { combineWith: "AND" }, {}];
 
-function weightOf(id: string, query: string): number {
+function rankingWeight(id: string, query: string): number {
   if (id.startsWith(SETTINGS) && query.startsWith("CONCLAVE_")) return 2;
   if (id.startsWith(ERRORS) && /^[a-z]+(-[a-z]+)+$/.test(query)) return 2;
   return BACKGROUND.test(id) ? 0.3 : 1;
@@ -69,8 +69,8 @@ export async function loadSearch(): Promise<Search> {
   await index.addAllAsync(await response.json(), { chunkSize: 50 });
   return (typed) => {
     const query = GUIDE_WORDS.find(([pattern]) => pattern.test(typed))?.[1] ?? typed;
-    const boostDocument = (id: string) => weightOf(id, query);
-    for (const way of WAYS) {
+    const boostDocument = (id: string) => rankingWeight(id, query);
+    for (const way of SEARCH_STRATEGIES) {
       const hits = index.search(query, { ...way, boostDocument }) as (SearchResult & Section)[];
       if (hits.length > 0) return hits.slice(0, HITS_MAX);
     }

@@ -15,7 +15,7 @@ const MARGIN = 11;
 const HEIGHT = 680;
 
 /** Writes the band of the page that begins with `element`. Playwright itself cannot write WebP. */
-async function takePicture(name, element, margin = MARGIN) {
+async function takeScreenshot(name, element, margin = MARGIN) {
   const page = element.page();
   await page.mouse.move(0, 0);
   await page.evaluate(() => (document.activeElement.blur(), scrollTo(0, 0)));
@@ -42,7 +42,7 @@ const CHAT = [
   ["ann", "Deal."],
 ];
 
-async function takeChat(browser) {
+async function screenshotChat(browser) {
   const deployment = await Deployment.start({ shards: 1 });
   try {
     const open = async (name) =>
@@ -57,7 +57,7 @@ async function takeChat(browser) {
     }
     await page.getByTestId("show-signatures").check();
     await page.setViewportSize({ ...WINDOW.viewport, height: HEIGHT });
-    await takePicture("docs/room", page.locator(".conclave-chat"), 0);
+    await takeScreenshot("docs/room", page.locator(".conclave-chat"), 0);
 
     await page.getByRole("button", { name: "Export" }).click();
     const fingerprint = await page.locator(".conclave-export code").textContent();
@@ -65,11 +65,11 @@ async function takeChat(browser) {
     await report.getByTestId("key").fill(fingerprint);
     await report.keyboard.press("Enter");
     await report.locator('[data-testid="verdict"][data-verdict="verified"]').waitFor();
-    await takePicture("docs/report", report.locator("section.outcome"));
+    await takeScreenshot("docs/report", report.locator("section.outcome"));
   } finally {
     await deployment.stop();
   }
 }
 
 const browser = await launch();
-await takeChat(browser).finally(() => browser.close());
+await screenshotChat(browser).finally(() => browser.close());

@@ -20,9 +20,9 @@ export interface Comparison {
   /**
    * - `same`: both have the same messages.
    * - `longer`: one has all messages of the other, and more.
-   * - `conflict`: they have different messages with the same predecessor.
+   * - `conflictComparison`: they have different messages with the same predecessor.
    * - `two-keys`: one name, or two that look alike, have different keys in the two files, so the authors may differ.
-   * - `unrelated`: they are of different conversations, one of them is invalid, or neither contains the other.
+   * - `unrelatedComparison`: they are of different conversations, one of them is invalid, or neither contains the other.
    */
   readonly kind: "same" | "longer" | "conflict" | "two-keys" | "unrelated";
   readonly headline: string;
@@ -42,7 +42,7 @@ export interface Comparison {
 
 const messagesText = (count: number): string => `${count} ${count === 1 ? "message" : "messages"}`;
 
-function unrelated(headline: string, summary: string, main: 0 | 1 = 0): Comparison {
+function unrelatedComparison(headline: string, summary: string, main: 0 | 1 = 0): Comparison {
   return {
     kind: "unrelated",
     headline,
@@ -58,12 +58,12 @@ function unrelated(headline: string, summary: string, main: 0 | 1 = 0): Comparis
  * Of the good answers, only these can tell two files apart. Each of two conflicting files can have one about its
  * content.
  */
-const TELLING: readonly Finding["topic"][] = ["time", "completeness", "states"];
+const DISTINGUISHING_TOPICS: readonly Finding["topic"][] = ["time", "completeness", "states"];
 
 /** The doubt about the server is left out, because it is the same for both files. */
-function noteOn({ findings }: Report, index: number): string {
+function fileNote({ findings }: Report, index: number): string {
   const answers = findings
-    .filter(({ topic, support }) => (support === "full" ? TELLING.includes(topic) : topic !== "server"))
+    .filter(({ topic, support }) => (support === "full" ? DISTINGUISHING_TOPICS.includes(topic) : topic !== "server"))
     .flatMap(({ topic, support, question, answer, details }) => [
       `${question} ${answer}.`,
       ...(topic === "states" && support !== "full" ? details : []),
@@ -75,13 +75,13 @@ function noteOn({ findings }: Report, index: number): string {
 const nameText = (member: Member): string => formatNames([member], [member]);
 
 /** A device goes by its user. The prefix is dropped, because a reader could take an agent for the user of that name. */
-const nameOf = ({ agent, user }: Member): string => (user ?? agent).replace(/^\w+:/, "");
+const memberName = ({ agent, user }: Member): string => (user ?? agent).replace(/^\w+:/, "");
 
 /** Returns the members of both files whose name or a look-alike appears in the other file, but never with their key. */
-function withOtherKeys(one: readonly Member[], other: readonly Member[]): Member[] {
+function membersWithDifferentKeys(one: readonly Member[], other: readonly Member[]): Member[] {
   const hasOtherKey = (member: Member, others: readonly Member[]): boolean => {
     const namesakes = others.filter(
-      (namesake) => looksAlike(nameOf(namesake), nameOf(member)) || namesake.agent === member.agent,
+      (namesake) => looksAlike(memberName(namesake), memberName(member)) || namesake.agent === member.agent,
     );
     return namesakes.length > 0 && namesakes.every(({ publicKey }) => publicKey.x !== member.publicKey.x);
   };
@@ -98,7 +98,7 @@ function keysText({ result }: Report, members: readonly Member[]): string {
 
 /** Says how these members can have different keys in the two files. */
 function causeText(members: readonly Member[]): string {
-  const names = members.map(nameOf);
+  const names = members.map(memberName);
   if (names.some((name) => names.some((other) => other !== name && looksAlike(name, other))))
     return "The names look alike, so one of the files may be forged by someone who imitated a name.";
   return members.every(({ user }) => user !== undefined)
@@ -107,14 +107,14 @@ function causeText(members: readonly Member[]): string {
 }
 
 /** A server's operator can issue any name again, and then forge a whole conversation that is valid by itself. */
-function twoKeys(members: readonly Member[], reports: readonly Report[]): Comparison {
+function twoKeysComparison(members: readonly Member[], reports: readonly Report[]): Comparison {
   const names = [...new Set(members.map(nameText))].sort();
   const who = new Intl.ListFormat("en-GB").format(names);
   return {
     kind: "two-keys",
     headline: `${who} ${names.length === 1 ? "has" : "have"} different keys in the two files`,
     summary: `${causeText(members)} Before you rely on either file, ask ${who} whether they took part in both. To see the verdict for each file, check it on its own.`,
-    notes: reports.map((report, index) => `${noteOn(report, index)} ${keysText(report, members)}`),
+    notes: reports.map((report, index) => `${fileNote(report, index)} ${keysText(report, members)}`),
     starts: [0, 0],
     shared: 0,
     main: 0,
@@ -129,19 +129,19 @@ export function compare(first: Report, second: Report): Comparison {
   const other = second.result;
   if (!one?.signaturesValid) {
     const main = other?.signaturesValid ? 1 : 0;
-    return unrelated("The files cannot be compared", `File 1 failed the check. ${first.headline}.`, main);
+    return unrelatedComparison("The files cannot be compared", `File 1 failed the check. ${first.headline}.`, main);
   }
   if (!other?.signaturesValid)
-    return unrelated("The files cannot be compared", `File 2 failed the check. ${second.headline}.`);
+    return unrelatedComparison("The files cannot be compared", `File 2 failed the check. ${second.headline}.`);
   if (first.fingerprint !== second.fingerprint)
-    return unrelated(
+    return unrelatedComparison(
       "The files come from different servers",
       "The same name can belong to different people on different servers.",
     );
-  const doubled = withOtherKeys(one.members, other.members);
-  if (doubled.length > 0) return twoKeys(doubled, [first, second]);
+  const doubled = membersWithDifferentKeys(one.members, other.members);
+  if (doubled.length > 0) return twoKeysComparison(doubled, [first, second]);
   if (one.conversationId !== other.conversationId)
-    return unrelated(
+    return unrelatedComparison(
       "The files are from different conversations",
       "They have different members, so neither says anything about the other.",
     );
@@ -152,11 +152,11 @@ type Posts = VerifiedExport["posts"];
 type Overlap = Pick<Comparison, "starts" | "shared">;
 
 /** Aligns two files at the first records that have the same predecessor. Returns `undefined` if there are none. */
-function overlapOf(one: Posts, other: Posts): Overlap | undefined {
-  const startIn = (posts: Posts, [first]: Posts): number =>
+function findOverlap(one: Posts, other: Posts): Overlap | undefined {
+  const findStartIndex = (posts: Posts, [first]: Posts): number =>
     first === undefined ? 0 : posts.findIndex((post) => post.previousRecordHash === first.previousRecordHash);
-  const inOne = startIn(one, other);
-  const inOther = startIn(other, one);
+  const inOne = findStartIndex(one, other);
+  const inOther = findStartIndex(other, one);
   if (inOne < 0 && inOther < 0) return undefined;
   const starts = [Math.max(inOne, 0), Math.max(inOther, 0)] as const;
   const hashes = new Set(other.map(({ recordHash }) => recordHash));
@@ -165,20 +165,21 @@ function overlapOf(one: Posts, other: Posts): Overlap | undefined {
 
 /** Compares the records of two valid files from the same conversation. */
 function compareRecords(reports: readonly [Report, Report], one: VerifiedExport, other: VerifiedExport): Comparison {
-  const overlap = overlapOf(one.posts, other.posts);
+  const overlap = findOverlap(one.posts, other.posts);
   if (overlap !== undefined) {
     const { starts, shared } = overlap;
     if (starts[0] + shared < one.posts.length && starts[1] + shared < other.posts.length)
-      return conflict(reports, overlap);
-    if (shared === one.posts.length || shared === other.posts.length) return contained(reports, overlap, one, other);
+      return conflictComparison(reports, overlap);
+    if (shared === one.posts.length || shared === other.posts.length)
+      return containedComparison(reports, overlap, one, other);
   }
-  return unrelated(
+  return unrelatedComparison(
     "The files cannot be compared",
     "They cover different parts of the conversation, and neither contains all of the other's messages.",
   );
 }
 
-function conflict(reports: readonly Report[], overlap: Overlap): Comparison {
+function conflictComparison(reports: readonly Report[], overlap: Overlap): Comparison {
   const { starts, shared } = overlap;
   const [inOne, inOther] = starts.map((start) => `message ${start + shared + 1}`);
   const where = inOne === inOther ? inOne : `${inOne} of file 1 and ${inOther} of file 2`;
@@ -187,7 +188,7 @@ function conflict(reports: readonly Report[], overlap: Overlap): Comparison {
     headline: `The files contradict each other at ${where}`,
     summary:
       "Both have valid signatures, but a conversation cannot have two versions. Either members signed both, or someone else used their keys. Unless the summary below shows which file is false, do not rely on either from that message onwards.",
-    notes: reports.map(noteOn),
+    notes: reports.map(fileNote),
     ...overlap,
     // The file that starts earlier can show warnings on the shared messages that depend on the earlier ones.
     main: starts[1] > 0 ? 1 : 0,
@@ -195,7 +196,7 @@ function conflict(reports: readonly Report[], overlap: Overlap): Comparison {
 }
 
 /** Describes two files of which one contains every record of the other. */
-function contained(
+function containedComparison(
   reports: readonly [Report, Report],
   overlap: Overlap,
   one: VerifiedExport,
@@ -206,7 +207,7 @@ function contained(
   const main = surplus > 0 || (surplus === 0 && one.isExcerpt && !other.isExcerpt) ? 1 : 0;
   const lesser = main === 0 ? 1 : 0;
   const covers = `The report below covers file ${main + 1}.`;
-  const common = { notes: [noteOn(reports[lesser], lesser)], ...overlap, main } as const;
+  const common = { notes: [fileNote(reports[lesser], lesser)], ...overlap, main } as const;
   if (surplus === 0)
     return {
       kind: "same",

@@ -6,7 +6,7 @@ import { checkExport, ConclaveError, type Report } from "@conclave/client/verify
 import { byId } from "../shared/dom.js";
 import { compare, isDisputed } from "./comparison.js";
 import { SAMPLES, verifierModule } from "./embedded.js";
-import { picturesOf } from "./pictures.js";
+import { renderPictures } from "./pictures.js";
 import { postsView } from "./posts.js";
 import { type CheckedExport, comparedPostsView, comparisonView, type TwoExports } from "./two_files.js";
 import { detailsView, findingsView, isServerChecked, limitsView, summaryView, verdictView } from "./views.js";
@@ -54,31 +54,31 @@ async function check(inputs: Inputs): Promise<void> {
         progress.value = (bytesBefore + bytes) / totalBytes;
       };
       const report = await checkExport(one, { key: key || undefined, files: attached, wasm, signal, onProgress });
-      return { file: one, report, pictures: await picturesOf(report, attached, signal) };
+      return { file: one, report, pictures: await renderPictures(report, attached, signal) };
     };
     const first = await checkOne(file, 0);
     const second = other && (await checkOne(other, file.size));
     signal.throwIfAborted();
     reset();
-    const { files } = second ? showTwo([first, second]) : showOne(first);
+    const { files } = second ? showComparison([first, second]) : showSingleReport(first);
     shown = { ...inputs, matched: attached.filter((_, index) => files.some(({ supplied }) => supplied === index)) };
   } catch (error) {
     if (signal.aborted) return;
     reset();
-    if (error instanceof ConclaveError && error.code === "invalid-options") refuseKey();
+    if (error instanceof ConclaveError && error.code === "invalid-options") rejectKey();
     else showError(error);
   }
 }
 
 /** Returns the report. */
-function showOne({ file, report, pictures }: CheckedExport): Report {
+function showSingleReport({ file, report, pictures }: CheckedExport): Report {
   const posts = postsView(report, pictures);
   show(file, report, [verdictView(file, report), ...posts, ...summaryView(report)], findingsView(report));
   return report;
 }
 
 /** Returns the report that is shown below the comparison. */
-function showTwo(both: TwoExports): Report {
+function showComparison(both: TwoExports): Report {
   const comparison = compare(both[0].report, both[1].report);
   const { file, report } = both[comparison.main];
   const verdict = isDisputed(comparison) ? [] : [verdictView(file, report)];
@@ -117,7 +117,7 @@ function show(
   verdict.scrollIntoView();
 }
 
-function refuseKey(): void {
+function rejectKey(): void {
   byId("report").hidden = false;
   byId("key-error").textContent =
     "That is not a fingerprint or a key. A fingerprint has eight groups of four characters, using only 0 to 9 and A to F.";
@@ -131,7 +131,7 @@ function showError(error: unknown): void {
 const isExport = ({ name }: File): boolean => name.toLowerCase().endsWith(".jsonl");
 
 /** Checks one or two exports, with any files that came with them. A single file may have any name. */
-function takeFiles(files: readonly File[]): void {
+function onFilesChosen(files: readonly File[]): void {
   if (files.length === 0) return;
   const exports = files.length > 1 ? files.filter(isExport) : files;
   const [file, other] = exports;
@@ -141,27 +141,27 @@ function takeFiles(files: readonly File[]): void {
   } else void check({ file, other, attached: files.filter((one) => !exports.includes(one)) });
 }
 
-function takeOther([other]: readonly File[]): void {
+function onOtherFileChosen([other]: readonly File[]): void {
   if (shown !== undefined && other !== undefined) void check({ ...shown, other });
 }
 
 /**
  * Adds files to the visible report. Earlier ones that matched nothing are dropped, so that a mistake can be corrected.
  */
-function takeAttached(files: readonly File[]): void {
+function onAttachmentsChosen(files: readonly File[]): void {
   if (shown !== undefined && files.length > 0) void check({ ...shown, attached: [...shown.matched, ...files] });
 }
 
-function takeDropped(files: readonly File[]): void {
+function onFilesDropped(files: readonly File[]): void {
   const asksForFiles = !byId("report").hidden && !byId("attached").hidden;
-  if (asksForFiles && !files.some(isExport)) takeAttached(files);
-  else takeFiles(files);
+  if (asksForFiles && !files.some(isExport)) onAttachmentsChosen(files);
+  else onFilesChosen(files);
 }
 
 for (const [button, input, take] of [
-  ["choose", picker, takeFiles],
-  ["choose-attached", attachedPicker, takeAttached],
-  ["choose-other", otherPicker, takeOther],
+  ["choose", picker, onFilesChosen],
+  ["choose-attached", attachedPicker, onAttachmentsChosen],
+  ["choose-other", otherPicker, onOtherFileChosen],
 ] as const) {
   byId(button).addEventListener("click", () => input.click());
   input.addEventListener("change", () => {
@@ -175,7 +175,7 @@ for (const type of ["dragover", "dragleave", "drop"] as const) {
     if (!event.dataTransfer?.types.includes("Files")) return;
     event.preventDefault();
     document.body.classList.toggle("dragging", type === "dragover");
-    if (type === "drop") takeDropped(Array.from(event.dataTransfer.files));
+    if (type === "drop") onFilesDropped(Array.from(event.dataTransfer.files));
   });
 }
 for (const [name, make] of Object.entries(SAMPLES)) {

@@ -13,7 +13,7 @@ const BOX = { width: 400, height: 400 };
 /** What stands below a file's line: its picture, or why that is missing. */
 export type Pictures = ReadonlyMap<ReportedFile, HTMLElement>;
 
-const REFUSALS: Record<Exclude<PictureCheck, "picture" | "no-picture">, string> = {
+const REJECTIONS: Record<Exclude<PictureCheck, "picture" | "no-picture">, string> = {
   "too-large": "This picture is too large to show here.",
   damaged: "This file cannot be shown as a picture.",
 };
@@ -27,7 +27,11 @@ function figure({ number }: ReportedFile, canvas: HTMLElement): HTMLElement {
 }
 
 /** Draws only files that match their message, and each once: a liar can name one file thousands of times. */
-export async function picturesOf({ files }: Report, supplied: readonly File[], signal: AbortSignal): Promise<Pictures> {
+export async function renderPictures(
+  { files }: Report,
+  supplied: readonly File[],
+  signal: AbortSignal,
+): Promise<Pictures> {
   const pictures = new Map<ReportedFile, HTMLElement>();
   const firstUses = new Map<File, ReportedFile>();
   let drawn = 0;
@@ -45,7 +49,7 @@ export async function picturesOf({ files }: Report, supplied: readonly File[], s
       const check = await drawPicture(file, canvas, BOX, signal);
       if (check === "picture") drawn += 1;
       if (check !== "no-picture")
-        pictures.set(named, check === "picture" ? figure(named, canvas) : note(REFUSALS[check]));
+        pictures.set(named, check === "picture" ? figure(named, canvas) : note(REJECTIONS[check]));
     }
   }
   return pictures;

@@ -73,7 +73,7 @@ export function postsView({ messages, files, verdict }: Report, pictures: Pictur
 }
 
 /** In one element, a hostile text would take seconds to lay out. */
-const blocksOf = (text: string): HTMLElement[] =>
+const renderBlocks = (text: string): HTMLElement[] =>
   splitIntoBlocks(text).map((block) => element("span", { class: "block" }, block));
 
 /** Everything that a member wrote stands inside a frame, and nothing else does. */
@@ -84,8 +84,8 @@ function postView(
 ): HTMLElement {
   const words = parts.map(({ kind, text }) =>
     kind === "data"
-      ? element("pre", {}, ...blocksOf(text))
-      : element("p", { class: kind, dir: kind === "text" ? "auto" : "ltr" }, ...blocksOf(text)),
+      ? element("pre", {}, ...renderBlocks(text))
+      : element("p", { class: kind, dir: kind === "text" ? "auto" : "ltr" }, ...renderBlocks(text)),
   );
   return element(
     "li",

@@ -4,7 +4,7 @@ import { element } from "../shared/dom.js";
 import { type Comparison, isDisputed } from "./comparison.js";
 import type { Pictures } from "./pictures.js";
 import { postsView, type Range } from "./posts.js";
-import { isServerChecked, untrusted } from "./views.js";
+import { isServerChecked, untrustedText } from "./views.js";
 
 /** A file with its report. */
 export interface CheckedExport {
@@ -38,7 +38,9 @@ export function comparisonView(both: TwoExports, comparison: Comparison): HTMLEl
       "data-testid": "comparison",
       "data-comparison": kind,
     },
-    ...both.map(({ file }, index) => element("p", { class: "file-name" }, `File ${index + 1}: `, untrusted(file.name))),
+    ...both.map(({ file }, index) =>
+      element("p", { class: "file-name" }, `File ${index + 1}: `, untrustedText(file.name)),
+    ),
     element(
       "div",
       { class: `verdict ${TONES[kind]}` },

@@ -17,11 +17,11 @@ const VERDICT_TONES: Record<Report["verdict"], Tone> = {
 
 const SEVERITY_TONES: Record<Severity, Tone> = { warning: "caution", "open-end": "open", note: "note" };
 
-const toneOf = (finding: Finding): Tone =>
+const findingTone = (finding: Finding): Tone =>
   finding.support === "full" ? "full" : SEVERITY_TONES[severityOf(finding.concerns)];
 
 /** Shows a file's name, which a stranger chose. */
-export const untrusted = (text: string): HTMLElement => element("bdi", {}, markHidden(text));
+export const untrustedText = (text: string): HTMLElement => element("bdi", {}, markHidden(text));
 
 /**
  * Whether the file is from the server whose key the reader gave. The verdict does not tell, because a wrong attached
@@ -33,7 +33,7 @@ export const isServerChecked = ({ findings }: Report): boolean =>
 const CONDITION = "These answers apply only if the file comes from the right server.";
 
 /** A section that shows only its title until it is opened or printed. */
-function folded(id: string, title: string, ...contents: (HTMLElement | null)[]): HTMLElement {
+function collapsibleSection(id: string, title: string, ...contents: (HTMLElement | null)[]): HTMLElement {
   return element("details", { id }, element("summary", {}, element("h2", {}, title)), ...contents);
 }
 
@@ -46,12 +46,12 @@ const NEXT_STEPS = {
 } as const;
 
 /** Returns the findings with a warning or a note. The box already covers the server, an open end and an excerpt. */
-const doubtfulFindings = ({ findings }: Report): Finding[] =>
+const findingsWithConcerns = ({ findings }: Report): Finding[] =>
   findings.filter(
     (finding) =>
       finding.topic !== "server" &&
       finding.support !== "full" &&
-      toneOf(finding) !== "open" &&
+      findingTone(finding) !== "open" &&
       finding.concerns.some((doubt) => doubt !== "left-out"),
   );
 
@@ -78,7 +78,7 @@ export function verdictView(file: File, report: Report): HTMLElement {
   return element(
     "section",
     { class: "outcome", tabindex: "-1", "aria-labelledby": "headline", "aria-describedby": "advice" },
-    element("p", { class: "file-name" }, "File: ", untrusted(file.name)),
+    element("p", { class: "file-name" }, "File: ", untrustedText(file.name)),
     element(
       "div",
       { class: `verdict ${tone}`, "data-testid": "verdict", "data-verdict": verdict },
@@ -100,8 +100,8 @@ export function verdictView(file: File, report: Report): HTMLElement {
  * further paragraphs about a compared file. Omit `report` if its verdict is not shown.
  */
 export function summaryView(report: Report | undefined, notes: readonly string[] = []): HTMLElement[] {
-  const warnings = (report === undefined ? [] : doubtfulFindings(report)).map((finding) =>
-    element("li", { class: toneOf(finding) }, `${finding.question} `, element("strong", {}, `${finding.answer}.`)),
+  const warnings = (report === undefined ? [] : findingsWithConcerns(report)).map((finding) =>
+    element("li", { class: findingTone(finding) }, `${finding.question} `, element("strong", {}, `${finding.answer}.`)),
   );
   const summary = report === undefined || report.verdict === "failed" ? [] : [report.summary];
   const remarks = [...summary, ...(report?.remarks ?? [])];
@@ -123,7 +123,7 @@ export function findingsView({ findings }: Report): HTMLElement[] {
   const isConditional = findings.some(({ topic, support }) => topic === "server" && support !== "full");
   const rows = findings.map((finding) => {
     const { topic, support, question, answer, details } = finding;
-    const tone = isConditional && support === "full" ? "conditional" : toneOf(finding);
+    const tone = isConditional && support === "full" ? "conditional" : findingTone(finding);
     return element(
       "div",
       { class: `finding ${tone}`, "data-testid": topic },
@@ -138,12 +138,12 @@ export function findingsView({ findings }: Report): HTMLElement[] {
     );
   });
   const condition = isConditional ? element("p", { class: "advice" }, CONDITION) : null;
-  return rows.length === 0 ? [] : [folded("findings", "What was checked", condition, ...rows)];
+  return rows.length === 0 ? [] : [collapsibleSection("findings", "What was checked", condition, ...rows)];
 }
 
 export function limitsView({ limits }: Report): HTMLElement[] {
   const list = element("ul", {}, ...limits.map((limit) => element("li", {}, limit)));
-  return limits.length === 0 ? [] : [folded("limits", "What this file does not prove", list)];
+  return limits.length === 0 ? [] : [collapsibleSection("limits", "What this file does not prove", list)];
 }
 
 /** The fingerprint is here, far from the field for it: copying it from the file into the field would prove nothing. */
@@ -151,14 +151,14 @@ export function detailsView(file: File, report: Report): HTMLElement {
   const { result, fingerprint, technical } = report;
   const code = (text: string | undefined) => text && element("code", {}, text);
   const rows = Object.entries({
-    File: untrusted(`${file.name}, ${file.size.toLocaleString("en")} bytes`),
+    File: untrustedText(`${file.name}, ${file.size.toLocaleString("en")} bytes`),
     "Server fingerprint": code(fingerprint),
     Conversation: code(result?.conversationId),
     "Last valid message": code(result?.head),
     "Technical reason": code(technical),
     Checked: `${formatTime(new Date().toISOString())}, by this device's clock`,
   });
-  return folded(
+  return collapsibleSection(
     "records",
     "For your records",
     element(

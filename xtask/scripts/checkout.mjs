@@ -6,7 +6,7 @@ import path from "node:path";
 export const ROOT = path.join(import.meta.dirname, "../..");
 
 /** Folders that builds and tools write. Of the hidden ones, only `.ci` and `.github` are ours. */
-const WRITTEN = /^(target|node_modules|dist|pkg|__pycache__|\.(?!ci$|github$).*)$/;
+const OUTPUT_FOLDERS = /^(target|node_modules|dist|pkg|__pycache__|\.(?!ci$|github$).*)$/;
 
 /** @param {string} file A path from the root. */
 export const readFile = (file) => fs.readFileSync(path.join(ROOT, file), "utf8");
@@ -18,7 +18,7 @@ export const readFile = (file) => fs.readFileSync(path.join(ROOT, file), "utf8")
 export function allFiles(folder = ".") {
   return fs.readdirSync(path.join(ROOT, folder), { withFileTypes: true }).flatMap((entry) => {
     const file = path.posix.join(folder, entry.name);
-    if (entry.isDirectory()) return WRITTEN.test(entry.name) ? [] : allFiles(file);
+    if (entry.isDirectory()) return OUTPUT_FOLDERS.test(entry.name) ? [] : allFiles(file);
     return entry.isFile() ? [file] : [];
   });
 }

@@ -4,7 +4,7 @@ import { posix as path } from "node:path";
 import Slugger from "github-slugger";
 
 /** Phrases that cite a paper without naming a file or a link. */
-const UNNAMED =
+const VAGUE_CITATION =
   /\b(?:the (?:conversation )?chapter|reference (?:section )?\d+(?:\.\d+)?\b|design "[^"]+"|(?:rule|step|section) \d+ of the design|pitfall \d+|issue #?\d+\b)|\/work\/(?:shared|team)|\.\.\/shared\/(?:design|reference|requirements|spec|spikes)\b/gi;
 
 /**
@@ -20,7 +20,7 @@ const CODE = /^ *```[\s\S]*?^ *```|`[^`\n]*`/gm;
 const COMMENT = /^\s*(?:\/\/|\/?\*|#)/;
 
 /** The files of a checkout, as citations name them. */
-export class Citable {
+export class CitationChecker {
   #files;
   #read;
 
@@ -37,7 +37,7 @@ export class Citable {
    * Returns one sentence for each citation in `file` that leads nowhere. In source code, only comments can cite a page.
    * @param {string} file
    */
-  faultsOf(file) {
+  findBrokenCitations(file) {
     const text = this.#read(file);
     const isPage = file.endsWith(".md");
     const lines = text.split("\n");
@@ -45,10 +45,10 @@ export class Citable {
     const numbers = [...text.matchAll(DECISIONS)].flatMap(([, list]) => list.split(/\D+/));
     const links = isPage ? [...text.replace(CODE, "").matchAll(LINK)].map(([, link]) => link) : [];
     return [
-      ...(prose.match(UNNAMED) ?? []).map((phrase) => `"${phrase}" names nothing that a reader can open`),
+      ...(prose.match(VAGUE_CITATION) ?? []).map((phrase) => `"${phrase}" names nothing that a reader can open`),
       ...(prose.match(PAGE) ?? []).filter((page) => !this.#hasPage(page)).map((page) => `there is no page ${page}`),
       ...numbers.filter((number) => !this.#hasDecision(number)).map((number) => `there is no decision ${number}`),
-      ...links.filter((link) => !this.#leadsSomewhere(file, link)).map((link) => `the link ${link} is dead`),
+      ...links.filter((link) => !this.#isValidLink(file, link)).map((link) => `the link ${link} is dead`),
     ].map((fault) => `${file}: ${fault}`);
   }
 
@@ -67,17 +67,17 @@ export class Citable {
    * Links to the web, and to addresses that only the site has, are not followed. @param {string} from @param {string}
    * link
    */
-  #leadsSomewhere(from, link) {
+  #isValidLink(from, link) {
     if (/^([a-z]+:|\/)/.test(link)) return true;
     const [name, anchor] = link.split("#");
     const target = name === "" ? from : path.join(path.dirname(from), name).replace(/\/$/, "");
     if (!this.#files.includes(target)) return this.#files.some((file) => file.startsWith(`${target}/`));
-    return anchor === undefined || !target.endsWith(".md") || anchorsOf(this.#read(target)).includes(anchor);
+    return anchor === undefined || !target.endsWith(".md") || headingAnchors(this.#read(target)).includes(anchor);
   }
 }
 
 /** @param {string} markdown */
-function anchorsOf(markdown) {
+function headingAnchors(markdown) {
   const slugger = new Slugger();
   const headings = [...markdown.replace(/^ *```[\s\S]*?^ *```/gm, "").matchAll(/^#+ (.+)/gm)];
   return headings.map(([, heading]) => slugger.slug(heading.replace(LINK, "")));

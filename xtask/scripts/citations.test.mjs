@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import path from "node:path";
 import { test } from "node:test";
 import { allFiles, readFile } from "./checkout.mjs";
-import { Citable } from "./citations.mjs";
+import { CitationChecker } from "./citations.mjs";
 
 const TEXT_FILE = /\.(md|rs|m?[jt]s|tsx|py|proto|toml|ya?ml|jsonc|sh|css|html|patch|txt)$/;
 const DECISION = /^docs\/decisions\/\d{4}-/;
@@ -10,7 +10,7 @@ const DECISION = /^docs\/decisions\/\d{4}-/;
 /** @param {string} file @param {string} text */
 function faultsOf(file, text) {
   const files = { "docs/decisions/0001-a.md": "# A\n## The `first` step", "crates/a/lib.rs": "", [file]: text };
-  return new Citable(Object.keys(files), (name) => files[name]).faultsOf(file);
+  return new CitationChecker(Object.keys(files), (name) => files[name]).findBrokenCitations(file);
 }
 
 test("citations of what exists pass", () => {
@@ -28,12 +28,12 @@ test("a missing page, decision, file or anchor is found, and so is a paper witho
 
 test("no comment or page cites anything that a reader of the repository cannot open", () => {
   const files = allFiles();
-  const citable = new Citable(files, readFile);
+  const citable = new CitationChecker(files, readFile);
   // This file has the examples above.
   const checked = files.filter((file) => TEXT_FILE.test(file) && !file.endsWith(path.basename(import.meta.filename)));
   assert.ok(checked.includes("README.md") && checked.includes("crates/conversation/src/lib.rs"));
   assert.deepEqual(
-    checked.flatMap((file) => citable.faultsOf(file)),
+    checked.flatMap((file) => citable.findBrokenCitations(file)),
     [],
   );
 });

@@ -1,4 +1,4 @@
-// Finds the tests that claim requirements in Rust, JavaScript and TypeScript sources. Start at `scan`.
+// Finds the tests that claim requirements in Rust, JavaScript and TypeScript sources. Start at `findClaims`.
 //
 // A claim is a comment with ids directly above a test. Attributes and other comment lines may come between them.
 
@@ -15,7 +15,7 @@ const TEST_CALL = /^(?:await )?(?:[\w$]+\.)*(?:test|it|describe|suite)(?:\.\w+)*
  * Returns the ids in `text` in order. A range such as `API-220..224` or `CONV-D01..D03` gives each of its ids.
  * @param {string} text
  */
-export function idsIn(text) {
+export function parseIds(text) {
   return text.split(/[^A-Za-z\d.-]/).flatMap((word) => {
     const [, first, last = first] = ID_OR_RANGE.exec(word.replace(/^\.+|\.+$/g, "")) ?? [];
     if (first === undefined) return [];
@@ -36,14 +36,14 @@ export function idsIn(text) {
  * @param {string} comment
  */
 const isOnlyIds = (comment) =>
-  !/[()]/.test(comment) && comment.match(/[^, ]+/g)?.every((word) => idsIn(word).length > 0);
+  !/[()]/.test(comment) && comment.match(/[^, ]+/g)?.every((word) => parseIds(word).length > 0);
 
 /**
  * Returns the claims of one file. `dangling` has the `file:line` of each comment of ids that no test follows.
  * @param {string} file
  * @param {string} text
  */
-export function scan(file, text) {
+export function findClaims(file, text) {
   const lines = text.split("\n").map((line) => line.trim());
   const claims = [];
   const dangling = [];
@@ -53,12 +53,14 @@ export function scan(file, text) {
     const place = `${file}:${index + 1}`;
     if (line.startsWith("//")) {
       const comment = line.replace(/^[/!]+/, "");
-      above.ids.push(...idsIn(comment));
+      above.ids.push(...parseIds(comment));
       if (isOnlyIds(comment) && !line.startsWith("//!")) above.claimedAt ??= place;
     } else if (line.startsWith("#[")) {
       above.isTest ||= TEST_ATTRIBUTE.test(line);
     } else {
-      const test = file.endsWith(".rs") ? rustTest(file, line, above.isTest) : scriptTest(line, lines[index + 1]);
+      const test = file.endsWith(".rs")
+        ? parseRustTest(file, line, above.isTest)
+        : parseScriptTest(line, lines[index + 1]);
       if (test !== undefined) claims.push(...above.ids.map((id) => ({ id, place, test })));
       else if (above.claimedAt) dangling.push(above.claimedAt);
       above = { ids: [] };
@@ -72,7 +74,7 @@ export function scan(file, text) {
  * @param {string} file
  * @param {string} text
  */
-export function testsIn(file, text) {
+export function findTestNames(file, text) {
   const lines = text.split("\n").map((line) => line.trim());
   const names = [];
   let isTest = false;
@@ -80,7 +82,7 @@ export function testsIn(file, text) {
     if (line.startsWith("#[")) {
       isTest ||= TEST_ATTRIBUTE.test(line);
     } else if (!line.startsWith("//")) {
-      const name = file.endsWith(".rs") ? rustTest(file, line, isTest) : scriptTest(line, lines[index + 1]);
+      const name = file.endsWith(".rs") ? parseRustTest(file, line, isTest) : parseScriptTest(line, lines[index + 1]);
       if (name !== undefined) names.push(name);
       isTest = false;
     }
@@ -93,14 +95,14 @@ export function testsIn(file, text) {
  * @param {string} line
  * @param {boolean} [hasTestAttribute]
  */
-function rustTest(file, line, hasTestAttribute) {
+function parseRustTest(file, line, hasTestAttribute) {
   // A macro makes a test of each case of the store suite.
   const isSuiteCase = file.endsWith("/store_suite.rs") && line.startsWith("pub(crate) async fn ");
   return hasTestAttribute || isSuiteCase ? FUNCTION.exec(line)?.[1] : undefined;
 }
 
 /** @param {string} line */
-function scriptTest(line, nextLine = "") {
+function parseScriptTest(line, nextLine = "") {
   const call = TEST_CALL.exec(line.endsWith("(") ? line + nextLine : line);
   return call ? (call[2] ?? line) : undefined;
 }

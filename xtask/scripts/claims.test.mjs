@@ -1,27 +1,27 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { idsIn, scan } from "./claims.mjs";
+import { parseIds, findClaims } from "./claims.mjs";
 
 /**
  * @param {string} file
  * @param {string} text
  */
-const claimsOf = (file, text) => scan(file, text).claims.map(({ id, place, test }) => `${id} ${place} ${test}`);
+const claimsOf = (file, text) => findClaims(file, text).claims.map(({ id, place, test }) => `${id} ${place} ${test}`);
 
 test("ids are found among words", () => {
-  assert.deepEqual(idsIn("// API-222, CONV-A01: retried (see API-224)."), ["API-222", "CONV-A01", "API-224"]);
-  assert.deepEqual(idsIn("API-22 CONV-1 CONV-a01 XAPI-222 API-2222 CONV-A1"), []);
+  assert.deepEqual(parseIds("// API-222, CONV-A01: retried (see API-224)."), ["API-222", "CONV-A01", "API-224"]);
+  assert.deepEqual(parseIds("API-22 CONV-1 CONV-a01 XAPI-222 API-2222 CONV-A1"), []);
 });
 
 test("ranges are spelt out", () => {
-  assert.deepEqual(idsIn("CONV-D01..D03"), ["CONV-D01", "CONV-D02", "CONV-D03"]);
-  assert.deepEqual(idsIn("CONV-D01..CONV-D02, API-220..221"), ["CONV-D01", "CONV-D02", "API-220", "API-221"]);
-  assert.deepEqual(idsIn("CONV-D09..11"), ["CONV-D09", "CONV-D10", "CONV-D11"]);
-  assert.deepEqual(idsIn("CONV-D03..D01 CONV-D01..E02 API-220..CONV-D01 API-220..x"), []);
+  assert.deepEqual(parseIds("CONV-D01..D03"), ["CONV-D01", "CONV-D02", "CONV-D03"]);
+  assert.deepEqual(parseIds("CONV-D01..CONV-D02, API-220..221"), ["CONV-D01", "CONV-D02", "API-220", "API-221"]);
+  assert.deepEqual(parseIds("CONV-D09..11"), ["CONV-D09", "CONV-D10", "CONV-D11"]);
+  assert.deepEqual(parseIds("CONV-D03..D01 CONV-D01..E02 API-220..CONV-D01 API-220..x"), []);
 });
 
 test("a citation that is wrapped onto a line of its own is not a claim without a test", () => {
-  assert.deepEqual(scan("a.rs", "/// Never truncates\n/// (API-282,\n/// API-283).\nfn send() {}").dangling, []);
+  assert.deepEqual(findClaims("a.rs", "/// Never truncates\n/// (API-282,\n/// API-283).\nfn send() {}").dangling, []);
 });
 
 test("a comment above a Rust test is a claim", () => {
@@ -61,7 +61,7 @@ test("ids above anything else are dangling, unless they stand in prose", () => {
     #[cfg(test)]
     // API-225
     fn helper_of_tests() {}`;
-  assert.deepEqual(scan("a.rs", text), { claims: [], dangling: ["a.rs:1", "a.rs:5", "a.rs:10"] });
+  assert.deepEqual(findClaims("a.rs", text), { claims: [], dangling: ["a.rs:1", "a.rs:5", "a.rs:10"] });
 });
 
 test("a comment above a script's test is a claim", () => {
@@ -81,5 +81,5 @@ test("a comment above a script's test is a claim", () => {
     "API-261 a.mjs:4 catch-up",
     "API-250 a.mjs:7 started",
   ]);
-  assert.deepEqual(scan("a.mjs", text).dangling, ["a.mjs:10"]);
+  assert.deepEqual(findClaims("a.mjs", text).dangling, ["a.mjs:10"]);
 });

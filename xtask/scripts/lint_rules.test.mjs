@@ -47,14 +47,14 @@ const DROPPED = [
   "await Promise.allSettled(all);",
 ];
 
-/** Asserts that `rule` reports each snippet of `refused`, and that no rule of ours reports one of `accepted`. */
-function assertRefuses(
+/** Asserts that `rule` reports each snippet of `rejected`, and that no rule of ours reports one of `accepted`. */
+function assertRejects(
   /** @type {string} */ rule,
-  /** @type {{ accepted: string[], refused: string[] }} */ { accepted, refused },
+  /** @type {{ accepted: string[], rejected: string[] }} */ { accepted, rejected },
   extension = "ts",
 ) {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "conclave-lint-"));
-  const snippets = [...accepted, ...refused];
+  const snippets = [...accepted, ...rejected];
   for (const [index, snippet] of snippets.entries())
     fs.writeFileSync(path.join(folder, `${index}.${extension}`), snippet);
 
@@ -66,16 +66,16 @@ function assertRefuses(
   const ours = diagnostics.filter(({ code }) => !/^(eslint|oxc|typescript|unicorn)\(/.test(code));
   assert.deepEqual(
     new Map(ours.map(({ code, filename }) => [snippets[Number(path.parse(filename).name)], code])),
-    new Map(refused.map((snippet) => [snippet, `conclave(${rule})`])),
+    new Map(rejected.map((snippet) => [snippet, `conclave(${rule})`])),
   );
 }
 
 test("the lint refuses exactly the snippets that drop an error in silence", () => {
-  assertRefuses("no-silent-catch", { accepted: HANDLED, refused: DROPPED });
+  assertRejects("no-silent-catch", { accepted: HANDLED, rejected: DROPPED });
 });
 
 test("the lint refuses exactly the declarations that unpack an array literal", () => {
-  assertRefuses("no-packed-declaration", {
+  assertRejects("no-packed-declaration", {
     accepted: [
       "const [a, b] = pair;",
       "const [a, b] = await Promise.all([x, y]);",
@@ -84,7 +84,7 @@ test("the lint refuses exactly the declarations that unpack an array literal", (
       "for (const [a, b] of [[x, y]]) use(a, b);",
       "[a, b] = [b, a];",
     ],
-    refused: [
+    rejected: [
       "const [a, b] = [x, y];",
       "let [a] = [x];",
       "const [first] = [...set];",
@@ -96,14 +96,14 @@ test("the lint refuses exactly the declarations that unpack an array literal", (
 });
 
 test("the lint refuses an endpoint's estimate of the time, unless a comment gives the reason", () => {
-  assertRefuses("no-unchecked-time", {
+  assertRejects("no-unchecked-time", {
     accepted: [
       "sign(await endpoint.checkedNow());",
       "wait(endpoint.clock.now());",
       "const { clock } = endpoint;",
       "// Estimate: it is only shown.\nshow({\nat: endpoint.now() });",
     ],
-    refused: [
+    rejected: [
       "sign(endpoint.now());",
       "sign(parts.endpoint?.now());",
       "class A { #endpoint; b() { sign(this.#endpoint.now()); } }",
@@ -116,12 +116,12 @@ test("the lint refuses an endpoint's estimate of the time, unless a comment give
 
 test("the lint refuses a component that reads a post's content or context itself", () => {
   const accepted = ["draw(row.parts, row.quotation);", "send(content, { replyTo: row });"];
-  const refused = [
+  const rejected = [
     "draw(row.content);",
     "draw(row['replyTo']);",
     "rows.map(({ content }) => draw(content));",
     "draw(contentText(parts));",
     "draw(client.readContent(parts).context);",
   ];
-  assertRefuses("no-raw-content", { accepted, refused }, "tsx");
+  assertRejects("no-raw-content", { accepted, rejected }, "tsx");
 });

@@ -2,7 +2,7 @@
 
 import { parse } from "smol-toml";
 import { readFile, sourceFiles } from "./checkout.mjs";
-import { idsIn, scan } from "./claims.mjs";
+import { parseIds, findClaims } from "./claims.mjs";
 
 export const LIST_FILE = "tests/requirements.toml";
 
@@ -15,11 +15,11 @@ export const LIST_FILE = "tests/requirements.toml";
  * @param {string} toml
  * @returns {Requirement[]}
  */
-export function listedIn(toml) {
+export function parseRequirements(toml) {
   const listed = Object.entries(parse(toml)).flatMap(([group, entries]) => {
     if (typeof entries !== "object") throw new Error(`\`${group}\` must stand in a group`);
     return Object.entries(entries).map(([id, text]) => {
-      if (idsIn(id)[0] !== id || typeof text !== "string" || !/^.+$/.test(text))
+      if (parseIds(id)[0] !== id || typeof text !== "string" || !/^.+$/.test(text))
         throw new Error(`\`${id}\` must be an id with one line of text`);
       return { group, id, text };
     });
@@ -32,7 +32,7 @@ export function listedIn(toml) {
 
 /** Returns the checkout's claims by id, and the places of ids that no test follows. */
 export function claimsInCheckout() {
-  const scanned = sourceFiles().map((file) => scan(file, readFile(file)));
+  const scanned = sourceFiles().map((file) => findClaims(file, readFile(file)));
   const all = scanned.flatMap((found) => found.claims);
   return { claims: Map.groupBy(all, ({ id }) => id), dangling: scanned.flatMap((found) => found.dangling) };
 }
@@ -42,7 +42,7 @@ export function claimsInCheckout() {
  * @param {Requirement[]} listed
  * @param {Map<string, Claim[]>} claims
  */
-export function tablesOf(listed, claims) {
+export function formatTables(listed, claims) {
   /** @param {string} text */
   const plain = (text) => text.replace(/[\\`*_[\]<>|&]/g, "\\$&");
   /** @param {Requirement} requirement */

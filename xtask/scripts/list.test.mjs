@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readFile } from "./checkout.mjs";
-import { LIST_FILE, listedIn, tablesOf } from "./list.mjs";
+import { LIST_FILE, parseRequirements, formatTables } from "./list.mjs";
 
 const LIST = '[Streams]\nAPI-250 = "Started is first."\n["The store"]\nCONV-G02 = "Inspecting writes nothing."';
 
 test("a list has groups of ids, each with its text", () => {
-  assert.deepEqual(listedIn(LIST), [
+  assert.deepEqual(parseRequirements(LIST), [
     { group: "Streams", id: "API-250", text: "Started is first." },
     { group: "The store", id: "CONV-G02", text: "Inspecting writes nothing." },
   ]);
@@ -22,11 +22,11 @@ test("an empty list, a repeated or malformed id, and an id without a line of tex
     '[a]\nAPI-210 = ""',
     '[a]\nAPI-210 = "a\\nb"',
   ];
-  for (const list of lists) assert.throws(() => listedIn(list), /must/, list);
+  for (const list of lists) assert.throws(() => parseRequirements(list), /must/, list);
 });
 
 test("no requirement has left the list", () => {
-  const ids = listedIn(readFile(LIST_FILE)).map(({ id }) => id);
+  const ids = parseRequirements(readFile(LIST_FILE)).map(({ id }) => id);
   assert.deepEqual([ids.filter((id) => id.startsWith("API-")).length, ids.length], [56, 246]);
 });
 
@@ -36,7 +36,7 @@ test("a table has a row for each file of tests, and a test's name cannot break i
     { id: "API-250", place: "b.mjs:2", test: "a | <b>" },
     { id: "API-250", place: "a.rs:9", test: "again" },
   ];
-  const lines = tablesOf(listedIn(LIST).slice(0, 1), new Map([["API-250", claims]])).split("\n");
+  const lines = formatTables(parseRequirements(LIST).slice(0, 1), new Map([["API-250", claims]])).split("\n");
   assert.deepEqual(lines.filter(Boolean), [
     "## Streams",
     "| Id | Rule | Tests |",

@@ -70,10 +70,10 @@ function crateSections(program) {
       // cargo-about also lists macros, and crates that only other members of the workspace turn on.
       if (!linked.includes(name)) continue;
       // If it recognises no file, it gives the standard text. Only Apache's is complete without the authors' names.
-      const texts = source_path || id === "Apache-2.0" ? [text] : filesOf(crate, /^LICEN[CS]E/i);
+      const texts = source_path || id === "Apache-2.0" ? [text] : readCrateFiles(crate, /^LICEN[CS]E/i);
       assert.notEqual(texts.length, 0, `${name} has no text of ${id}: clarify it in xtask/about.toml`);
       // Apache's licence asks us to pass on a NOTICE file too.
-      for (const notice of [...texts, ...filesOf(crate, /^NOTICE/i)]) {
+      for (const notice of [...texts, ...readCrateFiles(crate, /^NOTICE/i)]) {
         // Most copies of a licence differ only in their white space.
         const key = notice.replace(/\s/g, "");
         const section = sections.get(key) ?? { text: notice, names: new Set() };
@@ -89,7 +89,7 @@ function crateSections(program) {
  * Returns the text of each file at the top of the crate whose name matches.
  * @param {Crate} crate @param {RegExp} pattern
  */
-function filesOf(crate, pattern) {
+function readCrateFiles(crate, pattern) {
   const folder = path.dirname(crate.manifest_path);
   const names = fs.readdirSync(folder).filter((name) => pattern.test(name));
   return names.map((name) => fs.readFileSync(path.join(folder, name), "utf8"));

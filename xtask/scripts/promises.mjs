@@ -2,10 +2,10 @@
 //
 // Each comment has a line of its own: <!-- Test: tests/browser/keys.test.mjs: the test's whole name -->
 
-import { testsIn } from "./claims.mjs";
+import { findTestNames } from "./claims.mjs";
 
 /** Any comment that is meant to name a test, so that one in another form is not passed over. */
-const MEANT = /<!--\s*tests?\b/i;
+const TEST_COMMENT_LIKE = /<!--\s*tests?\b/i;
 const COMMENT = /^ *<!-- Test: ([\w./-]+): (.+) -->$/;
 
 /**
@@ -16,7 +16,7 @@ const COMMENT = /^ *<!-- Test: ([\w./-]+): (.+) -->$/;
  */
 export function brokenComments(page, text, read) {
   return text.split("\n").flatMap((line, index) => {
-    const fault = MEANT.test(line) ? faultOf(line, read) : undefined;
+    const fault = TEST_COMMENT_LIKE.test(line) ? checkComment(line, read) : undefined;
     return fault === undefined ? [] : [`${page}:${index + 1}: ${fault}`];
   });
 }
@@ -25,10 +25,10 @@ export function brokenComments(page, text, read) {
  * @param {string} line
  * @param {(file: string) => string | undefined} read
  */
-function faultOf(line, read) {
+function checkComment(line, read) {
   const [, file, name] = COMMENT.exec(line) ?? [];
   if (file === undefined) return "write <!-- Test: FILE: NAME --> on a line of its own";
   const source = read(file);
   if (source === undefined) return `there is no file ${file}`;
-  return testsIn(file, source).includes(name) ? undefined : `${file} has no test "${name}"`;
+  return findTestNames(file, source).includes(name) ? undefined : `${file} has no test "${name}"`;
 }

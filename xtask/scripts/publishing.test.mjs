@@ -8,8 +8,8 @@ import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
-import { scratchFolder } from "../../apps/cli/shared/files.mjs";
-import { addRepository, repositoryIn } from "../../apps/cli/tools/repository.mjs";
+import { createTempFolder } from "../../apps/cli/shared/files.mjs";
+import { addRepository, parseRepositoryUrl } from "../../apps/cli/tools/repository.mjs";
 import { withLocalArchives } from "../../tests/support/local_archives.mjs";
 import { ROOT, allFiles, readFile } from "./checkout.mjs";
 
@@ -30,7 +30,7 @@ test("the job that publishes downloads the build by its id, and refuses a change
   const [job, ...others] = jobs.filter((job) => job.includes("id-token: write"));
   assert.deepEqual(others, []);
   const [, record] = /run: (echo "digest=.+)/.exec(jobs.join("")) ?? [];
-  const scratch = scratchFolder();
+  const scratch = createTempFolder();
   assert.match(job, /artifact-ids: \$\{\{ needs\.build\.outputs\.artifact-id }}/);
   const [, compare] = /needs\.build\.outputs\.digest }}\n +run: (.+)/.exec(job) ?? [];
   for (const file of [undefined, "built.tgz", "added.tgz"]) {
@@ -50,7 +50,7 @@ test("the job that publishes downloads the build by its id, and refuses a change
  *   build.
  */
 function publish(published) {
-  const cwd = scratchFolder();
+  const cwd = createTempFolder();
   for (const name of ["conclave", "conclave-gateway"]) {
     write(`${cwd}/package/package.json`, JSON.stringify({ name }));
     execFileSync("tar", ["-czf", `${name}-1.2.3.tgz`, "package"], { cwd });
@@ -81,13 +81,13 @@ test("a release stops if npm has its version from another build", () => {
 });
 
 test("a package for npm gets the repository's address, and keeps its files", () => {
-  const cwd = scratchFolder();
+  const cwd = createTempFolder();
   const files = ["package/package.json", "package/verify/node_modules/a.js"];
   for (const file of files) write(path.join(cwd, file), '{"name":"a"}');
   /** @param {string[]} options */
   const tar = (...options) => execFileSync("tar", options, { cwd, encoding: "utf8" });
   tar("-czf", "a.tgz", ...files);
-  const address = repositoryIn('workspace.package.repository = "https://code.example/a"');
+  const address = parseRepositoryUrl('workspace.package.repository = "https://code.example/a"');
   addRepository(path.join(cwd, "a.tgz"), address, "apps/a");
   assert.deepEqual(tar("-tzf", "a.tgz").trim().split("\n"), files);
   assert.deepEqual(JSON.parse(tar("-xzOf", "a.tgz", files[0])), {
@@ -102,7 +102,7 @@ test("a package for npm gets the repository's address, and keeps its files", () 
  * @param {{ repository?: string, contact?: string }} values
  */
 function packingError({ repository = "https://code.example/a", contact = "security@example.org" }) {
-  const cwd = scratchFolder();
+  const cwd = createTempFolder();
   write(`${cwd}/Cargo.toml`, `workspace.package.repository = "${repository}"`);
   write(`${cwd}/SECURITY.md`, `**Security contact: ${contact}**`);
   const command = [path.join(ROOT, "apps/cli/tools/pack.mjs"), "packages", "--for-npm"];

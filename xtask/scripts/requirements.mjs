@@ -3,11 +3,11 @@
 
 import { parseArgs } from "node:util";
 import { readFile } from "./checkout.mjs";
-import { claimsInCheckout, LIST_FILE, listedIn } from "./list.mjs";
+import { claimsInCheckout, LIST_FILE, parseRequirements } from "./list.mjs";
 
 function readList() {
   try {
-    return listedIn(readFile(LIST_FILE));
+    return parseRequirements(readFile(LIST_FILE));
   } catch (error) {
     return fail(`${LIST_FILE}: ${/** @type {Error} */ (error).message}`);
   }

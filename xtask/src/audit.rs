@@ -19,10 +19,10 @@ pub(crate) fn run(workspace: &Workspace) -> anyhow::Result<bool> {
         "nothing was checked: cargo-deny is not installed. Run `cargo install --locked cargo-deny`"
     );
     ensure!(
-        children::finish("cargo deny fetch", &mut deny(&["fetch", "db"]))?.success(),
+        children::run_for_status("cargo deny fetch", &mut deny(&["fetch", "db"]))?.success(),
         "nothing was checked: the advisory database cannot be fetched. \
          This command needs git, and access to https://github.com/RustSec/advisory-db"
     );
     let mut check = deny(&["--locked", "check", "advisories"]);
-    Ok(children::finish("cargo deny check", &mut check)?.success())
+    Ok(children::run_for_status("cargo deny check", &mut check)?.success())
 }

@@ -21,34 +21,34 @@ use signal_hook::{
 };
 
 /// The interval for polling a child's exit status.
-const POLL: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The interval between progress lines for a long command.
-const STILL_RUNNING: Duration = Duration::from_secs(20);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(20);
 
-/// How long a child of [`start_tidy`] may take to clean up.
-const TIDY_WITHIN: Duration = Duration::from_secs(5);
+/// How long a child of [`start_with_cleanup`] may take to clean up.
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How a child is ended.
 #[derive(Clone, Copy, Eq, PartialEq)]
-enum Ending {
-    AtOnce,
-    AfterTidying,
+enum KillMode {
+    Immediate,
+    Graceful,
 }
 
 /// The running children, by the ids of their process groups.
-static RUNNING: Mutex<BTreeMap<i32, Ending>> = Mutex::new(BTreeMap::new());
+static RUNNING: Mutex<BTreeMap<i32, KillMode>> = Mutex::new(BTreeMap::new());
 
-fn running() -> MutexGuard<'static, BTreeMap<i32, Ending>> {
+fn running() -> MutexGuard<'static, BTreeMap<i32, KillMode>> {
     RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Installs a signal handler that cleans up and exits with `128 + signal`. Fails if it cannot be installed.
-pub(crate) fn end_with_signals() -> anyhow::Result<()> {
+pub(crate) fn install_signal_handler() -> anyhow::Result<()> {
     let mut signals = Signals::new([SIGINT, SIGTERM, SIGHUP]).context("watching for Ctrl-C")?;
     thread::Builder::new().name("signals".to_owned()).spawn(move || {
         if let Some(signal) = signals.forever().next() {
-            end_all();
+            kill_all();
             std::process::exit(128 + signal);
         }
     })?;
@@ -56,25 +56,25 @@ pub(crate) fn end_with_signals() -> anyhow::Result<()> {
 }
 
 /// Kills all child process groups. The caller must then exit the process.
-pub(crate) fn end_all() {
+pub(crate) fn kill_all() {
     let running = running();
-    for (group, ending) in running.iter() {
-        end_group(*group, *ending);
+    for (group, kill_mode) in running.iter() {
+        kill_group(*group, *kill_mode);
     }
     // The lock is never released. So no other thread starts a child, or reports a killed one as a failure.
     std::mem::forget(running);
 }
 
-fn end_group(group: i32, ending: Ending) {
+fn kill_group(group: i32, kill_mode: KillMode) {
     let Some(leader) = Pid::from_raw(group) else {
         return;
     };
     let is_running = || matches!(waitpid(Some(leader), WaitOptions::NOHANG), Ok(None));
-    if ending == Ending::AfterTidying && is_running() {
+    if kill_mode == KillMode::Graceful && is_running() {
         let asked = Instant::now();
         let _ = kill_process(leader, Signal::TERM);
-        while is_running() && asked.elapsed() < TIDY_WITHIN {
-            thread::sleep(POLL);
+        while is_running() && asked.elapsed() < CLEANUP_TIMEOUT {
+            thread::sleep(POLL_INTERVAL);
         }
     }
     // The group may already have exited.
@@ -82,13 +82,13 @@ fn end_group(group: i32, ending: Ending) {
 }
 
 /// A child that is killed, with its group, when it is dropped.
-pub(crate) struct Guarded {
+pub(crate) struct ChildGuard {
     child: Child,
     group: i32,
     watchdog: Option<Child>,
 }
 
-impl Guarded {
+impl ChildGuard {
     /// Returns the exit status without blocking, if the child has exited.
     pub(crate) fn try_wait(&mut self) -> io::Result<Option<ExitStatus>> {
         self.child.try_wait()
@@ -100,11 +100,11 @@ impl Guarded {
     }
 }
 
-impl Drop for Guarded {
+impl Drop for ChildGuard {
     fn drop(&mut self) {
         let mut running = running();
-        if let Some(ending) = running.remove(&self.group) {
-            end_group(self.group, ending);
+        if let Some(kill_mode) = running.remove(&self.group) {
+            kill_group(self.group, kill_mode);
         }
         drop(running);
         let _ = self.child.wait();
@@ -113,17 +113,17 @@ impl Drop for Guarded {
 }
 
 /// Starts `command` in a new process group. Fails if the program cannot start.
-pub(crate) fn start(command: &mut Command) -> anyhow::Result<Guarded> {
-    start_with(command, Ending::AtOnce)
+pub(crate) fn start(command: &mut Command) -> anyhow::Result<ChildGuard> {
+    start_with(command, KillMode::Immediate)
 }
 
 /// As [`start`], for a child that cleans up after itself: it gets SIGTERM and some seconds before its group
 /// is killed.
-pub(crate) fn start_tidy(command: &mut Command) -> anyhow::Result<Guarded> {
-    start_with(command, Ending::AfterTidying)
+pub(crate) fn start_with_cleanup(command: &mut Command) -> anyhow::Result<ChildGuard> {
+    start_with(command, KillMode::Graceful)
 }
 
-fn start_with(command: &mut Command, ending: Ending) -> anyhow::Result<Guarded> {
+fn start_with(command: &mut Command, kill_mode: KillMode) -> anyhow::Result<ChildGuard> {
     let mut running = running();
     let name = command.get_program().to_string_lossy().into_owned();
     let child = command
@@ -131,11 +131,13 @@ fn start_with(command: &mut Command, ending: Ending) -> anyhow::Result<Guarded> 
         .spawn()
         .with_context(|| format!("cannot start `{name}`"))?;
     let group = child.id().cast_signed();
-    running.insert(group, ending);
+    running.insert(group, kill_mode);
     // A child that cleans up must notice by itself that xtask is gone, as the local server does when its
     // input ends.
-    let watchdog = (ending == Ending::AtOnce).then(|| watchdog(group)).flatten();
-    Ok(Guarded {
+    let watchdog = (kill_mode == KillMode::Immediate)
+        .then(|| spawn_watchdog(group))
+        .flatten();
+    Ok(ChildGuard {
         child,
         group,
         watchdog,
@@ -144,7 +146,7 @@ fn start_with(command: &mut Command, ending: Ending) -> anyhow::Result<Guarded> 
 
 /// Starts a member of `group` that kills the group when its input ends. That happens even if xtask gets
 /// SIGKILL. Returns nothing if the group has ended already.
-fn watchdog(group: i32) -> Option<Child> {
+fn spawn_watchdog(group: i32) -> Option<Child> {
     let mut shell = Command::new("sh");
     shell.args(["-c", "read -r _; kill -KILL 0"]).process_group(group);
     shell
@@ -159,22 +161,22 @@ fn watchdog(group: i32) -> Option<Child> {
 /// # Errors
 /// Fails if the command cannot start or is unsuccessful. The message begins with `what`.
 pub(crate) fn run(what: &str, command: &mut Command) -> anyhow::Result<()> {
-    let status = finish(what, command.stdout(io::stderr()))?;
+    let status = run_for_status(what, command.stdout(io::stderr()))?;
     anyhow::ensure!(
         status.success(),
         "{what} failed ({status}); see its output above\n  command: {}",
-        line(command)
+        format_command(command)
     );
     Ok(())
 }
 
 /// Runs `command` to completion and returns its exit status. Fails if it cannot start.
-pub(crate) fn finish(what: &str, command: &mut Command) -> anyhow::Result<ExitStatus> {
-    finish_unless_stalled(what, command, Duration::MAX, || 0)
+pub(crate) fn run_for_status(what: &str, command: &mut Command) -> anyhow::Result<ExitStatus> {
+    run_unless_stalled(what, command, Duration::MAX, || 0)
 }
 
-/// As [`finish`], but kills the command and fails once its `progress` has not changed for `limit`.
-pub(crate) fn finish_unless_stalled(
+/// As [`run_for_status`], but kills the command and fails once its `progress` has not changed for `limit`.
+pub(crate) fn run_unless_stalled(
     what: &str,
     command: &mut Command,
     limit: Duration,
@@ -198,11 +200,11 @@ pub(crate) fn finish_unless_stalled(
         } else {
             (reached, moved) = (now_reached, Instant::now());
         }
-        if said.elapsed() >= STILL_RUNNING {
+        if said.elapsed() >= PROGRESS_INTERVAL {
             said = Instant::now();
             crate::progress::step(format_args!("still running: {what}"));
         }
-        thread::sleep(POLL);
+        thread::sleep(POLL_INTERVAL);
     }
 }
 
@@ -216,7 +218,7 @@ pub(crate) fn output(command: &mut Command) -> Option<String> {
 }
 
 /// Formats `command` as a command line.
-fn line(command: &Command) -> String {
+fn format_command(command: &Command) -> String {
     std::iter::once(command.get_program())
         .chain(command.get_args())
         .map(|word| word.to_string_lossy())
@@ -238,7 +240,7 @@ mod tests {
             looks.min(3)
         };
         let mut sleeper = Command::new("sleep");
-        let error = finish_unless_stalled("a sleeper", sleeper.arg("600"), Duration::ZERO, progress);
+        let error = run_unless_stalled("a sleeper", sleeper.arg("600"), Duration::ZERO, progress);
         assert_eq!(
             error.expect_err("no end").to_string(),
             "a sleeper made no progress for 0 s"

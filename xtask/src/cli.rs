@@ -79,7 +79,7 @@ pub(crate) enum Command {
     Prints exactly one line on standard output, `ready http://127.0.0.1:PORT`, when it can serve requests.\n\
     Ctrl-C stops the server and its child processes.")]
 pub(crate) struct DevArguments {
-    /// The port on 127.0.0.1. 0 picks a free port, shown in the `ready` line.
+    /// The port on 127.0.0.1. 0 picks a free port, shown in the `install` line.
     #[arg(long, default_value_t = 8787)]
     pub(crate) port: u16,
     /// The number of shards for a new state [default: from wrangler.toml, or 1].
@@ -331,8 +331,8 @@ pub(crate) struct FuzzArguments {
 
 /// Runs one command. Error messages tell the user how to fix the problem.
 pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
-    let workspace = Workspace::here();
-    children::end_with_signals()?;
+    let workspace = Workspace::current();
+    children::install_signal_handler()?;
     let has_passed = match command {
         Command::Dev(arguments) => dev::run(&workspace, arguments)?,
         Command::Build(arguments) => {
@@ -340,9 +340,14 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
                 test_build: arguments.test_build,
                 debug: arguments.debug,
             };
-            build::parts(&workspace, &Tools::ready(&workspace)?, &arguments.parts, options)?;
+            build::parts(
+                &workspace,
+                &Tools::install(&workspace)?,
+                &arguments.parts,
+                options,
+            )?;
             if arguments.parts.is_empty() {
-                gateway::for_dev(&workspace)?;
+                gateway::build_for_dev(&workspace)?;
             }
             true
         }
@@ -355,18 +360,18 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
         Command::Proto => {
             let arguments = ["run", "--quiet", "--package", "conclave-proto-generate"];
             children::run("generating the wire types", workspace.cargo().args(arguments))?;
-            let mut node = Tools::ready(&workspace)?.node();
+            let mut node = Tools::install(&workspace)?.node();
             node.arg("web-client/tools/wire_types.mjs");
             children::run("generating the client's wire types", &mut node)?;
             true
         }
         Command::Release(arguments) => release::run(&workspace, &arguments).map(|()| true)?,
         Command::Requirements(arguments) => {
-            let mut node = Tools::ready(&workspace)?.node();
+            let mut node = Tools::install(&workspace)?.node();
             node.arg("xtask/scripts/requirements.mjs")
                 .args(arguments.missing.then_some("--missing"))
                 .args(&arguments.prefixes);
-            children::finish("the list of requirements", &mut node)?.success()
+            children::run_for_status("the list of requirements", &mut node)?.success()
         }
         Command::Sim(arguments) => sim::run(&workspace, &arguments)?,
         Command::Bench(arguments) => bench::run(&workspace, &arguments)?,
@@ -402,7 +407,7 @@ mod tests {
 
     #[test]
     fn the_commands_that_an_operator_reads_are_understood() -> anyhow::Result<()> {
-        let workspace = Workspace::here();
+        let workspace = Workspace::current();
         let mut found = 0;
         for page in PAGES {
             let text = std::fs::read_to_string(workspace.path(page))?;
@@ -427,7 +432,7 @@ mod tests {
 
     #[test]
     fn the_variables_that_an_operator_reads_about_are_in_the_list_of_them_all() -> anyhow::Result<()> {
-        let workspace = Workspace::here();
+        let workspace = Workspace::current();
         let list = std::fs::read_to_string(workspace.path("docs/configuration.md"))?;
         let pages = PAGES.map(|page| std::fs::read_to_string(workspace.path(page)));
         let pages = pages.into_iter().collect::<Result<String, _>>()?;

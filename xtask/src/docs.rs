@@ -19,7 +19,7 @@ const SCRIPTS: &[&str] = &[
 
 /// Builds the client and its reference, and writes the pages. Fails if a build or script fails.
 pub(crate) fn run(workspace: &Workspace) -> anyhow::Result<()> {
-    let tools = Tools::ready(workspace)?;
+    let tools = Tools::install(workspace)?;
     build::parts(
         workspace,
         &tools,

@@ -4,27 +4,27 @@ use std::process::Command;
 
 use crate::{
     children,
-    tools::{self, Found, browsers::Browser},
+    tools::{self, ToolStatus, browsers::Browser},
     workspace::Workspace,
 };
 
 /// Prints one line for each tool.
 pub(crate) fn run(workspace: &Workspace) {
-    for found in survey(workspace) {
-        println!("{}", line(&found));
+    for found in check_tools(workspace) {
+        println!("{}", format_status(&found));
     }
 }
 
-fn survey(workspace: &Workspace) -> Vec<Found> {
+fn check_tools(workspace: &Workspace) -> Vec<ToolStatus> {
     let version = |program: &str, argument: &str| children::output(Command::new(program).arg(argument));
-    let mut found = vec![Found {
+    let mut found = vec![ToolStatus {
         name: "rustc",
         wanted: concat!(">= ", env!("CARGO_PKG_RUST_VERSION")).to_owned(),
         found: version("rustc", "--version"),
         remedy: None,
     }];
-    found.extend(tools::survey(workspace));
-    found.push(Found {
+    found.extend(tools::check_tools(workspace));
+    found.push(ToolStatus {
         name: "cargo-nextest",
         wanted: "any, for quicker tests".to_owned(),
         found: version("cargo-nextest", "--version").and_then(|text| text.lines().next().map(str::to_owned)),
@@ -32,7 +32,7 @@ fn survey(workspace: &Workspace) -> Vec<Found> {
     });
     found.extend(Browser::ALL.map(|browser| {
         let path = browser.find();
-        Found {
+        ToolStatus {
             name: browser.name(),
             wanted: "any, for browser tests".to_owned(),
             remedy: path
@@ -44,7 +44,7 @@ fn survey(workspace: &Workspace) -> Vec<Found> {
     found
 }
 
-fn line(tool: &Found) -> String {
+fn format_status(tool: &ToolStatus) -> String {
     let found = tool.found.as_deref().unwrap_or("missing");
     let remedy = tool
         .remedy

@@ -5,7 +5,7 @@ use std::{io, path::Path};
 use fs_err as fs;
 
 /// Creates `folder`, or removes everything in it.
-pub(crate) fn empty(folder: &Path) -> io::Result<()> {
+pub(crate) fn create_empty(folder: &Path) -> io::Result<()> {
     if folder.exists() {
         fs::remove_dir_all(folder)?;
     }

@@ -83,7 +83,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &FuzzArguments) -> anyhow::R
                 .arg(format!("-max_total_time={}", arguments.seconds))
                 .args([&found, &kept]);
         }
-        if !children::finish(name, command.current_dir(workspace.root()))?.success() {
+        if !children::run_for_status(name, command.current_dir(workspace.root()))?.success() {
             all_held = false;
             progress::step(format_args!(
                 "FAILED: {name}. The input is in {}; `cargo xtask fuzz {name} --replay FILE` runs it again",
@@ -108,7 +108,7 @@ fn targets(workspace: &Workspace) -> anyhow::Result<Vec<String>> {
 /// Bundles a target with the TypeScript it imports. Returns the command that fuzzes it.
 fn script_fuzzer(workspace: &Workspace, script: &str) -> anyhow::Result<Command> {
     const BUNDLE: &str = "target/fuzz/target.mjs";
-    let tools = Tools::ready(workspace)?;
+    let tools = Tools::install(workspace)?;
     let mut esbuild = tools.esbuild()?;
     esbuild.args([script, "--bundle", "--platform=node", "--format=esm"]);
     children::run("esbuild", esbuild.arg(format!("--outfile={BUNDLE}")))?;
@@ -149,7 +149,7 @@ mod tests {
 
     #[test]
     fn every_target_has_a_corpus() -> anyhow::Result<()> {
-        let workspace = Workspace::here();
+        let workspace = Workspace::current();
         for name in targets(&workspace)? {
             assert!(workspace.path("tests/fuzz/corpus").join(&name).is_dir(), "{name}");
         }

@@ -7,7 +7,7 @@ use crate::{
     children,
     cli::Part,
     progress,
-    threads::side_by_side,
+    threads::run_in_parallel,
     tools::{Tools, install_component, install_target},
     workspace::Workspace,
 };
@@ -36,15 +36,15 @@ pub(crate) fn run(workspace: &Workspace) -> anyhow::Result<()> {
     install_component(workspace, "clippy")?;
     install_target(workspace, MACOS)?;
     install_target(workspace, WINDOWS)?;
-    let tools = Tools::ready(workspace)?;
+    let tools = Tools::install(workspace)?;
     // The types of the wasm module come from its build.
     let quick = Options {
         test_build: false,
         debug: true,
     };
     build::parts(workspace, &tools, &[Part::Client], quick)?;
-    let scripts = checks_of_scripts(&tools)?;
-    let (rust, scripts) = side_by_side(|| failed(checks_of_rust(workspace)), || failed(scripts));
+    let scripts = script_checks(&tools)?;
+    let (rust, scripts) = run_in_parallel(|| run_checks(rust_checks(workspace)), || run_checks(scripts));
     let failed = [rust, scripts].concat();
     anyhow::ensure!(failed.is_empty(), "these checks failed: {}", failed.join("; "));
     progress::step("every check passed");
@@ -53,7 +53,7 @@ pub(crate) fn run(workspace: &Workspace) -> anyhow::Result<()> {
 
 /// Clippy runs for this machine's target. That covers the wasm crates, because no shipped code depends on the
 /// target.
-fn checks_of_rust(workspace: &Workspace) -> Vec<Check> {
+fn rust_checks(workspace: &Workspace) -> Vec<Check> {
     let mut rustfmt = workspace.cargo();
     rustfmt.args(["fmt", "--all", "--check"]);
     vec![
@@ -80,7 +80,7 @@ fn type_check(workspace: &Workspace, target: &str, packages: &[&str]) -> Command
 }
 
 /// Fails if an npm package is missing.
-fn checks_of_scripts(tools: &Tools) -> anyhow::Result<Vec<Check>> {
+fn script_checks(tools: &Tools) -> anyhow::Result<Vec<Check>> {
     let node = |arguments: &[&str]| {
         let mut node = tools.node();
         node.args(arguments);
@@ -110,7 +110,7 @@ fn checks_of_scripts(tools: &Tools) -> anyhow::Result<Vec<Check>> {
 }
 
 /// Runs the checks in order, and returns the names of those that failed.
-fn failed(checks: Vec<Check>) -> Vec<&'static str> {
+fn run_checks(checks: Vec<Check>) -> Vec<&'static str> {
     let mut names = Vec::new();
     for (name, mut command) in checks {
         progress::step(format_args!("checking: {name}"));
@@ -140,10 +140,10 @@ mod thorough {
 
     #[test]
     fn a_warning_of_clippy_in_a_test_fails_the_lints() -> anyhow::Result<()> {
-        let workspace = Workspace::here();
+        let workspace = Workspace::current();
         install_component(&workspace, "clippy")?;
         let folder = workspace.target().join("tmp/linted");
-        folders::empty(&folder)?;
+        folders::create_empty(&folder)?;
         let manifest = r#"
             package = { name = "linted", edition = "2024" }
             workspace = {}
@@ -161,9 +161,9 @@ mod thorough {
             clippy.output()
         };
         assert!(lint("linted::TEXT.contains('a')")?.status.success());
-        let refused = lint("linted::TEXT.to_owned().len() != 0")?;
-        assert!(!refused.status.success());
-        assert!(String::from_utf8_lossy(&refused.stderr).contains("clippy::len_zero"));
+        let rejected = lint("linted::TEXT.to_owned().len() != 0")?;
+        assert!(!rejected.status.success());
+        assert!(String::from_utf8_lossy(&rejected.stderr).contains("clippy::len_zero"));
         Ok(())
     }
 }

@@ -8,7 +8,7 @@ use crate::{progress, workspace::Workspace};
 
 /// Waits for the lock `name`, which is held until the returned file is dropped. Fails if the file cannot be
 /// made.
-pub(crate) fn wait_for(workspace: &Workspace, name: &str) -> anyhow::Result<File> {
+pub(crate) fn acquire(workspace: &Workspace, name: &str) -> anyhow::Result<File> {
     let file = open(workspace, name)?;
     if let Err(TryLockError::WouldBlock) = file.try_lock() {
         progress::step(format_args!("waiting for another {name} in this checkout"));

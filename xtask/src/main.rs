@@ -34,6 +34,6 @@ fn main() -> ExitCode {
         progress::failure(&error);
         ExitCode::FAILURE
     });
-    children::end_all();
+    children::kill_all();
     code
 }

@@ -3,11 +3,11 @@
 
 use std::{fmt::Display, sync::OnceLock, time::Instant};
 
-static BEGIN: OnceLock<Instant> = OnceLock::new();
+static START: OnceLock<Instant> = OnceLock::new();
 
 /// Seconds since the first line was printed.
 fn elapsed_seconds() -> f64 {
-    BEGIN.get_or_init(Instant::now).elapsed().as_secs_f64()
+    START.get_or_init(Instant::now).elapsed().as_secs_f64()
 }
 
 /// Prints a progress line.

@@ -11,7 +11,7 @@ use crate::{
     children,
     cli::Part,
     progress,
-    threads::side_by_side,
+    threads::run_in_parallel,
     tools::Tools,
     workspace::Workspace,
 };
@@ -45,21 +45,21 @@ pub(crate) struct Arguments {
 
 /// Builds the release. Fails if a build fails, a target is not supported, or the versions differ.
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> anyhow::Result<()> {
-    let tools = Tools::ready(workspace)?;
+    let tools = Tools::install(workspace)?;
     if arguments.for_tests {
-        return for_tests(workspace, &tools, Options::default());
+        return build_for_tests(workspace, &tools, Options::default());
     }
     check_version(workspace)?;
     let mut targets = std::collections::BTreeMap::from([(host_platform()?, None)]);
     for target in &arguments.targets {
-        targets.insert(platform_of(target)?, Some(target.as_str()));
+        targets.insert(node_platform(target)?, Some(target.as_str()));
     }
     let build_gateways = || -> anyhow::Result<Vec<_>> {
-        let build = |(platform, target)| Ok((platform, gateway::optimised(workspace, target)?));
+        let build = |(platform, target)| Ok((platform, gateway::build_optimised(workspace, target)?));
         targets.into_iter().map(build).collect()
     };
     // Linking and `wasm-opt` leave cores idle.
-    let (gateways, parts) = side_by_side(build_gateways, || {
+    let (gateways, parts) = run_in_parallel(build_gateways, || {
         build::parts(workspace, &tools, SHIPPED, Options::default())
     });
     parts?;
@@ -67,10 +67,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> anyhow::Resul
 }
 
 /// Builds the release that tests install.
-pub(crate) fn for_tests(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
+pub(crate) fn build_for_tests(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
     build::parts(workspace, tools, SHIPPED, options)?;
-    gateway::for_tests(workspace)?;
-    let gateway = (host_platform()?, gateway::unoptimised(workspace));
+    gateway::build_for_tests(workspace)?;
+    let gateway = (host_platform()?, gateway::unoptimised_path(workspace));
     pack(tools, TEST_FOLDER, &[gateway], false)
 }
 
@@ -102,11 +102,11 @@ fn check_version(workspace: &Workspace) -> anyhow::Result<()> {
 
 fn host_platform() -> anyhow::Result<String> {
     let target = children::output(Command::new("rustc").args(["--print", "host-tuple"]));
-    platform_of(&target.context("rustc does not name this machine's target")?)
+    node_platform(&target.context("rustc does not name this machine's target")?)
 }
 
 /// Returns Node's name for the platform of a Rust target, such as `linux-x64`.
-fn platform_of(target: &str) -> anyhow::Result<String> {
+fn node_platform(target: &str) -> anyhow::Result<String> {
     let find = |names: [(&str, &'static str); 2]| {
         let found = names.into_iter().find(|(rust, _)| target.contains(rust));
         found.map(|(_, node)| node).with_context(|| {
@@ -123,15 +123,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_target_gets_the_platform_name_that_node_uses_or_is_refused() -> anyhow::Result<()> {
-        assert_eq!(platform_of("x86_64-unknown-linux-musl")?, "linux-x64");
-        assert_eq!(platform_of("aarch64-apple-darwin")?, "darwin-arm64");
+    fn a_target_gets_the_platform_name_that_node_uses_or_is_rejected() -> anyhow::Result<()> {
+        assert_eq!(node_platform("x86_64-unknown-linux-musl")?, "linux-x64");
+        assert_eq!(node_platform("aarch64-apple-darwin")?, "darwin-arm64");
         for target in [
             "x86_64-pc-windows-msvc",
             "aarch64-linux-android",
             "i686-unknown-linux-gnu",
         ] {
-            assert!(platform_of(target).is_err(), "{target}");
+            assert!(node_platform(target).is_err(), "{target}");
         }
         Ok(())
     }

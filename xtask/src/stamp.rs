@@ -13,7 +13,7 @@ use crate::workspace::Workspace;
 /// Folders that never contain inputs.
 const SKIPPED_FOLDERS: &[&str] = &["target", "node_modules", ".git", ".wrangler", "dist", "pkg"];
 
-/// The file name of a stamp stored [inside](Stamp::inside) its output folder.
+/// The file name of a stamp stored [inside](Stamp::in_folder) its output folder.
 const FILE_INSIDE: &str = ".stamp";
 
 /// The hash of a step's inputs, and the file that stores it.
@@ -37,7 +37,7 @@ impl Stamp {
     ) -> anyhow::Result<Self> {
         let mut hasher = DefaultHasher::new();
         words.hash(&mut hasher);
-        for file in files(workspace, inputs)? {
+        for file in input_files(workspace, inputs)? {
             let content = fs::read(&file)?;
             file.strip_prefix(workspace.root())
                 .unwrap_or(&file)
@@ -52,7 +52,7 @@ impl Stamp {
     }
 
     /// Returns the same stamp, stored inside `folder`. For steps that replace their output folder as a whole.
-    pub(crate) fn inside(&self, folder: &Path) -> Self {
+    pub(crate) fn in_folder(&self, folder: &Path) -> Self {
         Self {
             file: folder.join(FILE_INSIDE),
             value: self.value.clone(),
@@ -60,13 +60,13 @@ impl Stamp {
     }
 
     /// Whether the step last succeeded with the same inputs and all its `outputs` still exist.
-    pub(crate) fn holds(&self, outputs: &[&Path]) -> bool {
+    pub(crate) fn is_up_to_date(&self, outputs: &[&Path]) -> bool {
         outputs.iter().all(|output| output.exists())
             && fs::read_to_string(&self.file).is_ok_and(|value| value == self.value)
     }
 
     /// Deletes the stamp file. Call it before overwriting outputs, because the step may be interrupted.
-    pub(crate) fn forget(&self) -> anyhow::Result<()> {
+    pub(crate) fn invalidate(&self) -> anyhow::Result<()> {
         match fs::remove_file(&self.file) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
             _ => Ok(()),
@@ -74,7 +74,7 @@ impl Stamp {
     }
 
     /// Writes the stamp file to record that the step succeeded.
-    pub(crate) fn keep(&self) -> anyhow::Result<()> {
+    pub(crate) fn save(&self) -> anyhow::Result<()> {
         if let Some(folder) = self.file.parent() {
             fs::create_dir_all(folder)?;
         }
@@ -87,7 +87,7 @@ impl Stamp {
 /// # Errors
 ///
 /// A folder cannot be read.
-pub(crate) fn files(workspace: &Workspace, inputs: &[&str]) -> anyhow::Result<Vec<PathBuf>> {
+pub(crate) fn input_files(workspace: &Workspace, inputs: &[&str]) -> anyhow::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for input in inputs {
         collect(&workspace.path(input), &mut found)?;

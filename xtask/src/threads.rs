@@ -4,7 +4,7 @@ use std::{panic::resume_unwind, thread};
 
 /// Runs `first` in a new thread and `second` in this one, and returns both results. A panic of either goes on
 /// in the caller.
-pub(crate) fn side_by_side<A: Send, B>(
+pub(crate) fn run_in_parallel<A: Send, B>(
     first: impl FnOnce() -> A + Send,
     second: impl FnOnce() -> B,
 ) -> (A, B) {

@@ -16,7 +16,7 @@ pub(crate) struct Workspace {
 
 impl Workspace {
     /// The checkout this program was built from.
-    pub(crate) fn here() -> Self {
+    pub(crate) fn current() -> Self {
         let manifest = Path::new(env!("CARGO_MANIFEST_DIR"));
         Self {
             root: manifest.parent().unwrap_or(manifest).to_owned(),

@@ -2,10 +2,11 @@
 import type { Address, AgentAddress, UserAddress } from "@conclave/client";
 
 /** Adds the `agent:` prefix unless the text already has a prefix, so `bob` becomes `agent:bob`. */
-export const toAgent = (text: string): AgentAddress => (text.includes(":") ? (text as AgentAddress) : `agent:${text}`);
+export const toAgentAddress = (text: string): AgentAddress =>
+  text.includes(":") ? (text as AgentAddress) : `agent:${text}`;
 
 export const isUser = (text: string): text is UserAddress => text.startsWith("user:");
 
-/** Like {@link toAgent}, but also turns a list of names into a group address: `bob,carol` becomes `group:bob,carol`. */
+/** Like {@link toAgentAddress}, but also turns a list of names into a group address: `bob,carol` becomes `group:bob,carol`. */
 export const toAddress = (text: string): Address =>
-  text.includes(",") && !text.includes(":") ? `group:${text}` : toAgent(text);
+  text.includes(",") && !text.includes(":") ? `group:${text}` : toAgentAddress(text);

@@ -7,7 +7,7 @@
  * each process does its own check.
  */
 import type { Address, AgentAddress, Delivery, Endpoint } from "@conclave/client";
-import { isUser, toAgent } from "./addresses.js";
+import { isUser, toAgentAddress } from "./addresses.js";
 import { AgentError } from "./errors.js";
 import { FilteredInbox } from "./filtered_inbox.js";
 
@@ -25,7 +25,7 @@ export class Allowlist {
   readonly #reported = new Set<AgentAddress>();
 
   constructor({ accept, known }: { readonly accept?: "all" | "none"; readonly known?: string }) {
-    this.listed = known ? known.split(",").map(toAgent) : undefined;
+    this.listed = known ? known.split(",").map(toAgentAddress) : undefined;
     // Given a user, the endpoint would admit that user's devices, but this allowlist would then hide their messages.
     if (this.listed?.some(isUser)) throw new AgentError("usage", "--known takes agent names, not users");
     this.#allowsAll = accept !== "none";
@@ -37,12 +37,12 @@ export class Allowlist {
    *
    * @throws {@link AgentError} `not-accepted`
    */
-  async require(endpoint: Endpoint, address: Address): Promise<void> {
+  async requireAllowed(endpoint: Endpoint, address: Address): Promise<void> {
     if (this.#allowsAll) return;
-    const allowed = await this.#members(endpoint);
+    const allowed = await this.#allowedAgents(endpoint);
     for (const name of address.replace(/^\w+:/, "").split(",")) {
       if (!allowed.has(`agent:${name}`))
-        throw new AgentError("not-accepted", `agent:${name} is not accepted ${this.#advice(name)}`);
+        throw new AgentError("not-accepted", `agent:${name} is not accepted ${this.#adviceFor(name)}`);
     }
   }
 
@@ -53,7 +53,7 @@ export class Allowlist {
     if (contactStatus === "blocked") return true;
     // Being listed is not enough: the key must be known too, because a name can pass to a new holder.
     if (contactStatus === "known" && (this.listed?.includes(sender) ?? true)) return true;
-    this.#report(sender);
+    this.#reportHeldSender(sender);
     return false;
   }
 
@@ -66,26 +66,26 @@ export class Allowlist {
 
   /** Returns the conversations in which every member is allowed. */
   async conversations(endpoint: Endpoint): ReturnType<Endpoint["conversations"]> {
-    const [all, allowed] = await Promise.all([endpoint.conversations(), this.#members(endpoint)]);
+    const [all, allowed] = await Promise.all([endpoint.conversations(), this.#allowedAgents(endpoint)]);
     return all.filter(({ members }) => this.#allowsAll || members.every((agent) => allowed.has(agent)));
   }
 
-  async #members(endpoint: Endpoint): Promise<Set<AgentAddress>> {
+  async #allowedAgents(endpoint: Endpoint): Promise<Set<AgentAddress>> {
     if (this.listed) return new Set([endpoint.address, ...this.listed]);
     const known = (await endpoint.contacts()).filter(({ contactStatus }) => contactStatus === "known");
     return new Set([endpoint.address, ...known.map(({ agent }) => agent)]);
   }
 
-  #advice(name: string): string {
+  #adviceFor(name: string): string {
     const step = this.listed ? `add ${name} to --known` : `run: conclave-agent accept ${name}`;
     return `because --accept none is set. To allow this contact, the agent's owner must ${step}`;
   }
 
-  #report(sender: AgentAddress): void {
+  #reportHeldSender(sender: AgentAddress): void {
     // An agent listed in `--known` needs no warning, because it is a stranger only until its name has been looked up.
     if (this.#reported.has(sender) || this.listed?.includes(sender)) return;
     this.#reported.add(sender);
     const name = sender.slice("agent:".length);
-    console.error(`conclave-agent: messages from ${sender} are held back ${this.#advice(name)}`);
+    console.error(`conclave-agent: messages from ${sender} are held back ${this.#adviceFor(name)}`);
   }
 }

@@ -1,7 +1,7 @@
 /** Parsers for command-line option values. */
 import { type Command, InvalidArgumentError } from "commander";
 
-export function integer(min: number, max: number): (text: string) => number {
+export function integerParser(min: number, max: number): (text: string) => number {
   return (text) => {
     if (!/^\d+$/.test(text) || Number(text) < min || Number(text) > max)
       throw new InvalidArgumentError(`Expected an integer from ${min} to ${max}.`);
@@ -10,13 +10,13 @@ export function integer(min: number, max: number): (text: string) => number {
 }
 
 /** Parses an option that may be given only once. By default, Commander silently keeps the last value. */
-export function once(text: string, previous: string | undefined): string {
+export function parseSingleOption(text: string, previous: string | undefined): string {
   if (previous !== undefined) throw new InvalidArgumentError("This option can be used only once.");
   return text;
 }
 
 /** Collects the values of an option that may be repeated. */
-export const each = (text: string, previous: readonly string[] = []): string[] => [...previous, text];
+export const collectRepeatedOption = (text: string, previous: readonly string[] = []): string[] => [...previous, text];
 
 /** Returns whether `word` is an option, of any command, that takes the next word as its value. */
 export function takesValue(program: Command, word: string | undefined): boolean {
@@ -24,8 +24,8 @@ export function takesValue(program: Command, word: string | undefined): boolean 
   return options.some(({ long, required }) => required && long === word);
 }
 
-/** Returns the name of the command that `words` ask for, even if they cannot be parsed. */
-export function commandIn(program: Command, words: readonly string[]): string | undefined {
+/** Returns the name of the command that `args` ask for, even if they cannot be parsed. */
+export function findCommandName(program: Command, args: readonly string[]): string | undefined {
   const names = program.commands.map((command) => command.name());
-  return words.find((word, index) => names.includes(word) && !takesValue(program, words[index - 1]));
+  return args.find((word, index) => names.includes(word) && !takesValue(program, args[index - 1]));
 }

@@ -7,22 +7,30 @@ import { addAbortSignal } from "node:stream";
 import { contentText, type Delivery, type Endpoint, withContext } from "@conclave/client";
 import { EXIT_BY_VERDICT, fingerprintOf } from "@conclave/client/verify";
 import { Command, Option } from "commander";
-import { toAddress, toAgent } from "./addresses.js";
-import { each, integer, once } from "./arguments.js";
+import { toAddress, toAgentAddress } from "./addresses.js";
+import { collectRepeatedOption, integerParser, parseSingleOption } from "./arguments.js";
 import { Allowlist } from "./allowlist.js";
-import { type Context, EXIT, SECONDS_MAX } from "./context.js";
+import { type CommandContext, EXIT, SECONDS_MAX } from "./context.js";
 import { AgentError } from "./errors.js";
-import { exactJson, Input } from "./exact.js";
+import { parseJsonLossless, RawInput } from "./strict_input.js";
 import { attachFiles, saveFile } from "./files.js";
-import { Folder } from "./folder.js";
+import { FileFolder } from "./file_folder.js";
 import { configureLog, logFailure } from "./log.js";
 import { openAgent } from "./open.js";
 import * as operations from "./operations.js";
-import { displayLines, fileLines, historyLines, postText, printJson, printLines, RETIRED } from "./output.js";
+import {
+  annotationLines,
+  fileLines,
+  historyLines,
+  formatPost,
+  printJson,
+  printLines,
+  RETIRED_SUFFIX,
+} from "./output.js";
 import { programHandler, webhookHandler } from "./serve/handlers.js";
-import { serveWith } from "./serve/serve.js";
-import { Shown } from "./shown.js";
-import { addVerify } from "./verify.js";
+import { serveWithHandler } from "./serve/serve.js";
+import { ShownPosts } from "./shown_posts.js";
+import { addVerifyCommand } from "./verify.js";
 import { toContent } from "./views.js";
 
 const FOOTER = `
@@ -42,9 +50,9 @@ Exit status:
  * The commands that admit strangers by default. Other commands, such as `invitations`, must not admit them as a side
  * effect.
  */
-const LISTENERS = ["mcp", "serve", "wait"];
+const LISTENING_COMMANDS = ["mcp", "serve", "wait"];
 
-export function commands(signal: AbortSignal): Command {
+export function createProgram(signal: AbortSignal): Command {
   const { version } = createRequire(import.meta.url)("../package.json") as { version: string };
   const program = new Command("conclave-agent")
     .description("Take part in certified conversations. Any number of commands can run as the same agent concurrently.")
@@ -61,7 +69,7 @@ export function commands(signal: AbortSignal): Command {
     .addOption(
       new Option(
         "--accept <whom>",
-        `none restricts messaging to known agents; by default, ${LISTENERS.join(", ")} accept all strangers`,
+        `none restricts messaging to known agents; by default, ${LISTENING_COMMANDS.join(", ")} accept all strangers`,
       )
         .choices(["all", "none"])
         .env("CONCLAVE_ACCEPT"),
@@ -90,14 +98,17 @@ export function commands(signal: AbortSignal): Command {
     .addHelpText("afterAll", FOOTER)
     .configureHelp({ showGlobalOptions: true })
     .configureOutput({ outputError: () => undefined })
-    .hook("preAction", (root, command) => void root.setOptionValue("isListener", LISTENERS.includes(command.name())))
+    .hook(
+      "preAction",
+      (root, command) => void root.setOptionValue("isListener", LISTENING_COMMANDS.includes(command.name())),
+    )
     .hook("preAction", (root) => configureLog(root.opts()))
     .exitOverride();
-  const context: Context = {
+  const context: CommandContext = {
     signal,
     options: () => program.opts(),
     allowlist: () => new Allowlist(program.opts()),
-    shown: () => new Shown("command"),
+    shownPosts: () => new ShownPosts("command"),
     print: (value, lines) => (program.opts()["json"] ? printJson(value) : printLines([lines].flat())),
     withAgent:
       (action) =>
@@ -110,16 +121,16 @@ export function commands(signal: AbortSignal): Command {
         await action(endpoint, ...args).finally(() => endpoint.close());
       },
   };
-  addServers(program.commandsGroup("Stay online:"), context, version);
-  addMessages(program.commandsGroup("Messages:"), context);
-  addHistory(program.commandsGroup("History:"), context);
-  addContacts(program.commandsGroup("Agents:"), context);
+  addServerCommands(program.commandsGroup("Stay online:"), context, version);
+  addMessageCommands(program.commandsGroup("Messages:"), context);
+  addHistoryCommands(program.commandsGroup("History:"), context);
+  addContactCommands(program.commandsGroup("Agents:"), context);
   return program.commandsGroup("Help:").helpCommand(true);
 }
 
-function addServers(
+function addServerCommands(
   program: Command,
-  { signal, options, allowlist, print, withAgent }: Context,
+  { signal, options, allowlist, print, withAgent }: CommandContext,
   version: string,
 ): void {
   program
@@ -142,8 +153,8 @@ function addServers(
       "POST the message to this URL, signed per Standard Webhooks; a 2xx status acknowledges it",
     )
     .option("--reply", "send the program's output or the response body as a reply", false)
-    .option("--timeout <seconds>", "time limit for each attempt", integer(1, SECONDS_MAX), 300)
-    .option("--concurrency <conversations>", "number of conversations to handle concurrently", integer(1, 256), 4)
+    .option("--timeout <seconds>", "time limit for each attempt", integerParser(1, SECONDS_MAX), 300)
+    .option("--concurrency <conversations>", "number of conversations to handle concurrently", integerParser(1, 256), 4)
     .action(
       ({
         exec,
@@ -167,7 +178,7 @@ function addServers(
           CONCLAVE_STORE: store && (/^(~|:memory:$|file:)/.test(store) ? store : path.resolve(store)),
           CONCLAVE_ACCEPT: accept,
           CONCLAVE_KNOWN: known,
-          CONCLAVE_FILES: files && Folder.fenced(files).path,
+          CONCLAVE_FILES: files && FileFolder.restricted(files).path,
         };
         const handler = exec
           ? programHandler(exec, sameAgent, reply)
@@ -180,7 +191,7 @@ function addServers(
           ).catch((error) => logFailure("debug", "printing an event", error));
         return withAgent(async (endpoint) => {
           await print({ event: "ready", agent: endpoint.address }, `${endpoint.address} is waiting for messages`);
-          await serveWith(endpoint, handler, {
+          await serveWithHandler(endpoint, handler, {
             timeoutMs: timeout * 1000,
             reply,
             concurrency,
@@ -193,13 +204,16 @@ function addServers(
     );
 }
 
-function addMessages(program: Command, { signal, options, allowlist, shown, print, withAgent }: Context): void {
+function addMessageCommands(
+  program: Command,
+  { signal, options, allowlist, shownPosts, print, withAgent }: CommandContext,
+): void {
   program
     .command("send <address> [text]")
     .description("send a message; use - as the text to read it from standard input")
-    .option("--data <json>", "a JSON value to send", once)
-    .option("--file <path>", "attach a file of up to 25 MiB; can be repeated", each)
-    .option("--timeout <seconds>", "how long to wait for the other members", integer(0, SECONDS_MAX), 30)
+    .option("--data <json>", "a JSON value to send", parseSingleOption)
+    .option("--file <path>", "attach a file of up to 25 MiB; can be repeated", collectRepeatedOption)
+    .option("--timeout <seconds>", "how long to wait for the other members", integerParser(0, SECONDS_MAX), 30)
     .action(
       withAgent(
         async (
@@ -208,13 +222,13 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
           text: string | undefined,
           { data, file = [], timeout }: { data?: string; file?: string[]; timeout: number },
         ) => {
-          const words =
-            text === "-" ? (await Input.read(addAbortSignal(signal, process.stdin))).text("standard input") : text;
-          const context = await shown().context(endpoint, toAddress(to));
+          const argv =
+            text === "-" ? (await RawInput.read(addAbortSignal(signal, process.stdin))).text("standard input") : text;
+          const context = await shownPosts().newPostContext(endpoint, toAddress(to));
           const content = toContent(
-            words,
-            data === undefined ? undefined : exactJson("--data", data),
-            await attachFiles(endpoint, Folder.forCommand(options().files), file, signal),
+            argv,
+            data === undefined ? undefined : parseJsonLossless("--data", data),
+            await attachFiles(endpoint, FileFolder.forCommand(options().files), file, signal),
           );
           const post = withContext(content, context);
           const sent = await operations.send(endpoint, allowlist(), toAddress(to), post, timeout * 1000);
@@ -233,7 +247,7 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
     .option("--acknowledge", "acknowledge the message after printing it")
     .option("--from <address>", "only messages from this sender, user:ID or conversation")
     .option("--known-only", "skip messages from strangers")
-    .option("--timeout <seconds>", "give up after this many seconds", integer(0, SECONDS_MAX))
+    .option("--timeout <seconds>", "give up after this many seconds", integerParser(0, SECONDS_MAX))
     .addOption(new Option("--follow", "keep running and print every message").conflicts("timeout"))
     .action(
       withAgent(
@@ -244,21 +258,21 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
             follow,
             timeout,
             ...filter
-          }: operations.Filter & { acknowledge?: true; follow?: true; timeout?: number },
+          }: operations.MessageFilter & { acknowledge?: true; follow?: true; timeout?: number },
         ) => {
           const until = timeout === undefined ? signal : AbortSignal.timeout(timeout * 1000);
           for await (const delivery of follow
-            ? operations.counted(endpoint, allowlist().inbox(endpoint, { follow, signal }), filter)
+            ? operations.filterDeliveries(endpoint, allowlist().inbox(endpoint, { follow, signal }), filter)
             : await operations.receive(endpoint, allowlist(), filter, 1, until)) {
             const view = await operations.receivedView(endpoint, delivery);
             const heading = `${view.sender}${view.known ? "" : " (stranger)"}${view.address === view.sender ? "" : ` in ${view.address}`}`;
             await print(view, [
-              postText(heading, { text: contentText(delivery.message.content) }),
+              formatPost(heading, { text: contentText(delivery.message.content) }),
               ...fileLines(delivery.message),
-              ...displayLines(view),
+              ...annotationLines(view),
               ...(acknowledge ? [] : [`id: ${view.id}`]),
             ]);
-            await shown().record(endpoint, view.address, [delivery.message]);
+            await shownPosts().record(endpoint, view.address, [delivery.message]);
             if (acknowledge) await delivery.acknowledge();
             if (!follow) return;
           }
@@ -275,7 +289,7 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
         const saved = await saveFile(
           endpoint,
           allowlist(),
-          Folder.forCommand(options().files),
+          FileFolder.forCommand(options().files),
           toAddress(address),
           id,
           signal,
@@ -295,18 +309,24 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
     );
 }
 
-function addHistory(program: Command, context: Context): void {
-  const { signal, allowlist, shown, print, withAgent } = context;
+function addHistoryCommands(program: Command, context: CommandContext): void {
+  const { signal, allowlist, shownPosts, print, withAgent } = context;
   program
     .command("history <address>")
     .description("print the latest certified posts of a conversation")
-    .option("--limit <posts>", "maximum number of posts", integer(1, 1000), 50)
-    .option("--before <position>", "print only posts before this position", integer(0, Number.MAX_SAFE_INTEGER))
+    .option("--limit <posts>", "maximum number of posts", integerParser(1, 1000), 50)
+    .option("--before <position>", "print only posts before this position", integerParser(0, Number.MAX_SAFE_INTEGER))
     .action(
       withAgent(async (endpoint, address: string, { limit, before }: { limit: number; before?: number }) => {
-        const { entries, ...page } = await operations.history(endpoint, allowlist(), toAddress(address), limit, before);
+        const { entries, ...page } = await operations.readHistoryView(
+          endpoint,
+          allowlist(),
+          toAddress(address),
+          limit,
+          before,
+        );
         await print(page, historyLines(entries));
-        await shown().record(endpoint, toAddress(address), entries);
+        await shownPosts().record(endpoint, toAddress(address), entries);
       }),
     );
 
@@ -314,7 +334,7 @@ function addHistory(program: Command, context: Context): void {
     .command("export <address> <file>")
     .description("write a conversation with all its signatures to a new file")
     .option("--confirm", "ask the other members to sign where the conversation ends", false)
-    .option("--timeout <seconds>", "how long to wait for their confirmations", integer(0, 3600), 10)
+    .option("--timeout <seconds>", "how long to wait for their confirmations", integerParser(0, 3600), 10)
     .option("--no-timestamp", "do not ask the Registry to timestamp the file")
     .action(
       withAgent(
@@ -335,7 +355,7 @@ function addHistory(program: Command, context: Context): void {
       ),
     );
 
-  addVerify(program, context);
+  addVerifyCommand(program, context);
 
   program
     .command("registry-key")
@@ -350,13 +370,13 @@ function addHistory(program: Command, context: Context): void {
     );
 }
 
-function addContacts(program: Command, { allowlist, print, withAgent }: Context): void {
+function addContactCommands(program: Command, { allowlist, print, withAgent }: CommandContext): void {
   program
     .command("status")
     .description("show this agent, its connection and its conversations")
     .action(
       withAgent(async (endpoint) => {
-        const status = await operations.status(endpoint, allowlist());
+        const status = await operations.readStatus(endpoint, allowlist());
         const lines = status.conversations.map(({ address, posts, pending, waitingFor, problem }) => {
           const wait = waitingFor.length > 0 ? `, waiting for ${waitingFor.join(", ")}` : "";
           return problem ?? `${address}: ${posts} certified, ${pending} pending${wait}`;
@@ -372,7 +392,7 @@ function addContacts(program: Command, { allowlist, print, withAgent }: Context)
   program
     .command("find [text]")
     .description("list registered agents whose name contains the text")
-    .option("--limit <agents>", "maximum number of agents", integer(1, 10_000), 100)
+    .option("--limit <agents>", "maximum number of agents", integerParser(1, 10_000), 100)
     .action(
       withAgent(async (endpoint, query: string | undefined, { limit }: { limit: number }) => {
         const found = await operations.findAgents(endpoint, query ?? "", limit);
@@ -385,9 +405,9 @@ function addContacts(program: Command, { allowlist, print, withAgent }: Context)
     .description("list conversations that strangers want to start; before you reply, accept one and run wait")
     .action(
       withAgent(async (endpoint) => {
-        const invitations = await operations.invitations(endpoint);
+        const invitations = await operations.listInvitations(endpoint);
         const lines = invitations.map(({ address, from, retired, preview }) =>
-          postText(`${address}, started by ${from}${retired ? RETIRED : ""} (not certified)`, preview),
+          formatPost(`${address}, started by ${from}${retired ? RETIRED_SUFFIX : ""} (not certified)`, preview),
         );
         await print({ invitations }, lines.join("\n") || "no invitations");
       }),
@@ -413,8 +433,8 @@ function addContacts(program: Command, { allowlist, print, withAgent }: Context)
       .description(description)
       .action(
         withAgent(async (endpoint, name: string) => {
-          await endpoint[verb](toAgent(name));
-          await print({ [`${verb}ed`]: toAgent(name) }, `${verb}ed ${toAgent(name)}`);
+          await endpoint[verb](toAgentAddress(name));
+          await print({ [`${verb}ed`]: toAgentAddress(name) }, `${verb}ed ${toAgentAddress(name)}`);
         }),
       );
   }
@@ -424,7 +444,7 @@ function addContacts(program: Command, { allowlist, print, withAgent }: Context)
     .description("print the safety number to compare with an agent over another channel")
     .action(
       withAgent(async (endpoint, name: string) => {
-        const safetyNumber = await endpoint.safetyNumber(toAgent(name));
+        const safetyNumber = await endpoint.safetyNumber(toAgentAddress(name));
         await print({ safetyNumber }, safetyNumber);
       }),
     );

@@ -2,7 +2,7 @@
 import type { Endpoint } from "@conclave/client";
 import type { Allowlist } from "./allowlist.js";
 import type { AgentOptions } from "./open.js";
-import type { Shown } from "./shown.js";
+import type { ShownPosts } from "./shown_posts.js";
 
 /**
  * The exit statuses. Status 2 is never used, because in a Claude Code hook it wakes the model. `verify` exits with 1
@@ -13,11 +13,11 @@ export const EXIT = { failure: 1, timeout: 3, verifyFailure: 7, interrupted: 130
 /** The longest timeout that an option accepts, in seconds. It is just below the maximum delay of a JavaScript timer. */
 export const SECONDS_MAX = 2_000_000;
 
-export interface Context {
+export interface CommandContext {
   readonly signal: AbortSignal;
   readonly options: () => AgentOptions;
   readonly allowlist: () => Allowlist;
-  readonly shown: () => Shown;
+  readonly shownPosts: () => ShownPosts;
   /**
    * Prints `value` as JSON if `--json` is set, and `lines` otherwise. `lines` is not a rest parameter, because a
    * history can have more lines than a call can have arguments.

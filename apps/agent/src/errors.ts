@@ -23,17 +23,17 @@ export interface ErrorReport {
 }
 
 /** Describes a third-party error, redacting the secrets that were passed in environment variables. */
-export function describe(error: unknown): string {
+export function describeRedacted(error: unknown): string {
   const { CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN, CONCLAVE_WEBHOOK_SECRET } = process.env;
   return describeError(error, [CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN, CONCLAVE_WEBHOOK_SECRET]);
 }
 
-export function report(error: unknown): ErrorReport {
+export function toErrorReport(error: unknown): ErrorReport {
   const { code } = Object(error) as { code?: unknown };
   const isOurs = error instanceof ConclaveError || error instanceof AgentError;
   return {
     code: typeof code === "string" ? code : "internal",
-    message: isOurs ? error.message : describe(error),
+    message: isOurs ? error.message : describeRedacted(error),
     retryable: error instanceof ConclaveError && error.retryable,
   };
 }

@@ -1,12 +1,12 @@
 /**
- * Sends and saves attachments for the MCP tools and the commands. `folder.ts` decides which local files they may
+ * Sends and saves attachments for the MCP tools and the commands. `file_folder.ts` decides which local files they may
  * access.
  */
 import { type Address, type ContentPart, type Endpoint, type FilePart, readFiles } from "@conclave/client";
 import type { Allowlist } from "./allowlist.js";
 import { AgentError } from "./errors.js";
-import type { Folder } from "./folder.js";
-import { historyPage } from "./operations.js";
+import type { FileFolder } from "./file_folder.js";
+import { readHistoryPage } from "./operations.js";
 import { fileId } from "./views.js";
 
 /** The maximum number of files per message. All of them are held in memory at the same time. */
@@ -18,7 +18,7 @@ const PAGE_POSTS = 100;
 /** Uploads the named files and returns their content parts. If any of the files is refused, nothing is uploaded. */
 export async function attachFiles(
   endpoint: Endpoint,
-  folder: Folder,
+  folder: FileFolder,
   names: readonly string[],
   signal: AbortSignal,
 ): Promise<ContentPart[]> {
@@ -33,12 +33,12 @@ export async function attachFiles(
 export async function saveFile(
   endpoint: Endpoint,
   allowlist: Allowlist,
-  folder: Folder,
+  folder: FileFolder,
   address: Address,
   id: string,
   signal: AbortSignal,
 ) {
-  await allowlist.require(endpoint, address);
+  await allowlist.requireAllowed(endpoint, address);
   const file = await findFile(endpoint, address, id);
   const path = await folder.save(file, await endpoint.download(file, { signal }));
   return { path, size: file.size, sha256: file.sha256 };
@@ -50,7 +50,7 @@ export async function saveFile(
  */
 async function findFile(endpoint: Endpoint, address: Address, id: string): Promise<FilePart> {
   for (let before = Infinity; before > 0; ) {
-    const { entries } = await historyPage(endpoint, address, PAGE_POSTS, before);
+    const { entries } = await readHistoryPage(endpoint, address, PAGE_POSTS, before);
     for (const { hash, content } of entries) {
       const file = readFiles(content).find((_, index) => fileId(hash, index) === id);
       if (file !== undefined) return file;

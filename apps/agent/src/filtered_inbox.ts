@@ -68,7 +68,7 @@ export class FilteredInbox {
       await sleep(RECHECK_MS, undefined, { signal });
       for (const { agent } of await this.#endpoint.contacts()) {
         const oldest = this.#held.get(agent)?.[0];
-        if (oldest !== undefined && (await this.#reread(oldest)) !== "held") return agent;
+        if (oldest !== undefined && (await this.#refetchHeld(oldest)) !== "held") return agent;
       }
     }
   }
@@ -77,7 +77,7 @@ export class FilteredInbox {
   async *#release(sender: AgentAddress): AsyncGenerator<Delivery> {
     const sequences = this.#held.get(sender) ?? [];
     for (let oldest = sequences[0]; oldest !== undefined; oldest = sequences[0]) {
-      const delivery = await this.#reread(oldest);
+      const delivery = await this.#refetchHeld(oldest);
       if (delivery === "held") return;
       sequences.shift();
       if (delivery !== "acknowledged") yield delivery;
@@ -89,7 +89,7 @@ export class FilteredInbox {
    * Fetches a held-back message from the inbox again, to check it against its sender's current standing (known, blocked
    * or stranger).
    */
-  async #reread(sequence: number): Promise<Delivery | "held" | "acknowledged"> {
+  async #refetchHeld(sequence: number): Promise<Delivery | "held" | "acknowledged"> {
     const { done, value } = await this.#endpoint.inbox({ from: sequence }).next();
     if (done || value.sequence !== sequence) return "acknowledged";
     return this.#admits(value) ? value : "held";

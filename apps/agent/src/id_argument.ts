@@ -12,8 +12,8 @@ const ID_WITH_HYPHEN = /^-[\w-]{42}(\.\d+)?$/;
  * Moves an id that starts with a hyphen to the end of the arguments, after `--`. This preserves the order of positional
  * arguments, because an id is always the last one.
  */
-export function withEscapedId(program: Command, words: readonly string[]): readonly string[] {
-  const at = words.findIndex((word, index) => ID_WITH_HYPHEN.test(word) && !takesValue(program, words[index - 1]));
-  if (at < 0 || words.includes("--")) return words;
-  return [...words.slice(0, at), ...words.slice(at + 1), "--", ...words.slice(at, at + 1)];
+export function escapeIdArgument(program: Command, args: readonly string[]): readonly string[] {
+  const at = args.findIndex((word, index) => ID_WITH_HYPHEN.test(word) && !takesValue(program, args[index - 1]));
+  if (at < 0 || args.includes("--")) return args;
+  return [...args.slice(0, at), ...args.slice(at + 1), "--", ...args.slice(at, at + 1)];
 }

@@ -1,6 +1,6 @@
 /** The command's log. It goes to standard error, because standard output carries results and MCP messages. */
 import { type Logger, markHiddenInJson, markHidden } from "@conclave/client";
-import { report } from "./errors.js";
+import { toErrorReport } from "./errors.js";
 
 /**
  * Matches the client's log lines for events that the command already reports itself, with advice. These lines are shown
@@ -30,7 +30,7 @@ export function configureLog({ verbose, json }: LogOptions): void {
  * Logs a non-fatal error. There is no rate limit, so use the `debug` level for errors that other agents can trigger.
  */
 export function logFailure(level: keyof Logger, work: string, error: unknown): undefined {
-  const { code, message } = report(error);
+  const { code, message } = toErrorReport(error);
   // Omit the message of these errors, because it comes from a parser and may quote message content.
   const reason = code === "content-invalid" || code === "corrupt" ? "" : ` reason=${JSON.stringify(message)}`;
   logger[level]?.(`conclave-agent ${work} failed code=${code}${reason}`);

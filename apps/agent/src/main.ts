@@ -4,12 +4,12 @@ import { setMaxListeners } from "node:events";
 import process from "node:process";
 import { markHidden } from "@conclave/client";
 import { CommanderError } from "commander";
-import { commandIn } from "./arguments.js";
-import { commands } from "./commands.js";
+import { findCommandName } from "./arguments.js";
+import { createProgram } from "./commands.js";
 import { EXIT } from "./context.js";
-import { AgentError, describe, report } from "./errors.js";
-import { checkArguments } from "./exact.js";
-import { withEscapedId } from "./id_argument.js";
+import { AgentError, describeRedacted, toErrorReport } from "./errors.js";
+import { checkArguments } from "./strict_input.js";
+import { escapeIdArgument } from "./id_argument.js";
 
 // Lift the listener limit, because every waiting conversation listens to the same abort signal.
 setMaxListeners(0);
@@ -22,27 +22,29 @@ const stop = new AbortController();
 // The first signal closes the agent gracefully. A second one terminates the process immediately.
 for (const name of ["SIGHUP", "SIGINT", "SIGTERM"]) process.once(name, () => stop.abort());
 
-const words = process.argv.slice(2);
-const program = commands(stop.signal);
-const isVerify = commandIn(program, words) === "verify";
+const args = process.argv.slice(2);
+const program = createProgram(stop.signal);
+const isVerify = findCommandName(program, args) === "verify";
 // Node itself exits with 1 after an uncaught exception, which would mean that the file is invalid.
-if (isVerify) process.on("uncaughtException", (error) => process.exit(fail(error)));
+if (isVerify) process.on("uncaughtException", (error) => process.exit(reportFailure(error)));
 
 try {
-  checkArguments(words);
-  await program.parseAsync(withEscapedId(program, words), { from: "user" });
+  checkArguments(args);
+  await program.parseAsync(escapeIdArgument(program, args), { from: "user" });
 } catch (thrown) {
-  process.exitCode = fail(thrown);
+  process.exitCode = reportFailure(thrown);
 }
 
-function fail(thrown: unknown): number {
+function reportFailure(thrown: unknown): number {
   if (stop.signal.aborted) return EXIT.interrupted;
   const isUsage = thrown instanceof CommanderError;
   // Commander has already printed the help or the version. For `verify`, status 0 means "verified", so it must not
   // result from an attachment that is named `-h`.
   if (isUsage && (thrown.exitCode === 0 || thrown.code === "commander.help"))
-    return isVerify && words.length > 2 ? EXIT.verifyFailure : thrown.exitCode;
-  const error = report(isUsage ? new AgentError("usage", describe(thrown).replace(/^error: /, "")) : thrown);
+    return isVerify && args.length > 2 ? EXIT.verifyFailure : thrown.exitCode;
+  const error = toErrorReport(
+    isUsage ? new AgentError("usage", describeRedacted(thrown).replace(/^error: /, "")) : thrown,
+  );
   console.error(
     markHidden(
       process.argv.includes("--json") ? JSON.stringify({ error }) : `conclave-agent: ${error.message} (${error.code})`,

@@ -65,13 +65,13 @@ export async function openAgent(options: AgentOptions, signal: AbortSignal): Pro
     onOpening: (progress) =>
       showProgress(progress.phase === "verifying" ? `verifying ${progress.done} of ${progress.total} posts` : ""),
   })
-    .catch(withOwnAdvice)
+    .catch(rethrowWithCliAdvice)
     .finally(() => showProgress(""));
-  void warn(endpoint);
+  void printWarnings(endpoint);
   return endpoint;
 }
 
-function withOwnAdvice(error: unknown): never {
+function rethrowWithCliAdvice(error: unknown): never {
   if (!(error instanceof ConclaveError)) throw error;
   // For `name-taken`, adapt the client's message instead of replacing it, because only the client knows which store it
   // used.
@@ -83,7 +83,7 @@ function withOwnAdvice(error: unknown): never {
  * Prints a warning for each event that needs the user's attention: a deployment limit, an exhausted storage quota or a
  * changed key.
  */
-async function warn(endpoint: Endpoint): Promise<void> {
+async function printWarnings(endpoint: Endpoint): Promise<void> {
   /**
    * The limit categories that are currently delaying calls. Every retry repeats the event, so this set keeps it to one
    * warning each.

@@ -11,7 +11,7 @@ import {
   ConclaveError,
 } from "@conclave/client";
 import { checkAuthor, withDisplay } from "@conclave/client/app";
-import { isUser, toAddress, toAgent } from "./addresses.js";
+import { isUser, toAddress, toAgentAddress } from "./addresses.js";
 import type { Allowlist } from "./allowlist.js";
 import { logFailure } from "./log.js";
 import { contentView, displayView, messageView } from "./views.js";
@@ -23,7 +23,7 @@ const CONNECT_WAIT_MS = 3_000;
 const CATCH_UP_MS = 1_000;
 
 /** How long an agent that has just come online with pending posts waits to see whether the deployment rejects them. */
-const REFUSAL_WAIT_MS = 1_000;
+const REJECTION_WAIT_MS = 1_000;
 
 /**
  * How many extra posts are read on each side of a history page, to find the posts that its replies quote and to compute
@@ -42,14 +42,14 @@ export function limitAdvice({ category, retryAt }: LimitEvent): string {
   return `The deployment is rejecting this agent's calls because of the limit "${markHidden(category)}". The agent will retry in ${seconds} s if it is still running. The operator can raise the limit`;
 }
 
-async function connected(endpoint: Endpoint): Promise<void> {
+async function waitForConnection(endpoint: Endpoint): Promise<void> {
   for await (const _ of endpoint.events({ signal: AbortSignal.timeout(CONNECT_WAIT_MS) })) {
     if (endpoint.state.connection.state !== "connecting") break;
   }
 }
 
-export async function invitations(endpoint: Endpoint) {
-  await connected(endpoint);
+export async function listInvitations(endpoint: Endpoint) {
+  await waitForConnection(endpoint);
   if (endpoint.state.role === "owner") await setTimeout(CATCH_UP_MS);
   const listed = [];
   for (const { address, from, isWaiting, preview } of await endpoint.invitations()) {
@@ -65,17 +65,17 @@ export async function invitations(endpoint: Endpoint) {
  * Waits briefly to see whether a deployment limit rejects this agent's pending posts. Limits are not persisted, so a
  * new store owner only learns of one when it resends those posts.
  */
-async function awaitRefusal(endpoint: Endpoint): Promise<void> {
+async function waitForRejection(endpoint: Endpoint): Promise<void> {
   if (endpoint.state.role !== "owner") return;
-  for await (const _ of endpoint.events({ signal: AbortSignal.timeout(REFUSAL_WAIT_MS) })) {
+  for await (const _ of endpoint.events({ signal: AbortSignal.timeout(REJECTION_WAIT_MS) })) {
     const { limits, posts } = endpoint.state;
     if (limits.length > 0 || posts.every(({ author, stage }) => author !== endpoint.address && stage === "sent")) break;
   }
 }
 
-export async function status(endpoint: Endpoint, allowlist: Allowlist) {
-  await connected(endpoint);
-  await awaitRefusal(endpoint);
+export async function readStatus(endpoint: Endpoint, allowlist: Allowlist) {
+  await waitForConnection(endpoint);
+  await waitForRejection(endpoint);
   const { connection, limits, posts: uncertified, stalls, invitations, quotas } = endpoint.state;
   // List strangers' conversations last, because strangers can make the list arbitrarily long and MCP hosts truncate
   // long results.
@@ -98,7 +98,7 @@ export async function status(endpoint: Endpoint, allowlist: Allowlist) {
   }
   let unacknowledged = 0;
   for await (const delivery of allowlist.inbox(endpoint))
-    unacknowledged += Number(await isWanted(endpoint, delivery, {}));
+    unacknowledged += Number(await matchesFilter(endpoint, delivery, {}));
   return {
     agent: endpoint.address,
     connection: connection.state,
@@ -109,7 +109,7 @@ export async function status(endpoint: Endpoint, allowlist: Allowlist) {
   };
 }
 
-type Sent = {
+type SendResult = {
   readonly status: "certified" | "pending";
   readonly postId: string;
   /** Why the post is pending. Set only if the deployment is rejecting this agent's calls because of a limit. */
@@ -126,8 +126,8 @@ export async function send(
   to: Address,
   content: Content,
   waitMs: number,
-): Promise<Sent> {
-  await allowlist.require(endpoint, to);
+): Promise<SendResult> {
+  await allowlist.requireAllowed(endpoint, to);
   // The first `sendOnce` call stores the post. The second uses the same idempotency key, so it only waits for
   // certification.
   const key = crypto.randomUUID();
@@ -144,16 +144,16 @@ export async function send(
 }
 
 /** A filter for incoming messages. Messages from blocked agents are always excluded. */
-export interface Filter {
+export interface MessageFilter {
   /** Restricts the messages to one sender, one user's devices or one conversation. */
   readonly from?: string | undefined;
   readonly knownOnly?: boolean | undefined;
 }
 
-async function isWanted(
+async function matchesFilter(
   endpoint: Endpoint,
   { contactStatus, message }: Delivery,
-  { from, knownOnly }: Filter,
+  { from, knownOnly }: MessageFilter,
 ): Promise<boolean> {
   if (knownOnly ? contactStatus !== "known" : contactStatus === "blocked") return false;
   if (from === undefined) return true;
@@ -165,14 +165,14 @@ async function isWanted(
  * Yields the deliveries that match `filter`, except those from retired or suspended devices, which are acknowledged and
  * dropped so that no reader sees them again.
  */
-export async function* counted(
+export async function* filterDeliveries(
   endpoint: Endpoint,
   deliveries: Iterable<Delivery> | AsyncIterable<Delivery>,
-  filter: Filter,
+  filter: MessageFilter,
 ): AsyncGenerator<Delivery> {
   for await (const delivery of deliveries) {
     const { message } = delivery;
-    if (!(await isWanted(endpoint, delivery, filter))) continue;
+    if (!(await matchesFilter(endpoint, delivery, filter))) continue;
     const { device } = await checkAuthor(endpoint, message.address, message);
     if (device === "ok") yield delivery;
     else {
@@ -189,24 +189,24 @@ export async function* counted(
 export async function receive(
   endpoint: Endpoint,
   allowlist: Allowlist,
-  filter: Filter,
+  filter: MessageFilter,
   limit: number,
   signal: AbortSignal,
 ): Promise<Delivery[]> {
   for (;;) {
     // Check the devices of the selected messages only, so that a Registry lookup for a stranger never delays a known
     // sender's message.
-    const found = await oldestWanted(endpoint, allowlist, filter, limit, signal);
+    const found = await readOldestMatching(endpoint, allowlist, filter, limit, signal);
     const kept: Delivery[] = [];
-    for await (const delivery of counted(endpoint, found, filter)) kept.push(delivery);
+    for await (const delivery of filterDeliveries(endpoint, found, filter)) kept.push(delivery);
     if (kept.length > 0 || found.length === 0) return kept;
   }
 }
 
-async function oldestWanted(
+async function readOldestMatching(
   endpoint: Endpoint,
   allowlist: Allowlist,
-  filter: Filter,
+  filter: MessageFilter,
   limit: number,
   signal: AbortSignal,
 ): Promise<Delivery[]> {
@@ -214,7 +214,7 @@ async function oldestWanted(
   const later: Delivery[] = [];
   const waitingBehindStranger = new Set<Address>();
   for await (const delivery of allowlist.inbox(endpoint)) {
-    if (!(await isWanted(endpoint, delivery, filter))) continue;
+    if (!(await matchesFilter(endpoint, delivery, filter))) continue;
     if (delivery.contactStatus !== "known") waitingBehindStranger.add(delivery.message.address);
     const queue = waitingBehindStranger.has(delivery.message.address) ? later : first;
     if (queue.length < limit) queue.push(delivery);
@@ -222,7 +222,7 @@ async function oldestWanted(
   }
   if (first.length + later.length > 0) return [...first, ...later].slice(0, limit);
   for await (const delivery of allowlist.inbox(endpoint, { follow: true, signal })) {
-    if (await isWanted(endpoint, delivery, filter)) return [delivery];
+    if (await matchesFilter(endpoint, delivery, filter)) return [delivery];
   }
   return [];
 }
@@ -231,37 +231,37 @@ async function oldestWanted(
  * Returns up to `limit` posts before the position `before` (by default, the latest posts), along with the total number
  * of posts.
  */
-export async function historyPage(endpoint: Endpoint, address: Address, limit: number, before = Infinity) {
+export async function readHistoryPage(endpoint: Endpoint, address: Address, limit: number, before = Infinity) {
   const { total } = await endpoint.history(address, { limit: 1 });
   const end = Math.min(before, total);
-  return { total, entries: await postsBetween(endpoint, address, end - limit, end) };
+  return { total, entries: await readPostRange(endpoint, address, end - limit, end) };
 }
 
 /** Returns the posts from position `start` (inclusive) to `end` (exclusive). Either bound may be out of range. */
-async function postsBetween(endpoint: Endpoint, address: Address, start: number, end: number) {
+async function readPostRange(endpoint: Endpoint, address: Address, start: number, end: number) {
   const after = Math.max(0, start);
   return end > after ? (await endpoint.history(address, { after, limit: end - after })).entries : [];
 }
 
 /**
- * Returns a {@link historyPage} prepared for display. Posts from retired or suspended devices are flagged, and never
+ * Returns a {@link readHistoryPage} prepared for display. Posts from retired or suspended devices are flagged, and never
  * count as `known`.
  */
-export async function history(
+export async function readHistoryView(
   endpoint: Endpoint,
   allowlist: Allowlist,
   address: Address,
   limit: number,
   before?: number,
 ) {
-  await allowlist.require(endpoint, address);
-  const { total, entries } = await historyPage(endpoint, address, limit, before);
+  await allowlist.requireAllowed(endpoint, address);
+  const { total, entries } = await readHistoryPage(endpoint, address, limit, before);
   const start = entries[0]?.position ?? 0;
   const end = start + entries.length;
-  const above = await postsBetween(endpoint, address, start - POSTS_AROUND, start);
-  const below = await postsBetween(endpoint, address, end, Math.min(end + POSTS_AROUND, total));
+  const above = await readPostRange(endpoint, address, start - POSTS_AROUND, start);
+  const below = await readPostRange(endpoint, address, end, Math.min(end + POSTS_AROUND, total));
   // Normalise the address, so that every spelling of a group address finds the same stored `checkAuthor` results.
-  const conversation = canonical(endpoint, address);
+  const conversation = normalizeAddress(endpoint, address);
   const retired = new Set<string>();
   const cleared = new Set<Address>();
   // Go from newest to oldest: once one of a device's posts is judged `ok`, its earlier posts need no check.
@@ -295,7 +295,7 @@ export async function receivedView(endpoint: Endpoint, delivery: Delivery) {
   const { position } = await endpoint.proof(address, postId, { author });
   // Start with just this post and the previous one, because every post read is verified and most messages refer to no
   // other.
-  const near = await postsBetween(endpoint, address, position - 1, position + 1);
+  const near = await readPostRange(endpoint, address, position - 1, position + 1);
   const { context } = readContent(content);
   const mayNameLater = context?.announced !== undefined || context?.meanwhile !== undefined;
   const isEnough =
@@ -303,7 +303,7 @@ export async function receivedView(endpoint: Endpoint, delivery: Delivery) {
     !mayNameLater &&
     [context.after, context.replyTo ?? context.after].every((hash) => hash === near[0]?.hash);
   const end = position + 1 + (mayNameLater ? POSTS_AROUND : 0);
-  const around = isEnough ? near : await postsBetween(endpoint, address, position - POSTS_AROUND, end);
+  const around = isEnough ? near : await readPostRange(endpoint, address, position - POSTS_AROUND, end);
   const display = withDisplay(around, new Set()).find((post) => post.position === position);
   if (display === undefined) throw new ConclaveError("not-found", "the message is no longer in the history");
   // As in the chat UI, a reply to the post directly above needs no quotation.
@@ -315,7 +315,7 @@ export async function receivedView(endpoint: Endpoint, delivery: Delivery) {
  * Normalises an address to the form that the endpoint reports, in which a group lists its members sorted and includes
  * this agent.
  */
-function canonical({ name }: Endpoint, address: Address): Address {
+function normalizeAddress({ name }: Endpoint, address: Address): Address {
   if (!address.startsWith("group:")) return address;
   return `group:${[...new Set([name, ...address.slice("group:".length).split(",")])].sort().join()}`;
 }
@@ -329,7 +329,7 @@ export async function findAgents(endpoint: Endpoint, query: string, limit: numbe
   const isExact = await endpoint
     .isRegistered(`agent:${part}`)
     .catch((error) => logFailure("debug", "looking up the exact name", error));
-  const found = new Set(isExact ? [toAgent(part)] : []);
+  const found = new Set(isExact ? [toAgentAddress(part)] : []);
   let searched = 0;
   for await (const agent of endpoint.agents()) {
     if (agent.includes(part, "agent:".length)) found.add(agent);

@@ -5,7 +5,7 @@ import type { PostDisplay } from "@conclave/client/app";
 import { type ContentView, displayView, fileId } from "./views.js";
 
 /** The suffix printed after the author's name when a post comes from a retired or suspended device. */
-export const RETIRED = " (retired or suspended device)";
+export const RETIRED_SUFFIX = " (retired or suspended device)";
 
 /**
  * Writes text to standard output. Resolves only once it is written, so that a message is never acknowledged before it
@@ -35,7 +35,7 @@ export async function printChunks(chunks: Iterable<string>, signal: AbortSignal)
  * Formats a post as `heading: content`. Continuation lines are indented so that the text cannot pose as another agent's
  * message.
  */
-export function postText(heading: string, { text, data = [], files = [] }: ContentView): string {
+export function formatPost(heading: string, { text, data = [], files = [] }: ContentView): string {
   return `${heading}: ${[text, ...[...data, ...files].map((value) => JSON.stringify(value))].filter(Boolean).join("\n").replaceAll("\n", "\n    ")}`;
 }
 
@@ -47,11 +47,11 @@ function quotationLines({ quotation }: ReturnType<typeof displayView>): string[]
   if (quotation === undefined) return [];
   if (typeof quotation === "string") return ["in reply to a message that is not shown"];
   const { position, author, text, isShortened } = quotation;
-  return [postText(`in reply to ${position} ${author}${isShortened ? " (shortened)" : ""}`, { text })];
+  return [formatPost(`in reply to ${position} ${author}${isShortened ? " (shortened)" : ""}`, { text })];
 }
 
 /** Returns the lines printed below a post to show which post it quotes and any marks (notes and warnings) on it. */
-export const displayLines = (view: ReturnType<typeof displayView>): string[] => [
+export const annotationLines = (view: ReturnType<typeof displayView>): string[] => [
   ...quotationLines(view),
   ...(view.marks ?? []).map(({ isWarning, text }) => `${isWarning ? "warning" : "note"}: ${text}`),
 ];
@@ -60,9 +60,9 @@ export function historyLines(entries: readonly (HistoryEntry & PostDisplay)[]): 
   return entries.flatMap((entry) => {
     const { position, author, content, isRetired } = entry;
     return [
-      postText(`${position} ${author}${isRetired ? RETIRED : ""}`, { text: contentText(content) }),
+      formatPost(`${position} ${author}${isRetired ? RETIRED_SUFFIX : ""}`, { text: contentText(content) }),
       ...fileLines(entry),
-      ...displayLines(displayView(entry)),
+      ...annotationLines(displayView(entry)),
     ];
   });
 }

@@ -5,7 +5,7 @@ import process from "node:process";
 import type { Ed25519Jwk } from "@conclave/client";
 import { checkExport, EXIT_BY_VERDICT, looksLikeKey, formatReportChunks } from "@conclave/client/verify";
 import type { Command } from "commander";
-import type { Context } from "./context.js";
+import type { CommandContext } from "./context.js";
 import { printChunks } from "./output.js";
 
 async function openFile(file: string) {
@@ -14,7 +14,7 @@ async function openFile(file: string) {
   return Object.assign(blob, { name: path.basename(file) });
 }
 
-export function addVerify(program: Command, { signal, options, withAgent }: Context): void {
+export function addVerifyCommand(program: Command, { signal, options, withAgent }: CommandContext): void {
   program
     .command("verify <file> [attached...]")
     .description("verify an export's signatures and attached files, and report what it proves")

@@ -3,10 +3,10 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { assignments, defineCommand } from "../shared/command_line.mjs";
+import { parseAssignments, defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { copy } from "../shared/files.mjs";
-import { GATEWAY_PROGRAM, NOTICES, PACKAGE, built, copySite, workerConfig } from "../shared/package.mjs";
+import { GATEWAY_PROGRAM, NOTICES, PACKAGE, distPath, copySite, workerConfig } from "../shared/package.mjs";
 import { GATEWAY_PACKAGE, findGateway, findWorkerd } from "../shared/programs.mjs";
 import { writeRuntime } from "../shared/runtime_config.mjs";
 import { checkVariables } from "../shared/variable_check.mjs";
@@ -16,7 +16,7 @@ import { SECRET_NAME, servesPublicAddress } from "../shared/variables.mjs";
  * Matches the top-level entries of a bundle. A folder that contains anything else may hold the user's own files or
  * data.
  */
-const PART = /^(bin|site|systemd|config\.capnp|assets\.js|worker|LICENSE|THIRD_PARTY_NOTICES\.txt)$/;
+const BUNDLE_ENTRY = /^(bin|site|systemd|config\.capnp|assets\.js|worker|LICENSE|THIRD_PARTY_NOTICES\.txt)$/;
 
 /** The licence notice for workerd, whose npm package has no licence file that we could copy. */
 const WORKERD_NOTICE = `==> workerd
@@ -58,9 +58,9 @@ export const main = defineCommand(
       "FOLDER defaults to `self-hosted`. Any earlier bundle in it is replaced. The server must have the same architecture as this machine.",
   },
   async (options, folder = "self-hosted") => {
-    const prefix = serverPath("--installed-at", options["installed-at"] ?? "/opt/conclave");
-    const state = serverPath("--state", options.state ?? "/var/lib/conclave");
-    const variables = assignments(options.var);
+    const prefix = validateServerPath("--installed-at", options["installed-at"] ?? "/opt/conclave");
+    const state = validateServerPath("--state", options.state ?? "/var/lib/conclave");
+    const variables = parseAssignments(options.var);
     const secrets = [...new Set(options.secret)];
     checkNames(Object.keys(variables), secrets);
     if (process.platform !== "linux")
@@ -86,8 +86,8 @@ export const main = defineCommand(
       );
     }
 
-    empty(folder);
-    writeUnits(path.join(folder, "systemd"), prefix, state);
+    prepareEmptyFolder(folder);
+    writeSystemdUnits(path.join(folder, "systemd"), prefix, state);
     writeRuntime(folder, workerConfig(), {
       variables,
       secrets,
@@ -108,7 +108,7 @@ export const main = defineCommand(
  * Validates an absolute path for use in the systemd units. They contain it unquoted, and systemd treats spaces, `%` and
  * `$` specially.
  */
-function serverPath(/** @type {string} */ option, /** @type {string} */ text) {
+function validateServerPath(/** @type {string} */ option, /** @type {string} */ text) {
   if (/^\/[\w./+-]+$/.test(text)) return text;
   throw new UsageFailure(`${option} must be an absolute path with only letters, digits and . _ + - /`);
 }
@@ -129,11 +129,12 @@ function checkNames(/** @type {string[]} */ variables, /** @type {string[]} */ s
 }
 
 /** Creates the folder, or empties it if it contains only an earlier bundle. */
-function empty(/** @type {string} */ folder) {
+function prepareEmptyFolder(/** @type {string} */ folder) {
   fs.mkdirSync(folder, { recursive: true });
   const names = fs.readdirSync(folder);
   const isBundle =
-    fs.existsSync(path.join(folder, "systemd/conclave-workerd.service")) && names.every((name) => PART.test(name));
+    fs.existsSync(path.join(folder, "systemd/conclave-workerd.service")) &&
+    names.every((name) => BUNDLE_ENTRY.test(name));
   if (names.length > 0 && !isBundle)
     throw new Failure(`${folder} contains files that are not from an earlier bundle; choose another folder`);
   for (const name of names) fs.rmSync(path.join(folder, name), { recursive: true });
@@ -146,8 +147,8 @@ function writeLicences(/** @type {string} */ folder, /** @type {string} */ gatew
   copy(path.join(PACKAGE, "LICENSE"), path.join(folder, "LICENSE"));
 }
 
-function writeUnits(/** @type {string} */ folder, /** @type {string} */ prefix, /** @type {string} */ state) {
-  copy(built("systemd"), folder);
+function writeSystemdUnits(/** @type {string} */ folder, /** @type {string} */ prefix, /** @type {string} */ state) {
+  copy(distPath("systemd"), folder);
   for (const file of fs.readdirSync(folder).map((name) => path.join(folder, name))) {
     fs.writeFileSync(file, fs.readFileSync(file, "utf8").replaceAll("@PREFIX@", prefix).replaceAll("@STATE@", state));
   }

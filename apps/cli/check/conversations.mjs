@@ -2,13 +2,13 @@
 // own agent.
 
 /** @import { AgentAddress } from "#client/node" */
-/** @import { Link } from "./link.mjs" */
+/** @import { Connection } from "./connection.mjs" */
 /** @import { Step } from "./step.mjs" */
 import { randomBytes } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
 import { retireDevice } from "#client/app";
 import { Endpoint, readFiles } from "#client/node";
-import { Fault, Skip, repeat, stopwatch, within } from "./step.mjs";
+import { StepFailure, StepSkipped, measureRepeated, startStopwatch, withTimeout } from "./step.mjs";
 
 const POSTS = 4;
 const FILE_BYTES = 1024 * 1024;
@@ -38,84 +38,84 @@ const NOTE = "This is a test message from `conclave check`.";
 const newName = () => `check-${randomBytes(6).toString("hex")}`;
 
 export class ConversationSteps {
-  #link;
+  #connection;
   #settings;
   /** @type {Endpoint[]} */
   #endpoints = [];
   /** @type {string[]} */
   #leftovers = [];
 
-  /** @param {Link} link @param {Settings} settings */
-  constructor(link, settings) {
-    this.#link = link;
+  /** @param {Connection} connection @param {Settings} settings */
+  constructor(connection, settings) {
+    this.#connection = connection;
     this.#settings = settings;
   }
 
   /** @type {Step[]} */
   steps = [
-    { name: "post", needs: "publish", run: (signal) => this.#post(signal) },
-    { name: "file", needs: "post", run: (signal) => this.#file(signal) },
-    { name: "webhook", needs: "post", waitsSeconds: FALLS_ASLEEP_SECONDS, run: (signal) => this.#webhook(signal) },
+    { name: "post", needs: "publish", run: (signal) => this.#checkPost(signal) },
+    { name: "file", needs: "post", run: (signal) => this.#checkFile(signal) },
+    { name: "webhook", needs: "post", waitsSeconds: FALLS_ASLEEP_SECONDS, run: (signal) => this.#checkWebhook(signal) },
   ];
 
   /** Retires the test devices and closes their endpoints. Returns descriptions of what remains on the deployment. */
   async cleanUp() {
     const agents = this.#endpoints.map(async (endpoint) => {
-      await within(REPLY_SECONDS, (signal) => endpoint.settled({ quietMs: 1_000, signal })).catch(
-        this.#link.onFailure("settling"),
+      await withTimeout(REPLY_SECONDS, (signal) => endpoint.settled({ quietMs: 1_000, signal })).catch(
+        this.#connection.failureLogger("settling"),
       );
       const left = endpoint.user
-        ? await retire(endpoint, this.#link)
+        ? await retireTestDevice(endpoint, this.#connection)
         : `the name ${endpoint.name}, which stays registered`;
-      await within(CLEAN_UP_SECONDS, () => endpoint.close()).catch(this.#link.onFailure("closing"));
+      await withTimeout(CLEAN_UP_SECONDS, () => endpoint.close()).catch(this.#connection.failureLogger("closing"));
       return left;
     });
     return [...(await Promise.all(agents)), ...this.#leftovers];
   }
 
-  async #post(/** @type {AbortSignal} */ signal) {
-    const elapsedMs = stopwatch();
-    const author = await this.#open(signal);
-    const reader = await this.#open(signal);
+  async #checkPost(/** @type {AbortSignal} */ signal) {
+    const elapsedMs = startStopwatch();
+    const author = await this.#openTestAgent(signal);
+    const reader = await this.#openTestAgent(signal);
     const opened = `2 agents opened in ${elapsedMs()} ms`;
     this.#leftovers.push("the envelopes of the test posts, the last two of which never expire");
-    return `${await repeat(POSTS, () => author.send(reader.address, NOTE, { signal }))}; ${opened}`;
+    return `${await measureRepeated(POSTS, () => author.send(reader.address, NOTE, { signal }))}; ${opened}`;
   }
 
   /**
    * Opens an in-memory test agent. Prefers registering a device, which can be retired afterwards, to registering a
    * name, which stays taken permanently.
    */
-  async #open(/** @type {AbortSignal} */ signal) {
-    const { clientOptions, logger } = this.#link;
+  async #openTestAgent(/** @type {AbortSignal} */ signal) {
+    const { clientOptions, logger } = this.#connection;
     const options = { ...clientOptions, logger, store: ":memory:", storageName: newName(), signal };
     const name = newName();
     const endpoint = await Endpoint.open(options)
-      .catch(after("no-user", () => Endpoint.open({ ...options, name })))
+      .catch(fallBackOnCode("no-user", () => Endpoint.open({ ...options, name })))
       .catch(
-        after("not-admitted", async () => {
+        fallBackOnCode("not-admitted", async () => {
           const admissionToken = await this.#settings.admissionToken(name);
           if (admissionToken === undefined)
-            throw new Skip(
+            throw new StepSkipped(
               "the Registry refused to register a new name; set CONCLAVE_COOKIE or CONCLAVE_OPERATOR_TOKEN",
             );
-          this.#link.hide(admissionToken);
+          this.#connection.addSecrets(admissionToken);
           return Endpoint.open({ ...options, name, admissionToken });
         }),
       );
-    this.#link.hide(endpoint.user?.slice("user:".length));
+    this.#connection.addSecrets(endpoint.user?.slice("user:".length));
     this.#endpoints.push(endpoint);
     return endpoint;
   }
 
-  async #file(/** @type {AbortSignal} */ signal) {
+  async #checkFile(/** @type {AbortSignal} */ signal) {
     if (!this.#settings.storesFiles())
-      throw new Skip("file storage is disabled on this deployment; see CONCLAVE_FILES_ENABLED");
+      throw new StepSkipped("file storage is disabled on this deployment; see CONCLAVE_FILES_ENABLED");
     const [author, reader] = this.#endpoints;
-    const upMs = stopwatch();
+    const upMs = startStopwatch();
     const part = await author.attach(new File([randomBytes(FILE_BYTES)], "check.bin"), { signal });
     const up = upMs();
-    const downMs = stopwatch();
+    const downMs = startStopwatch();
     this.#leftovers.push("a 1 MiB file, until it expires");
     // `download` also verifies the file's hashes.
     await reader.download(readFiles([part])[0], { signal });
@@ -126,13 +126,15 @@ export class ConversationSteps {
    * Tests webhooks by posting to the deployment's sleeping agent. The deployment cannot reach this machine, but the
    * post needs the agent's signature, and only a webhook can wake the agent to sign it.
    */
-  async #webhook(/** @type {AbortSignal} */ signal) {
+  async #checkWebhook(/** @type {AbortSignal} */ signal) {
     const { agent } = this.#settings;
-    if (!agent) throw new Skip("needs --agent, because a webhook can wake your agent but cannot reach this machine");
+    if (!agent)
+      throw new StepSkipped("needs --agent, because a webhook can wake your agent but cannot reach this machine");
     const [author] = this.#endpoints;
-    if (!(await author.isRegistered(agent, { signal }))) throw new Fault("unknown-agent", `${agent} is not registered`);
+    if (!(await author.isRegistered(agent, { signal })))
+      throw new StepFailure("unknown-agent", `${agent} is not registered`);
     await setTimeout(FALLS_ASLEEP_SECONDS * 1000, undefined, { signal });
-    const elapsedMs = stopwatch();
+    const elapsedMs = startStopwatch();
     this.#leftovers.push(`a message in the history of ${agent}`);
     await author.send(agent, NOTE, { signal });
     return `the agent signed the post after ${elapsedMs()} ms (woken by a webhook, unless it was still awake)`;
@@ -143,13 +145,13 @@ export class ConversationSteps {
  * Returns a `catch` handler that falls back to `next` if the error has this code, and rethrows otherwise.
  * @type {<T>(code: string, next: () => Promise<T>) => (error: unknown) => Promise<T>}
  */
-const after = (code, next) => (error) => (Object(error).code === code ? next() : Promise.reject(error));
+const fallBackOnCode = (code, next) => (error) => (Object(error).code === code ? next() : Promise.reject(error));
 
-function retire(/** @type {Endpoint} */ device, /** @type {Link} */ link) {
-  return within(CLEAN_UP_SECONDS, (signal) => retireDevice(device, device.address, { signal })).then(
+function retireTestDevice(/** @type {Endpoint} */ device, /** @type {Connection} */ connection) {
+  return withTimeout(CLEAN_UP_SECONDS, (signal) => retireDevice(device, device.address, { signal })).then(
     () => `the retired device ${device.name}`,
     (error) => {
-      link.onFailure("retiring a device")(error);
+      connection.failureLogger("retiring a device")(error);
       return `the device ${device.name}, which is still active: retire it in the app`;
     },
   );

@@ -1,14 +1,14 @@
 // Works out why a check step failed and what the operator should do about it. Performs no I/O. Start at `diagnose`.
 
 /**
- * @typedef {object} Answer An unsuccessful HTTP or gRPC response.
+ * @typedef {object} FailedResponse An unsuccessful HTTP or gRPC response.
  * @property {number} status
  * @property {Record<string, string>} headers The response headers, with lower-case names.
  * @property {string} text The gRPC status message if there is one, and otherwise the start of the body.
  *
- * @typedef {object} Facts What was observed during one step.
+ * @typedef {object} StepObservations What was observed during one step.
  * @property {string} step
- * @property {Answer[]} answers The unsuccessful responses, newest first.
+ * @property {FailedResponse[]} responses The unsuccessful responses, newest first.
  * @property {{ code: string, text: string }} [error] Absent if the step completed. The code `late` means that it timed
  *   out.
  * @property {boolean} hasLogin Whether a credential or a cookie was sent.
@@ -23,27 +23,28 @@ const SET_LOGIN =
   "Set CONCLAVE_CREDENTIAL to an API key or a token. For an app with a login, sign in as a test user, and set CONCLAVE_COOKIE to the `cookie` header that the browser sends.";
 
 /** The gRPC statuses UNAUTHENTICATED and PERMISSION_DENIED. */
-const REFUSED_LOGIN = ["16", "7"];
+const REJECTED_LOGIN = ["16", "7"];
 
 /**
  * Extracts the Cloudflare error number from a response body, if there is one. Cloudflare sends it to programs as plain
  * text or JSON, and to browsers in an HTML page.
  */
-function cloudflareError(/** @type {Answer} */ { text }) {
+function cloudflareErrorCode(/** @type {FailedResponse} */ { text }) {
   return Number(/(?:error code: |cf-error-code">|"error_code": ?|\bError )(1\d{3})\b/i.exec(text)?.[1]) || undefined;
 }
 
-const isError =
+const isCloudflareError =
   (/** @type {number[]} */ ...numbers) =>
-  (/** @type {Answer} */ answer) =>
-    numbers.includes(cloudflareError(answer) ?? 0);
-const says = (/** @type {RegExp} */ pattern) => (/** @type {Answer} */ answer) => pattern.test(answer.text);
+  (/** @type {FailedResponse} */ response) =>
+    numbers.includes(cloudflareErrorCode(response) ?? 0);
+const bodyMatches = (/** @type {RegExp} */ pattern) => (/** @type {FailedResponse} */ response) =>
+  pattern.test(response.text);
 
 /**
  * The faults that can be identified from a single response. The first match wins.
- * @type {(Diagnosis & { shows: (answer: Answer) => boolean })[]}
+ * @type {(Diagnosis & { shows: (response: FailedResponse) => boolean })[]}
  */
-const KNOWN_ANSWERS = [
+const KNOWN_FAULTS = [
   {
     fault: "challenge",
     shows: ({ headers }) => headers["cf-mitigated"] === "challenge",
@@ -53,25 +54,26 @@ const KNOWN_ANSWERS = [
   },
   {
     fault: "cpu-limit",
-    shows: (answer) => isError(1102)(answer) || says(/exceeded (its )?CPU time limit/i)(answer),
+    shows: (response) => isCloudflareError(1102)(response) || bodyMatches(/exceeded (its )?CPU time limit/i)(response),
     problem: "Cloudflare terminated the Worker for exceeding its CPU time or memory limit.",
     advice: `${PAID_PLAN}: the free plan allows only 10 ms of CPU time. If you are already on the paid plan, set \`"limits": { "cpu_ms": 300000 }\` (the maximum) in wrangler.jsonc. If the problem persists, \`npx wrangler tail\` shows which limit was exceeded.`,
   },
   {
     fault: "daily-limit",
-    shows: (answer) => isError(1027)(answer) || says(/Exceeded allowed .* free tier/i)(answer),
+    shows: (response) => isCloudflareError(1027)(response) || bodyMatches(/Exceeded allowed .* free tier/i)(response),
     problem: "The account has reached one of the free plan's daily limits.",
     advice: `${PAID_PLAN}. The free plan's limits reset at midnight UTC.`,
   },
   {
     fault: "rate-limit",
-    shows: isError(1015),
+    shows: isCloudflareError(1015),
     problem: "Cloudflare is rate limiting requests from this machine.",
     advice: "Exempt the backend's path from the domain's rate limiting rules. The backend enforces its own limits.",
   },
   {
     fault: "blocked",
-    shows: (answer) => isError(1006, 1007, 1008, 1009, 1010, 1020)(answer) || says(/you have been blocked/)(answer),
+    shows: (response) =>
+      isCloudflareError(1006, 1007, 1008, 1009, 1010, 1020)(response) || bodyMatches(/you have been blocked/)(response),
     problem: "One of the domain's security settings is blocking this machine.",
     advice:
       "Find the request in the domain's security events, and exempt the backend's path from the rule that blocked it.",
@@ -84,29 +86,29 @@ const KNOWN_ANSWERS = [
   },
   {
     fault: "no-worker",
-    shows: isError(1042),
+    shows: isCloudflareError(1042),
     problem: "No Worker was found at this address.",
     advice:
       "Use the address that was printed when you deployed. A new address can take a few minutes to become available.",
   },
-  { fault: "exception", shows: isError(1101), problem: "The Worker threw an exception.", advice: READ_LOG },
+  { fault: "exception", shows: isCloudflareError(1101), problem: "The Worker threw an exception.", advice: READ_LOG },
   {
     fault: "missing-bucket",
-    shows: says(/bucket does not exist|no longer bound as ConclaveArchive/),
+    shows: bodyMatches(/bucket does not exist|no longer bound as ConclaveArchive/),
     problem: "The R2 bucket for the ConclaveArchive binding is missing.",
     advice:
       "Compare `r2_buckets` in wrangler.jsonc with `npx wrangler r2 bucket list`. Bind the bucket that holds your data or, if you never had one, create it with `npx wrangler r2 bucket create NAME`. Then deploy again.",
   },
   {
     fault: "not-open",
-    shows: says(/credentials are off on a public address/),
+    shows: bodyMatches(/credentials are off on a public address/),
     problem: "The deployment rejects all calls because you have not configured who may use it.",
     advice:
       "Pass `authenticate` to routeConclave, or set CONCLAVE_AUTH_ENABLED or CONCLAVE_ALLOW_ANONYMOUS. Then deploy again.",
   },
   {
     fault: "invalid-variable",
-    shows: says(/configuration cannot be used/),
+    shows: bodyMatches(/configuration cannot be used/),
     problem: "One of the deployment's variables or secrets is invalid.",
     advice: `${READ_LOG} The line with "nothing is served" names the variable.`,
   },
@@ -116,7 +118,7 @@ const KNOWN_ANSWERS = [
  * The diagnosis for each step if it times out or its stream never opens, and no response explains why.
  * @type {Record<string, Diagnosis>}
  */
-const SILENCE = {
+const TIMEOUT_DIAGNOSES = {
   stream: {
     fault: "buffered-stream",
     problem: "Streamed responses are not delivered incrementally, so clients without a WebSocket have to poll.",
@@ -139,23 +141,26 @@ const SILENCE = {
 /**
  * Returns the diagnosis for a step, or `undefined` if the step passed. A known fault is reported even if a retry
  * succeeded, because on the free plan only some calls fail.
- * @param {Facts} facts
+ * @param {StepObservations} facts
  * @returns {Diagnosis | undefined}
  */
 export function diagnose(facts) {
-  const { answers, error } = facts;
-  for (const { shows, ...known } of KNOWN_ANSWERS) {
-    const answer = answers.find(shows);
-    if (answer) return { ...known, seen: describe(answer) };
+  const { responses, error } = facts;
+  for (const { shows, ...known } of KNOWN_FAULTS) {
+    const response = responses.find(shows);
+    if (response) return { ...known, seen: describeResponse(response) };
   }
   if (error === undefined) return undefined;
-  return { ...explain(facts, error.code), seen: [error.text, ...answers.slice(0, 1).map(describe)].join("; ") };
+  return {
+    ...explainFailure(facts, error.code),
+    seen: [error.text, ...responses.slice(0, 1).map(describeResponse)].join("; "),
+  };
 }
 
-/** @param {Facts} facts @param {string} code @returns {Diagnosis} */
-function explain({ step, answers: [answer], hasLogin, otherUrl }, code) {
-  const grpcStatus = answer?.headers["grpc-status"];
-  if (step === "reach" && (otherUrl || (answer && !grpcStatus && [200, 404, 405].includes(answer.status)))) {
+/** @param {StepObservations} facts @param {string} code @returns {Diagnosis} */
+function explainFailure({ step, responses: [response], hasLogin, otherUrl }, code) {
+  const grpcStatus = response?.headers["grpc-status"];
+  if (step === "reach" && (otherUrl || (response && !grpcStatus && [200, 404, 405].includes(response.status)))) {
     return {
       fault: "wrong-prefix",
       problem: "No backend was found at this path.",
@@ -164,12 +169,12 @@ function explain({ step, answers: [answer], hasLogin, otherUrl }, code) {
         : "Append routeConclave's `prefix` to the address. If the Worker has `assets`, list that path in `run_worker_first`.",
     };
   }
-  if (REFUSED_LOGIN.includes(grpcStatus) || answer?.status === 401) {
+  if (REJECTED_LOGIN.includes(grpcStatus) || response?.status === 401) {
     return hasLogin
       ? { fault: "wrong-login", problem: "The credential or cookie is invalid or has expired.", advice: SET_LOGIN }
       : { fault: "no-login", problem: "The deployment requires a credential or a login.", advice: SET_LOGIN };
   }
-  if (step === "reach" && answer === undefined) {
+  if (step === "reach" && response === undefined) {
     return {
       fault: "unreachable",
       problem: "There was no response from this address.",
@@ -206,8 +211,9 @@ function explain({ step, answers: [answer], hasLogin, otherUrl }, code) {
     };
   }
   // A stream step also times out if the publish that it is waiting for fails, which is not the stream's fault.
-  const isPublishFailing = ["stream", "socket"].includes(step) && answer !== undefined;
-  if (["late", "unopened"].includes(code) && step in SILENCE && !isPublishFailing) return SILENCE[step];
+  const isPublishFailing = ["stream", "socket"].includes(step) && response !== undefined;
+  if (["late", "unopened"].includes(code) && step in TIMEOUT_DIAGNOSES && !isPublishFailing)
+    return TIMEOUT_DIAGNOSES[step];
   return { fault: "unknown", problem: "The step failed for an unrecognised reason.", advice: READ_LOG };
 }
 
@@ -215,9 +221,9 @@ function explain({ step, answers: [answer], hasLogin, otherUrl }, code) {
  * Summarises a failed response in one line. Error pages are omitted because they may contain the visitor's IP address.
  * The Ray ID identifies the request in Cloudflare's logs.
  */
-function describe(/** @type {Answer} */ answer) {
-  const { status, headers, text } = answer;
-  const number = cloudflareError(answer);
+function describeResponse(/** @type {FailedResponse} */ response) {
+  const { status, headers, text } = response;
+  const number = cloudflareErrorCode(response);
   const isBackendText = "grpc-status" in headers || "x-request-id" in headers;
   return [
     "grpc-status" in headers ? `gRPC status ${headers["grpc-status"]}` : `HTTP ${status}`,

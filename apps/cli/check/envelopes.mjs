@@ -1,12 +1,12 @@
 // The check steps that need no agent: they connect to the backend, then publish and read envelopes on throwaway topics.
 
-/** @import { Link } from "./link.mjs" */
+/** @import { Connection } from "./connection.mjs" */
 /** @import { Step } from "./step.mjs" */
-/** @import { Carrier } from "./streams.mjs" */
+/** @import { StreamTransport } from "./streams.mjs" */
 import { randomBytes } from "node:crypto";
 import { Backend, topics } from "#client/backend";
-import { Fault, Skip, repeat, stopwatch } from "./step.mjs";
-import { Stream, responseBody, webSocket } from "./streams.mjs";
+import { StepFailure, StepSkipped, measureRepeated, startStopwatch } from "./step.mjs";
+import { StreamScanner, streamOverHttp, streamOverWebSocket } from "./streams.mjs";
 
 const PUBLISHES = 6;
 
@@ -20,30 +20,30 @@ const DELIVERIES = 12;
 const USUAL_PREFIXES = ["", "/conclave"];
 
 /** The timeout for probing other path prefixes for a backend, in milliseconds. */
-const GUESS_MS = 3_000;
+const PROBE_TIMEOUT_MS = 3_000;
 
 export class EnvelopeSteps {
-  #link;
+  #connection;
   /** @type {Backend | undefined} */
   #backend;
   #published = 0;
 
-  constructor(/** @type {Link} */ link) {
-    this.#link = link;
+  constructor(/** @type {Connection} */ connection) {
+    this.#connection = connection;
   }
 
   /** @type {Step[]} */
   steps = [
-    { name: "reach", run: (signal) => this.#reach(signal) },
+    { name: "reach", run: (signal) => this.#checkConnection(signal) },
     { name: "publish", needs: "reach", run: (signal) => this.#publishAndRead(signal) },
-    { name: "stream", needs: "publish", run: (signal) => this.#stream(responseBody, signal) },
+    { name: "stream", needs: "publish", run: (signal) => this.#checkStream(streamOverHttp, signal) },
     {
       name: "socket",
       needs: "publish",
       run: async (signal) => {
         if (typeof WebSocket !== "function")
-          throw new Skip("this version of Node does not support WebSockets; use Node 22 or later");
-        return this.#stream(webSocket, signal);
+          throw new StepSkipped("this version of Node does not support WebSockets; use Node 22 or later");
+        return this.#checkStream(streamOverWebSocket, signal);
       },
     },
   ];
@@ -59,12 +59,12 @@ export class EnvelopeSteps {
     return this.#published > 0 ? [`${this.#published} small envelopes, which expire in ${days} days`] : [];
   }
 
-  async #reach(/** @type {AbortSignal} */ signal) {
-    const elapsedMs = stopwatch();
+  async #checkConnection(/** @type {AbortSignal} */ signal) {
+    const elapsedMs = startStopwatch();
     try {
-      this.#backend = await Backend.connect({ ...this.#link.clientOptions, signal });
+      this.#backend = await Backend.connect({ ...this.#connection.clientOptions, signal });
     } catch (error) {
-      throw new Fault("refused", this.#link.printable(error), await this.#otherUrl(signal));
+      throw new StepFailure("refused", this.#connection.formatRedacted(error), await this.#findOtherBackendUrl(signal));
     }
     return `${elapsedMs()} ms`;
   }
@@ -73,35 +73,35 @@ export class EnvelopeSteps {
    * Probes the default path prefixes on the same host, and returns a URL at which a backend responds, if any. Sends no
    * credential or cookie.
    */
-  async #otherUrl(/** @type {AbortSignal} */ outer) {
-    const { origin } = new URL(this.#link.url);
-    const signal = AbortSignal.any([outer, AbortSignal.timeout(GUESS_MS)]);
-    const urls = USUAL_PREFIXES.map((prefix) => origin + prefix).filter((url) => url !== this.#link.url);
+  async #findOtherBackendUrl(/** @type {AbortSignal} */ outer) {
+    const { origin } = new URL(this.#connection.url);
+    const signal = AbortSignal.any([outer, AbortSignal.timeout(PROBE_TIMEOUT_MS)]);
+    const urls = USUAL_PREFIXES.map((prefix) => origin + prefix).filter((url) => url !== this.#connection.url);
     // Expected: no backend responds at any of these paths.
     return Promise.any(urls.map((url) => Backend.connect({ url, signal }).then(() => url))).catch(() => undefined);
   }
 
   async #publishAndRead(/** @type {AbortSignal} */ signal) {
     const key = randomBytes(32);
-    const times = await repeat(PUBLISHES, () => this.#publish(key, randomBytes(32), signal));
+    const times = await measureRepeated(PUBLISHES, () => this.#publish(key, randomBytes(32), signal));
     let count = 0;
-    for await (const _ of this.#connected.query(topics.welcomes(key), { signal })) count += 1;
-    if (count !== PUBLISHES) throw new Fault("wrong", `published ${PUBLISHES} envelopes, but read back ${count}`);
+    for await (const _ of this.#connectedBackend.query(topics.welcomes(key), { signal })) count += 1;
+    if (count !== PUBLISHES) throw new StepFailure("wrong", `published ${PUBLISHES} envelopes, but read back ${count}`);
     return times;
   }
 
   /**
    * Opens a stream and measures the latency from each publish to its arrival on that stream.
-   * @param {Carrier} carrier
+   * @param {StreamTransport} transport
    * @param {AbortSignal} signal
    */
-  async #stream(carrier, signal) {
+  async #checkStream(transport, signal) {
     const key = randomBytes(32);
-    const stream = new Stream(carrier(this.#link, topics.welcomes(key), signal));
-    await stream.read();
-    return repeat(DELIVERIES, () => {
+    const stream = new StreamScanner(transport(this.#connection, topics.welcomes(key), signal));
+    await stream.readUntil();
+    return measureRepeated(DELIVERIES, () => {
       const data = randomBytes(32);
-      return Promise.all([this.#publish(key, data, signal), stream.read(data)]);
+      return Promise.all([this.#publish(key, data, signal), stream.readUntil(data)]);
     });
   }
 
@@ -112,11 +112,11 @@ export class EnvelopeSteps {
    * @param {AbortSignal} signal
    */
   async #publish(installationKey, data, signal) {
-    await this.#connected.publish([{ kind: "welcome", installationKey, data }], { signal });
+    await this.#connectedBackend.publish([{ kind: "welcome", installationKey, data }], { signal });
     this.#published += 1;
   }
 
-  get #connected() {
+  get #connectedBackend() {
     return /** @type {Backend} */ (this.#backend);
   }
 }

@@ -3,17 +3,17 @@
 /** @import { Result, Step } from "./step.mjs" */
 import { checkAgent } from "../operate/agent.mjs";
 import { Deployment } from "../operate/deployment.mjs";
-import { agentNameOf } from "../shared/addresses.mjs";
+import { parseAgentName } from "../shared/addresses.mjs";
 import { AgentRoute } from "../shared/agent_route.mjs";
-import { EXIT, defineCommand, wholeNumber } from "../shared/command_line.mjs";
-import { UsageFailure, secureUrl } from "../shared/failure.mjs";
+import { EXIT, defineCommand, parseWholeNumber } from "../shared/command_line.mjs";
+import { UsageFailure, parseSecureUrl } from "../shared/failure.mjs";
 import { VERBOSE_OPTION, enableVerboseLog } from "../shared/log.mjs";
 import { manifest } from "../shared/package.mjs";
 import { secretFor } from "../shared/secrets.mjs";
 import { ConversationSteps } from "./conversations.mjs";
 import { EnvelopeSteps } from "./envelopes.mjs";
-import { Link } from "./link.mjs";
-import { Fault, runStep, Skip } from "./step.mjs";
+import { Connection } from "./connection.mjs";
+import { StepFailure, runStep, StepSkipped } from "./step.mjs";
 
 /** The exit status that a shell reports for a command interrupted by Ctrl-C. */
 const EXIT_INTERRUPTED = 130;
@@ -46,21 +46,21 @@ const check = defineCommand(
   },
   async ({ agent, timeout = "30", json, verbose }, address) => {
     if (verbose) enableVerboseLog();
-    const { origin, pathname } = secureUrl(address, "URL");
+    const { origin, pathname } = parseSecureUrl(address, "URL");
     const url = origin + pathname.replace(/\/+$/, "");
-    const seconds = wholeNumber("--timeout", timeout, 600);
+    const seconds = parseWholeNumber("--timeout", timeout, 600);
 
-    const link = new Link(url, {
-      credential: secret("CONCLAVE_CREDENTIAL") ?? secretFor(url, "CONCLAVE_AUTH_API_KEY_app"),
-      cookie: secret("CONCLAVE_COOKIE"),
+    const connection = new Connection(url, {
+      credential: readSecret("CONCLAVE_CREDENTIAL") ?? secretFor(url, "CONCLAVE_AUTH_API_KEY_app"),
+      cookie: readSecret("CONCLAVE_COOKIE"),
     });
     // Do not fall back to the token in .dev.vars: a different local backend would reject it, failing a step that would
     // otherwise be skipped.
-    const operatorToken = secret("CONCLAVE_OPERATOR_TOKEN") ?? secretFor(url, "CONCLAVE_OPERATOR_TOKEN");
-    link.hide(operatorToken);
-    const envelopes = new EnvelopeSteps(link);
-    const conversations = new ConversationSteps(link, {
-      agent: agent ? `agent:${agentNameOf(agent)}` : undefined,
+    const operatorToken = readSecret("CONCLAVE_OPERATOR_TOKEN") ?? secretFor(url, "CONCLAVE_OPERATOR_TOKEN");
+    connection.addSecrets(operatorToken);
+    const envelopes = new EnvelopeSteps(connection);
+    const conversations = new ConversationSteps(connection, {
+      agent: agent ? `agent:${parseAgentName(agent)}` : undefined,
       storesFiles: () => envelopes.configuration?.attachments !== undefined,
       admissionToken: async (name) =>
         operatorToken && (await new Deployment(url, operatorToken).call("name-token", { name, seconds })).token,
@@ -82,20 +82,22 @@ const check = defineCommand(
       /** @type {Result} */
       const result = reason
         ? { step: step.name, outcome: "skipped", detail: reason }
-        : await runStep(step, link, seconds, interrupted.signal);
+        : await runStep(step, connection, seconds, interrupted.signal);
       results.push(result);
-      print(linesOf(result));
+      print(formatResult(result));
     }
 
     const left = [...envelopes.leftovers, ...(await conversations.cleanUp())];
     const versions = {
       command: manifest.version,
-      backend: envelopes.configuration ? link.printable(envelopes.configuration.serverVersion) : "unknown",
+      backend: envelopes.configuration ? connection.formatRedacted(envelopes.configuration.serverVersion) : "unknown",
       node: `${process.versions.node} on ${process.platform}-${process.arch}`,
-      cloudflare: link.location ?? "not detected",
+      cloudflare: connection.location ?? "not detected",
     };
     console.log(
-      json ? JSON.stringify({ url, startedAt, versions, results, left }, null, 2) : summaryOf(results, versions, left),
+      json
+        ? JSON.stringify({ url, startedAt, versions, results, left }, null, 2)
+        : formatSummary(results, versions, left),
     );
     if (interrupted.signal.aborted) return EXIT_INTERRUPTED;
     return results.some(({ outcome }) => outcome === "failed") ? EXIT.failed : EXIT.done;
@@ -107,8 +109,8 @@ const check = defineCommand(
  * process alive.
  * @type {typeof check}
  */
-export async function main(program, words) {
-  const code = await check(program, words);
+export async function main(program, args) {
+  const code = await check(program, args);
   await new Promise((resolve) => process.stdout.write("", resolve));
   process.exit(code);
 }
@@ -122,11 +124,11 @@ export async function main(program, words) {
  */
 function agentStep(url, token) {
   async function run() {
-    if (token === undefined) throw new Skip("needs CONCLAVE_OPERATOR_TOKEN");
+    if (token === undefined) throw new StepSkipped("needs CONCLAVE_OPERATOR_TOKEN");
     const { state, problem } = await checkAgent(new AgentRoute(url, token));
-    if (state === "no-route") throw new Skip("no `routeOperator` route found");
-    if (state === "fails") throw new Fault("agent-fails", String(problem));
-    if (state === "unreachable") throw new Fault("agent-unreachable", String(problem));
+    if (state === "no-route") throw new StepSkipped("no `routeOperator` route found");
+    if (state === "fails") throw new StepFailure("agent-fails", String(problem));
+    if (state === "unreachable") throw new StepFailure("agent-unreachable", String(problem));
     return "the agent opens and is listed in the Registry";
   }
   return { name: "agent", needs: "reach", run };
@@ -136,21 +138,21 @@ function agentStep(url, token) {
  * Reads a secret from an environment variable and checks that it is valid in an HTTP header. The error never quotes the
  * value.
  */
-function secret(/** @type {string} */ variable) {
+function readSecret(/** @type {string} */ variable) {
   const value = process.env[variable]?.trim() || undefined;
   if (value !== undefined && !/^[ -~]+$/.test(value))
     throw new UsageFailure(`${variable} must be a single line of printable ASCII`);
   return value;
 }
 
-function linesOf(/** @type {Result} */ result) {
+function formatResult(/** @type {Result} */ result) {
   const head = `${result.step.padEnd(10)}${result.outcome.padEnd(9)}`;
   if (result.outcome !== "failed") return head + result.detail;
   return [head + result.problem, `Fix:  ${result.advice}`, `Seen: ${result.seen}`].join(`\n${" ".repeat(head.length)}`);
 }
 
 /** @param {Result[]} results @param {Record<string, string>} versions @param {string[]} left */
-function summaryOf(results, { command, backend, node, cloudflare }, left) {
+function formatSummary(results, { command, backend, node, cloudflare }, left) {
   const counts = ["ok", "failed", "skipped"].map(
     (outcome) => `${results.filter((result) => result.outcome === outcome).length} ${outcome}`,
   );

@@ -1,8 +1,8 @@
 // Defines a step of `conclave check`, and runs it. Start at `runStep`.
 
 /** @import { Diagnosis } from "./diagnosis.mjs" */
-/** @import { Link } from "./link.mjs" */
-import { endProgress, progress } from "../shared/terminal.mjs";
+/** @import { Connection } from "./connection.mjs" */
+import { endProgress, showProgress } from "../shared/terminal.mjs";
 import { diagnose } from "./diagnosis.mjs";
 
 /**
@@ -18,10 +18,10 @@ import { diagnose } from "./diagnosis.mjs";
  */
 
 /** Thrown when a step cannot run on this deployment or with these options. The message says why. */
-export class Skip extends Error {}
+export class StepSkipped extends Error {}
 
 /** Thrown when a step detects a fault. `diagnose` interprets its `code`. */
-export class Fault extends Error {
+export class StepFailure extends Error {
   /** @param {string} code @param {string} message @param {string} [otherUrl] */
   constructor(code, message, otherUrl) {
     super(message);
@@ -33,19 +33,19 @@ export class Fault extends Error {
 /**
  * Runs a step until it finishes, times out or `interrupted` aborts, and returns its outcome.
  * @param {Step} step
- * @param {Link} link
+ * @param {Connection} connection
  * @param {number} timeoutSeconds
  * @param {AbortSignal} interrupted
  * @returns {Promise<Result>}
  */
-export async function runStep({ name: step, waitsSeconds = 0, run }, link, timeoutSeconds, interrupted) {
+export async function runStep({ name: step, waitsSeconds = 0, run }, connection, timeoutSeconds, interrupted) {
   const seconds = timeoutSeconds + waitsSeconds;
-  const elapsedMs = stopwatch();
-  const show = () => progress(`${step} … ${Math.round(elapsedMs() / 1000)} s (timeout ${seconds} s)`);
+  const elapsedMs = startStopwatch();
+  const show = () => showProgress(`${step} … ${Math.round(elapsedMs() / 1000)} s (timeout ${seconds} s)`);
   const ticks = setInterval(show, 1000);
   show();
-  link.takeAnswers();
-  const ended = await within(seconds, run, interrupted).then(
+  connection.takeFailedResponses();
+  const ended = await withTimeout(seconds, run, interrupted).then(
     (detail) => ({ detail, thrown: undefined }),
     (thrown) => ({ detail: "", thrown: Object(thrown) }),
   );
@@ -54,16 +54,16 @@ export async function runStep({ name: step, waitsSeconds = 0, run }, link, timeo
 
   const { detail, thrown } = ended;
   if (interrupted.aborted) return { step, outcome: "skipped", detail: "interrupted" };
-  if (thrown instanceof Skip) return { step, outcome: "skipped", detail: thrown.message };
+  if (thrown instanceof StepSkipped) return { step, outcome: "skipped", detail: thrown.message };
   const diagnosis = diagnose({
     step,
-    answers: link.takeAnswers(),
-    error: thrown && { code: String(thrown.code), text: link.printable(thrown) },
-    hasLogin: link.hasLogin,
+    responses: connection.takeFailedResponses(),
+    error: thrown && { code: String(thrown.code), text: connection.formatRedacted(thrown) },
+    hasLogin: connection.hasLogin,
     otherUrl: thrown?.otherUrl,
   });
   if (diagnosis === undefined) return { step, outcome: "ok", detail };
-  return { step, outcome: "failed", ...diagnosis, seen: link.printable(diagnosis.seen) };
+  return { step, outcome: "failed", ...diagnosis, seen: connection.formatRedacted(diagnosis.seen) };
 }
 
 /**
@@ -75,10 +75,10 @@ export async function runStep({ name: step, waitsSeconds = 0, run }, link, timeo
  * @param {AbortSignal} [interrupted]
  * @returns {Promise<T>}
  */
-export function within(seconds, work, interrupted) {
+export function withTimeout(seconds, work, interrupted) {
   const over = new AbortController();
   const signal = interrupted ? AbortSignal.any([over.signal, interrupted]) : over.signal;
-  const timer = setTimeout(() => over.abort(new Fault("late", `timed out after ${seconds} s`)), seconds * 1000);
+  const timer = setTimeout(() => over.abort(new StepFailure("late", `timed out after ${seconds} s`)), seconds * 1000);
   return new Promise((resolve, reject) => {
     signal.addEventListener("abort", () => reject(signal.reason));
     work(signal).then(resolve, reject);
@@ -89,7 +89,7 @@ export function within(seconds, work, interrupted) {
 }
 
 /** Returns a function that reports the time elapsed since this call, in whole milliseconds. */
-export function stopwatch() {
+export function startStopwatch() {
   const start = performance.now();
   return () => Math.round(performance.now() - start);
 }
@@ -98,10 +98,10 @@ export function stopwatch() {
  * Runs `work` `count` times in sequence and summarises the timings. The first run is reported separately, because it
  * may have to wake a Durable Object.
  */
-export async function repeat(/** @type {number} */ count, /** @type {() => Promise<unknown>} */ work) {
+export async function measureRepeated(/** @type {number} */ count, /** @type {() => Promise<unknown>} */ work) {
   const times = [];
   while (times.length < count) {
-    const elapsedMs = stopwatch();
+    const elapsedMs = startStopwatch();
     await work();
     times.push(elapsedMs());
   }

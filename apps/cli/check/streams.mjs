@@ -1,43 +1,48 @@
 // Opens each kind of stream directly. The client would fall back to the next kind, hiding the very fault that the check
 // is looking for.
 
-/** @import { Link } from "./link.mjs" */
+/** @import { Connection } from "./connection.mjs" */
 import { on } from "node:events";
 import { unescape } from "node:querystring";
 import { cursorToWire } from "#client/backend/envelopes";
 import { frame } from "#client/backend/transport/frames";
 import { SubscriptionService } from "#client/backend/transport/protobuf";
 import { encode, pathOf } from "#client/backend/transport/wire";
-import { Fault } from "./step.mjs";
+import { StepFailure } from "./step.mjs";
 
 /**
  * A stream transport. It subscribes to a topic, yields the raw bytes received, and returns a description of how the
  * stream ended.
  *
- * @typedef {(link: Link, topic: string, signal: AbortSignal) => AsyncGenerator<Uint8Array, string>} Carrier
+ * @typedef {(connection: Connection, topic: string, signal: AbortSignal) => AsyncGenerator<Uint8Array, string>} StreamTransport
  */
 
 const { subscribe, subscribeStatic } = SubscriptionService.method;
 
-/** @type {Carrier} */
-export async function* responseBody(link, topic, signal) {
-  const headers = { ...link.headers, "content-type": "application/grpc-web+proto", "x-grpc-web": "1" };
+/** @type {StreamTransport} */
+export async function* streamOverHttp(connection, topic, signal) {
+  const headers = { ...connection.headers, "content-type": "application/grpc-web+proto", "x-grpc-web": "1" };
   const body = frame(encode(subscribeStatic.input, { topics: [cursorToWire({ topic, after: 0n })] }));
-  const response = await link.fetch(`${link.url}${pathOf(subscribeStatic)}`, { method: "POST", headers, body, signal });
-  if (response.body === null) throw new Fault("refused", "the stream was refused");
+  const response = await connection.fetch(`${connection.url}${pathOf(subscribeStatic)}`, {
+    method: "POST",
+    headers,
+    body,
+    signal,
+  });
+  if (response.body === null) throw new StepFailure("refused", "the stream was refused");
   try {
     yield* response.body;
     return "the response ended";
   } catch (error) {
-    return link.printable(error);
+    return connection.formatRedacted(error);
   }
 }
 
-/** @type {Carrier} */
-export async function* webSocket(link, topic, signal) {
+/** @type {StreamTransport} */
+export async function* streamOverWebSocket(connection, topic, signal) {
   // Node's WebSocket accepts custom headers, unlike the browser's.
-  const options = /** @type {never} */ ({ headers: link.headers });
-  const socket = new WebSocket(`${link.url.replace(/^http/, "ws")}${pathOf(subscribe)}`, options);
+  const options = /** @type {never} */ ({ headers: connection.headers });
+  const socket = new WebSocket(`${connection.url.replace(/^http/, "ws")}${pathOf(subscribe)}`, options);
   socket.binaryType = "arraybuffer";
   const value = { id: 1n, adds: [cursorToWire({ topic, after: 0n })] };
   socket.onopen = () => socket.send(frame(encode(subscribe.input, { request: { case: "update", value } })));
@@ -50,27 +55,30 @@ export async function* webSocket(link, topic, signal) {
 }
 
 /** A reader that scans a raw stream for expected byte sequences. */
-export class Stream {
+export class StreamScanner {
   #chunks;
-  #hasBegun = false;
+  #hasStarted = false;
 
-  /** @param {ReturnType<Carrier>} chunks */
+  /** @param {ReturnType<StreamTransport>} chunks */
   constructor(chunks) {
     this.#chunks = chunks;
   }
 
   /** Reads until `data` has arrived. Without `data`, waits for the first chunk. */
-  async read(data = Buffer.alloc(0)) {
+  async readUntil(data = Buffer.alloc(0)) {
     for (let recent = Buffer.alloc(0); ; ) {
       const { done, value } = await this.#chunks.next();
       if (done) {
         // If the backend ended the stream, its last frame contains the reason.
         const reason = /grpc-message: ?(.*)/.exec(recent.toString("latin1"))?.[1];
-        throw new Fault(reason ? "refused" : this.#hasBegun ? "cut" : "unopened", reason ? unescape(reason) : value);
+        throw new StepFailure(
+          reason ? "refused" : this.#hasStarted ? "cut" : "unopened",
+          reason ? unescape(reason) : value,
+        );
       }
       recent = Buffer.concat([recent.subarray(-data.length), value]);
       if (recent.includes(data)) break;
     }
-    this.#hasBegun = true;
+    this.#hasStarted = true;
   }
 }

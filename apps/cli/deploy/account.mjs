@@ -14,10 +14,10 @@ import { Failure } from "../shared/failure.mjs";
 const NO_SUCH_WORKER = 10007;
 
 /** The variables that must never change after the first deploy. If one does, the Durable Objects reject every call. */
-const PERMANENT = ["CONCLAVE_IDENTIFIER", "CONCLAVE_JURISDICTION"];
+const IMMUTABLE_VARIABLES = ["CONCLAVE_IDENTIFIER", "CONCLAVE_JURISDICTION"];
 
 /** The bindings of the Durable Objects that store the deployment's data. */
-const OBJECTS = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
+const DATA_BINDINGS = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
 
 /**
  * Logs in to Cloudflare if necessary, and returns the id of the account to deploy to.
@@ -36,7 +36,7 @@ export async function chooseAccount(wrangler, known, mayAsk) {
     );
   }
   /** @type {{ id: string, name: string }[]} */
-  const accounts = resultOf(user).accounts;
+  const accounts = parseQueryResult(user).accounts;
   if (known || accounts.length === 1) return known || accounts[0].id;
   const list = accounts.map(({ id, name }) => `\n  ${id}  ${name}`).join("");
   throw new Failure(
@@ -51,8 +51,10 @@ export async function chooseAccount(wrangler, known, mayAsk) {
 export async function deployedBindings(/** @type {Wrangler} */ wrangler, /** @type {string} */ name) {
   const status = await query(wrangler, "deployments", "status", `--name=${name}`);
   if (status.records.some(({ code }) => code === NO_SUCH_WORKER)) return undefined;
-  const [{ version_id }] = resultOf(status).versions;
-  return resultOf(await query(wrangler, "versions", "view", version_id, `--name=${name}`)).resources.bindings ?? [];
+  const [{ version_id }] = parseQueryResult(status).versions;
+  return (
+    parseQueryResult(await query(wrangler, "versions", "view", version_id, `--name=${name}`)).resources.bindings ?? []
+  );
 }
 
 /** Returns whether a Worker with these bindings includes the Conclave backend. */
@@ -65,21 +67,21 @@ export const hasBackend = (/** @type {Binding[]} */ bindings) =>
  */
 export function checkSameDeployment(/** @type {Settings} */ settings, /** @type {Binding[]} */ bindings) {
   const { file, name, vars, r2_buckets } = settings;
-  const running = (/** @type {string} */ wanted) => bindings.find((binding) => binding.name === wanted);
-  for (const variable of PERMANENT) {
-    const deployed = String(running(variable)?.text ?? running(variable)?.json ?? "");
+  const findBinding = (/** @type {string} */ wanted) => bindings.find((binding) => binding.name === wanted);
+  for (const variable of IMMUTABLE_VARIABLES) {
+    const deployed = String(findBinding(variable)?.text ?? findBinding(variable)?.json ?? "");
     if (deployed !== String(vars[variable] ?? "")) {
       throw new Failure(
         `${variable} cannot change, because the data of "${name}" is tied to it; set it to "${deployed}" in ${file}`,
       );
     }
   }
-  for (const binding of OBJECTS) {
-    const className = running(binding)?.class_name;
-    if (className !== undefined && !keepsClass(settings, binding, className))
+  for (const binding of DATA_BINDINGS) {
+    const className = findBinding(binding)?.class_name;
+    if (className !== undefined && !bindingKeepsClass(settings, binding, className))
       throw new Failure(`"${name}" has existing data in the class ${className}; bind it as ${binding} in ${file}`);
   }
-  const bucket = running("ConclaveArchive")?.bucket_name;
+  const bucket = findBinding("ConclaveArchive")?.bucket_name;
   if (bucket !== undefined && r2_buckets.find(({ binding }) => binding === "ConclaveArchive")?.bucket_name !== bucket) {
     throw new Failure(
       `"${name}" has existing data in the bucket ${bucket}; bind it as ConclaveArchive under \`r2_buckets\` in ${file}`,
@@ -94,17 +96,17 @@ export function checkSameDeployment(/** @type {Settings} */ settings, /** @type 
  * @param {string} binding
  * @param {string} className
  */
-function keepsClass({ durable_objects, migrations }, binding, className) {
+function bindingKeepsClass({ durable_objects, migrations }, binding, className) {
   const bound = durable_objects.bindings.find(({ name }) => name === binding)?.class_name;
   const renamings = migrations.flatMap((migration) => migration.renamed_classes ?? []);
   return bound === className || renamings.some(({ from, to }) => from === className && to === bound);
 }
 
-function query(/** @type {Wrangler} */ wrangler, /** @type {string[]} */ ...words) {
-  return wrangler.run([...words, "--json"], { quiet: true });
+function query(/** @type {Wrangler} */ wrangler, /** @type {string[]} */ ...args) {
+  return wrangler.run([...args, "--json"], { quiet: true });
 }
 
-function resultOf(/** @type {Awaited<ReturnType<typeof query>>} */ { code, stdout, stderr }) {
+function parseQueryResult(/** @type {Awaited<ReturnType<typeof query>>} */ { code, stdout, stderr }) {
   // wrangler may print other messages around the JSON, for example about a proxy.
   const json = /^\{$.*^\}$/ms.exec(stdout);
   if (code !== 0 || !json)

@@ -6,9 +6,9 @@
 import path from "node:path";
 import { defineCommand } from "../shared/command_line.mjs";
 import { Failure } from "../shared/failure.mjs";
-import { scratchFolder, writeJson, writePrivately } from "../shared/files.mjs";
+import { createTempFolder, writeJson, writePrivately } from "../shared/files.mjs";
 import { findWrangler } from "../shared/project_wrangler.mjs";
-import { keepSecrets, secretsFile } from "../shared/secrets.mjs";
+import { saveSecrets, secretsFile } from "../shared/secrets.mjs";
 import { confirm } from "../shared/terminal.mjs";
 import { checkVariables } from "../shared/variable_check.mjs";
 import { servesPublicAddress } from "../shared/variables.mjs";
@@ -52,7 +52,7 @@ export const main = defineCommand(
     const flags = config ? [`--config=${config}`] : [];
     const deploy = ["deploy", ...(env ? [`--env=${env}`] : [])];
     if (isDryRun) {
-      console.error(beforeFirstDeploy(settings, undefined));
+      console.error(firstDeployNotes(settings, undefined));
       return (await new Wrangler(script, flags).run([...deploy, "--dry-run"])).code;
     }
 
@@ -63,12 +63,12 @@ export const main = defineCommand(
     const deployed = await deployedBindings(wrangler, settings.name);
     const backend = deployed && hasBackend(deployed) ? deployed : undefined;
     if (backend) checkSameDeployment(settings, backend);
-    else if (yes) console.error(beforeFirstDeploy(settings, deployed));
-    else await confirm(beforeFirstDeploy(settings, deployed), "deploy");
+    else if (yes) console.error(firstDeployNotes(settings, deployed));
+    else await confirm(firstDeployNotes(settings, deployed), "deploy");
     // Save the secrets first, because the upload can succeed even if its response is lost.
     const { kept, missing } = prepareSecrets(settings, deployed ?? [], backend === undefined);
     const origins = await upload(wrangler, deploy, missing);
-    keepSecrets(settings.name, { ...kept, origins });
+    saveSecrets(settings.name, { ...kept, origins });
 
     console.log(`\nDeployed "${settings.name}".`);
     if (missing)
@@ -88,10 +88,7 @@ export const main = defineCommand(
  * Returns the notes that the user must read before the backend's first deploy. `existing` holds the bindings of a
  * Worker that already has this name, if any.
  */
-function beforeFirstDeploy(
-  /** @type {Settings} */ { file, name, vars },
-  /** @type {Binding[] | undefined} */ existing,
-) {
+function firstDeployNotes(/** @type {Settings} */ { file, name, vars }, /** @type {Binding[] | undefined} */ existing) {
   const notes = [
     PLAN,
     existing &&
@@ -113,7 +110,7 @@ function beforeFirstDeploy(
  * @param {object | undefined} secrets
  */
 async function upload(wrangler, deploy, secrets) {
-  const file = path.join(scratchFolder(), "secrets.json");
+  const file = path.join(createTempFolder(), "secrets.json");
   if (secrets) writeJson(file, secrets, writePrivately);
   const { code, records } = await wrangler.run([...deploy, ...(secrets ? [`--secrets-file=${file}`] : [])]);
   if (records.some((record) => record.code === CPU_LIMIT_NEEDS_PAID_PLAN)) {

@@ -2,7 +2,7 @@
 
 /** @import { Binding } from "./account.mjs" */
 /** @import { Settings } from "./settings.mjs" */
-import { keepSecrets, newSecret, readSecrets } from "../shared/secrets.mjs";
+import { saveSecrets, newSecret, readSecrets } from "../shared/secrets.mjs";
 import { isOn } from "../shared/variables.mjs";
 
 /** Matches the variables and secrets that give callers a way to authenticate when credentials are enabled. */
@@ -16,7 +16,7 @@ const CREDENTIAL = /^CONCLAVE_AUTH_(API_KEY_.*|JWKS_URL|KEYS|AGENTS)$/;
  * @param {boolean} isNew Whether the backend has not been deployed yet.
  */
 export function prepareSecrets(settings, deployed, isNew) {
-  const kept = keptFor(settings);
+  const kept = loadSavedSecrets(settings);
   const secrets = deployed.filter(({ type }) => type === "secret_text").map(({ name }) => name);
   const hasCredential = [...Object.keys(settings.vars), ...secrets].some((name) => CREDENTIAL.test(name));
   const names = [
@@ -26,7 +26,7 @@ export function prepareSecrets(settings, deployed, isNew) {
   // Never restore an old secret to a running deployment: the user may have deleted it because it leaked.
   const missing = Object.fromEntries(names.map((name) => [name, (isNew && kept.secrets[name]) || newSecret()]));
   Object.assign(kept.secrets, missing);
-  keepSecrets(settings.name, kept);
+  saveSecrets(settings.name, kept);
   return { kept, missing: names.length > 0 ? missing : undefined };
 }
 
@@ -35,10 +35,10 @@ export function prepareSecrets(settings, deployed, isNew) {
  * they are moved to a separate file.
  * @returns {ReturnType<typeof readSecrets>}
  */
-function keptFor(/** @type {Settings} */ { name, account_id, vars }) {
+function loadSavedSecrets(/** @type {Settings} */ { name, account_id, vars }) {
   const owner = `${account_id} ${vars.CONCLAVE_IDENTIFIER}`;
   const found = readSecrets(name);
   if (found.owner === owner) return found;
-  if (Object.keys(found.secrets).length > 0) keepSecrets(`${name}.until-${Date.now()}`, { ...found, origins: [] });
+  if (Object.keys(found.secrets).length > 0) saveSecrets(`${name}.until-${Date.now()}`, { ...found, origins: [] });
   return { owner, origins: [], secrets: {} };
 }

@@ -19,13 +19,13 @@ import { SECRET_NAME } from "../shared/variables.mjs";
  * @returns {Settings}
  */
 export function readSettings(wrangler, choice) {
-  const config = read(wrangler, choice);
+  const config = readWranglerConfig(wrangler, choice);
   if (config.userConfigPath === undefined)
     throw new Failure("no wrangler.jsonc found in this folder; run `conclave init` to create a project");
   const file = path.relative(".", config.userConfigPath);
   const vars = Object.fromEntries(Object.entries(config.vars).filter(([name]) => name.startsWith("CONCLAVE_")));
   const settings = { ...config, file, name: config.name ?? "", vars };
-  const mistake = mistakeIn(settings);
+  const mistake = findConfigError(settings);
   if (mistake) throw new Failure(`${file}: ${mistake}`);
   return settings;
 }
@@ -36,7 +36,7 @@ export function missingFlags(/** @type {Settings} */ { compatibility_flags: own 
 }
 
 /** @param {typeof import("wrangler")} wrangler @param {{ config?: string, env?: string }} choice @returns {Config} */
-function read(wrangler, { config, env }) {
+function readWranglerConfig(wrangler, { config, env }) {
   try {
     // Follow the redirect, because after `vite build` wrangler uploads the configuration that the build generated.
     return wrangler.unstable_readConfig({ config, env }, { hideWarnings: true, useRedirectIfAvailable: true });
@@ -48,7 +48,7 @@ function read(wrangler, { config, env }) {
   }
 }
 
-function mistakeIn(/** @type {Settings} */ { name, vars, durable_objects }) {
+function findConfigError(/** @type {Settings} */ { name, vars, durable_objects }) {
   if (name === "") return "`name` is missing";
   if (!vars.CONCLAVE_IDENTIFIER) return "CONCLAVE_IDENTIFIER is missing from `vars`";
   const secret = Object.keys(vars).find((variable) => SECRET_NAME.test(variable));

@@ -6,13 +6,13 @@ import fs from "node:fs";
 import path from "node:path";
 import { EXIT } from "../shared/command_line.mjs";
 import { Failure } from "../shared/failure.mjs";
-import { scratchFolder } from "../shared/files.mjs";
+import { createTempFolder } from "../shared/files.mjs";
 
 export class Wrangler {
   #script;
   #flags;
   #account;
-  #folder = scratchFolder();
+  #folder = createTempFolder();
 
   /**
    * Creates a runner for the wrangler executable `script`. Every command is passed `flags` and targets the Cloudflare
@@ -34,10 +34,10 @@ export class Wrangler {
    *   code: number, stdout: string, stderr: string, records: { code?: number, targets?: string[] }[],
    * }>}
    */
-  async run(/** @type {string[]} */ words, { quiet = false } = {}) {
+  async run(/** @type {string[]} */ args, { quiet = false } = {}) {
     const report = path.join(this.#folder, "report.jsonl");
     fs.writeFileSync(report, "");
-    const child = spawn(process.execPath, [this.#script, ...words, ...this.#flags], {
+    const child = spawn(process.execPath, [this.#script, ...args, ...this.#flags], {
       stdio: quiet ? ["ignore", "pipe", "pipe"] : "inherit",
       env: { WRANGLER_SEND_METRICS: "false", ...process.env, ...this.#account, WRANGLER_OUTPUT_FILE_PATH: report },
     });

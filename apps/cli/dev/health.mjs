@@ -31,7 +31,7 @@ const SERVING = Buffer.of(0, 0, 0, 0, 2, 8, 1);
  * How long a Worker may keep reporting that it is not serving, in milliseconds. It may still be fetching keys, for
  * example.
  */
-const REFUSES_MS_MAX = 5_000;
+const NOT_SERVING_MS_MAX = 5_000;
 
 const PAUSE_MS = 50;
 
@@ -49,13 +49,13 @@ export async function isServing(/** @type {string} */ origin, /** @type {AbortSi
  * @param {string} [token] A credential. With credentials enabled, the backend reveals most reasons only to
  *   authenticated callers.
  */
-export async function whyNotServing(origin, signal, token) {
+export async function waitUntilServing(origin, signal, token) {
   let givesUpAt = Infinity;
   while (Date.now() < givesUpAt) {
     // Expected: the runtime is not responding yet.
-    const answer = await isServing(origin, signal).catch(() => undefined);
-    if (answer) return undefined;
-    givesUpAt = answer === undefined ? Infinity : Math.min(givesUpAt, Date.now() + REFUSES_MS_MAX);
+    const isHealthy = await isServing(origin, signal).catch(() => undefined);
+    if (isHealthy) return undefined;
+    givesUpAt = isHealthy === undefined ? Infinity : Math.min(givesUpAt, Date.now() + NOT_SERVING_MS_MAX);
     await setTimeout(PAUSE_MS, undefined, { signal });
   }
   // A health response has no field for the reason, but a call that needs the keys or the Durable Objects reports it in

@@ -43,7 +43,7 @@ export class Host {
    * from the host machine. Web pages from other sites remain blocked.
    * @param {Record<string, unknown>} own
    */
-  variablesToServe(own) {
+  remoteAccessVariables(own) {
     if (this.isLocal || servesPublicAddress(own)) return {};
     return { CONCLAVE_ALLOW_ANONYMOUS: "true", CONCLAVE_ALLOWED_ORIGINS: "localhost" };
   }

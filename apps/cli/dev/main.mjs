@@ -3,14 +3,14 @@
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { assignments, defineCommand, wholeNumber } from "../shared/command_line.mjs";
+import { parseAssignments, defineCommand, parseWholeNumber } from "../shared/command_line.mjs";
 import { UsageFailure } from "../shared/failure.mjs";
-import { copy, privateFolder, scratchFolder } from "../shared/files.mjs";
-import { APP, built, workerConfig } from "../shared/package.mjs";
+import { copy, createPrivateFolder, createTempFolder } from "../shared/files.mjs";
+import { APP, distPath, workerConfig } from "../shared/package.mjs";
 import { GATEWAY_PACKAGE, HOST, findGateway } from "../shared/programs.mjs";
-import { keepSecrets, newSecret, secretsFile } from "../shared/secrets.mjs";
-import { table } from "../shared/terminal.mjs";
-import { isOn, VARIABLES_FILE, variablesOfFile } from "../shared/variables.mjs";
+import { saveSecrets, newSecret, secretsFile } from "../shared/secrets.mjs";
+import { formatTable } from "../shared/terminal.mjs";
+import { isOn, VARIABLES_FILE, readVariablesFile } from "../shared/variables.mjs";
 import { Host } from "./host.mjs";
 import { Server } from "./server.mjs";
 
@@ -46,11 +46,11 @@ export const main = defineCommand(
   },
   async (options) => {
     if (options.fresh && options.state) throw new UsageFailure("--fresh and --state cannot be used together");
-    const port = wholeNumber("--port", options.port ?? process.env.CONCLAVE_PORT ?? "8787", 65_535, 0);
+    const port = parseWholeNumber("--port", options.port ?? process.env.CONCLAVE_PORT ?? "8787", 65_535, 0);
     const host = Host.parse(options.host ?? HOST);
-    const own = { ...variablesOfFile(), ...assignments(options.var) };
+    const own = { ...readVariablesFile(), ...parseAssignments(options.var) };
     const config = workerConfig();
-    const state = options.fresh ? scratchFolder() : (options.state ?? privateFolder("state"));
+    const state = options.fresh ? createTempFolder() : (options.state ?? createPrivateFolder("state"));
     const gateway = options["no-gateway"] ? undefined : findGateway();
 
     await Server.run({ host, port, state, gateway }, async (server) => {
@@ -58,12 +58,12 @@ export const main = defineCommand(
       const variables = {
         ...(identifier && { CONCLAVE_IDENTIFIER: identifier }),
         CONCLAVE_OPERATOR_TOKEN: newSecret(),
-        ...host.variablesToServe(own),
+        ...host.remoteAccessVariables(own),
         ...own,
       };
       const keepsRunning = Boolean(own.CONCLAVE_OPERATOR_TOKEN);
-      const origin = await server.start({ config, site: siteWithApp(), variables }, { keepsRunning });
-      shareToken(origin, variables.CONCLAVE_OPERATOR_TOKEN);
+      const origin = await server.start({ config, site: createSiteFolder(), variables }, { keepsRunning });
+      saveOperatorToken(origin, variables.CONCLAVE_OPERATOR_TOKEN);
 
       const rows = [
         ...(fs.existsSync(APP) ? [["", "Your app", `${origin}/${APP}/`]] : []),
@@ -80,24 +80,24 @@ export const main = defineCommand(
       ];
       if (!host.isLocal && !isOn(own.CONCLAVE_AUTH_ENABLED))
         console.error(`warning: any machine that can reach ${host.address} can use this backend without a credential`);
-      console.error(`\n${table(rows, 3)}\n\nPress Ctrl-C to stop.`);
+      console.error(`\n${formatTable(rows, 3)}\n\nPress Ctrl-C to stop.`);
       console.log(`ready ${origin}`);
     });
   },
 );
 
 /** Saves the operator token where `conclave operate` can find it, until this process exits. */
-function shareToken(/** @type {string} */ origin, /** @type {string} */ token) {
+function saveOperatorToken(/** @type {string} */ origin, /** @type {string} */ token) {
   // Worker names cannot contain a dot, so this never overwrites a real deployment's secrets.
   const name = `dev.${new URL(origin).port}`;
-  keepSecrets(name, { origins: [origin], secrets: { CONCLAVE_OPERATOR_TOKEN: token } });
+  saveSecrets(name, { origins: [origin], secrets: { CONCLAVE_OPERATOR_TOKEN: token } });
   process.once("exit", () => fs.rmSync(secretsFile(name), { force: true }));
 }
 
 /** Creates a temporary folder containing the packaged site and the user's app, and returns its path. */
-function siteWithApp() {
-  const site = scratchFolder();
-  copy(built("site"), site);
+function createSiteFolder() {
+  const site = createTempFolder();
+  copy(distPath("site"), site);
   // Link the app instead of copying it, so that a reload shows the user's latest edits. On Windows, a junction is the
   // only kind of link that needs no special privileges.
   if (fs.existsSync(APP)) fs.symlinkSync(path.resolve(APP), path.join(site, APP), "junction");

@@ -21,7 +21,7 @@ const BACKLOG = 4_096;
  * The source of a worker thread that holds the socket open without accepting connections. Node accepts on every socket
  * that it listens on, so the thread listens and then blocks forever.
  */
-const HOLDER = `
+const HOLDER_SCRIPT = `
   const { parentPort, workerData } = require("node:worker_threads");
   const server = require("node:net").createServer().listen(workerData, () => {
     parentPort.postMessage({ port: server.address().port, descriptor: server._handle.fd });
@@ -32,7 +32,7 @@ const HOLDER = `
 export function checkPort(/** @type {Host} */ host, /** @type {number} */ port) {
   return retryBriefly(async () => {
     const server = net.createServer((socket) => socket.destroy()).listen(port, host.address);
-    await once(server, "listening").catch((error) => Promise.reject(unusable(port, error)));
+    await once(server, "listening").catch((error) => Promise.reject(portUnavailableError(port, error)));
     const address = /** @type {net.AddressInfo} */ (server.address());
     await once(server.close(), "close");
     return address.port;
@@ -44,13 +44,13 @@ export async function holdPort(/** @type {Host} */ host, /** @type {number} */ p
   // Windows cannot pass a socket to a child.
   if (process.platform === "win32") return { host, port: await checkPort(host, port) };
   const workerData = { host: host.address, port, backlog: BACKLOG };
-  const holder = new Worker(HOLDER, { eval: true, workerData });
-  const [socket] = await once(holder, "message").catch((error) => Promise.reject(unusable(port, error)));
+  const holder = new Worker(HOLDER_SCRIPT, { eval: true, workerData });
+  const [socket] = await once(holder, "message").catch((error) => Promise.reject(portUnavailableError(port, error)));
   holder.unref();
   return { host, ...socket };
 }
 
-function unusable(/** @type {number} */ port, /** @type {NodeJS.ErrnoException} */ { code }) {
+function portUnavailableError(/** @type {number} */ port, /** @type {NodeJS.ErrnoException} */ { code }) {
   if (code === "EADDRNOTAVAIL") return new Failure("the --host address does not belong to this machine");
   const problem =
     code === "EADDRINUSE" ? "is in use: stop the program that is using it, or" : `cannot be opened (${code}):`;

@@ -2,17 +2,17 @@
 
 /** @import { ChildProcess } from "node:child_process" */
 /** @import { WorkerConfig } from "../shared/runtime_config.mjs" */
-/** @import { Children } from "./children.mjs" */
+/** @import { ChildProcesses } from "./child_processes.mjs" */
 /** @import { Socket } from "./port.mjs" */
-/** @import { State } from "./state.mjs" */
+/** @import { StateFolder } from "./state_folder.mjs" */
 import fs from "node:fs";
 import path from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { Failure } from "../shared/failure.mjs";
-import { scratchFolder } from "../shared/files.mjs";
+import { createTempFolder } from "../shared/files.mjs";
 import { findWorkerd } from "../shared/programs.mjs";
 import { writeRuntime } from "../shared/runtime_config.mjs";
-import { whyNotServing } from "./health.mjs";
+import { waitUntilServing } from "./health.mjs";
 import { retryBriefly } from "./retry.mjs";
 
 /**
@@ -25,7 +25,7 @@ import { retryBriefly } from "./retry.mjs";
  */
 
 /** How long workerd must run, in milliseconds, before a crash no longer counts as a failure to start. */
-const SETTLED_MS = 5_000;
+const STABLE_AFTER_MS = 5_000;
 
 /** The maximum delay before a restart, in milliseconds. */
 const BACKOFF_MS_MAX = 2_000;
@@ -34,24 +34,24 @@ const BACKOFF_MS_MAX = 2_000;
  * How many times workerd may crash before its first response. After that, the Worker or its configuration is assumed to
  * be broken.
  */
-const DEATHS_BEFORE_ANSWER_MAX = 3;
+const STARTUP_CRASHES_MAX = 3;
 
 /** Returns the exponential backoff before a restart, in milliseconds. The first restart is immediate. */
-export const backoffMs = (/** @type {number} */ deathsInARow) =>
-  deathsInARow < 2 ? 0 : Math.min(50 * 2 ** deathsInARow, BACKOFF_MS_MAX);
+export const backoffMs = (/** @type {number} */ consecutiveCrashes) =>
+  consecutiveCrashes < 2 ? 0 : Math.min(50 * 2 ** consecutiveCrashes, BACKOFF_MS_MAX);
 
 export class Runtime {
   #children;
   #state;
   #socket;
-  #scratch = scratchFolder();
-  #hasAnswered = false;
+  #scratch = createTempFolder();
+  #hasResponded = false;
   /** @type {{ file: string, env: NodeJS.ProcessEnv } | undefined} The configuration that workerd should run. */
-  #wanted;
+  #desiredConfig;
   /** @type {ChildProcess | undefined} */
   #child;
 
-  /** @param {Children} children @param {State} state @param {Socket} socket */
+  /** @param {ChildProcesses} children @param {StateFolder} state @param {Socket} socket */
   constructor(children, state, socket) {
     this.#children = children;
     this.#state = state;
@@ -67,8 +67,8 @@ export class Runtime {
     const folder = fs.mkdtempSync(path.join(this.#scratch, "build-"));
     const options = { variables: config.vars, secrets: Object.keys(variables), site, state: this.#state.objects };
     const file = await retryBriefly(() => writeRuntime(folder, config, { ...options, v8Flags }));
-    const earlier = this.#wanted;
-    this.#wanted = { file, env: { ...process.env, ...variables } };
+    const earlier = this.#desiredConfig;
+    this.#desiredConfig = { file, env: { ...process.env, ...variables } };
     if (earlier) {
       this.#child?.kill("SIGKILL");
       fs.rmSync(path.dirname(earlier.file), { recursive: true, force: true });
@@ -78,27 +78,31 @@ export class Runtime {
   }
 
   /** Waits for the Worker to respond. Resolves with `undefined` if it is serving, and otherwise with the reason. */
-  async whyNotServing() {
-    const reason = await whyNotServing(this.origin, this.#children.signal, this.#wanted?.env.CONCLAVE_OPERATOR_TOKEN);
-    this.#hasAnswered = true;
+  async waitUntilServing() {
+    const reason = await waitUntilServing(
+      this.origin,
+      this.#children.signal,
+      this.#desiredConfig?.env.CONCLAVE_OPERATOR_TOKEN,
+    );
+    this.#hasResponded = true;
     return reason;
   }
 
   async #keepRunning() {
     const { signal } = this.#children;
-    let deathsInARow = 0;
-    while (this.#wanted) {
-      const running = this.#wanted;
-      const began = Date.now();
+    let consecutiveCrashes = 0;
+    while (this.#desiredConfig) {
+      const running = this.#desiredConfig;
+      const startedAt = Date.now();
       const how = await this.#run(running.file, running.env);
       signal.throwIfAborted();
-      if (running !== this.#wanted) continue;
-      deathsInARow = Date.now() - began < SETTLED_MS ? deathsInARow + 1 : 1;
-      if (!this.#hasAnswered && deathsInARow >= DEATHS_BEFORE_ANSWER_MAX) {
-        throw new Failure(`the runtime died ${deathsInARow} times during startup (${how}); see its output above`);
+      if (running !== this.#desiredConfig) continue;
+      consecutiveCrashes = Date.now() - startedAt < STABLE_AFTER_MS ? consecutiveCrashes + 1 : 1;
+      if (!this.#hasResponded && consecutiveCrashes >= STARTUP_CRASHES_MAX) {
+        throw new Failure(`the runtime died ${consecutiveCrashes} times during startup (${how}); see its output above`);
       }
       console.error(`the runtime died (${how}); restarting it with the same state`);
-      await setTimeout(backoffMs(deathsInARow), undefined, { signal });
+      await setTimeout(backoffMs(consecutiveCrashes), undefined, { signal });
     }
   }
 
@@ -111,6 +115,6 @@ export class Runtime {
       env,
     });
     this.#child = child;
-    return child.pid === undefined ? ended : ended.finally(this.#state.shareWith(child.pid));
+    return child.pid === undefined ? ended : ended.finally(this.#state.registerProcess(child.pid));
   }
 }

@@ -5,12 +5,12 @@
 /** @import { Backend } from "./runtime.mjs" */
 import { once } from "node:events";
 import { Failure } from "../shared/failure.mjs";
-import { Children } from "./children.mjs";
+import { ChildProcesses } from "./child_processes.mjs";
 import { NO_KEYS } from "./health.mjs";
 import { Host } from "./host.mjs";
 import { checkPort, holdPort } from "./port.mjs";
 import { Runtime } from "./runtime.mjs";
-import { State } from "./state.mjs";
+import { StateFolder } from "./state_folder.mjs";
 
 /** How long the Worker may take to start, in milliseconds. */
 const START_DEADLINE_MS = 60_000;
@@ -29,16 +29,16 @@ export class Server {
    * @param {(server: Server) => Promise<void>} start
    */
   static run({ host = Host.LOCAL, port, state: folder, gateway }, start) {
-    return Children.supervise(async (children) => {
+    return ChildProcesses.supervise(async (children) => {
       await checkPort(host, port);
-      const state = await State.open(folder);
+      const state = await StateFolder.open(folder);
       const runtime = new Runtime(children, state, await (gateway ? holdPort(Host.LOCAL, 0) : holdPort(host, port)));
       await start(new Server(children, state, runtime, { host, port }, gateway));
     });
   }
 
   /**
-   * @param {Children} children @param {State} state @param {Runtime} runtime
+   * @param {ChildProcesses} children @param {StateFolder} state @param {Runtime} runtime
    * @param {{ host: Host, port: number }} address @param {string=} gateway
    */
   constructor(children, state, runtime, address, gateway) {
@@ -59,17 +59,17 @@ export class Server {
    * @param {{ keepsRunning: boolean }} options
    */
   async start(backend, { keepsRunning }) {
-    const tooLate = () => this.#children.stop(new Failure("the backend did not start within a minute"));
-    const deadline = setTimeout(tooLate, START_DEADLINE_MS).unref();
+    const onStartTimeout = () => this.#children.stop(new Failure("the backend did not start within a minute"));
+    const deadline = setTimeout(onStartTimeout, START_DEADLINE_MS).unref();
     await this.load(backend);
     let [origin, reason] = await Promise.all([
       this.#gateway ? this.#startGateway(this.#gateway) : this.#runtime.origin,
-      this.#runtime.whyNotServing(),
+      this.#runtime.waitUntilServing(),
     ]);
     clearTimeout(deadline);
     if (reason === NO_KEYS)
       console.error("waiting for the key set from CONCLAVE_AUTH_JWKS_URL; start the server that provides it");
-    while (reason === NO_KEYS) reason = await this.#runtime.whyNotServing();
+    while (reason === NO_KEYS) reason = await this.#runtime.waitUntilServing();
     if (reason === undefined) return origin;
     const problem = `the backend started but is not serving: ${reason}; see its log above`;
     if (!keepsRunning)

@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { Failure } from "../shared/failure.mjs";
-import { endProgress, progress } from "../shared/terminal.mjs";
+import { endProgress, showProgress } from "../shared/terminal.mjs";
 
 /** The package manager that launched this command, for example through `bunx` or `pnpm dlx`. Defaults to npm. */
 export const MANAGER = /^(bun|pnpm)\//.exec(process.env.npm_config_user_agent ?? "")?.[1] ?? "npm";
@@ -31,7 +31,7 @@ async function showLog(/** @type {NodeJS.ReadableStream} */ input) {
   const start = performance.now();
   let downloads = 0;
   const seconds = () => Math.round((performance.now() - start) / 1000);
-  const show = () => progress(`${downloads} ${downloads === 1 ? "download" : "downloads"}, ${seconds()} s`);
+  const show = () => showProgress(`${downloads} ${downloads === 1 ? "download" : "downloads"}, ${seconds()} s`);
   const timer = setInterval(show, 500);
   for await (const line of createInterface({ input })) {
     if (line.startsWith("npm http ")) downloads += 1;

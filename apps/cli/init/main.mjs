@@ -9,7 +9,7 @@ import { copy, readJson, writeJson } from "../shared/files.mjs";
 import { manifest } from "../shared/package.mjs";
 import { newSecret } from "../shared/secrets.mjs";
 import { install, MANAGER } from "./install.mjs";
-import { archiveName, checkArchive, gatewaysIn, ownReleaseFolder } from "./release_folder.mjs";
+import { archiveName, checkArchive, listGatewayPackages, ownReleaseFolder } from "./release_folder.mjs";
 
 const STAND_IN_LOGIN = ["# For local development only: see worker/login.ts.", "STAND_IN_LOGIN=local"];
 
@@ -108,7 +108,7 @@ Templates:
       throw new Failure(`${folder} is not empty; choose another name`);
     }
     const release = options.from ?? (manifest.private ? ownReleaseFolder() : undefined);
-    writeApp(folder, template, takePackages(folder, release));
+    writeApp(folder, template, preparePackages(folder, release));
     warnOfOldNode(folder);
     if (!options["no-install"]) await install(folder);
     const steps = [
@@ -138,8 +138,8 @@ function warnOfOldNode(/** @type {string} */ folder) {
  * @param {string} folder
  * @param {string | undefined} release
  */
-function takePackages(folder, release) {
-  const gateways = release === undefined ? [] : gatewaysIn(release);
+function preparePackages(folder, release) {
+  const gateways = release === undefined ? [] : listGatewayPackages(release);
   if (release !== undefined) {
     const names = [...PACKAGES, ...gateways];
     for (const name of names) checkArchive(release, name);
@@ -155,7 +155,7 @@ function takePackages(folder, release) {
   return { required: sources(PACKAGES), optional: gateways.length > 0 ? sources(gateways) : undefined };
 }
 
-/** @param {string} folder @param {Template} template @param {ReturnType<typeof takePackages>} sources */
+/** @param {string} folder @param {Template} template @param {ReturnType<typeof preparePackages>} sources */
 function writeApp(folder, { layers, variables }, { required, optional }) {
   const file = (/** @type {string} */ name) => path.join(folder, name);
   const sources = layers.map((layer) => new URL(`templates/${layer}/`, import.meta.url));

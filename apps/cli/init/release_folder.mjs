@@ -40,7 +40,7 @@ export function checkArchive(/** @type {string} */ folder, /** @type {string} */
 }
 
 /** Returns the names of the gateway packages in a release folder. */
-export function gatewaysIn(/** @type {string} */ folder) {
+export function listGatewayPackages(/** @type {string} */ folder) {
   const names = fs
     .readdirSync(folder)
     .map((file) => ({ file, name: GATEWAY_PREFIX + /-gateway-(\w+-\w+)-/.exec(file)?.[1] }));

@@ -2,9 +2,9 @@
 // whole app uses this module.
 
 /** @import { AgentRoute } from "../shared/agent_route.mjs" */
-import { AgentRefusal, ForeignAnswer, ROUTE_PATH } from "../shared/agent_route.mjs";
+import { AgentRejection, UnexpectedResponse, ROUTE_PATH } from "../shared/agent_route.mjs";
 import { Failure } from "../shared/failure.mjs";
-import { quoted } from "../shared/terminal.mjs";
+import { quoteUntrusted } from "../shared/terminal.mjs";
 
 /**
  * @typedef {object} AgentHealth
@@ -31,24 +31,24 @@ const FINAL_CODES = [
  * @returns {Promise<AgentHealth>}
  */
 export async function checkAgent(route) {
-  let answer;
+  let response;
   try {
-    answer = await route.health();
+    response = await route.health();
   } catch (error) {
-    if (error instanceof ForeignAnswer) return { state: "no-route", advice: [] };
+    if (error instanceof UnexpectedResponse) return { state: "no-route", advice: [] };
     if (!(error instanceof Failure)) throw error;
     const advice =
-      error instanceof AgentRefusal
+      error instanceof AgentRejection
         ? []
         : [`Check the Worker's log. If the Worker has no agent, make it return 404 for paths under ${ROUTE_PATH}.`];
     return { state: "unreachable", problem: error.message, advice };
   }
-  if (answer.problems.length === 0) return { state: "works", advice: [] };
-  const [{ code, message }] = answer.problems;
+  if (response.problems.length === 0) return { state: "works", advice: [] };
+  const [{ code, message }] = response.problems;
   const advice = FINAL_CODES.includes(code)
-    ? successorAdvice(answer.name)
+    ? successorAdvice(response.name)
     : ["Fix the cause, then run `conclave operate status`. See the Worker's log for details."];
-  return { state: "fails", problem: quoted(`${code}: ${message}`), advice };
+  return { state: "fails", problem: quoteUntrusted(`${code}: ${message}`), advice };
 }
 
 /**
@@ -63,7 +63,7 @@ export function agentWarnings({ state, problem, advice }) {
 }
 
 function successorAdvice(/** @type {string | undefined} */ name) {
-  const former = name ? quoted(name) : "";
+  const former = name ? quoteUntrusted(name) : "";
   return [
     "Unless you can undo the cause, replace the agent with a successor:",
     `  1. Run \`conclave operate suspend-name\` for ${former || "its name"}.`,

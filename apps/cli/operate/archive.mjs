@@ -6,7 +6,7 @@
 /** @import { Snapshot } from "./deployment.mjs" */
 import { createHash } from "node:crypto";
 import { Failure } from "../shared/failure.mjs";
-import { quoted } from "../shared/terminal.mjs";
+import { quoteUntrusted } from "../shared/terminal.mjs";
 import { openStore } from "./stores.mjs";
 
 const MANIFEST = "manifest.json";
@@ -54,18 +54,18 @@ export class Archive {
       file = JSON.parse(bytes.toString());
     } catch {
       // Expected: `JSON.parse` throws if the manifest is malformed, which is reported as a damaged backup.
-      throw this.#damaged(MANIFEST, "is not valid JSON");
+      throw this.#damagedError(MANIFEST, "is not valid JSON");
     }
     if (file?.format !== FORMAT)
       throw new Failure(`${this.place} is not in the ${FORMAT} format; reading it may require a newer release`);
     if (file.sha256 !== sha256(JSON.stringify(file.manifest ?? null)))
-      throw this.#damaged(MANIFEST, "does not match its checksum");
+      throw this.#damagedError(MANIFEST, "does not match its checksum");
     // Reject backups from old versions that contain parts this version cannot restore, because a restore must not
     // report success while skipping some of the data.
     const extra = Object.keys(file.manifest).find((part) => file.manifest[part]?.pages?.length > 0);
     if (extra !== undefined)
       throw new Failure(
-        `the backup in ${this.place} is from version 0.5.0 or earlier and can no longer be read: it contains the part ${quoted(extra)}. Use the build that created it`,
+        `the backup in ${this.place} is from version 0.5.0 or earlier and can no longer be read: it contains the part ${quoteUntrusted(extra)}. Use the build that created it`,
       );
     return file.manifest;
   }
@@ -81,12 +81,12 @@ export class Archive {
   async readPage(object, number, checksum) {
     const name = pageName(object, number);
     const bytes = await this.#store.read(name);
-    if (!bytes) throw this.#damaged(name, "is missing");
-    if (sha256(bytes) !== checksum) throw this.#damaged(name, "does not match its checksum");
+    if (!bytes) throw this.#damagedError(name, "is missing");
+    if (sha256(bytes) !== checksum) throw this.#damagedError(name, "does not match its checksum");
     return bytes;
   }
 
-  #damaged(/** @type {string} */ name, /** @type {string} */ how) {
+  #damagedError(/** @type {string} */ name, /** @type {string} */ how) {
     return new Failure(`the backup in ${this.place} is damaged: ${name} ${how}`);
   }
 }

@@ -7,8 +7,8 @@ import { logger } from "../shared/log.mjs";
 import { agentWarnings, checkAgent } from "./agent.mjs";
 import { Archive } from "./archive.mjs";
 import { forEachInParallel } from "./deployment.mjs";
-import { Failure, messageOf } from "../shared/failure.mjs";
-import { progress, size } from "../shared/terminal.mjs";
+import { Failure, errorMessage } from "../shared/failure.mjs";
+import { showProgress, formatSize } from "../shared/terminal.mjs";
 
 export const NOT_IN_BACKUP =
   "Not in the backup: agents' keys and conversations, your app's own rows, your settings and secrets.";
@@ -20,7 +20,7 @@ export async function backUp(/** @type {Context} */ { deployment, agent, argumen
   // An agent registers on first use, so open it before taking the snapshot. A restored Registry will then list it.
   const warnings = backendOnly ? [] : agentWarnings(await checkAgent(agent));
   await archive.requireUnused();
-  progress(`Taking a snapshot of ${identifier}`);
+  showProgress(`Taking a snapshot of ${identifier}`);
   /** @type {Manifest} */
   const manifest = { ...(await deployment.call("backup-begin")), bytes: 0, pages: {} };
   await copyBackend(deployment, archive, manifest);
@@ -29,11 +29,11 @@ export async function backUp(/** @type {Context} */ { deployment, agent, argumen
   // data is deleted on purpose.
   if (!deployment.url.startsWith("http:")) warnings.push(...advice.splice(0));
   const lines = [
-    `Wrote ${describe(manifest)} to ${argument}.`,
+    `Wrote ${describeBackup(manifest)} to ${argument}.`,
     NOT_IN_BACKUP,
     ...advice.map((note) => `note: ${note}`),
   ];
-  return resultOf(summary(manifest), lines, warnings);
+  return buildResult(summarizeManifest(manifest), lines, warnings);
 }
 
 /**
@@ -55,7 +55,7 @@ function pinAdvice(/** @type {Manifest} */ { registry }) {
  * @param {string[]} lines
  * @param {string[]} warnings
  */
-export function resultOf(json, lines, warnings) {
+export function buildResult(json, lines, warnings) {
   return {
     json: { ...json, warnings },
     text: [...lines, ...warnings.map((warning) => `warning: ${warning}`)].join("\n"),
@@ -71,7 +71,7 @@ async function copyBackend(deployment, archive, manifest) {
     deployment
       .call("backup-end", { backup })
       .catch((error) =>
-        logger.debug?.(`conclave discarding the snapshot failed reason=${JSON.stringify(messageOf(error))}`),
+        logger.debug?.(`conclave discarding the snapshot failed reason=${JSON.stringify(errorMessage(error))}`),
       );
   let finished = 0;
   let isInterrupted = false;
@@ -88,7 +88,7 @@ async function copyBackend(deployment, archive, manifest) {
         manifest.pages[object].push(fields.sha256);
         manifest.bytes += data.length;
         request.cursor = fields.cursor;
-        progress(`Copied ${size(manifest.bytes)}; ${finished} of ${objects.length} objects done`);
+        showProgress(`Copied ${formatSize(manifest.bytes)}; ${finished} of ${objects.length} objects done`);
       }
       finished += 1;
     });
@@ -110,7 +110,10 @@ export async function verifyBackup(/** @type {Context} */ { argument }) {
   const archive = new Archive(argument);
   const manifest = await archive.readManifest();
   await readPages(archive, manifest, "Checked", async () => {});
-  return { json: summary(manifest), text: `All checksums match in ${describe(manifest)}.\n${NOT_IN_BACKUP}` };
+  return {
+    json: summarizeManifest(manifest),
+    text: `All checksums match in ${describeBackup(manifest)}.\n${NOT_IN_BACKUP}`,
+  };
 }
 
 /**
@@ -129,17 +132,17 @@ export function readPages(archive, manifest, verb, use) {
       const page = await archive.readPage(object, number, checksum);
       await use(object, checksum, page);
       bytes += page.length;
-      progress(`${verb} ${size(bytes)} of ${size(manifest.bytes)}`);
+      showProgress(`${verb} ${formatSize(bytes)} of ${formatSize(manifest.bytes)}`);
     }
   });
 }
 
 /** Returns the snapshot's metadata and size from a manifest, without the lists of objects and pages. */
-export function summary(/** @type {Manifest} */ { pages, objects, ...rest }) {
+export function summarizeManifest(/** @type {Manifest} */ { pages, objects, ...rest }) {
   return rest;
 }
 
 /** Describes a backup by its deployment, date and size, as a phrase for use in a sentence. */
-export function describe(/** @type {Manifest} */ { identifier, takenMs, bytes }) {
-  return `the backup of ${identifier} from ${new Date(takenMs).toISOString()} (${size(bytes)})`;
+export function describeBackup(/** @type {Manifest} */ { identifier, takenMs, bytes }) {
+  return `the backup of ${identifier} from ${new Date(takenMs).toISOString()} (${formatSize(bytes)})`;
 }

@@ -2,14 +2,14 @@
 
 /** @import { AgentRoute } from "../shared/agent_route.mjs" */
 /** @import { Deployment } from "./deployment.mjs" */
-import { agentNameOf, userIdOf } from "../shared/addresses.mjs";
+import { parseAgentName, parseUserId } from "../shared/addresses.mjs";
 import { VERBOSE_OPTION } from "../shared/log.mjs";
 import { abortBackup, backUp, verifyBackup } from "./backup.mjs";
 import { eraseUser } from "./erase.mjs";
-import { admissionToken, devices, retireDevice, rotateKey, suspended, suspension } from "./registry.mjs";
+import { admissionToken, listDevices, retireDevice, rotateKey, listSuspended, suspensionCommand } from "./registry.mjs";
 import { SHARDS_MAX, abortReshard, reshard } from "./reshard.mjs";
 import { restore } from "./restore.mjs";
-import { callers, deleteFile, deleteTopic, status, topics } from "./storage.mjs";
+import { listCallers, deleteFile, deleteTopic, reportStatus, listTopics } from "./storage.mjs";
 
 /**
  * @typedef {object} Context The parsed command line.
@@ -66,7 +66,7 @@ export const COMMON_OPTIONS = /** @type {const} */ (["url", "json", "verbose", "
  * Parsers that strip the optional `user:` or `agent:` prefix from an argument, keyed by the argument's name.
  * @type {Record<string, (text: string) => string>}
  */
-export const ARGUMENT_READERS = { USER: userIdOf, NAME: agentNameOf };
+export const ARGUMENT_READERS = { USER: parseUserId, NAME: parseAgentName };
 
 const CALLER =
   "CALLER is api_key:NAME[@ADDRESS], jwt:ISSUER#SUBJECT, user:USER_ID, program:NAME, agent:AGENT_ID or ip:ADDRESS,\nas printed by `callers`.";
@@ -80,20 +80,20 @@ export const COMMANDS = {
     summary: "Show backend and agent health, the main settings, and the state and size of every object",
     details:
       "Exits with 3 if there is a warning: your agent is unreachable or not working, an object is not serving,\nit is time to reshard, an archive is failing or filling up, or deleting expired envelopes is overdue.",
-    run: status,
+    run: reportStatus,
   },
   topics: {
     options: ["limit"],
     summary: "List the largest topics",
     details: "Scans every envelope in small batches, so it can take a while on a large deployment.",
-    run: topics,
+    run: listTopics,
   },
   callers: {
     options: ["limit"],
     summary: "List the callers that have published and uploaded the most",
     details:
       "The figures are estimates, and include envelopes that have since been deleted. Low-volume and idle callers are omitted.",
-    run: callers,
+    run: listCallers,
   },
   "delete-topic": {
     argument: "TOPIC...",
@@ -113,26 +113,26 @@ export const COMMANDS = {
     argument: "CALLER",
     summary: "Reject all calls from a caller",
     details: CALLER,
-    run: suspension("suspend", "caller"),
+    run: suspensionCommand("suspend", "caller"),
   },
   "resume-caller": {
     argument: "CALLER",
     summary: "Lift a caller's suspension",
     details: CALLER,
-    run: suspension("resume", "caller"),
+    run: suspensionCommand("resume", "caller"),
   },
-  "suspend-name": { argument: "NAME", summary: "Suspend a device or agent", run: suspension("suspend", "name") },
+  "suspend-name": { argument: "NAME", summary: "Suspend a device or agent", run: suspensionCommand("suspend", "name") },
   "resume-name": {
     argument: "NAME",
     summary: "Lift the suspension of a device or agent",
-    run: suspension("resume", "name"),
+    run: suspensionCommand("resume", "name"),
   },
-  suspended: { summary: "List the suspended names and callers", run: suspended },
+  suspended: { summary: "List the suspended names and callers", run: listSuspended },
   devices: {
     argument: "USER",
     summary: "List a user's devices",
     details: "USER is user:ID, or just the id.",
-    run: devices,
+    run: listDevices,
   },
   "retire-device": {
     argument: "NAME",

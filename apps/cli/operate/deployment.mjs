@@ -1,6 +1,13 @@
 // Sends commands to a running deployment. A request or response is one line of JSON, followed by raw bytes.
 
-import { Failure, TemporaryFailure, exchange, httpFailure, secureUrl, withRetries } from "../shared/failure.mjs";
+import {
+  Failure,
+  TemporaryFailure,
+  fetchWholeResponse,
+  httpFailure,
+  parseSecureUrl,
+  withRetries,
+} from "../shared/failure.mjs";
 import { REJECTS_TOKEN, requireOperatorToken } from "../shared/secrets.mjs";
 
 /** The maximum number of items that `forEachInParallel` processes concurrently. */
@@ -10,7 +17,7 @@ const PARALLEL_ITEMS = 4;
 const APP_PREFIX = "/conclave";
 
 /** The header that distinguishes the deployment's own responses from those of a proxy or another server. */
-const OWN_ANSWER = "conclave-operator";
+const DEPLOYMENT_HEADER = "conclave-operator";
 
 /**
  * @typedef {{
@@ -64,16 +71,16 @@ const OWN_ANSWER = "conclave-operator";
  */
 
 /** The error thrown when the deployment itself, rather than a proxy, has received a command and rejected it. */
-export class Refusal extends Failure {}
+export class Rejection extends Failure {}
 
 /** The operator's connection to a deployment. */
 export class Deployment {
   #token;
-  #hasAnswered = false;
+  #hasResponded = false;
 
   /** @param {string} url @param {string | undefined} token */
   constructor(url, token) {
-    const { origin, pathname } = secureUrl(url, "the deployment's address");
+    const { origin, pathname } = parseSecureUrl(url, "the deployment's address");
     this.url = origin + pathname.replace(/\/+$/, "");
     this.#token = token;
   }
@@ -95,7 +102,7 @@ export class Deployment {
     const attempt = () => this.transferOnce(command, fields, data);
     // Do not retry before the first successful response, so that a wrong address fails immediately. Never retry a key
     // rotation, which would create a second key.
-    return this.#hasAnswered && command !== "rotate-key" ? withRetries(attempt) : attempt();
+    return this.#hasResponded && command !== "rotate-key" ? withRetries(attempt) : attempt();
   }
 
   /**
@@ -115,18 +122,19 @@ export class Deployment {
     const token = requireOperatorToken(this.url, this.#token);
     const headers = { authorization: `Bearer ${token}`, "content-type": "application/octet-stream" };
     const sendTo = (/** @type {string} */ url) =>
-      exchange(new Request(`${url}/operator/${command}`, { method: "POST", headers, body }));
-    const answer = await sendTo(this.url);
-    if (answer.headers.has(OWN_ANSWER) || this.#hasAnswered || new URL(this.url).pathname !== "/") return answer;
+      fetchWholeResponse(new Request(`${url}/operator/${command}`, { method: "POST", headers, body }));
+    const directResponse = await sendTo(this.url);
+    if (directResponse.headers.has(DEPLOYMENT_HEADER) || this.#hasResponded || new URL(this.url).pathname !== "/")
+      return directResponse;
     const prefixed = await sendTo(this.url + APP_PREFIX);
-    if (!prefixed.headers.has(OWN_ANSWER)) return answer;
+    if (!prefixed.headers.has(DEPLOYMENT_HEADER)) return directResponse;
     this.url += APP_PREFIX;
     return prefixed;
   }
 
   async #send(/** @type {string} */ command, /** @type {Buffer<ArrayBuffer>} */ request) {
     const { status, headers, body } = await this.#exchange(command, request);
-    if (!headers.has(OWN_ANSWER)) {
+    if (!headers.has(DEPLOYMENT_HEADER)) {
       throw httpFailure(
         status,
         `a proxy or another server at ${this.url} intercepted the ${command} request and returned HTTP ${status}; ` +
@@ -153,8 +161,8 @@ export class Deployment {
           : "check the address and the deployment's log";
       throw httpFailure(status, `${this.url} returned an unexpected response (HTTP ${status}); ${advice}`);
     }
-    if (status !== 200) throw new (status === 503 ? TemporaryFailure : Refusal)(fields?.error ?? `HTTP ${status}`);
-    this.#hasAnswered = true;
+    if (status !== 200) throw new (status === 503 ? TemporaryFailure : Rejection)(fields?.error ?? `HTTP ${status}`);
+    this.#hasResponded = true;
     return { fields, data: body.subarray(lineEnd) };
   }
 }

@@ -7,8 +7,8 @@
 /** @import { AgentRoute } from "../shared/agent_route.mjs" */
 /** @import { Context } from "./commands.mjs" */
 /** @import { Deployment } from "./deployment.mjs" */
-import { Failure, messageOf } from "../shared/failure.mjs";
-import { progress, quoted } from "../shared/terminal.mjs";
+import { Failure, errorMessage } from "../shared/failure.mjs";
+import { showProgress, quoteUntrusted } from "../shared/terminal.mjs";
 import { requireUnhashed } from "./registry.mjs";
 
 /**
@@ -24,10 +24,10 @@ export async function eraseUser(/** @type {Context} */ { deployment, agent, argu
   const user = `user:${id}`;
   const { devices } = await deployment.call("devices", { user: id });
   if (devices.length === 0) requireUnhashed(id);
-  const hasAgent = !backendOnly && (await agent.exists().catch(giveUp));
+  const hasAgent = !backendOnly && (await agent.exists().catch(abortErasure));
   await confirm(
     [
-      `This permanently erases ${quoted(user)} at ${deployment.url} and retires all of the user's devices.`,
+      `This permanently erases ${quoteUntrusted(user)} at ${deployment.url} and retires all of the user's devices.`,
       `Devices: ${devices.length}`,
       hasAgent
         ? "The agent's direct conversations with these devices will be erased.\nThe store of any former agent will be deleted entirely."
@@ -45,7 +45,7 @@ export async function eraseUser(/** @type {Context} */ { deployment, agent, argu
     return { json, text: resultText(user, json) };
   } catch (error) {
     throw new Failure(
-      `${messageOf(error)}\nThe user has not been fully erased. Fix the cause and run this command again.`,
+      `${errorMessage(error)}\nThe user has not been fully erased. Fix the cause and run this command again.`,
     );
   }
 }
@@ -55,8 +55,8 @@ export async function eraseUser(/** @type {Context} */ { deployment, agent, argu
  * the operator can decide to skip it.
  * @param {unknown} error @returns {never}
  */
-function giveUp(error) {
-  throw new Failure(`${messageOf(error)}\nNothing was changed. If your Worker has no agent, use --backend-only.`);
+function abortErasure(error) {
+  throw new Failure(`${errorMessage(error)}\nNothing was changed. If your Worker has no agent, use --backend-only.`);
 }
 
 /**
@@ -71,7 +71,7 @@ async function retireDevices(deployment, user) {
     const { devices, next } = await deployment.call("retire-user", { user, after });
     addresses.push(...devices.map((name) => `agent:${name}`));
     after = next ?? undefined;
-    progress(`Retired ${addresses.length} devices`);
+    showProgress(`Retired ${addresses.length} devices`);
   } while (after !== undefined);
   return addresses;
 }
@@ -89,7 +89,7 @@ async function eraseInAgent(agent, user, devices) {
     const { conversations, isDone } = await agent.erase({ user, devices: devices.slice(at, at + DEVICES_AT_ONCE) });
     erased += conversations;
     if (isDone) at += DEVICES_AT_ONCE;
-    progress(`Erased ${erased} conversations`);
+    showProgress(`Erased ${erased} conversations`);
   }
   return erased;
 }
@@ -115,7 +115,7 @@ async function requireUnsuspended(deployment, addresses) {
  */
 function resultText(user, { devices, conversations, hasAgent, wasSuspended }) {
   const lines = [
-    `The backend no longer has a record of ${quoted(user)}. Devices erased: ${devices}`,
+    `The backend no longer has a record of ${quoteUntrusted(user)}. Devices erased: ${devices}`,
     hasAgent ? `Conversations erased: ${conversations}` : "No agent was involved, so no conversations were erased.",
   ];
   if (devices + conversations === 0)

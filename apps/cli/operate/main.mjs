@@ -1,31 +1,31 @@
 // Parses the command line, runs one command and prints its result.
 
 import { AgentRoute } from "../shared/agent_route.mjs";
-import { EXIT, describeOptions, parse, reportFailures, wholeNumber } from "../shared/command_line.mjs";
+import { EXIT, describeOptions, parse, reportFailures, parseWholeNumber } from "../shared/command_line.mjs";
 import { UsageFailure } from "../shared/failure.mjs";
 import { enableVerboseLog } from "../shared/log.mjs";
 import { operatorTokenFor } from "../shared/secrets.mjs";
-import { confirm, endProgress, table } from "../shared/terminal.mjs";
+import { confirm, endProgress, formatTable } from "../shared/terminal.mjs";
 import { ARGUMENT_READERS, COMMANDS, COMMON_OPTIONS, OPTIONS } from "./commands.mjs";
 import { Deployment } from "./deployment.mjs";
 
-/** Runs the command in `words` and returns the exit code. `program` is the program name to show in help text. */
-export function main(/** @type {string} */ program, /** @type {string[]} */ words) {
-  return reportFailures(program, words, () => run(program, words));
+/** Runs the command in `args` and returns the exit code. `program` is the program name to show in help text. */
+export function main(/** @type {string} */ program, /** @type {string[]} */ args) {
+  return reportFailures(program, args, () => run(program, args));
 }
 
-async function run(/** @type {string} */ program, /** @type {string[]} */ words) {
+async function run(/** @type {string} */ program, /** @type {string[]} */ args) {
   const {
     values,
     positionals: [name, ...rest],
-  } = parse(words, OPTIONS);
+  } = parse(args, OPTIONS);
   if (name !== undefined && !Object.hasOwn(COMMANDS, name)) throw new UsageFailure(`unknown command "${name}"`);
   if (name === undefined || values.help) {
     console.log(name === undefined ? overview(program) : helpFor(program, name));
     return values.help ? EXIT.done : EXIT.usage;
   }
   const command = COMMANDS[name];
-  const foreign = Object.keys(values).find((given) => !optionsOf(name).some((option) => option === given));
+  const foreign = Object.keys(values).find((given) => !commandOptions(name).some((option) => option === given));
   if (foreign) throw new UsageFailure(`${name} has no option --${foreign}`);
   const count = command.argument?.endsWith("...") ? Math.min(rest.length, 1) : rest.length;
   if (count !== (command.argument ? 1 : 0) || rest.includes("")) {
@@ -42,8 +42,8 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ words)
     keepRegistry: values["keep-registry"] ?? false,
     backendOnly: values["backend-only"] ?? false,
     acceptPause: values["accept-pause"] ?? false,
-    limit: wholeNumber("--limit", values.limit ?? "20", 1_000),
-    days: wholeNumber("--days", values.days ?? "7", 365),
+    limit: parseWholeNumber("--limit", values.limit ?? "20", 1_000),
+    days: parseWholeNumber("--days", values.days ?? "7", 365),
     now: values.now ?? false,
     confirm: values.yes ? async () => {} : confirm,
   });
@@ -52,8 +52,8 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ words)
   return result.hasWarnings ? EXIT.warnings : EXIT.done;
 }
 
-const optionsOf = (/** @type {string} */ name) => [...(COMMANDS[name].options ?? []), ...COMMON_OPTIONS];
-const usageOf = (/** @type {string} */ name) => `${name} ${COMMANDS[name].argument ?? ""}`.trimEnd();
+const commandOptions = (/** @type {string} */ name) => [...(COMMANDS[name].options ?? []), ...COMMON_OPTIONS];
+const commandUsage = (/** @type {string} */ name) => `${name} ${COMMANDS[name].argument ?? ""}`.trimEnd();
 const describe = (/** @type {readonly (keyof typeof OPTIONS)[]} */ names) =>
   describeOptions(names.map((name) => OPTIONS[name]));
 
@@ -61,8 +61,8 @@ function overview(/** @type {string} */ program) {
   return [
     "Inspects, repairs, backs up, restores and reshards a running deployment.",
     `Usage: ${program} COMMAND [OPTIONS]`,
-    `Commands:\n${table(
-      Object.entries(COMMANDS).map(([name, { summary }]) => ["", usageOf(name), summary]),
+    `Commands:\n${formatTable(
+      Object.entries(COMMANDS).map(([name, { summary }]) => ["", commandUsage(name), summary]),
       3,
     )}`,
     describe(COMMON_OPTIONS),
@@ -74,6 +74,11 @@ function overview(/** @type {string} */ program) {
 
 function helpFor(/** @type {string} */ program, /** @type {string} */ name) {
   const { summary, details } = COMMANDS[name];
-  const parts = [`${summary}.`, `Usage: ${program} ${usageOf(name)} [OPTIONS]`, details, describe(optionsOf(name))];
+  const parts = [
+    `${summary}.`,
+    `Usage: ${program} ${commandUsage(name)} [OPTIONS]`,
+    details,
+    describe(commandOptions(name)),
+  ];
   return parts.filter(Boolean).join("\n\n");
 }

@@ -2,8 +2,8 @@
 // at `PageSender.probe`.
 
 /** @import { Deployment } from "./deployment.mjs" */
-import { Failure, messageOf, withRetries } from "../shared/failure.mjs";
-import { Refusal } from "./deployment.mjs";
+import { Failure, errorMessage, withRetries } from "../shared/failure.mjs";
+import { Rejection } from "./deployment.mjs";
 
 /** The number of bytes to reserve for the line of JSON that precedes the raw data in a request. */
 const FIELDS_BYTES = 1_024;
@@ -29,16 +29,16 @@ export class PageSender {
    */
   static async probe(deployment, largestPage) {
     /** @param {Parameters<Deployment["transferOnce"]>[0]} step */
-    const reach = (step, bytes = 0) =>
+    const probeRequest = (step, bytes = 0) =>
       deployment.transferOnce(step, NO_RESTORE, Buffer.concat([largestPage], bytes)).catch((error) => {
-        if (!(error instanceof Refusal)) throw error;
+        if (!(error instanceof Rejection)) throw error;
       });
     try {
-      await withRetries(() => reach("restore-finish"));
+      await withRetries(() => probeRequest("restore-finish"));
       for (let bytes = largestPage.length; ; bytes = Math.ceil(bytes / 2)) {
         try {
-          await reach("restore-page", bytes + FIELDS_BYTES);
-          if (bytes < largestPage.length) await reach("restore-piece", bytes + FIELDS_BYTES);
+          await probeRequest("restore-page", bytes + FIELDS_BYTES);
+          if (bytes < largestPage.length) await probeRequest("restore-piece", bytes + FIELDS_BYTES);
           return new PageSender(deployment, bytes);
         } catch (error) {
           // Try a smaller size after any error, not just HTTP 413, because a proxy may instead close the connection
@@ -48,7 +48,7 @@ export class PageSender {
       }
     } catch (error) {
       throw new Failure(
-        `${messageOf(error)}\nThe requests needed for a restore are not reaching the deployment. Nothing was changed.`,
+        `${errorMessage(error)}\nThe requests needed for a restore are not reaching the deployment. Nothing was changed.`,
       );
     }
   }

@@ -2,12 +2,15 @@
 
 /** @import { Context } from "./commands.mjs" */
 import { Failure } from "../shared/failure.mjs";
-import { minuteOf, table } from "../shared/terminal.mjs";
+import { formatUtcMinute, formatTable } from "../shared/terminal.mjs";
 
 const DAY_SECONDS = 24 * 60 * 60;
 
 /** Creates the handler for one of the four commands that suspend or resume a name or a caller. */
-export function suspension(/** @type {"suspend" | "resume"} */ action, /** @type {"name" | "caller"} */ subject) {
+export function suspensionCommand(
+  /** @type {"suspend" | "resume"} */ action,
+  /** @type {"name" | "caller"} */ subject,
+) {
   return async (/** @type {Context} */ { deployment, argument }) => {
     const json = await deployment.call(`${action}-${subject}`, { [subject]: argument });
     const [changed, unchanged] = action === "suspend" ? ["is now", "was already"] : ["is no longer", "was not"];
@@ -15,11 +18,11 @@ export function suspension(/** @type {"suspend" | "resume"} */ action, /** @type
   };
 }
 
-/** Runs the `suspended` command, which lists the suspended names and callers. */
-export async function suspended(/** @type {Context} */ { deployment }) {
+/** Runs the `listSuspended` command, which lists the suspended names and callers. */
+export async function listSuspended(/** @type {Context} */ { deployment }) {
   const json = await deployment.call("suspended");
   const rows = [...json.names.map((name) => ["name", name]), ...json.callers.map((caller) => ["caller", caller])];
-  return { json, text: rows.length > 0 ? table(rows, 2) : "No names or callers are suspended." };
+  return { json, text: rows.length > 0 ? formatTable(rows, 2) : "No names or callers are suspended." };
 }
 
 /**
@@ -32,17 +35,17 @@ export function requireUnhashed(/** @type {string} */ user) {
 }
 
 /** Runs the `devices` command, which lists a user's devices. */
-export async function devices(/** @type {Context} */ { deployment, argument: user }) {
+export async function listDevices(/** @type {Context} */ { deployment, argument: user }) {
   const json = await deployment.call("devices", { user });
   if (json.devices.length === 0) requireUnhashed(user);
   if (json.devices.length === 0) return { json, text: `user:${user} has no devices.` };
-  const time = (/** @type {number | null} */ ms) => (ms === null ? "" : minuteOf(ms));
+  const formatTime = (/** @type {number | null} */ ms) => (ms === null ? "" : formatUtcMinute(ms));
   const rows = json.devices.map(({ name, state, registeredMs, openedMs, retiredMs }) => [
     name,
     state,
-    ...[registeredMs, openedMs, retiredMs].map(time),
+    ...[registeredMs, openedMs, retiredMs].map(formatTime),
   ]);
-  const text = table([["DEVICE", "STATE", "REGISTERED", "OPENED", "RETIRED"], ...rows], 5);
+  const text = formatTable([["DEVICE", "STATE", "REGISTERED", "OPENED", "RETIRED"], ...rows], 5);
   return { json, text: json.hasMore ? `${text}\nOlder devices are not shown.` : text };
 }
 

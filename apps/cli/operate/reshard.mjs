@@ -3,10 +3,10 @@
 
 /** @import { Context } from "./commands.mjs" */
 /** @import { Status } from "./deployment.mjs" */
-import { wholeNumber } from "../shared/command_line.mjs";
-import { Failure, messageOf, TemporaryFailure } from "../shared/failure.mjs";
-import { duration, endProgress, progress, size } from "../shared/terminal.mjs";
-import { Refusal } from "./deployment.mjs";
+import { parseWholeNumber } from "../shared/command_line.mjs";
+import { Failure, errorMessage, TemporaryFailure } from "../shared/failure.mjs";
+import { formatDuration, endProgress, showProgress, formatSize } from "../shared/terminal.mjs";
+import { Rejection } from "./deployment.mjs";
 import { estimateReshardCost } from "./reshard_cost.mjs";
 import { ReshardProgress } from "./reshard_progress.mjs";
 
@@ -27,13 +27,13 @@ const BEFORE_SWITCH =
 
 /** Runs the `reshard` command. */
 export async function reshard(/** @type {Context} */ { deployment, argument, acceptPause, confirm }) {
-  const shards = wholeNumber("N", argument, SHARDS_MAX);
+  const shards = parseWholeNumber("N", argument, SHARDS_MAX);
   const before = await deployment.call("status");
   const sizes = before.objects.filter(({ name }) => name.startsWith("shard-")).map(({ bytes }) => bytes ?? 0);
   const bytes = sizes.reduce((sum, one) => sum + one, 0);
   const unfinished = firstShard(before)?.reshardTo;
   if (unfinished !== undefined && unfinished !== shards) {
-    const remedy = `\`reshard ${unfinished}\`${stageOf(before) === "switched" ? "" : " or `abort-reshard`"}`;
+    const remedy = `\`reshard ${unfinished}\`${reshardStage(before) === "switched" ? "" : " or `abort-reshard`"}`;
     throw new Failure(`a reshard to ${unfinished} shards has not finished; run ${remedy} first`);
   }
   if (unfinished === undefined) {
@@ -42,12 +42,12 @@ export async function reshard(/** @type {Context} */ { deployment, argument, acc
     if (shards % before.shards !== 0)
       throw new Failure(`the deployment has ${before.shards} shards, and the new count must be a multiple of that`);
     // On Cloudflare the shards copy in parallel, whereas a self-hosted runtime runs all of them on one thread.
-    const shortest = duration((1_000 * Math.max(...sizes)) / FAST_RATE);
-    const longest = duration((1_000 * bytes) / SLOW_RATE);
+    const shortest = formatDuration((1_000 * Math.max(...sizes)) / FAST_RATE);
+    const longest = formatDuration((1_000 * bytes) / SLOW_RATE);
     const estimate = shortest === longest ? shortest : `${shortest} to ${longest}`;
     const pause = acceptPause ? "for as long as it takes to copy the last changes" : "for a few seconds";
     console.error(
-      `Copying ${size(bytes)} will take about ${estimate}. Publishes will only pause at the end, ${pause}.`,
+      `Copying ${formatSize(bytes)} will take about ${estimate}. Publishes will only pause at the end, ${pause}.`,
     );
     const { millionRows, dollars } = estimateReshardCost(bytes);
     console.error(
@@ -65,13 +65,13 @@ export async function reshard(/** @type {Context} */ { deployment, argument, acc
   }
   const run = new ReshardProgress(bytes);
   await withInterrupt(async (signal) => {
-    await repeat(deployment, { shards, acceptPause }, run, signal);
+    await repeatUntilDone(deployment, { shards, acceptPause }, run, signal);
     if (run.stage === "done") return;
-    const outcome = run.stage === "pruning" ? AFTER_SWITCH : await giveUp(deployment);
+    const outcome = run.stage === "pruning" ? AFTER_SWITCH : await abortAfterInterrupt(deployment);
     throw new Failure(`the reshard was interrupted. ${outcome}`);
   });
   const { pausedMs } = run;
-  const pause = pausedMs === 0 ? "" : ` This command paused publishes for ${duration(pausedMs)}.`;
+  const pause = pausedMs === 0 ? "" : ` This command paused publishes for ${formatDuration(pausedMs)}.`;
   const text = [
     `The deployment now has ${shards} shards.${pause}`,
     "Take a new backup once `status` shows no warnings. Restoring an older backup also restores its shard count.",
@@ -115,17 +115,17 @@ async function withInterrupt(work) {
  * @param {ReshardProgress} run
  * @param {AbortSignal} signal
  */
-async function repeat(deployment, request, run, signal) {
+async function repeatUntilDone(deployment, request, run, signal) {
   while (run.stage !== "done" && !signal.aborted) {
     try {
-      const answer = await deployment.call("reshard", { ...request, id: run.id });
-      progress(run.record(answer, Date.now()));
+      const response = await deployment.call("reshard", { ...request, id: run.id });
+      showProgress(run.record(response, Date.now()));
     } catch (error) {
       // Expected: after Ctrl-C the error is irrelevant, because the reshard is about to be aborted.
       if (signal.aborted) return;
-      if (error instanceof Refusal) throw await explainRefusal(deployment, error);
+      if (error instanceof Rejection) throw await explainRejection(deployment, error);
       if (!(error instanceof TemporaryFailure && run.recordFailure(Date.now())))
-        throw new Failure(`${messageOf(error)}\n${run.stage === "pruning" ? AFTER_SWITCH : BEFORE_SWITCH}`);
+        throw new Failure(`${errorMessage(error)}\n${run.stage === "pruning" ? AFTER_SWITCH : BEFORE_SWITCH}`);
       // No delay is needed here, because `call` already backs off between its own attempts.
       endProgress();
       console.error(`Retrying for up to an hour: ${error.message}`);
@@ -134,25 +134,25 @@ async function repeat(deployment, request, run, signal) {
 }
 
 /**
- * Returns the deployment's `refusal` of a reshard call, extended with the state in which it leaves the deployment. The
+ * Returns the deployment's `rejection` of a reshard call, extended with the state in which it leaves the deployment. The
  * status is always queried, because even the first call can be rejected after shard 0 has joined the reshard.
  */
-async function explainRefusal(/** @type {Context["deployment"]} */ deployment, /** @type {Refusal} */ refusal) {
+async function explainRejection(/** @type {Context["deployment"]} */ deployment, /** @type {Rejection} */ rejection) {
   // Expected: the deployment may be unreachable. The original refusal is still the failure to report.
   const status = await deployment.call("status").catch(() => undefined);
-  const stage = status && stageOf(status);
-  if (stage === "none") return refusal;
+  const stage = status && reshardStage(status);
+  if (stage === "none") return rejection;
   const left = {
     copying: "Publishes are being served. The deployment keeps the copy for an hour, or until you run `abort-reshard`.",
     paused: "Publishes are paused. The deployment will resume them on its own.",
     switched: AFTER_SWITCH,
     "giving-up": "The deployment is still aborting the reshard, and will finish on its own.",
   };
-  return new Failure(`${refusal.message}\n${stage === undefined ? BEFORE_SWITCH : left[stage]}`);
+  return new Failure(`${rejection.message}\n${stage === undefined ? BEFORE_SWITCH : left[stage]}`);
 }
 
 /** Aborts the reshard after Ctrl-C, and returns a message that describes the outcome. */
-async function giveUp(/** @type {Context["deployment"]} */ deployment) {
+async function abortAfterInterrupt(/** @type {Context["deployment"]} */ deployment) {
   try {
     const { aborted } = await deployment.call("abort-reshard");
     // There may be nothing to abort, because the deployment can finish by itself during an outage.
@@ -160,8 +160,8 @@ async function giveUp(/** @type {Context["deployment"]} */ deployment) {
       ? "Nothing was changed, and publishes are being served."
       : "It is no longer running; run `status` to see the current shards.";
   } catch (error) {
-    if (error instanceof Refusal) throw error;
-    throw new Failure(`${messageOf(error)}\nThe reshard may still be running. Run \`abort-reshard\` to abort it.`);
+    if (error instanceof Rejection) throw error;
+    throw new Failure(`${errorMessage(error)}\nThe reshard may still be running. Run \`abort-reshard\` to abort it.`);
   }
 }
 
@@ -176,7 +176,7 @@ export async function abortReshard(/** @type {Context} */ { deployment }) {
 
 /** Returns the warnings that `status` prints about an unfinished reshard or the need for more shards. */
 export function growthWarnings(/** @type {Status} */ found) {
-  const stage = stageOf(found);
+  const stage = reshardStage(found);
   if (stage !== "none") {
     const remedy = `run \`reshard ${firstShard(found)?.reshardTo}\` again, or the deployment will abort it after an hour`;
     const warnings = {
@@ -203,7 +203,7 @@ const firstShard = (/** @type {Status} */ { objects }) => objects.find(({ name }
  * Returns the stage of the current reshard, or "none". During "giving-up", some objects may not have learned of the
  * abort yet.
  */
-function stageOf(/** @type {Status} */ status) {
+function reshardStage(/** @type {Status} */ status) {
   const first = firstShard(status);
   if (first?.isAbortingReshard) return "giving-up";
   if (first?.reshardTo === undefined) return "none";

@@ -2,9 +2,9 @@
 // I/O.
 
 /** @import { Responses } from "./deployment.mjs" */
-import { duration } from "../shared/terminal.mjs";
+import { formatDuration } from "../shared/terminal.mjs";
 
-/** @typedef {Responses["reshard"]} Answer */
+/** @typedef {Responses["reshard"]} ReshardResponse */
 
 /**
  * How long a deployment keeps a reshard's partial copy after it last heard from the command, in milliseconds
@@ -15,7 +15,7 @@ const COPY_KEPT_MS = 3_600_000;
 /** The progress of a reshard, as observed by one run of the command. All times are in milliseconds. */
 export class ReshardProgress {
   #totalBytes;
-  /** @type {{ answer: Answer, atMs: number } | undefined} */
+  /** @type {{ response: ReshardResponse, atMs: number } | undefined} */
   #latest;
   /**
    * The baseline for measuring the copy rate. It need not be zero bytes, because an earlier run may have copied some of
@@ -32,12 +32,12 @@ export class ReshardProgress {
 
   /** The stage reported by the latest response, or "starting" before the first. */
   get stage() {
-    return this.#latest?.answer.stage ?? "starting";
+    return this.#latest?.response.stage ?? "starting";
   }
 
   /** The reshard's id, or `undefined` before the first response. */
   get id() {
-    return this.#latest?.answer.id;
+    return this.#latest?.response.id;
   }
 
   /** How long publishes were paused, or 0 if this run did not observe the pause. */
@@ -47,25 +47,25 @@ export class ReshardProgress {
 
   /**
    * Records a response and returns the progress line to display.
-   * @param {Answer} answer @param {number} atMs
+   * @param {ReshardResponse} response @param {number} atMs
    */
-  record(answer, atMs) {
+  record(response, atMs) {
     // A response reports only how long publishes were paused during that call, so also count the time between calls if
     // the pause was already under way.
-    if (this.#latest?.answer.stage === "paused") this.#pausedMs += atMs - this.#latest.atMs;
-    else this.#pausedMs += answer.pausedMs ?? 0;
-    this.#latest = { answer, atMs };
-    switch (answer.stage) {
+    if (this.#latest?.response.stage === "paused") this.#pausedMs += atMs - this.#latest.atMs;
+    else this.#pausedMs += response.pausedMs ?? 0;
+    this.#latest = { response, atMs };
+    switch (response.stage) {
       case "copying":
-        return this.#describeCopy(answer.bytes, atMs);
+        return this.#describeCopy(response.bytes, atMs);
       case "catching-up":
         // A short pause starts and ends within the next call, so this line stays on screen throughout the pause.
-        if (answer.changes === 0) return "Copying the last changes; publishes will pause at the end";
-        return `Catching up; about ${answer.changes.toLocaleString("en")} changed rows left`;
+        if (response.changes === 0) return "Copying the last changes; publishes will pause at the end";
+        return `Catching up; about ${response.changes.toLocaleString("en")} changed rows left`;
       case "paused":
-        return `Publishes are paused; about ${answer.changes.toLocaleString("en")} changed rows left`;
+        return `Publishes are paused; about ${response.changes.toLocaleString("en")} changed rows left`;
       case "pruning":
-        return `The new shards are serving; deleted ${answer.deleted.toLocaleString("en")} copied envelopes from the old ones`;
+        return `The new shards are serving; deleted ${response.deleted.toLocaleString("en")} copied envelopes from the old ones`;
       case "done":
         return "Done";
     }
@@ -85,7 +85,7 @@ export class ReshardProgress {
   #describeCopy(/** @type {number} */ bytes, /** @type {number} */ atMs) {
     this.#start ??= { bytes, atMs };
     const leftMs = ((this.#totalBytes - bytes) * (atMs - this.#start.atMs)) / (bytes - this.#start.bytes);
-    const left = leftMs > 0 && Number.isFinite(leftMs) ? `; about ${duration(leftMs)} left` : "";
+    const left = leftMs > 0 && Number.isFinite(leftMs) ? `; about ${formatDuration(leftMs)} left` : "";
     return `Copied ${Math.min(Math.floor((100 * bytes) / this.#totalBytes), 99)} %${left}`;
   }
 }

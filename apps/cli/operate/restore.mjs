@@ -3,11 +3,11 @@
 /** @import { Manifest } from "./archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
 /** @import { Status } from "./deployment.mjs" */
-import { Failure, messageOf } from "../shared/failure.mjs";
+import { Failure, errorMessage } from "../shared/failure.mjs";
 import { agentWarnings, checkAgent } from "./agent.mjs";
 import { Archive } from "./archive.mjs";
-import { describe, NOT_IN_BACKUP, readPages, resultOf, summary } from "./backup.mjs";
-import { Refusal } from "./deployment.mjs";
+import { describeBackup, NOT_IN_BACKUP, readPages, buildResult, summarizeManifest } from "./backup.mjs";
+import { Rejection } from "./deployment.mjs";
 import { PageSender } from "./page_sender.mjs";
 
 /** Runs the `restore` command. */
@@ -18,19 +18,19 @@ export async function restore(/** @type {Context} */ context) {
   const manifest = await archive.readManifest();
   const routerInstance = await restoreBackend(context, archive, manifest, before);
   const lines = [
-    `Restored ${describe(manifest)}.`,
+    `Restored ${describeBackup(manifest)}.`,
     `The Router instance is now ${routerInstance}. Any files uploaded since the backup are gone.`,
-    ...shardChange(before, manifest),
+    ...shardCountWarning(before, manifest),
     NOT_IN_BACKUP,
     "If you suspended any names or erased any users after the backup was taken, do so again.",
   ];
-  return resultOf({ ...summary(manifest), routerInstance }, lines, agentWarnings(await checkAgent(agent)));
+  return buildResult({ ...summarizeManifest(manifest), routerInstance }, lines, agentWarnings(await checkAgent(agent)));
 }
 
 /**
  * Returns a one-line warning if the backup's shard count differs from the deployment's, and an empty list otherwise.
  */
-function shardChange(/** @type {Status} */ before, /** @type {Manifest} */ { shards }) {
+function shardCountWarning(/** @type {Status} */ before, /** @type {Manifest} */ { shards }) {
   return shards === before.shards ? [] : [`This changes the number of shards from ${before.shards} to ${shards}.`];
 }
 
@@ -48,22 +48,24 @@ async function restoreBackend({ deployment, keepRegistry, confirm }, archive, ma
   if (keepRegistry) manifest.objects = manifest.objects.filter((object) => object !== "registry");
   const stored = manifest.hasFiles ? "ALL files and envelopes" : "ALL envelopes";
   const replaced = keepRegistry ? stored : `${stored}, names and suspensions`;
-  const warning = `This replaces ${replaced} at ${deployment.url} with ${describe(manifest)}.`;
-  await confirm([warning, ...shardChange(before, manifest)].join(" "), before.identifier);
+  const warning = `This replaces ${replaced} at ${deployment.url} with ${describeBackup(manifest)}.`;
+  await confirm([warning, ...shardCountWarning(before, manifest)].join(" "), before.identifier);
   /** @type {(error: unknown) => never} */
-  const unfinished = (error) => {
+  const throwUnfinishedRestore = (error) => {
     throw new Failure(
-      `${messageOf(error)}\nThe deployment may remain unavailable until a restore finishes. Fix the cause and run this command again.`,
+      `${errorMessage(error)}\nThe deployment may remain unavailable until a restore finishes. Fix the cause and run this command again.`,
     );
   };
-  const { restore } = await deployment.call("restore-begin", { ...summary(manifest), keepRegistry }).catch((error) => {
-    // An incompatible backup is rejected before the deployment stops serving, so a refusal needs no recovery advice.
-    return error instanceof Refusal ? Promise.reject(error) : unfinished(error);
-  });
+  const { restore } = await deployment
+    .call("restore-begin", { ...summarizeManifest(manifest), keepRegistry })
+    .catch((error) => {
+      // An incompatible backup is rejected before the deployment stops serving, so a refusal needs no recovery advice.
+      return error instanceof Rejection ? Promise.reject(error) : throwUnfinishedRestore(error);
+    });
   await readPages(archive, manifest, "Restored", (object, sha256, page) =>
     sender.send({ restore, object, sha256 }, page),
-  ).catch(unfinished);
+  ).catch(throwUnfinishedRestore);
   const finish = { restore, keepRegistry, hasFiles: manifest.hasFiles };
-  const { routerInstance } = await deployment.call("restore-finish", finish).catch(unfinished);
+  const { routerInstance } = await deployment.call("restore-finish", finish).catch(throwUnfinishedRestore);
   return routerInstance;
 }

@@ -5,13 +5,13 @@
 import { agentWarnings, checkAgent } from "./agent.mjs";
 import { forEachInParallel } from "./deployment.mjs";
 import { growthWarnings } from "./reshard.mjs";
-import { progress, size, table } from "../shared/terminal.mjs";
+import { showProgress, formatSize, formatTable } from "../shared/terminal.mjs";
 
 /** The names of the topic kinds, indexed by a topic's first byte. */
 const TOPIC_KINDS = ["group messages", "welcomes", "identity updates", "key packages", "commit log"];
 
 /** Part of the error message that the Registry reports when its key is pinned but its storage is empty. */
-const LOST = "waiting for a restore";
+const REGISTRY_LOST_MESSAGE = "waiting for a restore";
 
 const AGENT_STATES = {
   works: "works",
@@ -20,15 +20,15 @@ const AGENT_STATES = {
   "no-route": "none found; if your Worker has one, call `routeOperator` before your login check",
 };
 
-/** Runs the `status` command, which reports the health of the backend and the agent. */
-export async function status(/** @type {Context} */ { deployment, agent, backendOnly }) {
+/** Runs the `reportStatus` command, which reports the health of the backend and the agent. */
+export async function reportStatus(/** @type {Context} */ { deployment, agent, backendOnly }) {
   const found = await deployment.call("status");
   const warnings = new Set(found.error === null ? [] : [found.error]);
   const rows = found.objects.map(({ name, state, bytes, error, archive }) => {
     if (state === "restoring") warnings.add("a restore has not finished; if it was interrupted, run it again");
     else if (error !== null) warnings.add(error.startsWith(name) ? error : `${name}: ${error}`);
     const used = bytes !== null && name.startsWith("shard-") ? bytes / found.shardCapacityBytes : undefined;
-    const room = size(found.shardCapacityBytes);
+    const room = formatSize(found.shardCapacityBytes);
     if (used !== undefined && used >= 1)
       warnings.add(`${name} has used all of its ${room} and is rejecting new envelopes`);
     else if (used !== undefined && used >= 0.5) warnings.add(`${name} has used at least half of its ${room}`);
@@ -36,13 +36,13 @@ export async function status(/** @type {Context} */ { deployment, agent, backend
     return [
       name,
       state,
-      bytes === null ? "unknown" : size(bytes),
+      bytes === null ? "unknown" : formatSize(bytes),
       used === undefined ? "" : `${Math.floor(100 * used)} %`,
-      archive ? size(archive.bytes) : "",
+      archive ? formatSize(archive.bytes) : "",
     ];
   });
   for (const warning of growthWarnings(found)) warnings.add(warning);
-  if ([...warnings].some((warning) => warning.includes(LOST)))
+  if ([...warnings].some((warning) => warning.includes(REGISTRY_LOST_MESSAGE)))
     warnings.add(
       "run `conclave operate restore PLACE` or, only if this is a new deployment, leave CONCLAVE_REGISTRY_KEY empty",
     );
@@ -60,8 +60,8 @@ export async function status(/** @type {Context} */ { deployment, agent, backend
     ...found.settings,
   ];
   const parts = [
-    table(facts, 2),
-    table([["OBJECT", "STATE", "SIZE", "USED", "ARCHIVED"], ...rows], 2),
+    formatTable(facts, 2),
+    formatTable([["OBJECT", "STATE", "SIZE", "USED", "ARCHIVED"], ...rows], 2),
     [...warnings].map((text) => `warning: ${text}`).join("\n"),
   ];
   return {
@@ -72,11 +72,11 @@ export async function status(/** @type {Context} */ { deployment, agent, backend
 }
 
 /** Runs the `topics` command, which lists the largest topics. */
-export async function topics(/** @type {Context} */ { deployment, limit }) {
+export async function listTopics(/** @type {Context} */ { deployment, limit }) {
   /** @type {(Usage & { topic: string, kind: string, shard: string })[]} */
   let found = [];
   let scanned = 0;
-  await forEachInParallel(await shardsOf(deployment), async (shard, signal) => {
+  await forEachInParallel(await fetchShards(deployment), async (shard, signal) => {
     const request = { object: shard, limit, cursor: /** @type {unknown} */ (null) };
     do {
       const step = await deployment.call("largest-topics", request);
@@ -86,20 +86,28 @@ export async function topics(/** @type {Context} */ { deployment, limit }) {
         shard,
       }));
       // A topic's totals are cumulative, so a later entry replaces an earlier one.
-      found = largest(new Map([...found, ...added].map((entry) => [entry.topic, entry])), limit);
+      found = takeLargest(new Map([...found, ...added].map((entry) => [entry.topic, entry])), limit);
       request.cursor = step.cursor;
       scanned += step.scanned;
-      progress(`Scanned ${scanned.toLocaleString("en")} envelopes`);
+      showProgress(`Scanned ${scanned.toLocaleString("en")} envelopes`);
     } while (request.cursor !== null && !signal.aborted);
   });
-  const rows = found.map(({ topic, kind, shard, envelopes, bytes }) => [topic, kind, shard, envelopes, size(bytes)]);
+  const rows = found.map(({ topic, kind, shard, envelopes, bytes }) => [
+    topic,
+    kind,
+    shard,
+    envelopes,
+    formatSize(bytes),
+  ]);
   const text =
-    rows.length > 0 ? table([["TOPIC", "KIND", "SHARD", "ENVELOPES", "SIZE"], ...rows], 3) : "No envelopes are stored.";
+    rows.length > 0
+      ? formatTable([["TOPIC", "KIND", "SHARD", "ENVELOPES", "SIZE"], ...rows], 3)
+      : "No envelopes are stored.";
   return { json: { topics: found }, text };
 }
 
 /** Runs the `callers` command, which lists the callers that have published and uploaded the most. */
-export async function callers(/** @type {Context} */ { deployment, limit }) {
+export async function listCallers(/** @type {Context} */ { deployment, limit }) {
   /** @type {Map<string, Usage & { caller: string }>} */
   const totals = new Map();
   const { objects } = await deployment.call("status");
@@ -110,11 +118,11 @@ export async function callers(/** @type {Context} */ { deployment, limit }) {
       totals.set(caller, { caller, envelopes: before.envelopes + envelopes, bytes: before.bytes + bytes });
     }
   });
-  const found = largest(totals, limit);
-  const rows = found.map(({ caller, envelopes, bytes }) => [caller, envelopes, size(bytes)]);
+  const found = takeLargest(totals, limit);
+  const rows = found.map(({ caller, envelopes, bytes }) => [caller, envelopes, formatSize(bytes)]);
   const text =
     rows.length > 0
-      ? table([["CALLER", "ENVELOPES", "PUBLISHED"], ...rows], 1)
+      ? formatTable([["CALLER", "ENVELOPES", "PUBLISHED"], ...rows], 1)
       : "No caller has published enough to be listed.";
   return { json: { callers: found }, text };
 }
@@ -132,7 +140,7 @@ export async function deleteTopic(/** @type {Context} */ { deployment, allArgume
       const step = await deployment.call("delete-topic", request);
       request.cursor = step.cursor;
       deleted += step.deleted;
-      progress(report());
+      showProgress(report());
     } while (request.cursor !== null);
   }
   const note =
@@ -149,12 +157,12 @@ export async function deleteFile(/** @type {Context} */ { deployment, allArgumen
   return { json: { deleted }, text: `Files deleted: ${deleted.toLocaleString("en")}` };
 }
 
-async function shardsOf(/** @type {Deployment} */ deployment) {
+async function fetchShards(/** @type {Deployment} */ deployment) {
   const { objects } = await deployment.call("status");
   return objects.map(({ name }) => name).filter((name) => name.startsWith("shard-"));
 }
 
 /** @type {<T extends Usage>(entries: Map<string, T>, limit: number) => T[]} */
-function largest(entries, limit) {
+function takeLargest(entries, limit) {
   return [...entries.values()].sort((one, other) => other.bytes - one.bytes).slice(0, limit);
 }

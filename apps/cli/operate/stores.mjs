@@ -3,7 +3,7 @@
 import fs from "node:fs/promises";
 import path from "node:path";
 import { AwsClient } from "aws4fetch";
-import { Failure, exchange, httpFailure, secureUrl, withRetries } from "../shared/failure.mjs";
+import { Failure, fetchWholeResponse, httpFailure, parseSecureUrl, withRetries } from "../shared/failure.mjs";
 import { writePrivately } from "../shared/files.mjs";
 import { APP } from "../shared/package.mjs";
 
@@ -15,18 +15,18 @@ import { APP } from "../shared/package.mjs";
 
 /** Opens the backup location `place`, which is either a folder or `r2://BUCKET/PREFIX`. */
 export function openStore(/** @type {string} */ place) {
-  if (place.startsWith("r2://")) return bucket(place.slice("r2://".length));
+  if (place.startsWith("r2://")) return openBucketStore(place.slice("r2://".length));
   if (place.includes("://")) throw new Failure(`"${place}" is neither a folder nor r2://BUCKET/PREFIX`);
   if (`${path.resolve(place)}${path.sep}`.startsWith(`${path.resolve(APP)}${path.sep}`)) {
     throw new Failure(
       `everything in ${APP}/ is public, and a backup can contain the Registry's private key: choose another folder`,
     );
   }
-  return folder(place);
+  return openFolderStore(place);
 }
 
 /** @returns {Store} */
-function folder(/** @type {string} */ root) {
+function openFolderStore(/** @type {string} */ root) {
   return {
     read: (name) =>
       fs
@@ -42,20 +42,20 @@ function folder(/** @type {string} */ root) {
 }
 
 /** @returns {Store} */
-function bucket(/** @type {string} */ prefix) {
+function openBucketStore(/** @type {string} */ prefix) {
   const { R2_ENDPOINT: address, R2_ACCESS_KEY_ID: accessKeyId, R2_SECRET_ACCESS_KEY: secretAccessKey } = process.env;
   if (!address || !accessKeyId || !secretAccessKey) {
     throw new Failure(
       "to use a bucket, set the environment variables R2_ENDPOINT, R2_ACCESS_KEY_ID and R2_SECRET_ACCESS_KEY",
     );
   }
-  const { origin } = secureUrl(address, "R2_ENDPOINT");
+  const { origin } = parseSecureUrl(address, "R2_ENDPOINT");
   const client = new AwsClient({ accessKeyId, secretAccessKey, service: "s3" });
   /** @type {(method: string, name: string, bytes?: Buffer) => Promise<Buffer | undefined>} */
   const send = (method, name, bytes) =>
     withRetries(async () => {
       const key = `${prefix}/${name}`.split("/").filter(Boolean).map(encodeURIComponent).join("/");
-      const { status, body } = await exchange(
+      const { status, body } = await fetchWholeResponse(
         await client.sign(`${origin}/${key}`, { method, body: bytes && new Uint8Array(bytes) }),
       );
       if (status === 200) return body;

@@ -1,9 +1,9 @@
 // A client for the `routeOperator` route of an app's Worker, which checks the health of the app's agent and erases
 // users from it.
 
-import { exchange, Failure, httpFailure, secureUrl, TemporaryFailure, withRetries } from "./failure.mjs";
+import { fetchWholeResponse, Failure, httpFailure, parseSecureUrl, TemporaryFailure, withRetries } from "./failure.mjs";
 import { REJECTS_TOKEN, requireOperatorToken } from "./secrets.mjs";
-import { quoted } from "./terminal.mjs";
+import { quoteUntrusted } from "./terminal.mjs";
 
 export const ROUTE_PATH = "/conclave/agent-operator/";
 
@@ -15,21 +15,21 @@ const UNKNOWN_PATH_STATUSES = [200, 404, 405];
 
 /** A predicate for each call that distinguishes its result from JSON returned by an unrelated route. */
 const IS_RESULT = {
-  health: (/** @type {any} */ answer) => Array.isArray(answer.problems),
-  erase: (/** @type {any} */ answer) => answer.isDone !== undefined,
+  health: (/** @type {any} */ result) => Array.isArray(result.problems),
+  erase: (/** @type {any} */ result) => result.isDone !== undefined,
 };
 
 /**
  * The error thrown when the server is up but something other than `routeOperator` responded, such as the app's login.
  * The route may still exist behind it.
  */
-export class ForeignAnswer extends Failure {}
+export class UnexpectedResponse extends Failure {}
 
 /** The error thrown when the server is up but has no route for the path. */
-class MissingRoute extends ForeignAnswer {}
+class MissingRoute extends UnexpectedResponse {}
 
 /** The error thrown when `routeOperator` has rejected a call and retrying would not help. */
-export class AgentRefusal extends Failure {
+export class AgentRejection extends Failure {
   /** @param {string} message @param {string} code The client's error code. */
   constructor(message, code) {
     super(message);
@@ -47,7 +47,7 @@ export class AgentRoute {
    * @param {string} url @param {string | undefined} token
    */
   constructor(url, token, { isConfirmed = false } = {}) {
-    this.origin = secureUrl(url, "the app's address").origin;
+    this.origin = parseSecureUrl(url, "the app's address").origin;
     this.#token = token;
     this.#isConfirmed = isConfirmed;
   }
@@ -76,7 +76,7 @@ export class AgentRoute {
       return false;
     } catch (error) {
       if (error instanceof MissingRoute) return false;
-      if (error instanceof AgentRefusal && error.code === "unimplemented") return true;
+      if (error instanceof AgentRejection && error.code === "unimplemented") return true;
       throw error;
     }
   }
@@ -92,21 +92,21 @@ export class AgentRoute {
 
   /** @param {Request} request @param {keyof typeof IS_RESULT} name */
   async #send(request, name) {
-    const { status, body } = await exchange(request);
-    const answer = parseJson(body) ?? {};
-    if (status === 200 && IS_RESULT[name](answer)) return answer;
-    const { code, message, retryable } = answer;
+    const { status, body } = await fetchWholeResponse(request);
+    const result = parseJson(body) ?? {};
+    if (status === 200 && IS_RESULT[name](result)) return result;
+    const { code, message, retryable } = result;
     if (typeof code !== "string" || typeof retryable !== "boolean") {
       const text = `the response from ${this.origin} (HTTP ${status}) did not come from \`routeOperator\`; check the address, and that your Worker calls \`routeOperator\``;
       if (UNKNOWN_PATH_STATUSES.includes(status)) throw new MissingRoute(text);
       const failure = httpFailure(status, text);
-      throw failure instanceof TemporaryFailure ? failure : new ForeignAnswer(text);
+      throw failure instanceof TemporaryFailure ? failure : new UnexpectedResponse(text);
     }
     const text =
       status === 401
         ? `${this.origin} ${REJECTS_TOKEN}, and check the \`authenticateOperator\` option of \`routeOperator\``
-        : `${this.origin} returned ${quoted(`${code}: ${message}`)}`;
-    throw retryable || status === 429 ? new TemporaryFailure(text) : new AgentRefusal(text, code);
+        : `${this.origin} returned ${quoteUntrusted(`${code}: ${message}`)}`;
+    throw retryable || status === 429 ? new TemporaryFailure(text) : new AgentRejection(text, code);
   }
 }
 

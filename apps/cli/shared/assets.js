@@ -30,7 +30,7 @@ const TYPES = {
   xml: "application/xml",
 };
 
-const typeOf = (/** @type {string} */ path) =>
+const contentType = (/** @type {string} */ path) =>
   TYPES[path.slice(path.lastIndexOf(".") + 1).toLowerCase()] ?? "application/octet-stream";
 
 /**
@@ -74,7 +74,7 @@ export default {
     const file = found ?? (await find(env.SITE, "/404.html"));
     if (!file) return new Response("Not found\n", { status: 404 });
     const headers = {
-      "content-type": typeOf(file.candidate),
+      "content-type": contentType(file.candidate),
       "cache-control": "no-cache",
       "x-content-type-options": "nosniff",
       ...(await siteHeaders(env.SITE)),

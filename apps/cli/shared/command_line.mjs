@@ -2,16 +2,16 @@
 
 import os from "node:os";
 import { parseArgs } from "node:util";
-import { Failure, UsageFailure, messageOf } from "./failure.mjs";
-import { endProgress, table } from "./terminal.mjs";
+import { Failure, UsageFailure, errorMessage } from "./failure.mjs";
+import { endProgress, formatTable } from "./terminal.mjs";
 
 /** @typedef {import("node:util").ParseArgsOptionDescriptor & { usage: string, help: string }} Option */
 
 export const EXIT = { done: 0, failed: 1, usage: 2, warnings: 3 };
 
 /** Returns whether a subcommand should print its help instead of running. Words after `--` are not options. */
-export function asksForHelp(/** @type {string[]} */ words) {
-  const options = words.includes("--") ? words.slice(0, words.indexOf("--")) : words;
+export function asksForHelp(/** @type {string[]} */ argv) {
+  const options = argv.includes("--") ? argv.slice(0, argv.indexOf("--")) : argv;
   return options.includes("--help") || options.includes("-h");
 }
 
@@ -24,40 +24,40 @@ export function asksForHelp(/** @type {string[]} */ words) {
  * @param {(
  *   values: ReturnType<typeof parse<Options>>["values"], argument: string, more: string[],
  * ) => Promise<number | void>} run
- * @returns {(program: string, words: string[], failureStatus?: number) => Promise<number>}
+ * @returns {(program: string, argv: string[], failureStatus?: number) => Promise<number>}
  */
 export function defineCommand({ about, argument, more, options, details }, run) {
-  return (program, words, failureStatus) => {
+  return (program, argv, failureStatus) => {
     const parseAndRun = async () => {
-      if (asksForHelp(words)) {
+      if (asksForHelp(argv)) {
         const usage = ["Usage:", program, argument, more, "[OPTIONS]"].filter(Boolean).join(" ");
         console.log([about, usage, describeOptions(Object.values(options)), details].join("\n\n"));
         return EXIT.done;
       }
-      const { values, positionals } = parse(words, options);
+      const { values, positionals } = parse(argv, options);
       const counts = !argument ? [0] : argument.startsWith("[") ? [0, 1] : [1];
       if (!counts.includes(more ? Math.min(positionals.length, 1) : positionals.length))
         throw new UsageFailure(`${program} takes ${argument ? `one ${argument}` : "no arguments"}`);
       return (await run(values, positionals[0], positionals.slice(1))) ?? EXIT.done;
     };
-    return reportFailures(program, words, parseAndRun, failureStatus);
+    return reportFailures(program, argv, parseAndRun, failureStatus);
   };
 }
 
 /**
  * Calls `run` and returns its exit code. If it throws an expected failure, prints the message without a stack trace and
  * returns the matching exit code.
- * @param {string} program @param {string[]} words @param {() => Promise<number>} run
+ * @param {string} program @param {string[]} argv @param {() => Promise<number>} run
  */
-export async function reportFailures(program, words, run, failureStatus = EXIT.failed) {
+export async function reportFailures(program, argv, run, failureStatus = EXIT.failed) {
   try {
     return await run();
   } catch (error) {
     endProgress();
     // File system errors also have a readable message. Anything else is a bug, so rethrow it to show its stack trace.
     if (!(error instanceof Failure || "syscall" in Object(error))) throw error;
-    const message = messageOf(error);
-    if (words.includes("--json")) console.log(JSON.stringify({ error: message }));
+    const message = errorMessage(error);
+    if (argv.includes("--json")) console.log(JSON.stringify({ error: message }));
     console.error(`error: ${message}`);
     if (!(error instanceof UsageFailure)) return failureStatus;
     console.error(`Run \`${program} --help\` for help.`);
@@ -73,7 +73,7 @@ export function parse(args, options) {
   try {
     return parseArgs({ args: args.map(expandHome), options, allowPositionals: true });
   } catch (error) {
-    throw new UsageFailure(messageOf(error).split(". ")[0]);
+    throw new UsageFailure(errorMessage(error).split(". ")[0]);
   }
 }
 
@@ -86,7 +86,7 @@ function expandHome(/** @type {string} */ word) {
 }
 
 /** Parses the value of a numeric option. */
-export function wholeNumber(
+export function parseWholeNumber(
   /** @type {string} */ option,
   /** @type {string} */ text,
   /** @type {number} */ max,
@@ -100,7 +100,7 @@ export function wholeNumber(
  * Parses the `NAME=VALUE` arguments of `--var` into an object. The error message omits the values, because they may be
  * secrets.
  */
-export function assignments(/** @type {string[]} */ lines = []) {
+export function parseAssignments(/** @type {string[]} */ lines = []) {
   return Object.fromEntries(
     lines.map((line) => {
       const match = /^([\w-]+)=(.*)$/s.exec(line);
@@ -112,7 +112,7 @@ export function assignments(/** @type {string[]} */ lines = []) {
 
 /** Formats the "Options" section of a help text. */
 export function describeOptions(/** @type {Option[]} */ options) {
-  return `Options:\n${table(
+  return `Options:\n${formatTable(
     options.map(({ usage, help }) => ["", usage, help]),
     3,
   )}`;

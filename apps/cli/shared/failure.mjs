@@ -27,7 +27,7 @@ export class UsageFailure extends Failure {}
  * Returns a printable message for any thrown value. For anything other than a `Failure`, it describes the innermost
  * cause, with advice added and secrets redacted.
  */
-export function messageOf(/** @type {unknown} */ error) {
+export function errorMessage(/** @type {unknown} */ error) {
   return error instanceof Failure ? error.message : describeError(error, [process.env.CONCLAVE_OPERATOR_TOKEN]);
 }
 
@@ -51,14 +51,14 @@ export async function withRetries(attempt) {
 /**
  * Sends a request and reads the whole response. Does not follow redirects, which could send a backup to another server.
  */
-export async function exchange(/** @type {Request} */ request) {
+export async function fetchWholeResponse(/** @type {Request} */ request) {
   const { origin, pathname } = new URL(request.url);
   try {
     const response = await fetch(request, { redirect: "manual", signal: AbortSignal.timeout(REQUEST_DEADLINE_MS) });
     logger.debug?.(`conclave HTTP response path=${pathname} status=${response.status}`);
     return { status: response.status, headers: response.headers, body: Buffer.from(await response.arrayBuffer()) };
   } catch (error) {
-    throw new TemporaryFailure(`cannot reach ${origin}: ${messageOf(error)}`);
+    throw new TemporaryFailure(`cannot reach ${origin}: ${errorMessage(error)}`);
   }
 }
 
@@ -71,7 +71,7 @@ export function httpFailure(/** @type {number} */ status, /** @type {string} */ 
  * Parses the address of a server that will receive secrets, and throws if it is invalid or insecure. `source` tells the
  * error message where the address came from.
  */
-export function secureUrl(/** @type {string} */ text, /** @type {string} */ source) {
+export function parseSecureUrl(/** @type {string} */ text, /** @type {string} */ source) {
   const problem = URL.canParse(text) ? cleartextProblem(new URL(text)) : "must start with https://";
   if (problem !== undefined) throw new UsageFailure(`${source} ${problem}; got "${printableAddress(text)}"`);
   return new URL(text);

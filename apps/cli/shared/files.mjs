@@ -10,7 +10,7 @@ import { Failure } from "./failure.mjs";
 export const PRIVATE_FOLDER = ".conclave";
 
 /** Creates a subfolder of `PRIVATE_FOLDER` that git ignores and other users cannot read, and returns its path. */
-export function privateFolder(/** @type {string} */ name) {
+export function createPrivateFolder(/** @type {string} */ name) {
   const folder = path.join(PRIVATE_FOLDER, name);
   fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
   fs.writeFileSync(path.join(PRIVATE_FOLDER, ".gitignore"), "*\n");
@@ -18,7 +18,7 @@ export function privateFolder(/** @type {string} */ name) {
 }
 
 /** Creates a temporary folder that only the current user can read and that is removed when the process exits. */
-export function scratchFolder(parent = os.tmpdir()) {
+export function createTempFolder(parent = os.tmpdir()) {
   const folder = fs.mkdtempSync(path.join(parent, "conclave-"));
   process.once("exit", () => fs.rmSync(folder, { recursive: true, force: true }));
   return folder;

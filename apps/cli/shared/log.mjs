@@ -9,18 +9,18 @@ export const VERBOSE_OPTION = /** @type {const} */ ({
   help: "Log each call to standard error",
 });
 
-const writer = (/** @type {string} */ level) => (/** @type {string} */ line) =>
+const createLogWriter = (/** @type {string} */ level) => (/** @type {string} */ line) =>
   console.error(`${process.stderr.isTTY ? CLEAR_LINE : ""}${level}: ${line}`);
 
 /**
  * The process-wide logger.
  * @type {Partial<Record<"debug" | "info" | "warn" | "error", (line: string) => void>>}
  */
-export const logger = { warn: writer("warn"), error: writer("error") };
+export const logger = { warn: createLogWriter("warn"), error: createLogWriter("error") };
 
 export function enableVerboseLog() {
   // Expected: EPIPE if the log's reader has gone away. The command should continue regardless.
   process.stderr.on("error", () => undefined);
-  logger.debug = writer("debug");
-  logger.info = writer("info");
+  logger.debug = createLogWriter("debug");
+  logger.info = createLogWriter("info");
 }

@@ -25,11 +25,11 @@ export const NOTICES = "THIRD_PARTY_NOTICES.txt";
 export const APP = "app";
 
 /** Returns the path of a build artefact in `dist`. */
-export const built = (/** @type {string} */ name) => path.join(PACKAGE, "dist", name);
+export const distPath = (/** @type {string} */ name) => path.join(PACKAGE, "dist", name);
 
 /** Copies the built site into the folder `site` for a bundle, together with the user's app if there is one. */
 export function copySite(/** @type {string} */ site) {
-  copy(built("site"), site);
+  copy(distPath("site"), site);
   // Hidden files such as .env must not become public. `dev` does not serve them either.
   const filter = (/** @type {string} */ file) => !path.basename(file).startsWith(".");
   if (fs.existsSync(APP)) fs.cpSync(APP, path.join(site, APP), { recursive: true, dereference: true, filter });
@@ -40,6 +40,6 @@ export function copySite(/** @type {string} */ site) {
  *   Worker.
  */
 export function workerConfig() {
-  const config = readJson(built("wrangler.json"));
-  return { ...config, main: built(config.main) };
+  const config = readJson(distPath("wrangler.json"));
+  return { ...config, main: distPath(config.main) };
 }

@@ -1,7 +1,7 @@
 // Finds the two native programs that serve the Worker: workerd and the gateway.
 
 import { createRequire } from "node:module";
-import { Failure, messageOf } from "./failure.mjs";
+import { Failure, errorMessage } from "./failure.mjs";
 import { GATEWAY_PREFIX, GATEWAY_PROGRAM } from "./package.mjs";
 
 const require = createRequire(import.meta.url);
@@ -17,7 +17,7 @@ export function findWorkerd() {
   try {
     return require("workerd").default;
   } catch (error) {
-    throw new Failure(`the workerd runtime is not installed for this platform:\n${messageOf(error)}`);
+    throw new Failure(`the workerd runtime is not installed for this platform:\n${errorMessage(error)}`);
   }
 }
 

@@ -5,11 +5,11 @@ import fs from "node:fs";
 import path from "node:path";
 import { cleartextProblem } from "./cleartext.mjs";
 import { Failure } from "./failure.mjs";
-import { PRIVATE_FOLDER, privateFolder, readJson, writeJson, writePrivately } from "./files.mjs";
-import { VARIABLES_FILE, variablesOfFile } from "./variables.mjs";
+import { PRIVATE_FOLDER, createPrivateFolder, readJson, writeJson, writePrivately } from "./files.mjs";
+import { VARIABLES_FILE, readVariablesFile } from "./variables.mjs";
 
 /**
- * @typedef {{ origins: string[], secrets: Record<string, string>, owner?: string }} Kept A deployment's saved secrets.
+ * @typedef {{ origins: string[], secrets: Record<string, string>, owner?: string }} SavedSecrets A deployment's saved secrets.
  *   `owner` combines the Cloudflare account id and the deployment's identifier.
  */
 
@@ -28,15 +28,15 @@ export const newSecret = () => randomBytes(32).toString("base64url");
 /** Returns the path of the file that stores the secrets of the deployment `name`. */
 export const secretsFile = (/** @type {string} */ name) => path.join(FOLDER, `${name}.json`);
 
-/** @returns {Kept} The saved secrets of the deployment `name`, or an empty record if there are none. */
+/** @returns {SavedSecrets} The saved secrets of the deployment `name`, or an empty record if there are none. */
 export function readSecrets(/** @type {string} */ name) {
   return fs.existsSync(secretsFile(name)) ? readJson(secretsFile(name)) : { origins: [], secrets: {} };
 }
 
 /** Saves the secrets of the deployment `name`, replacing any saved earlier. */
-export function keepSecrets(/** @type {string} */ name, /** @type {Kept} */ kept) {
-  privateFolder(path.basename(FOLDER));
-  writeJson(secretsFile(name), kept, writePrivately);
+export function saveSecrets(/** @type {string} */ name, /** @type {SavedSecrets} */ saved) {
+  createPrivateFolder(path.basename(FOLDER));
+  writeJson(secretsFile(name), saved, writePrivately);
 }
 
 /**
@@ -45,7 +45,7 @@ export function keepSecrets(/** @type {string} */ name, /** @type {Kept} */ kept
  */
 export function secretFor(/** @type {string} */ url, /** @type {string} */ name) {
   if (!URL.canParse(url)) return undefined;
-  return keptWith(name).find(({ origins }) => origins.includes(new URL(url).origin))?.secrets[name];
+  return findDeploymentsWithSecret(name).find(({ origins }) => origins.includes(new URL(url).origin))?.secrets[name];
 }
 
 /**
@@ -53,7 +53,7 @@ export function secretFor(/** @type {string} */ url, /** @type {string} */ name)
  * addresses.
  */
 export function operatorTokenFor(/** @type {string} */ url) {
-  return secretFor(url, OPERATOR_TOKEN) ?? (isLocal(url) ? variablesOfFile()[OPERATOR_TOKEN] : undefined);
+  return secretFor(url, OPERATOR_TOKEN) ?? (isLocal(url) ? readVariablesFile()[OPERATOR_TOKEN] : undefined);
 }
 
 function isLocal(/** @type {string} */ url) {
@@ -67,7 +67,7 @@ function isLocal(/** @type {string} */ url) {
 export function requireOperatorToken(/** @type {string} */ url, /** @type {string | undefined} */ given) {
   const token = given?.trim() ?? "";
   if (/^[!-~]+$/.test(token)) return token;
-  const others = keptWith(OPERATOR_TOKEN)
+  const others = findDeploymentsWithSecret(OPERATOR_TOKEN)
     .flatMap(({ origins }) => origins)
     .map((origin) => `\nThis folder has the token for --url ${origin}`)
     .join("");
@@ -79,7 +79,7 @@ export function requireOperatorToken(/** @type {string} */ url, /** @type {strin
   );
 }
 
-function keptWith(/** @type {string} */ name) {
+function findDeploymentsWithSecret(/** @type {string} */ name) {
   const files = fs.existsSync(FOLDER) ? fs.readdirSync(FOLDER) : [];
   return files.map((file) => readSecrets(path.basename(file, ".json"))).filter(({ secrets }) => secrets[name]);
 }

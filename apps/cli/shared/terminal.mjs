@@ -17,7 +17,7 @@ const LOG_INTERVAL_MS = 5_000;
 let loggedAt = Date.now();
 
 /** Reports the progress of a long-running command on standard error. */
-export function progress(/** @type {string} */ text) {
+export function showProgress(/** @type {string} */ text) {
   if (process.stderr.isTTY) {
     process.stderr.write(CLEAR_LINE + text);
   } else if (Date.now() - loggedAt >= LOG_INTERVAL_MS) {
@@ -52,32 +52,32 @@ export async function ask(/** @type {string} */ question) {
 }
 
 /** Formats a byte count with a unit, such as `1.5 MiB`. */
-export function size(/** @type {number} */ bytes) {
+export function formatSize(/** @type {number} */ bytes) {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
   const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), units.length - 1);
   return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
 }
 
 /** Formats a duration, rounded up to whole seconds or minutes, such as `3 min`. */
-export function duration(/** @type {number} */ ms) {
+export function formatDuration(/** @type {number} */ ms) {
   return ms < 120_000 ? `${Math.max(Math.ceil(ms / 1_000), 1)} s` : `${Math.ceil(ms / 60_000)} min`;
 }
 
 /**
  * Quotes untrusted text as a JSON string, escaping every character that could control the terminal or hide other text.
  */
-export function quoted(/** @type {unknown} */ text) {
-  const escaped = (/** @type {string} */ unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+export function quoteUntrusted(/** @type {unknown} */ text) {
+  const escapeCodeUnit = (/** @type {string} */ unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
   return JSON.stringify(String(text)).replace(/[\p{C}\p{Zl}\p{Zp}]/gu, (found) =>
-    found.split("").map(escaped).join(""),
+    found.split("").map(escapeCodeUnit).join(""),
   );
 }
 
 /** Formats a timestamp in UTC to the minute, such as `2026-11-01T09:00Z`. */
-export const minuteOf = (/** @type {number} */ ms) => `${new Date(ms).toISOString().slice(0, 16)}Z`;
+export const formatUtcMinute = (/** @type {number} */ ms) => `${new Date(ms).toISOString().slice(0, 16)}Z`;
 
 /** Formats rows as a table. The first `textColumns` columns are left-aligned, and the rest are right-aligned. */
-export function table(/** @type {(string | number)[][]} */ rows, /** @type {number} */ textColumns) {
+export function formatTable(/** @type {(string | number)[][]} */ rows, /** @type {number} */ textColumns) {
   const cells = rows.map((row) => row.map((cell) => cell.toLocaleString("en")));
   const widths = cells[0].map((_, column) => Math.max(...cells.map((row) => row[column].length)));
   const padded = cells.map((row) =>

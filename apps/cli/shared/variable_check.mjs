@@ -5,8 +5,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
-import { Failure, exchange, messageOf } from "./failure.mjs";
-import { scratchFolder } from "./files.mjs";
+import { Failure, fetchWholeResponse, errorMessage } from "./failure.mjs";
+import { createTempFolder } from "./files.mjs";
 import { workerConfig } from "./package.mjs";
 import { HOST, findWorkerd } from "./programs.mjs";
 import { writeRuntime } from "./runtime_config.mjs";
@@ -15,7 +15,7 @@ import { writeRuntime } from "./runtime_config.mjs";
 const DEADLINE_MS = 30_000;
 
 /** Matches the line that `edge/src/environment.rs` logs for an invalid variable. */
-const COMPLAINT = /nothing is served until this variable is fixed: ((CONCLAVE_.*?): .*)/;
+const INVALID_VARIABLE_LOG = /nothing is served until this variable is fixed: ((CONCLAVE_.*?): .*)/;
 
 /**
  * Throws if the Worker rejects one of `variables`. If the Worker complains about a variable that is not among them,
@@ -23,13 +23,14 @@ const COMPLAINT = /nothing is served until this variable is fixed: ((CONCLAVE_.*
  * a key for verifying credentials.
  */
 export async function checkVariables(/** @type {Record<string, unknown>} */ variables, mayHaveSecretKeys = true) {
-  const log = await logOfFirstRequest({ ...(mayHaveSecretKeys && standIns(variables)), ...variables }).catch(
-    (error) => {
-      console.error(`warning: could not check the variables: ${messageOf(error)}`);
-      return "";
-    },
-  );
-  const [, complaint, name] = COMPLAINT.exec(log) ?? [];
+  const log = await captureFirstRequestLog({
+    ...(mayHaveSecretKeys && placeholderVariables(variables)),
+    ...variables,
+  }).catch((error) => {
+    console.error(`warning: could not check the variables: ${errorMessage(error)}`);
+    return "";
+  });
+  const [, complaint, name] = INVALID_VARIABLE_LOG.exec(log) ?? [];
   if (name in variables) throw new Failure(`the backend would refuse every call: ${complaint}`);
   if (complaint)
     console.error(`warning: unless a secret sets this variable, the backend will refuse every call: ${complaint}`);
@@ -40,16 +41,16 @@ export async function checkVariables(/** @type {Record<string, unknown>} */ vari
  * see. The Worker needs such keys both for authentication and for a Registry policy based on a JWT claim, and a JWKS
  * URL satisfies both.
  */
-function standIns(/** @type {Record<string, unknown>} */ variables) {
+function placeholderVariables(/** @type {Record<string, unknown>} */ variables) {
   const lacksKeys = "CONCLAVE_AUTH_ENABLED" in variables && !("CONCLAVE_AUTH_KEYS" in variables);
   return lacksKeys ? { CONCLAVE_AUTH_JWKS_URL: "https://keys.invalid/" } : {};
 }
 
-async function logOfFirstRequest(/** @type {Record<string, unknown>} */ variables) {
-  const config = writeRuntime(scratchFolder(), workerConfig(), {
+async function captureFirstRequestLog(/** @type {Record<string, unknown>} */ variables) {
+  const config = writeRuntime(createTempFolder(), workerConfig(), {
     variables,
-    site: scratchFolder(),
-    state: scratchFolder(),
+    site: createTempFolder(),
+    state: createTempFolder(),
   });
   const workerd = spawn(findWorkerd(), ["serve", config, `--socket-addr=http=${HOST}:0`, "--control-fd=3"], {
     stdio: ["ignore", "ignore", "pipe", "pipe"],
@@ -61,7 +62,7 @@ async function logOfFirstRequest(/** @type {Record<string, unknown>} */ variable
     for await (const line of createInterface({ input: control })) {
       // For this path, the Worker validates its variables without contacting any Durable Object, JWKS server or
       // blockchain.
-      return exchange(new Request(`http://${HOST}:${JSON.parse(line).port}/metrics`));
+      return fetchWholeResponse(new Request(`http://${HOST}:${JSON.parse(line).port}/metrics`));
     }
     throw new Error("the workerd runtime did not start");
   };

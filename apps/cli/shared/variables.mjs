@@ -8,7 +8,7 @@ import { parseEnv } from "node:util";
 export const VARIABLES_FILE = ".dev.vars";
 
 /** Returns the variables in `.dev.vars`, or an empty object if the file does not exist. */
-export const variablesOfFile = () =>
+export const readVariablesFile = () =>
   fs.existsSync(VARIABLES_FILE) ? parseEnv(fs.readFileSync(VARIABLES_FILE, "utf8")) : {};
 
 /**

@@ -7,8 +7,8 @@ import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { types } from "node:util";
-import { whyNotServing } from "../dev/health.mjs";
-import { scratchFolder } from "../shared/files.mjs";
+import { waitUntilServing } from "../dev/health.mjs";
+import { createTempFolder } from "../shared/files.mjs";
 import { workerConfig } from "../shared/package.mjs";
 import { findWrangler } from "../shared/project_wrangler.mjs";
 
@@ -20,7 +20,7 @@ let emptyFolder;
 
 /** @param {AppOptions} options */
 export async function startApp({ config: given, prefix = "/conclave", vars, ...others } = {}) {
-  refuse("startApp", others);
+  reject("startApp", others);
   const file = typeof given === "object" || given?.startsWith("file:") ? fileURLToPath(given) : given;
   const wrangler = findWrangler(file && path.dirname(file)).load();
   // Pass wrangler's harness a modified copy of the configuration, or it would run the build command and require built
@@ -31,13 +31,13 @@ export async function startApp({ config: given, prefix = "/conclave", vars, ...o
   const root = path.resolve(path.dirname(configPath));
   const { build, env, assets, ...config } = rawConfig;
   const isBuilt = assets?.directory !== undefined && fs.existsSync(path.resolve(root, assets.directory));
-  const files = assets && (isBuilt ? assets : { ...assets, directory: (emptyFolder ??= scratchFolder()) });
+  const files = assets && (isBuilt ? assets : { ...assets, directory: (emptyFolder ??= createTempFolder()) });
   return start(wrangler, root, { ...config, assets: files }, { prefix, vars });
 }
 
 /** @param {BackendOptions} options */
 export async function startBackend({ vars, ...others } = {}) {
-  refuse("startBackend", others);
+  reject("startBackend", others);
   const { assets, ...config } = workerConfig();
   // Use the packaged Worker's folder as the root, so that no `.dev.vars` is picked up.
   const root = path.dirname(config.main);
@@ -63,7 +63,7 @@ async function start(wrangler, root, config, { prefix = "", vars }) {
   try {
     const { origin } = (await harness.listen()).url;
     const url = origin + prefix.replace(/\/$/, "");
-    const reason = await whyNotServing(url, AbortSignal.timeout(ANSWER_MS));
+    const reason = await waitUntilServing(url, AbortSignal.timeout(ANSWER_MS));
     if (reason !== undefined) throw new Error(`the backend at ${url} is not serving: ${reason}`);
     return {
       origin,
@@ -80,7 +80,7 @@ async function start(wrangler, root, config, { prefix = "", vars }) {
   }
 }
 
-function refuse(/** @type {string} */ name, /** @type {object} */ unknownOptions) {
+function reject(/** @type {string} */ name, /** @type {object} */ unknownOptions) {
   const [option] = Object.keys(unknownOptions);
   if (option !== undefined) throw new TypeError(`${name} has no option \`${option}\``);
 }

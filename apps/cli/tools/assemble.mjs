@@ -5,7 +5,7 @@ import path from "node:path";
 import { copy, writeJson } from "../shared/files.mjs";
 import { NOTICES } from "../shared/package.mjs";
 import { copyWorker } from "../shared/runtime_config.mjs";
-import { inCheckout } from "./checkout.mjs";
+import { checkoutPath } from "./checkout.mjs";
 import { writeVerifyPage } from "./verify_module.mjs";
 import { readWranglerFile } from "./wrangler_file.mjs";
 
@@ -14,20 +14,20 @@ const NOT_SHIPPED = ["tools", "tsconfig.json", "node_modules"];
 
 /** Writes the package into `folder`. The Worker, the client and the site must have been built. */
 export function assemble(/** @type {string} */ folder) {
-  for (const name of fs.readdirSync(inCheckout("apps/cli")))
-    if (!NOT_SHIPPED.includes(name)) copy(inCheckout("apps/cli", name), path.join(folder, name));
+  for (const name of fs.readdirSync(checkoutPath("apps/cli")))
+    if (!NOT_SHIPPED.includes(name)) copy(checkoutPath("apps/cli", name), path.join(folder, name));
   addClient(folder);
-  copy(inCheckout("target/site"), path.join(folder, "dist/site"));
-  copy(inCheckout("apps/gateway/systemd"), path.join(folder, "dist/systemd"));
+  copy(checkoutPath("target/site"), path.join(folder, "dist/site"));
+  copy(checkoutPath("apps/gateway/systemd"), path.join(folder, "dist/systemd"));
   // The site's third-party notices already include the client's.
-  const notices = ["edge", "target/site"].map((part) => fs.readFileSync(inCheckout(part, NOTICES), "utf8"));
+  const notices = ["edge", "target/site"].map((part) => fs.readFileSync(checkoutPath(part, NOTICES), "utf8"));
   fs.writeFileSync(path.join(folder, NOTICES), notices.join("\n"));
 
-  const { build, main, ...worker } = readWranglerFile(inCheckout("wrangler.toml"));
+  const { build, main, ...worker } = readWranglerFile(checkoutPath("wrangler.toml"));
   const [entry] = copyWorker(main, path.join(folder, "dist/runtime"));
   writeJson(path.join(folder, "dist/wrangler.json"), { ...worker, main: `runtime/${entry}` });
 
-  writeVerifyPage(inCheckout("target/site/verify/index.html"), path.join(folder, "dist/verify_page.js"));
+  writeVerifyPage(checkoutPath("target/site/verify/index.html"), path.join(folder, "dist/verify_page.js"));
 }
 
 /**
@@ -36,7 +36,7 @@ export function assemble(/** @type {string} */ folder) {
  */
 export function addClient(/** @type {string} */ folder) {
   const add = (/** @type {string} */ source, /** @type {string} */ name) =>
-    copy(inCheckout(source), path.join(folder, name));
+    copy(checkoutPath(source), path.join(folder, name));
   add("target/client-package", "dist/client");
   add("web-client/ts/rules/util/foreign_error.js", "shared/foreign_error.mjs");
   add("web-client/ts/backend/transport/cleartext.js", "shared/cleartext.mjs");

@@ -3,5 +3,5 @@
 import path from "node:path";
 
 /** Returns the absolute path of a file that is given relative to the checkout's root. */
-export const inCheckout = (/** @type {string[]} */ ...segments) =>
+export const checkoutPath = (/** @type {string[]} */ ...segments) =>
   path.join(import.meta.dirname, "../../..", ...segments);

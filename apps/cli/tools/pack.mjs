@@ -9,10 +9,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
 import { archiveName, writeChecksums } from "../init/release_folder.mjs";
-import { copy, readJson, scratchFolder, writeJson } from "../shared/files.mjs";
+import { copy, readJson, createTempFolder, writeJson } from "../shared/files.mjs";
 import { GATEWAY_PREFIX, GATEWAY_PROGRAM, NOTICES, manifest } from "../shared/package.mjs";
 import { assemble } from "./assemble.mjs";
-import { addRepository, repositoryIn } from "./repository.mjs";
+import { addRepository, parseRepositoryUrl } from "./repository.mjs";
 
 const { version, license } = manifest;
 const {
@@ -23,7 +23,7 @@ const {
   allowPositionals: true,
 });
 
-const repository = values["for-npm"] ? repositoryIn(fs.readFileSync("Cargo.toml", "utf8")) : undefined;
+const repository = values["for-npm"] ? parseRepositoryUrl(fs.readFileSync("Cargo.toml", "utf8")) : undefined;
 if (values["for-npm"]) checkSecurityContact();
 checkVersions();
 fs.rmSync(output, { recursive: true, force: true });
@@ -68,7 +68,7 @@ function packGateway(/** @type {string} */ argument) {
   const [platform, program] = argument.split(/=(.*)/);
   const [os, cpu] = platform.split("-");
   const name = GATEWAY_PREFIX + platform;
-  const folder = scratchFolder();
+  const folder = createTempFolder();
   copy(program, path.join(folder, GATEWAY_PROGRAM));
   for (const file of ["CHANGELOG.md", "README.md", NOTICES]) copy(`apps/gateway/${file}`, path.join(folder, file));
   const description = `Native gRPC for the conclave command, on ${platform}.`;
@@ -78,7 +78,7 @@ function packGateway(/** @type {string} */ argument) {
 }
 
 function packCommand(/** @type {string[]} */ gateways) {
-  const folder = scratchFolder();
+  const folder = createTempFolder();
   assemble(folder);
   // An unpublished package must not list the gateways as dependencies, because somebody else could own those names on
   // npm.

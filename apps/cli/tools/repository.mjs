@@ -4,14 +4,14 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { parse } from "smol-toml";
-import { readJson, scratchFolder, writeJson } from "../shared/files.mjs";
+import { readJson, createTempFolder, writeJson } from "../shared/files.mjs";
 
 /**
  * Returns the repository URL from the text of the root Cargo.toml, the only place where it is defined. Throws if it is
  * still a placeholder.
  * @param {string} manifest
  */
-export function repositoryIn(manifest) {
+export function parseRepositoryUrl(manifest) {
   const { repository } = /** @type {{ package: { repository: string } }} */ (parse(manifest).workspace).package;
   if (new URL(repository).hostname.endsWith(".invalid"))
     throw new Error("fill in `repository` in Cargo.toml before you build packages for npm");
@@ -24,7 +24,7 @@ export function repositoryIn(manifest) {
  * @param {string} archive @param {string} address @param {string} directory
  */
 export function addRepository(archive, address, directory) {
-  const cwd = scratchFolder();
+  const cwd = createTempFolder();
   const file = path.resolve(archive);
   // Repack only the original entries, because the npm registry rejects archives with directory entries.
   const names = execFileSync("tar", ["-tzf", file]);

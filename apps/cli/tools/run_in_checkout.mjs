@@ -8,10 +8,10 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { archiveName } from "../init/release_folder.mjs";
 import { asksForHelp, EXIT } from "../shared/command_line.mjs";
-import { scratchFolder } from "../shared/files.mjs";
+import { createTempFolder } from "../shared/files.mjs";
 import { PACKAGE } from "../shared/package.mjs";
 import { GATEWAY_PACKAGE } from "../shared/programs.mjs";
-import { inCheckout } from "./checkout.mjs";
+import { checkoutPath } from "./checkout.mjs";
 import { unpack } from "./unpack.mjs";
 
 const RELEASE = "target/packages";
@@ -44,7 +44,7 @@ const FROM_RELEASE = {
   async install() {
     const modules = temporaryModules();
     for (const name of ["conclave", GATEWAY_PACKAGE])
-      unpack(inCheckout(RELEASE, archiveName(name)), path.join(modules, name));
+      unpack(checkoutPath(RELEASE, archiveName(name)), path.join(modules, name));
     return path.join(modules, "conclave");
   },
 };
@@ -64,29 +64,29 @@ const SOURCES = new Map([
  * no gateway, and without `--no-gateway`, `dev` would advise installing one from npm.
  */
 const DEFAULT_OPTIONS = new Map([
-  ["init", ["--from", inCheckout(RELEASE)]],
+  ["init", ["--from", checkoutPath(RELEASE)]],
   ["dev", ["--no-gateway"]],
 ]);
 
 /**
  * Runs the subcommand `name`, whose entry point is `module`, and resolves with its exit code. If the checkout lacks
  * something that the subcommand needs, prints the command that creates it.
- * @param {string} name @param {string} module @param {string[]} words @param {number} failureStatus
+ * @param {string} name @param {string} module @param {string[]} args @param {number} failureStatus
  * @returns {Promise<number>}
  */
-export async function runInCheckout(name, module, words, failureStatus) {
+export async function runInCheckout(name, module, args, failureStatus) {
   const source = SOURCES.get(name) ?? FROM_BUILD;
-  const { needs, remedy, install } = source === FROM_RELEASE && asksForHelp(words) ? FROM_SOURCES : source;
-  const missing = needs.find((file) => !fs.existsSync(inCheckout(file)));
+  const { needs, remedy, install } = source === FROM_RELEASE && asksForHelp(args) ? FROM_SOURCES : source;
+  const missing = needs.find((file) => !fs.existsSync(checkoutPath(file)));
   if (missing !== undefined) {
     console.error(`error: this clone has no ${missing} yet; run \`${remedy}\` in it first`);
     return EXIT.usage;
   }
   const { main } = await import(pathToFileURL(path.join(await install(), module)).href);
-  return main(`conclave ${name}`, [...(DEFAULT_OPTIONS.get(name) ?? []), ...words], failureStatus);
+  return main(`conclave ${name}`, [...(DEFAULT_OPTIONS.get(name) ?? []), ...args], failureStatus);
 }
 
 /** Returns a temporary `node_modules` folder. It is inside the checkout, so that Node finds the dependencies there. */
 function temporaryModules() {
-  return path.join(scratchFolder(inCheckout("target")), "node_modules");
+  return path.join(createTempFolder(checkoutPath("target")), "node_modules");
 }

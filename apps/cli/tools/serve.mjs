@@ -11,11 +11,11 @@ import path from "node:path";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
 import { Server } from "../dev/server.mjs";
-import { variablesOfFile } from "../shared/variables.mjs";
-import { EXIT, assignments, reportFailures } from "../shared/command_line.mjs";
-import { messageOf } from "../shared/failure.mjs";
-import { scratchFolder } from "../shared/files.mjs";
-import { buildOf, v8FlagsOfEnvironment } from "../shared/runtime_config.mjs";
+import { readVariablesFile } from "../shared/variables.mjs";
+import { EXIT, parseAssignments, reportFailures } from "../shared/command_line.mjs";
+import { errorMessage } from "../shared/failure.mjs";
+import { createTempFolder } from "../shared/files.mjs";
+import { readBuildId, v8FlagsFromEnv } from "../shared/runtime_config.mjs";
 import { readWranglerFile } from "./wrangler_file.mjs";
 
 const { values: options } = parseArgs({
@@ -29,8 +29,8 @@ const { values: options } = parseArgs({
 });
 
 process.exitCode = await reportFailures("cargo xtask dev", [], async () => {
-  const variables = { ...variablesOfFile(), ...assignments(options.var) };
-  const place = { port: Number(options.port), state: options.state ?? scratchFolder(), gateway: options.gateway };
+  const variables = { ...readVariablesFile(), ...parseAssignments(options.var) };
+  const place = { port: Number(options.port), state: options.state ?? createTempFolder(), gateway: options.gateway };
   await Server.run(place, (server) => serveEachBuild(server, variables)).finally(() => process.stdin.destroy());
   return EXIT.done;
 });
@@ -42,7 +42,7 @@ async function serveEachBuild(server, variables) {
     [Symbol.asyncIterator]();
   if ((await builds.next()).done) return;
   const first = readBackend(variables);
-  let served = fingerprintOf(first);
+  let served = buildFingerprint(first);
   const origin = await server.start(first, { keepsRunning: "CONCLAVE_OPERATOR_TOKEN" in variables });
   console.error(`objects keep their storage in ${server.state.objects}`);
   console.log(`ready ${origin}`);
@@ -50,12 +50,12 @@ async function serveEachBuild(server, variables) {
   while (!(await builds.next()).done) {
     try {
       const backend = readBackend(variables);
-      const built = fingerprintOf(backend);
+      const built = buildFingerprint(backend);
       if (built !== served) await server.load(backend);
       console.error(built === served ? "serving the new site; the worker is unchanged" : "serving the new build");
       served = built;
     } catch (error) {
-      console.error(`error: the old build is still served: ${messageOf(error)}`);
+      console.error(`error: the old build is still served: ${errorMessage(error)}`);
     }
   }
 }
@@ -64,7 +64,7 @@ async function serveEachBuild(server, variables) {
 function readBackend(/** @type {Backend["variables"]} */ variables) {
   const config = readWranglerFile();
   const main = path.resolve(options.worker, path.basename(config.main));
-  const v8Flags = v8FlagsOfEnvironment();
+  const v8Flags = v8FlagsFromEnv();
   return { config: { ...config, main }, site: path.resolve(config.assets?.directory ?? ""), variables, v8Flags };
 }
 
@@ -72,6 +72,6 @@ function readBackend(/** @type {Backend["variables"]} */ variables) {
  * Returns a fingerprint of the configuration and the Worker build, which changes whenever workerd must restart. A
  * rebuilt site does not need a restart.
  */
-function fingerprintOf(/** @type {Backend} */ { config }) {
-  return JSON.stringify([config, buildOf(config.main)]);
+function buildFingerprint(/** @type {Backend} */ { config }) {
+  return JSON.stringify([config, readBuildId(config.main)]);
 }

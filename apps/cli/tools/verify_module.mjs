@@ -15,12 +15,12 @@ const HASHED = /(<script[^]*?<\/script>|<style[^]*?<\/style>)/;
  */
 export function writeVerifyPage(/** @type {string} */ page, /** @type {string} */ module) {
   const parts = fs.readFileSync(page, "utf8").split(HASHED);
-  const html = parts.map((part) => (HASHED.test(part) ? part : withoutSite(part))).join("");
+  const html = parts.map((part) => (HASHED.test(part) ? part : stripSiteParts(part))).join("");
   assert.doesNotMatch(html, /href="\//, `${page} has a link that would lead into the app`);
   fs.writeFileSync(module, `export default ${JSON.stringify(html)};\n`);
 }
 
-function withoutSite(/** @type {string} */ html) {
+function stripSiteParts(/** @type {string} */ html) {
   return html
     .replace(/<(header|footer) class="site-\1">[^]*?<\/\1>/g, "")
     .replace(/<a href="\/verify\/"/g, '<a href=""')

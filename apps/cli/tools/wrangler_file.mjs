@@ -8,7 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { types } from "node:util";
 import { parse } from "smol-toml";
-import { Failure, messageOf } from "../shared/failure.mjs";
+import { Failure, errorMessage } from "../shared/failure.mjs";
 
 const REQUIRED = ["name", "main", "compatibility_date"];
 const OPTIONAL = ["compatibility_flags", "vars", "durable_objects", "migrations", "assets"];
@@ -35,7 +35,7 @@ export function readWranglerFile(file = "wrangler.toml") {
     check(config);
     return { ...config, main: path.resolve(path.dirname(file), config.main) };
   } catch (error) {
-    throw new Failure(`${file}: ${messageOf(error)}`);
+    throw new Failure(`${file}: ${errorMessage(error)}`);
   }
 }
 
@@ -44,8 +44,8 @@ function check(/** @type {WorkerConfig} */ config) {
     REQUIRED.find((key) => !(key in config)) ?? (config.assets && !config.assets.binding && "assets.binding");
   if (missing) throw new Error(`\`${missing}\` is missing`);
   const unsupported = [
-    ...keysBesides([...REQUIRED, ...OPTIONAL, ...IGNORED], config),
-    ...(config.durable_objects?.bindings ?? []).flatMap((binding) => keysBesides(["name", "class_name"], binding)),
+    ...unknownKeys([...REQUIRED, ...OPTIONAL, ...IGNORED], config),
+    ...(config.durable_objects?.bindings ?? []).flatMap((binding) => unknownKeys(["name", "class_name"], binding)),
     ...(config.migrations ?? []).flatMap((migration) => NOT_MIGRATED.filter((key) => key in migration)),
   ].at(0);
   if (unsupported) {
@@ -59,7 +59,7 @@ function check(/** @type {WorkerConfig} */ config) {
 }
 
 /** @type {(known: string[], table: object) => string[]} */
-const keysBesides = (known, table) => Object.keys(table).filter((key) => !known.includes(key));
+const unknownKeys = (known, table) => Object.keys(table).filter((key) => !known.includes(key));
 
 /** @type {(value: unknown) => boolean} */
 const hasDate = (value) =>

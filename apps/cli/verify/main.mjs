@@ -6,7 +6,7 @@ import path from "node:path";
 import { pipeline } from "node:stream/promises";
 import { checkExport, ConclaveError, EXIT_BY_VERDICT, isKeyText, reportOutput } from "#client/verify";
 import { asksForHelp, defineCommand, EXIT } from "../shared/command_line.mjs";
-import { Failure, messageOf, UsageFailure } from "../shared/failure.mjs";
+import { Failure, errorMessage, UsageFailure } from "../shared/failure.mjs";
 
 const command = defineCommand(
   {
@@ -39,15 +39,17 @@ const command = defineCommand(
  * Runs the command. Status 0 means "verified", so it must not result from an attachment that is named `-h`.
  * @type {typeof command}
  */
-export async function main(program, words, failureStatus) {
-  const status = await command(program, words, failureStatus);
-  return asksForHelp(words) && words.length > 1 ? EXIT.usage : status;
+export async function main(program, args, failureStatus) {
+  const status = await command(program, args, failureStatus);
+  return asksForHelp(args) && args.length > 1 ? EXIT.usage : status;
 }
 
 /** @param {unknown} error @returns {never} */
 function asFailure(error) {
   if (error instanceof ConclaveError && error.code === "invalid-options") throw new UsageFailure(error.message);
-  throw new Failure(`the file was not checked: ${error instanceof ConclaveError ? error.message : messageOf(error)}`);
+  throw new Failure(
+    `the file was not checked: ${error instanceof ConclaveError ? error.message : errorMessage(error)}`,
+  );
 }
 
 /** Opens a file as a blob with a `name` property, which the report uses as its label. */

@@ -8,7 +8,7 @@
 import { WorkerEntrypoint } from "cloudflare:workers";
 import backend, * as objects from "#backend";
 import verifyPage from "#verify-page";
-import { exact, Mount } from "./mount.js";
+import { validateLogin, Mount } from "./mount.js";
 import { AGENT_NAME_HEADER, withOwnAgents } from "./own_agents.js";
 
 /**
@@ -32,7 +32,7 @@ export async function routeConclave(request, env, ctx, options = {}) {
   const route = mount.route(request.url);
   if (route === undefined) return null;
   if (route.to === "backend") {
-    return backend.fetch(new Request(route.url, request), withOwnAgents(env), ctx, mount.loginOf(request));
+    return backend.fetch(new Request(route.url, request), withOwnAgents(env), ctx, mount.authenticatorFor(request));
   }
   if (!["GET", "HEAD"].includes(request.method))
     return new Response(null, { status: 405, headers: { allow: "GET, HEAD" } });
@@ -40,14 +40,14 @@ export async function routeConclave(request, env, ctx, options = {}) {
 }
 
 /** @param {boolean} isSuspended @returns {(user: string, env: object, ctx: ExecutionContext) => Promise<void>} */
-const suspension = (isSuspended) => async (address, env, ctx) => {
+const suspensionSetter = (isSuspended) => async (address, env, ctx) => {
   const user = /^user:(.+)$/s.exec(address)?.[1];
   if (user === undefined) throw new TypeError('a user\'s address must be "user:" followed by the id from your login');
-  await objects.setSuspended(withOwnAgents(env), ctx, exact({ user }).user, isSuspended);
+  await objects.setSuspended(withOwnAgents(env), ctx, validateLogin({ user }).user, isSuspended);
 };
 
-export const suspendUser = suspension(true);
-export const resumeUser = suspension(false);
+export const suspendUser = suspensionSetter(true);
+export const resumeUser = suspensionSetter(false);
 
 /**
  * Serves the backend to the Worker's own agents. External HTTP requests cannot reach a named entrypoint, so the agent
@@ -62,7 +62,7 @@ export class ConclaveEntrypoint extends WorkerEntrypoint {
 }
 
 /** @param {typeof objects.ConclaveShard} Base */
-const inApp = (Base) =>
+const withAppBindings = (Base) =>
   class extends Base {
     /** @param {DurableObjectState} ctx @param {object} env */
     constructor(ctx, env) {
@@ -70,6 +70,6 @@ const inApp = (Base) =>
     }
   };
 
-export const ConclaveRegistry = inApp(objects.ConclaveRegistry);
-export const ConclaveSequencer = inApp(objects.ConclaveSequencer);
-export const ConclaveShard = inApp(objects.ConclaveShard);
+export const ConclaveRegistry = withAppBindings(objects.ConclaveRegistry);
+export const ConclaveSequencer = withAppBindings(objects.ConclaveSequencer);
+export const ConclaveShard = withAppBindings(objects.ConclaveShard);

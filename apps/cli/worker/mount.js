@@ -47,7 +47,7 @@ export class Mount {
    * has no login.
    * @param {Request} request
    */
-  loginOf(request) {
+  authenticatorFor(request) {
     const authenticate = this.#authenticate;
     if (authenticate === undefined) return undefined;
     return async (/** @type {string | undefined} */ authorization) => {
@@ -55,7 +55,7 @@ export class Mount {
       // body is left for the backend to read.
       const headers = new Headers(request.headers);
       if (authorization) headers.set("authorization", authorization);
-      return exact((await authenticate(new Request(request.url, { method: request.method, headers }))) ?? null);
+      return validateLogin((await authenticate(new Request(request.url, { method: request.method, headers }))) ?? null);
     };
   }
 }
@@ -65,7 +65,7 @@ export class Mount {
  * string is passed to WebAssembly, so two users could end up with the same id.
  * @template {object | null} Login @param {Login} login
  */
-export function exact(login) {
+export function validateLogin(login) {
   const { user } = Object(login);
   if (typeof user === "string" && /\p{Surrogate}/u.test(user))
     throw new TypeError("the user id is not well-formed Unicode: it contains a lone surrogate");

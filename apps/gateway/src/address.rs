@@ -44,7 +44,7 @@ impl TrustedProxies {
     }
 
     /// Returns the address of the client that sent a request through `peer`.
-    pub(crate) fn client(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
+    pub(crate) fn client_address(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
         // Split the header as bytes rather than text, or a client could make all of it unreadable by
         // prepending one invalid byte.
         let values = headers.get_all("x-forwarded-for").iter();
@@ -53,7 +53,7 @@ impl TrustedProxies {
         while self.contains(client)
             && let Some(entry) = entries.next_back()
         {
-            match forwarded_address(entry) {
+            match parse_forwarded_address(entry) {
                 Some(address) => client = address,
                 None => return peer.to_canonical(),
             }
@@ -64,7 +64,7 @@ impl TrustedProxies {
 
 /// Parses an `X-Forwarded-For` entry. Some load balancers append the port or put brackets around an IPv6
 /// address.
-fn forwarded_address(entry: &[u8]) -> Option<IpAddr> {
+fn parse_forwarded_address(entry: &[u8]) -> Option<IpAddr> {
     let text = str::from_utf8(entry.trim_ascii()).ok()?;
     let bare = text.strip_prefix('[').and_then(|text| text.strip_suffix(']'));
     let with_port = || text.parse().ok().map(|socket: SocketAddr| socket.ip());
@@ -78,7 +78,7 @@ pub(crate) struct Client(IpAddr);
 impl Client {
     /// Returns the /48 network of an IPv6 client, which often belongs to a single customer, or `None` for
     /// IPv4.
-    pub(crate) fn site(self) -> Option<Ipv6Addr> {
+    pub(crate) fn site_network(self) -> Option<Ipv6Addr> {
         match self.0 {
             IpAddr::V6(address) => Some(Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 80))),
             IpAddr::V4(_) => None,
@@ -133,12 +133,16 @@ mod tests {
                     HeaderValue::from_bytes(value.as_bytes()).expect("a value"),
                 );
             }
-            assert_eq!(proxies.client(ip(peer), &headers), ip(client), "{values:?}");
+            assert_eq!(
+                proxies.client_address(ip(peer), &headers),
+                ip(client),
+                "{values:?}"
+            );
         }
     }
 
     #[test]
-    fn a_network_with_host_bits_is_refused() {
+    fn a_network_with_host_bits_is_rejected() {
         for text in ["10.0.0.1/8", "10.0.0.0/33", "proxy", "10.0.0.0/8,"] {
             assert!(text.parse::<TrustedProxies>().is_err(), "{text}");
         }

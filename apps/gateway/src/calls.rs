@@ -1,5 +1,5 @@
 //! Forwards a request to the backend and returns the response in the client's protocol. Start at
-//! `Calls::answer`.
+//! `CallHandler::handle`.
 
 use std::{convert::Infallible, net::IpAddr, sync::Arc};
 
@@ -18,15 +18,17 @@ use crate::{
     Body,
     address::set_client_header,
     drain::{DrainWatch, Phase},
-    heads::{remove_fields_of_one_connection, to_native, to_upstream},
-    kind::{Kind, text},
+    headers::{remove_hop_by_hop_headers, rewrite_for_native_grpc, rewrite_for_upstream},
     log::CallLog,
     quota::{Permit, Pool},
     reply,
-    request_body::{Refusal, RequestBody},
-    response_body::{Ending, Form, ResponseBody, deadline_exceeded, shutting_down},
-    settings::{ANSWER_WITHIN, BIDIRECTIONAL_PATH, CALLS_PER_PERMIT, DEADLINE_GRACE, FILE_WITHIN, Settings},
-    socket_messages::Messages,
+    request_body::{RejectionSlot, RequestBody},
+    request_kind::{RequestKind, header_str},
+    response_body::{CallLifecycle, ClientProtocol, ResponseBody, deadline_exceeded, shutting_down},
+    settings::{
+        BIDIRECTIONAL_PATH, CALLS_PER_PERMIT, DEADLINE_GRACE, FILE_UPLOAD_TIMEOUT, RESPONSE_TIMEOUT, Settings,
+    },
+    socket_messages::MessageBuffer,
     throttle::Throttle,
     tunnel, upload,
     upstream::Backend,
@@ -52,7 +54,7 @@ pub(crate) struct AdmittedCall {
 
 /// State shared by all calls of a gateway.
 #[derive(Debug)]
-pub(crate) struct Calls {
+pub(crate) struct CallHandler {
     pub(crate) settings: Settings,
     backend: Backend,
     pub(crate) drain: DrainWatch,
@@ -61,9 +63,9 @@ pub(crate) struct Calls {
     throttle: Throttle,
 }
 
-impl Calls {
-    pub(crate) fn new(settings: Settings, drain: DrainWatch) -> Calls {
-        Calls {
+impl CallHandler {
+    pub(crate) fn new(settings: Settings, drain: DrainWatch) -> CallHandler {
+        CallHandler {
             call_slots: Pool::new(settings.max_calls, settings.max_calls_per_address),
             upload_bytes: Pool::new(settings.max_upload_bytes, settings.max_upload_bytes / 2),
             throttle: Throttle::new(settings.max_calls_per_address.div_ceil(CALLS_PER_PERMIT)),
@@ -75,31 +77,36 @@ impl Calls {
 
     /// Handles a request of any kind. If the client disconnects, the future is dropped, which cancels all its
     /// work.
-    pub(crate) async fn answer(
+    pub(crate) async fn handle(
         self: Arc<Self>,
         request: Request<Incoming>,
         peer: Arc<Peer>,
     ) -> Result<Response<Body>, Infallible> {
-        let kind = Kind::of(&request);
+        let kind = RequestKind::classify(&request);
         let log = CallLog::new(request.uri().path());
         Ok(match (kind, self.admit(peer, request.headers())) {
-            (Kind::Refused(status), _) => reply::plain(status, "unsupported request"),
-            (Kind::Preflight, Err(_)) => reply::preflight(request.headers()),
-            (_, Err(status)) => reply::failure(kind, &status, StatusCode::SERVICE_UNAVAILABLE, log, None),
-            (Kind::Upgrade, Ok(admitted)) => tunnel::open(&self, request, admitted, log).await,
+            (RequestKind::Rejected(status), _) => reply::plain_text(status, "unsupported request"),
+            (RequestKind::Preflight, Err(_)) => reply::preflight(request.headers()),
+            (_, Err(status)) => {
+                reply::error_response(kind, &status, StatusCode::SERVICE_UNAVAILABLE, log, None)
+            }
+            (RequestKind::Upgrade, Ok(admitted)) => tunnel::open(&self, request, admitted, log).await,
             (_, Ok(admitted)) => self.forward(kind, request, admitted, log).await,
         })
     }
 
     /// Acquires a call permit. Fails during shutdown or if the client has used up its quota.
     fn admit(&self, peer: Arc<Peer>, headers: &HeaderMap) -> Result<AdmittedCall, Status> {
-        if self.drain.has_begun() {
+        if self.drain.has_started() {
             return Err(shutting_down());
         }
-        let address = self.settings.trusted_proxies.client(peer.address, headers);
+        let address = self
+            .settings
+            .trusted_proxies
+            .client_address(peer.address, headers);
         let call = self
             .call_slots
-            .take(Some(address.into()))
+            .try_acquire(Some(address.into()))
             .ok_or_else(|| Status::unavailable("too many concurrent calls"))?;
         Ok(AdmittedCall {
             address,
@@ -109,9 +116,9 @@ impl Calls {
     }
 
     /// Creates the message buffer for an admitted WebSocket. It shares a memory budget with request bodies.
-    pub(crate) fn socket_messages(&self, admitted: &AdmittedCall) -> Messages {
+    pub(crate) fn new_message_buffer(&self, admitted: &AdmittedCall) -> MessageBuffer {
         let max_bytes = self.settings.max_socket_message_bytes;
-        Messages::new(self.upload_bytes.clone(), admitted.address.into(), max_bytes)
+        MessageBuffer::new(self.upload_bytes.clone(), admitted.address.into(), max_bytes)
     }
 
     /// Sends a request to the backend as soon as the client's throttle allows it.
@@ -129,74 +136,80 @@ impl Calls {
             request.body().size_hint().lower()
         };
         let in_flight = self.throttle.acquire(admitted.address.into(), bytes).await;
-        let answer = self.backend.send(request).await;
-        let is_rate_limited = answer
+        let response = self.backend.send(request).await;
+        let is_rate_limited = response
             .as_ref()
-            .is_ok_and(|answer| answer.headers().contains_key(RETRY_AFTER));
+            .is_ok_and(|response| response.headers().contains_key(RETRY_AFTER));
         in_flight.finish(is_rate_limited).await;
-        answer
+        response
     }
 
     async fn forward(
         &self,
-        kind: Kind,
+        kind: RequestKind,
         request: Request<Incoming>,
         admitted: AdmittedCall,
         mut log: CallLog,
     ) -> Response<Body> {
         let (mut parts, body) = request.into_parts();
-        let asked = (kind == Kind::Preflight).then(|| parts.headers.clone());
-        let deadline = deadline_of(kind, &parts.headers);
-        let begin_by = match (kind, &parts.method) {
-            (Kind::Plain, &Method::PUT) => Instant::now() + FILE_WITHIN,
-            _ => begin_by(Instant::now(), deadline),
+        let asked = (kind == RequestKind::Preflight).then(|| parts.headers.clone());
+        let deadline = client_deadline(kind, &parts.headers);
+        let response_deadline = match (kind, &parts.method) {
+            (RequestKind::Plain, &Method::PUT) => Instant::now() + FILE_UPLOAD_TIMEOUT,
+            _ => response_deadline(Instant::now(), deadline),
         };
-        let refusal = Refusal::default();
-        let relay = (kind == Kind::Native).then(|| FrameRelay::new(self.settings.max_message_bytes));
-        let (body, call) = RequestBody::new(body, parts.version, relay, refusal.clone());
-        to_upstream(&mut parts, kind, self.settings.upstream.authority());
+        let rejection = RejectionSlot::default();
+        let relay = (kind == RequestKind::Native).then(|| FrameRelay::new(self.settings.max_message_bytes));
+        let (body, call) = RequestBody::new(body, parts.version, relay, rejection.clone());
+        rewrite_for_upstream(&mut parts, kind, self.settings.upstream.authority());
         let exchange = async {
-            let body =
-                if matches!(kind, Kind::Native | Kind::Web(_)) && parts.uri.path() == BIDIRECTIONAL_PATH {
-                    body.boxed_unsync()
-                } else {
-                    let memory = self.upload_bytes.permit(Some(admitted.address.into()));
-                    reply::full(upload::read(body, &refusal, memory, self.settings.max_message_bytes).await?)
-                };
+            let body = if matches!(kind, RequestKind::Native | RequestKind::Web(_))
+                && parts.uri.path() == BIDIRECTIONAL_PATH
+            {
+                body.boxed_unsync()
+            } else {
+                let memory = self.upload_bytes.empty_permit(Some(admitted.address.into()));
+                reply::full(upload::read(body, &rejection, memory, self.settings.max_message_bytes).await?)
+            };
             Ok(self.send(Request::from_parts(parts, body), &admitted).await)
         };
 
         let failed = tokio::select! {
-            answer = exchange => match answer {
+            response = exchange => match response {
                 Err(upload_failed) => upload_failed,
-                Ok(Ok(answer)) => {
-                    log.request_id = text(answer.headers(), REQUEST_ID_HEADER).map(str::to_owned);
-                    let ending = Ending { deadline, drain: self.drain.clone(), refusal, call, admitted, log };
-                    return self.carry_back(kind, answer, ending);
+                Ok(Ok(response)) => {
+                    log.request_id = header_str(response.headers(), REQUEST_ID_HEADER).map(str::to_owned);
+                    let lifecycle = CallLifecycle { deadline, drain: self.drain.clone(), rejection, call, admitted, log };
+                    return self.convert_response(kind, response, lifecycle);
                 }
-                Ok(Err(error)) => match (refusal.get(), asked) {
-                    (Some(refusal), _) => (refusal.clone(), StatusCode::BAD_REQUEST),
+                Ok(Err(error)) => match (rejection.get(), asked) {
+                    (Some(rejection), _) => (rejection.clone(), StatusCode::BAD_REQUEST),
                     (None, Some(headers)) => return reply::preflight(&headers),
-                    (None, None) => return no_answer(kind, &error, log),
+                    (None, None) => return backend_error_response(kind, &error, log),
                 },
             },
-            () = sleep_until(begin_by) => (deadline_exceeded(), StatusCode::GATEWAY_TIMEOUT),
-            () = self.drain.clone().wait_for(Phase::Over) => (shutting_down(), StatusCode::SERVICE_UNAVAILABLE),
+            () = sleep_until(response_deadline) => (deadline_exceeded(), StatusCode::GATEWAY_TIMEOUT),
+            () = self.drain.clone().wait_for(Phase::Cancelling) => (shutting_down(), StatusCode::SERVICE_UNAVAILABLE),
         };
-        reply::failure(kind, &failed.0, failed.1, log, None)
+        reply::error_response(kind, &failed.0, failed.1, log, None)
     }
 
     /// Converts the backend's response to the client's protocol.
-    fn carry_back(&self, kind: Kind, answer: Response<Incoming>, ending: Ending) -> Response<Body> {
-        let (mut parts, body) = answer.into_parts();
-        let encoding = text(&parts.headers, CONTENT_TYPE).and_then(Encoding::from_content_type);
+    fn convert_response(
+        &self,
+        kind: RequestKind,
+        backend_response: Response<Incoming>,
+        lifecycle: CallLifecycle,
+    ) -> Response<Body> {
+        let (mut parts, body) = backend_response.into_parts();
+        let encoding = header_str(&parts.headers, CONTENT_TYPE).and_then(Encoding::from_content_type);
         let form = match (kind, encoding) {
-            (Kind::Native, _) => {
+            (RequestKind::Native, _) => {
                 if let Some(status) =
-                    Status::from_head(parts.status.as_u16(), |name| text(&parts.headers, name))
+                    Status::from_head(parts.status.as_u16(), |name| header_str(&parts.headers, name))
                 {
-                    let mut response = reply::native(&status);
-                    to_native(&mut parts.headers);
+                    let mut response = reply::native_error(&status);
+                    rewrite_for_native_grpc(&mut parts.headers);
                     for (name, value) in &parts.headers {
                         response
                             .headers_mut()
@@ -205,48 +218,52 @@ impl Calls {
                     }
                     return response;
                 }
-                to_native(&mut parts.headers);
-                Form::Native
+                rewrite_for_native_grpc(&mut parts.headers);
+                ClientProtocol::Native
             }
             // A trailers-only error response has its status in the headers, so no trailer frame will follow.
-            (Kind::Web(_), Some(_))
-                if text(&parts.headers, "grpc-status").is_some_and(|code| code != "0") =>
+            (RequestKind::Web(_), Some(_))
+                if header_str(&parts.headers, "grpc-status").is_some_and(|code| code != "0") =>
             {
-                Form::Plain
+                ClientProtocol::Plain
             }
-            (Kind::Web(_), Some(encoding)) => Form::Web(encoding),
-            _ => Form::Plain,
+            (RequestKind::Web(_), Some(encoding)) => ClientProtocol::Web(encoding),
+            _ => ClientProtocol::Plain,
         };
-        remove_fields_of_one_connection(&mut parts.headers);
-        let body = ResponseBody::new(body, form, self.settings.max_message_bytes, ending);
+        remove_hop_by_hop_headers(&mut parts.headers);
+        let body = ResponseBody::new(body, form, self.settings.max_message_bytes, lifecycle);
         Response::from_parts(parts, body.boxed_unsync())
     }
 }
 
 /// Returns the client's deadline plus a grace period, in which the backend can report the timeout itself. A
 /// malformed header is left for the backend to reject.
-fn deadline_of(kind: Kind, headers: &HeaderMap) -> Option<Instant> {
-    if !matches!(kind, Kind::Native | Kind::Web(_)) {
+fn client_deadline(kind: RequestKind, headers: &HeaderMap) -> Option<Instant> {
+    if !matches!(kind, RequestKind::Native | RequestKind::Web(_)) {
         return None;
     }
-    let timeout = deadline::parse(text(headers, "grpc-timeout")?).ok()?;
+    let timeout = deadline::parse(header_str(headers, "grpc-timeout")?).ok()?;
     Instant::now().checked_add(timeout)?.checked_add(DEADLINE_GRACE)
 }
 
 /// Builds the error response for a request that received no response from the backend.
-pub(crate) fn no_answer(kind: Kind, error: &legacy::Error, log: CallLog) -> Response<Body> {
+pub(crate) fn backend_error_response(
+    kind: RequestKind,
+    error: &legacy::Error,
+    log: CallLog,
+) -> Response<Body> {
     let status = Status::unavailable(if error.is_connect() {
         "the backend cannot be reached"
     } else {
         "the backend disconnected before responding: the outcome of the call is unknown"
     });
-    reply::failure(kind, &status, StatusCode::BAD_GATEWAY, log, Some(error))
+    reply::error_response(kind, &status, StatusCode::BAD_GATEWAY, log, Some(error))
 }
 
 /// Returns the time by which the backend must start responding. A client's deadline can only make this
 /// earlier.
-fn begin_by(now: Instant, deadline: Option<Instant>) -> Instant {
-    let longest = now + ANSWER_WITHIN;
+fn response_deadline(now: Instant, deadline: Option<Instant>) -> Instant {
+    let longest = now + RESPONSE_TIMEOUT;
     deadline.map_or(longest, |deadline| deadline.min(longest))
 }
 
@@ -259,22 +276,28 @@ mod tests {
     #[test]
     fn a_deadline_is_the_callers_and_only_a_calls() {
         let mut headers = HeaderMap::new();
-        assert_eq!(deadline_of(Kind::Native, &headers), None);
+        assert_eq!(client_deadline(RequestKind::Native, &headers), None);
         headers.insert("grpc-timeout", HeaderValue::from_static("1S"));
-        assert!(deadline_of(Kind::Native, &headers).is_some());
-        assert!(deadline_of(Kind::Web(Encoding::Text), &headers).is_some());
-        assert_eq!(deadline_of(Kind::Plain, &headers), None);
+        assert!(client_deadline(RequestKind::Native, &headers).is_some());
+        assert!(client_deadline(RequestKind::Web(Encoding::Text), &headers).is_some());
+        assert_eq!(client_deadline(RequestKind::Plain, &headers), None);
         headers.insert("grpc-timeout", HeaderValue::from_static("soon"));
-        assert_eq!(deadline_of(Kind::Native, &headers), None);
+        assert_eq!(client_deadline(RequestKind::Native, &headers), None);
         headers.insert("grpc-timeout", HeaderValue::from_static("99999999H"));
-        assert!(deadline_of(Kind::Native, &headers).is_some());
+        assert!(client_deadline(RequestKind::Native, &headers).is_some());
     }
 
     #[test]
     fn a_long_deadline_gives_the_backend_no_more_time_to_begin() {
         let now = Instant::now();
-        assert_eq!(begin_by(now, None), now + ANSWER_WITHIN);
-        assert_eq!(begin_by(now, Some(now + ANSWER_WITHIN * 2)), now + ANSWER_WITHIN);
-        assert_eq!(begin_by(now, Some(now + DEADLINE_GRACE)), now + DEADLINE_GRACE);
+        assert_eq!(response_deadline(now, None), now + RESPONSE_TIMEOUT);
+        assert_eq!(
+            response_deadline(now, Some(now + RESPONSE_TIMEOUT * 2)),
+            now + RESPONSE_TIMEOUT
+        );
+        assert_eq!(
+            response_deadline(now, Some(now + DEADLINE_GRACE)),
+            now + DEADLINE_GRACE
+        );
     }
 }

@@ -2,11 +2,11 @@
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-use crate::settings::{MAX_IDLE, Settings};
+use crate::settings::{MAX_IDLE_CONNECTIONS, Settings};
 
 /// The number of file descriptors reserved for the listener, the log, certificates, tokio and idle backend
 /// connections.
-const RESERVED: usize = 64 + MAX_IDLE;
+const RESERVED_DESCRIPTORS: usize = 64 + MAX_IDLE_CONNECTIONS;
 
 impl Settings {
     /// Raises the process's limit on open files to its hard limit, and lowers the connection and call limits
@@ -22,12 +22,12 @@ impl Settings {
             },
         );
         if let Some(Ok(descriptors)) = getrlimit(Resource::Nofile).current.map(usize::try_from) {
-            self.fit_to(descriptors);
+            self.lower_limits_to(descriptors);
         }
     }
 
-    fn fit_to(&mut self, descriptors: usize) {
-        let usable = descriptors - RESERVED.min(descriptors / 2);
+    fn lower_limits_to(&mut self, descriptors: usize) {
+        let usable = descriptors - RESERVED_DESCRIPTORS.min(descriptors / 2);
         // Limit calls to a third of the descriptors, because each call also uses one in workerd. Assuming
         // that workerd has the same descriptor limit, this leaves it two thirds for its own use.
         self.max_calls = self.max_calls.min(usable / 3);
@@ -43,7 +43,7 @@ mod tests {
     fn limits_are_lowered_only_if_descriptors_are_short() {
         for (descriptors, limits) in [(256, (86, 42)), (1024, (470, 234)), (65_536, (10_000, 10_000))] {
             let mut settings = Settings::new("http://a:1".parse().expect("an address"));
-            settings.fit_to(descriptors);
+            settings.lower_limits_to(descriptors);
             assert_eq!((settings.max_connections, settings.max_calls), limits);
         }
     }

@@ -10,7 +10,7 @@ pub(crate) enum Phase {
     /// New calls are rejected and streams end. Responses in progress may finish.
     Draining,
     /// All remaining calls are cancelled.
-    Over,
+    Cancelling,
 }
 
 /// A handle that shuts a gateway down.
@@ -34,9 +34,9 @@ impl Drain {
         }
     }
 
-    /// Starts a graceful shutdown. The listener closes, and calls in flight have `Settings::drain_within` to
+    /// Starts a graceful shutdown. The listener closes, and calls in flight have `Settings::drain_timeout` to
     /// finish.
-    pub fn begin(&self) {
+    pub fn start(&self) {
         self.advance(Phase::Draining);
     }
 
@@ -64,7 +64,7 @@ pub(crate) struct DrainWatch {
 
 impl DrainWatch {
     /// Returns whether shutdown has started, in which case new work is rejected.
-    pub(crate) fn has_begun(&self) -> bool {
+    pub(crate) fn has_started(&self) -> bool {
         *self.phase.borrow() >= Phase::Draining
     }
 

@@ -8,7 +8,7 @@
 //!
 //! - [`settings`]: options and fixed limits;
 //! - [`server`]: accepts HTTP/1.1 and HTTP/2 connections, using [`tls`] and [`protocol`] detection;
-//! - [`calls`]: handles a request (start here); [`kind`] classifies it and [`heads`] rewrites its headers;
+//! - [`calls`]: handles a request (start here); [`request_kind`] classifies it and [`headers`] rewrites its headers;
 //! - [`request_body`], [`response_body`]: the two directions of a call; [`tunnel`]: WebSockets;
 //! - [`upload`]: buffers a whole request before it is forwarded; [`socket_messages`] does the same for
 //!   WebSocket messages, whose frames [`socket_frames`] parses;
@@ -25,13 +25,13 @@ mod address;
 mod calls;
 mod descriptors;
 mod drain;
-mod heads;
-mod kind;
+mod headers;
 pub mod log;
 mod protocol;
 mod quota;
 mod reply;
 mod request_body;
+mod request_kind;
 mod response_body;
 mod server;
 pub mod settings;

@@ -29,7 +29,7 @@ struct LineLimiter {
 }
 
 impl LineLimiter {
-    fn admits(&mut self, now: Instant) -> bool {
+    fn try_acquire(&mut self, now: Instant) -> bool {
         if self
             .since
             .is_none_or(|since| now - since >= Duration::from_secs(1))
@@ -80,11 +80,11 @@ impl CallLog {
 
     /// Logs the status with which the call ended, and its chain of causes. Cancellation by the client is
     /// logged as info rather than as an error.
-    pub(crate) fn ended(&self, status: &Status, cause: Option<&dyn Error>) {
+    pub(crate) fn log_end(&self, status: &Status, cause: Option<&dyn Error>) {
         if !CALL_LINES
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
-            .admits(Instant::now())
+            .try_acquire(Instant::now())
         {
             return;
         }
@@ -117,7 +117,7 @@ mod tests {
             lines: 0,
         };
         let now = Instant::now();
-        assert_eq!((0..1_000).filter(|_| throttle.admits(now)).count(), 100);
-        assert!(throttle.admits(now + Duration::from_secs(1)));
+        assert_eq!((0..1_000).filter(|_| throttle.try_acquire(now)).count(), 100);
+        assert!(throttle.try_acquire(now + Duration::from_secs(1)));
     }
 }

@@ -6,7 +6,7 @@ use clap::Parser;
 use conclave_gateway::{
     Drain, Settings,
     settings::{
-        DRAIN_WITHIN, MAX_CALLS, MAX_CONNECTIONS, MAX_MESSAGE_BYTES, MAX_PER_ADDRESS,
+        DRAIN_TIMEOUT, MAX_CALLS, MAX_CONNECTIONS, MAX_MESSAGE_BYTES, MAX_PER_ADDRESS,
         MAX_SOCKET_MESSAGE_BYTES, MAX_UPLOAD_BYTES, TrustedProxies, Upstream,
     },
 };
@@ -57,36 +57,36 @@ struct Arguments {
     )]
     tls_key: Option<PathBuf>,
     /// Seconds to wait for calls in flight to finish after SIGTERM. Streams end immediately.
-    #[arg(long, env = "CONCLAVE_GATEWAY_DRAIN_SECONDS", default_value_t = DRAIN_WITHIN.as_secs(), value_name = "N",
+    #[arg(long, env = "CONCLAVE_GATEWAY_DRAIN_SECONDS", default_value_t = DRAIN_TIMEOUT.as_secs(), value_name = "N",
           value_parser = clap::value_parser!(u64).range(..=3600))]
     drain_seconds: u64,
     /// Maximum message size in either direction, in bytes. The backend may have lower limits.
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_MESSAGE_BYTES", default_value_t = MAX_MESSAGE_BYTES, value_name = "N",
-          value_parser = bounded::<MAX_MESSAGE_BYTES>)]
+          value_parser = parse_bounded::<MAX_MESSAGE_BYTES>)]
     max_message_bytes: usize,
     /// Maximum size of a WebSocket message from a client, in bytes. A larger message closes the socket.
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_SOCKET_MESSAGE_BYTES", default_value_t = MAX_SOCKET_MESSAGE_BYTES, value_name = "N",
-          value_parser = bounded::<MAX_MESSAGE_BYTES>)]
+          value_parser = parse_bounded::<MAX_MESSAGE_BYTES>)]
     max_socket_message_bytes: usize,
     /// Maximum open connections. Further connections are closed.
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_CONNECTIONS", default_value_t = MAX_CONNECTIONS, value_name = "N",
-          value_parser = bounded::<MOST_AT_ONCE>)]
+          value_parser = parse_bounded::<CONCURRENCY_MAX>)]
     max_connections: usize,
     /// Maximum concurrent calls, including streams. Further calls fail with UNAVAILABLE.
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_CALLS", default_value_t = MAX_CALLS, value_name = "N",
-          value_parser = bounded::<MOST_AT_ONCE>)]
+          value_parser = parse_bounded::<CONCURRENCY_MAX>)]
     max_calls: usize,
     /// Maximum open connections per IPv4 address or IPv6 /64 network.
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_CONNECTIONS_PER_ADDRESS", default_value_t = MAX_PER_ADDRESS, value_name = "N",
-          value_parser = bounded::<MOST_AT_ONCE>)]
+          value_parser = parse_bounded::<CONCURRENCY_MAX>)]
     max_connections_per_address: usize,
     /// Maximum concurrent calls per IPv4 address or IPv6 /64 network.
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_CALLS_PER_ADDRESS", default_value_t = MAX_PER_ADDRESS, value_name = "N",
-          value_parser = bounded::<MOST_AT_ONCE>)]
+          value_parser = parse_bounded::<CONCURRENCY_MAX>)]
     max_calls_per_address: usize,
     /// Maximum memory for request bodies and WebSocket messages, in bytes. One address can use up to half.
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_UPLOAD_BYTES", default_value_t = MAX_UPLOAD_BYTES, value_name = "N",
-          value_parser = bounded::<{ usize::MAX / 2 }>)]
+          value_parser = parse_bounded::<{ usize::MAX / 2 }>)]
     max_upload_bytes: usize,
     /// Proxies whose X-Forwarded-For header is trusted to identify the client, such as 10.0.0.0/8,::1.
     #[arg(long, env = "CONCLAVE_GATEWAY_TRUSTED_PROXIES", value_name = "NETWORKS")]
@@ -94,29 +94,29 @@ struct Arguments {
 }
 
 /// The upper bound for the connection and call limits. No process has enough file descriptors for more.
-const MOST_AT_ONCE: usize = 1_000_000;
+const CONCURRENCY_MAX: usize = 1_000_000;
 
-/// Parses a number from 1 to `MOST`.
-fn bounded<const MOST: usize>(text: &str) -> Result<usize, String> {
+/// Parses a number from 1 to `MAX`.
+fn parse_bounded<const MAX: usize>(text: &str) -> Result<usize, String> {
     text.parse()
         .ok()
-        .filter(|number| (1..=MOST).contains(number))
-        .ok_or_else(|| format!("expected a number from 1 to {MOST}"))
+        .filter(|number| (1..=MAX).contains(number))
+        .ok_or_else(|| format!("expected a number from 1 to {MAX}"))
 }
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime,
-        Err(error) => return failed(&format!("cannot start: {error}")),
+        Err(error) => return report_failure(&format!("cannot start: {error}")),
     };
     match runtime.block_on(run(arguments)) {
         Ok(()) => ExitCode::SUCCESS,
-        Err(reason) => failed(&reason),
+        Err(reason) => report_failure(&reason),
     }
 }
 
-fn failed(reason: &str) -> ExitCode {
+fn report_failure(reason: &str) -> ExitCode {
     eprintln!("conclave-gateway: {reason}");
     ExitCode::FAILURE
 }
@@ -132,7 +132,7 @@ async fn run(arguments: Arguments) -> Result<(), String> {
         max_calls_per_address: arguments.max_calls_per_address,
         max_upload_bytes: arguments.max_upload_bytes,
         trusted_proxies: arguments.trusted_proxies.unwrap_or_default(),
-        drain_within: Duration::from_secs(arguments.drain_seconds),
+        drain_timeout: Duration::from_secs(arguments.drain_seconds),
     };
     settings.fit_to_descriptors();
     conclave_gateway::log::info(format_args!(
@@ -144,7 +144,7 @@ async fn run(arguments: Arguments) -> Result<(), String> {
         .map_err(|error| format!("cannot listen on {}: {error}", arguments.listen))?;
     let address = listener.local_addr().map_err(|error| error.to_string())?;
     let drain = Drain::new();
-    end_with_signals(&drain)?;
+    drain_on_signal(&drain)?;
     match arguments.tls_certificate.zip(arguments.tls_key) {
         None => {
             println!("ready http://{address}");
@@ -165,7 +165,7 @@ async fn serve_tls(
     drain: Drain,
 ) -> Result<(), String> {
     let certificate = conclave_gateway::Certificate::read(chain, key).map_err(|error| error.to_string())?;
-    reload_with_signals(certificate.clone())?;
+    reload_on_sighup(certificate.clone())?;
     println!("ready https://{address}");
     conclave_gateway::serve_tls(listener, certificate, settings, drain).await;
     Ok(())
@@ -184,7 +184,7 @@ async fn serve_tls(
 }
 
 /// Starts a graceful shutdown on SIGTERM or SIGINT.
-fn end_with_signals(drain: &Drain) -> Result<(), String> {
+fn drain_on_signal(drain: &Drain) -> Result<(), String> {
     let watch = |kind| signal(kind).map_err(|error| format!("cannot watch for signals: {error}"));
     let mut terminate = watch(SignalKind::terminate())?;
     let mut interrupt = watch(SignalKind::interrupt())?;
@@ -194,14 +194,14 @@ fn end_with_signals(drain: &Drain) -> Result<(), String> {
             _ = terminate.recv() => {}
             _ = interrupt.recv() => {}
         }
-        drain.begin();
+        drain.start();
     });
     Ok(())
 }
 
 /// Reloads the certificate on each SIGHUP.
 #[cfg(feature = "tls")]
-fn reload_with_signals(certificate: conclave_gateway::Certificate) -> Result<(), String> {
+fn reload_on_sighup(certificate: conclave_gateway::Certificate) -> Result<(), String> {
     let mut hangup =
         signal(SignalKind::hangup()).map_err(|error| format!("cannot watch for signals: {error}"))?;
     tokio::spawn(async move {

@@ -17,19 +17,19 @@ pub(crate) const QUOTAS_PER_SITE: u32 = 2;
 
 /// An entity that usage is charged to: a client, or the IPv6 /48 network that contains it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Holder {
+pub(crate) enum QuotaOwner {
     Client(Client),
     Site(Ipv6Addr),
 }
 
 /// Returns the holders that a client's usage is charged to, each with its limit as a multiple of the
 /// per-client quota.
-fn holders(client: Option<Client>) -> impl Iterator<Item = (Holder, usize)> {
+fn quota_owners(client: Option<Client>) -> impl Iterator<Item = (QuotaOwner, usize)> {
     let site = client
-        .and_then(Client::site)
-        .map(|site| (Holder::Site(site), QUOTAS_PER_SITE as usize));
+        .and_then(Client::site_network)
+        .map(|site| (QuotaOwner::Site(site), QUOTAS_PER_SITE as usize));
     client
-        .map(|client| (Holder::Client(client), 1))
+        .map(|client| (QuotaOwner::Client(client), 1))
         .into_iter()
         .chain(site)
 }
@@ -43,7 +43,7 @@ struct Counts {
     free: usize,
     client_max: usize,
     /// The units in use by each holder. Holders that use none have no entry.
-    used: HashMap<Holder, usize>,
+    used: HashMap<QuotaOwner, usize>,
 }
 
 impl Pool {
@@ -57,7 +57,7 @@ impl Pool {
 
     /// Returns a permit that holds no units yet. A `client` of `None` means a trusted proxy, which is subject
     /// only to the total limit.
-    pub(crate) fn permit(&self, client: Option<Client>) -> Permit {
+    pub(crate) fn empty_permit(&self, client: Option<Client>) -> Permit {
         Permit {
             pool: self.clone(),
             client,
@@ -66,9 +66,9 @@ impl Pool {
     }
 
     /// Takes one unit, if the client's quota allows it.
-    pub(crate) fn take(&self, client: Option<Client>) -> Option<Permit> {
-        let mut permit = self.permit(client);
-        permit.grow(1).then_some(permit)
+    pub(crate) fn try_acquire(&self, client: Option<Client>) -> Option<Permit> {
+        let mut permit = self.empty_permit(client);
+        permit.try_grow(1).then_some(permit)
     }
 
     fn lock(&self) -> MutexGuard<'_, Counts> {
@@ -86,20 +86,20 @@ pub(crate) struct Permit {
 
 impl Permit {
     /// Takes more units. Returns `false` and takes none if the client's quota does not allow it.
-    pub(crate) fn grow(&mut self, units: usize) -> bool {
+    pub(crate) fn try_grow(&mut self, units: usize) -> bool {
         let mut counts = self.pool.lock();
         if units > counts.free {
             return false;
         }
         let client = self.client.filter(|_| units > 0);
-        for (holder, quotas) in holders(client) {
-            let used = counts.used.get(&holder).copied().unwrap_or(0);
+        for (owner, quotas) in quota_owners(client) {
+            let used = counts.used.get(&owner).copied().unwrap_or(0);
             if used >= counts.free || used + units > counts.client_max.saturating_mul(quotas) {
                 return false;
             }
         }
-        for (holder, _) in holders(client) {
-            *counts.used.entry(holder).or_default() += units;
+        for (owner, _) in quota_owners(client) {
+            *counts.used.entry(owner).or_default() += units;
         }
         counts.free -= units;
         self.units += units;
@@ -111,13 +111,13 @@ impl Drop for Permit {
     fn drop(&mut self) {
         let mut counts = self.pool.lock();
         counts.free += self.units;
-        for (holder, _) in holders(self.client) {
-            let Some(used) = counts.used.get_mut(&holder) else {
+        for (owner, _) in quota_owners(self.client) {
+            let Some(used) = counts.used.get_mut(&owner) else {
                 continue;
             };
             *used -= self.units;
             if *used == 0 {
-                counts.used.remove(&holder);
+                counts.used.remove(&owner);
             }
         }
     }
@@ -137,7 +137,7 @@ mod tests {
     fn the_clients_of_one_ipv6_site_get_two_quotas_together() {
         let pool = Pool::new(100, 10);
         let take = |site, subnet| {
-            pool.take(Some(
+            pool.try_acquire(Some(
                 IpAddr::from([0x2001, 0xdb8, site, subnet, 0, 0, 0, 1_u16]).into(),
             ))
         };
@@ -151,7 +151,7 @@ mod tests {
     #[test]
     fn each_greedy_client_leaves_room_and_everything_is_returned() {
         let pool = Pool::new(100, 30);
-        let take_all = |client| iter::from_fn(|| pool.take(client)).collect::<Vec<_>>();
+        let take_all = |client| iter::from_fn(|| pool.try_acquire(client)).collect::<Vec<_>>();
         let taken = [1, 2, 3, 4].map(|number| take_all(Some(client(number))));
         assert_eq!(taken.each_ref().map(Vec::len), [30, 30, 20, 10]);
         drop(taken);

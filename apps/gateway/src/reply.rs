@@ -15,9 +15,9 @@ use hyper::{
 
 use crate::{
     Body,
-    heads::{NATIVE_CONTENT_TYPE, trailer_map},
-    kind::{Kind, text},
+    headers::{NATIVE_CONTENT_TYPE, to_http_trailers},
     log::CallLog,
+    request_kind::{RequestKind, header_str},
 };
 
 pub(crate) fn empty() -> Body {
@@ -32,21 +32,21 @@ pub(crate) fn full(bytes: impl Into<Bytes>) -> Body {
 
 /// Builds an error response in the request's protocol, and logs it with the request id that the client
 /// receives. `http_status` is used only for requests that are not RPCs.
-pub(crate) fn failure(
-    kind: Kind,
+pub(crate) fn error_response(
+    kind: RequestKind,
     status: &Status,
     http_status: StatusCode,
     mut log: CallLog,
     cause: Option<&dyn Error>,
 ) -> Response<Body> {
-    let id = request_id();
+    let id = new_request_id();
     log.request_id = Some(id.clone());
-    log.ended(status, cause);
+    log.log_end(status, cause);
     let mut response = match kind {
-        Kind::Native => native(status),
-        Kind::Web(encoding) => web(encoding, status),
-        Kind::Upgrade | Kind::Preflight | Kind::Plain | Kind::Refused(_) => {
-            plain(http_status, &status.message)
+        RequestKind::Native => native_error(status),
+        RequestKind::Web(encoding) => web_error(encoding, status),
+        RequestKind::Upgrade | RequestKind::Preflight | RequestKind::Plain | RequestKind::Rejected(_) => {
+            plain_text(http_status, &status.message)
         }
     };
     if let Ok(id) = HeaderValue::from_str(&id) {
@@ -58,16 +58,16 @@ pub(crate) fn failure(
 }
 
 /// Builds a headers-only native gRPC error response.
-pub(crate) fn native(status: &Status) -> Response<Body> {
+pub(crate) fn native_error(status: &Status) -> Response<Body> {
     let mut response = Response::new(empty());
-    *response.headers_mut() = trailer_map(&Trailers::from_status(status));
+    *response.headers_mut() = to_http_trailers(&Trailers::from_status(status));
     response.headers_mut().insert(CONTENT_TYPE, NATIVE_CONTENT_TYPE);
     response
 }
 
 /// Builds a headers-only gRPC-Web error response that any origin can read.
-fn web(encoding: Encoding, status: &Status) -> Response<Body> {
-    let mut response = native(status);
+fn web_error(encoding: Encoding, status: &Status) -> Response<Body> {
+    let mut response = native_error(status);
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(encoding.content_type()));
     for (name, value) in cors::RESPONSE_HEADERS {
@@ -80,11 +80,11 @@ fn web(encoding: Encoding, status: &Status) -> Response<Body> {
 pub(crate) fn trailer_frame(encoding: Encoding, status: &Status) -> Bytes {
     let mut frames = BytesMut::new();
     frame::put_trailers(&mut frames, &Trailers::from_status(status));
-    frame::seal(frames, encoding)
+    frame::encode_body(frames, encoding)
 }
 
 /// Builds a plain-text response for a request that is not an RPC.
-pub(crate) fn plain(status: StatusCode, message: &str) -> Response<Body> {
+pub(crate) fn plain_text(status: StatusCode, message: &str) -> Response<Body> {
     let mut response = Response::new(full(format!("{message}\n")));
     *response.status_mut() = status;
     response.headers_mut().insert(
@@ -99,7 +99,7 @@ pub(crate) fn plain(status: StatusCode, message: &str) -> Response<Body> {
 pub(crate) fn preflight(headers: &HeaderMap) -> Response<Body> {
     let mut response = Response::new(empty());
     *response.status_mut() = StatusCode::NO_CONTENT;
-    for (name, value) in cors::preflight_headers(text(headers, "access-control-request-headers")) {
+    for (name, value) in cors::preflight_headers(header_str(headers, "access-control-request-headers")) {
         if let Ok(value) = HeaderValue::from_str(&value) {
             response
                 .headers_mut()
@@ -110,7 +110,7 @@ pub(crate) fn preflight(headers: &HeaderMap) -> Response<Body> {
 }
 
 /// Generates a UUID-shaped id for a request that has none from the backend. It only needs to be unique.
-fn request_id() -> String {
+fn new_request_id() -> String {
     let random = || RandomState::new().build_hasher().finish();
     let high = random();
     let low = random();
@@ -130,8 +130,8 @@ mod tests {
 
     #[test]
     fn request_ids_are_uuids_and_differ() {
-        let one = request_id();
-        let other = request_id();
+        let one = new_request_id();
+        let other = new_request_id();
         assert_ne!(one, other);
         let lengths: Vec<_> = one.split('-').map(str::len).collect();
         assert_eq!(lengths, [8, 4, 4, 4, 12]);
@@ -146,16 +146,16 @@ mod tests {
     #[test]
     fn a_failure_speaks_as_it_was_asked() {
         let status = Status::unavailable("no backend");
-        let fail = |kind| failure(kind, &status, StatusCode::BAD_GATEWAY, CallLog::new("/"), None);
-        let native = fail(Kind::Native);
+        let fail = |kind| error_response(kind, &status, StatusCode::BAD_GATEWAY, CallLog::new("/"), None);
+        let native = fail(RequestKind::Native);
         assert_eq!(native.status(), StatusCode::OK);
         assert_eq!(native.headers()["grpc-status"], "14");
         assert_eq!(native.headers()["grpc-message"], "no backend");
         assert!(hyper::body::Body::is_end_stream(native.body()), "one head is all");
-        let web = fail(Kind::Web(Encoding::Binary));
+        let web = fail(RequestKind::Web(Encoding::Binary));
         assert_eq!(web.headers()["access-control-allow-origin"], "*");
         assert_eq!(web.headers()["content-type"], "application/grpc-web+proto");
-        assert_eq!(fail(Kind::Plain).status(), StatusCode::BAD_GATEWAY);
+        assert_eq!(fail(RequestKind::Plain).status(), StatusCode::BAD_GATEWAY);
         for response in [native, web] {
             assert!(response.headers().contains_key("x-request-id"));
         }

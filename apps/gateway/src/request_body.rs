@@ -7,18 +7,18 @@ use std::{
 };
 
 use bytes::Bytes;
-use conclave_grpc_web::{FrameError, FrameRelay, Piece, Status};
+use conclave_grpc_web::{BodyPart, FrameError, FrameRelay, Status};
 use http_body::{Body, Frame, SizeHint};
 use http_body_util::BodyExt as _;
 use hyper::{Version, body::Incoming};
 use tokio::{runtime::Handle, sync::oneshot, time::timeout};
 
-use crate::{BoxError, settings::REST_WITHIN};
+use crate::{BoxError, settings::DISCARD_TIMEOUT};
 
 /// A shared slot for the reason that a request body ended early: the gateway rejected it, or the client
 /// disconnected. Either breaks the connection to the backend, which must not be reported as a backend
 /// failure.
-pub(crate) type Refusal = Arc<OnceLock<Status>>;
+pub(crate) type RejectionSlot = Arc<OnceLock<Status>>;
 
 /// A handle that the response side of a call holds. Dropping it stops forwarding the request body.
 pub(crate) type CallHandle = oneshot::Sender<()>;
@@ -29,20 +29,20 @@ pub(crate) struct RequestBody {
     /// `None` only during `drop`.
     incoming: Option<Incoming>,
     /// Whether to read and discard the rest of the body on drop.
-    is_read_to_its_end: bool,
+    should_drain_on_drop: bool,
     /// Tracks the frames of a native call, to reject oversized messages.
     relay: Option<FrameRelay>,
-    refusal: Refusal,
+    rejection: RejectionSlot,
     call: oneshot::Receiver<()>,
 }
 
 /// Why a request body ended early.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
-enum Cut {
+enum BodyAborted {
     #[error("the request was refused")]
-    Refused,
+    Rejected,
     #[error("the call has ended")]
-    CallOver,
+    CallEnded,
 }
 
 impl RequestBody {
@@ -51,16 +51,16 @@ impl RequestBody {
         incoming: Incoming,
         version: Version,
         relay: Option<FrameRelay>,
-        refusal: Refusal,
+        rejection: RejectionSlot,
     ) -> (RequestBody, CallHandle) {
         let (handle, call) = oneshot::channel();
         let body = RequestBody {
             incoming: Some(incoming),
             // HTTP/2 can cancel just the upload. HTTP/1.1 can only close the connection, which makes a client
             // that is still sending lose the response.
-            is_read_to_its_end: version < Version::HTTP_2,
+            should_drain_on_drop: version < Version::HTTP_2,
             relay,
-            refusal,
+            rejection,
             call,
         };
         (body, handle)
@@ -76,7 +76,7 @@ impl Body for RequestBody {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
         if Pin::new(&mut self.call).poll(context).is_ready() {
-            return Poll::Ready(Some(Err(Cut::CallOver.into())));
+            return Poll::Ready(Some(Err(BodyAborted::CallEnded.into())));
         }
         loop {
             let Some(incoming) = &mut self.incoming else {
@@ -86,15 +86,15 @@ impl Body for RequestBody {
                 return Poll::Ready(None);
             };
             let frame = frame.inspect_err(|_| {
-                let _ = self.refusal.set(client_left());
+                let _ = self.rejection.set(client_disconnected());
             })?;
             // Drop request trailers: neither gRPC nor gRPC-Web uses them.
             let Ok(data) = frame.into_data() else { continue };
             if let Some(relay) = &mut self.relay
-                && let Err(error) = follow(relay, data.clone())
+                && let Err(error) = check_frames(relay, data.clone())
             {
-                let _ = self.refusal.set(error.to_request_status());
-                return Poll::Ready(Some(Err(Cut::Refused.into())));
+                let _ = self.rejection.set(error.to_request_status());
+                return Poll::Ready(Some(Err(BodyAborted::Rejected.into())));
             }
             return Poll::Ready(Some(Ok(Frame::data(data))));
         }
@@ -113,26 +113,26 @@ impl Body for RequestBody {
 
 impl Drop for RequestBody {
     fn drop(&mut self) {
-        if let (Some(incoming), true) = (self.incoming.take(), self.is_read_to_its_end) {
-            read_rest(incoming);
+        if let (Some(incoming), true) = (self.incoming.take(), self.should_drain_on_drop) {
+            discard_rest(incoming);
         }
     }
 }
 
 /// Returns the status for a call whose client cancelled it or disconnected.
-pub(crate) fn client_left() -> Status {
+pub(crate) fn client_disconnected() -> Status {
     Status::cancelled("the client cancelled or disconnected")
 }
 
-/// Reads and discards the rest of a body in the background, for at most `REST_WITHIN`.
-pub(crate) fn read_rest(mut rest: Incoming) {
+/// Reads and discards the rest of a body in the background, for at most `DISCARD_TIMEOUT`.
+pub(crate) fn discard_rest(mut rest: Incoming) {
     if rest.is_end_stream() {
         return;
     }
     // The runtime may already have shut down.
     if let Ok(runtime) = Handle::try_current() {
         runtime.spawn(async move {
-            let _ = timeout(REST_WITHIN, async {
+            let _ = timeout(DISCARD_TIMEOUT, async {
                 while let Some(Ok(_)) = rest.frame().await {}
             })
             .await;
@@ -141,10 +141,10 @@ pub(crate) fn read_rest(mut rest: Incoming) {
 }
 
 /// Checks the frames in `data`. A native request may contain only messages.
-fn follow(relay: &mut FrameRelay, mut data: Bytes) -> Result<(), FrameError> {
+fn check_frames(relay: &mut FrameRelay, mut data: Bytes) -> Result<(), FrameError> {
     const TRAILERS_FLAG: u8 = 0x80;
-    while let Some(piece) = relay.next_piece(&mut data)? {
-        if matches!(piece, Piece::Trailers(_)) {
+    while let Some(piece) = relay.next_part(&mut data)? {
+        if matches!(piece, BodyPart::Trailers(_)) {
             return Err(FrameError::UnknownFlags(TRAILERS_FLAG));
         }
     }

@@ -12,7 +12,7 @@ use std::{
 
 use bytes::{Bytes, BytesMut};
 use conclave_grpc_web::{
-    Encoding, FrameRelay, Piece, Status, Trailers, text::TextDecoder, trailers::GRPC_STATUS,
+    BodyPart, Encoding, FrameRelay, Status, Trailers, text::TextDecoder, trailers::GRPC_STATUS,
 };
 use http_body::{Frame, SizeHint};
 use hyper::body::Incoming;
@@ -22,14 +22,14 @@ use crate::{
     BoxError,
     calls::AdmittedCall,
     drain::{DrainWatch, Phase},
-    heads::trailer_map,
+    headers::to_http_trailers,
     log::CallLog,
     reply,
-    request_body::{CallHandle, Refusal, client_left, read_rest},
+    request_body::{CallHandle, RejectionSlot, client_disconnected, discard_rest},
 };
 
 /// The protocol that the client expects.
-pub(crate) enum Form {
+pub(crate) enum ClientProtocol {
     /// Native gRPC: the trailer frame becomes HTTP trailers.
     Native,
     /// gRPC-Web: the body is forwarded unchanged.
@@ -39,13 +39,13 @@ pub(crate) enum Form {
 }
 
 /// The events that can end a call early, and the resources to release when it ends.
-pub(crate) struct Ending {
+pub(crate) struct CallLifecycle {
     /// The client's deadline plus the grace period.
     pub(crate) deadline: Option<Instant>,
     /// The gateway's shutdown phase.
     pub(crate) drain: DrainWatch,
     /// Set if the request body ended early.
-    pub(crate) refusal: Refusal,
+    pub(crate) rejection: RejectionSlot,
     /// Stops the request body when dropped.
     pub(crate) call: CallHandle,
     /// The permit that counts this call towards `max_calls`.
@@ -59,21 +59,21 @@ type BoxFuture = Pin<Box<dyn Future<Output = ()> + Send>>;
 pub(crate) struct ResponseBody {
     /// The backend's response body, or `None` once it has ended.
     upstream: Option<Incoming>,
-    frames: Frames,
+    frames: FramingState,
     deadline: Option<Pin<Box<Sleep>>>,
     drain: DrainWatch,
     /// The next shutdown phase, and the future that waits for it.
     phase: (Phase, BoxFuture),
-    refusal: Refusal,
+    rejection: RejectionSlot,
     /// Whether any message bytes have been forwarded to the client.
-    has_begun: bool,
+    has_started: bool,
     log: CallLog,
     _call: CallHandle,
     _admitted: AdmittedCall,
 }
 
 /// The framing state for the client's protocol.
-enum Frames {
+enum FramingState {
     Native {
         relay: FrameRelay,
         /// Bytes received but not yet forwarded.
@@ -84,7 +84,7 @@ enum Frames {
         encoding: Encoding,
         text: TextDecoder,
         /// Whether the body failed to parse, leaving the frame boundaries unknown.
-        is_lost: bool,
+        is_desynced: bool,
     },
     Plain,
 }
@@ -92,61 +92,61 @@ enum Frames {
 /// The error that aborts a response body at a point where no status can be sent.
 #[derive(Debug, thiserror::Error)]
 #[error("the response was interrupted: {0}")]
-struct BrokenOff(String);
+struct ResponseAborted(String);
 
 impl ResponseBody {
-    /// Wraps the backend's body for a client that expects `form`.
+    /// Wraps the backend's body for a client that expects `protocol`.
     pub(crate) fn new(
         upstream: Incoming,
-        form: Form,
+        protocol: ClientProtocol,
         max_message_bytes: usize,
-        ending: Ending,
+        lifecycle: CallLifecycle,
     ) -> ResponseBody {
         let relay = FrameRelay::new(max_message_bytes);
-        let frames = match form {
-            Form::Native => Frames::Native {
+        let frames = match protocol {
+            ClientProtocol::Native => FramingState::Native {
                 relay,
                 input: Bytes::new(),
             },
-            Form::Web(encoding) => Frames::Web {
+            ClientProtocol::Web(encoding) => FramingState::Web {
                 relay,
                 encoding,
                 text: TextDecoder::default(),
-                is_lost: false,
+                is_desynced: false,
             },
-            Form::Plain => Frames::Plain,
+            ClientProtocol::Plain => FramingState::Plain,
         };
         ResponseBody {
             upstream: Some(upstream),
             frames,
-            deadline: ending.deadline.map(|deadline| Box::pin(sleep_until(deadline))),
-            phase: next_phase(&ending.drain, Phase::Draining),
-            drain: ending.drain,
-            refusal: ending.refusal,
-            has_begun: false,
-            log: ending.log,
-            _call: ending.call,
-            _admitted: ending.admitted,
+            deadline: lifecycle.deadline.map(|deadline| Box::pin(sleep_until(deadline))),
+            phase: next_phase(&lifecycle.drain, Phase::Draining),
+            drain: lifecycle.drain,
+            rejection: lifecycle.rejection,
+            has_started: false,
+            log: lifecycle.log,
+            _call: lifecycle.call,
+            _admitted: lifecycle.admitted,
         }
     }
 
     /// Returns a status if the deadline or a shutdown must end the call now.
-    fn poll_ended(&mut self, context: &mut Context<'_>) -> Option<Status> {
+    fn poll_termination(&mut self, context: &mut Context<'_>) -> Option<Status> {
         if let Some(deadline) = &mut self.deadline
             && deadline.as_mut().poll(context).is_ready()
         {
             return Some(deadline_exceeded());
         }
         while self.phase.1.as_mut().poll(context).is_ready() {
-            if self.phase.0 == Phase::Over {
+            if self.phase.0 == Phase::Cancelling {
                 self.phase.1 = Box::pin(std::future::pending());
                 return Some(shutting_down());
             }
-            self.phase = next_phase(&self.drain, Phase::Over);
+            self.phase = next_phase(&self.drain, Phase::Cancelling);
         }
         // While draining, end an idle stream, which could wait forever. Let a response in progress finish.
-        let is_stream_at_rest = self.has_begun && self.frames.is_between_frames();
-        (self.phase.0 == Phase::Over && is_stream_at_rest).then(shutting_down)
+        let is_stream_at_rest = self.has_started && self.frames.is_between_frames();
+        (self.phase.0 == Phase::Cancelling && is_stream_at_rest).then(shutting_down)
     }
 
     /// Ends the call with `status`, or aborts the body if the client could not read a status here.
@@ -156,32 +156,36 @@ impl ResponseBody {
         cause: Option<&dyn Error>,
     ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
         let (status, cause) = self
-            .refusal
+            .rejection
             .get()
-            .map_or((status, cause), |refusal| (refusal, None));
+            .map_or((status, cause), |rejection| (rejection, None));
         self.upstream = None;
-        self.log.ended(status, cause);
+        self.log.log_end(status, cause);
         let last = match &self.frames {
-            Frames::Native { .. } => Ok(Frame::trailers(trailer_map(&Trailers::from_status(status)))),
-            Frames::Web { encoding, .. } if self.frames.is_between_frames() => {
+            FramingState::Native { .. } => {
+                Ok(Frame::trailers(to_http_trailers(&Trailers::from_status(status))))
+            }
+            FramingState::Web { encoding, .. } if self.frames.is_between_frames() => {
                 Ok(Frame::data(reply::trailer_frame(*encoding, status)))
             }
-            Frames::Web { .. } | Frames::Plain => Err(BrokenOff(status.message.clone()).into()),
+            FramingState::Web { .. } | FramingState::Plain => {
+                Err(ResponseAborted(status.message.clone()).into())
+            }
         };
         Poll::Ready(Some(last))
     }
 
     /// Returns the next native gRPC frame from the bytes already received, or `None` if more are needed.
-    fn pending_frame(&mut self) -> Option<Result<Frame<Bytes>, Status>> {
-        let Frames::Native { relay, input } = &mut self.frames else {
+    fn next_buffered_frame(&mut self) -> Option<Result<Frame<Bytes>, Status>> {
+        let FramingState::Native { relay, input } = &mut self.frames else {
             return None;
         };
-        match relay.next_piece(input).transpose()? {
-            Ok(Piece::Messages(bytes)) => {
-                self.has_begun = true;
+        match relay.next_part(input).transpose()? {
+            Ok(BodyPart::Messages(bytes)) => {
+                self.has_started = true;
                 Some(Ok(Frame::data(bytes)))
             }
-            Ok(Piece::Trailers(mut trailers)) => {
+            Ok(BodyPart::Trailers(mut trailers)) => {
                 if trailers.get(GRPC_STATUS).is_none() {
                     trailers = Trailers::from_status(&Status::unavailable(
                         "the backend sent no status: the outcome of the call is unknown",
@@ -189,9 +193,9 @@ impl ResponseBody {
                 }
                 // Read the rest, which has usually arrived, so that the connection can be reused.
                 if let Some(rest) = self.upstream.take() {
-                    read_rest(rest);
+                    discard_rest(rest);
                 }
-                Some(Ok(Frame::trailers(trailer_map(&trailers))))
+                Some(Ok(Frame::trailers(to_http_trailers(&trailers))))
             }
             Err(error) => Some(Err(error.to_response_status())),
         }
@@ -211,7 +215,7 @@ impl http_body::Body for ResponseBody {
             if this.upstream.is_none() {
                 return Poll::Ready(None);
             }
-            match this.pending_frame() {
+            match this.next_buffered_frame() {
                 Some(Ok(frame)) => return Poll::Ready(Some(Ok(frame))),
                 Some(Err(status)) => return this.end(&status, None),
                 None => {}
@@ -221,7 +225,7 @@ impl http_body::Body for ResponseBody {
             };
             match Pin::new(upstream).poll_frame(context) {
                 Poll::Pending => {
-                    return match this.poll_ended(context) {
+                    return match this.poll_termination(context) {
                         Some(status) => this.end(&status, None),
                         None => Poll::Pending,
                     };
@@ -229,17 +233,17 @@ impl http_body::Body for ResponseBody {
                 Poll::Ready(Some(Ok(frame))) => {
                     let Ok(data) = frame.into_data() else { continue };
                     match &mut this.frames {
-                        Frames::Native { input, .. } => *input = data,
-                        web @ (Frames::Web { .. } | Frames::Plain) => {
-                            web.follow(&data);
+                        FramingState::Native { input, .. } => *input = data,
+                        web @ (FramingState::Web { .. } | FramingState::Plain) => {
+                            web.track_frames(&data);
                             // The trailers complete the call, regardless of what happens to the backend
                             // connection afterwards.
                             if web.has_trailers()
                                 && let Some(rest) = this.upstream.take()
                             {
-                                read_rest(rest);
+                                discard_rest(rest);
                             }
-                            this.has_begun = true;
+                            this.has_started = true;
                             return Poll::Ready(Some(Ok(Frame::data(data))));
                         }
                     }
@@ -248,20 +252,20 @@ impl http_body::Body for ResponseBody {
                     this.upstream = None;
                     return Poll::Ready(None);
                 }
-                Poll::Ready(None) => return this.end(&went_away(), None),
-                Poll::Ready(Some(Err(error))) => return this.end(&went_away(), Some(&error)),
+                Poll::Ready(None) => return this.end(&backend_disconnected(), None),
+                Poll::Ready(Some(Err(error))) => return this.end(&backend_disconnected(), Some(&error)),
             }
         }
     }
 
     fn is_end_stream(&self) -> bool {
         let is_empty = self.upstream.as_ref().is_none_or(http_body::Body::is_end_stream);
-        is_empty && matches!(self.frames, Frames::Plain)
+        is_empty && matches!(self.frames, FramingState::Plain)
     }
 
     fn size_hint(&self) -> SizeHint {
         match (&self.frames, &self.upstream) {
-            (Frames::Plain, Some(upstream)) => upstream.size_hint(),
+            (FramingState::Plain, Some(upstream)) => upstream.size_hint(),
             _ => SizeHint::default(),
         }
     }
@@ -269,48 +273,53 @@ impl http_body::Body for ResponseBody {
 
 impl Drop for ResponseBody {
     fn drop(&mut self) {
-        if self.upstream.is_some() && !self.frames.has_ended() && !self.drain.has_begun() {
-            self.log.ended(&client_left(), None);
+        if self.upstream.is_some() && !self.frames.has_ended() && !self.drain.has_started() {
+            self.log.log_end(&client_disconnected(), None);
         }
     }
 }
 
-impl Frames {
+impl FramingState {
     /// Returns whether the whole trailer frame has arrived.
     fn has_trailers(&self) -> bool {
         match self {
-            Frames::Native { relay, .. } | Frames::Web { relay, .. } => relay.has_ended(),
-            Frames::Plain => false,
+            FramingState::Native { relay, .. } | FramingState::Web { relay, .. } => relay.has_ended(),
+            FramingState::Plain => false,
         }
     }
 
     /// Returns whether the forwarded bytes end at a frame boundary, where a status may follow.
     fn is_between_frames(&self) -> bool {
         match self {
-            Frames::Native { relay, input } => relay.is_between_frames() && input.is_empty(),
-            Frames::Web {
-                relay, text, is_lost, ..
-            } => relay.is_between_frames() && !relay.has_ended() && text.is_at_boundary() && !is_lost,
-            Frames::Plain => false,
+            FramingState::Native { relay, input } => relay.is_between_frames() && input.is_empty(),
+            FramingState::Web {
+                relay,
+                text,
+                is_desynced,
+                ..
+            } => relay.is_between_frames() && !relay.has_ended() && text.is_at_boundary() && !is_desynced,
+            FramingState::Plain => false,
         }
     }
 
     /// Returns whether the body may end here: the trailers have arrived, or frames are not being tracked.
     fn has_ended(&self) -> bool {
         match self {
-            Frames::Native { relay, .. } => relay.has_ended(),
-            Frames::Web { relay, is_lost, .. } => relay.has_ended() || *is_lost,
-            Frames::Plain => true,
+            FramingState::Native { relay, .. } => relay.has_ended(),
+            FramingState::Web {
+                relay, is_desynced, ..
+            } => relay.has_ended() || *is_desynced,
+            FramingState::Plain => true,
         }
     }
 
     /// Tracks the frame boundaries of a gRPC-Web body.
-    fn follow(&mut self, data: &Bytes) {
-        let Frames::Web {
+    fn track_frames(&mut self, data: &Bytes) {
+        let FramingState::Web {
             relay,
             encoding,
             text,
-            is_lost,
+            is_desynced,
         } = self
         else {
             return;
@@ -319,15 +328,15 @@ impl Frames {
             Encoding::Binary => data.clone(),
             Encoding::Text => {
                 let mut decoded = BytesMut::new();
-                *is_lost |= text.push(data, &mut decoded).is_err();
+                *is_desynced |= text.push(data, &mut decoded).is_err();
                 decoded.freeze()
             }
         };
-        while !*is_lost {
-            match relay.next_piece(&mut frames) {
+        while !*is_desynced {
+            match relay.next_part(&mut frames) {
                 Ok(Some(_)) => {}
                 Ok(None) => return,
-                Err(_) => *is_lost = true,
+                Err(_) => *is_desynced = true,
             }
         }
     }
@@ -348,6 +357,6 @@ pub(crate) fn shutting_down() -> Status {
 }
 
 /// Returns the status for a call that lost its backend connection.
-fn went_away() -> Status {
+fn backend_disconnected() -> Status {
     Status::unavailable("the backend disconnected: the outcome of the call is unknown")
 }

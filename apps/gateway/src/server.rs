@@ -27,24 +27,24 @@ use tokio::{
 #[cfg(feature = "tls")]
 use crate::tls::Certificate;
 use crate::{
-    calls::{Calls, Peer},
+    calls::{CallHandler, Peer},
     drain::{Drain, DrainWatch, Phase},
     log,
     protocol::{self, Protocol},
     quota::Pool,
     settings::{
-        BEGIN_WITHIN, CONNECTION_WINDOW_BYTES, FLUSH_WITHIN, HEAD_WITHIN, MAX_HEAD_BYTES,
-        MAX_STREAMS_PER_CONNECTION, PING_EVERY, PING_WITHIN, SEND_BUFFER_BYTES, STREAM_WINDOW_BYTES,
+        CONNECTION_WINDOW_BYTES, FIRST_REQUEST_TIMEOUT, FLUSH_TIMEOUT, HEADER_READ_TIMEOUT, MAX_HEAD_BYTES,
+        MAX_STREAMS_PER_CONNECTION, PING_INTERVAL, PING_TIMEOUT, SEND_BUFFER_BYTES, STREAM_WINDOW_BYTES,
         Settings,
     },
 };
 
 /// The backoff after a failed `accept`, for example when file descriptors run out.
-const EXHAUSTED_FOR: Duration = Duration::from_millis(100);
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// Whether connections start with a TLS handshake.
 #[derive(Clone)]
-enum Opening {
+enum Handshake {
     Plain,
     #[cfg(feature = "tls")]
     Tls(Certificate),
@@ -54,27 +54,27 @@ enum Opening {
 ///
 /// Requires a tokio runtime with I/O and time enabled.
 pub async fn serve(listener: TcpListener, settings: Settings, drain: Drain) {
-    serve_with(listener, Opening::Plain, settings, drain).await;
+    serve_with(listener, Handshake::Plain, settings, drain).await;
 }
 
 /// Like [`serve`], with TLS. The handshake selects HTTP/2 or HTTP/1.1.
 #[cfg(feature = "tls")]
 pub async fn serve_tls(listener: TcpListener, certificate: Certificate, settings: Settings, drain: Drain) {
-    serve_with(listener, Opening::Tls(certificate), settings, drain).await;
+    serve_with(listener, Handshake::Tls(certificate), settings, drain).await;
 }
 
-async fn serve_with(listener: TcpListener, opening: Opening, settings: Settings, drain: Drain) {
+async fn serve_with(listener: TcpListener, handshake: Handshake, settings: Settings, drain: Drain) {
     let connection_slots = Pool::new(settings.max_connections, settings.max_connections_per_address);
-    let drain_within = settings.drain_within;
-    let calls = Arc::new(Calls::new(settings, drain.watch()));
+    let drain_timeout = settings.drain_timeout;
+    let calls = Arc::new(CallHandler::new(settings, drain.watch()));
     let mut connections = JoinSet::new();
-    let begun = drain.watch().wait_for(Phase::Draining);
-    tokio::pin!(begun);
+    let drain_started = drain.watch().wait_for(Phase::Draining);
+    tokio::pin!(drain_started);
     loop {
         let accepted = tokio::select! {
             accepted = listener.accept() => accepted,
             Some(_) = connections.join_next() => continue,
-            () = &mut begun => break,
+            () = &mut drain_started => break,
         };
         match accepted {
             Ok((stream, from)) => {
@@ -82,7 +82,7 @@ async fn serve_with(listener: TcpListener, opening: Opening, settings: Settings,
                 let client = (!calls.settings.trusted_proxies.contains(address)).then(|| address.into());
                 // Accept and reset a connection that is over the limit. Left in the listen backlog, it would
                 // block the clients behind it.
-                let Some(permit) = connection_slots.take(client) else {
+                let Some(permit) = connection_slots.try_acquire(client) else {
                     let _ = stream.set_zero_linger();
                     continue;
                 };
@@ -90,29 +90,29 @@ async fn serve_with(listener: TcpListener, opening: Opening, settings: Settings,
                     address,
                     _permit: permit,
                 });
-                let opening = opening.clone();
+                let handshake = handshake.clone();
                 let calls = calls.clone();
                 let watch = drain.watch();
                 connections.spawn(async move {
                     // A connection error affects only its client, which sees the failure itself.
-                    let _ = connection(stream, peer, opening, calls, watch).await;
+                    let _ = serve_connection(stream, peer, handshake, calls, watch).await;
                 });
             }
             Err(error) => {
                 log::error(format_args!("failed to accept a connection: {error}"));
-                sleep(EXHAUSTED_FOR).await;
+                sleep(ACCEPT_BACKOFF).await;
             }
         }
     }
     drop(listener);
     let at_work = connections.len();
     log::info(format_args!("shutting down with {at_work} open connections"));
-    if timeout(drain_within, wait_for_all(&mut connections))
+    if timeout(drain_timeout, wait_for_all(&mut connections))
         .await
         .is_err()
     {
-        drain.advance(Phase::Over);
-        let _ = timeout(FLUSH_WITHIN, wait_for_all(&mut connections)).await;
+        drain.advance(Phase::Cancelling);
+        let _ = timeout(FLUSH_TIMEOUT, wait_for_all(&mut connections)).await;
         log::info(format_args!("forcibly closed {} connections", connections.len()));
     }
 }
@@ -122,24 +122,24 @@ async fn wait_for_all(connections: &mut JoinSet<()>) {
 }
 
 /// Serves one connection until it closes.
-async fn connection(
+async fn serve_connection(
     stream: TcpStream,
     peer: Arc<Peer>,
-    opening: Opening,
-    calls: Arc<Calls>,
+    handshake: Handshake,
+    calls: Arc<CallHandler>,
     drain: DrainWatch,
 ) -> io::Result<()> {
     stream.set_nodelay(true)?;
-    let head_by = Instant::now() + BEGIN_WITHIN;
-    match opening {
-        Opening::Plain => {
-            let (stream, protocol) = timeout_at(head_by, protocol::detect(stream)).await??;
-            serve_http(TokioIo::new(stream), protocol, peer, head_by, calls, drain).await
+    let head_deadline = Instant::now() + FIRST_REQUEST_TIMEOUT;
+    match handshake {
+        Handshake::Plain => {
+            let (stream, protocol) = timeout_at(head_deadline, protocol::detect(stream)).await??;
+            serve_http(TokioIo::new(stream), protocol, peer, head_deadline, calls, drain).await
         }
         #[cfg(feature = "tls")]
-        Opening::Tls(certificate) => {
-            let (stream, protocol) = timeout_at(head_by, certificate.accept(stream)).await??;
-            serve_http(TokioIo::new(stream), protocol, peer, head_by, calls, drain).await
+        Handshake::Tls(certificate) => {
+            let (stream, protocol) = timeout_at(head_deadline, certificate.accept(stream)).await??;
+            serve_http(TokioIo::new(stream), protocol, peer, head_deadline, calls, drain).await
         }
     }
 }
@@ -148,20 +148,20 @@ async fn serve_http<I>(
     io: I,
     protocol: Protocol,
     peer: Arc<Peer>,
-    head_by: Instant,
-    calls: Arc<Calls>,
+    head_deadline: Instant,
+    calls: Arc<CallHandler>,
     drain: DrainWatch,
 ) -> io::Result<()>
 where
     I: Read + Write + Unpin + Send + 'static,
 {
-    let has_asked = Arc::new(AtomicBool::new(false));
-    let asks = has_asked.clone();
+    let has_request = Arc::new(AtomicBool::new(false));
+    let asks = has_request.clone();
     let service = service_fn(move |request: Request<Incoming>| {
         asks.store(true, Ordering::Relaxed);
-        calls.clone().answer(request, peer.clone())
+        calls.clone().handle(request, peer.clone())
     });
-    let begun = drain.wait_for(Phase::Draining);
+    let drain_started = drain.wait_for(Phase::Draining);
     // On shutdown, a connection stops taking requests and closes after answering the current ones. One that
     // never sent a request gets a short timeout, because it may never finish its HTTP/2 handshake.
     macro_rules! drive {
@@ -170,13 +170,13 @@ where
             tokio::select! {
                 biased;
                 result = connection.as_mut() => return result.map_err(io::Error::other),
-                () = begun => {}
-                () = silence(&has_asked, head_by) => {}
+                () = drain_started => {}
+                () = first_request_timeout(&has_request, head_deadline) => {}
             }
             connection.as_mut().graceful_shutdown();
             tokio::select! {
                 result = connection => result.map_err(io::Error::other),
-                () = silence(&has_asked, Instant::now() + FLUSH_WITHIN) => Err(io::ErrorKind::TimedOut.into()),
+                () = first_request_timeout(&has_request, Instant::now() + FLUSH_TIMEOUT) => Err(io::ErrorKind::TimedOut.into()),
             }
         }};
     }
@@ -184,7 +184,7 @@ where
         Protocol::Http1 => drive!(
             http1::Builder::new()
                 .timer(TokioTimer::new())
-                .header_read_timeout(HEAD_WITHIN)
+                .header_read_timeout(HEADER_READ_TIMEOUT)
                 .max_buf_size(MAX_HEAD_BYTES as usize)
                 .serve_connection(io, service)
                 .with_upgrades()
@@ -197,17 +197,17 @@ where
                 .max_concurrent_streams(MAX_STREAMS_PER_CONNECTION)
                 .max_send_buf_size(SEND_BUFFER_BYTES)
                 .max_header_list_size(MAX_HEAD_BYTES)
-                .keep_alive_interval(PING_EVERY)
-                .keep_alive_timeout(PING_WITHIN)
+                .keep_alive_interval(PING_INTERVAL)
+                .keep_alive_timeout(PING_TIMEOUT)
                 .serve_connection(io, service)
         ),
     }
 }
 
 /// Resolves at `deadline` if the connection has sent no request. Otherwise never resolves.
-async fn silence(has_asked: &AtomicBool, deadline: Instant) {
+async fn first_request_timeout(has_request: &AtomicBool, deadline: Instant) {
     sleep_until(deadline).await;
-    if has_asked.load(Ordering::Relaxed) {
+    if has_request.load(Ordering::Relaxed) {
         pending::<()>().await;
     }
 }

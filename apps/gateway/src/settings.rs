@@ -12,7 +12,7 @@ pub const MAX_MESSAGE_BYTES: usize = 26_214_400;
 /// default request limit, so that the backend can report its own limit in the error.
 pub const MAX_SOCKET_MESSAGE_BYTES: usize = 5 * 1024 * 1024;
 /// Default grace period for calls in flight to finish during shutdown.
-pub const DRAIN_WITHIN: Duration = Duration::from_secs(10);
+pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Default limit on open connections. Connections beyond the limit are closed.
 pub const MAX_CONNECTIONS: usize = 10_000;
 /// Default limit on concurrent calls across all connections. Each call uses one backend connection.
@@ -31,7 +31,7 @@ pub const BIDIRECTIONAL_PATH: &str = "/xmtp.backend.v1.SubscriptionService/Subsc
 pub(crate) const CALLS_PER_PERMIT: usize = 8;
 /// The base timeout for receiving a request body. Each `UPLOAD_BYTES_PER_SECOND_MIN` bytes received extend it
 /// by one second.
-pub(crate) const UPLOAD_WITHIN: Duration = Duration::from_secs(10);
+pub(crate) const UPLOAD_TIMEOUT: Duration = Duration::from_secs(10);
 /// The minimum upload rate: receiving this many bytes extends a request body's deadline by one second.
 pub(crate) const UPLOAD_BYTES_PER_SECOND_MIN: u64 = 4 * 1024;
 /// The longest that a request body may stall before it times out.
@@ -49,32 +49,32 @@ pub(crate) const SEND_BUFFER_BYTES: usize = 64 * 1024;
 /// Maximum size of a request or response head in HTTP/1.1 and HTTP/2, in bytes.
 pub(crate) const MAX_HEAD_BYTES: u32 = 64 * 1024;
 /// Timeout for a new connection's first request head, including the TLS handshake.
-pub(crate) const BEGIN_WITHIN: Duration = Duration::from_secs(10);
+pub(crate) const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long an HTTP/1.1 connection may take to send the headers of its next request.
-pub(crate) const HEAD_WITHIN: Duration = Duration::from_secs(75);
+pub(crate) const HEADER_READ_TIMEOUT: Duration = Duration::from_secs(75);
 /// The interval between HTTP/2 keepalive pings.
-pub(crate) const PING_EVERY: Duration = Duration::from_secs(30);
+pub(crate) const PING_INTERVAL: Duration = Duration::from_secs(30);
 /// Timeout for the reply to a ping. After it, the connection and its calls are closed.
-pub(crate) const PING_WITHIN: Duration = Duration::from_secs(20);
+pub(crate) const PING_TIMEOUT: Duration = Duration::from_secs(20);
 /// Timeout for connecting to the backend.
-pub(crate) const CONNECT_WITHIN: Duration = Duration::from_secs(5);
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long to keep an idle backend connection. It is below workerd's five-second idle timeout, because
 /// racing with that close could lose a request.
-pub(crate) const KEEP_IDLE: Duration = Duration::from_secs(3);
+pub(crate) const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum idle backend connections.
-pub(crate) const MAX_IDLE: usize = 256;
+pub(crate) const MAX_IDLE_CONNECTIONS: usize = 256;
 /// Timeout for the backend to start responding, even if the client's deadline is later.
-pub(crate) const ANSWER_WITHIN: Duration = Duration::from_secs(300);
-/// Timeout for a file upload to complete and the backend to start responding. It replaces `ANSWER_WITHIN` to
+pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
+/// Timeout for a file upload to complete and the backend to start responding. It replaces `RESPONSE_TIMEOUT` to
 /// allow for slow links, and is one minute shorter than the lifetime of the backend's upload ticket.
-pub(crate) const FILE_WITHIN: Duration = Duration::from_secs(840);
+pub(crate) const FILE_UPLOAD_TIMEOUT: Duration = Duration::from_secs(840);
 /// Extra time after a client's deadline, so that the backend can report the timeout itself.
 pub(crate) const DEADLINE_GRACE: Duration = Duration::from_millis(500);
 /// Timeout for discarding the rest of a body: a response after its trailers (to reuse the connection), or a
 /// request that was already answered.
-pub(crate) const REST_WITHIN: Duration = Duration::from_secs(5);
+pub(crate) const DISCARD_TIMEOUT: Duration = Duration::from_secs(5);
 /// Grace period for connections to flush their final output after the drain.
-pub(crate) const FLUSH_WITHIN: Duration = Duration::from_secs(1);
+pub(crate) const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The options that an operator can set.
 #[derive(Clone, Debug)]
@@ -98,7 +98,7 @@ pub struct Settings {
     /// The proxies that are trusted to report a client's address in `X-Forwarded-For`.
     pub trusted_proxies: TrustedProxies,
     /// Grace period for calls in flight to finish during shutdown.
-    pub drain_within: Duration,
+    pub drain_timeout: Duration,
 }
 
 impl Settings {
@@ -115,7 +115,7 @@ impl Settings {
             max_calls_per_address: MAX_PER_ADDRESS,
             max_upload_bytes: MAX_UPLOAD_BYTES,
             trusted_proxies: TrustedProxies::default(),
-            drain_within: DRAIN_WITHIN,
+            drain_timeout: DRAIN_TIMEOUT,
         }
     }
 }

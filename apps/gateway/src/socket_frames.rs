@@ -66,7 +66,7 @@ impl FrameHead {
 
 /// One item of parser output: a frame's header, or a chunk of its payload.
 #[derive(Debug)]
-pub(crate) struct Piece<'a> {
+pub(crate) struct FramePart<'a> {
     pub(crate) head: FrameHead,
     /// The payload chunk, or `None` if this piece is the header.
     pub(crate) payload: Option<&'a [u8]>,
@@ -74,30 +74,30 @@ pub(crate) struct Piece<'a> {
 }
 
 #[derive(Debug)]
-enum Position {
+enum ParserState {
     Head { received: usize },
     Payload { left: u64 },
 }
 
 /// An incremental parser for a stream of WebSocket frames, whose input may be split at any byte.
 #[derive(Debug)]
-pub(crate) struct Frames {
+pub(crate) struct FrameParser {
     head: FrameHead,
-    position: Position,
+    state: ParserState,
 }
 
-impl Frames {
-    pub(crate) fn new() -> Frames {
-        Frames {
+impl FrameParser {
+    pub(crate) fn new() -> FrameParser {
+        FrameParser {
             head: FrameHead::default(),
-            position: Position::Head { received: 0 },
+            state: ParserState::Head { received: 0 },
         }
     }
 
     /// Consumes the next header or payload chunk from `input`. Returns `None` when `input` is exhausted.
-    pub(crate) fn next<'a>(&mut self, input: &mut &'a [u8]) -> Option<Piece<'a>> {
-        let (payload, left) = match &mut self.position {
-            Position::Head { received } => {
+    pub(crate) fn next<'a>(&mut self, input: &mut &'a [u8]) -> Option<FramePart<'a>> {
+        let (payload, left) = match &mut self.state {
+            ParserState::Head { received } => {
                 // The second byte determines the header's length.
                 while *received < 2 || *received < self.head.as_bytes().len() {
                     self.head.bytes[*received] = *input.split_off_first()?;
@@ -105,17 +105,17 @@ impl Frames {
                 }
                 (None, self.head.payload_bytes())
             }
-            Position::Payload { left } => {
+            ParserState::Payload { left } => {
                 let length = input.len().min(usize::try_from(*left).unwrap_or(usize::MAX));
                 let payload = input.split_off(..length).filter(|payload| !payload.is_empty())?;
                 (Some(payload), *left - length as u64)
             }
         };
-        self.position = match left {
-            0 => Position::Head { received: 0 },
-            left => Position::Payload { left },
+        self.state = match left {
+            0 => ParserState::Head { received: 0 },
+            left => ParserState::Payload { left },
         };
-        Some(Piece {
+        Some(FramePart {
             head: self.head,
             payload,
             ends_frame: left == 0,

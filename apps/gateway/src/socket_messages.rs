@@ -1,5 +1,5 @@
 //! Buffers each WebSocket message from a client until it is complete, before the backend sees it. Start at
-//! `Messages::next`.
+//! `MessageBuffer::next`.
 //!
 //! workerd buffers an incomplete message of up to 32 MiB outside any limit, even on a socket that the Worker
 //! has rejected. Messages therefore wait here, under the same limits as request bodies.
@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use crate::{
     address::Client,
     quota::Pool,
-    socket_frames::{FrameHead, Frames, Opcode},
+    socket_frames::{FrameHead, FrameParser, Opcode},
     upload::Upload,
 };
 
@@ -26,7 +26,7 @@ pub(crate) enum Violation {
     TooSlow,
     TooLong,
     /// The client has exhausted its quota of upload memory.
-    NoRoom,
+    QuotaExceeded,
 }
 
 impl Violation {
@@ -36,7 +36,7 @@ impl Violation {
             Violation::Malformed => 1002,
             Violation::TooSlow => 1008,
             Violation::TooLong => 1009,
-            Violation::NoRoom => 1013,
+            Violation::QuotaExceeded => 1013,
         }
     }
 }
@@ -44,21 +44,21 @@ impl Violation {
 /// The raw bytes of a complete message or control frame, which the backend can process without waiting for
 /// more.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Complete {
+pub(crate) enum CompleteMessage {
     Message(Bytes),
     Control(Vec<u8>),
 }
 
-struct Unfinished {
+struct PartialMessage {
     upload: Upload,
     frames: usize,
     announced_bytes: u64,
 }
 
 /// A buffer for the frames that one client has sent but that have not yet been forwarded to the backend.
-pub(crate) struct Messages {
-    frames: Frames,
-    message: Option<Unfinished>,
+pub(crate) struct MessageBuffer {
+    frames: FrameParser,
+    message: Option<PartialMessage>,
     /// The control frame being received. It is buffered separately, because it may arrive between the frames
     /// of a message.
     control: Vec<u8>,
@@ -67,10 +67,10 @@ pub(crate) struct Messages {
     max_message_bytes: usize,
 }
 
-impl Messages {
-    pub(crate) fn new(memory: Pool, client: Client, max_message_bytes: usize) -> Messages {
-        Messages {
-            frames: Frames::new(),
+impl MessageBuffer {
+    pub(crate) fn new(memory: Pool, client: Client, max_message_bytes: usize) -> MessageBuffer {
+        MessageBuffer {
+            frames: FrameParser::new(),
             message: None,
             control: Vec::new(),
             memory,
@@ -91,40 +91,40 @@ impl Messages {
     /// # Errors
     /// Fails if the client violates the protocol or a limit. An oversized message is rejected as soon as a
     /// frame header declares its length. Close the socket after any error.
-    pub(crate) fn next(&mut self, input: &mut &[u8]) -> Result<Option<Complete>, Violation> {
+    pub(crate) fn next(&mut self, input: &mut &[u8]) -> Result<Option<CompleteMessage>, Violation> {
         while let Some(piece) = self.frames.next(input) {
             if piece.payload.is_none() {
-                self.begin_frame(&piece.head)?;
+                self.start_frame(&piece.head)?;
             }
             let bytes = piece.payload.unwrap_or(piece.head.as_bytes());
             let is_data = matches!(piece.head.opcode(), Opcode::First | Opcode::Continuation);
             let Some(message) = self.message.as_mut().filter(|_| is_data) else {
                 self.control.extend_from_slice(bytes);
                 if piece.ends_frame {
-                    return Ok(Some(Complete::Control(std::mem::take(&mut self.control))));
+                    return Ok(Some(CompleteMessage::Control(std::mem::take(&mut self.control))));
                 }
                 continue;
             };
             if !message.upload.push(bytes) {
-                return Err(Violation::NoRoom);
+                return Err(Violation::QuotaExceeded);
             }
             if let Some(message) = self
                 .message
                 .take_if(|_| piece.ends_frame && piece.head.is_final())
             {
-                return Ok(Some(Complete::Message(message.upload.finish())));
+                return Ok(Some(CompleteMessage::Message(message.upload.finish())));
             }
         }
         Ok(None)
     }
 
-    fn begin_frame(&mut self, head: &FrameHead) -> Result<(), Violation> {
+    fn start_frame(&mut self, head: &FrameHead) -> Result<(), Violation> {
         let is_short = head.is_final() && head.payload_bytes() <= CONTROL_BYTES_MAX;
         let message = match (head.opcode(), &mut self.message) {
             (Opcode::Close | Opcode::PingOrPong, _) if is_short => return Ok(()),
             (Opcode::Continuation, Some(message)) => message,
-            (Opcode::First, none @ None) => none.insert(Unfinished {
-                upload: Upload::begin(self.memory.permit(Some(self.client))),
+            (Opcode::First, none @ None) => none.insert(PartialMessage {
+                upload: Upload::start(self.memory.empty_permit(Some(self.client))),
                 frames: 0,
                 announced_bytes: 0,
             }),
@@ -147,8 +147,8 @@ mod tests {
 
     const MAX: usize = 70_000;
 
-    fn messages(memory: &Pool) -> Messages {
-        Messages::new(memory.clone(), IpAddr::from([192, 0, 2, 1]).into(), MAX)
+    fn messages(memory: &Pool) -> MessageBuffer {
+        MessageBuffer::new(memory.clone(), IpAddr::from([192, 0, 2, 1]).into(), MAX)
     }
 
     fn head(first: u8, length: u64) -> Vec<u8> {
@@ -165,7 +165,7 @@ mod tests {
         [head(first, length as u64), vec![0x88; length]].concat()
     }
 
-    fn feed(messages: &mut Messages, mut input: &[u8]) -> Result<Vec<Complete>, Violation> {
+    fn feed(messages: &mut MessageBuffer, mut input: &[u8]) -> Result<Vec<CompleteMessage>, Violation> {
         std::iter::from_fn(|| messages.next(&mut input).transpose()).collect()
     }
 
@@ -182,10 +182,10 @@ mod tests {
             let pieces = stream.chunks(cut).map(|piece| feed(&mut messages, piece));
             let passed: Vec<_> = pieces.flat_map(|piece| piece.expect("allowed")).collect();
             let expected = [
-                Complete::Control(ping.clone()),
-                Complete::Message([&first[..], &last].concat().into()),
-                Complete::Message(empty.clone().into()),
-                Complete::Control(close.clone()),
+                CompleteMessage::Control(ping.clone()),
+                CompleteMessage::Message([&first[..], &last].concat().into()),
+                CompleteMessage::Message(empty.clone().into()),
+                CompleteMessage::Control(close.clone()),
             ];
             assert!(passed == expected, "cut every {cut} bytes");
             assert_eq!(messages.deadline(), None);
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_is_refused_at_its_head() {
+    fn a_frame_is_rejected_at_its_head() {
         let empty_parts = frame(0x00, 0).repeat(FRAMES_MAX);
         for (stream, violation) in [
             (head(0x82, MAX as u64 + 1), Violation::TooLong),
@@ -224,7 +224,10 @@ mod tests {
         let message = frame(0x82, 600);
         let mut first = messages(&memory);
         assert_eq!(feed(&mut first, &message[..600]), Ok(Vec::new()));
-        assert_eq!(feed(&mut messages(&memory), &message), Err(Violation::NoRoom));
+        assert_eq!(
+            feed(&mut messages(&memory), &message),
+            Err(Violation::QuotaExceeded)
+        );
         drop(first);
         assert!(feed(&mut messages(&memory), &message).is_ok());
     }

@@ -21,7 +21,7 @@ use tokio::{
 
 use crate::{
     address::Client,
-    quota::{Holder, QUOTAS_PER_SITE},
+    quota::{QUOTAS_PER_SITE, QuotaOwner},
 };
 
 /// How much one wasted (rate-limited or cancelled) call raises the bucket's level. A client can therefore
@@ -38,20 +38,20 @@ const THROTTLED_PAUSE: Duration = Duration::from_millis(20);
 const THROTTLED_PAUSE_PER_BYTE: Duration = Duration::from_nanos(250);
 /// How long a rate-limit rejection is held back from a throttled client. This keeps a retry loop from
 /// crowding out other users at the same address.
-const REFUSAL_DELAY: Duration = Duration::from_millis(500);
+const REJECTION_DELAY: Duration = Duration::from_millis(500);
 /// The minimum size of the limiter table at which unused entries are evicted.
-const SWEEP_FROM: usize = 1024;
+const SWEEP_THRESHOLD: usize = 1024;
 
 /// A per-client throttle. It keeps a limiter for every client with an active call or a non-empty bucket.
 #[derive(Debug)]
 pub(crate) struct Throttle {
     permits_per_client: usize,
-    table: Mutex<Table>,
+    table: Mutex<LimiterTable>,
 }
 
 #[derive(Debug, Default)]
-struct Table {
-    limiters: HashMap<Holder, Arc<Limiter>>,
+struct LimiterTable {
+    limiters: HashMap<QuotaOwner, Arc<Limiter>>,
     sweep_at: usize,
 }
 
@@ -107,9 +107,9 @@ impl Throttle {
 
     /// Waits until `client` may send a request of `bytes` to the backend.
     pub(crate) async fn acquire(&self, client: Client, bytes: u64) -> InFlightCall {
-        let own = self.enter(Holder::Client(client), 1).await;
-        let site = match client.site() {
-            Some(site) => Some(self.enter(Holder::Site(site), QUOTAS_PER_SITE).await),
+        let own = self.acquire_permit(QuotaOwner::Client(client), 1).await;
+        let site = match client.site_network() {
+            Some(site) => Some(self.acquire_permit(QuotaOwner::Site(site), QUOTAS_PER_SITE).await),
             None => None,
         };
         let permits = Permits { own, site };
@@ -128,8 +128,8 @@ impl Throttle {
         }
     }
 
-    async fn enter(&self, holder: Holder, quotas: u32) -> LimiterPermit {
-        let limiter = self.limiter(holder, quotas);
+    async fn acquire_permit(&self, owner: QuotaOwner, quotas: u32) -> LimiterPermit {
+        let limiter = self.limiter(owner, quotas);
         let permit = limiter.semaphore.clone().acquire_owned().await;
         LimiterPermit {
             limiter,
@@ -137,15 +137,15 @@ impl Throttle {
         }
     }
 
-    fn limiter(&self, holder: Holder, quotas: u32) -> Arc<Limiter> {
+    fn limiter(&self, owner: QuotaOwner, quotas: u32) -> Arc<Limiter> {
         let mut table = lock(&self.table);
         if table.limiters.len() >= table.sweep_at {
             table
                 .limiters
                 .retain(|_, limiter| Arc::strong_count(limiter) > 1 || !limiter.waste.level().is_zero());
-            table.sweep_at = SWEEP_FROM.max(2 * table.limiters.len());
+            table.sweep_at = SWEEP_THRESHOLD.max(2 * table.limiters.len());
         }
-        let limiter = table.limiters.entry(holder).or_insert_with(|| {
+        let limiter = table.limiters.entry(owner).or_insert_with(|| {
             Arc::new(Limiter {
                 semaphore: Arc::new(Semaphore::new(self.permits_per_client * quotas as usize)),
                 throttled_queue: FairMutex::default(),
@@ -193,13 +193,13 @@ pub(crate) struct InFlightCall {
 
 impl InFlightCall {
     /// Releases the permits. If the call was rate-limited and its client is throttled, waits for
-    /// `REFUSAL_DELAY` before returning.
+    /// `REJECTION_DELAY` before returning.
     pub(crate) async fn finish(mut self, is_rate_limited: bool) {
         self.is_wasted = is_rate_limited;
         let is_delayed = is_rate_limited && self.permits.is_throttled();
         drop(self);
         if is_delayed {
-            sleep(REFUSAL_DELAY).await;
+            sleep(REJECTION_DELAY).await;
         }
     }
 }
@@ -236,13 +236,13 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_a_client_that_keeps_being_refused_is_throttled_until_it_stops() {
+    async fn only_a_client_that_keeps_being_rejected_is_throttled_until_it_stops() {
         let throttle = Throttle::new(1);
         for _ in 0..=50 {
             assert!(delay(&throttle, 1, true).await.is_zero());
             assert!(delay(&throttle, 2, false).await.is_zero());
         }
-        assert_eq!(delay(&throttle, 1, true).await, THROTTLED_PAUSE + REFUSAL_DELAY);
+        assert_eq!(delay(&throttle, 1, true).await, THROTTLED_PAUSE + REJECTION_DELAY);
         assert_eq!(delay(&throttle, 1, false).await, THROTTLED_PAUSE);
         assert!(delay(&throttle, 2, true).await.is_zero());
         advance(LEVEL_MAX - THROTTLED_ABOVE).await;
@@ -265,7 +265,7 @@ mod tests {
         for number in 1..5_000 {
             assert!(delay(&throttle, number, false).await.is_zero());
         }
-        assert!(lock(&throttle.table).limiters.len() <= SWEEP_FROM);
+        assert!(lock(&throttle.table).limiters.len() <= SWEEP_THRESHOLD);
         assert!(timeout(LEVEL_MAX, throttle.acquire(client(0), 0)).await.is_err());
     }
 

@@ -26,12 +26,12 @@ const HTTP_1: &[u8] = b"http/1.1";
 /// A reloadable TLS certificate chain and private key, read from two PEM files.
 #[derive(Clone, Debug)]
 pub struct Certificate {
-    files: Arc<Files>,
+    files: Arc<PemFiles>,
     config: Arc<RwLock<Arc<ServerConfig>>>,
 }
 
 #[derive(Debug)]
-struct Files {
+struct PemFiles {
     chain: PathBuf,
     key: PathBuf,
 }
@@ -60,11 +60,11 @@ impl Certificate {
     /// # Errors
     /// [`TlsError`] identifies the faulty file.
     pub fn read(chain: &Path, key: &Path) -> Result<Certificate, TlsError> {
-        let files = Files {
+        let files = PemFiles {
             chain: chain.to_owned(),
             key: key.to_owned(),
         };
-        let config = files.config()?;
+        let config = files.load_config()?;
         Ok(Certificate {
             files: Arc::new(files),
             config: Arc::new(RwLock::new(config)),
@@ -76,7 +76,7 @@ impl Certificate {
     /// # Errors
     /// [`TlsError`] identifies the faulty file. The previous certificate stays in use.
     pub fn reload(&self) -> Result<(), TlsError> {
-        let config = self.files.config()?;
+        let config = self.files.load_config()?;
         *self.config.write().unwrap_or_else(PoisonError::into_inner) = config;
         Ok(())
     }
@@ -93,16 +93,16 @@ impl Certificate {
     }
 }
 
-impl Files {
+impl PemFiles {
     #[expect(
         deprecated,
         reason = "`ring` has no post-quantum key exchange, but `aws-lc` would add a large C build for each platform"
     )]
-    fn config(&self) -> Result<Arc<ServerConfig>, TlsError> {
-        let chain = read("the certificate chain", &self.chain, |pem| {
+    fn load_config(&self) -> Result<Arc<ServerConfig>, TlsError> {
+        let chain = read_pem("the certificate chain", &self.chain, |pem| {
             CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>()
         })?;
-        let key = read("the key", &self.key, PrivateKeyDer::from_pem_slice)?;
+        let key = read_pem("the key", &self.key, PrivateKeyDer::from_pem_slice)?;
         let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_safe_default_protocol_versions()?
             .with_no_client_auth()
@@ -112,7 +112,7 @@ impl Files {
     }
 }
 
-fn read<T, E: ToString>(
+fn read_pem<T, E: ToString>(
     what: &'static str,
     file: &Path,
     parse: impl FnOnce(&[u8]) -> Result<T, E>,

@@ -23,35 +23,39 @@ use tokio::{
 
 use crate::{
     Body,
-    calls::{AdmittedCall, Calls, no_answer},
+    calls::{AdmittedCall, CallHandler, backend_error_response},
     drain::{DrainWatch, Phase},
-    heads::{remove_fields_of_one_connection, to_upstream},
-    kind::Kind,
+    headers::{remove_hop_by_hop_headers, rewrite_for_upstream},
     log::CallLog,
     reply,
+    request_kind::RequestKind,
     response_body::deadline_exceeded,
-    settings::{ANSWER_WITHIN, REST_WITHIN},
-    socket_frames::{Frames, Opcode, close_frame},
-    socket_messages::{Complete, Messages, Violation},
+    settings::{DISCARD_TIMEOUT, RESPONSE_TIMEOUT},
+    socket_frames::{FrameParser, Opcode, close_frame},
+    socket_messages::{CompleteMessage, MessageBuffer, Violation},
 };
 
 /// Forwards the upgrade request, and joins the two connections if the backend accepts.
 pub(crate) async fn open(
-    calls: &Calls,
+    calls: &CallHandler,
     mut request: Request<Incoming>,
     admitted: AdmittedCall,
     log: CallLog,
 ) -> Response<Body> {
     let caller = upgrade::on(&mut request);
     let (mut parts, _) = request.into_parts();
-    to_upstream(&mut parts, Kind::Upgrade, calls.settings.upstream.authority());
+    rewrite_for_upstream(
+        &mut parts,
+        RequestKind::Upgrade,
+        calls.settings.upstream.authority(),
+    );
     let request = Request::from_parts(parts, reply::empty());
-    let mut answer = match timeout(ANSWER_WITHIN, calls.send(request, &admitted)).await {
-        Ok(Ok(answer)) => answer,
-        Ok(Err(error)) => return no_answer(Kind::Upgrade, &error, log),
+    let mut response = match timeout(RESPONSE_TIMEOUT, calls.send(request, &admitted)).await {
+        Ok(Ok(response)) => response,
+        Ok(Err(error)) => return backend_error_response(RequestKind::Upgrade, &error, log),
         Err(_) => {
-            return reply::failure(
-                Kind::Upgrade,
+            return reply::error_response(
+                RequestKind::Upgrade,
                 &deadline_exceeded(),
                 StatusCode::GATEWAY_TIMEOUT,
                 log,
@@ -59,12 +63,12 @@ pub(crate) async fn open(
             );
         }
     };
-    let agreed = (answer.status() == StatusCode::SWITCHING_PROTOCOLS)
-        .then(|| answer.headers().get(UPGRADE).cloned())
+    let agreed = (response.status() == StatusCode::SWITCHING_PROTOCOLS)
+        .then(|| response.headers().get(UPGRADE).cloned())
         .flatten();
-    let backend = upgrade::on(&mut answer);
-    let (mut parts, body) = answer.into_parts();
-    remove_fields_of_one_connection(&mut parts.headers);
+    let backend = upgrade::on(&mut response);
+    let (mut parts, body) = response.into_parts();
+    remove_hop_by_hop_headers(&mut parts.headers);
     let Some(protocol) = agreed else {
         // Forward the rejection as a normal response. Its body is short, so the permit is released now.
         return Response::from_parts(parts, body.map_err(Into::into).boxed_unsync());
@@ -73,17 +77,17 @@ pub(crate) async fn open(
         .headers
         .insert(CONNECTION, HeaderValue::from_static("upgrade"));
     parts.headers.insert(UPGRADE, protocol);
-    let messages = calls.socket_messages(&admitted);
-    tokio::spawn(join(caller, backend, messages, calls.drain.clone(), admitted));
+    let messages = calls.new_message_buffer(&admitted);
+    tokio::spawn(relay(caller, backend, messages, calls.drain.clone(), admitted));
     Response::from_parts(parts, reply::empty())
 }
 
 /// Relays data in both directions until a connection fails, shutdown starts, or one direction has ended and
 /// the other has had time to finish.
-async fn join(
+async fn relay(
     caller: OnUpgrade,
     backend: OnUpgrade,
-    messages: Messages,
+    messages: MessageBuffer,
     drain: DrainWatch,
     _admitted: AdmittedCall,
 ) {
@@ -95,40 +99,40 @@ async fn join(
     let has_backend_closed = AtomicBool::new(false);
     let up = async {
         let mut from_caller = BufReader::new(from_caller);
-        let passed = pass_messages(&mut from_caller, &mut to_backend, messages, &has_backend_closed).await;
+        let passed = forward_messages(&mut from_caller, &mut to_backend, messages, &has_backend_closed).await;
         // Both branches drain the client's remaining input, because closing with unread data would reset its
         // connection.
         if let Err(violation) = passed {
             // Send the Close frame to the backend, which ends the stream and echoes the code to the client
             // after finishing its current frame.
-            let refuse = async {
+            let reject = async {
                 let _ = to_backend.write_all(&close_frame(violation.close_code())).await;
                 copy_buf(&mut from_caller, &mut sink()).await
             };
-            let _ = timeout(REST_WITHIN, refuse).await;
+            let _ = timeout(DISCARD_TIMEOUT, reject).await;
         } else {
             let _ = to_backend.shutdown().await;
             let _ = copy_buf(&mut from_caller, &mut sink()).await;
         }
     };
-    let down = pass_bytes(BufReader::new(from_backend), to_caller, &has_backend_closed);
+    let down = forward_bytes(BufReader::new(from_backend), to_caller, &has_backend_closed);
     tokio::pin!(up, down);
     // Ignore errors, which both peers see for themselves. Limit the wait for the second direction, or a peer
     // that never closes would hold the permit forever.
     tokio::select! {
-        () = &mut up => { let _ = timeout(REST_WITHIN, down).await; },
+        () = &mut up => { let _ = timeout(DISCARD_TIMEOUT, down).await; },
         // Wait even after a backend reset, because closing while the client is still sending would make it
         // lose the last messages.
-        _ = &mut down => { let _ = timeout(REST_WITHIN, up).await; },
+        _ = &mut down => { let _ = timeout(DISCARD_TIMEOUT, up).await; },
         () = drain.wait_for(Phase::Draining) => {}
     }
 }
 
 /// Forwards the client's messages until either connection ends.
-async fn pass_messages(
+async fn forward_messages(
     mut from: impl AsyncBufRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
-    mut messages: Messages,
+    mut messages: MessageBuffer,
     has_backend_closed: &AtomicBool,
 ) -> Result<(), Violation> {
     loop {
@@ -145,9 +149,9 @@ async fn pass_messages(
             let bytes = match &complete {
                 // Drop messages once the backend has sent Close. workerd would keep reading and copying them
                 // for a Worker that has rejected this client.
-                Complete::Message(_) if has_backend_closed.load(Ordering::Relaxed) => continue,
-                Complete::Message(bytes) => &bytes[..],
-                Complete::Control(bytes) => &bytes[..],
+                CompleteMessage::Message(_) if has_backend_closed.load(Ordering::Relaxed) => continue,
+                CompleteMessage::Message(bytes) => &bytes[..],
+                CompleteMessage::Control(bytes) => &bytes[..],
             };
             if to.write_all(bytes).await.is_err() {
                 return Ok(());
@@ -159,12 +163,12 @@ async fn pass_messages(
 
 /// Forwards the backend's bytes to the client until they end, and then shuts down the writer. Sets
 /// `has_closed` when a Close frame passes through.
-async fn pass_bytes(
+async fn forward_bytes(
     mut from: impl AsyncBufRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
     has_closed: &AtomicBool,
 ) -> io::Result<()> {
-    let mut frames = Frames::new();
+    let mut frames = FrameParser::new();
     while let Ok(bytes @ [_, ..]) = from.fill_buf().await {
         let mut rest = bytes;
         let length = bytes.len();

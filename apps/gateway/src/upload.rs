@@ -11,8 +11,8 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::{
     quota::Permit,
-    request_body::{Refusal, RequestBody, client_left},
-    settings::{UPLOAD_BYTES_PER_SECOND_MIN, UPLOAD_PAUSE_MAX, UPLOAD_WITHIN},
+    request_body::{RejectionSlot, RequestBody, client_disconnected},
+    settings::{UPLOAD_BYTES_PER_SECOND_MIN, UPLOAD_PAUSE_MAX, UPLOAD_TIMEOUT},
 };
 
 /// An upper bound on the frame header and base64 padding of one message.
@@ -29,11 +29,11 @@ pub(crate) struct Upload {
 }
 
 impl Upload {
-    pub(crate) fn begin(memory: Permit) -> Upload {
+    pub(crate) fn start(memory: Permit) -> Upload {
         Upload {
             bytes: Vec::new(),
             memory,
-            deadline: Instant::now() + UPLOAD_WITHIN,
+            deadline: Instant::now() + UPLOAD_TIMEOUT,
         }
     }
 
@@ -46,7 +46,7 @@ impl Upload {
     /// quota.
     #[must_use]
     pub(crate) fn push(&mut self, data: &[u8]) -> bool {
-        let has_room = self.memory.grow(data.len());
+        let has_room = self.memory.try_grow(data.len());
         if has_room {
             // Copy the data, because holding on to a tiny frame would keep its whole read buffer alive.
             self.bytes.extend_from_slice(data);
@@ -76,20 +76,20 @@ impl AsRef<[u8]> for Upload {
 /// client's memory quota.
 pub(crate) async fn read(
     mut body: RequestBody,
-    refusal: &Refusal,
+    rejection: &RejectionSlot,
     memory: Permit,
     max_message_bytes: usize,
 ) -> Result<Bytes, (Status, StatusCode)> {
     // Allow for the message being base64-encoded.
     let max_bytes = max_message_bytes.div_ceil(3) * 4 + FRAMING_BYTES;
-    let mut upload = Upload::begin(memory);
+    let mut upload = Upload::start(memory);
     loop {
         let data = match timeout_at(upload.deadline(), body.frame()).await {
             Ok(None) => return Ok(upload.finish()),
             Ok(Some(Ok(frame))) => frame.into_data().unwrap_or_default(),
             Ok(Some(Err(_))) => {
                 return Err((
-                    refusal.get().cloned().unwrap_or_else(client_left),
+                    rejection.get().cloned().unwrap_or_else(client_disconnected),
                     StatusCode::BAD_REQUEST,
                 ));
             }
@@ -121,7 +121,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn single_bytes_do_not_keep_a_large_upload_alive_and_a_slow_link_does() {
         for (bytes_per_second, is_alive) in [(1, false), (4_096, true)] {
-            let mut upload = Upload::begin(Pool::new(2 << 20, 2 << 20).permit(None));
+            let mut upload = Upload::start(Pool::new(2 << 20, 2 << 20).empty_permit(None));
             assert!(upload.push(&vec![0; 1 << 20]));
             for _ in 0..60 {
                 tokio::time::advance(Duration::from_secs(1)).await;

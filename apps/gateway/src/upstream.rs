@@ -25,7 +25,7 @@ use tower_service::Service;
 
 use crate::{
     Body,
-    settings::{CONNECT_WITHIN, KEEP_IDLE, MAX_IDLE, SEND_BUFFER_BYTES},
+    settings::{CONNECT_TIMEOUT, MAX_IDLE_CONNECTIONS, POOL_IDLE_TIMEOUT, SEND_BUFFER_BYTES},
 };
 
 /// An HTTP client for the backend, which reuses an idle connection or opens a new one for each request.
@@ -39,8 +39,8 @@ impl Backend {
     pub(crate) fn new() -> Backend {
         let client = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
-            .pool_idle_timeout(KEEP_IDLE)
-            .pool_max_idle_per_host(MAX_IDLE)
+            .pool_idle_timeout(POOL_IDLE_TIMEOUT)
+            .pool_max_idle_per_host(MAX_IDLE_CONNECTIONS)
             .http1_max_buf_size(SEND_BUFFER_BYTES)
             .set_host(false)
             .build(Connector);
@@ -74,9 +74,9 @@ impl Service<Uri> for Connector {
 async fn connect(uri: Uri) -> io::Result<BackendStream> {
     let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
     let port = uri.port_u16().unwrap_or_default();
-    let stream = timeout(CONNECT_WITHIN, TcpStream::connect((host, port)))
+    let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect((host, port)))
         .await
-        .map_err(|_| io::Error::new(io::ErrorKind::TimedOut, too_slow(CONNECT_WITHIN)))??;
+        .map_err(|_| io::Error::new(io::ErrorKind::TimedOut, timeout_message(CONNECT_TIMEOUT)))??;
     stream.set_nodelay(true)?;
     // Close with a TCP reset, which workerd notices immediately; it notices a normal close only on its next
     // write. No data is lost, because the response was either read or is no longer needed.
@@ -87,7 +87,7 @@ async fn connect(uri: Uri) -> io::Result<BackendStream> {
     })
 }
 
-fn too_slow(limit: Duration) -> String {
+fn timeout_message(limit: Duration) -> String {
     format!("connection timed out after {} s", limit.as_secs())
 }
 
@@ -104,9 +104,13 @@ pub(crate) struct BackendStream {
 
 impl BackendStream {
     /// Treats a write that failed because the backend closed as a successful write of `length` bytes.
-    fn written(&mut self, result: Poll<io::Result<usize>>, length: usize) -> Poll<io::Result<usize>> {
+    fn ignore_closed_error(
+        &mut self,
+        result: Poll<io::Result<usize>>,
+        length: usize,
+    ) -> Poll<io::Result<usize>> {
         match result {
-            Poll::Ready(Err(error)) if has_closed(&error) => {
+            Poll::Ready(Err(error)) if is_closed_error(&error) => {
                 self.has_stopped_reading = true;
                 Poll::Ready(Ok(length))
             }
@@ -116,7 +120,7 @@ impl BackendStream {
 }
 
 /// Returns whether a write failed because the peer has closed the connection.
-fn has_closed(error: &io::Error) -> bool {
+fn is_closed_error(error: &io::Error) -> bool {
     matches!(
         error.kind(),
         io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset | io::ErrorKind::ConnectionAborted
@@ -149,7 +153,7 @@ impl Write for BackendStream {
             return Poll::Ready(Ok(bytes.len()));
         }
         let result = Pin::new(&mut self.stream).poll_write(context, bytes);
-        self.written(result, bytes.len())
+        self.ignore_closed_error(result, bytes.len())
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -174,6 +178,6 @@ impl Write for BackendStream {
             return Poll::Ready(Ok(length));
         }
         let result = Pin::new(&mut self.stream).poll_write_vectored(context, parts);
-        self.written(result, length)
+        self.ignore_closed_error(result, length)
     }
 }

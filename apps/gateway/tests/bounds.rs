@@ -5,8 +5,8 @@ use std::time::Duration;
 use crate::support::{
     Gateway,
     backend::GRPC_WEB,
-    caller::{Caller, data, end, raw},
-    message, soon, trailers,
+    caller::{Caller, read_chunk, read_response, send_raw},
+    message, trailers, with_timeout,
 };
 use conclave_gateway::settings::BIDIRECTIONAL_PATH;
 use tokio::{
@@ -25,15 +25,15 @@ async fn a_caller_that_does_not_read_stops_the_backend_and_no_other_caller() {
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call("/a.B/C", &[]).await;
     call.send(&message(b"x"), true);
-    let mut backend = gateway.backend().await;
-    backend.head().await;
-    backend.body().await;
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
+    backend.read_body().await;
     backend.send(GRPC_WEB).await;
     let chunk = {
         let frame = message(&vec![1; MIB]);
         [format!("{:x}\r\n", frame.len()).as_bytes(), &frame, b"\r\n"].concat()
     };
-    let (answer, _request) = call.answer().await;
+    let (response, _request) = call.wait_for_response().await;
     let mut sent = 0;
     let mut written = 0;
     let is_stuck = loop {
@@ -55,20 +55,20 @@ async fn a_caller_that_does_not_read_stops_the_backend_and_no_other_caller() {
     // Another call on the same connection still works.
     let mut other = caller.call("/a.B/C", &[]).await;
     other.send(&message(b"y"), true);
-    let mut beside = gateway.backend().await;
-    beside.head().await;
-    beside.body().await;
+    let mut beside = gateway.accept_backend().await;
+    beside.read_head().await;
+    beside.read_body().await;
     beside
-        .answer(&[message(b"z"), trailers("grpc-status:0\r\n")].concat())
+        .respond(&[message(b"z"), trailers("grpc-status:0\r\n")].concat())
         .await;
-    assert_eq!(other.end().await.status(), "0");
+    assert_eq!(other.finish().await.status(), "0");
     // None of the buffered data was lost.
     let finish = async {
         backend.send(&chunk[written..]).await;
         backend.send_chunk(&trailers("grpc-status:0\r\n")).await;
         backend.send_chunk(&[]).await;
     };
-    let (ended, ()) = tokio::join!(end(answer), finish);
+    let (ended, ()) = tokio::join!(read_response(response), finish);
     assert_eq!(
         (ended.status(), ended.body.len()),
         ("0", sent + MIB + 5 * (sent / MIB + 1))
@@ -80,8 +80,8 @@ async fn a_backend_that_does_not_read_stops_the_caller() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
-    let mut backend = gateway.backend().await;
-    backend.head().await;
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
     let sent = message(&vec![1; 24 * MIB]);
     call.request.reserve_capacity(sent.len());
     let mut granted = 0;
@@ -110,7 +110,7 @@ async fn a_backend_that_does_not_read_stops_the_caller() {
         "{granted} bytes were taken for a backend that reads none"
     );
     call.send(&sent[granted..], true);
-    assert!(backend.body().await == sent);
+    assert!(backend.read_body().await == sent);
 }
 
 // API-281
@@ -120,35 +120,35 @@ async fn shutdown_finishes_unary_calls_and_ends_streams() {
     let mut caller = Caller::connect(gateway.address).await;
     let mut asked = caller.call("/a.B/Asked", &[]).await;
     asked.send(&message(b"x"), true);
-    let mut answering = gateway.backend().await;
-    answering.head().await;
-    answering.body().await;
+    let mut responding = gateway.accept_backend().await;
+    responding.read_head().await;
+    responding.read_body().await;
     let mut stream = caller.call(BIDIRECTIONAL_PATH, &[]).await;
     stream.send(&message(b"x"), false);
-    let mut streaming = gateway.backend().await;
-    streaming.head().await;
+    let mut streaming = gateway.accept_backend().await;
+    streaming.read_head().await;
     streaming.send(GRPC_WEB).await;
     streaming.send_chunk(&message(b"started")).await;
-    let (mut answer, _request) = stream.answer().await;
-    data(&mut answer).await;
+    let (mut response, _request) = stream.wait_for_response().await;
+    read_chunk(&mut response).await;
 
-    gateway.drain.begin();
-    let ended = end(answer).await;
+    gateway.drain.start();
+    let ended = read_response(response).await;
     assert_eq!(
         (ended.status(), ended.header_or_trailer("grpc-message")),
         ("14", "the gateway is shutting down")
     );
-    streaming.reset().await;
-    answering
-        .answer(&[message(b"y"), trailers("grpc-status:0\r\n")].concat())
+    streaming.wait_for_reset().await;
+    responding
+        .respond(&[message(b"y"), trailers("grpc-status:0\r\n")].concat())
         .await;
-    assert_eq!(asked.end().await.status(), "0");
+    assert_eq!(asked.finish().await.status(), "0");
     // The connection closes gracefully, and then the gateway exits.
-    soon("the connection to end", caller.connection)
+    with_timeout("the connection to end", caller.connection)
         .await
         .expect("no panic")
         .expect("a graceful end");
-    soon("the gateway to end", gateway.served)
+    with_timeout("the gateway to end", gateway.served)
         .await
         .expect("no panic");
     TcpStream::connect(gateway.address)
@@ -159,24 +159,24 @@ async fn shutdown_finishes_unary_calls_and_ends_streams() {
 // API-281
 #[tokio::test]
 async fn what_is_not_answered_when_the_drain_is_over_is_unavailable() {
-    let gateway = Gateway::start_with(|settings| settings.drain_within = Duration::from_millis(50)).await;
+    let gateway = Gateway::start_with(|settings| settings.drain_timeout = Duration::from_millis(50)).await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call("/a.B/C", &[]).await;
     call.send(&message(b"x"), true);
-    let mut backend = gateway.backend().await;
-    backend.head().await;
-    let page = tokio::spawn(raw(gateway.address, "GET / HTTP/1.1\r\nhost: a\r\n\r\n"));
-    let mut beside = gateway.backend().await;
-    beside.head().await;
-    gateway.drain.begin();
-    assert_eq!(call.end().await.status(), "14");
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
+    let page = tokio::spawn(send_raw(gateway.address, "GET / HTTP/1.1\r\nhost: a\r\n\r\n"));
+    let mut beside = gateway.accept_backend().await;
+    beside.read_head().await;
+    gateway.drain.start();
+    assert_eq!(call.finish().await.status(), "14");
     assert!(
-        soon("the page", page)
+        with_timeout("the page", page)
             .await
             .expect("no panic")
             .starts_with("HTTP/1.1 503 ")
     );
-    soon("the gateway to end", gateway.served)
+    with_timeout("the gateway to end", gateway.served)
         .await
         .expect("no panic");
 }
@@ -187,21 +187,21 @@ async fn one_call_too_many_is_unavailable_and_its_slot_is_given_back() {
     let mut caller = Caller::connect(gateway.address).await;
     let mut first = caller.call("/a.B/C", &[]).await;
     first.send(&message(b"x"), true);
-    let mut backend = gateway.backend().await;
-    backend.head().await;
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
     backend.send(GRPC_WEB).await;
     backend.send_chunk(&message(b"started")).await;
-    let (answer, _request) = first.answer().await;
+    let (response, _request) = first.wait_for_response().await;
     assert_eq!(caller.unary("/a.B/C", &message(b"x")).await.status(), "14");
     backend.send_chunk(&trailers("grpc-status:0\r\n")).await;
     backend.send_chunk(&[]).await;
-    assert_eq!(end(answer).await.status(), "0");
+    assert_eq!(read_response(response).await.status(), "0");
     let mut second = caller.call("/a.B/C", &[]).await;
     second.send(&message(b"x"), true);
-    backend.body().await;
-    backend.head().await;
-    backend.answer(&trailers("grpc-status:0\r\n")).await;
-    assert_eq!(second.end().await.status(), "0");
+    backend.read_body().await;
+    backend.read_head().await;
+    backend.respond(&trailers("grpc-status:0\r\n")).await;
+    assert_eq!(second.finish().await.status(), "0");
 }
 
 /// The HTTP/2 connection preface.
@@ -213,22 +213,26 @@ const LONG: Duration = Duration::from_secs(600);
 #[tokio::test(start_paused = true)]
 async fn a_connection_that_asks_nothing_is_closed_however_much_of_http_2_it_spoke() {
     let gateway = Gateway::start().await;
-    for begun in [&PREFACE[..4], PREFACE] {
+    for partial in [&PREFACE[..4], PREFACE] {
         let mut stream = TcpStream::connect(gateway.address).await.expect("connected");
-        stream.write_all(begun).await.expect("open");
+        stream.write_all(partial).await.expect("open");
         let closed = timeout(LONG, stream.read_to_end(&mut Vec::new())).await;
-        assert!(closed.is_ok(), "it is held for ever after {} bytes", begun.len());
+        assert!(
+            closed.is_ok(),
+            "it is held for ever after {} bytes",
+            partial.len()
+        );
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_connection_that_asks_nothing_holds_up_no_drain() {
-    let gateway = Gateway::start_with(|settings| settings.drain_within = LONG).await;
+    let gateway = Gateway::start_with(|settings| settings.drain_timeout = LONG).await;
     let mut stream = TcpStream::connect(gateway.address).await.expect("connected");
     stream.write_all(&PREFACE[..4]).await.expect("open");
     // The SETTINGS frame shows that the gateway has accepted the connection.
     stream.read_exact(&mut [0; 9]).await.expect("settings");
-    gateway.drain.begin();
+    gateway.drain.start();
     timeout(LONG / 2, gateway.served)
         .await
         .expect("in time")
@@ -240,9 +244,9 @@ async fn a_websocket_that_its_backend_closed_is_not_held_by_a_caller_that_does_n
     let gateway = Gateway::start().await;
     let (mut caller, mut backend) = websocket(&gateway).await;
     backend.shutdown().await.expect("open");
-    let mut answer = Vec::new();
-    caller.read_to_end(&mut answer).await.expect("the end");
-    assert!(answer.ends_with(b"last"));
+    let mut response = Vec::new();
+    caller.read_to_end(&mut response).await.expect("the end");
+    assert!(response.ends_with(b"last"));
     // The backend connection closes even though the client keeps its side open.
     let ended = timeout(LONG, backend.read(&mut [0; 1])).await;
     assert!(ended.is_ok(), "it is held for ever");
@@ -255,9 +259,9 @@ async fn a_caller_that_is_still_sending_gets_the_last_message_of_a_closed_websoc
     drop(backend);
     // This is more than the kernel can buffer, so the write completes only if the gateway keeps reading.
     caller.write_all(&vec![0; 16 << 20]).await.expect("no reset");
-    let mut answer = Vec::new();
-    caller.read_to_end(&mut answer).await.expect("the end");
-    assert!(answer.ends_with(b"last"));
+    let mut response = Vec::new();
+    caller.read_to_end(&mut response).await.expect("the end");
+    assert!(response.ends_with(b"last"));
 }
 
 /// Opens a WebSocket on which the backend has sent the bytes `last`. Returns the client's stream and the
@@ -268,8 +272,8 @@ async fn websocket(gateway: &Gateway) -> (TcpStream, TcpStream) {
         .write_all(b"GET / HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n")
         .await
         .expect("sent");
-    let mut backend = gateway.backend().await;
-    backend.head().await;
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
     backend
         .send("HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\nlast")
         .await;

@@ -3,7 +3,7 @@
 use crate::support::{
     Gateway,
     backend::GRPC_WEB,
-    caller::{Caller, data, end, raw},
+    caller::{Caller, read_chunk, read_response, send_raw},
     message, trailers,
 };
 use base64::{Engine as _, engine::general_purpose::STANDARD};
@@ -17,21 +17,21 @@ async fn a_caller_that_cancels_closes_its_connection_to_the_backend_at_once() {
     // Cancel before the response starts.
     let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
     call.send(&message(b"x"), false);
-    let mut backend = gateway.backend().await;
-    backend.head().await;
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
     call.request.send_reset(h2::Reason::CANCEL);
-    backend.reset().await;
+    backend.wait_for_reset().await;
     // Cancel in the middle of the response.
     let mut call = caller.call("/a.B/C", &[]).await;
     call.send(&message(b"x"), true);
-    let mut backend = gateway.backend().await;
-    backend.head().await;
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
     backend.send(GRPC_WEB).await;
     backend.send_chunk(&message(b"started")).await;
-    let (mut answer, mut request) = call.answer().await;
-    data(&mut answer).await;
+    let (mut response, mut request) = call.wait_for_response().await;
+    read_chunk(&mut response).await;
     request.send_reset(h2::Reason::CANCEL);
-    backend.reset().await;
+    backend.wait_for_reset().await;
 }
 
 #[tokio::test]
@@ -40,12 +40,12 @@ async fn a_caller_that_is_gone_closes_its_connections_to_the_backend_at_once() {
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call("/a.B/C", &[]).await;
     call.send(&message(b"x"), true);
-    let mut native = gateway.backend().await;
-    native.head().await;
+    let mut native = gateway.accept_backend().await;
+    native.read_head().await;
     native.send(GRPC_WEB).await;
     native.send_chunk(&message(b"started")).await;
     caller.connection.abort();
-    native.reset().await;
+    native.wait_for_reset().await;
 
     let mut web = TcpStream::connect(gateway.address).await.expect("connected");
     web.write_all(
@@ -53,12 +53,12 @@ async fn a_caller_that_is_gone_closes_its_connections_to_the_backend_at_once() {
     )
     .await
     .expect("sent");
-    let mut backend = gateway.backend().await;
-    backend.head().await;
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
     backend.send(GRPC_WEB).await;
     backend.send_chunk(&message(b"started")).await;
     drop(web);
-    backend.reset().await;
+    backend.wait_for_reset().await;
 }
 
 // API-281
@@ -66,23 +66,26 @@ async fn a_caller_that_is_gone_closes_its_connections_to_the_backend_at_once() {
 async fn a_backend_that_goes_away_leaves_a_status() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
-    for begun in [
+    for partial in [
         None,
         Some(message(b"started")),
         Some(message(b"half")[..7].to_vec()),
     ] {
         let mut call = caller.call("/a.B/C", &[]).await;
         call.send(&message(b"x"), true);
-        let mut backend = gateway.backend().await;
-        backend.head().await;
-        backend.body().await;
-        if let Some(begun) = &begun {
+        let mut backend = gateway.accept_backend().await;
+        backend.read_head().await;
+        backend.read_body().await;
+        if let Some(partial) = &partial {
             backend.send(GRPC_WEB).await;
-            backend.send_chunk(begun).await;
+            backend.send_chunk(partial).await;
         }
         drop(backend);
-        let ended = call.end().await;
-        assert_eq!((ended.status(), &ended.body), ("14", &begun.unwrap_or_default()));
+        let ended = call.finish().await;
+        assert_eq!(
+            (ended.status(), &ended.body),
+            ("14", &partial.unwrap_or_default())
+        );
     }
 }
 
@@ -104,7 +107,7 @@ async fn without_a_backend_every_kind_of_caller_gets_an_error_in_its_own_protoco
             "POST /a.B/C HTTP/1.1\r\nhost: a\r\ncontent-type: {content_type}\r\nconnection: close\r\ncontent-length: 0\r\n\r\n"
         )
     };
-    let web = raw(address, call("application/grpc-web+proto")).await;
+    let web = send_raw(address, call("application/grpc-web+proto")).await;
     assert!(
         web.starts_with("HTTP/1.1 200 ") && web.contains("grpc-status: 14\r\n"),
         "{web}"
@@ -113,14 +116,14 @@ async fn without_a_backend_every_kind_of_caller_gets_an_error_in_its_own_protoco
         web.contains("access-control-expose-headers: grpc-status, "),
         "{web}"
     );
-    let text = raw(address, call("application/grpc-web-text")).await;
+    let text = send_raw(address, call("application/grpc-web-text")).await;
     assert!(
         text.contains("grpc-status: 14\r\n") && text.ends_with("\r\n\r\n"),
         "{text}"
     );
-    let page = raw(address, "GET / HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n").await;
+    let page = send_raw(address, "GET / HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n").await;
     assert!(page.starts_with("HTTP/1.1 502 "), "{page}");
-    let preflight = raw(
+    let preflight = send_raw(
         address,
         "OPTIONS /a.B/C HTTP/1.1\r\nhost: a\r\norigin: https://b\r\naccess-control-request-method: POST\r\n\
          access-control-request-headers: x-grpc-web\r\nconnection: close\r\n\r\n",
@@ -147,8 +150,8 @@ async fn a_grpc_web_stream_whose_backend_goes_away_ends_with_a_status_in_either_
             "POST /a.B/C HTTP/1.1\r\nhost: a\r\ncontent-type: {kind}\r\nconnection: close\r\ncontent-length: 0\r\n\r\n"
         );
         let play = async {
-            let mut backend = gateway.backend().await;
-            backend.head().await;
+            let mut backend = gateway.accept_backend().await;
+            backend.read_head().await;
             backend
                 .send(GRPC_WEB.replace("application/grpc-web+proto", kind))
                 .await;
@@ -161,9 +164,9 @@ async fn a_grpc_web_stream_whose_backend_goes_away_ends_with_a_status_in_either_
                 })
                 .await;
         };
-        let (answer, ()) = tokio::join!(raw(gateway.address, request), play);
+        let (response, ()) = tokio::join!(send_raw(gateway.address, request), play);
         if text {
-            let last = answer
+            let last = response
                 .trim_end()
                 .lines()
                 .rev()
@@ -172,12 +175,12 @@ async fn a_grpc_web_stream_whose_backend_goes_away_ends_with_a_status_in_either_
             let decoded = STANDARD.decode(last).expect("base64");
             assert!(
                 String::from_utf8_lossy(&decoded).contains("grpc-status:14\r\n"),
-                "{answer}"
+                "{response}"
             );
         } else {
-            assert!(answer.contains("grpc-status:14\r\n"), "{answer}");
+            assert!(response.contains("grpc-status:14\r\n"), "{response}");
         }
-        assert!(answer.ends_with("0\r\n\r\n"), "a whole response: {answer}");
+        assert!(response.ends_with("0\r\n\r\n"), "a whole response: {response}");
     }
 }
 
@@ -186,17 +189,17 @@ async fn a_grpc_web_stream_whose_backend_goes_away_ends_with_a_status_in_either_
 async fn a_deadline_ends_a_call_that_the_backend_does_not_end() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
-    for has_begun in [false, true] {
+    for has_started in [false, true] {
         let mut call = caller.call("/a.B/C", &[("grpc-timeout", "20m")]).await;
         call.send(&message(b"x"), true);
-        let mut backend = gateway.backend().await;
-        backend.head().await;
-        if has_begun {
+        let mut backend = gateway.accept_backend().await;
+        backend.read_head().await;
+        if has_started {
             backend.send(GRPC_WEB).await;
             backend.send_chunk(&message(b"started")).await;
         }
-        assert_eq!(call.end().await.status(), "4");
-        backend.reset().await;
+        assert_eq!(call.finish().await.status(), "4");
+        backend.wait_for_reset().await;
     }
 }
 
@@ -206,12 +209,12 @@ async fn a_call_that_ended_takes_the_rest_of_its_request_with_it() {
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
     call.send(&message(b"x"), false);
-    let mut backend = gateway.backend().await;
-    backend.head().await;
-    backend.answer(&trailers("grpc-status:8\r\n")).await;
-    let (answer, _request) = call.answer().await;
-    assert_eq!(end(answer).await.status(), "8");
-    backend.reset().await;
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
+    backend.respond(&trailers("grpc-status:8\r\n")).await;
+    let (response, _request) = call.wait_for_response().await;
+    assert_eq!(read_response(response).await.status(), "8");
+    backend.wait_for_reset().await;
 }
 
 // API-281
@@ -220,17 +223,17 @@ async fn an_answer_that_comes_before_the_request_has_ended_arrives_though_its_ba
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
-    let mut backend = gateway.backend().await;
-    backend.head().await;
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
     // Send more than the backend reads, so that its close resets the connection.
     call.send(&message(&[7; 40_000]), false);
-    backend.chunk().await;
+    backend.read_chunk().await;
     call.send(&message(&[7; 20_000]), false);
     backend.stream.readable().await.expect("open");
-    backend.answer(&trailers("grpc-status:8\r\n")).await;
+    backend.respond(&trailers("grpc-status:8\r\n")).await;
     drop(backend);
     call.send(&message(&[7; 20_000]), false);
-    assert_eq!(call.end().await.status(), "8");
+    assert_eq!(call.finish().await.status(), "8");
 }
 
 // API-281
@@ -243,14 +246,14 @@ async fn a_caller_in_http_1_that_is_still_sending_is_read_to_its_end_and_gets_it
          content-length: {LENGTH}\r\n\r\n"
     );
     let play = async {
-        let mut backend = gateway.backend().await;
-        backend.head().await;
-        backend.answer(&trailers("grpc-status:8\r\n")).await;
+        let mut backend = gateway.accept_backend().await;
+        backend.read_head().await;
+        backend.respond(&trailers("grpc-status:8\r\n")).await;
         drop(backend);
     };
     let request = [head.into_bytes(), vec![0; LENGTH]].concat();
-    let (answer, ()) = tokio::join!(raw(gateway.address, request), play);
-    assert!(answer.contains("grpc-status:8\r\n"), "{answer}");
+    let (response, ()) = tokio::join!(send_raw(gateway.address, request), play);
+    assert!(response.contains("grpc-status:8\r\n"), "{response}");
 }
 
 const WEB_CALL: &str = "POST /a.B/C HTTP/1.1\r\nhost: a\r\ncontent-type: application/grpc-web\r\n\
@@ -261,13 +264,16 @@ async fn a_grpc_web_response_ends_at_its_trailer_frame_whether_the_backend_waits
     let gateway = Gateway::start().await;
     for waits in [false, true] {
         let play = async {
-            let mut backend = gateway.backend().await;
-            assert_eq!(backend.head().await.get("conclave-ends-at-trailers"), Some("1"));
+            let mut backend = gateway.accept_backend().await;
+            assert_eq!(
+                backend.read_head().await.get("conclave-ends-at-trailers"),
+                Some("1")
+            );
             backend.send(GRPC_WEB).await;
             backend.send_chunk(&trailers("grpc-status:8\r\n")).await;
             waits.then_some(backend)
         };
-        let (answer, _backend) = tokio::join!(raw(gateway.address, WEB_CALL), play);
-        assert!(answer.ends_with("grpc-status:8\r\n\r\n0\r\n\r\n"), "{answer}");
+        let (response, _backend) = tokio::join!(send_raw(gateway.address, WEB_CALL), play);
+        assert!(response.ends_with("grpc-status:8\r\n\r\n0\r\n\r\n"), "{response}");
     }
 }

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use crate::support::{
     Gateway,
-    caller::{Call, Caller, raw},
-    message, soon,
+    caller::{Call, Caller, send_raw},
+    message, with_timeout,
 };
 use conclave_gateway::settings::BIDIRECTIONAL_PATH;
 use tokio::{
@@ -37,7 +37,12 @@ async fn a_client_cannot_forge_or_remove_its_address() {
         let head = format!("GET / HTTP/1.1\r\nhost: a\r\ncf-connecting-ip: 1.1.1.1\r\n{extra}\r\n\r\n");
         let _open = connect_and_send(&gateway, &head).await;
         assert_eq!(
-            gateway.backend().await.head().await.get("cf-connecting-ip"),
+            gateway
+                .accept_backend()
+                .await
+                .read_head()
+                .await
+                .get("cf-connecting-ip"),
             Some("127.0.0.1")
         );
     }
@@ -56,19 +61,27 @@ async fn behind_a_trusted_proxy_calls_count_by_client_and_connections_do_not() {
     let _first_connection = Caller::connect(gateway.address).await;
     let mut proxy = Caller::connect(gateway.address).await;
     let _running = call_from(&mut proxy, "2001:db8::1", b"", true).await;
-    let mut backend = gateway.backend().await;
-    assert_eq!(backend.head().await.get("cf-connecting-ip"), Some("2001:db8::1"));
+    let mut backend = gateway.accept_backend().await;
+    assert_eq!(
+        backend.read_head().await.get("cf-connecting-ip"),
+        Some("2001:db8::1")
+    );
     assert_eq!(
         call_from(&mut proxy, "2001:db8::2", b"", true)
             .await
-            .end()
+            .finish()
             .await
             .status(),
         "14"
     );
     let _other = call_from(&mut proxy, "192.0.2.1", b"", true).await;
     assert_eq!(
-        gateway.backend().await.head().await.get("cf-connecting-ip"),
+        gateway
+            .accept_backend()
+            .await
+            .read_head()
+            .await
+            .get("cf-connecting-ip"),
         Some("192.0.2.1")
     );
 }
@@ -81,14 +94,14 @@ async fn a_websocket_counts_as_a_connection_of_its_address() {
         "GET / HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n",
     )
     .await;
-    let mut backend = gateway.backend().await;
-    backend.head().await;
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
     backend
         .send("HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n!")
         .await;
-    while soon("the tunnel", socket.read_u8()).await.expect("open") != b'!' {}
+    while with_timeout("the tunnel", socket.read_u8()).await.expect("open") != b'!' {}
     let second = async { TcpStream::connect(gateway.address).await?.read(&mut [0]).await };
-    soon("a reset", second)
+    with_timeout("a reset", second)
         .await
         .expect_err("the address has its one connection");
 }
@@ -100,20 +113,20 @@ async fn a_call_reaches_the_backend_only_when_it_is_complete() {
     let slow = message(b"slow");
     let mut half = call_from(&mut caller, "", &slow[..6], false).await;
     let _whole = call_from(&mut caller, "", &message(b"fast"), true).await;
-    let mut first = gateway.backend().await;
-    first.head().await;
-    assert_eq!(first.body().await, message(b"fast"));
+    let mut first = gateway.accept_backend().await;
+    first.read_head().await;
+    assert_eq!(first.read_body().await, message(b"fast"));
     half.send(&slow[6..], true);
-    let mut second = gateway.backend().await;
-    second.head().await;
-    assert_eq!(second.body().await, slow);
+    let mut second = gateway.accept_backend().await;
+    second.read_head().await;
+    assert_eq!(second.read_body().await, slow);
 }
 
 #[tokio::test]
 async fn an_unfinished_head_or_body_is_closed_long_before_an_idle_connection() {
     let gateway = Gateway::start().await;
     let mut streams = Vec::new();
-    for (begun, answer) in [
+    for (partial, response) in [
         ("P", ""),
         ("GET / HTTP/1.1\r\nho", ""),
         (
@@ -121,10 +134,10 @@ async fn an_unfinished_head_or_body_is_closed_long_before_an_idle_connection() {
             "HTTP/1.1 408",
         ),
     ] {
-        streams.push((connect_and_send(&gateway, begun).await, answer));
+        streams.push((connect_and_send(&gateway, partial).await, response));
     }
     // A response on a later connection shows that the gateway has read the earlier connections.
-    raw(
+    send_raw(
         gateway.address,
         "CONNECT a:1 HTTP/1.1\r\nconnection: close\r\n\r\n",
     )
@@ -132,16 +145,16 @@ async fn an_unfinished_head_or_body_is_closed_long_before_an_idle_connection() {
     pause();
     let start = Instant::now();
     for (mut stream, expected) in streams {
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await.expect("closed");
-        assert!(answer.starts_with(expected), "{answer}");
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await.expect("closed");
+        assert!(response.starts_with(expected), "{response}");
     }
     // The elapsed time is measured on tokio's paused clock.
     assert!(start.elapsed() < Duration::from_secs(20));
 }
 
 #[tokio::test]
-async fn a_body_beyond_the_memory_quota_is_refused_and_frees_its_memory() {
+async fn a_body_beyond_the_memory_quota_is_rejected_and_frees_its_memory() {
     let gateway = Gateway::start_with(|settings| settings.max_upload_bytes = 100_000).await;
     let mut caller = Caller::connect(gateway.address).await;
     assert_eq!(
@@ -150,14 +163,19 @@ async fn a_body_beyond_the_memory_quota_is_refused_and_frees_its_memory() {
     );
     let _fits = call_from(&mut caller, "", &message(&vec![0; 49_995]), true).await;
     assert_eq!(
-        gateway.backend().await.head().await.get("content-length"),
+        gateway
+            .accept_backend()
+            .await
+            .read_head()
+            .await
+            .get("content-length"),
         Some("50000")
     );
 }
 
 // API-282
 #[tokio::test]
-async fn an_oversized_body_is_refused_without_the_backend() {
+async fn an_oversized_body_is_rejected_without_the_backend() {
     let (address, _drain) = Gateway::start_with(|settings| settings.max_message_bytes = 100)
         .await
         .without_backend();
@@ -165,7 +183,7 @@ async fn an_oversized_body_is_refused_without_the_backend() {
     for content_type in ["application/grpc", "application/grpc-web"] {
         let mut call = caller.call("/a.B/C", &[("content-type", content_type)]).await;
         call.send(&message(&[0; 300]), true);
-        assert_eq!(call.end().await.status(), "11");
+        assert_eq!(call.finish().await.status(), "11");
     }
 }
 
@@ -187,7 +205,7 @@ async fn stalled_streams_leave_the_connection_window_to_other_calls() {
             .call(BIDIRECTIONAL_PATH, &[("x-forwarded-for", &address)])
             .await;
         if number % 8 == 0 {
-            backends.push(gateway.backend().await);
+            backends.push(gateway.accept_backend().await);
         } else {
             call.send(&message(&vec![0; 600_000]), false);
         }
@@ -195,7 +213,7 @@ async fn stalled_streams_leave_the_connection_window_to_other_calls() {
     }
     let body = message(&vec![1; 1_000_000]);
     let _other = call_from(&mut caller, "192.0.2.99", &body, true).await;
-    let mut backend = gateway.backend().await;
-    backend.head().await;
-    assert!(backend.body().await == body);
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
+    assert!(backend.read_body().await == body);
 }

@@ -7,7 +7,7 @@ use tokio::{
     time::pause,
 };
 
-use crate::support::{Gateway, soon};
+use crate::support::{Gateway, with_timeout};
 
 const PING: &[u8] = b"\x89\x80mask";
 const MESSAGE: &[u8] = b"\x82\x81mask!";
@@ -19,15 +19,19 @@ async fn open(gateway: &Gateway, greeting: &[u8]) -> (TcpStream, TcpStream) {
     let upgrade = "GET / HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
                    sec-websocket-extensions: permessage-deflate\r\n\r\n";
     caller.write_all(upgrade.as_bytes()).await.expect("sent");
-    let mut backend = gateway.backend().await;
-    assert_eq!(backend.head().await.get("sec-websocket-extensions"), None);
+    let mut backend = gateway.accept_backend().await;
+    assert_eq!(backend.read_head().await.get("sec-websocket-extensions"), None);
     backend
         .send("HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n")
         .await;
     backend.stream.write_all(greeting).await.expect("sent");
-    let mut answer = Vec::new();
-    while !answer.ends_with(greeting) {
-        answer.push(soon("the greeting", caller.read_u8()).await.expect("open"));
+    let mut response = Vec::new();
+    while !response.ends_with(greeting) {
+        response.push(
+            with_timeout("the greeting", caller.read_u8())
+                .await
+                .expect("open"),
+        );
     }
     (caller, backend.stream)
 }
@@ -38,7 +42,7 @@ async fn assert_next(backend: &mut TcpStream, expected: &[u8]) {
     assert_eq!(bytes, expected);
 }
 
-fn close(code: u16) -> Vec<u8> {
+fn close_frame(code: u16) -> Vec<u8> {
     [&b"\x88\x82\0\0\0\0"[..], &code.to_be_bytes()].concat()
 }
 
@@ -48,9 +52,9 @@ async fn the_backend_gets_a_close_in_place_of_a_message_that_is_too_long() {
     let (mut caller, mut backend) = open(&gateway, b"\x82\x00").await;
     let sent = [MESSAGE, b"\x82\xff", &(31_u64 << 20).to_be_bytes(), b"mask"].concat();
     caller.write_all(&sent).await.expect("sent");
-    soon(
+    with_timeout(
         "the close",
-        assert_next(&mut backend, &[MESSAGE, &close(1009)].concat()),
+        assert_next(&mut backend, &[MESSAGE, &close_frame(1009)].concat()),
     )
     .await;
 }
@@ -63,9 +67,9 @@ async fn an_unfinished_message_never_reaches_the_backend_and_expires() {
         .write_all(&[&b"\x02\x81mask!"[..], PING].concat())
         .await
         .expect("sent");
-    soon("the ping", assert_next(&mut backend, PING)).await;
+    with_timeout("the ping", assert_next(&mut backend, PING)).await;
     pause();
-    assert_next(&mut backend, &close(1008)).await;
+    assert_next(&mut backend, &close_frame(1008)).await;
 }
 
 #[tokio::test]
@@ -73,8 +77,8 @@ async fn a_backend_that_has_sent_its_close_gets_no_more_messages() {
     let gateway = Gateway::start().await;
     let (mut caller, mut backend) = open(&gateway, b"\x82\x01!\x88\x00").await;
     caller
-        .write_all(&[MESSAGE, &close(1000)].concat())
+        .write_all(&[MESSAGE, &close_frame(1000)].concat())
         .await
         .expect("sent");
-    soon("the close", assert_next(&mut backend, &close(1000))).await;
+    with_timeout("the close", assert_next(&mut backend, &close_frame(1000))).await;
 }

@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use crate::support::soon;
+use crate::support::with_timeout;
 use conclave_gateway::{Certificate, Drain, Settings, TlsError};
 use rcgen::{CertifiedKey, generate_simple_self_signed};
 use tokio::{
@@ -94,7 +94,7 @@ async fn connect(
     config.alpn_protocols = vec![protocol.to_vec()];
     let stream = TcpStream::connect(address).await?;
     let name = ServerName::try_from(NAME).expect("a name");
-    soon(
+    with_timeout(
         "a handshake",
         TlsConnector::from(Arc::new(config)).connect(name, stream),
     )
@@ -113,12 +113,12 @@ async fn both_versions_of_http_are_offered_and_served() {
     h1.write_all(b"GET / HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n")
         .await
         .expect("sent");
-    let mut answer = Vec::new();
+    let mut response = Vec::new();
     // Ignore the error: the connection closes without a TLS close_notify.
-    let _ = soon("an answer", h1.read_to_end(&mut answer)).await;
-    assert!(answer.starts_with(b"HTTP/1.1 502 "));
+    let _ = with_timeout("an answer", h1.read_to_end(&mut response)).await;
+    assert!(response.starts_with(b"HTTP/1.1 502 "));
     let h2 = connect(address, &trusted, b"h2").await.expect("a handshake");
-    let (mut requests, connection) = soon("a handshake", h2::client::handshake(h2))
+    let (mut requests, connection) = with_timeout("a handshake", h2::client::handshake(h2))
         .await
         .expect("HTTP/2");
     tokio::spawn(connection);
@@ -126,9 +126,12 @@ async fn both_versions_of_http_are_offered_and_served() {
         .header("content-type", "application/grpc")
         .body(())
         .expect("a request");
-    let (answer, _) = requests.send_request(request, true).expect("sent");
+    let (response, _) = requests.send_request(request, true).expect("sent");
     assert_eq!(
-        soon("an answer", answer).await.expect("an answer").headers()["grpc-status"],
+        with_timeout("an answer", response)
+            .await
+            .expect("an answer")
+            .headers()["grpc-status"],
         "14"
     );
 }

@@ -3,8 +3,8 @@
 use crate::support::{
     Gateway,
     backend::GRPC_WEB,
-    caller::{Caller, data, end, raw},
-    frame, message, soon, trailers,
+    caller::{Caller, read_chunk, read_response, send_raw},
+    frame, message, trailers, with_timeout,
 };
 use conclave_gateway::settings::BIDIRECTIONAL_PATH;
 use conclave_grpc_web::{Status, Trailers};
@@ -28,19 +28,19 @@ async fn a_unary_call_reaches_the_backend_as_grpc_web_and_comes_back_as_grpc() {
         )
         .await;
     call.send(&message(b"asked"), true);
-    let mut backend = gateway.backend().await;
-    let head = backend.head().await;
+    let mut backend = gateway.accept_backend().await;
+    let head = backend.read_head().await;
     assert_eq!(head.line, "POST /a.B/C HTTP/1.1");
     assert_eq!(head.get("content-type"), Some("application/grpc-web+proto"));
     assert_eq!(head.get("host"), Some("api.example"));
     assert_eq!(head.get("authorization"), Some("Bearer x"));
     assert_eq!(head.get("grpc-timeout"), Some("20S"));
     assert_eq!(head.get("te"), None);
-    assert_eq!(backend.body().await, message(b"asked"));
+    assert_eq!(backend.read_body().await, message(b"asked"));
     backend
-        .answer(&[message(b"answered"), trailers("grpc-status:0\r\nx-note:end\r\n")].concat())
+        .respond(&[message(b"answered"), trailers("grpc-status:0\r\nx-note:end\r\n")].concat())
         .await;
-    let ended = call.end().await;
+    let ended = call.finish().await;
     assert_eq!(ended.body, message(b"answered"));
     let fields = ended.head.headers();
     assert_eq!(fields["content-type"], "application/grpc+proto");
@@ -59,11 +59,11 @@ async fn an_error_arrives_with_its_message_and_its_details() {
     let reported = Trailers::from_status(&status);
     let mut call = caller.call("/a.B/C", &[]).await;
     call.send(&message(b""), true);
-    let mut backend = gateway.backend().await;
-    backend.head().await;
-    backend.body().await;
-    backend.answer(&trailers(&reported.encode())).await;
-    let ended = call.end().await;
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
+    backend.read_body().await;
+    backend.respond(&trailers(&reported.encode())).await;
+    let ended = call.finish().await;
     assert!(ended.body.is_empty());
     for name in ["grpc-status", "grpc-message", "grpc-status-details-bin"] {
         assert_eq!(Some(ended.header_or_trailer(name)), reported.get(name));
@@ -76,14 +76,14 @@ async fn an_error_in_the_head_of_an_answer_is_one_head_to_the_caller_too() {
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call("/a.B/C", &[]).await;
     call.send(&message(b""), true);
-    let mut backend = gateway.backend().await;
-    backend.head().await;
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
     backend
         .send("HTTP/1.1 200 OK\r\ncontent-type: application/grpc-web\r\ngrpc-status: 7\r\nx-request-id: r-2\r\ncontent-length: 0\r\n\r\n")
         .await;
-    let (answer, _) = call.answer().await;
-    assert!(answer.body().is_end_stream());
-    let ended = end(answer).await;
+    let (response, _) = call.wait_for_response().await;
+    assert!(response.body().is_end_stream());
+    let ended = read_response(response).await;
     assert_eq!((ended.status(), ended.trailers.is_none()), ("7", true));
     assert_eq!(ended.head.headers()["x-request-id"], "r-2");
 }
@@ -99,15 +99,15 @@ async fn a_response_that_is_not_grpc_web_becomes_a_status() {
     ] {
         let mut call = caller.call("/a.B/C", &[]).await;
         call.send(&message(b""), true);
-        let mut backend = gateway.backend().await;
-        backend.head().await;
+        let mut backend = gateway.accept_backend().await;
+        backend.read_head().await;
         backend
             .send(format!(
                 "HTTP/1.1 {line}\r\ncontent-type: text/html\r\nconnection: close\r\n\r\n<html>"
             ))
             .await;
         drop(backend);
-        let ended = call.end().await;
+        let ended = call.finish().await;
         assert_eq!((ended.status(), ended.body.len()), (status, 0), "{line}");
     }
 }
@@ -122,10 +122,10 @@ async fn frames_pass_unchanged_wherever_they_are_cut() {
         call.send(&[*byte], false);
     }
     call.send(&[], true);
-    let mut backend = gateway.backend().await;
-    backend.head().await;
-    assert_eq!(backend.body().await, asked);
-    let answered = [
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
+    assert_eq!(backend.read_body().await, asked);
+    let response_bytes = [
         message(b"a"),
         message(b""),
         message(&[9; 200]),
@@ -133,14 +133,14 @@ async fn frames_pass_unchanged_wherever_they_are_cut() {
     ]
     .concat();
     backend.send(GRPC_WEB).await;
-    for byte in &answered {
+    for byte in &response_bytes {
         backend.send_chunk(&[*byte]).await;
     }
     backend.send_chunk(&[]).await;
-    let ended = call.end().await;
+    let ended = call.finish().await;
     assert_eq!(
         ended.body,
-        answered[..answered.len() - trailers("grpc-status:0\r\n").len()]
+        response_bytes[..response_bytes.len() - trailers("grpc-status:0\r\n").len()]
     );
     assert_eq!(ended.status(), "0");
 }
@@ -151,25 +151,25 @@ async fn both_directions_of_a_call_stay_open_and_the_caller_ends_its_own_first()
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
-    let mut backend = gateway.backend().await;
-    backend.head().await;
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
     backend.send(GRPC_WEB).await;
     backend.send_chunk(&message(b"started")).await;
     call.send(&message(b"first"), false);
-    let (mut answer, mut request) = call.answer().await;
-    assert_eq!(data(&mut answer).await, message(b"started"));
-    assert_eq!(backend.chunk().await, message(b"first"));
+    let (mut response, mut request) = call.wait_for_response().await;
+    assert_eq!(read_chunk(&mut response).await, message(b"started"));
+    assert_eq!(backend.read_chunk().await, message(b"first"));
     for round in 0..50u8 {
         request.send_data(message(&[round]).into(), false).expect("open");
-        assert_eq!(backend.chunk().await, message(&[round]));
+        assert_eq!(backend.read_chunk().await, message(&[round]));
         backend.send_chunk(&message(&[round, round])).await;
-        assert_eq!(data(&mut answer).await, message(&[round, round]));
+        assert_eq!(read_chunk(&mut response).await, message(&[round, round]));
     }
     request.send_data(Default::default(), true).expect("open");
-    assert!(backend.chunk().await.is_empty(), "the end of the request");
+    assert!(backend.read_chunk().await.is_empty(), "the end of the request");
     backend.send_chunk(&trailers("grpc-status:0\r\n")).await;
     backend.send_chunk(&[]).await;
-    assert_eq!(end(answer).await.status(), "0");
+    assert_eq!(read_response(response).await.status(), "0");
 }
 
 // API-282
@@ -180,11 +180,11 @@ async fn a_message_at_the_ceiling_is_carried_both_ways() {
     let large = message(&vec![5; 25 * MIB]);
     let mut call = caller.call("/a.B/C", &[]).await;
     call.send(&large, true);
-    let mut backend = gateway.backend().await;
-    backend.head().await;
-    assert!(backend.body().await == large);
-    let answer = [large.clone(), trailers("grpc-status:0\r\n")].concat();
-    let (ended, ()) = tokio::join!(call.end(), backend.answer(&answer));
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
+    assert!(backend.read_body().await == large);
+    let response = [large.clone(), trailers("grpc-status:0\r\n")].concat();
+    let (ended, ()) = tokio::join!(call.finish(), backend.respond(&response));
     assert!(ended.body == large);
     assert_eq!(ended.status(), "0");
 }
@@ -196,30 +196,30 @@ async fn a_message_beyond_the_ceiling_is_out_of_range_either_way() {
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
     call.send(&message(&vec![5; MIB + 1]), true);
-    let mut backend = gateway.backend().await;
-    let ended = call.end().await;
+    let mut backend = gateway.accept_backend().await;
+    let ended = call.finish().await;
     assert_eq!(ended.status(), "11");
-    backend.reset().await;
+    backend.wait_for_reset().await;
 
     let mut call = caller.call("/a.B/C", &[]).await;
     call.send(&message(b""), true);
-    let mut backend = gateway.backend().await;
-    backend.head().await;
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
     backend.send(GRPC_WEB).await;
     backend.send_chunk(&message(b"fits")).await;
     backend.send_chunk(&frame(0, &vec![5; MIB + 1])[..100]).await;
-    let ended = call.end().await;
+    let ended = call.finish().await;
     assert_eq!((ended.status(), &ended.body), ("11", &message(b"fits")));
 }
 
 #[tokio::test]
-async fn a_request_that_is_no_sequence_of_messages_is_refused() {
+async fn a_request_that_is_no_sequence_of_messages_is_rejected() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     for bad in [trailers("grpc-status:0\r\n"), frame(4, b"")] {
         let mut call = caller.call("/a.B/C", &[]).await;
         call.send(&bad, true);
-        assert_eq!(call.end().await.status(), "13");
+        assert_eq!(call.finish().await.status(), "13");
     }
 }
 
@@ -230,26 +230,26 @@ async fn a_compressed_message_reaches_the_backend_which_says_that_it_is_unimplem
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call("/a.B/C", &[("grpc-encoding", "gzip")]).await;
     call.send(&frame(1, b"squeezed"), true);
-    let mut backend = gateway.backend().await;
-    assert_eq!(backend.head().await.get("grpc-encoding"), Some("gzip"));
-    assert_eq!(backend.body().await, frame(1, b"squeezed"));
-    backend.answer(&trailers("grpc-status:12\r\n")).await;
-    assert_eq!(call.end().await.status(), "12");
+    let mut backend = gateway.accept_backend().await;
+    assert_eq!(backend.read_head().await.get("grpc-encoding"), Some("gzip"));
+    assert_eq!(backend.read_body().await, frame(1, b"squeezed"));
+    backend.respond(&trailers("grpc-status:12\r\n")).await;
+    assert_eq!(call.finish().await.status(), "12");
 }
 
 #[tokio::test]
-async fn native_grpc_that_cannot_be_carried_is_refused_by_http() {
+async fn native_grpc_that_cannot_be_carried_is_rejected_by_http() {
     let gateway = Gateway::start().await;
     let request = "POST /a.B/C HTTP/1.1\r\nhost: a\r\ncontent-type: application/grpc\r\nconnection: close\r\n\
                    content-length: 0\r\n\r\n";
-    let answer = raw(gateway.address, request).await;
-    assert!(answer.starts_with("HTTP/1.1 505 "), "{answer}");
+    let response = send_raw(gateway.address, request).await;
+    assert!(response.starts_with("HTTP/1.1 505 "), "{response}");
     let mut caller = Caller::connect(gateway.address).await;
     let call = caller
         .call("/a.B/C", &[("content-type", "application/grpc+json")])
         .await;
-    let (answer, _request) = call.answer().await;
-    assert_eq!(answer.status(), 415);
+    let (response, _request) = call.wait_for_response().await;
+    assert_eq!(response.status(), 415);
 }
 
 // API-285
@@ -262,17 +262,17 @@ async fn grpc_web_and_the_site_pass_through_unchanged_on_the_same_port() {
          content-type: application/grpc-web\r\nconnection: close\r\ncontent-length: 10\r\n\r\n{body}"
     );
     let play = async {
-        let mut backend = gateway.backend().await;
-        let head = backend.head().await;
+        let mut backend = gateway.accept_backend().await;
+        let head = backend.read_head().await;
         assert_eq!(head.get("content-type"), Some("application/grpc-web"));
         assert_eq!(head.get("host"), Some("a.example"));
         assert_eq!(head.get("origin"), Some("https://app.example"));
         assert_eq!(head.get("content-length"), Some("10"));
-        assert_eq!(backend.take(10).await, message(b"hello"));
+        assert_eq!(backend.read_bytes(10).await, message(b"hello"));
         backend
-            .answer(&[message(b"hi"), trailers("grpc-status:0\r\n")].concat())
+            .respond(&[message(b"hi"), trailers("grpc-status:0\r\n")].concat())
             .await;
-        let head = backend.head().await;
+        let head = backend.read_head().await;
         assert_eq!(
             head.line, "GET /page?x=1 HTTP/1.1",
             "on the connection that was used before"
@@ -282,17 +282,20 @@ async fn grpc_web_and_the_site_pass_through_unchanged_on_the_same_port() {
             .await;
     };
     let call = async {
-        let answer = raw(gateway.address, request).await;
+        let response = send_raw(gateway.address, request).await;
         assert!(
-            answer.contains("content-type: application/grpc-web+proto\r\n"),
-            "{answer}"
+            response.contains("content-type: application/grpc-web+proto\r\n"),
+            "{response}"
         );
-        assert!(answer.contains("access-control-allow-origin: *\r\n"), "{answer}");
         assert!(
-            answer.contains("grpc-status:0\r\n") && !answer.contains("content-length"),
-            "{answer}"
+            response.contains("access-control-allow-origin: *\r\n"),
+            "{response}"
         );
-        let page = raw(
+        assert!(
+            response.contains("grpc-status:0\r\n") && !response.contains("content-length"),
+            "{response}"
+        );
+        let page = send_raw(
             gateway.address,
             "GET /page?x=1 HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n",
         )
@@ -313,8 +316,8 @@ async fn a_websocket_passes_unchanged_and_ends_with_either_end() {
     for is_caller_first in [true, false] {
         let mut caller = TcpStream::connect(gateway.address).await.expect("connected");
         caller.write_all(upgrade).await.expect("sent");
-        let mut backend = gateway.backend().await;
-        let head = backend.head().await;
+        let mut backend = gateway.accept_backend().await;
+        let head = backend.read_head().await;
         assert_eq!(head.get("upgrade"), Some("websocket"));
         assert_eq!(head.get("sec-websocket-key"), Some("k"));
         backend
@@ -323,7 +326,7 @@ async fn a_websocket_passes_unchanged_and_ends_with_either_end() {
         let mut head = vec![0; 0];
         while !head.ends_with(b"hello") {
             assert!(
-                soon("the answer", caller.read_buf(&mut head))
+                with_timeout("the answer", caller.read_buf(&mut head))
                     .await
                     .expect("open")
                     > 0
@@ -336,34 +339,39 @@ async fn a_websocket_passes_unchanged_and_ends_with_either_end() {
         );
         caller.write_all(b"\x82\x02hi").await.expect("sent");
         let mut four = [0; 4];
-        soon("a message", backend.stream.read_exact(&mut four))
+        with_timeout("a message", backend.stream.read_exact(&mut four))
             .await
             .expect("open");
         assert_eq!(&four, b"\x82\x02hi");
         if is_caller_first {
             drop(caller);
             assert_eq!(
-                soon("the end", backend.stream.read(&mut four)).await.unwrap_or(0),
+                with_timeout("the end", backend.stream.read(&mut four))
+                    .await
+                    .unwrap_or(0),
                 0
             );
         } else {
             drop(backend);
-            assert_eq!(soon("the end", caller.read(&mut four)).await.unwrap_or(0), 0);
+            assert_eq!(
+                with_timeout("the end", caller.read(&mut four)).await.unwrap_or(0),
+                0
+            );
         }
     }
-    let refused = tokio::spawn(raw(
+    let rejected = tokio::spawn(send_raw(
         gateway.address,
         "GET / HTTP/1.1\r\nhost: a\r\nconnection: upgrade, close\r\nupgrade: websocket\r\n\r\n",
     ));
-    let mut backend = gateway.backend().await;
-    backend.head().await;
+    let mut backend = gateway.accept_backend().await;
+    backend.read_head().await;
     backend
         .send("HTTP/1.1 426 Upgrade Required\r\nconnection: close\r\ncontent-length: 2\r\n\r\nno")
         .await;
-    let answer = soon("the answer", refused).await.expect("no panic");
+    let response = with_timeout("the answer", rejected).await.expect("no panic");
     assert!(
-        answer.starts_with("HTTP/1.1 426 ") && answer.ends_with("no"),
-        "{answer}"
+        response.starts_with("HTTP/1.1 426 ") && response.ends_with("no"),
+        "{response}"
     );
 }
 
@@ -371,8 +379,8 @@ async fn a_websocket_passes_unchanged_and_ends_with_either_end() {
 async fn a_body_before_a_websocket_is_not_announced_to_the_backend() {
     let gateway = Gateway::start().await;
     let asked = "GET / HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\ncontent-length: 5\r\n\r\nhello";
-    let _refused = tokio::spawn(raw(gateway.address, asked));
-    let head = gateway.backend().await.head().await;
+    let _rejected = tokio::spawn(send_raw(gateway.address, asked));
+    let head = gateway.accept_backend().await.read_head().await;
     assert_eq!(head.get("upgrade"), Some("websocket"));
     // The length must not be forwarded, or the backend would read the next request, possibly another
     // client's, as the body.
@@ -384,14 +392,14 @@ async fn an_offer_of_another_protocol_than_a_websocket_is_not_taken_up() {
     let gateway = Gateway::start().await;
     let asked = "POST /a HTTP/1.1\r\nhost: a\r\nconnection: upgrade, http2-settings\r\nupgrade: h2c\r\nhttp2-settings: x\r\n\
                  content-length: 5\r\n\r\nhello";
-    let _answered = tokio::spawn(raw(gateway.address, asked));
-    let mut backend = gateway.backend().await;
-    let head = backend.head().await;
+    let _response = tokio::spawn(send_raw(gateway.address, asked));
+    let mut backend = gateway.accept_backend().await;
+    let head = backend.read_head().await;
     assert_eq!(
         ["upgrade", "http2-settings", "content-length"].map(|name| head.get(name)),
         [None, None, Some("5")]
     );
-    assert_eq!(backend.take(5).await, b"hello");
+    assert_eq!(backend.read_bytes(5).await, b"hello");
 }
 
 #[tokio::test]
@@ -407,11 +415,11 @@ async fn http_1_and_http_2_are_distinguished_by_their_first_bytes() {
         stream.write_all(part.as_bytes()).await.expect("sent");
         tokio::task::yield_now().await;
     }
-    let mut answer = String::new();
-    soon("an answer", stream.read_to_string(&mut answer))
+    let mut response = String::new();
+    with_timeout("an answer", stream.read_to_string(&mut response))
         .await
         .expect("read");
-    assert!(answer.starts_with("HTTP/1.1 502 "), "{answer}");
+    assert!(response.starts_with("HTTP/1.1 502 "), "{response}");
     let version = Caller::connect(address)
         .await
         .unary("/", b"")

@@ -16,7 +16,7 @@ const GROUP_SCHEME: &str = "group:";
 
 /// The reason for rejecting an address, as reported to the host application.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum AddressRefusal {
+pub enum AddressRejection {
     /// `invalid-address`: the address is malformed, or is the local agent's own `agent:` address.
     InvalidAddress,
     /// The address repeats a name or has too few or too many members, or the members' agent cards do not form
@@ -59,11 +59,13 @@ pub enum AddressError {
 
 impl AddressError {
     /// Returns the reason to report to the host.
-    pub const fn refusal(&self) -> AddressRefusal {
+    pub const fn rejection(&self) -> AddressRejection {
         match self {
-            Self::Scheme | Self::Name { .. } | Self::OwnAddress => AddressRefusal::InvalidAddress,
-            Self::RepeatedName(_) | Self::Size(_) | Self::Membership(_) => AddressRefusal::MembershipInvalid,
-            Self::UnknownAgent(_) => AddressRefusal::UnknownAgent,
+            Self::Scheme | Self::Name { .. } | Self::OwnAddress => AddressRejection::InvalidAddress,
+            Self::RepeatedName(_) | Self::Size(_) | Self::Membership(_) => {
+                AddressRejection::MembershipInvalid
+            }
+            Self::UnknownAgent(_) => AddressRejection::UnknownAgent,
         }
     }
 }
@@ -136,7 +138,7 @@ impl Destination {
         group_address(&names)
     }
 
-    /// Builds the membership from the local agent's card and the cards that `card_of` returns for the other
+    /// Builds the membership from the local agent's card and the cards that `lookup_card` returns for the other
     /// members.
     ///
     /// # Errors
@@ -146,11 +148,11 @@ impl Destination {
         &self,
         local: &AgentCard,
         history: &WireVersions,
-        mut card_of: impl FnMut(&AgentName) -> Option<AgentCard>,
+        mut lookup_card: impl FnMut(&AgentName) -> Option<AgentCard>,
     ) -> Result<Membership, AddressError> {
         let mut cards = vec![local.clone()];
         for name in &self.others {
-            let card = card_of(name).filter(|card| card.agent_name() == name);
+            let card = lookup_card(name).filter(|card| card.agent_name() == name);
             cards.push(card.ok_or_else(|| AddressError::UnknownAgent(name.clone()))?);
         }
         Ok(Membership::from_cards(cards, history)?)

@@ -17,7 +17,7 @@
 //! | [`verification`] | checks well-formed values against a membership |
 //! | [`compact`] | a binary form of posts and signatures, for the store and the wire |
 //! | [`outer_message`] | encrypts messages to the members, and decrypts them |
-//! | [`projection`] | the host's view of a certified record |
+//! | [`host_message`] | the host's view of a certified record |
 //! | [`binding`] | maps conversations onto the backend: topics, framing, invitations |
 //! | [`store`] | an endpoint's tables, and the transitions that change them |
 //! | [`engine`] | turns each input into transitions to commit and effects to run; start here |
@@ -33,9 +33,9 @@ pub mod certificates;
 pub mod compact;
 pub mod engine;
 pub mod export;
+pub mod host_message;
 pub mod membership;
 pub mod outer_message;
-pub mod projection;
 pub mod store;
 pub mod values;
 pub mod verification;

@@ -79,7 +79,7 @@ impl Membership {
         let descriptor = MembershipDescriptor {
             sharness_version: cards[0].version(),
             kind: MembershipDescriptorKind,
-            conversation_id: identity(&cards),
+            conversation_id: compute_conversation_id(&cards),
             members: cards.iter().map(|card| card.encoded().clone()).collect(),
         };
         Ok(Self {
@@ -100,7 +100,7 @@ impl Membership {
         history: &WireVersions,
     ) -> Result<Self, MembershipError> {
         let cards = verify_cards(&descriptor.members, registry, history)?;
-        if descriptor.conversation_id != identity(&cards) {
+        if descriptor.conversation_id != compute_conversation_id(&cards) {
             return Err(MembershipError::ForeignConversation);
         }
         if descriptor.sharness_version != cards[0].version() {
@@ -124,7 +124,7 @@ impl Membership {
         history: &WireVersions,
     ) -> Result<Self, MembershipError> {
         Self::verify(
-            MembershipDescriptor::decode_over(history, bytes)?,
+            MembershipDescriptor::decode_with_versions(history, bytes)?,
             registry,
             history,
         )
@@ -146,7 +146,7 @@ impl Membership {
     }
 
     /// Returns the wire versions that this conversation's artifacts may carry.
-    pub fn history(&self) -> &WireVersions {
+    pub fn accepted_versions(&self) -> &WireVersions {
         &self.history
     }
 
@@ -163,7 +163,7 @@ impl Membership {
     }
 
     /// Returns whether a quorum requires every member, as it does with two or three members.
-    pub(crate) fn needs_everybody(&self) -> bool {
+    pub(crate) fn is_quorum_unanimous(&self) -> bool {
         self.quorum() == self.len()
     }
 
@@ -197,7 +197,7 @@ impl Membership {
 
     /// Returns whether `agent` is one of the two members with the lowest ids, which can compute the
     /// conversation's secret.
-    pub fn is_among_first_two(&self, agent: &AgentId) -> bool {
+    pub fn can_derive_secret(&self, agent: &AgentId) -> bool {
         self.cards[..2].iter().any(|card| card.agent_id() == *agent)
     }
 
@@ -264,7 +264,7 @@ fn check_distinct(cards: &[AgentCard]) -> Result<(), MembershipError> {
     Ok(())
 }
 
-fn identity(cards: &[AgentCard]) -> ConversationId {
+fn compute_conversation_id(cards: &[AgentCard]) -> ConversationId {
     ConversationIdentityInput {
         kind: ConversationIdentityKind,
         member_agent_ids: cards.iter().map(|card| card.agent_id()).collect(),

@@ -93,8 +93,8 @@ pub(crate) fn seal_and_sign(
         return Err(OuterMessageError::NotAMember);
     }
     let message_id = MessageId::from_bytes(random_array(randomness));
-    let seal = Seal::draw(membership.cards(), randomness).map_err(|_| OuterMessageError::NotSigned)?;
-    let body = seal.body(plaintext, card.agent_id(), message_id);
+    let seal = Seal::generate(membership.cards(), randomness).map_err(|_| OuterMessageError::NotSigned)?;
+    let body = seal.encrypt_body(plaintext, card.agent_id(), message_id);
     let body = body.map_err(|_| OuterMessageError::NotSigned)?;
     let signed = SignedMessage::sign(card, key, &membership.agent_ids(), message_id, &body, version);
     Ok((signed.map_err(|_| OuterMessageError::NotSigned)?, seal))
@@ -121,7 +121,7 @@ pub fn open_outer_message(
         .verify(sender, live)
         .map_err(|_| OuterMessageError::WrongSignature)?;
     let plaintext = sealed_body::open(card, key, &message).map_err(|_| OuterMessageError::Sealed)?;
-    let plaintext = Plaintext::decode_over(membership.history(), &plaintext)?;
+    let plaintext = Plaintext::decode_with_versions(membership.accepted_versions(), &plaintext)?;
     Ok(OuterMessage {
         sender: message.sender(),
         message_id: message.message_id(),

@@ -57,7 +57,7 @@ impl Algorithm {
 
     /// Looks up an algorithm by its case-sensitive name.
     #[must_use]
-    pub fn of_name(name: &str) -> Option<Self> {
+    pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|algorithm| algorithm.name() == name)
     }
 

@@ -101,11 +101,11 @@ impl ApiKeys {
     /// Returns the name of the key equal to `token`. Compares all keys in full, so timing reveals nothing
     /// about them.
     #[must_use]
-    pub fn name_of(&self, token: &str) -> Option<&str> {
+    pub fn find_name(&self, token: &str) -> Option<&str> {
         let hash = hash(token);
         let mut found = None;
         for key in &self.0 {
-            if is_equal(&key.hash, &hash) {
+            if constant_time_eq(&key.hash, &hash) {
                 found = Some(key.name.as_str());
             }
         }
@@ -144,7 +144,7 @@ fn hash(value: &str) -> [u8; 32] {
 
 /// Compares two hashes in constant time. `black_box` stops the compiler from exiting early at the first
 /// difference.
-fn is_equal(one: &[u8; 32], other: &[u8; 32]) -> bool {
+fn constant_time_eq(one: &[u8; 32], other: &[u8; 32]) -> bool {
     let differences = one
         .iter()
         .zip(other)
@@ -162,14 +162,14 @@ mod tests {
     #[test]
     fn a_token_names_the_key_whose_value_it_is() {
         let mut keys = ApiKeys::default();
-        assert_eq!(keys.name_of(VALUE), None);
+        assert_eq!(keys.find_name(VALUE), None);
         for number in 0..5 {
             keys.add(&format!("key-{number}"), &format!("{VALUE}{number}"))
                 .expect("a key");
         }
         for number in 0..5 {
             assert_eq!(
-                keys.name_of(&format!("{VALUE}{number}")),
+                keys.find_name(&format!("{VALUE}{number}")),
                 Some(&*format!("key-{number}"))
             );
         }
@@ -180,35 +180,35 @@ mod tests {
             &format!("{VALUE}0 "),
             &VALUE.to_uppercase(),
         ] {
-            assert_eq!(keys.name_of(token), None, "{token}");
+            assert_eq!(keys.find_name(token), None, "{token}");
         }
     }
 
     #[test]
     fn hashes_are_equal_only_if_every_byte_is() {
         let one = hash(VALUE);
-        assert!(is_equal(&one, &one));
+        assert!(constant_time_eq(&one, &one));
         for index in 0..32 {
             let mut other = one;
             other[index] ^= 1;
-            assert!(!is_equal(&one, &other), "byte {index}");
+            assert!(!constant_time_eq(&one, &other), "byte {index}");
         }
     }
 
     // AUTH-030
     #[test]
-    fn a_value_that_is_weak_or_cannot_travel_is_refused() {
+    fn a_value_that_is_weak_or_cannot_travel_is_rejected() {
         let mut keys = ApiKeys::default();
         keys.add("a", VALUE).expect("the shortest");
         keys.add("b", &"x".repeat(API_KEY_BYTES_MAX))
             .expect("the longest");
         for length in [0, 31, API_KEY_BYTES_MAX + 1] {
-            let refused = keys.add("c", &"y".repeat(length));
-            assert_eq!(refused, Err(ApiKeyError::Length { length }));
+            let rejected = keys.add("c", &"y".repeat(length));
+            assert_eq!(rejected, Err(ApiKeyError::Length { length }));
         }
         for byte in ["\n", " ", "\u{7f}", "ä"] {
-            let refused = keys.add("c", &format!("{}{byte}", "y".repeat(40)));
-            assert_eq!(refused, Err(ApiKeyError::Character { offset: 40 }));
+            let rejected = keys.add("c", &format!("{}{byte}", "y".repeat(40)));
+            assert_eq!(rejected, Err(ApiKeyError::Character { offset: 40 }));
         }
         assert_eq!(keys.add("c", VALUE), Err(ApiKeyError::Repeated));
         assert_eq!(keys.add("a", &format!("{VALUE}0")), Err(ApiKeyError::Repeated));
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_cannot_stand_in_a_log_is_refused() {
+    fn a_name_that_cannot_stand_in_a_log_is_rejected() {
         let mut keys = ApiKeys::default();
         for (number, name) in ["a", "0", "Ops.backup-1_x", &"n".repeat(64)]
             .into_iter()

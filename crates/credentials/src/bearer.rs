@@ -22,7 +22,7 @@ const PROOF_PREFIX: &str = "conclave.agent.";
 /// Extracts an agent's proof (a signed statement of its identity) from a WebSocket's `sec-websocket-protocol`
 /// header.
 #[must_use]
-pub fn proof_of_subprotocols(offered: &str) -> Option<&str> {
+pub fn proof_from_subprotocols(offered: &str) -> Option<&str> {
     offered
         .split(',')
         .find_map(|protocol| protocol.trim().strip_prefix(PROOF_PREFIX))
@@ -46,7 +46,7 @@ pub fn from_header(value: Option<&str>) -> Result<&str, Rejection> {
 /// Converts the token in a WebSocket's `sec-websocket-protocol` header, if any, to an `authorization` header
 /// value. Invalid base64url results in an empty token, which is rejected later.
 #[must_use]
-pub fn header_of_subprotocols(offered: &str) -> Option<String> {
+pub fn header_from_subprotocols(offered: &str) -> Option<String> {
     let token = offered
         .split(',')
         .find_map(|protocol| protocol.trim().strip_prefix(SUBPROTOCOL_PREFIX))?;
@@ -63,7 +63,7 @@ pub fn header_of_subprotocols(offered: &str) -> Option<String> {
 /// server chooses none. Ignores an agent's proof, and entries that do not match the `token` grammar of
 /// RFC 9110.
 #[must_use]
-pub fn chosen_subprotocol(offered: &str) -> Option<String> {
+pub fn choose_subprotocol(offered: &str) -> Option<String> {
     let mut protocols = offered
         .split(',')
         .map(str::trim)
@@ -115,33 +115,33 @@ mod tests {
     #[test]
     fn a_proof_is_read_from_the_subprotocols_and_never_sent_back() {
         let offered = "conclave.agent.a.b.c, grpc-web";
-        assert_eq!(proof_of_subprotocols(offered), Some("a.b.c"));
-        assert_eq!(chosen_subprotocol(offered).as_deref(), Some("grpc-web"));
-        assert_eq!(chosen_subprotocol("conclave.agent.a.b.c"), None);
+        assert_eq!(proof_from_subprotocols(offered), Some("a.b.c"));
+        assert_eq!(choose_subprotocol(offered).as_deref(), Some("grpc-web"));
+        assert_eq!(choose_subprotocol("conclave.agent.a.b.c"), None);
     }
 
     #[test]
     fn a_subprotocol_carries_any_token() {
         let token = "a.b-c_d~!{\"}";
         let offered = format!("grpc-web, {SUBPROTOCOL_PREFIX}{}", URL_SAFE_NO_PAD.encode(token));
-        let header = header_of_subprotocols(&offered).expect("a token is offered");
+        let header = header_from_subprotocols(&offered).expect("a token is offered");
         assert_eq!(from_header(Some(&header)), Ok(token));
-        assert_eq!(header_of_subprotocols("grpc-web"), None);
-        assert_eq!(header_of_subprotocols(""), None);
+        assert_eq!(header_from_subprotocols("grpc-web"), None);
+        assert_eq!(header_from_subprotocols(""), None);
     }
 
     #[test]
     fn a_websocket_is_accepted_with_a_subprotocol_that_was_offered() {
         assert_eq!(
-            chosen_subprotocol("conclave.bearer.eA, grpc-web").as_deref(),
+            choose_subprotocol("conclave.bearer.eA, grpc-web").as_deref(),
             Some("grpc-web")
         );
-        assert_eq!(chosen_subprotocol("grpc-web,other").as_deref(), Some("grpc-web"));
+        assert_eq!(choose_subprotocol("grpc-web,other").as_deref(), Some("grpc-web"));
         assert_eq!(
-            chosen_subprotocol("conclave.bearer.eA").as_deref(),
+            choose_subprotocol("conclave.bearer.eA").as_deref(),
             Some("conclave.bearer.eA")
         );
-        assert_eq!(chosen_subprotocol(" , "), None);
+        assert_eq!(choose_subprotocol(" , "), None);
         for odd in [
             "é",
             "\u{fffd}",
@@ -151,19 +151,19 @@ mod tests {
             "a\u{1}",
             "a\r\nset-cookie: b",
         ] {
-            assert_eq!(chosen_subprotocol(odd), None, "{odd:?}");
+            assert_eq!(choose_subprotocol(odd), None, "{odd:?}");
             assert_eq!(
-                chosen_subprotocol(&format!("{odd},grpc-web")).as_deref(),
+                choose_subprotocol(&format!("{odd},grpc-web")).as_deref(),
                 Some("grpc-web")
             );
         }
     }
 
     #[test]
-    fn a_subprotocol_that_carries_no_token_is_refused_as_a_header_without_one() {
+    fn a_subprotocol_that_carries_no_token_is_rejected_as_a_header_without_one() {
         for garbage in ["", "=", "a", "_w", "YWJj=", "a b"] {
             let header =
-                header_of_subprotocols(&format!("{SUBPROTOCOL_PREFIX}{garbage}")).expect("one is offered");
+                header_from_subprotocols(&format!("{SUBPROTOCOL_PREFIX}{garbage}")).expect("one is offered");
             assert_eq!(
                 from_header(Some(&header)),
                 Err(Rejection::NotBearer),

@@ -12,13 +12,13 @@ pub const DEFAULT_LEEWAY_SECONDS: u32 = 60;
 pub const LEEWAY_SECONDS_MAX: u32 = 300;
 
 /// The OpenID Connect claims that hold unchecked user input, unless the token marks them as verified.
-const TYPED_BY_USERS: [&str; 2] = ["email", "phone_number"];
+const USER_ENTERED_CLAIMS: [&str; 2] = ["email", "phone_number"];
 /// The largest safe integer, 2^53 - 1. Above it, distinct JSON integers can parse to the same `f64`.
 const EXACT_NUMBER_MAX: f64 = 9_007_199_254_740_991.0;
 
 /// The requirements that a token's claims must meet to pass authentication.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Expectations {
+pub struct ClaimRequirements {
     /// The token must have one of these audiences. An empty list accepts any.
     pub audiences: Vec<String>,
     /// The token must have one of these issuers. An empty list accepts any.
@@ -28,11 +28,11 @@ pub struct Expectations {
     /// The clock skew tolerated when checking `exp` and `nbf`, in seconds. At most 300.
     pub leeway_seconds: u32,
     /// The name of the claim that identifies the caller, if any. Set it with
-    /// [`crate::Credentials::identify_by`].
+    /// [`crate::Credentials::set_identity_claim`].
     pub identity_claim: Option<String>,
 }
 
-impl Default for Expectations {
+impl Default for ClaimRequirements {
     fn default() -> Self {
         Self {
             audiences: Vec::new(),
@@ -49,7 +49,7 @@ struct WrongType;
 
 type Claim<T> = Result<Option<T>, WrongType>;
 
-impl Expectations {
+impl ClaimRequirements {
     /// Checks a token's claims at `now_seconds` since the Unix epoch.
     ///
     /// # Errors
@@ -57,10 +57,10 @@ impl Expectations {
     /// scopes, and whether the identity claim is verified.
     pub fn check(&self, token: &VerifiedToken, now_seconds: u64) -> Result<(), Rejection> {
         let claims = token.claims();
-        let times = [time(claims, "exp"), time(claims, "nbf")];
-        let audience = texts(claims, "aud");
-        let issuer = text(claims, "iss");
-        let scopes = scopes(claims);
+        let times = [read_time_claim(claims, "exp"), read_time_claim(claims, "nbf")];
+        let audience = read_list_claim(claims, "aud");
+        let issuer = read_text_claim(claims, "iss");
+        let scopes = read_scopes(claims);
 
         #[allow(clippy::cast_precision_loss, reason = "Unix times in seconds are below 2^53")]
         let now = now_seconds as f64;
@@ -89,7 +89,7 @@ impl Expectations {
         let is_typed = times.iter().all(Result::is_ok)
             && audience.is_ok()
             && issuer.is_ok()
-            && text(claims, "sub").is_ok();
+            && read_text_claim(claims, "sub").is_ok();
         let scopes = scopes.ok().filter(|_| is_typed).ok_or(Rejection::Malformed)?;
         let is_granted = |scope: &String| scopes.contains(&scope.as_str());
         if !self.required_scopes.iter().all(is_granted) {
@@ -110,7 +110,7 @@ impl Expectations {
             Json::Number(id) if self.identity_claim.as_ref() == Some(name) => {
                 (id.fract() == 0.0 && (0.0..=EXACT_NUMBER_MAX).contains(id)).then(|| id.to_string())
             }
-            _ => value.text().map(str::to_owned),
+            _ => value.as_text().map(str::to_owned),
         };
         let claims = token.claims().iter();
         claims
@@ -124,18 +124,21 @@ impl Expectations {
 /// verified.
 fn is_verified(claims: &Object, name: &str) -> bool {
     match claims.get(&format!("{name}_verified")) {
-        None => !TYPED_BY_USERS.contains(&name),
-        Some(said) => *said == Json::Bool(true) || said.text() == Some("true"),
+        None => !USER_ENTERED_CLAIMS.contains(&name),
+        Some(values) => *values == Json::Bool(true) || values.as_text() == Some("true"),
     }
 }
 
-/// Returns whether any of the token's values (`said`) is in `wanted`. An empty `wanted` accepts every token.
-fn is_one_of(said: &[&str], wanted: &[String]) -> bool {
-    wanted.is_empty() || said.iter().any(|said| wanted.iter().any(|wanted| wanted == said))
+/// Returns whether any of the token's values (`values`) is in `wanted`. An empty `wanted` accepts every token.
+fn is_one_of(values: &[&str], wanted: &[String]) -> bool {
+    wanted.is_empty()
+        || values
+            .iter()
+            .any(|values| wanted.iter().any(|wanted| wanted == values))
 }
 
 /// Reads a time claim, rounded to whole seconds.
-fn time(claims: &Object, name: &str) -> Claim<f64> {
+fn read_time_claim(claims: &Object, name: &str) -> Claim<f64> {
     match claims.get(name) {
         None => Ok(None),
         Some(Json::Number(seconds)) if *seconds >= 0.0 => Ok(Some(seconds.round())),
@@ -143,22 +146,22 @@ fn time(claims: &Object, name: &str) -> Claim<f64> {
     }
 }
 
-fn text<'a>(claims: &'a Object, name: &str) -> Claim<&'a str> {
+fn read_text_claim<'a>(claims: &'a Object, name: &str) -> Claim<&'a str> {
     match claims.get(name) {
         None => Ok(None),
-        Some(value) => value.text().map(Some).ok_or(WrongType),
+        Some(value) => value.as_text().map(Some).ok_or(WrongType),
     }
 }
 
 /// Reads the `scope` claim, which is a space-separated string or a list with one scope per entry. Falls back
 /// to `scp`, the name that Microsoft Entra and Okta use.
-fn scopes(claims: &Object) -> Result<Vec<&str>, WrongType> {
+fn read_scopes(claims: &Object) -> Result<Vec<&str>, WrongType> {
     let name = if claims.contains_key("scope") {
         "scope"
     } else {
         "scp"
     };
-    let scopes = texts(claims, name)?.unwrap_or_default();
+    let scopes = read_list_claim(claims, name)?.unwrap_or_default();
     Ok(match claims.get(name) {
         Some(Json::Text(joined)) => joined.split(' ').collect(),
         _ => scopes,
@@ -166,12 +169,12 @@ fn scopes(claims: &Object) -> Result<Vec<&str>, WrongType> {
 }
 
 /// Reads a claim that is a string or a list of strings.
-fn texts<'a>(claims: &'a Object, name: &str) -> Claim<Vec<&'a str>> {
+fn read_list_claim<'a>(claims: &'a Object, name: &str) -> Claim<Vec<&'a str>> {
     match claims.get(name) {
         None => Ok(None),
         Some(Json::Text(text)) => Ok(Some(vec![text])),
         Some(Json::List(list)) => {
-            let texts: Option<Vec<_>> = list.iter().map(Json::text).collect();
+            let texts: Option<Vec<_>> = list.iter().map(Json::as_text).collect();
             texts.map(Some).ok_or(WrongType)
         }
         Some(_) => Err(WrongType),

@@ -7,10 +7,10 @@ use conclave_url::HttpUrl;
 
 use crate::{
     api_key::ApiKeys,
-    claims::{Expectations, LEEWAY_SECONDS_MAX},
+    claims::{ClaimRequirements, LEEWAY_SECONDS_MAX},
     inline_key,
     key_set::KeySet,
-    key_source::{DEFAULT_REFRESH_SECONDS, DEFAULT_STALE_SECONDS_MAX, Timing, TimingError},
+    key_source::{DEFAULT_REFRESH_SECONDS, DEFAULT_STALE_SECONDS_MAX, RefreshTiming, RefreshTimingError},
 };
 
 /// The prefix of all credential variables.
@@ -112,7 +112,7 @@ pub enum SigningKeys {
         /// The URL of the key set.
         url: JwksUrl,
         /// When to refresh the key set.
-        timing: Timing,
+        timing: RefreshTiming,
     },
 }
 
@@ -125,7 +125,7 @@ pub struct Credentials {
     /// accepted.
     pub signing_keys: SigningKeys,
     /// The requirements that a signed token's claims must meet.
-    pub expectations: Expectations,
+    pub requirements: ClaimRequirements,
     /// Whether a request without an API key or token is accepted if it carries an agent's proof (a signed
     /// statement of its identity).
     pub accepts_agents: bool,
@@ -147,22 +147,22 @@ impl Credentials {
     ///
     /// # Errors
     /// Fails unless at least one audience and exactly one issuer are configured.
-    pub fn identify_by(&mut self, claim: &str) -> Result<(), ConfigurationError> {
-        if self.expectations.audiences.is_empty() {
+    pub fn set_identity_claim(&mut self, claim: &str) -> Result<(), ConfigurationError> {
+        if self.requirements.audiences.is_empty() {
             return Err(error(
                 AUDIENCES,
                 "is required when a claim identifies the caller; otherwise tokens issued for other sites \
                  would be accepted",
             ));
         }
-        if self.expectations.issuers.len() != 1 {
+        if self.requirements.issuers.len() != 1 {
             return Err(error(
                 ISSUERS,
                 "must be exactly one issuer when a claim identifies the caller, because two issuers could \
                  assign the same id",
             ));
         }
-        self.expectations.identity_claim = Some(claim.to_owned());
+        self.requirements.identity_claim = Some(claim.to_owned());
         Ok(())
     }
 
@@ -206,68 +206,68 @@ impl Credentials {
                 ));
             }
         }
-        let mut parts = Parts::default();
+        let mut builder = CredentialsBuilder::default();
         for (key, value) in &ours {
-            parts.set(key.as_ref(), value.as_ref())?;
+            builder.set(key.as_ref(), value.as_ref())?;
         }
-        parts.join().map(Some)
+        builder.build().map(Some)
     }
 }
 
 /// The variables parsed so far, not yet checked against each other.
 #[derive(Default)]
-struct Parts {
+struct CredentialsBuilder {
     api_keys: ApiKeys,
     accepts_agents: bool,
     url: Option<JwksUrl>,
     inline: Option<KeySet>,
-    expectations: Expectations,
+    requirements: ClaimRequirements,
     refresh_seconds: Option<u32>,
     stale_seconds_max: Option<u32>,
 }
 
-impl Parts {
+impl CredentialsBuilder {
     fn set(&mut self, key: &str, value: &str) -> Result<(), ConfigurationError> {
-        let refuse = |reason: &dyn fmt::Display| error(key, reason);
+        let reject = |reason: &dyn fmt::Display| error(key, reason);
         match key {
             ENABLED => {}
-            AGENTS => self.accepts_agents = value.parse().map_err(|_| refuse(&"must be true or false"))?,
-            JWKS_URL => self.url = Some(JwksUrl::parse(value).map_err(|reason| refuse(&reason))?),
-            KEYS => self.inline = Some(inline_key::parse(value).map_err(|reason| refuse(&reason))?),
-            AUDIENCES => self.expectations.audiences = parse_list(key, value)?,
-            ISSUERS => self.expectations.issuers = parse_list(key, value)?,
+            AGENTS => self.accepts_agents = value.parse().map_err(|_| reject(&"must be true or false"))?,
+            JWKS_URL => self.url = Some(JwksUrl::parse(value).map_err(|reason| reject(&reason))?),
+            KEYS => self.inline = Some(inline_key::parse(value).map_err(|reason| reject(&reason))?),
+            AUDIENCES => self.requirements.audiences = parse_list(key, value)?,
+            ISSUERS => self.requirements.issuers = parse_list(key, value)?,
             REQUIRED_SCOPES => {
                 let scopes = parse_list(key, value)?;
                 // Spaces separate the scopes of a token, so a scope cannot contain one (RFC 6749 section
                 // 3.3).
                 if scopes.iter().any(|scope| scope.contains(' ')) {
-                    return Err(refuse(
+                    return Err(reject(
                         &"a scope must not contain spaces; separate scopes with commas",
                     ));
                 }
-                self.expectations.required_scopes = scopes;
+                self.requirements.required_scopes = scopes;
             }
             LEEWAY_SECONDS => {
-                self.expectations.leeway_seconds = parse_number(key, value, LEEWAY_SECONDS_MAX)?;
+                self.requirements.leeway_seconds = parse_number(key, value, LEEWAY_SECONDS_MAX)?;
             }
             REFRESH_SECONDS => self.refresh_seconds = Some(parse_number(key, value, u32::MAX)?),
             STALE_SECONDS_MAX => self.stale_seconds_max = Some(parse_number(key, value, u32::MAX)?),
             _ => match key.strip_prefix(API_KEY_PREFIX) {
-                Some(name) => self.api_keys.add(name, value).map_err(|reason| refuse(&reason))?,
+                Some(name) => self.api_keys.add(name, value).map_err(|reason| reject(&reason))?,
                 None => return Err(error(key, "is not a recognised variable")),
             },
         }
         Ok(())
     }
 
-    fn join(self) -> Result<Credentials, ConfigurationError> {
-        let timing = Timing::new(
+    fn build(self) -> Result<Credentials, ConfigurationError> {
+        let timing = RefreshTiming::new(
             self.refresh_seconds.unwrap_or(DEFAULT_REFRESH_SECONDS),
             self.stale_seconds_max.unwrap_or(DEFAULT_STALE_SECONDS_MAX),
         );
         let timing = timing.map_err(|problem| match problem {
-            TimingError::Refresh => error(REFRESH_SECONDS, problem),
-            TimingError::Stale { .. } => error(STALE_SECONDS_MAX, problem),
+            RefreshTimingError::Refresh => error(REFRESH_SECONDS, problem),
+            RefreshTimingError::Stale { .. } => error(STALE_SECONDS_MAX, problem),
         })?;
         let signing_keys = match (self.url, self.inline) {
             (Some(_), Some(_)) => {
@@ -290,7 +290,7 @@ impl Parts {
         Ok(Credentials {
             api_keys: self.api_keys,
             signing_keys,
-            expectations: self.expectations,
+            requirements: self.requirements,
             accepts_agents: self.accepts_agents,
         })
     }
@@ -354,7 +354,7 @@ mod tests {
 
     // CONF-005
     #[test]
-    fn other_variables_without_the_switch_are_refused() {
+    fn other_variables_without_the_switch_are_rejected() {
         assert_eq!(failing_key(&[KEY]), ENABLED);
         assert_eq!(failing_key(&[(ENABLED, "yes"), KEY]), ENABLED);
         assert_eq!(failing_key(&[(ENABLED, ""), KEY]), ENABLED);
@@ -388,27 +388,27 @@ mod tests {
         ])
         .expect("usable")
         .expect("on");
-        let expectations = Expectations {
+        let requirements = ClaimRequirements {
             audiences: vec!["a".to_owned(), "b".to_owned()],
             issuers: vec!["https://issuer.example".to_owned()],
             required_scopes: vec!["chat".to_owned()],
             leeway_seconds: 0,
             identity_claim: None,
         };
-        assert_eq!(credentials.expectations, expectations);
-        assert_eq!(credentials.api_keys.name_of(KEY.1), Some("ops"));
+        assert_eq!(credentials.requirements, requirements);
+        assert_eq!(credentials.api_keys.find_name(KEY.1), Some("ops"));
         let SigningKeys::Fetched { url, timing } = &credentials.signing_keys else {
             panic!("a key set is fetched");
         };
         assert_eq!((url.expose(), &*url.host()), (URL.1, "issuer.example"));
-        assert_eq!(*timing, Timing::new(60, 76).expect("times"));
+        assert_eq!(*timing, RefreshTiming::new(60, 76).expect("times"));
         let shown = format!("{credentials:?}");
         assert!(!shown.contains("secret") && !shown.contains(KEY.1), "{shown}");
     }
 
     // AUTH-032, AUTH-034, CONF-065
     #[test]
-    fn a_value_that_cannot_be_used_is_refused_with_the_name_of_its_variable() {
+    fn a_value_that_cannot_be_used_is_rejected_with_the_name_of_its_variable() {
         let long = "x".repeat(LIST_ENTRY_BYTES_MAX + 1);
         let many = vec!["x"; LIST_ENTRIES_MAX + 1].join(",");
         for (key, value) in [

@@ -8,11 +8,11 @@ use proptest::prelude::*;
 use sha2::{Digest as _, Sha256};
 
 use crate::{
-    Caller, Check, Credentials, Gate, Rejection, SignatureCheck,
+    AuthStep, Authenticator, Caller, Credentials, Rejection, SignatureCheck,
     algorithm::Algorithm,
     api_key::ApiKeys,
     bearer::TOKEN_BYTES_MAX,
-    claims::Expectations,
+    claims::ClaimRequirements,
     configuration::SigningKeys,
     key_set::{KeyMaterial, KeySet, SigningKey},
 };
@@ -46,7 +46,7 @@ fn credentials() -> Credentials {
         accepts_agents: false,
         api_keys,
         signing_keys: SigningKeys::Inline(Rc::new(keys())),
-        expectations: Expectations {
+        requirements: ClaimRequirements {
             audiences: vec!["other".to_owned(), "backend".to_owned()],
             issuers: vec!["issuer".to_owned()],
             required_scopes: vec!["chat".to_owned()],
@@ -56,7 +56,7 @@ fn credentials() -> Credentials {
     }
 }
 
-fn text(bytes: impl AsRef<[u8]>) -> String {
+fn to_base64url(bytes: impl AsRef<[u8]>) -> String {
     URL_SAFE_NO_PAD.encode(bytes)
 }
 
@@ -69,54 +69,54 @@ fn sign(secret: &[u8], signed: &[u8]) -> Vec<u8> {
 }
 
 /// Builds a token signed with `secret`.
-fn signed(secret: &str, header: impl AsRef<[u8]>, claims: &str) -> String {
-    let signed = format!("{}.{}", text(header), text(claims));
-    let signature = text(sign(secret.as_bytes(), signed.as_bytes()));
+fn signed_token(secret: &str, header: impl AsRef<[u8]>, claims: &str) -> String {
+    let signed = format!("{}.{}", to_base64url(header), to_base64url(claims));
+    let signature = to_base64url(sign(secret.as_bytes(), signed.as_bytes()));
     format!("{signed}.{signature}")
 }
 
 /// Builds a token signed with the first key.
 fn token(header: &str, claims: &str) -> String {
-    signed("one's", header, claims)
+    signed_token("one's", header, claims)
 }
 
 /// Runs all steps of authentication.
-fn admit(credentials: &Credentials, authorization: Option<&str>) -> Result<Caller, Rejection> {
-    let gate = Gate::new(credentials);
-    let token = match gate.present(authorization)? {
-        Check::Authenticated(caller) => return Ok(caller),
-        Check::Verify(token) => token,
+fn authenticate(credentials: &Credentials, authorization: Option<&str>) -> Result<Caller, Rejection> {
+    let gate = Authenticator::new(credentials);
+    let token = match gate.start(authorization)? {
+        AuthStep::Authenticated(caller) => return Ok(caller),
+        AuthStep::Verify(token) => token,
     };
     let keys = keys();
     let check = SignatureCheck::new(&token, &keys).map_err(|_| Rejection::Untrusted)?;
     let KeyMaterial::Spki(secret) = check.key else {
         return Err(Rejection::Untrusted);
     };
-    let is_valid = check.token.signature() == sign(secret, check.token.signed());
-    gate.admit(token, is_valid, NOW)
+    let is_valid = check.token.signature() == sign(secret, check.token.signing_input());
+    gate.finish(token, is_valid, NOW)
 }
 
-fn outcome(token: &str) -> Result<Caller, Rejection> {
-    admit(&credentials(), Some(&format!("Bearer {token}")))
+fn authenticate_token(token: &str) -> Result<Caller, Rejection> {
+    authenticate(&credentials(), Some(&format!("Bearer {token}")))
 }
 
-fn with_claims(claims: &str) -> Result<Caller, Rejection> {
-    outcome(&token(GOOD_HEADER, claims))
+fn authenticate_claims(claims: &str) -> Result<Caller, Rejection> {
+    authenticate_token(&token(GOOD_HEADER, claims))
 }
 
 // AUTH-006, AUTH-007
 #[test]
 fn a_good_token_and_an_api_key_are_admitted() {
     assert!(matches!(
-        outcome(&token(GOOD_HEADER, GOOD_CLAIMS)),
+        authenticate_token(&token(GOOD_HEADER, GOOD_CLAIMS)),
         Ok(Caller::Token(_))
     ));
-    assert_eq!(outcome(API_KEY), Ok(Caller::ApiKey("ops".to_owned())));
+    assert_eq!(authenticate_token(API_KEY), Ok(Caller::ApiKey("ops".to_owned())));
     let only_api_keys = Credentials {
         signing_keys: SigningKeys::None,
         ..credentials()
     };
-    let bearer = |token: &str| admit(&only_api_keys, Some(&format!("bearer {token}")));
+    let bearer = |token: &str| authenticate(&only_api_keys, Some(&format!("bearer {token}")));
     assert_eq!(bearer(API_KEY), Ok(Caller::ApiKey("ops".to_owned())));
     assert_eq!(
         bearer(&token(GOOD_HEADER, GOOD_CLAIMS)),
@@ -131,13 +131,13 @@ fn a_good_token_and_an_api_key_are_admitted() {
 
 /// Authenticates a valid token with the extra claims `more`, using `claim` to identify the caller. Returns
 /// the caller's identity, if any.
-fn identity(claim: &str, more: &str) -> Result<Option<String>, Rejection> {
+fn authenticate_identity(claim: &str, more: &str) -> Result<Option<String>, Rejection> {
     let mut credentials = credentials();
     credentials
-        .identify_by(claim)
+        .set_identity_claim(claim)
         .expect("an audience and one issuer");
     let token = token(GOOD_HEADER, &GOOD_CLAIMS.replace('}', &format!(",{more}}}")));
-    let Caller::Token(claims) = admit(&credentials, Some(&format!("Bearer {token}")))? else {
+    let Caller::Token(claims) = authenticate(&credentials, Some(&format!("Bearer {token}")))? else {
         unreachable!("a token is no API key")
     };
     Ok(claims
@@ -156,41 +156,52 @@ fn an_address_names_a_caller_only_if_the_token_says_that_it_is_verified() {
         ("phone_number", r#""phone_number":"a""#),
         ("app/mail", r#""app/mail":"a","app/mail_verified":null"#),
     ] {
-        assert_eq!(identity(claim, more), Err(Rejection::Unverified), "{more}");
+        assert_eq!(
+            authenticate_identity(claim, more),
+            Err(Rejection::Unverified),
+            "{more}"
+        );
     }
     for (claim, more) in [
         ("email", r#""email":"a","email_verified":true"#),
         ("email", r#""email":"a","email_verified":"true""#),
         ("sub", r#""sub":"a","email":"b","email_verified":false"#),
     ] {
-        assert_eq!(identity(claim, more), Ok(Some("a".to_owned())), "{more}");
+        assert_eq!(
+            authenticate_identity(claim, more),
+            Ok(Some("a".to_owned())),
+            "{more}"
+        );
     }
-    assert_eq!(identity("email", r#""sub":"a program""#), Ok(None));
+    assert_eq!(authenticate_identity("email", r#""sub":"a program""#), Ok(None));
 }
 
 #[test]
 fn an_identity_may_be_a_whole_number_that_is_read_exactly() {
-    assert_eq!(identity("id", r#""id":42"#), Ok(Some("42".to_owned())));
+    assert_eq!(
+        authenticate_identity("id", r#""id":42"#),
+        Ok(Some("42".to_owned()))
+    );
     for inexact in [r#""id":4.5"#, r#""id":9007199254740993"#] {
-        assert_eq!(identity("id", inexact), Ok(None), "{inexact}");
+        assert_eq!(authenticate_identity("id", inexact), Ok(None), "{inexact}");
     }
 }
 
 #[test]
 fn scopes_may_be_called_scp() {
-    assert!(with_claims(&GOOD_CLAIMS.replace("scope", "scp")).is_ok());
+    assert!(authenticate_claims(&GOOD_CLAIMS.replace("scope", "scp")).is_ok());
     let both = GOOD_CLAIMS.replace(r#""scope""#, r#""scope":"read","scp""#);
-    assert_eq!(with_claims(&both), Err(Rejection::Scope));
+    assert_eq!(authenticate_claims(&both), Err(Rejection::Scope));
 }
 
 // AUTH-005, AUTH-014
 #[test]
-fn a_header_without_a_token_is_refused_before_anything_else() {
+fn a_header_without_a_token_is_rejected_before_anything_else() {
     let credentials = credentials();
-    assert_eq!(admit(&credentials, None), Err(Rejection::Missing));
+    assert_eq!(authenticate(&credentials, None), Err(Rejection::Missing));
     for header in ["", "Bearer", "Bearer ", "Basic eA==", API_KEY] {
         assert_eq!(
-            admit(&credentials, Some(header)),
+            authenticate(&credentials, Some(header)),
             Err(Rejection::NotBearer),
             "{header}"
         );
@@ -223,12 +234,12 @@ fn what_is_no_token_is_malformed() {
         &format!("{header}, Bearer {good}"),
         &huge,
     ] {
-        assert_eq!(outcome(case), Err(Rejection::Malformed), "{case}");
+        assert_eq!(authenticate_token(case), Err(Rejection::Malformed), "{case}");
     }
     // The header's last base64 character has unused bits, which must be zero so that a header has only one
     // encoding.
     let loose = token(r#"{"alg":"EdDSA","kid":"one" }"#, GOOD_CLAIMS);
-    assert!(matches!(outcome(&loose), Ok(Caller::Token(_))));
+    assert!(matches!(authenticate_token(&loose), Ok(Caller::Token(_))));
     let (loose_header, rest) = loose.split_once('.').expect("three segments");
     assert_ne!(loose_header.len() % 4, 0, "there are loose bits");
     let last = loose_header.bytes().last().expect("a letter");
@@ -237,7 +248,7 @@ fn what_is_no_token_is_malformed() {
         &loose_header[..loose_header.len() - 1],
         char::from(last + 1)
     );
-    assert_eq!(outcome(&twisted), Err(Rejection::Malformed));
+    assert_eq!(authenticate_token(&twisted), Err(Rejection::Malformed));
 }
 
 // AUTH-008
@@ -261,18 +272,18 @@ fn a_header_that_is_not_an_object_with_a_text_alg_is_malformed() {
         "\u{feff}{\"alg\":\"EdDSA\"}",
     ] {
         assert_eq!(
-            outcome(&token(header, GOOD_CLAIMS)),
+            authenticate_token(&token(header, GOOD_CLAIMS)),
             Err(Rejection::Malformed),
             "{header}"
         );
     }
     let not_text = format!(
         "{}.{}.{}",
-        text(b"{\"alg\":\"\xff\"}"),
-        text(GOOD_CLAIMS),
-        text("one's")
+        to_base64url(b"{\"alg\":\"\xff\"}"),
+        to_base64url(GOOD_CLAIMS),
+        to_base64url("one's")
     );
-    assert_eq!(outcome(&not_text), Err(Rejection::Malformed));
+    assert_eq!(authenticate_token(&not_text), Err(Rejection::Malformed));
 }
 
 // AUTH-008
@@ -300,19 +311,23 @@ fn no_other_algorithm_is_accepted_in_any_spelling() {
         "dir",
         "RSA-OAEP",
     ] {
-        for signature in ["", &text("x")] {
+        for signature in ["", &to_base64url("x")] {
             let header = format!(r#"{{"alg":"{algorithm}","kid":"one"}}"#);
-            let case = format!("{}.{}.{signature}", text(&header), text(GOOD_CLAIMS));
+            let case = format!(
+                "{}.{}.{signature}",
+                to_base64url(&header),
+                to_base64url(GOOD_CLAIMS)
+            );
             assert_eq!(
-                outcome(&case),
+                authenticate_token(&case),
                 Err(Rejection::UnsupportedAlgorithm),
                 "{algorithm}"
             );
         }
     }
     // The algorithm is checked before `kid`, `crit` and the claims.
-    let early = format!("{}.!.x", text(r#"{"alg":"none","kid":7,"crit":["b64"]}"#));
-    assert_eq!(outcome(&early), Err(Rejection::UnsupportedAlgorithm));
+    let early = format!("{}.!.x", to_base64url(r#"{"alg":"none","kid":7,"crit":["b64"]}"#));
+    assert_eq!(authenticate_token(&early), Err(Rejection::UnsupportedAlgorithm));
 }
 
 #[test]
@@ -331,7 +346,7 @@ fn a_kid_that_is_long_or_no_text_and_any_critical_extension_are_malformed() {
     ] {
         let header = format!(r#"{{"alg":"EdDSA",{more}}}"#);
         assert_eq!(
-            outcome(&token(&header, GOOD_CLAIMS)),
+            authenticate_token(&token(&header, GOOD_CLAIMS)),
             Err(Rejection::Malformed),
             "{more}"
         );
@@ -346,7 +361,7 @@ fn a_kid_that_is_long_or_no_text_and_any_critical_extension_are_malformed() {
         r#"{"a":{"b":1,"b":1}}"#,
         "{\"exp\":1e999}",
     ] {
-        assert_eq!(with_claims(claims), Err(Rejection::Malformed), "{claims}");
+        assert_eq!(authenticate_claims(claims), Err(Rejection::Malformed), "{claims}");
     }
 }
 
@@ -389,20 +404,24 @@ fn only_the_key_a_header_selects_can_verify_it() {
         ),
         (r#"{"alg":"EdDSA","kid":"mine","x5c":["MII"]}"#.to_owned(), "mine"),
     ] {
-        let case = signed(secret, &header, GOOD_CLAIMS);
-        assert_eq!(outcome(&case), Err(Rejection::Untrusted), "{header} {secret}");
+        let case = signed_token(secret, &header, GOOD_CLAIMS);
+        assert_eq!(
+            authenticate_token(&case),
+            Err(Rejection::Untrusted),
+            "{header} {secret}"
+        );
     }
     let good = token(GOOD_HEADER, GOOD_CLAIMS);
     for signature in ["=", "AAA=", "!", "AAAAA", "a b"] {
         let (signed, _) = good.rsplit_once('.').expect("three segments");
         assert_eq!(
-            outcome(&format!("{signed}.{signature}")),
+            authenticate_token(&format!("{signed}.{signature}")),
             Err(Rejection::Untrusted),
             "{signature}"
         );
     }
-    let by_algorithm = signed("three's", r#"{"alg":"ES256"}"#, GOOD_CLAIMS);
-    assert!(matches!(outcome(&by_algorithm), Ok(Caller::Token(_))));
+    let by_algorithm = signed_token("three's", r#"{"alg":"ES256"}"#, GOOD_CLAIMS);
+    assert!(matches!(authenticate_token(&by_algorithm), Ok(Caller::Token(_))));
 }
 
 // AUTH-010
@@ -410,8 +429,8 @@ fn only_the_key_a_header_selects_can_verify_it() {
 fn nothing_a_token_says_is_looked_at_before_its_signature() {
     let claims = [r#"{"exp":1}"#, "{}", r#"{"exp":"x","aud":7}"#];
     for claims in claims {
-        let case = signed("forged", GOOD_HEADER, claims);
-        assert_eq!(outcome(&case), Err(Rejection::Untrusted), "{claims}");
+        let case = signed_token("forged", GOOD_HEADER, claims);
+        assert_eq!(authenticate_token(&case), Err(Rejection::Untrusted), "{claims}");
     }
 }
 
@@ -419,7 +438,7 @@ fn nothing_a_token_says_is_looked_at_before_its_signature() {
 #[test]
 fn a_token_lives_from_nbf_to_exp_with_a_leeway_to_the_second() {
     let more = r#""aud":"backend","iss":"issuer","scope":"chat""#;
-    let outcome = |times: &str| with_claims(&format!("{{{times},{more}}}"));
+    let outcome = |times: &str| authenticate_claims(&format!("{{{times},{more}}}"));
     let leeway = 60;
     assert!(matches!(
         outcome(&format!(r#""exp":{}"#, NOW - leeway)),
@@ -451,7 +470,7 @@ fn a_token_lives_from_nbf_to_exp_with_a_leeway_to_the_second() {
         );
     }
     assert_eq!(
-        with_claims(&format!("{{{more}}}")),
+        authenticate_claims(&format!("{{{more}}}")),
         Err(Rejection::Expired),
         "no end"
     );
@@ -471,7 +490,7 @@ fn a_token_lives_from_nbf_to_exp_with_a_leeway_to_the_second() {
 // AUTH-012, AUTH-013
 #[test]
 fn audience_issuer_and_scopes_are_those_that_are_asked_for() {
-    let outcome = |claims: &str| with_claims(&format!(r#"{{"exp":1800000300,{claims}}}"#));
+    let outcome = |claims: &str| authenticate_claims(&format!(r#"{{"exp":1800000300,{claims}}}"#));
     for claims in [
         r#""aud":["x","backend"],"iss":"issuer","scope":["read","chat"]"#,
         r#""aud":"other","iss":"issuer","scope":"read  chat""#,
@@ -503,11 +522,14 @@ fn audience_issuer_and_scopes_are_those_that_are_asked_for() {
         assert_eq!(outcome(&claims), Err(Rejection::Scope), "{scope}");
     }
     let anything = Credentials {
-        expectations: Expectations::default(),
+        requirements: ClaimRequirements::default(),
         ..credentials()
     };
     let bare = format!("Bearer {}", token(GOOD_HEADER, r#"{"exp":1800000300}"#));
-    assert!(matches!(admit(&anything, Some(&bare)), Ok(Caller::Token(_))));
+    assert!(matches!(
+        authenticate(&anything, Some(&bare)),
+        Ok(Caller::Token(_))
+    ));
 }
 
 // AUTH-031
@@ -529,7 +551,11 @@ fn a_claim_of_the_wrong_type_is_malformed_after_the_claims_that_can_be_read() {
                 .filter(|member| !member.starts_with(&format!("\"{name}\"")))
                 .collect();
             let claims = format!("{{{},\"{name}\":{value}}}", others.join(","));
-            assert_eq!(with_claims(&claims), Err(Rejection::Malformed), "{claims}");
+            assert_eq!(
+                authenticate_claims(&claims),
+                Err(Rejection::Malformed),
+                "{claims}"
+            );
         }
     }
     for (claims, expected) in [
@@ -542,7 +568,7 @@ fn a_claim_of_the_wrong_type_is_malformed_after_the_claims_that_can_be_read() {
             Rejection::Malformed,
         ),
     ] {
-        assert_eq!(with_claims(claims), Err(expected), "{claims}");
+        assert_eq!(authenticate_claims(claims), Err(expected), "{claims}");
     }
 }
 
@@ -551,14 +577,16 @@ fn a_claim_of_the_wrong_type_is_malformed_after_the_claims_that_can_be_read() {
 fn nothing_of_a_token_shows() {
     let credentials = credentials();
     let header = format!("Bearer {}", token(GOOD_HEADER, GOOD_CLAIMS));
-    let check = Gate::new(&credentials).present(Some(&header)).expect("a token");
+    let check = Authenticator::new(&credentials)
+        .start(Some(&header))
+        .expect("a token");
     let shown = format!("{check:?} {credentials:?}");
     for private in [
         "issuer\":",
         "backend\":",
         "chat",
-        &text("one's"),
-        &text(GOOD_CLAIMS),
+        &to_base64url("one's"),
+        &to_base64url(GOOD_CLAIMS),
         API_KEY,
     ] {
         let shown = shown.replace("required_scopes: [\"chat\"]", "");
@@ -569,16 +597,16 @@ fn nothing_of_a_token_shows() {
 proptest! {
     #[test]
     fn no_header_is_admitted_by_accident(header in any::<String>()) {
-        prop_assert!(admit(&credentials(), Some(&header)).is_err());
+        prop_assert!(authenticate(&credentials(), Some(&header)).is_err());
     }
 
     #[test]
-    fn a_good_token_with_one_letter_changed_is_refused(at in 0_usize..200, letter in "[A-Za-z0-9._-]") {
+    fn a_good_token_with_one_letter_changed_is_rejected(at in 0_usize..200, letter in "[A-Za-z0-9._-]") {
         let good = token(GOOD_HEADER, GOOD_CLAIMS);
         let at = at % good.len();
         prop_assume!(good[at..=at] != letter);
         let mut changed = good;
         changed.replace_range(at..=at, &letter);
-        prop_assert!(outcome(&changed).is_err(), "{}", changed);
+        prop_assert!(authenticate_token(&changed).is_err(), "{}", changed);
     }
 }

@@ -43,12 +43,12 @@ pub enum InlineKeyError {
     },
 }
 
-/// Parses a JSON list of `{"kid": …, "alg": …, "public_key": "-----BEGIN PUBLIC KEY-----…"}`.
+/// Parses a JSON list of `{"kid": …, "alg": …, "public_key": "-----START PUBLIC KEY-----…"}`.
 ///
 /// # Errors
 /// Fails if the list is malformed, or at the first invalid key.
 pub fn parse(text: &str) -> Result<KeySet, InlineKeyError> {
-    let entries = json::list(text.as_bytes()).ok_or(InlineKeyError::Shape)?;
+    let entries = json::parse_list(text.as_bytes()).ok_or(InlineKeyError::Shape)?;
     if entries.len() > KEY_COUNT_MAX {
         return Err(InlineKeyError::Shape);
     }
@@ -57,7 +57,7 @@ pub fn parse(text: &str) -> Result<KeySet, InlineKeyError> {
         let Json::Object(entry) = entry else {
             return Err(InlineKeyError::Shape);
         };
-        let member = |name: &str| entry.get(name).and_then(Json::text);
+        let member = |name: &str| entry.get(name).and_then(Json::as_text);
         let (Some(kid), Some(alg), Some(pem), 3) =
             (member("kid"), member("alg"), member("public_key"), entry.len())
         else {
@@ -67,9 +67,9 @@ pub fn parse(text: &str) -> Result<KeySet, InlineKeyError> {
         if kid.is_empty() || kid.len() > KID_BYTES_MAX || is_taken {
             return Err(InlineKeyError::Kid { index });
         }
-        let algorithm = Algorithm::of_name(alg).ok_or(InlineKeyError::Algorithm { index })?;
-        let key_info = der_of_pem(pem)
-            .filter(|der| is_key_of(der, algorithm.key_kind()))
+        let algorithm = Algorithm::from_name(alg).ok_or(InlineKeyError::Algorithm { index })?;
+        let key_info = pem_to_der(pem)
+            .filter(|der| is_key_of_kind(der, algorithm.key_kind()))
             .ok_or(InlineKeyError::PublicKey { index })?;
         keys.push(SigningKey {
             kid: Some(kid.to_owned()),
@@ -81,7 +81,7 @@ pub fn parse(text: &str) -> Result<KeySet, InlineKeyError> {
 }
 
 /// Decodes a PEM public key to DER. Line breaks are optional, because environment variables often lose them.
-fn der_of_pem(pem: &str) -> Option<Vec<u8>> {
+fn pem_to_der(pem: &str) -> Option<Vec<u8>> {
     let body = pem.trim().strip_prefix(PEM_BEGIN)?.strip_suffix(PEM_END)?;
     let base64: String = body
         .chars()
@@ -102,7 +102,7 @@ const UNCOMPRESSED: u8 = 4;
 
 /// Returns whether `der` is the SubjectPublicKeyInfo (RFC 5280) of a key of this kind. Whether a point lies
 /// on its curve is checked later, when the key is imported.
-fn is_key_of(der: &[u8], kind: KeyKind) -> bool {
+fn is_key_of_kind(der: &[u8], kind: KeyKind) -> bool {
     let Ok(info) = SubjectPublicKeyInfoRef::from_der(der) else {
         return false;
     };
@@ -246,10 +246,10 @@ mod tests {
 
     // AUTH-017
     #[test]
-    fn an_rsa_key_that_could_verify_nothing_or_everything_is_refused() {
+    fn an_rsa_key_that_could_verify_nothing_or_everything_is_rejected() {
         let modulus = [&[0], &[0xa5; 256][..]].concat();
         let fits = |modulus: &[u8], behind: &[&[u8]]| {
-            is_key_of(
+            is_key_of_kind(
                 &STANDARD.decode(rsa_of(modulus, behind)).expect("base64"),
                 KeyKind::Rsa,
             )
@@ -276,21 +276,21 @@ mod tests {
     #[test]
     fn bytes_behind_or_missing_from_a_key_are_noticed() {
         let der = STANDARD.decode(P256).expect("base64");
-        assert!(is_key_of(&der, KeyKind::P256));
-        assert!(!is_key_of(&[&der[..], &[0]].concat(), KeyKind::P256));
+        assert!(is_key_of_kind(&der, KeyKind::P256));
+        assert!(!is_key_of_kind(&[&der[..], &[0]].concat(), KeyKind::P256));
         for length in 0..der.len() {
-            assert!(!is_key_of(&der[..length], KeyKind::P256), "cut at {length}");
+            assert!(!is_key_of_kind(&der[..length], KeyKind::P256), "cut at {length}");
         }
         let mut compressed = der;
         compressed[26] = 2;
-        assert!(!is_key_of(&compressed, KeyKind::P256));
+        assert!(!is_key_of_kind(&compressed, KeyKind::P256));
     }
 
     proptest! {
         #[test]
         fn any_bytes_are_looked_at_to_an_end(der in proptest::collection::vec(any::<u8>(), 0..100)) {
             for algorithm in Algorithm::ALL {
-                let _ = is_key_of(&der, algorithm.key_kind());
+                let _ = is_key_of_kind(&der, algorithm.key_kind());
             }
         }
     }

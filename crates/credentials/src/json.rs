@@ -23,7 +23,7 @@ pub(crate) enum Json {
 pub(crate) type Object = BTreeMap<String, Json>;
 
 impl Json {
-    pub(crate) fn text(&self) -> Option<&str> {
+    pub(crate) fn as_text(&self) -> Option<&str> {
         match self {
             Self::Text(text) => Some(text),
             _ => None,
@@ -33,7 +33,7 @@ impl Json {
 
 /// Parses a JSON object. Returns `None` for any other input, for a duplicate member at any depth, and for
 /// nesting deeper than 127 (the limit of `serde_json`).
-pub(crate) fn object(bytes: &[u8]) -> Option<Object> {
+pub(crate) fn parse_object(bytes: &[u8]) -> Option<Object> {
     match serde_json::from_slice(bytes) {
         Ok(Json::Object(object)) => Some(object),
         _ => None,
@@ -41,7 +41,7 @@ pub(crate) fn object(bytes: &[u8]) -> Option<Object> {
 }
 
 /// Parses a JSON list, with the same rules as [`object`].
-pub(crate) fn list(bytes: &[u8]) -> Option<Vec<Json>> {
+pub(crate) fn parse_list(bytes: &[u8]) -> Option<Vec<Json>> {
     match serde_json::from_slice(bytes) {
         Ok(Json::List(list)) => Some(list),
         _ => None,
@@ -120,26 +120,27 @@ mod tests {
 
     #[test]
     fn every_kind_of_value_is_read() {
-        let read =
-            object(br#"{"a":null,"b":true,"c":-1.5,"d":"\u00e9","e":[1,{"f":2}],"g":18446744073709551615}"#)
-                .expect("an object");
+        let read = parse_object(
+            br#"{"a":null,"b":true,"c":-1.5,"d":"\u00e9","e":[1,{"f":2}],"g":18446744073709551615}"#,
+        )
+        .expect("an object");
         assert!(read["a"] == Json::Null);
         assert!(read["b"] == Json::Bool(true));
         assert!(read["c"] == Json::Number(-1.5));
-        assert_eq!(read["d"].text(), Some("é"));
+        assert_eq!(read["d"].as_text(), Some("é"));
         assert!(matches!(&read["e"], Json::List(list) if list.len() == 2));
-        assert!(list(b"[1, \"x\"]").is_some_and(|list| list[1].text() == Some("x")));
+        assert!(parse_list(b"[1, \"x\"]").is_some_and(|list| list[1].as_text() == Some("x")));
     }
 
     #[test]
     fn a_repeated_member_spoils_the_whole_at_any_depth() {
-        assert!(object(br#"{"a":1,"a":1}"#).is_none());
-        assert!(object(br#"{"a":1,"\u0061":2}"#).is_none());
-        assert!(object(br#"{"x":[{"a":1,"a":1}]}"#).is_none());
+        assert!(parse_object(br#"{"a":1,"a":1}"#).is_none());
+        assert!(parse_object(br#"{"a":1,"\u0061":2}"#).is_none());
+        assert!(parse_object(br#"{"x":[{"a":1,"a":1}]}"#).is_none());
     }
 
     #[test]
-    fn what_is_no_object_is_refused() {
+    fn what_is_no_object_is_rejected() {
         let deep = format!("{{\"a\":{}{}}}", "[".repeat(200), "]".repeat(200));
         for bytes in [
             &b""[..],
@@ -154,7 +155,11 @@ mod tests {
             b"\xef\xbb\xbf{}",
             deep.as_bytes(),
         ] {
-            assert!(object(bytes).is_none(), "{:?}", String::from_utf8_lossy(bytes));
+            assert!(
+                parse_object(bytes).is_none(),
+                "{:?}",
+                String::from_utf8_lossy(bytes)
+            );
         }
     }
 }

@@ -48,7 +48,7 @@ pub struct KeySet(Vec<SigningKey>);
 /// The reason why an entry of a key set cannot verify tokens. The operator needs this for diagnosis, because
 /// a token that refers to such a key is only rejected as "not trusted".
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unusable {
+pub enum UnusableKeyError {
     /// The entry's `alg` is not accepted, or it has no `alg` and its key type is not accepted.
     #[error("does not use a supported algorithm (RS256, RS384, RS512, ES256, ES384 or EdDSA)")]
     Algorithm,
@@ -76,7 +76,7 @@ pub enum KeySetError {
 
 /// The reason why no key could be selected to verify a token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NoKey {
+pub enum KeySelectionError {
     /// The token's `kid` is not in the set. A newer set may contain it.
     UnknownKid,
     /// Several keys match, no key uses the token's algorithm, or the key with the token's `kid` uses a
@@ -98,17 +98,20 @@ impl KeySet {
     ///
     /// # Errors
     /// Fails if the set is too long, is malformed or has no usable key.
-    pub fn parse(bytes: &[u8], mut on_skipped: impl FnMut(usize, Unusable)) -> Result<Self, KeySetError> {
+    pub fn parse(
+        bytes: &[u8],
+        mut on_skipped: impl FnMut(usize, UnusableKeyError),
+    ) -> Result<Self, KeySetError> {
         if bytes.len() > KEY_SET_BYTES_MAX {
             return Err(KeySetError::TooLong);
         }
-        let set = json::object(bytes).ok_or(KeySetError::Malformed)?;
+        let set = json::parse_object(bytes).ok_or(KeySetError::Malformed)?;
         let Some(Json::List(entries)) = set.get("keys") else {
             return Err(KeySetError::Malformed);
         };
         let usable = (entries.iter().enumerate())
             .filter_map(|(index, entry)| {
-                let key = signing_key(for_signing(entry)?);
+                let key = parse_signing_key(as_signing_entry(entry)?);
                 key.inspect_err(|why| on_skipped(index, *why)).ok()
             })
             .take(KEY_COUNT_MAX)
@@ -126,37 +129,37 @@ impl KeySet {
     ///
     /// # Errors
     /// Fails unless exactly one key matches and it has the token's algorithm.
-    pub fn select(&self, kid: Option<&str>, algorithm: Algorithm) -> Result<&SigningKey, NoKey> {
+    pub fn select(&self, kid: Option<&str>, algorithm: Algorithm) -> Result<&SigningKey, KeySelectionError> {
         let mut fitting = self.0.iter().filter(|key| match kid {
             Some(kid) => key.kid.as_deref() == Some(kid),
             None => key.algorithm == algorithm,
         });
         match (fitting.next(), fitting.next()) {
             (Some(key), None) if key.algorithm == algorithm => Ok(key),
-            (None, _) if kid.is_some() => Err(NoKey::UnknownKid),
-            _ => Err(NoKey::Unfit),
+            (None, _) if kid.is_some() => Err(KeySelectionError::UnknownKid),
+            _ => Err(KeySelectionError::Unfit),
         }
     }
 }
 
-fn for_signing(entry: &Json) -> Option<&Object> {
+fn as_signing_entry(entry: &Json) -> Option<&Object> {
     let Json::Object(entry) = entry else {
         return None;
     };
     let is_for_signing = entry
         .get("use")
-        .is_none_or(|use_for| use_for.text() == Some("sig"));
+        .is_none_or(|use_for| use_for.as_text() == Some("sig"));
     is_for_signing.then_some(entry)
 }
 
-fn signing_key(entry: &Object) -> Result<SigningKey, Unusable> {
-    let algorithm = algorithm_of(entry).ok_or(Unusable::Algorithm)?;
+fn parse_signing_key(entry: &Object) -> Result<SigningKey, UnusableKeyError> {
+    let algorithm = parse_algorithm(entry).ok_or(UnusableKeyError::Algorithm)?;
     let kid = match entry.get("kid") {
         None => None,
         Some(Json::Text(kid)) if kid.len() <= KID_BYTES_MAX => Some(kid.clone()),
-        Some(_) => return Err(Unusable::Kid),
+        Some(_) => return Err(UnusableKeyError::Kid),
     };
-    let members = public_members(entry, algorithm.key_kind()).ok_or(Unusable::Material)?;
+    let members = build_public_jwk(entry, algorithm.key_kind()).ok_or(UnusableKeyError::Material)?;
     Ok(SigningKey {
         kid,
         algorithm,
@@ -169,11 +172,14 @@ fn signing_key(entry: &Object) -> Result<SigningKey, Unusable> {
 /// `alg` is optional (RFC 7517 section 4.4), and Microsoft Entra omits it, but a token must still not be
 /// allowed to choose the algorithm. Without `alg`, an elliptic curve key uses the algorithm for its curve,
 /// and an RSA key uses RS256, the OpenID Connect default.
-fn algorithm_of(entry: &Object) -> Option<Algorithm> {
+fn parse_algorithm(entry: &Object) -> Option<Algorithm> {
     if let Some(name) = entry.get("alg") {
-        return Algorithm::of_name(name.text()?);
+        return Algorithm::from_name(name.as_text()?);
     }
-    match (entry.get("kty")?.text()?, entry.get("crv").and_then(Json::text)) {
+    match (
+        entry.get("kty")?.as_text()?,
+        entry.get("crv").and_then(Json::as_text),
+    ) {
         ("RSA", _) => Some(Algorithm::Rs256),
         ("EC", Some("P-256")) => Some(Algorithm::Es256),
         ("EC", Some("P-384")) => Some(Algorithm::Es384),
@@ -183,12 +189,17 @@ fn algorithm_of(entry: &Object) -> Option<Algorithm> {
 }
 
 /// Builds a JSON Web Key from the public members of `entry`, if it is a key of this kind.
-fn public_members(entry: &Object, kind: KeyKind) -> Option<String> {
-    let is = |name: &str, value: &str| entry.get(name).and_then(Json::text) == Some(value);
+fn build_public_jwk(entry: &Object, kind: KeyKind) -> Option<String> {
+    let is = |name: &str, value: &str| entry.get(name).and_then(Json::as_text) == Some(value);
     let curve = |key_type: &str, curve: &str, names: &[&str], bytes: usize| {
         let coordinates: Option<String> = names
             .iter()
-            .map(|name| Some(format!(",\"{name}\":\"{}\"", text_of_bytes(entry, name, bytes)?)))
+            .map(|name| {
+                Some(format!(
+                    ",\"{name}\":\"{}\"",
+                    base64url_member(entry, name, bytes)?
+                ))
+            })
             .collect();
         (is("kty", key_type) && is("crv", curve))
             .then_some(coordinates?)
@@ -199,8 +210,8 @@ fn public_members(entry: &Object, kind: KeyKind) -> Option<String> {
         KeyKind::P384 => curve("EC", "P-384", &["x", "y"], 48),
         KeyKind::Ed25519 => curve("OKP", "Ed25519", &["x"], 32),
         KeyKind::Rsa => {
-            let modulus = entry.get("n")?.text()?;
-            let exponent = entry.get("e")?.text()?;
+            let modulus = entry.get("n")?.as_text()?;
+            let exponent = entry.get("e")?.as_text()?;
             let number = |text: &str| URL_SAFE_NO_PAD.decode(text).ok();
             let is_usable = is("kty", "RSA") && is_usable_rsa(&number(modulus)?, &number(exponent)?);
             is_usable.then(|| format!("{{\"kty\":\"RSA\",\"n\":\"{modulus}\",\"e\":\"{exponent}\"}}"))
@@ -209,8 +220,8 @@ fn public_members(entry: &Object, kind: KeyKind) -> Option<String> {
 }
 
 /// Returns the string member `name` of `entry`, if it is the base64url encoding of exactly `bytes` bytes.
-fn text_of_bytes<'a>(entry: &'a Object, name: &str, bytes: usize) -> Option<&'a str> {
-    let text = entry.get(name)?.text()?;
+fn base64url_member<'a>(entry: &'a Object, name: &str, bytes: usize) -> Option<&'a str> {
+    let text = entry.get(name)?.as_text()?;
     let length = URL_SAFE_NO_PAD.decode(text).ok()?.len();
     (length == bytes).then_some(text)
 }
@@ -219,13 +230,13 @@ fn text_of_bytes<'a>(entry: &'a Object, name: &str, bytes: usize) -> Option<&'a 
 /// because every message would be its own signature.
 pub(crate) fn is_usable_rsa(modulus: &[u8], exponent: &[u8]) -> bool {
     let is_odd = exponent.last().is_some_and(|byte| byte % 2 == 1);
-    (RSA_MODULUS_BITS_MIN..=RSA_MODULUS_BITS_MAX).contains(&bits(modulus))
-        && (2..=RSA_EXPONENT_BITS_MAX).contains(&bits(exponent))
+    (RSA_MODULUS_BITS_MIN..=RSA_MODULUS_BITS_MAX).contains(&bit_length(modulus))
+        && (2..=RSA_EXPONENT_BITS_MAX).contains(&bit_length(exponent))
         && is_odd
 }
 
 /// Returns the bit length of a big-endian number, ignoring leading zeros.
-fn bits(number: &[u8]) -> usize {
+fn bit_length(number: &[u8]) -> usize {
     let zeros = number.iter().take_while(|byte| **byte == 0).count();
     let Some((first, rest)) = number[zeros..].split_first() else {
         return 0;
@@ -299,7 +310,10 @@ mod tests {
         let set = parse(&entries).expect("a key set");
         let algorithms: Vec<_> = set.keys().iter().map(|key| key.algorithm.name()).collect();
         assert_eq!(algorithms, ["RS256", "ES256", "ES384", "EdDSA"]);
-        assert_eq!(set.select(Some("entra"), Algorithm::Es256), Err(NoKey::Unfit));
+        assert_eq!(
+            set.select(Some("entra"), Algorithm::Es256),
+            Err(KeySelectionError::Unfit)
+        );
     }
 
     #[test]
@@ -317,9 +331,9 @@ mod tests {
         assert_eq!(
             skipped,
             [
-                (1, Unusable::Algorithm),
-                (2, Unusable::Kid),
-                (3, Unusable::Material)
+                (1, UnusableKeyError::Algorithm),
+                (2, UnusableKeyError::Kid),
+                (3, UnusableKeyError::Material)
             ]
         );
     }
@@ -423,7 +437,10 @@ mod tests {
         let set = parse(&entries).expect("a key set");
         assert_eq!(set.keys().len(), KEY_COUNT_MAX);
         assert!(set.select(Some("63"), Algorithm::EdDsa).is_ok());
-        assert_eq!(set.select(Some("64"), Algorithm::EdDsa), Err(NoKey::UnknownKid));
+        assert_eq!(
+            set.select(Some("64"), Algorithm::EdDsa),
+            Err(KeySelectionError::UnknownKid)
+        );
     }
 
     // AUTH-009
@@ -443,26 +460,32 @@ mod tests {
         assert_eq!(select(None, Algorithm::Rs256), Ok(Some("two")));
         assert_eq!(
             select(Some("one"), Algorithm::Rs256),
-            Err(NoKey::Unfit),
+            Err(KeySelectionError::Unfit),
             "another algorithm"
         );
         assert_eq!(
             select(Some("twin"), Algorithm::Rs384),
-            Err(NoKey::Unfit),
+            Err(KeySelectionError::Unfit),
             "two of one id"
         );
         assert_eq!(
             select(None, Algorithm::Rs512),
-            Err(NoKey::Unfit),
+            Err(KeySelectionError::Unfit),
             "two of one algorithm"
         );
         assert_eq!(
             select(None, Algorithm::Es256),
-            Err(NoKey::Unfit),
+            Err(KeySelectionError::Unfit),
             "none of the algorithm"
         );
-        assert_eq!(select(Some("three"), Algorithm::EdDsa), Err(NoKey::UnknownKid));
-        assert_eq!(select(Some(""), Algorithm::EdDsa), Err(NoKey::UnknownKid));
+        assert_eq!(
+            select(Some("three"), Algorithm::EdDsa),
+            Err(KeySelectionError::UnknownKid)
+        );
+        assert_eq!(
+            select(Some(""), Algorithm::EdDsa),
+            Err(KeySelectionError::UnknownKid)
+        );
     }
 
     proptest! {

@@ -1,8 +1,8 @@
 //! A single-flight cache of the key set: decides when to fetch it and how long to keep it (AUTH-017 to
 //! AUTH-019, AUTH-034).
 //!
-//! A request that needs keys asks this state machine for its next [`Step`]. One request at a time holds a
-//! [`Lease`] to fetch, and reports the result with [`KeySource::settle`]. A Worker has no background timers,
+//! A request that needs keys asks this state machine for its next [`FetchStep`]. One request at a time holds a
+//! [`FetchLease`] to fetch, and reports the result with [`KeySource::finish_fetch`]. A Worker has no background timers,
 //! so requests do all the fetching:
 //!
 //! - The first request fetches while the others wait, with up to 3 attempts 1 s apart. If all of them fail,
@@ -39,12 +39,12 @@ const MS_PER_SECOND: u64 = 1_000;
 
 /// How often a key set is refreshed, and how long it may be used without a successful refresh.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Timing {
+pub struct RefreshTiming {
     refresh_seconds: u32,
     stale_seconds_max: u32,
 }
 
-impl Default for Timing {
+impl Default for RefreshTiming {
     fn default() -> Self {
         Self {
             refresh_seconds: DEFAULT_REFRESH_SECONDS,
@@ -55,7 +55,7 @@ impl Default for Timing {
 
 /// The reason why the key set's refresh settings are invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum TimingError {
+pub enum RefreshTimingError {
     /// The refresh interval is zero.
     #[error("must be at least 1 second")]
     Refresh,
@@ -70,20 +70,20 @@ pub enum TimingError {
     },
 }
 
-impl Timing {
+impl RefreshTiming {
     /// Creates settings that refresh the key set every `refresh_seconds` plus up to 10% of random jitter, and
     /// drop it `stale_seconds_max` after the last successful fetch.
     ///
     /// # Errors
     /// Fails if the interval is zero, or a set would become stale before it could be refreshed (AUTH-034).
-    pub fn new(refresh_seconds: u32, stale_seconds_max: u32) -> Result<Self, TimingError> {
+    pub fn new(refresh_seconds: u32, stale_seconds_max: u32) -> Result<Self, RefreshTimingError> {
         if refresh_seconds == 0 {
-            return Err(TimingError::Refresh);
+            return Err(RefreshTimingError::Refresh);
         }
         let fetch_seconds = u64::from(FETCH_DEADLINE_MS) / MS_PER_SECOND;
         let at_least = u64::from(refresh_seconds) + u64::from(refresh_seconds.div_ceil(10)) + fetch_seconds;
         if u64::from(stale_seconds_max) < at_least {
-            return Err(TimingError::Stale {
+            return Err(RefreshTimingError::Stale {
                 refresh_seconds,
                 at_least,
             });
@@ -98,36 +98,36 @@ impl Timing {
         u64::from(self.refresh_seconds) * MS_PER_SECOND
     }
 
-    fn delay_max_ms(self) -> u64 {
+    fn jitter_max_ms(self) -> u64 {
         self.refresh_ms() / 10
     }
 
-    /// Returns the refresh jitter, `delay_max_ms * random / 2^32`, computed in 128 bits to avoid overflow.
-    fn delay_ms(self, random: u32) -> u64 {
-        ((u128::from(self.delay_max_ms()) * u128::from(random)) >> u32::BITS) as u64
+    /// Returns the refresh jitter, `jitter_max_ms * random / 2^32`, computed in 128 bits to avoid overflow.
+    fn jitter_ms(self, random: u32) -> u64 {
+        ((u128::from(self.jitter_max_ms()) * u128::from(random)) >> u32::BITS) as u64
     }
 }
 
 /// Exclusive permission to fetch the key set once. The holder must perform the fetch and report its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use = "an unused lease blocks all other fetches until it expires"]
-pub struct Lease(u64);
+pub struct FetchLease(u64);
 
 /// A marker for the arrival of a request, used to tell which key set fetches started after it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Arrival {
-    fetches_begun: u64,
+pub struct ArrivalMarker {
+    fetches_started: u64,
 }
 
 /// The next step that a request must take to obtain the signing keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum FetchStep {
     /// Use these keys.
     Use(Rc<KeySet>),
     /// Use these keys, and fetch new ones in the background.
-    UseAndFetch(Rc<KeySet>, Lease),
-    /// Fetch the key set, report the result with `settle`, and ask for the next step.
-    Fetch(Lease),
+    UseAndFetch(Rc<KeySet>, FetchLease),
+    /// Fetch the key set, report the result with `finish_fetch`, and ask for the next step.
+    Fetch(FetchLease),
     /// Another request is fetching, or an attempt is due soon. Ask again shortly.
     Wait,
     /// The required keys are not available, and no fetch is due soon.
@@ -137,8 +137,8 @@ pub enum Step {
 /// The cached key set and the state of its fetches.
 #[derive(Clone, Debug)]
 pub struct KeySource {
-    timing: Timing,
-    keys: Option<Fetched>,
+    timing: RefreshTiming,
+    keys: Option<FetchedKeys>,
     /// The first key set that this process fetched, which is published in the public configuration
     /// (CONF-068).
     first: Option<Rc<KeySet>>,
@@ -151,28 +151,28 @@ pub struct KeySource {
     /// The earliest time at which an unknown key id may trigger another fetch. Tracked separately so that
     /// bogus key ids cannot delay regular refreshes.
     next_unknown_key_ms: u64,
-    flight: Option<Flight>,
+    pending_fetch: Option<PendingFetch>,
     leases: u64,
 }
 
 #[derive(Clone, Debug)]
-struct Fetched {
+struct FetchedKeys {
     keys: Rc<KeySet>,
-    lease: Lease,
+    lease: FetchLease,
     at_ms: u64,
     refresh_at_ms: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Flight {
-    lease: Lease,
+struct PendingFetch {
+    lease: FetchLease,
     since_ms: u64,
 }
 
 impl KeySource {
     /// Creates a source that has not fetched any keys yet.
     #[must_use]
-    pub fn new(timing: Timing) -> Self {
+    pub fn new(timing: RefreshTiming) -> Self {
         Self {
             timing,
             keys: None,
@@ -181,7 +181,7 @@ impl KeySource {
             last_attempt_ms: 0,
             next_attempt_ms: 0,
             next_unknown_key_ms: 0,
-            flight: None,
+            pending_fetch: None,
             leases: 0,
         }
     }
@@ -200,48 +200,48 @@ impl KeySource {
 
     /// Returns the next step for a request that needs the keys at `now_ms`, in milliseconds since the Unix
     /// epoch.
-    pub fn step(&mut self, now_ms: u64) -> Step {
-        self.give_up_stale(now_ms);
+    pub fn next_step(&mut self, now_ms: u64) -> FetchStep {
+        self.drop_stale_keys(now_ms);
         let Some(fetched) = self.keys.clone() else {
-            return match self.lease(now_ms) {
-                Some(lease) => Step::Fetch(lease),
-                None if self.flight.is_some() || self.failures < FIRST_ATTEMPTS => Step::Wait,
-                None => Step::Unavailable,
+            return match self.try_lease(now_ms) {
+                Some(lease) => FetchStep::Fetch(lease),
+                None if self.pending_fetch.is_some() || self.failures < FIRST_ATTEMPTS => FetchStep::Wait,
+                None => FetchStep::Unavailable,
             };
         };
         if now_ms < fetched.refresh_at_ms {
-            return Step::Use(fetched.keys);
+            return FetchStep::Use(fetched.keys);
         }
         let overslept_at_ms = self.last_attempt_ms
             + self.timing.refresh_ms()
-            + self.timing.delay_max_ms()
+            + self.timing.jitter_max_ms()
             + u64::from(FETCH_DEADLINE_MS);
         let has_overslept = now_ms >= overslept_at_ms;
-        match self.lease(now_ms) {
-            Some(lease) if has_overslept => Step::Fetch(lease),
-            Some(lease) => Step::UseAndFetch(fetched.keys, lease),
-            None if has_overslept => Step::Wait,
-            None => Step::Use(fetched.keys),
+        match self.try_lease(now_ms) {
+            Some(lease) if has_overslept => FetchStep::Fetch(lease),
+            Some(lease) => FetchStep::UseAndFetch(fetched.keys, lease),
+            None if has_overslept => FetchStep::Wait,
+            None => FetchStep::Use(fetched.keys),
         }
     }
 
-    /// Returns a marker for a request that arrives now, to pass to [`KeySource::step_for_key`].
+    /// Returns a marker for a request that arrives now, to pass to [`KeySource::next_step_for_key`].
     #[must_use]
-    pub fn arrival(&self) -> Arrival {
-        Arrival {
-            fetches_begun: self.leases,
+    pub fn mark_arrival(&self) -> ArrivalMarker {
+        ArrivalMarker {
+            fetches_started: self.leases,
         }
     }
 
-    /// Returns the next step like [`KeySource::step`], for a token that needs the key `kid`.
+    /// Returns the next step like [`KeySource::next_step`], for a token that needs the key `kid`.
     ///
     /// A set that lacks that key is returned only if its fetch started after `arrival`, because the issuer
     /// may have added the key since an older set was fetched. While fetches are failing, the step for an
-    /// unknown key is [`Step::Unavailable`].
-    pub fn step_for_key(&mut self, kid: &str, arrival: Arrival, now_ms: u64) -> Step {
-        let step = self.step(now_ms);
+    /// unknown key is [`FetchStep::Unavailable`].
+    pub fn next_step_for_key(&mut self, kid: &str, arrival: ArrivalMarker, now_ms: u64) -> FetchStep {
+        let step = self.next_step(now_ms);
         let is_conclusive = self.keys.as_ref().is_some_and(|fetched| {
-            fetched.lease.0 > arrival.fetches_begun
+            fetched.lease.0 > arrival.fetches_started
                 || fetched
                     .keys
                     .keys()
@@ -249,35 +249,38 @@ impl KeySource {
                     .any(|key| key.kid.as_deref() == Some(kid))
         });
         match step {
-            Step::UseAndFetch(_, lease) if !is_conclusive => Step::Fetch(lease),
-            Step::Use(_) if !is_conclusive => self.look_for_unknown_key(now_ms),
+            FetchStep::UseAndFetch(_, lease) if !is_conclusive => FetchStep::Fetch(lease),
+            FetchStep::Use(_) if !is_conclusive => self.next_step_for_unknown_key(now_ms),
             step => step,
         }
     }
 
-    fn look_for_unknown_key(&mut self, now_ms: u64) -> Step {
+    fn next_step_for_unknown_key(&mut self, now_ms: u64) -> FetchStep {
         if self.failures > 0 && now_ms < self.next_attempt_ms {
-            return Step::Unavailable;
+            return FetchStep::Unavailable;
         }
         if now_ms < self.next_unknown_key_ms {
-            return Step::Wait;
+            return FetchStep::Wait;
         }
-        let Some(lease) = self.lease(now_ms) else {
-            return Step::Wait;
+        let Some(lease) = self.try_lease(now_ms) else {
+            return FetchStep::Wait;
         };
         self.next_unknown_key_ms = now_ms + UNKNOWN_KEY_REFRESH_MS;
-        Step::Fetch(lease)
+        FetchStep::Fetch(lease)
     }
 
     /// Records the result of a fetch, where `None` means failure. `random` can be any number, and staggers
     /// the refreshes of different processes.
     ///
     /// Ignores the result if the lease has already been dropped as expired.
-    pub fn settle(&mut self, lease: Lease, fetched: Option<KeySet>, now_ms: u64, random: u32) {
-        if self.flight.is_none_or(|flight| flight.lease != lease) {
+    pub fn finish_fetch(&mut self, lease: FetchLease, fetched: Option<KeySet>, now_ms: u64, random: u32) {
+        if self
+            .pending_fetch
+            .is_none_or(|pending_fetch| pending_fetch.lease != lease)
+        {
             return;
         }
-        self.flight = None;
+        self.pending_fetch = None;
         match fetched {
             Some(keys) => {
                 let keys = Rc::new(keys);
@@ -285,19 +288,19 @@ impl KeySource {
                 self.failures = 0;
                 self.last_attempt_ms = now_ms;
                 self.next_attempt_ms = now_ms;
-                let delay_ms = self.timing.delay_ms(random);
-                self.keys = Some(Fetched {
+                let jitter_ms = self.timing.jitter_ms(random);
+                self.keys = Some(FetchedKeys {
                     keys,
                     lease,
                     at_ms: now_ms,
-                    refresh_at_ms: now_ms + self.timing.refresh_ms() + delay_ms,
+                    refresh_at_ms: now_ms + self.timing.refresh_ms() + jitter_ms,
                 });
             }
-            None => self.failed(now_ms),
+            None => self.record_failure(now_ms),
         }
     }
 
-    fn failed(&mut self, at_ms: u64) {
+    fn record_failure(&mut self, at_ms: u64) {
         self.failures = self.failures.saturating_add(1);
         self.last_attempt_ms = at_ms;
         let is_first = self.keys.is_none() && self.failures < FIRST_ATTEMPTS;
@@ -306,7 +309,7 @@ impl KeySource {
     }
 
     /// Drops the cached keys if the last successful fetch is older than the configured maximum age.
-    fn give_up_stale(&mut self, now_ms: u64) {
+    fn drop_stale_keys(&mut self, now_ms: u64) {
         let stale_ms = u64::from(self.timing.stale_seconds_max) * MS_PER_SECOND;
         if self
             .keys
@@ -319,23 +322,23 @@ impl KeySource {
 
     /// Grants a lease (exclusive permission to fetch the key set) if no fetch is in flight and an attempt is
     /// due.
-    fn lease(&mut self, now_ms: u64) -> Option<Lease> {
-        if let Some(flight) = self.flight {
-            let lost_at_ms = flight.since_ms + LEASE_MS;
+    fn try_lease(&mut self, now_ms: u64) -> Option<FetchLease> {
+        if let Some(pending_fetch) = self.pending_fetch {
+            let lost_at_ms = pending_fetch.since_ms + LEASE_MS;
             if now_ms < lost_at_ms {
                 return None;
             }
-            self.flight = None;
+            self.pending_fetch = None;
             // The request that was fetching never reported a result. Record the failure at the time its lease
             // expired, which may have been long ago.
-            self.failed(lost_at_ms);
+            self.record_failure(lost_at_ms);
         }
         if now_ms < self.next_attempt_ms {
             return None;
         }
         self.leases += 1;
-        let lease = Lease(self.leases);
-        self.flight = Some(Flight {
+        let lease = FetchLease(self.leases);
+        self.pending_fetch = Some(PendingFetch {
             lease,
             since_ms: now_ms,
         });

@@ -15,16 +15,16 @@
 //! | [`token`], [`claims`] | parse signed tokens and check their claims |
 //! | [`key_set`], [`inline_key`] | parse the keys that sign tokens |
 //! | [`key_source`] | decides when to fetch a key set and how long to cache it |
-//! | [`gate`] | authenticates one request; start here |
+//! | [`authenticator`] | authenticates one request; start here |
 //! | [`rejection`] | lists the reasons for rejection, with their fixed messages |
 //! | `json` | parses JSON and rejects duplicate members |
 
 pub mod algorithm;
 pub mod api_key;
+pub mod authenticator;
 pub mod bearer;
 pub mod claims;
 pub mod configuration;
-pub mod gate;
 #[cfg(test)]
 mod hostile_tokens;
 pub mod inline_key;
@@ -35,7 +35,7 @@ pub mod public_path;
 pub mod rejection;
 pub mod token;
 
+pub use authenticator::{AuthStep, Authenticator, Caller, SignatureCheck};
 pub use configuration::{ConfigurationError, CredentialConfiguration, Credentials};
-pub use gate::{Caller, Check, Gate, SignatureCheck};
-pub use key_source::{KeySource, Lease, Step};
+pub use key_source::{FetchLease, FetchStep, KeySource};
 pub use rejection::Rejection;

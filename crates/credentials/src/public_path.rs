@@ -15,7 +15,7 @@ pub fn is_public(path: &str) -> bool {
 /// identity) is ignored on these paths, and a deployment that accepts only such proofs requires no credential
 /// for them.
 #[must_use]
-pub fn is_for_joining(path: &str) -> bool {
+pub fn is_open_to_inactive_agents(path: &str) -> bool {
     matches!(
         path.strip_prefix("/conclave.registry.v1.RegistryService/"),
         Some("GetSigner" | "GetCaller" | "Register" | "RetireDevice")

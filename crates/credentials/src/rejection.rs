@@ -84,7 +84,7 @@ impl Rejection {
     /// authorised. All other rejections are UNAUTHENTICATED, after which a client retries once with a fresh
     /// credential.
     #[must_use]
-    pub fn is_permission(self) -> bool {
+    pub fn is_permission_denied(self) -> bool {
         matches!(self, Self::Scope | Self::Unverified)
     }
 }
@@ -121,7 +121,7 @@ mod tests {
         ] {
             assert_eq!(rejection.reason(), reason);
             assert_eq!(rejection.to_string(), message);
-            assert_eq!(rejection.is_permission(), rejection == Rejection::Scope);
+            assert_eq!(rejection.is_permission_denied(), rejection == Rejection::Scope);
         }
     }
 }

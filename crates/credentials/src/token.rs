@@ -21,7 +21,7 @@ pub struct UnverifiedToken {
     algorithm: Algorithm,
     kid: Option<String>,
     /// The signing input: the encoded header and claims, joined by a dot.
-    signed: String,
+    signing_input: String,
     signature: Vec<u8>,
     claims: Object,
 }
@@ -58,12 +58,12 @@ impl UnverifiedToken {
     pub fn parse(token: &str) -> Result<Self, Rejection> {
         let (signed, signature) = token.rsplit_once('.').ok_or(Rejection::Malformed)?;
         let (header, claims) = signed.split_once('.').ok_or(Rejection::Malformed)?;
-        let header = segment(header)?;
+        let header = decode_segment(header)?;
         let algorithm = header
             .get("alg")
-            .and_then(Json::text)
+            .and_then(Json::as_text)
             .ok_or(Rejection::Malformed)?;
-        let algorithm = Algorithm::of_name(algorithm).ok_or(Rejection::UnsupportedAlgorithm)?;
+        let algorithm = Algorithm::from_name(algorithm).ok_or(Rejection::UnsupportedAlgorithm)?;
         let kid = match header.get("kid") {
             None => None,
             Some(Json::Text(kid)) if kid.len() <= KID_BYTES_MAX => Some(kid.clone()),
@@ -76,8 +76,8 @@ impl UnverifiedToken {
             algorithm,
             kid,
             // Any extra dot in the token ends up in `claims`, where base64url decoding rejects it.
-            claims: segment(claims)?,
-            signed: signed.to_owned(),
+            claims: decode_segment(claims)?,
+            signing_input: signed.to_owned(),
             signature: URL_SAFE_NO_PAD
                 .decode(signature)
                 .map_err(|_| Rejection::Untrusted)?,
@@ -98,8 +98,8 @@ impl UnverifiedToken {
 
     /// Returns the bytes that the signature covers.
     #[must_use]
-    pub fn signed(&self) -> &[u8] {
-        self.signed.as_bytes()
+    pub fn signing_input(&self) -> &[u8] {
+        self.signing_input.as_bytes()
     }
 
     /// Returns the token's decoded signature.
@@ -113,7 +113,7 @@ impl UnverifiedToken {
     ///
     /// # Errors
     /// Returns [`Rejection::Untrusted`] if `is_valid` is false.
-    pub fn verified(self, is_valid: bool) -> Result<VerifiedToken, Rejection> {
+    pub fn into_verified(self, is_valid: bool) -> Result<VerifiedToken, Rejection> {
         if is_valid {
             Ok(VerifiedToken { claims: self.claims })
         } else {
@@ -129,7 +129,7 @@ impl VerifiedToken {
 }
 
 /// Decodes a base64url segment to a JSON object.
-fn segment(text: &str) -> Result<Object, Rejection> {
+fn decode_segment(text: &str) -> Result<Object, Rejection> {
     let bytes = URL_SAFE_NO_PAD.decode(text).map_err(|_| Rejection::Malformed)?;
-    json::object(&bytes).ok_or(Rejection::Malformed)
+    json::parse_object(&bytes).ok_or(Rejection::Malformed)
 }

@@ -10,7 +10,7 @@ use crate::{
     canonical_json::{self, CanonicalJsonError, LayoutError, LayoutParser, Limits},
     identifiers::{AgentCardDigest, AgentId, PrincipalId},
     issued_at::IssuedAt,
-    jws::{EncodedJws, JwsTexts},
+    jws::{EncodedJws, RawJws},
     key::{AgentKey, PublicKey},
     literals::{AGENT_CARD_KIND, AGENT_CARD_TYP},
     registry_keys::TrustedKeys,
@@ -24,7 +24,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 pub const AGENT_CARD_BYTES_MAX: usize = 2_048;
 
 /// The term for an agent card in error messages.
-const WHAT: &str = "agent card";
+const ARTIFACT_NAME: &str = "agent card";
 
 /// The fields of an agent card, which the Registry signs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,17 +62,17 @@ impl AgentCardClaims {
     /// Parses the claims, accepting only the exact encoding that [`encode`](Self::encode) writes.
     fn parse(bytes: &[u8]) -> Result<Self, LayoutError> {
         let mut parser = LayoutParser::new(bytes);
-        let agent_id = parser.value(r#"{"agentId":""#, str::parse)?;
-        let agent_name = parser.value(r#","agentName":""#, str::parse)?;
-        let issued_at = parser.value(r#","issuedAt":""#, str::parse)?;
-        parser.literal(r#","kind":""#)?;
-        parser.literal(AGENT_CARD_KIND)?;
-        let principal_id = parser.value(r#"","principalId":""#, str::parse)?;
-        let public_key = parser.value(r#","publicKey":{"crv":"Ed25519","kty":"OKP","x":""#, |x| {
+        let agent_id = parser.read_value(r#"{"agentId":""#, str::parse)?;
+        let agent_name = parser.read_value(r#","agentName":""#, str::parse)?;
+        let issued_at = parser.read_value(r#","issuedAt":""#, str::parse)?;
+        parser.expect_literal(r#","kind":""#)?;
+        parser.expect_literal(AGENT_CARD_KIND)?;
+        let principal_id = parser.read_value(r#"","principalId":""#, str::parse)?;
+        let public_key = parser.read_value(r#","publicKey":{"crv":"Ed25519","kty":"OKP","x":""#, |x| {
             PublicKey::from_bytes(base64url::decode_array(x).map_err(drop)?).map_err(drop)
         })?;
-        let version = parser.value(r#"},"sharnessVersion":""#, str::parse)?;
-        parser.end("}")?;
+        let version = parser.read_value(r#"},"sharnessVersion":""#, str::parse)?;
+        parser.finish("}")?;
         Ok(Self {
             agent_id,
             principal_id,
@@ -98,7 +98,7 @@ impl EncodedAgentCard {
     ///
     /// Fails unless the bytes are the canonical JSON of exactly one card.
     pub fn from_canonical_bytes(bytes: &[u8]) -> Result<Self, CanonicalJsonError> {
-        canonical_json::decode(bytes, Limits::identity(AGENT_CARD_BYTES_MAX))
+        canonical_json::decode(bytes, Limits::for_identity_artifact(AGENT_CARD_BYTES_MAX))
     }
 
     /// Decodes a JSON array of agent cards without verifying their signatures. The caller must limit the
@@ -110,22 +110,22 @@ impl EncodedAgentCard {
     pub fn list_from_canonical_bytes(bytes: &[u8]) -> Result<Vec<Self>, CanonicalJsonError> {
         let malformed = |error: LayoutError| CanonicalJsonError::NotCanonical { offset: error.offset };
         let mut parser = LayoutParser::new(bytes);
-        parser.literal("[").map_err(malformed)?;
+        parser.expect_literal("[").map_err(malformed)?;
         let mut cards = Vec::new();
-        while cards.is_empty() || parser.literal(",").is_ok() {
-            let card = Self::of_texts(&JwsTexts::take(&mut parser).map_err(malformed)?);
+        while cards.is_empty() || parser.expect_literal(",").is_ok() {
+            let card = Self::from_raw_jws(&RawJws::read_from(&mut parser).map_err(malformed)?);
             cards.push(card.map_err(|error| CanonicalJsonError::Schema {
                 message: error.to_string(),
             })?);
         }
-        parser.end("]").map_err(malformed)?;
+        parser.finish("]").map_err(malformed)?;
         Ok(cards)
     }
 
-    fn of_texts(texts: &JwsTexts<'_>) -> Result<Self, SchemaError> {
-        let (jws, payload) = EncodedJws::parse(WHAT, AGENT_CARD_TYP, texts)?;
-        let claims =
-            AgentCardClaims::parse(&payload).map_err(|error| member_error(WHAT, "payload", &error))?;
+    fn from_raw_jws(raw: &RawJws<'_>) -> Result<Self, SchemaError> {
+        let (jws, payload) = EncodedJws::parse(ARTIFACT_NAME, AGENT_CARD_TYP, raw)?;
+        let claims = AgentCardClaims::parse(&payload)
+            .map_err(|error| member_error(ARTIFACT_NAME, "payload", &error))?;
         Ok(Self { jws, claims })
     }
 
@@ -176,7 +176,7 @@ impl Serialize for EncodedAgentCard {
 
 impl<'de> Deserialize<'de> for EncodedAgentCard {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Self::of_texts(&JwsTexts::deserialize(deserializer)?).map_err(de::Error::custom)
+        Self::from_raw_jws(&RawJws::deserialize(deserializer)?).map_err(de::Error::custom)
     }
 }
 

@@ -15,7 +15,7 @@ pub struct AgentName(String);
 
 impl AgentName {
     /// Wraps `text` without validating it. Use it only for names that this crate has built to be valid.
-    pub(crate) const fn known_valid(text: String) -> Self {
+    pub(crate) const fn new_unchecked(text: String) -> Self {
         Self(text)
     }
 

@@ -114,7 +114,7 @@ pub fn verify(
 }
 
 /// Extracts the agent card from a proof without verifying either. Returns `None` if the proof is malformed.
-pub fn card_of(proof: &str) -> Option<EncodedAgentCard> {
+pub fn extract_card(proof: &str) -> Option<EncodedAgentCard> {
     parse(proof).map(|(_, claims, _)| claims.card)
 }
 
@@ -124,7 +124,7 @@ fn parse(proof: &str) -> Option<(&str, Claims, Signature)> {
     }
     let (signed, signature) = proof.rsplit_once('.')?;
     let claims = base64url::decode(signed.strip_prefix(HEADER)?).ok()?;
-    let claims = canonical_json::decode(&claims, Limits::identity(PROOF_BYTES_MAX)).ok()?;
+    let claims = canonical_json::decode(&claims, Limits::for_identity_artifact(PROOF_BYTES_MAX)).ok()?;
     let signature = Signature::from_bytes(base64url::decode_array(signature).ok()?).ok()?;
     Some((signed, claims, signature))
 }
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_with_one_character_changed_or_its_end_cut_off_is_refused() {
+    fn a_proof_with_one_character_changed_or_its_end_cut_off_is_rejected() {
         let proof = proof(1, 2, AUDIENCE);
         for at in 0..proof.len() {
             let other = if proof[at..].starts_with('A') { "B" } else { "A" };

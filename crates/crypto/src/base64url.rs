@@ -81,7 +81,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn every_foreign_spelling_is_refused() {
+    fn every_foreign_spelling_is_rejected() {
         for text in [
             "+A", "/A", "AA==", "AA=", "A", "AAAAA", "A A", "AA\n", "\u{e4}A", "QQ==", "AB", "AAB",
         ] {

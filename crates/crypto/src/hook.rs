@@ -28,7 +28,7 @@ pub fn run<V>(_: Operation<'_>, compute: impl FnOnce() -> V) -> V {
 }
 
 #[cfg(feature = "test-support")]
-pub use test_support::{Hook, install, run, signatures, verifications};
+pub use test_support::{Hook, install, run, signature_count, verification_count};
 
 #[cfg(feature = "test-support")]
 mod test_support {
@@ -54,8 +54,8 @@ mod test_support {
     /// and verifications either way.
     pub fn run<V: Clone + 'static>(operation: Operation<'_>, compute: impl FnOnce() -> V) -> V {
         match operation {
-            Operation::Sign(..) => SIGNATURES.set(signatures() + 1),
-            Operation::Verify(..) => VERIFICATIONS.set(verifications() + 1),
+            Operation::Sign(..) => SIGNATURES.set(signature_count() + 1),
+            Operation::Verify(..) => VERIFICATIONS.set(verification_count() + 1),
             _ => {}
         }
         let Some(hook) = HOOK.get() else { return compute() };
@@ -64,12 +64,12 @@ mod test_support {
     }
 
     /// Returns the number of signatures created on this thread.
-    pub fn signatures() -> u64 {
+    pub fn signature_count() -> u64 {
         SIGNATURES.get()
     }
 
     /// Returns the number of signature verifications requested on this thread.
-    pub fn verifications() -> u64 {
+    pub fn verification_count() -> u64 {
         VERIFICATIONS.get()
     }
 }

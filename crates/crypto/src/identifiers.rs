@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_payload_of_another_length_or_spelling_is_refused() {
+    fn a_payload_of_another_length_or_spelling_is_rejected() {
         for text in [
             "",
             "agt_",

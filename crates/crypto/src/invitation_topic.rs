@@ -11,7 +11,7 @@ use crate::{AgentId, PrincipalId};
 const PREFIX: [u8; 17] = *b"\x01\xab\xd7\x87\x29\x66\x56\xdd\xd1\xb1\xbd\xf3\xeb\x3b\x50\x1a\x10";
 
 /// Returns the invitation topic of `agent`, including the leading kind byte.
-pub fn of(agent: AgentId) -> [u8; 33] {
+pub fn for_agent(agent: AgentId) -> [u8; 33] {
     let mut topic = [0; 33];
     topic[..PREFIX.len()].copy_from_slice(&PREFIX);
     topic[PREFIX.len()..].copy_from_slice(agent.as_bytes());
@@ -29,7 +29,7 @@ pub fn owner(topic: &[u8]) -> Option<AgentId> {
 ///
 /// The topic only represents an allowlist entry and never receives envelopes. `key` is the secret of the
 /// browser's subscription to its invitation topic, so no one else can compute the result.
-pub fn allowing(key: &[u8; 42], user: Option<PrincipalId>) -> [u8; 33] {
+pub fn allowlist_topic(key: &[u8; 42], user: Option<PrincipalId>) -> [u8; 33] {
     let mut hash = Sha256::new();
     hash.update(b"conclave/v1/allowed-inviter\0");
     hash.update(key);
@@ -54,8 +54,8 @@ mod tests {
     #[test]
     fn only_an_invitation_topic_has_an_owner() {
         let agent = AgentId::from_bytes([7; 16]);
-        assert_eq!(owner(&of(agent)), Some(agent));
-        assert_eq!(owner(&of(agent)[..32]), None);
+        assert_eq!(owner(&for_agent(agent)), Some(agent));
+        assert_eq!(owner(&for_agent(agent)[..32]), None);
         assert_eq!(owner(&[1; 33]), None);
     }
 }

@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_instant_or_spelled_otherwise_is_refused() {
+    fn what_is_no_instant_or_spelled_otherwise_is_rejected() {
         for text in [
             "2026-02-30T00:00:00Z",
             "2026-02-29T00:00:00Z",

@@ -26,34 +26,34 @@ pub(crate) struct EncodedJws {
 /// The payload, protected header and signature of a JWS, still undecoded.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct JwsTexts<'a> {
+pub(crate) struct RawJws<'a> {
     payload: Cow<'a, str>,
-    signatures: [SignatureTexts<'a>; 1],
+    signatures: [RawSignature<'a>; 1],
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct SignatureTexts<'a> {
+struct RawSignature<'a> {
     protected: Cow<'a, str>,
     signature: Cow<'a, str>,
 }
 
-impl<'a> JwsTexts<'a> {
+impl<'a> RawJws<'a> {
     /// Splits a canonical JWS into its three strings.
-    pub(crate) fn of_canonical_bytes(bytes: &'a [u8]) -> Result<Self, LayoutError> {
+    pub(crate) fn from_canonical_bytes(bytes: &'a [u8]) -> Result<Self, LayoutError> {
         let mut parser = LayoutParser::new(bytes);
-        let texts = Self::take(&mut parser)?;
-        parser.end("")?;
-        Ok(texts)
+        let raw = Self::read_from(&mut parser)?;
+        parser.finish("")?;
+        Ok(raw)
     }
 
     /// Consumes one canonical JWS from `parser`.
-    pub(crate) fn take(parser: &mut LayoutParser<'a>) -> Result<Self, LayoutError> {
-        let payload = parser.text(r#"{"payload":""#)?.into();
-        let protected = parser.text(r#","signatures":[{"protected":""#)?.into();
-        let signature = parser.text(r#","signature":""#)?.into();
-        parser.literal("}]}")?;
-        let signatures = [SignatureTexts { protected, signature }];
+    pub(crate) fn read_from(parser: &mut LayoutParser<'a>) -> Result<Self, LayoutError> {
+        let payload = parser.read_text(r#"{"payload":""#)?.into();
+        let protected = parser.read_text(r#","signatures":[{"protected":""#)?.into();
+        let signature = parser.read_text(r#","signature":""#)?.into();
+        parser.expect_literal("}]}")?;
+        let signatures = [RawSignature { protected, signature }];
         Ok(Self { payload, signatures })
     }
 
@@ -68,27 +68,27 @@ impl<'a> JwsTexts<'a> {
 }
 
 impl EncodedJws {
-    /// Validates `texts` and returns the JWS and its decoded payload. `what` names the kind of artifact in
+    /// Validates `raw` and returns the JWS and its decoded payload. `artifact` names the kind of artifact in
     /// error messages.
     pub(crate) fn parse(
-        what: &'static str,
+        artifact: &'static str,
         typ: &str,
-        texts: &JwsTexts<'_>,
+        raw: &RawJws<'_>,
     ) -> Result<(Self, Vec<u8>), SchemaError> {
-        let payload = &texts.payload;
-        let [SignatureTexts { protected, signature }] = &texts.signatures;
-        let signature =
-            base64url::decode_array(signature).map_err(|error| member_error(what, "signature", &error))?;
-        let header = decode_part(what, "protected", protected)?;
-        let key_id = key_id(typ, &header)
-            .map_err(|error| member_error(what, "protected", &error))?
+        let payload = &raw.payload;
+        let [RawSignature { protected, signature }] = &raw.signatures;
+        let signature = base64url::decode_array(signature)
+            .map_err(|error| member_error(artifact, "signature", &error))?;
+        let header = decode_part(artifact, "protected", protected)?;
+        let key_id = parse_key_id(typ, &header)
+            .map_err(|error| member_error(artifact, "protected", &error))?
             .to_owned();
         if !is_thumbprint_uri(&key_id) {
-            return Err(member_error(what, "kid", &"not a key's identifier"));
+            return Err(member_error(artifact, "kid", &"not a key's identifier"));
         }
         let signature =
-            Signature::from_bytes(signature).map_err(|error| member_error(what, "signature", &error))?;
-        let content = decode_part(what, "payload", payload)?;
+            Signature::from_bytes(signature).map_err(|error| member_error(artifact, "signature", &error))?;
+        let content = decode_part(artifact, "payload", payload)?;
         Ok((
             Self {
                 payload: payload.clone().into_owned(),
@@ -129,16 +129,19 @@ impl EncodedJws {
 
     /// Returns whether the header identifies `key` and the signature verifies under it.
     pub(crate) fn is_signed_by(&self, key: &PublicKey) -> bool {
-        self.names(key) && key.verify(self.signed_text().as_bytes(), &self.signature).is_ok()
+        self.matches_key_id(key)
+            && key
+                .verify(self.signing_input().as_bytes(), &self.signature)
+                .is_ok()
     }
 
     /// Returns whether the header's `kid` identifies `key`.
-    fn names(&self, key: &PublicKey) -> bool {
+    fn matches_key_id(&self, key: &PublicKey) -> bool {
         self.key_id == key.thumbprint_uri()
     }
 
     /// Returns the JWS signing input.
-    fn signed_text(&self) -> String {
+    fn signing_input(&self) -> String {
         format!("{}.{}", self.protected, self.payload)
     }
 
@@ -164,30 +167,30 @@ impl EncodedJws {
     }
 }
 
-fn decode_part(what: &'static str, member: &str, text: &str) -> Result<Vec<u8>, SchemaError> {
-    base64url::decode(text).map_err(|error| member_error(what, member, &error))
+fn decode_part(artifact: &'static str, member: &str, text: &str) -> Result<Vec<u8>, SchemaError> {
+    base64url::decode(text).map_err(|error| member_error(artifact, member, &error))
 }
 
 /// Parses a protected header and returns its only variable field, `kid`.
-fn key_id<'a>(typ: &str, header: &'a [u8]) -> Result<&'a str, LayoutError> {
+fn parse_key_id<'a>(typ: &str, header: &'a [u8]) -> Result<&'a str, LayoutError> {
     let mut parser = LayoutParser::new(header);
-    parser.literal(r#"{"alg":""#)?;
-    parser.literal(ALGORITHM)?;
-    let key_id = parser.text(r#"","kid":""#)?;
-    parser.literal(r#","typ":""#)?;
-    parser.literal(typ)?;
-    parser.end(r#""}"#)?;
+    parser.expect_literal(r#"{"alg":""#)?;
+    parser.expect_literal(ALGORITHM)?;
+    let key_id = parser.read_text(r#"","kid":""#)?;
+    parser.expect_literal(r#","typ":""#)?;
+    parser.expect_literal(typ)?;
+    parser.finish(r#""}"#)?;
     Ok(key_id)
 }
 
 impl Serialize for EncodedJws {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let payload = self.payload.as_str().into();
-        let signatures = [SignatureTexts {
+        let signatures = [RawSignature {
             protected: self.protected.as_str().into(),
             signature: base64url::encode(self.signature.as_bytes()).into(),
         }];
-        JwsTexts { payload, signatures }.serialize(serializer)
+        RawJws { payload, signatures }.serialize(serializer)
     }
 }
 
@@ -202,7 +205,7 @@ mod tests {
     /// Decodes `bytes` with the general-purpose canonical JSON decoder, which these tests use as the
     /// reference implementation.
     fn decoded(bytes: &[u8]) -> Option<Value> {
-        canonical_json::decode(bytes, Limits::identity(bytes.len())).ok()
+        canonical_json::decode(bytes, Limits::for_identity_artifact(bytes.len())).ok()
     }
 
     #[test]
@@ -223,7 +226,7 @@ mod tests {
                 kid.bytes()
                     .all(|byte| !matches!(byte, b'"' | b'\\' | 0x00..=0x1f))
             });
-            assert_eq!(key_id(TYP, changed).ok().map(str::to_owned), plain);
+            assert_eq!(parse_key_id(TYP, changed).ok().map(str::to_owned), plain);
             same += u32::from(plain.is_some());
         });
         assert!(same > 0, "in the kid most changes leave a header");
@@ -232,17 +235,17 @@ mod tests {
     #[test]
     fn the_texts_of_a_jws_are_those_of_its_canonical_text_and_no_other() {
         let bytes = EncodedJws::sign(&AgentKey::from_seed([1; 32]), TYP, b"{}").to_canonical_bytes();
-        let texts = JwsTexts::of_canonical_bytes(&bytes).expect("the fixed layout");
-        let (jws, payload) = EncodedJws::parse("it", TYP, &texts).expect("a JWS");
+        let raw = RawJws::from_canonical_bytes(&bytes).expect("the fixed layout");
+        let (jws, payload) = EncodedJws::parse("it", TYP, &raw).expect("a JWS");
         assert_eq!(
             (jws.to_canonical_bytes(), &payload[..]),
             (bytes.clone(), &b"{}"[..])
         );
         let mut same = 0;
         for_each_change(&bytes, |changed| {
-            if let Ok(texts) = JwsTexts::of_canonical_bytes(changed) {
-                let taken = JwsTexts::deserialize(decoded(changed).expect("canonical")).expect("three texts");
-                assert_eq!(texts.parts(), taken.parts());
+            if let Ok(raw) = RawJws::from_canonical_bytes(changed) {
+                let taken = RawJws::deserialize(decoded(changed).expect("canonical")).expect("three texts");
+                assert_eq!(raw.parts(), taken.parts());
                 same += 1;
             }
         });

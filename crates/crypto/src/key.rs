@@ -30,7 +30,7 @@ pub(crate) fn is_thumbprint_uri(text: &str) -> bool {
 /// encodings.
 const SMALL_ORDER: [[u8; 32]; 7] = [
     [0; 32],
-    little_endian_edge(0x01, 0x00),
+    repeated_byte_encoding(0x01, 0x00),
     [
         0x26, 0xe8, 0x95, 0x8f, 0xc2, 0xb2, 0x27, 0xb0, 0x45, 0xc3, 0xf4, 0x89, 0xf2, 0xef, 0x98, 0xf0, 0xd5,
         0xdf, 0xac, 0x05, 0xd3, 0xc6, 0x33, 0x39, 0xb1, 0x38, 0x02, 0x88, 0x6d, 0x53, 0xfc, 0x05,
@@ -39,13 +39,13 @@ const SMALL_ORDER: [[u8; 32]; 7] = [
         0xc7, 0x17, 0x6a, 0x70, 0x3d, 0x4d, 0xd8, 0x4f, 0xba, 0x3c, 0x0b, 0x76, 0x0d, 0x10, 0x67, 0x0f, 0x2a,
         0x20, 0x53, 0xfa, 0x2c, 0x39, 0xcc, 0xc6, 0x4e, 0xc7, 0xfd, 0x77, 0x92, 0xac, 0x03, 0x7a,
     ],
-    little_endian_edge(0xec, 0xff),
-    little_endian_edge(0xed, 0xff),
-    little_endian_edge(0xee, 0xff),
+    repeated_byte_encoding(0xec, 0xff),
+    repeated_byte_encoding(0xed, 0xff),
+    repeated_byte_encoding(0xee, 0xff),
 ];
 
 /// Returns `first` followed by 31 copies of `rest`, with the sign bit cleared.
-const fn little_endian_edge(first: u8, rest: u8) -> [u8; 32] {
+const fn repeated_byte_encoding(first: u8, rest: u8) -> [u8; 32] {
     let mut bytes = [rest; 32];
     bytes[0] = first;
     bytes[31] = rest & 0x7f;
@@ -142,7 +142,7 @@ impl PublicKey {
     /// point.
     ///
     /// A key and its negation map to the same X25519 key.
-    pub fn x25519(&self) -> Option<[u8; 32]> {
+    pub fn to_x25519(&self) -> Option<[u8; 32]> {
         hook::run(Operation::Decode("X25519 key", &[&self.0]), || {
             Some(self.point_without_sign()?.to_montgomery().to_bytes())
         })
@@ -152,12 +152,12 @@ impl PublicKey {
         CompressedEdwardsY(without_sign(self.0)).decompress()
     }
 
-    /// Returns the X25519 shared secret of `secret` and [`PublicKey::x25519`], or `None` if the key is not a
+    /// Returns the X25519 shared secret of `secret` and [`PublicKey::to_x25519`], or `None` if the key is not a
     /// curve point.
     pub fn shared_secret(&self, secret: &[u8; 32]) -> Option<Zeroizing<[u8; 32]>> {
-        match recipient_tables::on_use(&self.0, || self.point_without_sign()) {
+        match recipient_tables::record_use(&self.0, || self.point_without_sign()) {
             Some(table) => table.shared_secret(secret),
-            None => x25519::shared_secret(secret, &self.x25519()?),
+            None => x25519::shared_secret(secret, &self.to_x25519()?),
         }
     }
 }
@@ -196,7 +196,10 @@ impl PublicJwk {
     ///
     /// Fails unless `bytes` is the canonical JSON of a key that passes strict validation.
     pub fn from_canonical_bytes(bytes: &[u8]) -> Result<Self, canonical_json::CanonicalJsonError> {
-        canonical_json::decode(bytes, canonical_json::Limits::identity(PUBLIC_JWK_BYTES_MAX))
+        canonical_json::decode(
+            bytes,
+            canonical_json::Limits::for_identity_artifact(PUBLIC_JWK_BYTES_MAX),
+        )
     }
 }
 
@@ -324,7 +327,7 @@ impl AgentKey {
         })
     }
 
-    /// Returns the X25519 secret for [`PublicKey::x25519`]: the clamped first half of the seed's SHA-512.
+    /// Returns the X25519 secret for [`PublicKey::to_x25519`]: the clamped first half of the seed's SHA-512.
     pub fn x25519_secret(&self) -> Zeroizing<[u8; 32]> {
         Zeroizing::new(x25519::clamp(self.signing.to_scalar_bytes()))
     }

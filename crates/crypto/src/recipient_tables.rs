@@ -48,7 +48,7 @@ impl Table {
     /// Computes the shared secret using the table. Equivalent to calling [`x25519::shared_secret`] with the
     /// recipient's X25519 key.
     pub(crate) fn shared_secret(&self, secret: &[u8; 32]) -> Option<Zeroizing<[u8; 32]>> {
-        x25519::agree(secret, &self.public, || {
+        x25519::shared_secret_with(secret, &self.public, || {
             self.multiples.mul_base_clamped(*secret).to_montgomery()
         })
     }
@@ -56,7 +56,7 @@ impl Table {
 
 /// Records a use of `key`, and returns its table if the key has been used often enough to have one. `point`
 /// is called to decode the key when the table is built.
-pub(crate) fn on_use(key: &[u8; 32], point: impl FnOnce() -> Option<EdwardsPoint>) -> Option<Rc<Table>> {
+pub(crate) fn record_use(key: &[u8; 32], point: impl FnOnce() -> Option<EdwardsPoint>) -> Option<Rc<Table>> {
     KEYS.with_borrow_mut(|keys| {
         let index = keys.iter().position(|(known, _)| known == key);
         let usage = match index.map_or(Usage::Counted(0), |index| keys.remove(index).1) {
@@ -86,7 +86,7 @@ mod tests {
     fn tables_built(keys: usize, rounds: u32) -> usize {
         let mut built = 0;
         for key in (0..rounds).flat_map(|_| (0..=u8::MAX).take(keys)) {
-            on_use(&[key; 32], || {
+            record_use(&[key; 32], || {
                 built += 1;
                 Some(ED25519_BASEPOINT_POINT)
             });
@@ -113,13 +113,13 @@ mod tests {
             for point in [point, -point] {
                 let key = PublicKey::from_bytes(point.compress().to_bytes()).unwrap();
                 for _ in 0..USES_BEFORE_TABLE {
-                    on_use(key.as_bytes(), || None);
+                    record_use(key.as_bytes(), || None);
                 }
                 for secret in [[0; 32], [0x5a; 32], [0xff; 32]] {
-                    let by_ladder = x25519::shared_secret(&secret, &key.x25519().unwrap());
+                    let by_ladder = x25519::shared_secret(&secret, &key.to_x25519().unwrap());
                     assert_eq!(key.shared_secret(&secret), by_ladder);
                 }
-                assert!(on_use(key.as_bytes(), || None).is_some());
+                assert!(record_use(key.as_bytes(), || None).is_some());
             }
         }
     }

@@ -100,7 +100,7 @@ impl RegistryKeys {
         self.keys[self.keys.len() - 1]
     }
 
-    /// Returns the concatenated rotations, in the format that [`learn`](Self::learn) accepts.
+    /// Returns the concatenated rotations, in the format that [`apply_rotations`](Self::learn) accepts.
     pub fn rotations(&self) -> &[u8] {
         &self.rotations
     }
@@ -114,10 +114,10 @@ impl RegistryKeys {
     /// # Errors
     ///
     /// Returns a [`RotationError`] for the first invalid rotation. The rotations before it remain applied.
-    pub fn learn(&mut self, rotations: &[u8]) -> Result<bool, RotationError> {
+    pub fn apply_rotations(&mut self, rotations: &[u8]) -> Result<bool, RotationError> {
         let known = self.keys.len();
         for rotation in rotations.chunks(ROTATION_BYTES) {
-            let (old, new, signature) = parse(rotation).ok_or(RotationError::Malformed)?;
+            let (old, new, signature) = parse_rotation(rotation).ok_or(RotationError::Malformed)?;
             if self.keys.contains(&new) {
                 continue;
             }
@@ -135,7 +135,7 @@ impl RegistryKeys {
     }
 }
 
-fn parse(rotation: &[u8]) -> Option<(PublicKey, PublicKey, Signature)> {
+fn parse_rotation(rotation: &[u8]) -> Option<(PublicKey, PublicKey, Signature)> {
     let (old, rest) = rotation.split_first_chunk()?;
     let (new, signature) = rest.split_first_chunk()?;
     Some((
@@ -160,10 +160,13 @@ mod tests {
     #[test]
     fn a_key_is_trusted_only_after_a_trusted_key_has_signed_it() {
         let mut keys = RegistryKeys::from(key(0));
-        assert_eq!(keys.learn(&rotation(1, 2)), Err(RotationError::Untrusted));
+        assert_eq!(
+            keys.apply_rotations(&rotation(1, 2)),
+            Err(RotationError::Untrusted)
+        );
         let all = [rotation(0, 1), rotation(1, 2), rotation(0, 3)].concat();
-        assert_eq!(keys.learn(&all), Ok(true));
-        assert_eq!(keys.learn(&all), Ok(false));
+        assert_eq!(keys.apply_rotations(&all), Ok(true));
+        assert_eq!(keys.apply_rotations(&all), Ok(false));
         assert_eq!(keys.keys(), [0, 1, 2, 3].map(key));
         assert_eq!(keys.rotations(), all);
     }
@@ -175,8 +178,8 @@ mod tests {
         for index in 0..ROTATION_BYTES {
             let mut changed = valid;
             changed[index] ^= 1;
-            assert!(keys.learn(&changed).is_err(), "{index}");
-            assert_ne!(keys.learn(&valid[..index]), Ok(true));
+            assert!(keys.apply_rotations(&changed).is_err(), "{index}");
+            assert_ne!(keys.apply_rotations(&valid[..index]), Ok(true));
         }
         assert_eq!(keys.keys(), [key(0)]);
     }
@@ -185,7 +188,7 @@ mod tests {
     fn the_number_of_rotations_is_limited() {
         let mut keys = RegistryKeys::from(key(0));
         let all: Vec<u8> = (0..70).flat_map(|old| rotation(old, old + 1)).collect();
-        assert_eq!(keys.learn(&all), Err(RotationError::TooMany));
+        assert_eq!(keys.apply_rotations(&all), Err(RotationError::TooMany));
         assert_eq!(keys.keys().len(), ROTATIONS_MAX + 1);
     }
 }

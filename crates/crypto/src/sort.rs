@@ -12,13 +12,13 @@ pub fn by_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
 
 /// Stably sorts `items` with `compare`, like [`slice::sort_by`] but with less generated code.
 pub fn by<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
-    for (one, other) in swaps(items.len(), &|one, other| compare(&items[one], &items[other])) {
+    for (one, other) in compute_swaps(items.len(), &|one, other| compare(&items[one], &items[other])) {
         items.swap(one, other);
     }
 }
 
 /// Returns the swaps that sort `length` elements.
-fn swaps(length: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<(usize, usize)> {
+fn compute_swaps(length: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<(usize, usize)> {
     let mut sources: Vec<usize> = (0..length).collect();
     sources.sort_unstable_by(|&one, &other| compare(one, other).then(one.cmp(&other)));
     let mut swaps = Vec::new();

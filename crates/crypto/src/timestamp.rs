@@ -27,7 +27,7 @@ impl Timestamp {
     /// Signs a statement that `hash` existed before `time`, and that the agents had the given `states` at
     /// that time.
     pub fn sign(hash: [u8; 32], time: IssuedAt, states: String, key: &AgentKey) -> Self {
-        let signature = key.sign(&signed(&hash, time, &states));
+        let signature = key.sign(&signing_input(&hash, time, &states));
         Self {
             hash,
             time,
@@ -38,7 +38,7 @@ impl Timestamp {
 
     /// Returns whether the signature verifies under one of `registry`'s keys.
     pub fn is_signed_by(&self, registry: &dyn TrustedKeys) -> bool {
-        let signed = signed(&self.hash, self.time, &self.states);
+        let signed = signing_input(&self.hash, self.time, &self.states);
         registry
             .keys()
             .iter()
@@ -48,6 +48,6 @@ impl Timestamp {
 
 /// Returns the bytes that a timestamp's signature covers. The formatted time has a fixed length, so the
 /// boundary between it and `states` is unambiguous.
-fn signed(hash: &[u8; 32], time: IssuedAt, states: &str) -> Vec<u8> {
+fn signing_input(hash: &[u8; 32], time: IssuedAt, states: &str) -> Vec<u8> {
     [DOMAIN, hash, time.to_string().as_bytes(), states.as_bytes()].concat()
 }

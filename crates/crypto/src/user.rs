@@ -71,13 +71,13 @@ pub fn device_name(agent: AgentId) -> AgentName {
         name.push(char::from(ALPHABET[(bits >> 123) as usize]));
         bits <<= 5;
     }
-    AgentName::known_valid(name)
+    AgentName::new_unchecked(name)
 }
 
 /// Returns `u-new`, the placeholder name with which a registration requests a new device for the calling
 /// user.
 pub fn new_device_name() -> AgentName {
-    AgentName::known_valid("u-new".to_owned())
+    AgentName::new_unchecked("u-new".to_owned())
 }
 
 impl AgentCard {

@@ -30,7 +30,7 @@ impl WireVersion {
     ///
     /// Panics if the year does not have four digits, or the month or day is out of range.
     pub const fn new(year: u16, month_day: u16, number: u32) -> Self {
-        assert!(is_calendar(year, month_day));
+        assert!(is_valid_date(year, month_day));
         Self {
             year,
             month_day,
@@ -39,7 +39,7 @@ impl WireVersion {
     }
 }
 
-const fn is_calendar(year: u16, month_day: u16) -> bool {
+const fn is_valid_date(year: u16, month_day: u16) -> bool {
     let month = month_day / 100;
     let day = month_day % 100;
     year >= 1000 && year <= 9999 && month >= 1 && month <= 12 && day >= 1 && day <= 31
@@ -56,10 +56,10 @@ impl FromStr for WireVersion {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let mut parts = text.splitn(3, '.');
         let mut part = || parts.next().ok_or(WireVersionError);
-        let year = number(part()?)?;
-        let month_day = number(part()?)?;
-        let number = number(part()?)?;
-        if !is_calendar(year, month_day) {
+        let year = parse_number(part()?)?;
+        let month_day = parse_number(part()?)?;
+        let number = parse_number(part()?)?;
+        if !is_valid_date(year, month_day) {
             return Err(WireVersionError);
         }
         Ok(Self {
@@ -71,7 +71,7 @@ impl FromStr for WireVersion {
 }
 
 /// Parses a decimal number without sign or leading zeros.
-fn number<N: FromStr>(text: &str) -> Result<N, WireVersionError> {
+fn parse_number<N: FromStr>(text: &str) -> Result<N, WireVersionError> {
     let plain = text.bytes().all(|byte| byte.is_ascii_digit()) && (text == "0" || !text.starts_with('0'));
     if plain {
         text.parse().map_err(|_| WireVersionError)
@@ -94,7 +94,7 @@ pub struct WireVersions(Vec<WireVersion>);
 
 impl WireVersions {
     /// Creates a set from `versions`, ignoring duplicates.
-    pub fn of(versions: &[WireVersion]) -> Self {
+    pub fn from_slice(versions: &[WireVersion]) -> Self {
         let mut versions = versions.to_vec();
         crate::sort::by(&mut versions, Ord::cmp);
         versions.dedup();
@@ -103,12 +103,12 @@ impl WireVersions {
 
     /// Returns [`LIVE_WIRE_VERSIONS`], the set for outer envelopes.
     pub fn live() -> Self {
-        Self::of(LIVE_WIRE_VERSIONS)
+        Self::from_slice(LIVE_WIRE_VERSIONS)
     }
 
     /// Returns [`HISTORY_WIRE_VERSIONS`], the set for stored and nested values.
     pub fn history() -> Self {
-        Self::of(HISTORY_WIRE_VERSIONS)
+        Self::from_slice(HISTORY_WIRE_VERSIONS)
     }
 
     /// Returns whether `version` is in the set.

@@ -24,12 +24,12 @@ pub fn public_key(secret: &[u8; 32]) -> [u8; 32] {
 ///
 /// The top bit of `public` is ignored and an unreduced coordinate accepted, as RFC 7748 section 5 requires.
 pub fn shared_secret(secret: &[u8; 32], public: &[u8; 32]) -> Option<Zeroizing<[u8; 32]>> {
-    agree(secret, public, || MontgomeryPoint(*public).mul_clamped(*secret))
+    shared_secret_with(secret, public, || MontgomeryPoint(*public).mul_clamped(*secret))
 }
 
 /// Computes the shared secret like [`shared_secret`], but with a caller-supplied multiplication. `multiply`
 /// must return the product of `public` and the clamped `secret`.
-pub(crate) fn agree(
+pub(crate) fn shared_secret_with(
     secret: &[u8; 32],
     public: &[u8; 32],
     multiply: impl FnOnce() -> MontgomeryPoint,

@@ -1,10 +1,10 @@
 //! Admits an envelope according to the rules for its kind (contract section 3.1, API-230). Start at
-//! `Admitted::from_decoded`.
+//! `AdmittedEnvelope::from_decoded`.
 //!
 //! An envelope is parsed only to derive its topic and metadata. This module must not check membership, or
 //! whether a destination exists. Key packages, identity updates and signed envelopes need further validation
 //! unless they are duplicates (API-222). Detecting a duplicate requires a storage lookup, so
-//! [`Admitted::unchecked`] keeps their payload for later.
+//! [`AdmittedEnvelope::pending_validation`] keeps their payload for later.
 //!
 //! The backend stores its own re-encoding of the decoded envelope (API-211). Bytes fields and enum numbers
 //! are kept as received. Unknown protobuf fields are dropped, so two inputs that decode to the same value
@@ -24,9 +24,9 @@ use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 
 use crate::{
-    edition::{Decoded, Editions},
+    edition::{DecodedEnvelope, Editions},
     key_package::{MalformedKeyPackage, ParsedKeyPackage},
-    mls::{ContentType, Framing, Malformed},
+    mls::{ContentType, Framing, MalformedMls},
     signature::{PublishSignature, WrongLength},
     topic::{Topic, TopicError, TopicKind},
 };
@@ -37,18 +37,18 @@ pub type MessageHash = [u8; 32];
 /// An envelope that has passed admission (the parsing required for its kind), with its topic, stored bytes,
 /// hash and metadata.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Admitted {
+pub struct AdmittedEnvelope {
     topic: Topic,
     stored: Bytes,
     message_hash: MessageHash,
     is_commit_or_proposal: bool,
     retention: Retention,
-    unchecked: Option<Unchecked>,
+    pending_validation: Option<PendingValidation>,
 }
 
 /// A payload that still needs validation, unless its envelope is a duplicate.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Unchecked {
+pub enum PendingValidation {
     /// A serialised key package that parses. [`ParsedKeyPackage::validate`] checks its lifetime, credential
     /// and signatures.
     KeyPackage(Bytes),
@@ -61,7 +61,7 @@ pub enum Unchecked {
 /// The reason that an envelope fails the parsing required by the contract's admission table. Reported as
 /// INVALID_ARGUMENT.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refused {
+pub enum AdmissionError {
     /// The payload is missing, or is of a kind that this schema does not define.
     #[error("the envelope has no payload")]
     NoPayload,
@@ -73,7 +73,7 @@ pub enum Refused {
     Topic(#[from] TopicError),
     /// The group message's data is not a valid MLS PublicMessage or PrivateMessage.
     #[error(transparent)]
-    GroupMessage(#[from] Malformed),
+    GroupMessage(#[from] MalformedMls),
     /// The serialised entry is not a PlaintextCommitLogEntry.
     #[error("failed to decode the serialised commit-log entry")]
     CommitLogEntry,
@@ -89,7 +89,7 @@ pub enum Refused {
     KeyPackage(#[from] MalformedKeyPackage),
 }
 
-impl Refused {
+impl AdmissionError {
     /// Returns the reason code that the contract's admission table assigns to this error.
     #[must_use]
     pub const fn reason(self) -> Reason {
@@ -98,23 +98,23 @@ impl Refused {
 }
 
 /// The metadata derived from a payload.
-struct Derived {
+struct DerivedMetadata {
     topic: Topic,
     is_commit_or_proposal: bool,
     retention: Retention,
-    unchecked: Option<Unchecked>,
+    pending_validation: Option<PendingValidation>,
 }
 
-impl Admitted {
+impl AdmittedEnvelope {
     /// Parses an envelope according to its kind, and derives its topic, stored bytes and hash. The
-    /// [`unchecked`](Admitted::unchecked) payload, if any, must be validated later.
+    /// [`pending_validation`](Admitted::pending_validation) payload, if any, must be validated later.
     ///
     /// # Errors
     ///
-    /// Returns [`Refused`] if the envelope does not parse as the contract's admission table requires.
-    pub fn from_decoded(decoded: &Decoded) -> Result<Admitted, Refused> {
+    /// Returns [`AdmissionError`] if the envelope does not parse as the contract's admission table requires.
+    pub fn from_decoded(decoded: &DecodedEnvelope) -> Result<AdmittedEnvelope, AdmissionError> {
         let envelope = decoded.envelope();
-        let derived = match envelope.payload.as_ref().ok_or(Refused::NoPayload)? {
+        let derived = match envelope.payload.as_ref().ok_or(AdmissionError::NoPayload)? {
             Payload::GroupMessage(message) => derive_group_message(message, decoded.editions())?,
             Payload::WelcomeMessage(welcome) => derive_welcome(welcome)?,
             Payload::CommitLogEntry(entry) => derive_commit_log_entry(entry)?,
@@ -124,17 +124,17 @@ impl Admitted {
         };
         assert_eq!(
             derived.topic.signing_key().is_some(),
-            matches!(derived.unchecked, Some(Unchecked::Signature(_))),
+            matches!(derived.pending_validation, Some(PendingValidation::Signature(_))),
             "every envelope on a signed topic, and no other, must have its signature verified"
         );
         let stored = Bytes::from(envelope.encode_to_vec());
-        Ok(Admitted {
+        Ok(AdmittedEnvelope {
             topic: derived.topic,
             message_hash: Sha256::digest(&stored).into(),
             stored,
             is_commit_or_proposal: derived.is_commit_or_proposal,
             retention: derived.retention,
-            unchecked: derived.unchecked,
+            pending_validation: derived.pending_validation,
         })
     }
 
@@ -171,8 +171,8 @@ impl Admitted {
     /// Returns the payload that still needs validation, if any. The caller can skip that validation if the
     /// envelope is a duplicate.
     #[must_use]
-    pub const fn unchecked(&self) -> Option<&Unchecked> {
-        self.unchecked.as_ref()
+    pub const fn pending_validation(&self) -> Option<&PendingValidation> {
+        self.pending_validation.as_ref()
     }
 
     /// Returns the length of the stored bytes.
@@ -182,17 +182,21 @@ impl Admitted {
     }
 }
 
-fn derive_group_message(message: &GroupMessage, editions: Editions) -> Result<Derived, Refused> {
+fn derive_group_message(
+    message: &GroupMessage,
+    editions: Editions,
+) -> Result<DerivedMetadata, AdmissionError> {
     let framing = Framing::parse(&message.data)?;
     let is_commit_or_proposal = match framing.content_type {
         ContentType::Application => false,
         ContentType::Proposal | ContentType::Commit => true,
     };
-    let topic = Topic::from_identifier(TopicKind::GroupMessage, framing.group_id)?.served_by(editions)?;
+    let topic =
+        Topic::from_identifier(TopicKind::GroupMessage, framing.group_id)?.check_supported(editions)?;
     let signature = topic
         .signing_key()
-        .map(|_| PublishSignature::of_message(topic, message));
-    Ok(Derived {
+        .map(|_| PublishSignature::from_message(topic, message));
+    Ok(DerivedMetadata {
         topic,
         is_commit_or_proposal,
         retention: if is_commit_or_proposal {
@@ -202,64 +206,67 @@ fn derive_group_message(message: &GroupMessage, editions: Editions) -> Result<De
         } else {
             Retention::GroupMessage
         },
-        unchecked: signature.transpose()?.map(Box::new).map(Unchecked::Signature),
+        pending_validation: signature
+            .transpose()?
+            .map(Box::new)
+            .map(PendingValidation::Signature),
     })
 }
 
-fn derive_welcome(welcome: &WelcomeMessage) -> Result<Derived, Refused> {
-    let installation_key = match welcome.version.as_ref().ok_or(Refused::NoWelcomeVersion)? {
+fn derive_welcome(welcome: &WelcomeMessage) -> Result<DerivedMetadata, AdmissionError> {
+    let installation_key = match welcome.version.as_ref().ok_or(AdmissionError::NoWelcomeVersion)? {
         Version::V1(welcome) => &welcome.installation_key,
         Version::WelcomePointer(pointer) => &pointer.installation_key,
     };
-    Ok(Derived {
+    Ok(DerivedMetadata {
         topic: Topic::from_identifier(TopicKind::Welcome, installation_key)?,
         is_commit_or_proposal: false,
         retention: Retention::Welcome,
-        unchecked: None,
+        pending_validation: None,
     })
 }
 
-fn derive_commit_log_entry(entry: &CommitLogEntry) -> Result<Derived, Refused> {
+fn derive_commit_log_entry(entry: &CommitLogEntry) -> Result<DerivedMetadata, AdmissionError> {
     let plaintext = PlaintextCommitLogEntry::decode(entry.serialized_commit_log_entry.clone())
-        .map_err(|_| Refused::CommitLogEntry)?;
+        .map_err(|_| AdmissionError::CommitLogEntry)?;
     let topic = Topic::from_identifier(TopicKind::CommitLog, &plaintext.group_id)?;
     if topic.signing_key().is_some() {
-        return Err(Refused::PlainEntryOnSignedTopic);
+        return Err(AdmissionError::PlainEntryOnSignedTopic);
     }
-    Ok(Derived {
+    Ok(DerivedMetadata {
         topic,
         is_commit_or_proposal: false,
         retention: Retention::Exempt,
-        unchecked: None,
+        pending_validation: None,
     })
 }
 
-fn derive_sealed_entry(entry: &SealedCommitLogEntry) -> Result<Derived, Refused> {
+fn derive_sealed_entry(entry: &SealedCommitLogEntry) -> Result<DerivedMetadata, AdmissionError> {
     let topic = Topic::from_identifier(TopicKind::CommitLog, &entry.commit_log_id)?;
-    let signature = PublishSignature::of_entry(topic, entry)?;
-    Ok(Derived {
+    let signature = PublishSignature::from_entry(topic, entry)?;
+    Ok(DerivedMetadata {
         topic,
         is_commit_or_proposal: false,
         retention: Retention::Exempt,
-        unchecked: Some(Unchecked::Signature(Box::new(signature))),
+        pending_validation: Some(PendingValidation::Signature(Box::new(signature))),
     })
 }
 
-fn derive_key_package(serialized: &Bytes) -> Result<Derived, Refused> {
-    Ok(Derived {
+fn derive_key_package(serialized: &Bytes) -> Result<DerivedMetadata, AdmissionError> {
+    Ok(DerivedMetadata {
         topic: *ParsedKeyPackage::parse(serialized)?.topic(),
         is_commit_or_proposal: false,
         retention: Retention::KeyPackage,
-        unchecked: Some(Unchecked::KeyPackage(serialized.clone())),
+        pending_validation: Some(PendingValidation::KeyPackage(serialized.clone())),
     })
 }
 
-fn derive_identity_update(update: &IdentityUpdate) -> Result<Derived, Refused> {
-    Ok(Derived {
+fn derive_identity_update(update: &IdentityUpdate) -> Result<DerivedMetadata, AdmissionError> {
+    Ok(DerivedMetadata {
         topic: Topic::from_inbox_id(&update.inbox_id)?,
         is_commit_or_proposal: false,
         retention: Retention::Exempt,
-        unchecked: Some(Unchecked::IdentityUpdate(update.clone())),
+        pending_validation: Some(PendingValidation::IdentityUpdate(update.clone())),
     })
 }
 
@@ -267,22 +274,26 @@ fn derive_identity_update(update: &IdentityUpdate) -> Result<Derived, Refused> {
 #[must_use]
 pub fn count_wallet_signatures(update: &IdentityUpdate) -> usize {
     let of_action = |kind: &Kind| match kind {
-        Kind::CreateInbox(create) => [is_wallet(&create.initial_identifier_signature), false],
+        Kind::CreateInbox(create) => [is_wallet_signature(&create.initial_identifier_signature), false],
         Kind::Add(add) => [
-            is_wallet(&add.existing_member_signature),
-            is_wallet(&add.new_member_signature),
+            is_wallet_signature(&add.existing_member_signature),
+            is_wallet_signature(&add.new_member_signature),
         ],
-        Kind::Revoke(revoke) => [is_wallet(&revoke.recovery_identifier_signature), false],
-        Kind::ChangeRecoveryAddress(change) => {
-            [is_wallet(&change.existing_recovery_identifier_signature), false]
-        }
-        Kind::ClaimHandle(claim) => [is_wallet(&claim.signature), false],
+        Kind::Revoke(revoke) => [is_wallet_signature(&revoke.recovery_identifier_signature), false],
+        Kind::ChangeRecoveryAddress(change) => [
+            is_wallet_signature(&change.existing_recovery_identifier_signature),
+            false,
+        ],
+        Kind::ClaimHandle(claim) => [is_wallet_signature(&claim.signature), false],
     };
     let kinds = update.actions.iter().filter_map(|action| action.kind.as_ref());
-    kinds.flat_map(of_action).filter(|is_wallet| *is_wallet).count()
+    kinds
+        .flat_map(of_action)
+        .filter(|is_wallet_signature| *is_wallet_signature)
+        .count()
 }
 
-fn is_wallet(signature: &Option<associations::Signature>) -> bool {
+fn is_wallet_signature(signature: &Option<associations::Signature>) -> bool {
     let kind = signature
         .as_ref()
         .and_then(|signature| signature.signature.as_ref());

@@ -8,7 +8,7 @@ use conclave_proto::xmtp::{
 use proptest::prelude::*;
 
 use super::*;
-use crate::key_package::building::{Package, lifetime};
+use crate::key_package::builder::{Package, encode_lifetime};
 
 const GROUP_ID: [u8; 16] = [0x11; 16];
 
@@ -70,17 +70,19 @@ fn identity_update(inbox_id: &str) -> ClientEnvelope {
     }
 }
 
-fn admit(envelope: &ClientEnvelope) -> Result<Admitted, Refused> {
+fn admit(envelope: &ClientEnvelope) -> Result<AdmittedEnvelope, AdmissionError> {
     admit_bytes(&envelope.encode_to_vec(), Editions::Both)
 }
 
-fn admit_bytes(encoded: &[u8], editions: Editions) -> Result<Admitted, Refused> {
-    Admitted::from_decoded(&Decoded::from_bytes(encoded.to_vec().into(), editions).expect("decodes"))
+fn admit_bytes(encoded: &[u8], editions: Editions) -> Result<AdmittedEnvelope, AdmissionError> {
+    AdmittedEnvelope::from_decoded(
+        &DecodedEnvelope::from_bytes(encoded.to_vec().into(), editions).expect("decodes"),
+    )
 }
 
 fn assert_malformed(envelope: &ClientEnvelope) {
     match admit(envelope) {
-        Err(refused) => assert_eq!(refused.reason(), Reason::MalformedPayload),
+        Err(rejected) => assert_eq!(rejected.reason(), Reason::MalformedPayload),
         Ok(admitted) => panic!("{admitted:?}"),
     }
 }
@@ -228,7 +230,7 @@ fn an_envelope_without_a_payload_is_malformed() {
 // API-212, API-230
 #[test]
 fn a_key_package_is_stored_on_its_installation_and_left_to_be_judged() {
-    let serialized = Bytes::from(Package::sound().write());
+    let serialized = Bytes::from(Package::valid().write());
     let envelope = key_package(serialized.clone());
     let admitted = admit(&envelope).expect("admitted");
     let topic = *ParsedKeyPackage::parse(&serialized).expect("parses").topic();
@@ -238,7 +240,10 @@ fn a_key_package_is_stored_on_its_installation_and_left_to_be_judged() {
         (admitted.is_commit_or_proposal(), admitted.retention()),
         (false, Retention::KeyPackage)
     );
-    assert_eq!(admitted.unchecked(), Some(&Unchecked::KeyPackage(serialized)));
+    assert_eq!(
+        admitted.pending_validation(),
+        Some(&PendingValidation::KeyPackage(serialized))
+    );
     assert_eq!(
         ClientEnvelope::decode(admitted.stored_bytes().clone()),
         Ok(envelope)
@@ -250,8 +255,8 @@ fn a_key_package_is_stored_on_its_installation_and_left_to_be_judged() {
 fn a_key_package_that_parses_is_admitted_whatever_else_is_wrong_with_it() {
     let invalid = Package {
         wrong_package_signature: true,
-        source: lifetime(0, 1),
-        ..Package::sound()
+        source: encode_lifetime(0, 1),
+        ..Package::valid()
     };
     assert!(admit(&key_package(invalid.write().into())).is_ok());
 }
@@ -259,13 +264,13 @@ fn a_key_package_that_parses_is_admitted_whatever_else_is_wrong_with_it() {
 // API-230
 #[test]
 fn a_key_package_that_does_not_parse_or_has_no_topic_is_malformed() {
-    let sound = Package::sound().write();
+    let sound = Package::valid().write();
     assert_malformed(&key_package(Bytes::new()));
     assert_malformed(&key_package([&sound[..], &[0]].concat().into()));
     assert_malformed(&key_package(Bytes::copy_from_slice(&sound[..sound.len() - 1])));
     let long_key = Package {
         signature_key: Some(vec![4; 65]),
-        ..Package::sound()
+        ..Package::valid()
     };
     assert_malformed(&key_package(long_key.write().into()));
 }
@@ -284,7 +289,10 @@ fn an_identity_update_is_stored_on_its_inbox_for_ever_and_left_to_be_judged() {
         let Some(Payload::IdentityUpdate(update)) = envelope.payload else {
             panic!("an identity update");
         };
-        assert_eq!(admitted.unchecked(), Some(&Unchecked::IdentityUpdate(update)));
+        assert_eq!(
+            admitted.pending_validation(),
+            Some(&PendingValidation::IdentityUpdate(update))
+        );
     }
     let whole = "0a".repeat(32);
     for inbox_id in [
@@ -315,7 +323,7 @@ fn nothing_is_left_to_check_of_the_other_kinds() {
         welcome(Some(Version::V1(v1))),
         commit_log_entry(plaintext.encode_to_vec()),
     ] {
-        assert_eq!(admit(&envelope).expect("admitted").unchecked(), None);
+        assert_eq!(admit(&envelope).expect("admitted").pending_validation(), None);
     }
 }
 
@@ -367,7 +375,7 @@ fn the_fields_of_the_newest_edition_are_unknown_fields_in_an_envelope_of_the_con
             ] {
                 let admitted = admit_bytes(&variant, editions).expect("admitted");
                 assert_eq!(admitted.stored_bytes()[..], canonical[..]);
-                assert_eq!(admitted.unchecked(), None);
+                assert_eq!(admitted.pending_validation(), None);
             }
         }
     }
@@ -408,7 +416,10 @@ fn a_signed_envelope_is_stored_with_its_signature_and_left_to_be_verified() {
         assert_eq!(admitted.topic().as_bytes(), [&[kind][..], &[0x11; 32]].concat());
         assert_eq!(admitted.retention(), retention);
         assert_eq!(admitted.stored_bytes()[..], envelope.encode_to_vec());
-        assert!(matches!(admitted.unchecked(), Some(Unchecked::Signature(_))));
+        assert!(matches!(
+            admitted.pending_validation(),
+            Some(PendingValidation::Signature(_))
+        ));
         assert!(admit_bytes(admitted.stored_bytes(), Editions::Contract).is_err());
     }
 }
@@ -439,7 +450,7 @@ fn an_entry_in_plain_text_cannot_name_a_signed_topic() {
     };
     assert_eq!(
         admit(&commit_log_entry(plaintext.encode_to_vec())),
-        Err(Refused::PlainEntryOnSignedTopic)
+        Err(AdmissionError::PlainEntryOnSignedTopic)
     );
 }
 
@@ -475,7 +486,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_admitted_or_refused(bytes in proptest::collection::vec(0u8.., 0..120)) {
+    fn any_bytes_are_admitted_or_rejected(bytes in proptest::collection::vec(0u8.., 0..120)) {
         if let Ok(envelope) = ClientEnvelope::decode(&bytes[..]) {
             let _ = admit(&envelope);
         }

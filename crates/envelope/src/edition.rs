@@ -1,4 +1,4 @@
-//! Decodes an envelope in either edition of XMTP's wire format. Start at `Decoded::from_bytes`.
+//! Decodes an envelope in either edition of XMTP's wire format. Start at `DecodedEnvelope::from_bytes`.
 //!
 //! The newest edition adds two fields to those in the contract: a group message's signature, and the
 //! `sealed_commit_log_entry` payload. Under the contract these are unknown fields, which may contain anything
@@ -29,26 +29,26 @@ pub enum Editions {
 
 /// A decoded envelope that contains only the fields defined by its edition of the wire format.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Decoded {
+pub struct DecodedEnvelope {
     envelope: ClientEnvelope,
     editions: Editions,
 }
 
-impl Decoded {
+impl DecodedEnvelope {
     /// Decodes a `ClientEnvelope` for a deployment that supports `editions`.
     ///
     /// # Errors
     ///
     /// Returns [`DecodeError`] if the bytes are not a valid protobuf message in the envelope's edition.
-    pub fn from_bytes(encoded: Bytes, editions: Editions) -> Result<Decoded, DecodeError> {
+    pub fn from_bytes(encoded: Bytes, editions: Editions) -> Result<DecodedEnvelope, DecodeError> {
         let payload = ContractEnvelope::decode(encoded.clone())?
             .payload
             .map(Payload::from);
         let envelope = match editions {
-            Editions::Both if may_be_newest(payload.as_ref()) => ClientEnvelope::decode(encoded)?,
+            Editions::Both if may_be_newest_edition(payload.as_ref()) => ClientEnvelope::decode(encoded)?,
             _ => ClientEnvelope { payload },
         };
-        Ok(Decoded { envelope, editions })
+        Ok(DecodedEnvelope { envelope, editions })
     }
 
     /// Returns the envelope as it will be re-encoded and stored.
@@ -64,7 +64,7 @@ impl Decoded {
 
 /// Returns whether `payload`, as decoded under the contract's edition, may really belong to the newest
 /// edition: it is missing, or is a group message with a 32-byte group id.
-fn may_be_newest(payload: Option<&Payload>) -> bool {
+fn may_be_newest_edition(payload: Option<&Payload>) -> bool {
     match payload {
         None => true,
         Some(Payload::GroupMessage(message)) => {

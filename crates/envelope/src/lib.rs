@@ -24,7 +24,7 @@ pub mod request;
 pub mod signature;
 pub mod topic;
 
-pub use admission::{Admitted, Refused, Retention, Unchecked};
+pub use admission::{AdmissionError, AdmittedEnvelope, PendingValidation, Retention};
 pub use edition::Editions;
 pub use limits::{Limits, RetentionSeconds};
 pub use topic::{Topic, TopicError, TopicKind};

@@ -159,31 +159,31 @@ impl Limits {
             .max_envelope_bytes
             .saturating_add(entry_overhead(self.max_envelope_bytes));
         let longest_delivery = self.max_envelope_bytes.saturating_add(ENVELOPE_OVERHEAD_BYTES);
-        at_most(
+        check_at_most(
             "max_request_bytes",
             self.max_request_bytes,
             TRANSPORT_CEILING_BYTES,
             "the transport ceiling",
         )?;
-        at_most(
+        check_at_most(
             "max_response_bytes",
             self.max_response_bytes,
             TRANSPORT_CEILING_BYTES,
             "the transport ceiling",
         )?;
-        at_most(
+        check_at_most(
             "max_envelope_bytes",
             longest_entry,
             self.max_request_bytes,
             "max_request_bytes",
         )?;
-        at_most(
+        check_at_most(
             "max_envelope_bytes",
             longest_delivery,
             self.max_response_bytes,
             "max_response_bytes",
         )?;
-        at_most(
+        check_at_most(
             "max_envelope_bytes",
             longest_delivery,
             STREAM_FRAME_BYTES,
@@ -191,14 +191,14 @@ impl Limits {
         )?;
         let default_limit = self.default_query_limit.into();
         let max_limit = self.max_query_limit.into();
-        at_most("default_query_limit", default_limit, max_limit, "max_query_limit")?;
-        at_most(
+        check_at_most("default_query_limit", default_limit, max_limit, "max_query_limit")?;
+        check_at_most(
             "max_update_adds",
             self.max_update_adds.into(),
             self.max_stream_topics.into(),
             "max_stream_topics",
         )?;
-        at_most(
+        check_at_most(
             "max_scw_signatures",
             self.max_scw_signatures.into(),
             SCW_SIGNATURES_MAX,
@@ -239,7 +239,12 @@ impl Limits {
     }
 }
 
-fn at_most(key: &'static str, value: u64, max: u64, max_name: &str) -> Result<(), InvalidConfiguration> {
+fn check_at_most(
+    key: &'static str,
+    value: u64,
+    max: u64,
+    max_name: &str,
+) -> Result<(), InvalidConfiguration> {
     if value <= max {
         return Ok(());
     }
@@ -326,7 +331,7 @@ impl RetentionSeconds {
                     problem: "must not be 0".to_owned(),
                 });
             }
-            at_most(key, seconds, MAX_RETENTION_SECONDS, "the maximum retention")?;
+            check_at_most(key, seconds, MAX_RETENTION_SECONDS, "the maximum retention")?;
             self.expiry_ns(class, now_ns)
                 .map_err(|error| InvalidConfiguration {
                     key,

@@ -9,7 +9,7 @@ use conclave_proto::xmtp::backend::v1::{GroupMessage, SealedCommitLogEntry};
 use ed25519_dalek::{Signature, VerifyingKey};
 
 use crate::{
-    mls::writer::vectors,
+    mls::writer::encode_vectors,
     topic::{KEY_BYTES, Topic},
 };
 
@@ -64,7 +64,7 @@ enum Content {
 
 impl PublishSignature {
     /// Extracts the signature from a group message on the signed `topic`.
-    pub(crate) fn of_message(topic: Topic, message: &GroupMessage) -> Result<Self, WrongLength> {
+    pub(crate) fn from_message(topic: Topic, message: &GroupMessage) -> Result<Self, WrongLength> {
         let content = Content::Message {
             data: message.data.clone(),
             sender_hmac: message.sender_hmac.clone(),
@@ -75,7 +75,7 @@ impl PublishSignature {
 
     /// Extracts the signature from a sealed commit-log entry and checks the entry's field lengths. `topic`
     /// must have been derived from the entry's id.
-    pub(crate) fn of_entry(topic: Topic, entry: &SealedCommitLogEntry) -> Result<Self, WrongLength> {
+    pub(crate) fn from_entry(topic: Topic, entry: &SealedCommitLogEntry) -> Result<Self, WrongLength> {
         let nonce = entry.nonce.clone();
         let ciphertext = entry.ciphertext.clone();
         if topic.signing_key().is_none() {
@@ -123,12 +123,12 @@ impl PublishSignature {
                 data,
                 sender_hmac,
                 should_push,
-            } => vectors(
+            } => encode_vectors(
                 &[b"xmtp group message", topic, data, sender_hmac],
                 &[u8::from(*should_push)],
             ),
             Content::Entry { nonce, ciphertext } => {
-                vectors(&[b"xmtp commit log entry", topic, nonce, ciphertext], &[])
+                encode_vectors(&[b"xmtp commit log entry", topic, nonce, ciphertext], &[])
             }
         }
     }

@@ -50,14 +50,14 @@ fn entry() -> SealedCommitLogEntry {
 }
 
 fn verify_message(topic: Topic, message: &GroupMessage) -> Result<(), InvalidSignature> {
-    PublishSignature::of_message(topic, message)
+    PublishSignature::from_message(topic, message)
         .expect("well formed")
         .verify()
 }
 
 fn verify_entry(entry: &SealedCommitLogEntry) -> Result<(), InvalidSignature> {
     let topic = topic(TopicKind::CommitLog, &entry.commit_log_id);
-    PublishSignature::of_entry(topic, entry)
+    PublishSignature::from_entry(topic, entry)
         .expect("well formed")
         .verify()
 }
@@ -110,7 +110,7 @@ fn a_signature_covers_every_field_and_the_kind_of_the_topic() {
 }
 
 #[test]
-fn a_signature_with_the_group_order_added_to_s_is_refused() {
+fn a_signature_with_the_group_order_added_to_s_is_rejected() {
     let order = bytes("edd3f55c1a631258d69cf7a2def9de1400000000000000000000000000000010");
     let (topic, mut message) = message();
     let mut signature = message.signature.to_vec();
@@ -124,14 +124,14 @@ fn a_signature_with_the_group_order_added_to_s_is_refused() {
 }
 
 #[test]
-fn a_key_of_small_order_is_refused_although_anybody_can_sign_for_it() {
+fn a_key_of_small_order_is_rejected_although_anybody_can_sign_for_it() {
     let mut neutral = [0; 32];
     neutral[0] = 1;
     let message = GroupMessage {
         signature: [neutral, [0; 32]].concat().into(),
         ..message().1
     };
-    let forged = PublishSignature::of_message(topic(TopicKind::GroupMessage, &neutral), &message)
+    let forged = PublishSignature::from_message(topic(TopicKind::GroupMessage, &neutral), &message)
         .expect("well formed");
     let lenient = VerifyingKey::from_bytes(&neutral).expect("a point");
     assert!(lenient.verify(&forged.signed_bytes(), &forged.signature).is_ok());

@@ -150,11 +150,11 @@ impl Topic {
     /// Returns the same errors as [`Topic::parse`], or [`TopicError::SignedNotServed`] for a signed topic
     /// that `editions` does not allow.
     pub fn from_wire(topic: Option<&wire::Topic>, editions: Editions) -> Result<Topic, TopicError> {
-        Topic::parse(topic.map_or(&[], |topic| &topic.topic))?.served_by(editions)
+        Topic::parse(topic.map_or(&[], |topic| &topic.topic))?.check_supported(editions)
     }
 
     /// Returns the topic unchanged, or an error if it is a signed topic and `editions` does not allow those.
-    pub(crate) fn served_by(self, editions: Editions) -> Result<Topic, TopicError> {
+    pub(crate) fn check_supported(self, editions: Editions) -> Result<Topic, TopicError> {
         match (editions, self.signing_key()) {
             (Editions::Contract, Some(_)) => Err(TopicError::SignedNotServed),
             _ => Ok(self),
@@ -337,7 +337,7 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_a_topic_or_refused(bytes in proptest::collection::vec(0u8..7, 0..40)) {
+        fn any_bytes_are_a_topic_or_rejected(bytes in proptest::collection::vec(0u8..7, 0..40)) {
             if let Ok(topic) = Topic::parse(&bytes) {
                 proptest::prop_assert_eq!(topic.as_bytes(), &bytes[..]);
             }

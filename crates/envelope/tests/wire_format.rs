@@ -243,12 +243,12 @@ fn describe(message: &DescriptorProto, field: &FieldDescriptorProto) -> String {
     format!(
         "{} {optional}{repeated}{} {}{oneof}",
         field.number(),
-        type_of(field),
+        field_type_name(field),
         field.name()
     )
 }
 
-fn type_of(field: &FieldDescriptorProto) -> String {
+fn field_type_name(field: &FieldDescriptorProto) -> String {
     match field.r#type() {
         Type::Bool => "bool".to_owned(),
         Type::Bytes => "bytes".to_owned(),

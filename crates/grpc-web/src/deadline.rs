@@ -54,7 +54,7 @@ mod tests {
     }
 
     #[test]
-    fn any_other_form_is_refused() {
+    fn any_other_form_is_rejected() {
         for header in [
             "",
             "S",
@@ -75,7 +75,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn any_text_is_read_or_refused(header in ".*") {
+        fn any_text_is_read_or_rejected(header in ".*") {
             let _ = parse(&header);
         }
     }

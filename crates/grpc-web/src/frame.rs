@@ -133,7 +133,7 @@ pub(crate) enum Kind {
 
 impl Kind {
     /// Parses the flag byte. A message may be compressed; trailers may not.
-    pub(crate) fn of(flags: u8) -> Result<Kind, FrameError> {
+    pub(crate) fn from_flags(flags: u8) -> Result<Kind, FrameError> {
         match flags {
             0 | FLAG_COMPRESSED => Ok(Kind::Message),
             FLAG_TRAILERS => Ok(Kind::Trailers),
@@ -144,12 +144,12 @@ impl Kind {
 }
 
 /// Parses a frame header and checks the payload length against the limit for its kind.
-pub(crate) fn kind_and_length(
+pub(crate) fn parse_header(
     header: [u8; HEADER_BYTES],
     max_message_bytes: usize,
 ) -> Result<(Kind, usize), FrameError> {
     let [flags, length @ ..] = header;
-    let kind = Kind::of(flags)?;
+    let kind = Kind::from_flags(flags)?;
     let max = match kind {
         Kind::Message => max_message_bytes,
         Kind::Trailers => MAX_TRAILER_BYTES,
@@ -172,7 +172,7 @@ pub(crate) fn put_header(out: &mut BytesMut, flags: u8, length: usize) {
 
 /// Encodes complete frames for sending: unchanged, or as one padded base64 string.
 #[must_use]
-pub fn seal(frames: BytesMut, encoding: Encoding) -> Bytes {
+pub fn encode_body(frames: BytesMut, encoding: Encoding) -> Bytes {
     match encoding {
         Encoding::Binary => frames.freeze(),
         Encoding::Text => text::encode(&frames).into(),
@@ -210,7 +210,7 @@ impl FrameDecoder {
     }
 
     /// Makes every later non-empty message fail with [`FrameError::TooLong`] as soon as its header arrives.
-    pub(crate) fn refuse_messages(&mut self) {
+    pub(crate) fn reject_messages(&mut self) {
         self.max_message_bytes = 0;
     }
 
@@ -279,10 +279,10 @@ impl FrameDecoder {
         let Some(header) = self.buffer.first_chunk::<HEADER_BYTES>() else {
             return Ok(None);
         };
-        if header[0] & FLAG_COMPRESSED != 0 && Kind::of(header[0]).is_ok() {
+        if header[0] & FLAG_COMPRESSED != 0 && Kind::from_flags(header[0]).is_ok() {
             return Err(FrameError::Compressed);
         }
-        let (kind, length) = kind_and_length(*header, self.max_message_bytes)?;
+        let (kind, length) = parse_header(*header, self.max_message_bytes)?;
         if self.buffer.len() - HEADER_BYTES < length {
             return Ok(None);
         }

@@ -22,7 +22,7 @@ fn decode(body: &[u8], piece: usize, encoding: Encoding, max: usize) -> (Vec<Fra
     (frames, end)
 }
 
-fn body_of(messages: &[Vec<u8>], status: &Status) -> BytesMut {
+fn build_frames(messages: &[Vec<u8>], status: &Status) -> BytesMut {
     let mut body = BytesMut::new();
     for message in messages {
         put_encoded(&mut body, message);
@@ -66,7 +66,7 @@ fn a_message_of_exactly_the_bound_is_carried() {
 
 #[test]
 fn the_bound_of_messages_is_not_that_of_trailers() {
-    let body = body_of(&[], &Status::internal("longer than two bytes"));
+    let body = build_frames(&[], &Status::internal("longer than two bytes"));
     let (frames, end) = decode(&body, 3, Encoding::Binary, 2);
     assert_eq!((frames.len(), end), (1, Ok(())));
     let long = [&[0x80][..], &(MAX_TRAILER_BYTES as u32 + 1).to_be_bytes()].concat();
@@ -77,7 +77,7 @@ fn the_bound_of_messages_is_not_that_of_trailers() {
 }
 
 #[test]
-fn flags_without_a_meaning_are_refused() {
+fn flags_without_a_meaning_are_rejected() {
     for flags in [0x02, 0x40, 0x82, 0xff] {
         assert_eq!(
             decode_single(vec![flags, 0, 0, 0, 0], 10),
@@ -88,7 +88,7 @@ fn flags_without_a_meaning_are_refused() {
 
 #[test]
 fn a_cut_is_noticed_at_every_byte_but_where_frames_end() {
-    let body = body_of(&[vec![1, 2, 3]], &Status::ok());
+    let body = build_frames(&[vec![1, 2, 3]], &Status::ok());
     for length in 0..body.len() {
         let (_, end) = decode(&body[..length], 1, Encoding::Binary, 100);
         let between_frames = length == 0 || length == 8;
@@ -106,7 +106,7 @@ fn a_cut_is_noticed_at_every_byte_but_where_frames_end() {
 
 #[test]
 fn nothing_may_follow_the_trailers() {
-    let mut body = body_of(&[], &Status::ok());
+    let mut body = build_frames(&[], &Status::ok());
     body.put_u8(0);
     assert_eq!(
         decode(&body, 1, Encoding::Binary, 100).1,
@@ -145,7 +145,7 @@ proptest! {
         damage in 0u8..,
         piece in 1usize..9,
     ) {
-        let mut body = text::encode(&body_of(&messages, &Status::ok())).into_bytes();
+        let mut body = text::encode(&build_frames(&messages, &Status::ok())).into_bytes();
         if let Some(byte) = body.get_mut(at) {
             *byte = damage;
         }
@@ -161,7 +161,7 @@ proptest! {
         let mut expected: Vec<_> = messages.iter().map(|m| Frame::Message(Bytes::from(m.clone()))).collect();
         expected.push(Frame::Trailers(Trailers::from_status(&status)));
         for encoding in [Encoding::Binary, Encoding::Text] {
-            let sealed = seal(body_of(&messages, &status), encoding);
+            let sealed = encode_body(build_frames(&messages, &status), encoding);
             prop_assert_eq!(decode(&sealed, piece, encoding, 40), (expected.clone(), Ok(())));
         }
     }

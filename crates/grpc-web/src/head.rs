@@ -1,6 +1,6 @@
 //! Determines from the status and headers of an HTTP response whether a call has already failed.
 //!
-//! The TypeScript client implements the same rule in `endOfHead`. Both are tested against
+//! The TypeScript client implements the same rule in `statusFromResponseHead`. Both are tested against
 //! `tests/support/status_by_head.txt`.
 
 use crate::{

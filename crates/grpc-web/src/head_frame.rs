@@ -32,7 +32,7 @@ const SETTABLE_HEADERS: [&str; 5] = [
 /// head frame. A script can send this type without a CORS preflight, whereas an HTML form cannot send it at
 /// all.
 #[must_use]
-pub fn is_announced_by(content_type: &str) -> bool {
+pub fn is_head_frame_content_type(content_type: &str) -> bool {
     let mut parts = content_type.split(';').map(str::trim);
     parts
         .next()
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn an_incomplete_foreign_or_oversized_frame_is_refused() {
+    fn an_incomplete_foreign_or_oversized_frame_is_rejected() {
         let head = frame("id:1");
         for end in 0..head.len() {
             assert_eq!(CallHead::split(&head[..end]), Err(HeadError::Truncated));
@@ -156,13 +156,15 @@ mod tests {
 
     #[test]
     fn the_content_type_of_a_form_announces_no_frame() {
-        assert!(is_announced_by("Text/Plain;charset=utf-8; format=grpc-web"));
+        assert!(is_head_frame_content_type(
+            "Text/Plain;charset=utf-8; format=grpc-web"
+        ));
         for other in [
             "text/plain",
             "text/plain; charset=utf-8",
             "text/html; format=grpc-web",
         ] {
-            assert!(!is_announced_by(other), "{other}");
+            assert!(!is_head_frame_content_type(other), "{other}");
         }
     }
 }

@@ -32,6 +32,6 @@ pub mod trailers;
 pub use code::Code;
 pub use content_type::Encoding;
 pub use frame::{Frame, FrameDecoder, FrameError};
-pub use relay::{FrameRelay, Piece};
+pub use relay::{BodyPart, FrameRelay};
 pub use status::{Detail, Status};
 pub use trailers::Trailers;

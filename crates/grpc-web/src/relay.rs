@@ -7,12 +7,12 @@ use bytes::{Buf as _, Bytes, BytesMut};
 
 use crate::{
     FrameError, Trailers,
-    frame::{HEADER_BYTES, Kind, MAX_TRAILER_BYTES, kind_and_length},
+    frame::{HEADER_BYTES, Kind, MAX_TRAILER_BYTES, parse_header},
 };
 
-/// A part of a body, as returned by `FrameRelay::next_piece`.
+/// A part of a body, as returned by `FrameRelay::next_part`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Piece {
+pub enum BodyPart {
     /// Unchanged bytes of one or more messages, possibly partial, including frame headers.
     Messages(Bytes),
     /// The trailers; nothing may follow them.
@@ -69,23 +69,23 @@ impl FrameRelay {
     ///
     /// # Errors
     /// [`FrameError`] at the first frame that cannot be forwarded.
-    pub fn next_piece(&mut self, input: &mut Bytes) -> Result<Option<Piece>, FrameError> {
-        let passed = self.message_bytes(input)?;
+    pub fn next_part(&mut self, input: &mut Bytes) -> Result<Option<BodyPart>, FrameError> {
+        let passed = self.scan_message_bytes(input)?;
         if passed > 0 {
-            return Ok(Some(Piece::Messages(input.split_to(passed))));
+            return Ok(Some(BodyPart::Messages(input.split_to(passed))));
         }
-        self.trailers(input)
+        self.read_trailers(input)
     }
 
     /// Advances the parser over the leading bytes of `input` that belong to message frames, and returns their
     /// count.
-    fn message_bytes(&mut self, input: &[u8]) -> Result<usize, FrameError> {
+    fn scan_message_bytes(&mut self, input: &[u8]) -> Result<usize, FrameError> {
         let mut passed = 0;
         while let Some(next) = input.get(passed) {
             match &mut self.state {
                 State::Header(header, have) => {
                     header[*have] = *next;
-                    if *have == 0 && Kind::of(*next)? == Kind::Trailers {
+                    if *have == 0 && Kind::from_flags(*next)? == Kind::Trailers {
                         header[0] = 0;
                         self.state = State::Trailers(BytesMut::new(), HEADER_BYTES);
                         break;
@@ -93,7 +93,7 @@ impl FrameRelay {
                     passed += 1;
                     *have += 1;
                     if *have == HEADER_BYTES {
-                        let (_, length) = kind_and_length(*header, self.max_message_bytes)?;
+                        let (_, length) = parse_header(*header, self.max_message_bytes)?;
                         self.state = if length == 0 {
                             State::Header([0; HEADER_BYTES], 0)
                         } else {
@@ -117,7 +117,7 @@ impl FrameRelay {
     }
 
     /// Buffers the trailer frame, and returns the trailers when it is complete.
-    fn trailers(&mut self, input: &mut Bytes) -> Result<Option<Piece>, FrameError> {
+    fn read_trailers(&mut self, input: &mut Bytes) -> Result<Option<BodyPart>, FrameError> {
         let State::Trailers(held, rest) = &mut self.state else {
             return Ok(None);
         };
@@ -132,11 +132,11 @@ impl FrameRelay {
             let header = *held
                 .first_chunk::<HEADER_BYTES>()
                 .expect("the header is held first");
-            let (_, length) = kind_and_length(header, MAX_TRAILER_BYTES)?;
+            let (_, length) = parse_header(header, MAX_TRAILER_BYTES)?;
             if held.len() == HEADER_BYTES + length {
                 let trailers = Trailers::decode(&held[HEADER_BYTES..]);
                 self.state = State::End;
-                return Ok(Some(Piece::Trailers(trailers)));
+                return Ok(Some(BodyPart::Trailers(trailers)));
             }
             *rest = length;
         }
@@ -160,9 +160,9 @@ mod tests {
         for part in body.chunks(piece.max(1)) {
             let mut input = Bytes::copy_from_slice(part);
             loop {
-                match relay.next_piece(&mut input) {
-                    Ok(Some(Piece::Messages(bytes))) => passed.extend_from_slice(&bytes),
-                    Ok(Some(Piece::Trailers(found))) => trailers = Some(found),
+                match relay.next_part(&mut input) {
+                    Ok(Some(BodyPart::Messages(bytes))) => passed.extend_from_slice(&bytes),
+                    Ok(Some(BodyPart::Trailers(found))) => trailers = Some(found),
                     Ok(None) => break,
                     Err(error) => return (passed, trailers, Err(error)),
                 }
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_or_trailers_too_long_are_refused_by_their_header() {
+    fn a_message_or_trailers_too_long_are_rejected_by_their_header() {
         let at_bound = [&[0, 0, 0, 0, 40][..], &[7; 40]].concat();
         assert_eq!(relay(&at_bound, 7), (at_bound.clone(), None, Ok(true)));
         let (passed, _, end) = relay(&[&[0, 0, 0, 0, 41][..], &[7; 41]].concat(), 50);

@@ -43,7 +43,7 @@ pub struct RequestHead<'a> {
 
 /// The parameters of a valid gRPC-Web request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Accepted {
+pub struct CallParameters {
     /// The encoding of both the request and the response.
     pub encoding: Encoding,
     /// How long the caller will wait, from the `grpc-timeout` header.
@@ -52,7 +52,7 @@ pub struct Accepted {
 
 /// How to reject a request before it reaches an RPC handler.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Refusal {
+pub enum Rejection {
     /// Respond with this HTTP status, the CORS headers and no body, because the peer does not speak gRPC-Web.
     Http {
         /// The HTTP status: 405 (wrong method) or 415 (wrong content type).
@@ -71,32 +71,32 @@ impl RequestHead<'_> {
     /// Checks that the request is a valid gRPC-Web call, and returns its encoding and timeout.
     ///
     /// # Errors
-    /// - [`Refusal::Http`] with 405 for a method other than POST, or 415 for a content type other than
+    /// - [`Rejection::Http`] with 405 for a method other than POST, or 415 for a content type other than
     ///   gRPC-Web.
-    /// - [`Refusal::Call`] with UNIMPLEMENTED for a `grpc-encoding` or `content-encoding` other than identity
+    /// - [`Rejection::Call`] with UNIMPLEMENTED for a `grpc-encoding` or `content-encoding` other than identity
     ///   (API-281), or INTERNAL for a malformed `grpc-timeout`, as for any other broken framing.
-    pub fn check(&self) -> Result<Accepted, Refusal> {
+    pub fn check(&self) -> Result<CallParameters, Rejection> {
         if self.method != "POST" {
-            return Err(Refusal::Http { status: 405 });
+            return Err(Rejection::Http { status: 405 });
         }
         let encoding = self
             .content_type
             .and_then(Encoding::from_content_type)
-            .ok_or(Refusal::Http { status: 415 })?;
+            .ok_or(Rejection::Http { status: 415 })?;
         let named = [self.grpc_encoding, self.content_encoding].into_iter().flatten();
         if named.map(str::trim).any(is_compression) {
             let status = Status::unimplemented("compressed requests are not supported");
-            return Err(Refusal::Call { encoding, status });
+            return Err(Rejection::Call { encoding, status });
         }
         let timeout = self
             .grpc_timeout
             .map(deadline::parse)
             .transpose()
-            .map_err(|error| Refusal::Call {
+            .map_err(|error| Rejection::Call {
                 encoding,
                 status: Status::internal(error.to_string()),
             })?;
-        Ok(Accepted { encoding, timeout })
+        Ok(CallParameters { encoding, timeout })
     }
 }
 
@@ -138,11 +138,11 @@ impl UnaryRequest {
                 Ok(Some(Frame::Message(message))) if self.message.is_none() => {
                     self.message = Some(message);
                     // Reject a second message at its header, so that it is never buffered.
-                    self.decoder.refuse_messages();
+                    self.decoder.reject_messages();
                 }
-                Ok(Some(Frame::Message(_))) => return self.fail(several_messages()),
+                Ok(Some(Frame::Message(_))) => return self.fail(multiple_messages_error()),
                 Err(FrameError::TooLong { .. }) if self.message.is_some() => {
-                    return self.fail(several_messages());
+                    return self.fail(multiple_messages_error());
                 }
                 Ok(Some(Frame::Trailers(_))) => {
                     return self.fail(Status::internal("a request must not have trailers"));
@@ -178,7 +178,7 @@ impl UnaryRequest {
     }
 }
 
-fn several_messages() -> Status {
+fn multiple_messages_error() -> Status {
     Status::unimplemented("expected exactly one request message, got several")
 }
 
@@ -209,8 +209,10 @@ pub fn unary_response(
         Ok(message) => {
             let message = message.as_ref();
             // Reserve now, so that appending the trailers does not copy a long message.
-            joiner.frames.reserve(message.len() + AROUND_BYTES);
-            joiner.push(message).map_err(MessageTooLong::out_of_range)
+            joiner.frames.reserve(message.len() + FRAMING_BYTES);
+            joiner
+                .push(message)
+                .map_err(MessageTooLong::to_out_of_range_status)
         }
         Err(status) => Err(status.clone()),
     };
@@ -218,7 +220,7 @@ pub fn unary_response(
 }
 
 /// Space for the frame header and trailers of a successful unary response.
-const AROUND_BYTES: usize = 64;
+const FRAMING_BYTES: usize = 64;
 
 /// Returns the bytes that precede and follow a message of `length` bytes in a [`unary_response`], for use
 /// when the message is held in a separate buffer. Cannot be used with [`Encoding::Text`], because base64 does
@@ -229,7 +231,7 @@ const AROUND_BYTES: usize = 64;
 ///
 /// # Panics
 /// Never, provided that `max_response_bytes` is below 4 GiB.
-pub fn unary_response_around(
+pub fn unary_response_framing(
     length: usize,
     max_response_bytes: usize,
 ) -> Result<(Bytes, Bytes), MessageTooLong> {
@@ -269,7 +271,7 @@ pub fn trailers_only(status: &Status) -> Option<Trailers> {
 pub fn error_response(encoding: Encoding, status: &Status) -> Bytes {
     let mut frames = BytesMut::new();
     frame::put_trailers(&mut frames, &Trailers::from_status(status));
-    frame::seal(frames, encoding)
+    frame::encode_body(frames, encoding)
 }
 
 /// The error for a response message that exceeds the size limit.
@@ -286,7 +288,7 @@ impl MessageTooLong {
     /// Converts the error to an OUT_OF_RANGE status, for calls in which the client can request less data
     /// (API-282, API-283).
     #[must_use]
-    pub fn out_of_range(self) -> Status {
+    pub fn to_out_of_range_status(self) -> Status {
         Status::out_of_range(self.to_string())
     }
 }
@@ -336,14 +338,14 @@ impl FrameJoiner {
 
     /// Takes the buffered frames as one chunk, if there are any.
     pub fn take(&mut self) -> Option<Bytes> {
-        (!self.frames.is_empty()).then(|| frame::seal(self.frames.split(), self.encoding))
+        (!self.frames.is_empty()).then(|| frame::encode_body(self.frames.split(), self.encoding))
     }
 
     /// Returns the last chunk: the buffered frames and the trailers.
     #[must_use]
     pub fn finish(mut self, status: &Status) -> Bytes {
         frame::put_trailers(&mut self.frames, &Trailers::from_status(status));
-        frame::seal(self.frames, self.encoding)
+        frame::encode_body(self.frames, self.encoding)
     }
 }
 

@@ -37,7 +37,7 @@ fn method_and_content_type_are_decided_before_anything_else() {
         grpc_encoding: Some("gzip"),
         ..head("GET", Some("application/grpc-web"))
     };
-    assert_eq!(bad_timeout.check(), Err(Refusal::Http { status: 405 }));
+    assert_eq!(bad_timeout.check(), Err(Rejection::Http { status: 405 }));
     for content_type in [
         None,
         Some("text/plain"),
@@ -46,7 +46,7 @@ fn method_and_content_type_are_decided_before_anything_else() {
     ] {
         assert_eq!(
             head("POST", content_type).check(),
-            Err(Refusal::Http { status: 415 }),
+            Err(Rejection::Http { status: 415 }),
             "{content_type:?}"
         );
     }
@@ -59,7 +59,7 @@ fn a_call_is_answered_in_its_own_encoding() {
         .expect("a call");
     assert_eq!(
         binary,
-        Accepted {
+        CallParameters {
             encoding: Encoding::Binary,
             timeout: None
         }
@@ -71,7 +71,7 @@ fn a_call_is_answered_in_its_own_encoding() {
     let text = text.check().expect("a call");
     assert_eq!(
         text,
-        Accepted {
+        CallParameters {
             encoding: Encoding::Text,
             timeout: Some(Duration::from_secs(2))
         }
@@ -106,7 +106,7 @@ fn a_compression_encoding_is_unimplemented_whichever_header_names_it() {
         for head in [by_grpc, by_http] {
             match head.check() {
                 Ok(_) => assert!(accepted, "{head:?}"),
-                Err(Refusal::Call { status, .. }) => {
+                Err(Rejection::Call { status, .. }) => {
                     assert!(!accepted && status.code == Code::Unimplemented, "{head:?}");
                 }
                 Err(other) => panic!("{other:?}"),
@@ -116,12 +116,12 @@ fn a_compression_encoding_is_unimplemented_whichever_header_names_it() {
 }
 
 #[test]
-fn a_timeout_that_cannot_be_read_is_refused() {
+fn a_timeout_that_cannot_be_read_is_rejected() {
     let head = RequestHead {
         grpc_timeout: Some("1s"),
         ..head("POST", Some("application/grpc-web"))
     };
-    assert!(matches!(head.check(), Err(Refusal::Call { status, .. }) if status.code == Code::Internal));
+    assert!(matches!(head.check(), Err(Rejection::Call { status, .. }) if status.code == Code::Internal));
 }
 
 // API-281, API-282
@@ -193,7 +193,7 @@ fn a_unary_request_is_one_message() {
 
 /// A client cannot make the server buffer two messages.
 #[test]
-fn a_second_message_is_refused_by_its_header() {
+fn a_second_message_is_rejected_by_its_header() {
     let one = [0, 0, 0, 0, 1, 7];
     for second in [
         &[0, 0, 0, 0, 0][..],
@@ -275,7 +275,7 @@ fn ready_frames_are_joined() {
     let chunk = joiner.take().expect("frames");
     assert!(chunk.len() >= JOINED_CHUNK_BYTES && joiner.take().is_none());
     let too_long = joiner.push(&[b'm'; 1001]).expect_err("too long");
-    assert_eq!(too_long.out_of_range().code, Code::OutOfRange);
+    assert_eq!(too_long.to_out_of_range_status().code, Code::OutOfRange);
     assert_eq!(
         &joiner.finish(&Status::ok())[..],
         b"\x80\0\0\0\x0fgrpc-status:0\r\n"
@@ -296,7 +296,7 @@ proptest! {
 
 // API-285
 #[test]
-fn a_status_goes_into_the_headers_unless_a_proxy_could_refuse_its_length() {
+fn a_status_goes_into_the_headers_unless_a_proxy_could_reject_its_length() {
     let short = Status::invalid_argument("no").with_detail("t", &b"d"[..]);
     assert_eq!(
         trailers_only(&short).and_then(|headers| headers.status()),

@@ -10,7 +10,7 @@ pub const CALL_BYTES_MAX: usize = 128 << 10;
 
 /// The reason why a call on a WebSocket was rejected. Any of these violations ends the stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum CallRefused {
+pub enum CallRejection {
     /// The call is larger than [`CALL_BYTES_MAX`].
     #[error("a WebSocket call must be at most {CALL_BYTES_MAX} bytes")]
     TooLong,
@@ -19,7 +19,7 @@ pub enum CallRefused {
     TooMany,
     /// The socket's call budget is exhausted, and the client has already been told to stop sending calls.
     #[error("this WebSocket no longer accepts calls")]
-    Spent,
+    Exhausted,
 }
 
 /// Limits the number of calls on one WebSocket, both in total and in flight.
@@ -50,21 +50,21 @@ impl CallBudget {
     /// Records the arrival of a call of `bytes` bytes.
     ///
     /// # Errors
-    /// [`CallRefused`] if the call exceeds a limit, which never happens to a well-behaved client.
-    pub fn begin(&mut self, bytes: usize) -> Result<(), CallRefused> {
+    /// [`CallRejection`] if the call exceeds a limit, which never happens to a well-behaved client.
+    pub fn start_call(&mut self, bytes: usize) -> Result<(), CallRejection> {
         if bytes > CALL_BYTES_MAX {
-            return Err(CallRefused::TooLong);
+            return Err(CallRejection::TooLong);
         }
         if self.running == RUNNING_MAX {
-            return Err(CallRefused::TooMany);
+            return Err(CallRejection::TooMany);
         }
-        self.left = self.left.checked_sub(1).ok_or(CallRefused::Spent)?;
+        self.left = self.left.checked_sub(1).ok_or(CallRejection::Exhausted)?;
         self.running += 1;
         Ok(())
     }
 
     /// Records that a call has been answered. A failed call exhausts the budget.
-    pub fn end(&mut self, has_succeeded: bool) {
+    pub fn finish_call(&mut self, has_succeeded: bool) {
         self.running = self.running.saturating_sub(1);
         if !has_succeeded {
             self.left = self.left.min(RUNNING_MAX);
@@ -74,7 +74,7 @@ impl CallBudget {
     /// Returns whether the budget is exhausted, in which case the client must be told to stop sending calls
     /// on this socket.
     #[must_use]
-    pub fn is_spent(&self) -> bool {
+    pub fn is_exhausted(&self) -> bool {
         self.left <= RUNNING_MAX
     }
 }
@@ -86,38 +86,38 @@ mod tests {
     use super::*;
 
     #[test]
-    fn calls_that_are_too_long_too_many_or_too_late_are_refused() {
-        assert_eq!(CallBudget::new(0).begin(0), Err(CallRefused::Spent));
+    fn calls_that_are_too_long_too_many_or_too_late_are_rejected() {
+        assert_eq!(CallBudget::new(0).start_call(0), Err(CallRejection::Exhausted));
         let mut budget = CallBudget::new(1_000);
-        assert_eq!(budget.begin(CALL_BYTES_MAX + 1), Err(CallRefused::TooLong));
+        assert_eq!(budget.start_call(CALL_BYTES_MAX + 1), Err(CallRejection::TooLong));
         for _ in 0..2 {
-            (0..RUNNING_MAX).for_each(|_| budget.begin(CALL_BYTES_MAX).expect("has room"));
-            assert_eq!(budget.begin(0), Err(CallRefused::TooMany));
-            (0..RUNNING_MAX).for_each(|_| budget.end(false));
+            (0..RUNNING_MAX).for_each(|_| budget.start_call(CALL_BYTES_MAX).expect("has room"));
+            assert_eq!(budget.start_call(0), Err(CallRejection::TooMany));
+            (0..RUNNING_MAX).for_each(|_| budget.finish_call(false));
         }
-        assert_eq!(budget.begin(0), Err(CallRefused::Spent));
+        assert_eq!(budget.start_call(0), Err(CallRejection::Exhausted));
     }
 
     proptest::proptest! {
         #[test]
-        fn a_client_that_stops_when_told_is_never_refused(calls in 1u32..20, steps in proptest::collection::vec(0u8..40, 400)) {
+        fn a_client_that_stops_when_told_is_never_rejected(calls in 1u32..20, steps in proptest::collection::vec(0u8..40, 400)) {
             let mut budget = CallBudget::new(calls);
-            let mut answers = VecDeque::new();
-            let mut unanswered = 0;
+            let mut responses = VecDeque::new();
+            let mut pending = 0;
             let mut is_told = false;
             for step in steps {
                 match step {
-                    0..20 if !is_told && unanswered < RUNNING_MAX => {
-                        unanswered += 1;
-                        proptest::prop_assert_eq!(budget.begin(0), Ok(()));
+                    0..20 if !is_told && pending < RUNNING_MAX => {
+                        pending += 1;
+                        proptest::prop_assert_eq!(budget.start_call(0), Ok(()));
                     }
                     20..32 if budget.running > 0 => {
-                        budget.end(step != 20);
-                        answers.push_back(budget.is_spent());
+                        budget.finish_call(step != 20);
+                        responses.push_back(budget.is_exhausted());
                     }
-                    32.. if !answers.is_empty() => {
-                        unanswered -= 1;
-                        is_told |= answers.pop_front() == Some(true);
+                    32.. if !responses.is_empty() => {
+                        pending -= 1;
+                        is_told |= responses.pop_front() == Some(true);
                     }
                     _ => {}
                 }

@@ -11,27 +11,27 @@ use std::time::{Duration, Instant};
 
 use conclave_identity::{StateCache, inbox_id, signature::SignedText, update::Update};
 use conclave_proto::xmtp::identity::associations::{IdentityUpdate, signature::Signature};
-use support::{Account, Installation, Log, Signer as _, Step, update};
+use support::{Account, ActionSpec, Installation, Log, Signer as _, build_update};
 
 const ROUNDS: usize = 31;
 
 /// Builds a log of `entries` updates and the next update. The first creates the inbox; the others add
 /// installations.
-fn log_of(entries: usize) -> (Log, IdentityUpdate) {
+fn build_log(entries: usize) -> (Log, IdentityUpdate) {
     let owner = Account::new(1);
     let inbox = inbox_id::derive(&owner.identifier(), 0);
     let mut log = Log {
         max_identity_entries: u32::MAX,
         ..Log::default()
     };
-    let mut updates = vec![update(&inbox, 1, &[Step::Create(&owner, 0)])];
+    let mut updates = vec![build_update(&inbox, 1, &[ActionSpec::Create(&owner, 0)])];
     for seconds in 2..=u64::try_from(entries).unwrap_or(0) + 1 {
         let added = Installation::new(u8::try_from(seconds % 250).unwrap_or(0));
         let steps = [
-            Step::Revoke(added.identifier(), &owner),
-            Step::Add(&added, &owner),
+            ActionSpec::Revoke(added.identifier(), &owner),
+            ActionSpec::Add(&added, &owner),
         ];
-        updates.push(update(&inbox, seconds, &steps));
+        updates.push(build_update(&inbox, seconds, &steps));
     }
     let last = updates.remove(entries);
     for update in &updates {
@@ -60,8 +60,8 @@ fn signatures(updates: &[IdentityUpdate]) -> Vec<(String, Vec<Signature>)> {
 }
 
 /// Returns the median times of two operations. Alternates them, so that noise affects both equally.
-fn medians(mut baseline: impl FnMut(), mut act: impl FnMut()) -> (Duration, Duration) {
-    fn timed(act: &mut impl FnMut()) -> Duration {
+fn median_times(mut baseline: impl FnMut(), mut act: impl FnMut()) -> (Duration, Duration) {
+    fn measure(act: &mut impl FnMut()) -> Duration {
         let start = Instant::now();
         act();
         start.elapsed()
@@ -69,8 +69,8 @@ fn medians(mut baseline: impl FnMut(), mut act: impl FnMut()) -> (Duration, Dura
     let mut baselines = Vec::new();
     let mut acts = Vec::new();
     for _ in 0..ROUNDS {
-        baselines.push(timed(&mut baseline));
-        acts.push(timed(&mut act));
+        baselines.push(measure(&mut baseline));
+        acts.push(measure(&mut act));
     }
     baselines.sort();
     acts.sort();
@@ -79,7 +79,7 @@ fn medians(mut baseline: impl FnMut(), mut act: impl FnMut()) -> (Duration, Dura
 
 fn main() {
     for predecessors in [1, 255] {
-        let (mut log, last) = log_of(predecessors);
+        let (mut log, last) = build_log(predecessors);
         let stored: Vec<IdentityUpdate> = log.history.iter().map(decode).collect();
         let verify = |signed: &[(String, Vec<Signature>)]| {
             for (text, signatures) in signed {
@@ -91,14 +91,15 @@ fn main() {
         };
         let all = signatures(&[&stored[..], std::slice::from_ref(&last)].concat());
         let own = signatures(std::slice::from_ref(&last));
-        let (baseline_all, cold) = medians(
+        let (baseline_all, cold) = median_times(
             || verify(&all),
             || {
                 log.cache = StateCache::new(8 << 20);
-                log.judge(&last).expect("sound");
+                log.validate(&last).expect("sound");
             },
         );
-        let (baseline_own, warm) = medians(|| verify(&own), || drop(log.judge(&last).expect("sound")));
+        let (baseline_own, warm) =
+            median_times(|| verify(&own), || drop(log.validate(&last).expect("sound")));
         let ratio = |time: Duration, baseline: Duration| time.as_secs_f64() / baseline.as_secs_f64();
         println!(
             "{predecessors} predecessors: nothing remembered {cold:?}, {:.2} of all signatures; the log remembered {warm:?}, \

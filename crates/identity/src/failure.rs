@@ -3,9 +3,9 @@
 use conclave_proto::xmtp::backend::v1::publish_error::Reason;
 
 use crate::{
-    choices::{BLOCK_NOT_FRESH, UNREADABLE_SIGNATURE},
-    handle::HandleRefusal,
+    handle::HandleRejection,
     signature::{SignatureError, wallet::AccountId},
+    spec_choices::{BLOCK_NOT_FRESH, UNREADABLE_SIGNATURE},
     state::StateError,
     update::StructureError,
 };
@@ -15,7 +15,7 @@ use crate::{
 pub enum IdentityFailure {
     /// The update violates a rule or a limit. Reported as INVALID_ARGUMENT with the refusal's reason code.
     #[error(transparent)]
-    Refused(#[from] Refusal),
+    Rejected(#[from] Rejection),
     /// A wallet signature could not be checked on its blockchain. Reported as UNAVAILABLE (API-231).
     #[error("could not check the wallet signature of {} on chain {} at block {block_number}", account.address, account.chain_id)]
     NoVerdict {
@@ -37,7 +37,7 @@ pub enum IdentityFailure {
 
 /// The rule or limit that a rejected identity update violates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum Rejection {
     /// The inbox's log already holds the maximum number of updates (API-234).
     #[error("the inbox has reached the limit of {max} identity updates")]
     LogFull {
@@ -61,42 +61,43 @@ pub enum Refusal {
     BlockNotFresh,
     /// The handle claim fails one of the checks that only the backend performs.
     #[error(transparent)]
-    Handle(#[from] HandleRefusal),
+    Handle(#[from] HandleRejection),
     /// The update cannot be applied to the current state of its inbox.
     #[error(transparent)]
     State(#[from] StateError),
 }
 
-impl Refusal {
+impl Rejection {
     /// Returns the reason code for the wire.
     #[must_use]
     pub const fn reason(&self) -> Reason {
         match self {
-            Refusal::LogFull { .. } | Refusal::SecondOfInbox | Refusal::Structure(_) | Refusal::State(_) => {
-                Reason::InvalidIdentityUpdate
-            }
-            Refusal::Signature(SignatureError::Unreadable(_)) => UNREADABLE_SIGNATURE,
-            Refusal::Signature(SignatureError::Wrong(_)) | Refusal::WalletSignature => {
+            Rejection::LogFull { .. }
+            | Rejection::SecondOfInbox
+            | Rejection::Structure(_)
+            | Rejection::State(_) => Reason::InvalidIdentityUpdate,
+            Rejection::Signature(SignatureError::Unreadable(_)) => UNREADABLE_SIGNATURE,
+            Rejection::Signature(SignatureError::Wrong(_)) | Rejection::WalletSignature => {
                 Reason::InvalidSignature
             }
-            Refusal::BlockNotFresh => BLOCK_NOT_FRESH,
-            Refusal::Handle(HandleRefusal::Taken) => Reason::HandleTaken,
-            Refusal::Handle(HandleRefusal::TooShort { .. } | HandleRefusal::Reserved) => {
+            Rejection::BlockNotFresh => BLOCK_NOT_FRESH,
+            Rejection::Handle(HandleRejection::Taken) => Reason::HandleTaken,
+            Rejection::Handle(HandleRejection::TooShort { .. } | HandleRejection::Reserved) => {
                 Reason::HandleNotAllowed
             }
-            Refusal::Handle(HandleRefusal::TooSoon) => Reason::HandleTooSoon,
+            Rejection::Handle(HandleRejection::TooSoon) => Reason::HandleTooSoon,
         }
     }
 }
 
-macro_rules! refused_from {
+macro_rules! rejected_from {
     ($($error:ty),*) => {$(
         impl From<$error> for IdentityFailure {
             fn from(error: $error) -> IdentityFailure {
-                IdentityFailure::Refused(error.into())
+                IdentityFailure::Rejected(error.into())
             }
         }
     )*};
 }
 
-refused_from!(StructureError, SignatureError, HandleRefusal, StateError);
+rejected_from!(StructureError, SignatureError, HandleRejection, StateError);

@@ -57,7 +57,7 @@ impl Handle {
             Some((name, digits)) => (name, Some(digits)),
             None => (text, None),
         };
-        (is_name(name) && digits.is_none_or(is_number)).then(|| Handle(text.to_owned()))
+        (is_valid_name(name) && digits.is_none_or(is_number)).then(|| Handle(text.to_owned()))
     }
 
     /// Parses a handle as a person might type it, ignoring ASCII case (API-299). Returns `None` if it is
@@ -92,7 +92,7 @@ impl fmt::Debug for Handle {
     }
 }
 
-fn is_name(name: &str) -> bool {
+fn is_valid_name(name: &str) -> bool {
     let inner = |letter: u8| matches!(letter, b'a'..=b'z' | b'0'..=b'9' | b'_' | b'-');
     name.len() <= MAX_NAME_LENGTH
         && name.starts_with(|first: char| first.is_ascii_lowercase())
@@ -162,29 +162,29 @@ impl HandlePolicy {
     /// `now_ns` is the backend's current time. Both are in nanoseconds since the Unix epoch.
     ///
     /// # Errors
-    /// The [`HandleRefusal`] for the first check that fails.
+    /// The [`HandleRejection`] for the first check that fails.
     pub fn check(
         &self,
         handle: &Handle,
         owner: HandleOwner,
         latest_claim_ns: Option<u64>,
         now_ns: u64,
-    ) -> Result<(), HandleRefusal> {
+    ) -> Result<(), HandleRejection> {
         // Handles are ASCII, so the byte length equals the character count.
         let length = u32::try_from(handle.name().len()).unwrap_or(u32::MAX);
         if length < self.min_name_length {
-            return Err(HandleRefusal::TooShort {
+            return Err(HandleRejection::TooShort {
                 min: self.min_name_length,
             });
         }
         if self.reserved_names.contains(handle.name()) {
-            return Err(HandleRefusal::Reserved);
+            return Err(HandleRejection::Reserved);
         }
         if latest_claim_ns.is_some_and(|claimed_ns| claimed_ns.saturating_add(CLAIM_INTERVAL_NS) > now_ns) {
-            return Err(HandleRefusal::TooSoon);
+            return Err(HandleRejection::TooSoon);
         }
         if owner == HandleOwner::OtherInbox {
-            return Err(HandleRefusal::Taken);
+            return Err(HandleRejection::Taken);
         }
         Ok(())
     }
@@ -192,7 +192,7 @@ impl HandlePolicy {
 
 /// The reason why the backend rejected a handle claim. Clients do not perform these checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum HandleRefusal {
+pub enum HandleRejection {
     /// Another inbox has already claimed the handle (API-296).
     #[error("another inbox has claimed the handle")]
     Taken,

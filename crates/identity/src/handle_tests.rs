@@ -64,7 +64,7 @@ fn a_typed_handle_may_have_ascii_capitals_and_no_others() {
 fn a_handle_of_another_inbox_is_taken() {
     let policy = HandlePolicy::default();
     let check = |owner| policy.check(&handle("alice"), owner, None, 0);
-    assert_eq!(check(HandleOwner::OtherInbox), Err(HandleRefusal::Taken));
+    assert_eq!(check(HandleOwner::OtherInbox), Err(HandleRejection::Taken));
     assert_eq!(
         (check(HandleOwner::SameInbox), check(HandleOwner::Nobody)),
         (Ok(()), Ok(()))
@@ -77,11 +77,14 @@ fn short_and_reserved_name_parts_are_not_allowed() {
     let policy = HandlePolicy::new(5, ["Operator"]);
     let check = |text: &str, owner| policy.check(&handle(text), owner, None, 0);
     for owner in [HandleOwner::Nobody, HandleOwner::SameInbox] {
-        assert_eq!(check("operator", owner), Err(HandleRefusal::Reserved));
-        assert_eq!(check("operator#0042", owner), Err(HandleRefusal::Reserved));
-        assert_eq!(check("abcd", owner), Err(HandleRefusal::TooShort { min: 5 }));
+        assert_eq!(check("operator", owner), Err(HandleRejection::Reserved));
+        assert_eq!(check("operator#0042", owner), Err(HandleRejection::Reserved));
+        assert_eq!(check("abcd", owner), Err(HandleRejection::TooShort { min: 5 }));
         // The digits do not count towards the name's length.
-        assert_eq!(check("abcd#1234", owner), Err(HandleRefusal::TooShort { min: 5 }));
+        assert_eq!(
+            check("abcd#1234", owner),
+            Err(HandleRejection::TooShort { min: 5 })
+        );
         assert_eq!(check("abcde", owner), Ok(()));
         assert_eq!(check("operators", owner), Ok(()));
     }
@@ -89,7 +92,7 @@ fn short_and_reserved_name_parts_are_not_allowed() {
     for name in ["admin", "support", "staff", "everyone", "noreply#0001"] {
         assert_eq!(
             default.check(&handle(name), HandleOwner::Nobody, None, 0),
-            Err(HandleRefusal::Reserved)
+            Err(HandleRejection::Reserved)
         );
     }
     assert_eq!(default.min_name_length(), DEFAULT_MIN_NAME_LENGTH);
@@ -105,26 +108,26 @@ fn seven_days_lie_between_claims() {
     assert_eq!(check(Some(now - CLAIM_INTERVAL_NS)), Ok(()));
     assert_eq!(
         check(Some(now - CLAIM_INTERVAL_NS + 1)),
-        Err(HandleRefusal::TooSoon)
+        Err(HandleRejection::TooSoon)
     );
-    assert_eq!(check(Some(now)), Err(HandleRefusal::TooSoon));
+    assert_eq!(check(Some(now)), Err(HandleRejection::TooSoon));
     // The last claim is in the future, as if the clock had gone backwards.
-    assert_eq!(check(Some(u64::MAX)), Err(HandleRefusal::TooSoon));
+    assert_eq!(check(Some(u64::MAX)), Err(HandleRejection::TooSoon));
     assert_eq!(CLAIM_INTERVAL_NS, 7 * 24 * 60 * 60 * 1_000_000_000);
 }
 
 // API-296, API-297, API-298
 #[test]
-fn a_claim_that_breaks_several_checks_is_refused_for_the_first() {
+fn a_claim_that_breaks_several_checks_is_rejected_for_the_first() {
     let policy = HandlePolicy::default();
     let check = |text, owner, claimed| policy.check(&handle(text), owner, claimed, 1);
-    for (text, claimed, refusal) in [
-        ("admin", Some(1), HandleRefusal::Reserved),
-        ("al", Some(1), HandleRefusal::TooShort { min: 3 }),
-        ("alice", Some(1), HandleRefusal::TooSoon),
-        ("alice", None, HandleRefusal::Taken),
+    for (text, claimed, rejection) in [
+        ("admin", Some(1), HandleRejection::Reserved),
+        ("al", Some(1), HandleRejection::TooShort { min: 3 }),
+        ("alice", Some(1), HandleRejection::TooSoon),
+        ("alice", None, HandleRejection::Taken),
     ] {
-        assert_eq!(check(text, HandleOwner::OtherInbox, claimed), Err(refusal));
+        assert_eq!(check(text, HandleOwner::OtherInbox, claimed), Err(rejection));
     }
 }
 

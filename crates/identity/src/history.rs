@@ -8,7 +8,7 @@ use conclave_proto::xmtp::backend::v1::{ClientEnvelope, client_envelope::Payload
 use prost::Message as _;
 
 use crate::{
-    failure::{IdentityFailure, Refusal},
+    failure::{IdentityFailure, Rejection},
     signature::VerifiedSignature,
     state::AssociationState,
     state_cache::{PrefixHash, StateCache},
@@ -59,7 +59,7 @@ impl History {
     ) -> Result<(), IdentityFailure> {
         let mut prefixes = vec![self.prefix];
         for entry in entries {
-            prefixes.push(prefixes[prefixes.len() - 1].then(&entry.message_hash));
+            prefixes.push(prefixes[prefixes.len() - 1].extended_with(&entry.message_hash));
         }
         let remembered = (1..=entries.len())
             .rev()
@@ -77,7 +77,7 @@ impl History {
                 entry: before + index,
                 problem,
             };
-            let update = read_stored(stored).map_err(|error| damaged(error.to_string()))?;
+            let update = read_stored_update(stored).map_err(|error| damaged(error.to_string()))?;
             let applied = AssociationState::apply(self.state.take().map(Arc::unwrap_or_clone), &update);
             let state = applied.map_err(|error| damaged(error.to_string()))?.state;
             self.state = Some(Arc::new(state));
@@ -92,7 +92,7 @@ impl History {
 
     /// Returns the number of entries replayed.
     #[must_use]
-    pub fn entries(&self) -> usize {
+    pub fn entry_count(&self) -> usize {
         self.server_ns.len()
     }
 
@@ -104,7 +104,7 @@ impl History {
 
     /// Returns the hash of the replayed entries.
     #[must_use]
-    pub const fn prefix(&self) -> PrefixHash {
+    pub const fn prefix_hash(&self) -> PrefixHash {
         self.prefix
     }
 
@@ -121,22 +121,22 @@ impl History {
 
 /// The reason why a stored update cannot be read back.
 #[derive(Debug, thiserror::Error)]
-enum Damage {
+enum CorruptEntryError {
     #[error("failed to decode it: {0}")]
     Decode(#[from] prost::DecodeError),
     #[error("it is not an identity update")]
     OtherKind,
     #[error(transparent)]
-    Refused(#[from] Refusal),
+    Rejected(#[from] Rejection),
 }
 
 /// Decodes a stored update and re-verifies the signatures that can be checked locally. Wallet signatures are
 /// not rechecked on their blockchain (IDENT-095), because a node that had pruned an old block would lock the
 /// inbox permanently.
-fn read_stored(entry: &HistoryEntry) -> Result<Update<VerifiedSignature>, Damage> {
+fn read_stored_update(entry: &HistoryEntry) -> Result<Update<VerifiedSignature>, CorruptEntryError> {
     let Some(Payload::IdentityUpdate(update)) = ClientEnvelope::decode(entry.stored.clone())?.payload else {
-        return Err(Damage::OtherKind);
+        return Err(CorruptEntryError::OtherKind);
     };
-    let update = Update::parse(&update).map_err(Refusal::from)?;
-    Ok(as_verified(&check_signatures(&update).map_err(Refusal::from)?))
+    let update = Update::parse(&update).map_err(Rejection::from)?;
+    Ok(as_verified(&check_signatures(&update).map_err(Rejection::from)?))
 }

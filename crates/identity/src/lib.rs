@@ -18,12 +18,11 @@
 //! - [`request`]: checks the updates of one request against each other;
 //! - [`lookup`]: the lookup keys for identifiers and handles;
 //! - [`failure`]: the errors and their reason codes;
-//! - [`choices`]: our decisions where the contract and IDENT are silent;
-//! - `building`: signs updates for tests (feature `building`).
+//! - [`spec_choices`]: our decisions where the contract and IDENT are silent;
+//! - `builder`: signs updates for tests (feature `builder`).
 
 #[cfg(feature = "building")]
-pub mod building;
-pub mod choices;
+pub mod builder;
 pub mod failure;
 pub mod handle;
 pub mod history;
@@ -33,18 +32,19 @@ pub mod lookup;
 pub mod request;
 pub mod signature;
 pub mod signature_text;
+pub mod spec_choices;
 pub mod state;
 pub mod state_cache;
 pub mod timestamp;
 pub mod update;
 pub mod validation;
 
-pub use failure::{IdentityFailure, Refusal};
+pub use failure::{IdentityFailure, Rejection};
 pub use handle::{Handle, HandleOwner, HandlePolicy};
 pub use history::{History, HistoryEntry};
 pub use identifier::{EthereumAddress, MemberIdentifier};
 pub use lookup::{LookupError, LookupKey};
-pub use signature::wallet::{AccountId, WalletQuestion, WalletVerdict, WalletVerdicts};
+pub use signature::wallet::{AccountId, WalletQuery, WalletVerdict, WalletVerdicts};
 pub use state::{AssociationChange, AssociationState, Change};
 pub use state_cache::StateCache;
-pub use validation::{Candidate, ValidatedUpdate, ValidationInputs};
+pub use validation::{CandidateUpdate, ValidatedUpdate, ValidationInputs};

@@ -43,7 +43,7 @@ impl RequestUpdate {
 /// Returns the index of the first update that follows a different update for the same inbox (API-233).
 /// Updates that are already stored count too ([`crate::choices::STORED_DUPLICATES_COUNT`]).
 #[must_use]
-pub fn second_of_an_inbox(updates: &[RequestUpdate]) -> Option<usize> {
+pub fn find_inbox_conflict(updates: &[RequestUpdate]) -> Option<usize> {
     let mut first: std::collections::HashMap<&[u8; 32], &[u8; 32]> = std::collections::HashMap::new();
     updates
         .iter()
@@ -54,7 +54,7 @@ pub fn second_of_an_inbox(updates: &[RequestUpdate]) -> Option<usize> {
 /// Returns whether the handle claimed by the update at `index` is also claimed, for a different inbox, by an
 /// earlier update in the request (API-296).
 #[must_use]
-pub fn is_claimed_below(updates: &[RequestUpdate], index: usize) -> bool {
+pub fn is_handle_claimed_earlier(updates: &[RequestUpdate], index: usize) -> bool {
     let Some(update) = updates.iter().find(|update| update.index == index) else {
         return false;
     };
@@ -85,7 +85,7 @@ mod tests {
                 .zip(parts)
                 .map(|(index, (inbox, hash))| update(index * 2, *inbox, *hash, None))
                 .collect();
-            second_of_an_inbox(&updates)
+            find_inbox_conflict(&updates)
         };
         assert_eq!(list(&[]), None);
         assert_eq!(list(&[(1, 1), (2, 2), (3, 3)]), None);
@@ -106,9 +106,9 @@ mod tests {
             update(5, 4, 5, Some("bob")),
         ];
         let claimed: Vec<usize> = (0..6)
-            .filter(|index| is_claimed_below(&updates, *index))
+            .filter(|index| is_handle_claimed_earlier(&updates, *index))
             .collect();
         assert_eq!(claimed, [3, 4]);
-        assert!(!is_claimed_below(&updates[1..], 1));
+        assert!(!is_handle_claimed_earlier(&updates[1..], 1));
     }
 }

@@ -17,7 +17,7 @@ impl<S> Update<S> {
         // Writing to a string cannot fail.
         let _ = write!(text, "Inbox ID: {}\nCurrent time: {time}\n\n", self.inbox_id);
         for action in &self.actions {
-            let (first_line, label, named) = lines(action);
+            let (first_line, label, named) = describe_action(action);
             let _ = writeln!(text, "- {first_line}\n  ({label}: {named})");
         }
         text.push_str("\nFor more info: https://xmtp.org/signatures");
@@ -26,7 +26,7 @@ impl<S> Update<S> {
 }
 
 /// Returns an action's title, label and value, such as "Create inbox", "Owner" and an address.
-fn lines<S>(action: &Action<S>) -> (&'static str, &'static str, String) {
+fn describe_action<S>(action: &Action<S>) -> (&'static str, &'static str, String) {
     match action {
         Action::CreateInbox { initial, .. } => ("Create inbox", "Owner", initial.to_string()),
         Action::AddAssociation { new_member, .. } => {
@@ -35,7 +35,7 @@ fn lines<S>(action: &Action<S>) -> (&'static str, &'static str, String) {
                 MemberIdentifier::Ethereum(_) => "Link address to inbox",
                 MemberIdentifier::Passkey(_) => "Link passkey to inbox",
             };
-            (first_line, label_of(new_member), new_member.to_string())
+            (first_line, member_label(new_member), new_member.to_string())
         }
         Action::RevokeAssociation { member, .. } => {
             let first_line = match member {
@@ -43,7 +43,7 @@ fn lines<S>(action: &Action<S>) -> (&'static str, &'static str, String) {
                 MemberIdentifier::Ethereum(_) => "Unlink address from inbox",
                 MemberIdentifier::Passkey(_) => "Unlink passkey from inbox",
             };
-            (first_line, label_of(member), member.to_string())
+            (first_line, member_label(member), member.to_string())
         }
         // The label is "Address" even for a passkey.
         Action::ChangeRecoveryAddress { new_recovery, .. } => (
@@ -55,7 +55,7 @@ fn lines<S>(action: &Action<S>) -> (&'static str, &'static str, String) {
     }
 }
 
-const fn label_of(member: &MemberIdentifier) -> &'static str {
+const fn member_label(member: &MemberIdentifier) -> &'static str {
     match member {
         MemberIdentifier::Installation(_) => "ID",
         MemberIdentifier::Ethereum(_) => "Address",

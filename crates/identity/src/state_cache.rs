@@ -21,7 +21,7 @@ impl PrefixHash {
 
     /// Returns the hash of this prefix extended by one entry with the given message hash.
     #[must_use]
-    pub fn then(&self, message_hash: &[u8; 32]) -> PrefixHash {
+    pub fn extended_with(&self, message_hash: &[u8; 32]) -> PrefixHash {
         PrefixHash(
             Sha256::new()
                 .chain_update(self.0)

@@ -3,10 +3,10 @@
 //! The caller reads the inbox's history in one snapshot ([`crate::history`]), then makes two calls with I/O
 //! between them:
 //!
-//! 1. [`Candidate::begin`] checks the log's length, the update's structure, and the signatures that can be
-//!    verified locally. The caller then runs [`Candidate::wallet_questions`] on their blockchains and looks
-//!    up which inbox owns [`Candidate::claimed_handle`].
-//! 2. [`Candidate::admit`] takes those results and checks the wallet signatures, the association state and
+//! 1. [`CandidateUpdate::start_validation`] checks the log's length, the update's structure, and the signatures that can be
+//!    verified locally. The caller then runs [`CandidateUpdate::wallet_queries`] on their blockchains and looks
+//!    up which inbox owns [`CandidateUpdate::claimed_handle`].
+//! 2. [`CandidateUpdate::validate`] takes those results and checks the wallet signatures, the association state and
 //!    the handle claim.
 //!
 //! The update may be stored only if the history has not changed since the snapshot (API-232). Its lookup
@@ -22,14 +22,14 @@ use std::{
 use conclave_proto::xmtp::identity::associations::{IdentityUpdate, signature::Signature as WireSignature};
 
 use crate::{
-    failure::{IdentityFailure, Refusal},
+    failure::{IdentityFailure, Rejection},
     handle::{Handle, HandleOwner, HandlePolicy},
     history::History,
     signature::{
         CheckedSignature, SignatureError, SignedText, VerifiedSignature,
-        wallet::{WalletQuestion, WalletVerdict, WalletVerdicts},
+        wallet::{WalletQuery, WalletVerdict, WalletVerdicts},
     },
-    state::{Applied, AssociationChange, AssociationState},
+    state::{AppliedUpdate, AssociationChange, AssociationState},
     state_cache::StateCache,
     update::{Action, Update},
 };
@@ -37,11 +37,11 @@ use crate::{
 /// The inputs to validation other than the inbox's history.
 #[derive(Debug)]
 pub struct ValidationInputs<'a, V> {
-    /// The on-chain verdicts for [`Candidate::wallet_questions`].
+    /// The on-chain verdicts for [`CandidateUpdate::wallet_queries`].
     pub verdicts: &'a V,
     /// The deployment's rules for handles.
     pub handles: &'a HandlePolicy,
-    /// Which inbox owns [`Candidate::claimed_handle`], or [`HandleOwner::Nobody`] if there is no claim.
+    /// Which inbox owns [`CandidateUpdate::claimed_handle`], or [`HandleOwner::Nobody`] if there is no claim.
     pub handle_owner: HandleOwner,
     /// The backend's current time, in nanoseconds since the Unix epoch.
     pub now_ns: u64,
@@ -61,39 +61,39 @@ pub struct ValidatedUpdate {
 /// A well-formed update whose signatures are verified, except for wallet signatures, which must still be
 /// checked on a blockchain.
 #[derive(Clone, Debug)]
-pub struct Candidate {
+pub struct CandidateUpdate {
     update: Update<CheckedSignature>,
     message_hash: [u8; 32],
 }
 
-impl Candidate {
+impl CandidateUpdate {
     /// Starts validation by running the checks that need neither the inbox's state nor a blockchain.
     /// `message_hash` is the SHA-256 of the bytes to store, and `history_entries` is the log's current
     /// length.
     ///
     /// # Errors
-    /// [`Refusal`] for a full log (API-234), a malformed update, or a signature that does not verify.
-    pub fn begin(
+    /// [`Rejection`] for a full log (API-234), a malformed update, or a signature that does not verify.
+    pub fn start_validation(
         update: &IdentityUpdate,
         message_hash: [u8; 32],
         history_entries: usize,
         max_identity_entries: u32,
-    ) -> Result<Candidate, Refusal> {
+    ) -> Result<CandidateUpdate, Rejection> {
         if !u32::try_from(history_entries).is_ok_and(|entries| entries < max_identity_entries) {
-            return Err(Refusal::LogFull {
+            return Err(Rejection::LogFull {
                 max: max_identity_entries,
             });
         }
         let update = check_signatures(&Update::parse(update)?)?;
-        Ok(Candidate { update, message_hash })
+        Ok(CandidateUpdate { update, message_hash })
     }
 
     /// Returns the distinct wallet signatures that must be checked on a blockchain.
     #[must_use]
-    pub fn wallet_questions(&self) -> Vec<&WalletQuestion> {
+    pub fn wallet_queries(&self) -> Vec<&WalletQuery> {
         let mut asked = HashSet::new();
-        self.questions()
-            .filter(|question| asked.insert(*question))
+        self.all_wallet_queries()
+            .filter(|query| asked.insert(*query))
             .collect()
     }
 
@@ -109,14 +109,14 @@ impl Candidate {
     /// [`IdentityFailure`] for the first check that fails: wallet signatures, then association state, then
     /// handle claim. An invalid wallet signature takes priority over a chain outage, because a retry could
     /// not succeed.
-    pub fn admit<V: WalletVerdicts>(
+    pub fn validate<V: WalletVerdicts>(
         &self,
         history: &History,
         inputs: &ValidationInputs<'_, V>,
         cache: &mut StateCache,
     ) -> Result<ValidatedUpdate, IdentityFailure> {
-        self.judge_wallets(inputs.verdicts)?;
-        let Applied { state, changes } =
+        self.check_wallet_signatures(inputs.verdicts)?;
+        let AppliedUpdate { state, changes } =
             AssociationState::apply(history.state().cloned(), &as_verified(&self.update))?;
         if let Some(handle) = self.claimed_handle() {
             inputs.handles.check(
@@ -127,7 +127,10 @@ impl Candidate {
             )?;
         }
         let state = Arc::new(state);
-        cache.put(history.prefix().then(&self.message_hash), Arc::clone(&state));
+        cache.put(
+            history.prefix_hash().extended_with(&self.message_hash),
+            Arc::clone(&state),
+        );
         Ok(ValidatedUpdate {
             state,
             changes,
@@ -136,39 +139,39 @@ impl Candidate {
     }
 
     /// Checks that every wallet signature is valid and refers to a recent block.
-    fn judge_wallets(&self, verdicts: &impl WalletVerdicts) -> Result<(), IdentityFailure> {
-        let questions = self.wallet_questions();
-        let judged: Vec<_> = questions
+    fn check_wallet_signatures(&self, verdicts: &impl WalletVerdicts) -> Result<(), IdentityFailure> {
+        let queries = self.wallet_queries();
+        let judged: Vec<_> = queries
             .iter()
-            .map(|question| (question, verdicts.verdict(question)))
+            .map(|query| (query, verdicts.verdict(query)))
             .collect();
         if judged
             .iter()
             .any(|(_, verdict)| *verdict == WalletVerdict::Invalid)
         {
-            return Err(Refusal::WalletSignature.into());
+            return Err(Rejection::WalletSignature.into());
         }
-        if let Some((question, _)) = judged
+        if let Some((query, _)) = judged
             .iter()
             .find(|(_, verdict)| *verdict == WalletVerdict::Unavailable)
         {
             return Err(IdentityFailure::NoVerdict {
-                account: question.account,
-                block_number: question.block_number,
+                account: query.account,
+                block_number: query.block_number,
             });
         }
         if judged.iter().any(|(_, verdict)| *verdict != WalletVerdict::Valid) {
-            return Err(Refusal::BlockNotFresh.into());
+            return Err(Rejection::BlockNotFresh.into());
         }
         Ok(())
     }
 
-    fn questions(&self) -> impl Iterator<Item = &WalletQuestion> {
+    fn all_wallet_queries(&self) -> impl Iterator<Item = &WalletQuery> {
         self.update
             .actions
             .iter()
             .flat_map(Action::signatures)
-            .filter_map(|signature| signature.question.as_ref())
+            .filter_map(|signature| signature.query.as_ref())
     }
 }
 

@@ -14,7 +14,7 @@ type Buckets = [TokenBucket; RATES_MAX];
 
 /// The error for a set of charges that would exceed a rate limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Denied {
+pub struct LimitExceeded {
     /// The index in `spends` of the charge that must wait longest.
     pub index: usize,
     /// The time until the same charges would be admitted, in milliseconds, rounded up.
@@ -55,7 +55,7 @@ impl<K: Ord + Clone> BucketTable<K> {
     ///
     /// # Errors
     /// If any charge would exceed one of its rates, in which case nothing is charged.
-    pub fn spend(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) -> Result<(), Denied> {
+    pub fn spend(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) -> Result<(), LimitExceeded> {
         self.check(spends, now_ns)?;
         self.overdraw(spends, now_ns);
         Ok(())
@@ -63,7 +63,7 @@ impl<K: Ord + Clone> BucketTable<K> {
 
     /// Charges `spends` even if that exceeds their rates, for work whose cost is known only afterwards.
     pub fn overdraw(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) {
-        self.advance(now_ns);
+        self.advance_clock(now_ns);
         for (key, rates, cost) in spends {
             if *cost > 0 && *rates != Rates::UNLIMITED {
                 self.update(key, *rates, |rate, bucket, time_ns| {
@@ -77,7 +77,7 @@ impl<K: Ord + Clone> BucketTable<K> {
     /// Refunds earlier `spends`, for work that was paid for in advance but not done. A bucket is never
     /// refilled beyond its capacity.
     pub fn refund(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) {
-        self.advance(now_ns);
+        self.advance_clock(now_ns);
         for (key, rates, cost) in spends {
             if self.entries.contains_key(key) {
                 self.update(key, *rates, |rate, bucket, time_ns| {
@@ -92,9 +92,9 @@ impl<K: Ord + Clone> BucketTable<K> {
     ///
     /// # Errors
     /// If any charge would exceed one of its rates.
-    pub fn check(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) -> Result<(), Denied> {
-        self.advance(now_ns);
-        let mut longest = Denied {
+    pub fn check(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) -> Result<(), LimitExceeded> {
+        self.advance_clock(now_ns);
+        let mut longest = LimitExceeded {
             index: 0,
             delay_ms: 0,
         };
@@ -104,7 +104,7 @@ impl<K: Ord + Clone> BucketTable<K> {
                 let wait_ns = rate.wait_ns(*bucket, *cost, self.time_ns);
                 let delay_ms = wait_ns.div_ceil(1_000_000);
                 if delay_ms > longest.delay_ms {
-                    longest = Denied { index, delay_ms };
+                    longest = LimitExceeded { index, delay_ms };
                 }
             }
         }
@@ -122,7 +122,7 @@ impl<K: Ord + Clone> BucketTable<K> {
         self.evictions
     }
 
-    fn advance(&mut self, now_ns: u64) {
+    fn advance_clock(&mut self, now_ns: u64) {
         let now_ns = now_ns.saturating_add(self.set_back_ns);
         let back_ns = self.time_ns.saturating_sub(now_ns);
         if back_ns > CLOCK_JITTER_NS {

@@ -68,18 +68,21 @@ impl CallerId {
     /// Returns the id for the holder of the API key called `name`.
     #[must_use]
     pub fn api_key(name: &str) -> Self {
-        Self::new(CallerKind::ApiKey, &shorten(name))
+        Self::new(CallerKind::ApiKey, &hash_unless_plain(name))
     }
 
     /// Returns the id for a token's subject. Pass an empty `issuer` if the token has none.
     #[must_use]
     pub fn jwt(issuer: &str, subject: &str) -> Self {
-        Self::new(CallerKind::Jwt, &[shorten(issuer), shorten(subject)].join("#"))
+        Self::new(
+            CallerKind::Jwt,
+            &[hash_unless_plain(issuer), hash_unless_plain(subject)].join("#"),
+        )
     }
 
     /// Returns the id for one of the app's users or programs, where `role` is `user` or `program`. Both get
     /// the same limits as a token's subject.
-    fn of_app(role: &str, part: &str) -> Self {
+    fn app_caller(role: &str, part: &str) -> Self {
         Self {
             kind: CallerKind::Jwt,
             text: format!("{role}:{part}").into(),
@@ -89,13 +92,13 @@ impl CallerId {
     /// Returns the id for a user of the app, shared by all of the user's devices.
     #[must_use]
     pub fn user(user: &UserId) -> Self {
-        Self::of_app("user", &shorten(user.as_str()))
+        Self::app_caller("user", &hash_unless_plain(user.as_str()))
     }
 
     /// Returns the id for a program that the app vouches for.
     #[must_use]
     pub fn program(name: &AgentName) -> Self {
-        Self::of_app("program", name.as_str())
+        Self::app_caller("program", name.as_str())
     }
 
     /// Returns the id for a registered agent.
@@ -104,17 +107,17 @@ impl CallerId {
         Self::new(CallerKind::Agent, &agent)
     }
 
-    /// Returns the id shared by all callers in the [network](network_of) of `address`.
+    /// Returns the id shared by all callers in the [network](rate_limit_network) of `address`.
     #[must_use]
     pub fn address(address: IpAddr) -> Self {
-        match network_of(address) {
+        match rate_limit_network(address) {
             IpAddr::V4(address) => Self::new(CallerKind::Ip, &address),
             IpAddr::V6(network) => Self::new(CallerKind::Ip, &format_args!("{network}/64")),
         }
     }
 
     /// Narrows an API key's id to the key's users at `address`. Ids of other kinds are returned unchanged.
-    fn at(self, address: &Self) -> Self {
+    fn with_address(self, address: &Self) -> Self {
         match (self.kind, address.text.strip_prefix("ip:")) {
             (CallerKind::ApiKey, Some(address)) => Self {
                 kind: self.kind,
@@ -126,52 +129,54 @@ impl CallerId {
 
     /// Splits an id such as `api_key:app@192.0.2.1` into the API key's id and the address. Returns `None` for
     /// any other form.
-    fn key_and_address(&self) -> Option<(Self, &str)> {
+    fn split_key_and_address(&self) -> Option<(Self, &str)> {
         let (name, address) = self.text.strip_prefix("api_key:")?.split_once('@')?;
         Some((Self::new(CallerKind::ApiKey, &name), address))
     }
 
     /// If this id is an API key at one address, returns the id of that key across all addresses.
     #[must_use]
-    pub fn whole_key(&self) -> Option<Self> {
-        self.key_and_address().map(|(key, _)| key)
+    pub fn api_key_id(&self) -> Option<Self> {
+        self.split_key_and_address().map(|(key, _)| key)
     }
 
     /// Returns the id of an IPv6 caller's *site*: the enclosing /48 network, such as `ip:2001:db8::/48`, all
     /// of which may belong to one customer. Returns `None` for other callers.
     #[must_use]
-    pub fn site(&self) -> Option<Self> {
+    pub fn ipv6_site(&self) -> Option<Self> {
         let rest = self.text.strip_suffix("/64")?;
-        match self.key_and_address() {
-            Some((key, address)) => Some(key.at(&Self::site_of(address.strip_suffix("/64")?)?)),
-            None => Self::site_of(rest.strip_prefix("ip:")?),
+        match self.split_key_and_address() {
+            Some((key, address)) => {
+                Some(key.with_address(&Self::parse_ipv6_site(address.strip_suffix("/64")?)?))
+            }
+            None => Self::parse_ipv6_site(rest.strip_prefix("ip:")?),
         }
     }
 
     /// Returns the id of this caller's [site](Self::site) (its IPv6 /48 network) if it has one, or this id
     /// otherwise. Use it for limits that keep only one counter per caller.
     #[must_use]
-    pub fn whole_site(&self) -> Self {
-        self.site().unwrap_or_else(|| self.clone())
+    pub fn ipv6_site_or_self(&self) -> Self {
+        self.ipv6_site().unwrap_or_else(|| self.clone())
     }
 
     /// Returns every id by which an operator can refer to this caller: its own, its IPv6 site's and its API
     /// key's.
-    pub fn names(&self) -> impl Iterator<Item = Self> + use<> {
-        [Some(self.clone()), self.site(), self.whole_key()]
+    pub fn aliases(&self) -> impl Iterator<Item = Self> + use<> {
+        [Some(self.clone()), self.ipv6_site(), self.api_key_id()]
             .into_iter()
             .flatten()
     }
 
     fn parse_address(text: &str) -> Option<Self> {
         match text.split_once('/') {
-            Some((site, "48")) => Self::site_of(site),
+            Some((site, "48")) => Self::parse_ipv6_site(site),
             Some((network, "64")) => network.parse().ok().map(IpAddr::V6).map(Self::address),
             _ => text.parse().ok().map(Self::address),
         }
     }
 
-    fn site_of(address: &str) -> Option<Self> {
+    fn parse_ipv6_site(address: &str) -> Option<Self> {
         let site = Ipv6Addr::from_bits(address.parse::<Ipv6Addr>().ok()?.to_bits() & (u128::MAX << 80));
         Some(Self::new(CallerKind::Ip, &format_args!("{site}/48")))
     }
@@ -192,7 +197,7 @@ impl CallerId {
 /// Returns the address under which `address` is rate limited. An IPv6 address is truncated to its /64 prefix,
 /// because one customer usually controls that whole network.
 #[must_use]
-pub fn network_of(address: IpAddr) -> IpAddr {
+pub fn rate_limit_network(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 64)).into(),
         address @ IpAddr::V4(_) => address,
@@ -203,7 +208,7 @@ fn is_short_and_plain(part: &str) -> bool {
     part.len() <= PART_BYTES_MAX && part.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'#')
 }
 
-fn shorten(part: &str) -> String {
+fn hash_unless_plain(part: &str) -> String {
     if is_short_and_plain(part) && !part.starts_with(HASH_MARK) {
         return part.to_owned();
     }
@@ -211,11 +216,11 @@ fn shorten(part: &str) -> String {
 }
 
 /// Normalises a part of a caller id that an operator wrote either in full or in its hashed form.
-fn read_part(part: &str) -> String {
+fn normalize_part(part: &str) -> String {
     if is_short_and_plain(part) {
         return part.to_owned();
     }
-    shorten(part)
+    hash_unless_plain(part)
 }
 
 impl fmt::Display for CallerId {
@@ -238,10 +243,10 @@ impl FromStr for CallerId {
     fn from_str(text: &str) -> Result<Self, CallerIdError> {
         let id = match text.split_once(':') {
             Some(("api_key", name)) if !name.is_empty() && !name.starts_with('@') => {
-                let key = |name| Self::new(CallerKind::ApiKey, &read_part(name));
+                let key = |name| Self::new(CallerKind::ApiKey, &normalize_part(name));
                 match name.split_once('@') {
                     Some((name, address)) => {
-                        Self::parse_address(address).map(|address| key(name).at(&address))
+                        Self::parse_address(address).map(|address| key(name).with_address(&address))
                     }
                     None => Some(key(name)),
                 }
@@ -249,11 +254,11 @@ impl FromStr for CallerId {
             Some(("jwt", name)) => name.split_once('#').map(|(issuer, subject)| {
                 Self::new(
                     CallerKind::Jwt,
-                    &[read_part(issuer), read_part(subject)].join("#"),
+                    &[normalize_part(issuer), normalize_part(subject)].join("#"),
                 )
             }),
             Some((role @ ("user" | "program"), name)) if !name.is_empty() => {
-                Some(Self::of_app(role, &read_part(name)))
+                Some(Self::app_caller(role, &normalize_part(name)))
             }
             Some(("agent", agent)) => agent.parse().ok().map(Self::agent),
             Some(("ip", address)) => Self::parse_address(address),
@@ -309,7 +314,7 @@ impl Caller {
     #[must_use]
     pub fn with_account(account: CallerId, address: Option<CallerId>) -> Self {
         let account = match &address {
-            Some(address) => account.at(address),
+            Some(address) => account.with_address(address),
             None => account,
         };
         Self::client(account, address, Vec::new())
@@ -453,7 +458,7 @@ impl Caller {
     /// Returns the ids that the request is charged to: the account, then the proven agent, if any. The
     /// account is always included, because a caller could otherwise evade its limits by registering more
     /// agents.
-    pub fn charged(&self) -> impl Iterator<Item = CallerId> + use<> {
+    pub fn charged_ids(&self) -> impl Iterator<Item = CallerId> + use<> {
         let agent = self.account().and(self.agent).map(CallerId::agent);
         self.account().cloned().into_iter().chain(agent)
     }

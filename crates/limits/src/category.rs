@@ -8,7 +8,7 @@ pub enum Category {
     /// RPC calls, a stream's catch-up reads, and stream updates that add a topic.
     Request,
     /// Publish calls. They share the name and rates of [`Category::Request`] but are counted separately, so
-    /// that reading cannot use up the allowance for publishing (see [`Flow`]).
+    /// that reading cannot use up the allowance for publishing (see [`TransferKind`]).
     PublishRequest,
     /// Published envelopes.
     Publish,
@@ -34,7 +34,7 @@ pub enum Category {
     Proof,
     /// Data transferred, in KiB, plus a charge for each topic queried. XMTP's rate limit specification (RATE)
     /// has no such category.
-    Transfer(Flow),
+    Transfer(TransferKind),
     /// Timestamps that the Registry signs. XMTP's rate limit specification (RATE) has no such category.
     Timestamp,
 }
@@ -43,7 +43,7 @@ pub enum Category {
 /// caller cannot control how much others send to it. Reading must not use up the caller's allowance for
 /// publishing, and catching up on old envelopes must not use up its allowance for receiving new ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Flow {
+pub enum TransferKind {
     /// The bytes of Publish requests.
     Published,
     /// Queries, stored envelopes that a stream reads to catch up, and new envelopes that it delivers after
@@ -70,7 +70,7 @@ impl Category {
         Self::StreamRent,
         Self::Invitation,
         Self::Proof,
-        Self::Transfer(Flow::Published),
+        Self::Transfer(TransferKind::Published),
         Self::Timestamp,
     ];
 
@@ -94,15 +94,16 @@ impl Category {
         }
     }
 
-    pub(crate) fn named(name: &str) -> Option<Self> {
+    pub(crate) fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|category| category.name() == name)
     }
 
     /// Returns this category's default rates for a caller of the given `kind`. The rates for publishes and
     /// identity updates are explained in docs/decisions/0047-who-pays.md and 0051-two-editions.md.
     pub(crate) fn default_rates(self, kind: CallerKind) -> Rates {
-        let minute = |count| Rates::of(&[Rate::new(count, 60)]);
-        let minute_and_hour = |minute, hour| Rates::of(&[Rate::new(minute, 60), Rate::new(hour, 3_600)]);
+        let minute = |count| Rates::from_slice(&[Rate::new(count, 60)]);
+        let minute_and_hour =
+            |minute, hour| Rates::from_slice(&[Rate::new(minute, 60), Rate::new(hour, 3_600)]);
         match (self, kind) {
             (Self::PublishRequest, _) => Self::Request.default_rates(kind),
             (Self::Request | Self::Publish, CallerKind::Agent) => minute_and_hour(12_000, 360_000),
@@ -122,8 +123,10 @@ impl Category {
             (Self::Timestamp, _) => minute(600),
             // The rate's window is short because an unidentified caller that could send a minute's worth of
             // bytes in one burst would keep the runtime busy for that long.
-            (Self::Transfer(_), CallerKind::Ip | CallerKind::ApiKey) => Rates::of(&[Rate::new(64_000, 8)]),
-            (Self::Transfer(_), CallerKind::Agent) => Rates::of(&[Rate::new(32_000, 16)]),
+            (Self::Transfer(_), CallerKind::Ip | CallerKind::ApiKey) => {
+                Rates::from_slice(&[Rate::new(64_000, 8)])
+            }
+            (Self::Transfer(_), CallerKind::Agent) => Rates::from_slice(&[Rate::new(32_000, 16)]),
             (Self::Transfer(_), CallerKind::Jwt) => minute_and_hour(1_000_000, 30_000_000),
         }
     }

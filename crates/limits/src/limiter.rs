@@ -3,7 +3,7 @@
 
 use conclave_grpc_web::Status;
 
-use crate::{BucketTable, CallerId, CallerKind, Category, RateSettings, Rates, Scale, limited_category};
+use crate::{BucketTable, CallerId, CallerKind, Category, LimitScale, RateSettings, Rates, limited_category};
 
 /// Worst-case memory use of one caller in one category, in bytes: the longest caller id plus its entries in
 /// two half-full B-trees.
@@ -11,7 +11,7 @@ const ENTRY_BYTES_MAX: usize = 512;
 
 /// The number of rate limit rejections for one category and kind of caller.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rejections {
+pub struct RejectionCount {
     /// The category's name.
     pub category: String,
     /// The kind of caller that exceeded its limit.
@@ -25,7 +25,7 @@ pub struct Rejections {
 pub struct LimitCounters {
     /// The rejection counts by category and caller kind. Category names are compile-time constants, so the
     /// list stays short.
-    pub rejections: Vec<Rejections>,
+    pub rejections: Vec<RejectionCount>,
     /// The number of callers evicted from the table before their buckets had refilled. See
     /// [`BucketTable::evictions`].
     pub evictions: u64,
@@ -35,15 +35,15 @@ pub struct LimitCounters {
 #[derive(Debug)]
 pub struct Limiter {
     settings: RateSettings,
-    scale: Scale,
+    scale: LimitScale,
     table: BucketTable<(Category, CallerId)>,
-    rejections: Vec<Rejections>,
+    rejections: Vec<RejectionCount>,
 }
 
 impl Limiter {
     /// Creates a limiter in which every caller starts with a full allowance.
     #[must_use]
-    pub fn new(settings: RateSettings, scale: Scale) -> Self {
+    pub fn new(settings: RateSettings, scale: LimitScale) -> Self {
         let table = BucketTable::new(settings.max_memory_mib as usize * ((1 << 20) / ENTRY_BYTES_MAX));
         Self {
             settings,
@@ -64,29 +64,29 @@ impl Limiter {
         cost: u64,
         now_ns: u64,
     ) -> Result<(), u64> {
-        let spends = self.spends(callers, category, cost);
+        let spends = self.build_charges(callers, category, cost);
         self.table.spend(&spends, now_ns).map_err(|denied| {
             let ((_, caller), ..) = &spends[denied.index];
-            self.count(category.name(), caller.kind());
+            self.count_rejection(category.name(), caller.kind());
             denied.delay_ms
         })
     }
 
     /// Charges `cost` to all `callers`, even if that exceeds their limits.
     pub fn overdraw(&mut self, callers: &[CallerId], category: Category, cost: u64, now_ns: u64) {
-        let spends = self.spends(callers, category, cost);
+        let spends = self.build_charges(callers, category, cost);
         self.table.overdraw(&spends, now_ns);
     }
 
     /// Refunds a `cost` that was charged to all `callers` in advance.
     pub fn refund(&mut self, callers: &[CallerId], category: Category, cost: u64, now_ns: u64) {
-        let spends = self.spends(callers, category, cost);
+        let spends = self.build_charges(callers, category, cost);
         self.table.refund(&spends, now_ns);
     }
 
     /// Returns the milliseconds until [`Limiter::spend`] would succeed, or 0 if it would succeed now.
     pub fn delay_ms(&mut self, callers: &[CallerId], category: Category, cost: u64, now_ns: u64) -> u64 {
-        let spends = self.spends(callers, category, cost);
+        let spends = self.build_charges(callers, category, cost);
         self.table
             .check(&spends, now_ns)
             .err()
@@ -95,9 +95,9 @@ impl Limiter {
 
     /// Counts `status` in the rejection metrics if it comes from a limit enforced outside this limiter, such
     /// as a shard's storage budget.
-    pub fn count_other_refusal(&mut self, status: &Status, kind: CallerKind) {
-        if let Some(category) = limited_category(status).filter(|name| Category::named(name).is_none()) {
-            self.count(&category, kind);
+    pub fn count_external_rejection(&mut self, status: &Status, kind: CallerKind) {
+        if let Some(category) = limited_category(status).filter(|name| Category::from_name(name).is_none()) {
+            self.count_rejection(&category, kind);
         }
     }
 
@@ -110,7 +110,7 @@ impl Limiter {
         }
     }
 
-    fn spends(
+    fn build_charges(
         &self,
         callers: &[CallerId],
         category: Category,
@@ -118,17 +118,17 @@ impl Limiter {
     ) -> Vec<((Category, CallerId), Rates, u64)> {
         let counts = callers
             .iter()
-            .flat_map(|caller| self.settings.counts(category, caller));
+            .flat_map(|caller| self.settings.rates_to_charge(category, caller));
         counts
-            .map(|(counted, rates)| ((category, counted), self.scale.rates(rates), cost))
+            .map(|(counted, rates)| ((category, counted), self.scale.scale_rates(rates), cost))
             .collect()
     }
 
-    fn count(&mut self, category: &str, kind: CallerKind) {
+    fn count_rejection(&mut self, category: &str, kind: CallerKind) {
         let mut all = self.rejections.iter_mut();
         match all.find(|counted| counted.category == category && counted.kind == kind) {
             Some(counted) => counted.count += 1,
-            None => self.rejections.push(Rejections {
+            None => self.rejections.push(RejectionCount {
                 category: category.to_owned(),
                 kind,
                 count: 1,
@@ -155,7 +155,7 @@ mod tests {
         // A pair of agents publishes 12 posts per second at 8 envelopes per post, which is 48 envelopes per
         // second for each agent.
         const ENVELOPES_PER_SECOND: u64 = 48;
-        let mut limiter = Limiter::new(RateSettings::default(), Scale::default());
+        let mut limiter = Limiter::new(RateSettings::default(), LimitScale::default());
         let agents: Vec<_> = (0..20).map(agent_in_the_office).collect();
         for second in (0..3_600).step_by(10) {
             for agent in &agents {
@@ -170,7 +170,7 @@ mod tests {
 
     #[test]
     fn one_agent_cannot_use_up_its_address_and_many_agents_cannot_exceed_it() {
-        let mut limiter = Limiter::new(RateSettings::default(), Scale::default());
+        let mut limiter = Limiter::new(RateSettings::default(), LimitScale::default());
         let spend = |agent| {
             limiter
                 .spend(&agent_in_the_office(agent), Category::Publish, 12_000, 0)
@@ -191,7 +191,7 @@ mod tests {
     #[test]
     fn the_scale_raises_a_limit_or_turns_it_off() {
         for (is_enabled, factor, admitted) in [(true, 1, 1), (true, 3, 3), (false, 1, 10)] {
-            let mut limiter = Limiter::new(RateSettings::default(), Scale { is_enabled, factor });
+            let mut limiter = Limiter::new(RateSettings::default(), LimitScale { is_enabled, factor });
             let spends = (0..10).map(|_| limiter.spend(&agent_in_the_office(0), Category::Upload, 120, 0));
             assert_eq!(spends.flatten().count(), admitted);
         }
@@ -202,7 +202,7 @@ mod tests {
     fn admitted(overrides: &str, callers: impl Iterator<Item = String>) -> usize {
         let mut settings = RateSettings::default();
         settings.set_overrides(overrides).unwrap();
-        let mut limiter = Limiter::new(settings, Scale::default());
+        let mut limiter = Limiter::new(settings, LimitScale::default());
         let spend = |caller: &String| {
             limiter
                 .spend(&[caller.parse().unwrap()], Category::Upload, 120, 0)

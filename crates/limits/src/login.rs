@@ -3,7 +3,7 @@
 use conclave_crypto::{AgentName, PrincipalId, UserId};
 use conclave_grpc_web::Status;
 
-use crate::status::other_user;
+use crate::status::wrong_user;
 
 /// A caller's login status in the app, as established by a token's claim or by the app's own `authenticate`
 /// function.
@@ -38,7 +38,7 @@ impl Login {
     pub fn check_owns_device(&self, owner: PrincipalId) -> Result<(), Status> {
         match self.user() {
             Some(user) if user.principal_id() == owner => Ok(()),
-            Some(_) => Err(other_user()),
+            Some(_) => Err(wrong_user()),
             None => Err(Status::unauthenticated(
                 "calls from a device require its user's login",
             )),
@@ -84,8 +84,8 @@ mod tests {
             (Login::Absent, Some(Code::Unauthenticated)),
             (Login::NotOffered, Some(Code::Unauthenticated)),
         ] {
-            let refusal = login.check_owns_device(dana.principal_id()).err();
-            assert_eq!(refusal.map(|status| status.code), expected, "{login:?}");
+            let rejection = login.check_owns_device(dana.principal_id()).err();
+            assert_eq!(rejection.map(|status| status.code), expected, "{login:?}");
         }
     }
 }

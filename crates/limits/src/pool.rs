@@ -15,15 +15,15 @@ use std::{
 };
 
 use crate::CallerId;
-pub use eviction::{Evictable, Eviction, has_stalled};
+pub use eviction::{Evictable, EvictionLevel, has_stalled};
 pub use transfer::Transfer;
 
 /// The divisor that gives the size of a pool's reserve from its capacity. The reserve is extra capacity for
 /// callers that hold very little.
-const RESERVE_PART: u64 = 8;
+const RESERVE_DIVISOR: u64 = 8;
 /// The divisor that gives, from a pool's capacity, the most that a caller can hold and still use the pool's
 /// reserve.
-const SMALL_PART: u64 = 128;
+const SMALL_CALLER_DIVISOR: u64 = 128;
 /// The minimum interval between checks for abandoned leases. A lease that is not resized between two checks
 /// is released, because the runtime can cancel a request without running its destructors, which would
 /// otherwise leak the lease.
@@ -40,7 +40,7 @@ struct State {
     used: u64,
     /// The part of `used` that guests hold.
     used_by_guests: u64,
-    by_caller: BTreeMap<Holder, u64>,
+    by_caller: BTreeMap<LeaseHolder, u64>,
     entries: BTreeMap<u64, Entry>,
     last_id: u64,
     checked_ns: u64,
@@ -49,14 +49,14 @@ struct State {
 /// The key under which a caller's leases are totalled. Includes `is_guest` so that a guest never shares a
 /// quota with a caller that has a credential, even if both are identified only by the same address.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Holder {
+struct LeaseHolder {
     id: CallerId,
     is_guest: bool,
 }
 
 #[derive(Debug)]
 struct Entry {
-    caller: Holder,
+    caller: LeaseHolder,
     units: u64,
     is_renewed: bool,
     output: Option<Weak<dyn Evictable>>,
@@ -91,10 +91,12 @@ impl Pool {
 
     fn start_lease(&self, caller: Option<&CallerId>, is_guest: bool, now_ns: u64) -> Lease {
         let mut state = self.0.borrow_mut();
-        state.end_abandoned(now_ns);
+        state.release_abandoned(now_ns);
         state.last_id += 1;
         Lease {
-            holder: caller.cloned().map(|id| (self.clone(), Holder { id, is_guest })),
+            holder: caller
+                .cloned()
+                .map(|id| (self.clone(), LeaseHolder { id, is_guest })),
             id: state.last_id,
             units: 0,
             output: None,
@@ -111,8 +113,8 @@ impl Pool {
 impl State {
     /// Returns how many more units `caller` could acquire if it released `own_units` and other callers
     /// released `other_units`. If `caller` is a guest, `other_units` must be held by guests.
-    fn room_after(&self, caller: &Holder, own_units: u64, other_units: u64) -> u64 {
-        let held = self.held_by(caller) - own_units;
+    fn available_after_release(&self, caller: &LeaseHolder, own_units: u64, other_units: u64) -> u64 {
+        let held = self.units_held_by(caller) - own_units;
         let used = self.used - own_units - other_units;
         let free = |all: u64| match caller.is_guest {
             false => all.saturating_sub(used),
@@ -121,16 +123,16 @@ impl State {
                 .min(self.capacity.saturating_sub(used)),
         };
         let within = |own: u64, all: u64| own.saturating_sub(held).min(free(all));
-        let with_reserve = self.capacity.saturating_add(self.capacity / RESERVE_PART);
+        let with_reserve = self.capacity.saturating_add(self.capacity / RESERVE_DIVISOR);
         within(self.capacity / Pool::QUOTAS, self.capacity)
-            .max(within(self.capacity / SMALL_PART, with_reserve))
+            .max(within(self.capacity / SMALL_CALLER_DIVISOR, with_reserve))
     }
 
-    fn held_by(&self, caller: &Holder) -> u64 {
+    fn units_held_by(&self, caller: &LeaseHolder) -> u64 {
         self.by_caller.get(caller).copied().unwrap_or(0)
     }
 
-    fn end(&mut self, id: u64) {
+    fn release(&mut self, id: u64) {
         let Some(entry) = self.entries.remove(&id) else {
             return;
         };
@@ -144,7 +146,7 @@ impl State {
         }
     }
 
-    fn end_abandoned(&mut self, now_ns: u64) {
+    fn release_abandoned(&mut self, now_ns: u64) {
         if now_ns.abs_diff(self.checked_ns) < CHECK_INTERVAL_NS {
             return;
         }
@@ -155,7 +157,7 @@ impl State {
                 abandoned.push(*id);
             }
         }
-        abandoned.into_iter().for_each(|id| self.end(id));
+        abandoned.into_iter().for_each(|id| self.release(id));
     }
 }
 
@@ -163,7 +165,7 @@ impl State {
 /// resized at least every two minutes.
 #[derive(Debug, Default)]
 pub struct Lease {
-    holder: Option<(Pool, Holder)>,
+    holder: Option<(Pool, LeaseHolder)>,
     id: u64,
     units: u64,
     output: Option<Weak<dyn Evictable>>,
@@ -178,18 +180,19 @@ impl Lease {
 
     /// Returns how many more units the lease's caller can currently acquire.
     #[must_use]
-    pub fn room(&self) -> u64 {
+    pub fn available_units(&self) -> u64 {
         self.holder.as_ref().map_or(u64::MAX, |(pool, caller)| {
-            pool.0.borrow().room_after(caller, 0, 0)
+            pool.0.borrow().available_after_release(caller, 0, 0)
         })
     }
 
     /// Tries to resize the lease to `units`, and returns whether it succeeded. Shrinking always succeeds.
-    /// Growing succeeds only if the caller could still acquire `spare` more units afterwards; otherwise
+    /// Growing succeeds only if the caller could still acquire `headroom` more units afterwards; otherwise
     /// nothing changes.
     #[must_use]
-    pub fn try_resize(&mut self, units: u64, spare: u64) -> bool {
-        let fits = units <= self.units || (units - self.units).saturating_add(spare) <= self.room();
+    pub fn try_resize(&mut self, units: u64, headroom: u64) -> bool {
+        let fits =
+            units <= self.units || (units - self.units).saturating_add(headroom) <= self.available_units();
         if fits {
             self.resize(units);
         }
@@ -204,7 +207,7 @@ impl Lease {
             return;
         };
         let mut state = pool.0.borrow_mut();
-        state.end(self.id);
+        state.release(self.id);
         if units > 0 {
             state.used += units;
             if caller.is_guest {
@@ -267,7 +270,7 @@ mod tests {
         let fill = || {
             let guests = (0..200).map(|n| {
                 let mut lease = pool.guest_lease(Some(&CallerId::api_key(&n.to_string())), 0);
-                lease.resize(lease.room());
+                lease.resize(lease.available_units());
                 lease
             });
             guests.collect::<Vec<_>>()
@@ -285,7 +288,7 @@ mod tests {
         let mut lease = acquire(&Pool::new(300), "a", 50).expect("room");
         assert!(!lease.try_resize(60, 41) && lease.try_resize(60, 40));
         assert!(lease.try_resize(10, u64::MAX));
-        assert_eq!(lease.room(), 90);
+        assert_eq!(lease.available_units(), 90);
     }
 
     #[test]

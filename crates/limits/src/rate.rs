@@ -55,7 +55,7 @@ impl Rate {
     /// above the rate's count waits only until the bucket is full, so every charge is eventually admitted.
     #[must_use]
     pub fn wait_ns(self, bucket: TokenBucket, cost: u64, now_ns: u64) -> u64 {
-        bucket.wait(self.refill_ns(self.count.saturating_sub(cost)), now_ns)
+        bucket.wait_time(self.refill_ns(self.count.saturating_sub(cost)), now_ns)
     }
 }
 
@@ -73,7 +73,7 @@ impl Rates {
     /// # Panics
     /// If there are more than three.
     #[must_use]
-    pub const fn of(rates: &[Rate]) -> Self {
+    pub const fn from_slice(rates: &[Rate]) -> Self {
         let mut list = Self::UNLIMITED;
         let mut index = 0;
         while index < rates.len() {
@@ -88,7 +88,7 @@ impl Rates {
         self.0.into_iter().flatten()
     }
 
-    pub(crate) fn times(self, factor: u64) -> Self {
+    pub(crate) fn scaled_by(self, factor: u64) -> Self {
         let raise = |rate: Rate| Rate::new(rate.count.saturating_mul(factor), rate.window_seconds);
         Self(self.0.map(|rate| rate.map(raise)))
     }
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_list_is_refused_with_its_fault() {
+    fn an_invalid_list_is_rejected_with_its_fault() {
         for (text, error) in [
             ("", RatesError::Form(String::new())),
             ("1/1, 5", RatesError::Form("5".to_owned())),

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{CallerId, CallerKind, Category, Flow, Rates};
+use crate::{CallerId, CallerKind, Category, Rates, TransferKind};
 
 /// The wildcard issuer. An override that uses it matches the JWT subject regardless of the issuer.
 const ANY_ISSUER: &str = "*";
@@ -80,29 +80,32 @@ impl RateSettings {
     ///
     /// If an override matches, only the id that it specifies is charged, even if that is a whole site (IPv6
     /// /48) or API key. Otherwise both the caller and its site are charged.
-    pub(crate) fn counts(
+    pub(crate) fn rates_to_charge(
         &self,
         category: Category,
         caller: &CallerId,
     ) -> impl Iterator<Item = (CallerId, Rates)> + use<> {
-        let overridden = |name: CallerId| self.override_of(category, &name).map(|rates| (name, rates));
+        let overridden = |name: CallerId| self.find_override(category, &name).map(|rates| (name, rates));
         // Agents have no rate limit on envelopes that their streams skip. An agent's rates are lower than an
         // anonymous caller's, so such a caller could otherwise end the agent's stream by flooding one topic.
-        let counts = if (category, caller.kind()) == (Category::Transfer(Flow::Skipped), CallerKind::Agent) {
-            [None, None]
-        } else if !self.overrides.is_empty()
-            && let Some(count) = caller.names().find_map(overridden)
-        {
-            [Some(count), None]
-        } else {
-            let rates = self.of_kind(category, caller.kind());
-            let site = caller.site().map(|site| (site, rates.times(QUOTAS_PER_SITE)));
-            [Some((caller.clone(), rates)), site]
-        };
+        let counts =
+            if (category, caller.kind()) == (Category::Transfer(TransferKind::Skipped), CallerKind::Agent) {
+                [None, None]
+            } else if !self.overrides.is_empty()
+                && let Some(count) = caller.aliases().find_map(overridden)
+            {
+                [Some(count), None]
+            } else {
+                let rates = self.rates_for_kind(category, caller.kind());
+                let site = caller
+                    .ipv6_site()
+                    .map(|site| (site, rates.scaled_by(QUOTAS_PER_SITE)));
+                [Some((caller.clone(), rates)), site]
+            };
         counts.into_iter().flatten()
     }
 
-    fn override_of(&self, category: Category, caller: &CallerId) -> Option<Rates> {
+    fn find_override(&self, category: Category, caller: &CallerId) -> Option<Rates> {
         let of_caller = |caller: &str| {
             let mut rates = self.overrides.get(caller)?.iter();
             rates.find_map(|(other, rates)| (other.name() == category.name()).then_some(*rates))
@@ -115,7 +118,7 @@ impl RateSettings {
 
     /// Returns the rates configured for `kind` in `category`, falling back to those of the whole category and
     /// then to the defaults.
-    fn of_kind(&self, category: Category, kind: CallerKind) -> Rates {
+    fn rates_for_kind(&self, category: Category, kind: CallerKind) -> Rates {
         let set_for = |kind| {
             let mut rates = self.rates.iter();
             rates.find_map(|(other, of, rates)| {
@@ -141,7 +144,7 @@ fn parse_override<'a>(words: impl Iterator<Item = &'a str>) -> Result<Vec<(Categ
     for word in words {
         let (category, rates) = word
             .split_once('=')
-            .and_then(|(name, rates)| Some((Category::named(name)?, rates)))
+            .and_then(|(name, rates)| Some((Category::from_name(name)?, rates)))
             .ok_or_else(|| format!("{word:?} is not of the form <category>=<rates>"))?;
         if all.iter().any(|(other, _)| *other == category) {
             return Err(format!("{} is set twice", category.name()));
@@ -170,7 +173,7 @@ mod tests {
             .unwrap();
         let rates = |category, caller: &str| {
             let (_, rates) = settings
-                .counts(category, &caller.parse().unwrap())
+                .rates_to_charge(category, &caller.parse().unwrap())
                 .next()
                 .unwrap();
             rates.to_string()
@@ -190,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_setting_is_refused_with_its_fault() {
+    fn an_invalid_setting_is_rejected_with_its_fault() {
         for (text, fault) in [
             ("publish=1/1", "a caller must be"),
             ("api_key:a", "<rates> after this caller"),

@@ -34,7 +34,7 @@ pub fn rate_limited(category: &str, delay_ms: u64) -> Status {
 /// Builds the UNAUTHENTICATED status for a rejected agent proof. Its `ErrorInfo` lets a client distinguish
 /// this from a rejected credential.
 #[must_use]
-pub fn proof_refused(error: ProofError) -> Status {
+pub fn proof_rejected(error: ProofError) -> Status {
     with_reason(Status::unauthenticated(error.to_string()), "AGENT_PROOF_REFUSED")
 }
 
@@ -49,7 +49,7 @@ pub fn device_retired() -> Status {
 
 /// Builds a PERMISSION_DENIED status with the reason `OTHER_USER`, for a device that presents another user's
 /// login.
-pub(crate) fn other_user() -> Status {
+pub(crate) fn wrong_user() -> Status {
     with_reason(
         Status::permission_denied("this device belongs to another user"),
         "OTHER_USER",

@@ -30,12 +30,12 @@ impl TokenBucket {
 
     /// Returns the time until the bucket is within `tolerance` of being full, or 0 if it already is.
     #[must_use]
-    pub const fn wait(self, tolerance: u64, now: u64) -> u64 {
+    pub const fn wait_time(self, tolerance: u64, now: u64) -> u64 {
         self.full_at.saturating_sub(now).saturating_sub(tolerance)
     }
 
     /// Takes tokens worth `cost`, even if that overdraws the bucket. To avoid an overdraft, check
-    /// [`TokenBucket::wait`] first.
+    /// [`TokenBucket::wait_time`] first.
     pub fn take(&mut self, cost: u64, now: u64) {
         self.full_at = self.full_at.max(now).saturating_add(cost);
     }

@@ -34,8 +34,8 @@ pub fn handle(
             json!({ "names": registry.suspended_names()?, "callers": registry.suspended_callers()? })
         }
         Command::Devices(user) => {
-            let user = registry.devices_of(&user, now_ns)?;
-            json!({ "devices": Vec::from_iter(user.devices.iter().map(describe)), "hasMore": user.has_more })
+            let user = registry.user_devices(&user, now_ns)?;
+            json!({ "devices": Vec::from_iter(user.devices.iter().map(describe_device)), "hasMore": user.has_more })
         }
         Command::RetireDevice(name) => changed(registry.retire_device(&name, None, now_ns)?),
         Command::RetireUser { user, after } => {
@@ -50,7 +50,7 @@ pub fn handle(
             "firstKey": registry.signer().thumbprint_uri(),
             "isPinned": registry.is_pinned(),
             "configuredKey": registry.configured_key().map(|key| key.thumbprint_uri()),
-            "schemaVersion": SCHEMA.current(),
+            "schemaVersion": SCHEMA.current_version(),
             "wireVersion": WIRE_VERSION.to_string(),
         }),
         Command::NameToken { name, seconds } => {
@@ -61,12 +61,12 @@ pub fn handle(
             let rotated = registry.rotate(notice_seconds, now_ns, randomness)?;
             json!({ "key": rotated.key.thumbprint_uri(), "signsFromMs": rotated.signs_from_ns / 1_000_000 })
         }
-        _ => return Err(command.not_served()),
+        _ => return Err(command.unimplemented_error()),
     };
     Ok(Body::from(response).encode())
 }
 
-fn describe(device: &Device) -> Value {
+fn describe_device(device: &Device) -> Value {
     let (state, retired_ms) = match device.state() {
         State::Active => ("active", None),
         State::Idle | State::Unspecified => ("idle", None),
@@ -90,7 +90,7 @@ fn describe(device: &Device) -> Value {
 /// FAILED_PRECONDITION if the restored Registry would fail to open.
 pub fn check_restore(configuration: &RegistryConfiguration, plan: &RestorePlan) -> Result<(), Status> {
     if let Some(first_key) = plan.first_key.as_deref()
-        && let Some(pinned) = configuration.pin_against(first_key)
+        && let Some(pinned) = configuration.mismatched_pin(first_key)
     {
         return Err(Status::failed_precondition(format!(
             "the backup has the key {first_key}, but CONCLAVE_REGISTRY_KEY is {pinned}"

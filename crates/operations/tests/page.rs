@@ -106,8 +106,8 @@ fn every_variable_stands_on_the_page_and_no_other() {
 }
 
 #[test]
-fn both_ends_of_every_range_are_accepted_and_what_lies_beyond_is_refused_by_name() {
-    let check_refused = |row: &Row, value: u64, beside: &[(&str, &str)]| {
+fn both_ends_of_every_range_are_accepted_and_what_lies_beyond_is_rejected_by_name() {
+    let check_rejected = |row: &Row, value: u64, beside: &[(&str, &str)]| {
         let error = row.read(Some(&value.to_string()), beside).expect_err(row.name);
         let ConfigurationError::Variable { name, .. } = &error else {
             panic!("{}: {error}", row.name)
@@ -124,9 +124,9 @@ fn both_ends_of_every_range_are_accepted_and_what_lies_beyond_is_refused_by_name
             assert!(settings.is_ok(), "{}={value}: {:?}", row.name, settings.err());
         }
         if let Some(below) = min.checked_sub(1) {
-            check_refused(&row, below, &ROOM_BELOW);
+            check_rejected(&row, below, &ROOM_BELOW);
         }
-        check_refused(&row, max + 1, &ROOM_ABOVE);
+        check_rejected(&row, max + 1, &ROOM_ABOVE);
     }
     assert!(ranges > 25, "the ranges of the page are read");
 }

@@ -40,7 +40,7 @@ pub(crate) fn matches(pattern: &str, host: &str) -> bool {
     }
 }
 
-fn entries(list: &str) -> impl Iterator<Item = &str> {
+fn split_list(list: &str) -> impl Iterator<Item = &str> {
     list.split(',').map(str::trim).filter(|_| !list.is_empty())
 }
 
@@ -69,7 +69,7 @@ impl FromStr for Domains {
                     "{entry:?} is not of the form example.org, *.example.org or *"
                 )),
             };
-        entries(list).map(pattern).collect::<Result<_, _>>().map(Self)
+        split_list(list).map(pattern).collect::<Result<_, _>>().map(Self)
     }
 }
 
@@ -100,6 +100,6 @@ impl FromStr for LocalOrigins {
                 .filter(|origin| origin.is_loopback() && origin.to_string() == entry)
                 .ok_or_else(|| format!("{entry:?} is not a loopback origin, such as http://127.0.0.1:9000"))
         };
-        entries(list).map(origin).collect::<Result<_, _>>().map(Self)
+        split_list(list).map(origin).collect::<Result<_, _>>().map(Self)
     }
 }

@@ -8,7 +8,7 @@ use crate::{event::Event, target::Target};
 
 /// A push recipient's id, with the proof that the caller registered that recipient.
 #[derive(Clone, PartialEq, Message)]
-pub struct Owner {
+pub struct RecipientAuth {
     #[prost(bytes = "bytes", tag = "1")]
     pub(crate) id: Bytes,
     /// The SHA-256 hash of the recipient's secret. The secret itself never leaves the Worker.
@@ -35,7 +35,7 @@ pub struct Register {
     pub target: Option<Target>,
     /// The recipient to register, and the proof of ownership.
     #[prost(message, required, tag = "3")]
-    pub owner: Owner,
+    pub owner: RecipientAuth,
     /// The caller whose limits the request counts against.
     #[prost(message, required, tag = "4")]
     pub payer: Payer,
@@ -58,7 +58,7 @@ pub struct Update {
     pub changes: Changes,
     /// The recipient to update, and the proof of ownership.
     #[prost(message, required, tag = "2")]
-    pub owner: Owner,
+    pub owner: RecipientAuth,
     /// The caller whose limits the request counts against.
     #[prost(message, required, tag = "3")]
     pub payer: Payer,
@@ -66,7 +66,7 @@ pub struct Update {
 
 /// Topics that a shard should start or stop watching for envelopes that are eligible for a push.
 #[derive(Clone, PartialEq, Message)]
-pub struct Watch {
+pub struct WatchRequest {
     /// A version that increases with every subscription update. A shard ignores a request to stop watching a
     /// topic if a request with a later version has asked it to watch that topic.
     #[prost(uint64, tag = "1")]
@@ -78,7 +78,7 @@ pub struct Watch {
 
 /// A shard's response to a request to start watching topics.
 #[derive(Clone, PartialEq, Message)]
-pub struct Heads {
+pub struct TopicHeads {
     /// The newest sequence id of each topic, or 0 if it has none. The shard will report every push-eligible
     /// envelope with a higher id.
     #[prost(uint64, repeated, tag = "1")]
@@ -88,7 +88,7 @@ pub struct Heads {
 /// A batch of the oldest push-eligible envelopes in a shard's outbox, which the shard hands over to the
 /// Dispatcher.
 #[derive(Clone, PartialEq, Message)]
-pub struct HandOver {
+pub struct EventBatch {
     /// One event per envelope, ordered by sequence id.
     #[prost(message, repeated, tag = "1")]
     pub events: Vec<Event>,

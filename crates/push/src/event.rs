@@ -55,11 +55,11 @@ impl Event {
 
     /// Returns the event for a stored envelope, or `None` if the envelope is not eligible for a push.
     #[must_use]
-    pub fn of(envelope: &NewEnvelope, receipt: &Receipt) -> Option<Self> {
+    pub fn from_envelope(envelope: &NewEnvelope, receipt: &Receipt) -> Option<Self> {
         let sender_hmac = match TopicKind::from_byte(*envelope.topic.first()?)? {
             TopicKind::Welcome => None,
             TopicKind::GroupMessage => {
-                let message = group_message(envelope.body.clone())?;
+                let message = decode_group_message(envelope.body.clone())?;
                 if !message.should_push && !envelope.is_commit_or_proposal {
                     return None;
                 }
@@ -92,11 +92,11 @@ impl Event {
     /// Attaches the message data from the envelope's stored body. Without it, the sender cannot be recognised
     /// and is woken like any other subscriber.
     pub fn add_body(&mut self, body: Bytes) {
-        self.data = group_message(body).unwrap_or_default().data;
+        self.data = decode_group_message(body).unwrap_or_default().data;
     }
 }
 
-fn group_message(body: Bytes) -> Option<GroupMessage> {
+fn decode_group_message(body: Bytes) -> Option<GroupMessage> {
     match ClientEnvelope::decode(body).ok()?.payload? {
         Payload::GroupMessage(message) => Some(message),
         _ => None,
@@ -130,7 +130,7 @@ impl Subscriber {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum WakeDecision {
     Wake,
     /// No push is sent, because the subscriber is the envelope's sender.
     Suppress,
@@ -152,7 +152,7 @@ impl<'a> SubscriberFilter<'a> {
         }
     }
 
-    pub(crate) fn verdict(&mut self, subscriber: &Subscriber) -> Verdict {
+    pub(crate) fn decide(&mut self, subscriber: &Subscriber) -> WakeDecision {
         let event = self.event;
         // A group message without a sender HMAC is meant for programs. Skip browsers, which would have to
         // show a notification for it.
@@ -161,11 +161,11 @@ impl<'a> SubscriberFilter<'a> {
             || (event.is_commit_or_proposal && !subscriber.include_commits)
             || (is_for_programs && subscriber.channel == Channel::WebPush)
         {
-            return Verdict::Skip;
+            return WakeDecision::Skip;
         }
         match self.is_sender(subscriber) {
-            Some(true) => Verdict::Suppress,
-            _ => Verdict::Wake,
+            Some(true) => WakeDecision::Suppress,
+            _ => WakeDecision::Wake,
         }
     }
 
@@ -216,10 +216,15 @@ mod tests {
     #[test]
     fn only_the_key_of_the_envelopes_epoch_suppresses() {
         let verdicts = [4, 5, 6, 7]
-            .map(|epoch| SubscriberFilter::new(&sent_in(epoch, vec![1])).verdict(&with_key_of_epoch_6()));
+            .map(|epoch| SubscriberFilter::new(&sent_in(epoch, vec![1])).decide(&with_key_of_epoch_6()));
         assert_eq!(
             verdicts,
-            [Verdict::Wake, Verdict::Wake, Verdict::Suppress, Verdict::Wake]
+            [
+                WakeDecision::Wake,
+                WakeDecision::Wake,
+                WakeDecision::Suppress,
+                WakeDecision::Wake
+            ]
         );
     }
 
@@ -228,7 +233,10 @@ mod tests {
     fn subscribers_beyond_the_budget_for_hashing_are_woken() {
         let event = sent_in(6, vec![1; HASHED_BYTES_MAX / 2]);
         let mut filter = SubscriberFilter::new(&event);
-        let verdicts = [(); 3].map(|()| filter.verdict(&with_key_of_epoch_6()));
-        assert_eq!(verdicts, [Verdict::Suppress, Verdict::Suppress, Verdict::Wake]);
+        let verdicts = [(); 3].map(|()| filter.decide(&with_key_of_epoch_6()));
+        assert_eq!(
+            verdicts,
+            [WakeDecision::Suppress, WakeDecision::Suppress, WakeDecision::Wake]
+        );
     }
 }

@@ -22,4 +22,4 @@ mod webhook;
 
 pub use dispatcher::Dispatcher;
 pub use settings::PushSettings;
-pub use target::Post;
+pub use target::PushRequest;

@@ -1,7 +1,7 @@
 //! The validation of notification RPCs that needs no storage (PUSH-253). It runs in the Worker.
 //!
 //! A request with an unknown recipient or the wrong secret must fail for that reason, whatever else is wrong
-//! with it. Each parser therefore returns the [`Owner`] separately from the result of validating the rest.
+//! with it. Each parser therefore returns the [`RecipientAuth`] separately from the result of validating the rest.
 //! Statuses never quote the request (PUSH-254).
 
 use std::collections::BTreeSet;
@@ -18,7 +18,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::{
     PushSettings,
-    calls::{Changes, Owner},
+    calls::{Changes, RecipientAuth},
     event::{HMAC_KEY_BYTES, HMAC_KEYS_MAX},
     target::Target,
     web_push::{self, WebPush},
@@ -38,9 +38,9 @@ const KEYS_FIELD: u32 = 3;
 
 /// A parsed request whose recipient id and secret are well formed, although the rest may be invalid.
 #[derive(Debug)]
-pub struct Parsed<T> {
+pub struct ParsedRequest<T> {
     /// The recipient that the request refers to, and the proof of ownership.
-    pub owner: Owner,
+    pub owner: RecipientAuth,
     /// The rest of the request, or the error to return once the caller is known to own the recipient.
     pub content: Result<T, Status>,
 }
@@ -50,34 +50,34 @@ pub struct Parsed<T> {
 ///
 /// # Errors
 /// INVALID_ARGUMENT if the request cannot be decoded, or its id or secret has the wrong length.
-pub fn register(message: Bytes, settings: &PushSettings) -> Result<Parsed<Target>, Status> {
+pub fn parse_register(message: Bytes, settings: &PushSettings) -> Result<ParsedRequest<Target>, Status> {
     let request: wire::RegisterRequest = decode(message)?;
-    let owner = owner(request.recipient_id, &request.recipient_secret)?;
+    let owner = parse_recipient_auth(request.recipient_id, &request.recipient_secret)?;
     let content = match request.delivery {
         Some(Delivery::Http(delivery)) => Webhook::parse(delivery, settings).map(Target::Webhook),
         _ => Err(Status::failed_precondition(
             "this deployment only delivers over HTTPS; APNs and FCM are not supported",
         )),
     };
-    Ok(Parsed { owner, content })
+    Ok(ParsedRequest { owner, content })
 }
 
 /// Parses a `WebPushService.Register` request.
 ///
 /// # Errors
-/// Same as [`register`].
-pub fn register_web(message: Bytes, settings: &PushSettings) -> Result<Parsed<Target>, Status> {
+/// Same as [`parse_register`].
+pub fn parse_register_web(message: Bytes, settings: &PushSettings) -> Result<ParsedRequest<Target>, Status> {
     let request: web::RegisterRequest = decode(message)?;
-    let owner = owner(request.recipient_id.clone(), &request.recipient_secret)?;
+    let owner = parse_recipient_auth(request.recipient_id.clone(), &request.recipient_secret)?;
     let content = WebPush::parse(request, settings).map(Target::WebPush);
-    Ok(Parsed { owner, content })
+    Ok(ParsedRequest { owner, content })
 }
 
 /// Validates a `WebPushService.GetKey` request.
 ///
 /// # Errors
 /// INVALID_ARGUMENT if the request cannot be decoded, and FAILED_PRECONDITION if Web Push is disabled.
-pub fn get_key(message: Bytes, settings: &PushSettings) -> Result<(), Status> {
+pub fn validate_get_key(message: Bytes, settings: &PushSettings) -> Result<(), Status> {
     decode::<web::GetKeyRequest>(message)?;
     web_push::check_enabled(settings)
 }
@@ -85,10 +85,10 @@ pub fn get_key(message: Bytes, settings: &PushSettings) -> Result<(), Status> {
 /// Parses an `Unregister` request.
 ///
 /// # Errors
-/// Same as [`register`].
-pub fn unregister(message: Bytes) -> Result<Owner, Status> {
+/// Same as [`parse_register`].
+pub fn parse_unregister(message: Bytes) -> Result<RecipientAuth, Status> {
     let request: wire::UnregisterRequest = decode(message)?;
-    owner(request.recipient_id, &request.recipient_secret)
+    parse_recipient_auth(request.recipient_id, &request.recipient_secret)
 }
 
 /// Decodes an `UpdateSubscriptions` request. Its entries are counted first, because they take far more memory
@@ -113,17 +113,17 @@ pub fn decode_update(message: Bytes) -> Result<wire::UpdateSubscriptionsRequest,
 ///
 /// # Errors
 /// INVALID_ARGUMENT if the id or secret has the wrong length.
-pub fn update(
+pub fn validate_update(
     request: wire::UpdateSubscriptionsRequest,
     editions: Editions,
-) -> Result<Parsed<Changes>, Status> {
-    let owner = owner(request.recipient_id, &request.recipient_secret)?;
+) -> Result<ParsedRequest<Changes>, Status> {
+    let owner = parse_recipient_auth(request.recipient_id, &request.recipient_secret)?;
     let changes = Changes {
         adds: request.adds,
         removes: request.removes,
     };
     let content = check_changes(&changes, editions).map(|()| changes);
-    Ok(Parsed { owner, content })
+    Ok(ParsedRequest { owner, content })
 }
 
 fn check_changes(changes: &Changes, editions: Editions) -> Result<(), Status> {
@@ -163,7 +163,7 @@ fn check_keys(add: &wire::Subscription) -> Result<(), String> {
     Ok(())
 }
 
-fn owner(id: Bytes, secret: &[u8]) -> Result<Owner, Status> {
+fn parse_recipient_auth(id: Bytes, secret: &[u8]) -> Result<RecipientAuth, Status> {
     for (name, length) in [("recipient_id", id.len()), ("recipient_secret", secret.len())] {
         if length != RECIPIENT_BYTES {
             return Err(Status::invalid_argument(format!(
@@ -172,7 +172,7 @@ fn owner(id: Bytes, secret: &[u8]) -> Result<Owner, Status> {
         }
     }
     let secret_hash = Sha256::digest(secret).to_vec().into();
-    Ok(Owner { id, secret_hash })
+    Ok(RecipientAuth { id, secret_hash })
 }
 
 fn decode<T: Message + Default>(message: Bytes) -> Result<T, Status> {

@@ -1,4 +1,4 @@
-//! The operator's push settings, and the validation of URLs against them. Start at `PushSettings::route`.
+//! The operator's push settings, and the validation of URLs against them. Start at `PushSettings::resolve_route`.
 
 use conclave_url::{HttpUrl, Origin};
 
@@ -65,7 +65,7 @@ pub(crate) struct Route {
 }
 
 impl PushSettings {
-    pub(crate) fn serves(&self, channel: Channel) -> bool {
+    pub(crate) fn is_channel_enabled(&self, channel: Channel) -> bool {
         match channel {
             Channel::Webhook => !self.webhook_domains.is_empty() || !self.local_origins.is_empty(),
             Channel::WebPush => self.is_web_enabled,
@@ -74,7 +74,7 @@ impl PushSettings {
 
     /// Checks that the settings allow `url` for `channel`, and returns its destination. Runs at registration
     /// and again before each attempt (PUSH-256).
-    pub(crate) fn route(&self, channel: Channel, url: &str) -> Result<Route, AddressError> {
+    pub(crate) fn resolve_route(&self, channel: Channel, url: &str) -> Result<Route, AddressError> {
         let origin = HttpUrl::parse(url)?.origin().clone();
         let is_local = self.local_origins.contains(&origin);
         let host = match is_local {
@@ -87,7 +87,7 @@ impl PushSettings {
                 origin.port().is_none() && WEB_PUSH_HOSTS.iter().any(|known| address::matches(known, &host))
             }
         };
-        if !self.serves(channel) || !(is_local || is_listed) {
+        if !self.is_channel_enabled(channel) || !(is_local || is_listed) {
             return Err(AddressError::NotAllowed);
         }
         Ok(Route {

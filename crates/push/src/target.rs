@@ -11,7 +11,7 @@ pub const ATTEMPT_DEADLINE_MS: u32 = 10_000;
 /// An HTTP POST request that delivers a push. The platform must not follow redirects or read the response
 /// body.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Post {
+pub struct PushRequest {
     /// The target URL. Keep it secret, because it lets anyone push to the recipient.
     pub url: String,
     /// The request headers, as pairs of lowercase name and value.
@@ -36,14 +36,14 @@ pub enum Target {
 }
 
 #[derive(Message)]
-struct Stored {
+struct StoredTarget {
     #[prost(oneof = "Target", tags = "1, 2")]
     target: Option<Target>,
 }
 
 impl Target {
     pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Self> {
-        Stored::decode(bytes).ok()?.target
+        StoredTarget::decode(bytes).ok()?.target
     }
 
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
@@ -75,7 +75,7 @@ pub(crate) enum Channel {
 
 /// The outcome of a single delivery attempt, classified from its HTTP status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Answer {
+pub(crate) enum AttemptOutcome {
     Delivered,
     /// A temporary failure that is worth retrying.
     Transient,
@@ -90,7 +90,7 @@ pub(crate) enum Answer {
 }
 
 impl Channel {
-    pub(crate) const fn of(is_web: bool) -> Self {
+    pub(crate) const fn from_is_web(is_web: bool) -> Self {
         if is_web { Self::WebPush } else { Self::Webhook }
     }
 
@@ -104,7 +104,7 @@ impl Channel {
 
     /// Returns the minimum interval between two pushes to the same recipient, in milliseconds. Web Push is
     /// throttled because each push shows a notification.
-    pub(crate) const fn rest_ms(self) -> u64 {
+    pub(crate) const fn cooldown_ms(self) -> u64 {
         match self {
             Self::Webhook => 0,
             Self::WebPush => 10_000,
@@ -113,7 +113,7 @@ impl Channel {
 
     /// Returns the delay before retrying a delivery that failed with `status`, in milliseconds. If a push
     /// service throttles us, the delay is one minute, as XMTP uses for FCM. `Retry-After` is ignored.
-    pub(crate) const fn retry_ms(self, status: Option<u16>) -> u64 {
+    pub(crate) const fn retry_delay_ms(self, status: Option<u16>) -> u64 {
         match (self, status) {
             (Self::WebPush, Some(429)) => 60_000,
             _ => 1_000,
@@ -121,14 +121,14 @@ impl Channel {
     }
 
     /// Classifies the HTTP status of an attempt. `None` means a timeout or a failed connection.
-    pub(crate) const fn answer(self, status: Option<u16>) -> Answer {
+    pub(crate) const fn classify_status(self, status: Option<u16>) -> AttemptOutcome {
         match (self, status) {
-            (_, Some(200..=299)) => Answer::Delivered,
-            (_, None | Some(500..=599)) | (Self::WebPush, Some(429)) => Answer::Transient,
-            (Self::Webhook, Some(404 | 410)) => Answer::Missing,
-            (Self::WebPush, Some(404 | 410)) => Answer::Terminal,
-            (Self::WebPush, Some(401 | 403)) => Answer::Mismatch,
-            _ => Answer::Rejected,
+            (_, Some(200..=299)) => AttemptOutcome::Delivered,
+            (_, None | Some(500..=599)) | (Self::WebPush, Some(429)) => AttemptOutcome::Transient,
+            (Self::Webhook, Some(404 | 410)) => AttemptOutcome::Missing,
+            (Self::WebPush, Some(404 | 410)) => AttemptOutcome::Terminal,
+            (Self::WebPush, Some(401 | 403)) => AttemptOutcome::Mismatch,
+            _ => AttemptOutcome::Rejected,
         }
     }
 }

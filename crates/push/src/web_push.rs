@@ -22,7 +22,7 @@ use sha2::Sha256;
 use crate::{
     PushSettings,
     settings::Route,
-    target::{Channel, Post},
+    target::{Channel, PushRequest},
 };
 
 /// The length of an uncompressed P-256 point.
@@ -62,7 +62,7 @@ impl WebPush {
         let invalid = |text: String| Status::invalid_argument(text);
         check_enabled(settings)?;
         settings
-            .route(Channel::WebPush, &request.endpoint)
+            .resolve_route(Channel::WebPush, &request.endpoint)
             .map_err(|error| invalid(format!("endpoint {error}")))?;
         if request.p256dh.len() != PUBLIC_KEY_BYTES || PublicKey::from_sec1_bytes(&request.p256dh).is_err() {
             return Err(invalid("p256dh is not an uncompressed P-256 point".to_owned()));
@@ -109,8 +109,13 @@ impl WebPush {
 
     /// Builds the encrypted request for one delivery attempt. Returns `None` if the browser's stored key is
     /// corrupt.
-    pub(crate) fn post(&self, route: &Route, token: String, randomness: &mut dyn Randomness) -> Option<Post> {
-        Some(Post {
+    pub(crate) fn build_request(
+        &self,
+        route: &Route,
+        token: String,
+        randomness: &mut dyn Randomness,
+    ) -> Option<PushRequest> {
+        Some(PushRequest {
             url: self.endpoint.clone(),
             headers: vec![
                 ("authorization", token),
@@ -135,9 +140,9 @@ impl WebPush {
             .x();
         let own_public = public_key(own);
         let info = [&b"WebPush: info\0"[..], &self.p256dh, &own_public].concat();
-        let secret: [u8; 32] = derive(&self.auth, &shared, &info)?;
-        let key: [u8; 16] = derive(&salt, &secret, b"Content-Encoding: aes128gcm\0")?;
-        let nonce: [u8; 12] = derive(&salt, &secret, b"Content-Encoding: nonce\0")?;
+        let secret: [u8; 32] = derive_hkdf(&self.auth, &shared, &info)?;
+        let key: [u8; 16] = derive_hkdf(&salt, &secret, b"Content-Encoding: aes128gcm\0")?;
+        let nonce: [u8; 12] = derive_hkdf(&salt, &secret, b"Content-Encoding: nonce\0")?;
         // The delimiter byte 2 marks the final record.
         let record = [self.plaintext.as_bytes(), &[2]].concat();
         let ciphertext = Aes128Gcm::new(&key.into())
@@ -150,7 +155,7 @@ impl WebPush {
 }
 
 pub(crate) fn check_enabled(settings: &PushSettings) -> Result<(), Status> {
-    match settings.serves(Channel::WebPush) {
+    match settings.is_channel_enabled(Channel::WebPush) {
         true => Ok(()),
         false => Err(Status::failed_precondition(
             "this deployment's operator has turned Web Push off",
@@ -171,7 +176,7 @@ pub(crate) fn public_key(key: &SigningKey) -> Vec<u8> {
     key.verifying_key().to_sec1_point(false).as_bytes().to_vec()
 }
 
-fn derive<const N: usize>(salt: &[u8], secret: &[u8], info: &[u8]) -> Option<[u8; N]> {
+fn derive_hkdf<const N: usize>(salt: &[u8], secret: &[u8], info: &[u8]) -> Option<[u8; N]> {
     let mut output = [0; N];
     Hkdf::<Sha256>::new(Some(salt), secret)
         .expand(info, &mut output)
@@ -179,8 +184,8 @@ fn derive<const N: usize>(salt: &[u8], secret: &[u8], info: &[u8]) -> Option<[u8
     Some(output)
 }
 
-/// Signs `claims` and returns the value of the VAPID `authorization` header (RFC 8292, section 3).
-pub(crate) fn authorization(vapid: &SigningKey, claims: &str) -> String {
+/// Signs `claims` and returns the value of the VAPID `vapid_authorization` header (RFC 8292, section 3).
+pub(crate) fn vapid_authorization(vapid: &SigningKey, claims: &str) -> String {
     let signed = [r#"{"typ":"JWT","alg":"ES256"}"#, claims]
         .map(|part| base64url::encode(part.as_bytes()))
         .join(".");

@@ -12,7 +12,7 @@ use sha2::Sha256;
 
 use crate::{
     PushSettings,
-    target::{Channel, Post},
+    target::{Channel, PushRequest},
 };
 
 const SIGNING_KEY_BYTES: RangeInclusive<usize> = 16..=64;
@@ -36,13 +36,13 @@ pub(crate) struct Notification<'a> {
 impl Webhook {
     pub(crate) fn parse(delivery: HttpDelivery, settings: &PushSettings) -> Result<Self, Status> {
         let HttpDelivery { url, signing_key } = delivery;
-        if !settings.serves(Channel::Webhook) {
+        if !settings.is_channel_enabled(Channel::Webhook) {
             return Err(Status::failed_precondition(
                 "webhooks are disabled on this deployment: its operator has not allowed any domains",
             ));
         }
         settings
-            .route(Channel::Webhook, &url)
+            .resolve_route(Channel::Webhook, &url)
             .map_err(|error| Status::invalid_argument(format!("url {error}")))?;
         if !SIGNING_KEY_BYTES.contains(&signing_key.len()) {
             return Err(Status::invalid_argument(format!(
@@ -60,7 +60,13 @@ impl Webhook {
     }
 
     /// Builds the signed request for one delivery attempt. `id` must be unique to each attempt.
-    pub(crate) fn post(&self, notification: &Notification, id: String, now_ms: u64, is_local: bool) -> Post {
+    pub(crate) fn build_request(
+        &self,
+        notification: &Notification,
+        id: String,
+        now_ms: u64,
+        is_local: bool,
+    ) -> PushRequest {
         let body = format!(
             r#"{{"topic":"{}","sequence_id":"{}","recipient_id":"{}"}}"#,
             STANDARD.encode(notification.topic),
@@ -70,7 +76,7 @@ impl Webhook {
         let timestamp = (now_ms / 1_000).to_string();
         let signature = hmac(&self.signing_key, format!("{id}.{timestamp}.{body}").as_bytes());
         let signature = format!("v1,{}", STANDARD.encode(signature.finalize().into_bytes()));
-        Post {
+        PushRequest {
             url: self.url.clone(),
             headers: vec![
                 ("content-type", "application/json".to_owned()),
@@ -107,7 +113,7 @@ mod tests {
             topic: &[1, 2, 3],
             sequence_id: 9_007_199_254_740_993,
         };
-        let post = webhook.post(&notification, "fixed-id".to_owned(), 1_700_000_000_999, false);
+        let post = webhook.build_request(&notification, "fixed-id".to_owned(), 1_700_000_000_999, false);
         let signature = "v1,IszeBLRjxb7spJ5RLi+KW0w/aK3Buioq9E6jl3MKWZw=".to_owned();
         assert!(post.headers.contains(&("webhook-signature", signature)));
     }

@@ -51,7 +51,7 @@ impl NamePolicy {
     /// Determines a caller's login from the string `claims` of its verified token. Pass an empty slice for a
     /// caller without a token.
     #[must_use]
-    pub fn login_of(&self, claims: &[(String, String)]) -> Login {
+    pub fn login_from_claims(&self, claims: &[(String, String)]) -> Login {
         let Self::User(claim) = self else {
             return Login::NotOffered;
         };
@@ -114,7 +114,7 @@ impl RegistryConfiguration {
 
     /// Returns the pinned key if it differs from `first_key`. Both are thumbprint URIs.
     #[must_use]
-    pub fn pin_against(&self, first_key: &str) -> Option<&str> {
+    pub fn mismatched_pin(&self, first_key: &str) -> Option<&str> {
         self.pinned_key.as_deref().filter(|pinned| *pinned != first_key)
     }
 }
@@ -128,7 +128,7 @@ impl Default for RegistryConfiguration {
             admission_token: None,
             policy: NamePolicy::Open,
             reserved_names: RESERVED_NAMES_DEFAULT.map(str::to_owned).to_vec(),
-            rate: Rates::of(&[Rate::new(100, 3_600), Rate::new(500, 86_400)]),
+            rate: Rates::from_slice(&[Rate::new(100, 3_600), Rate::new(500, 86_400)]),
         }
     }
 }
@@ -201,7 +201,7 @@ impl AdmissionToken {
         }
     }
 
-    pub(crate) fn admits(&self, presented: Option<&str>) -> bool {
+    pub(crate) fn matches(&self, presented: Option<&str>) -> bool {
         presented.is_some_and(|token| Sha256::digest(token).as_slice() == self.hash)
     }
 }
@@ -238,7 +238,7 @@ mod tests {
     #[test]
     fn only_the_token_itself_admits() {
         let admission = AdmissionToken::parse("let-me-in").unwrap();
-        assert!(admission.admits(Some("let-me-in")));
+        assert!(admission.matches(Some("let-me-in")));
         for presented in [
             None,
             Some(""),
@@ -246,7 +246,7 @@ mod tests {
             Some("let-me-i"),
             Some("LET-ME-IN"),
         ] {
-            assert!(!admission.admits(presented));
+            assert!(!admission.matches(presented));
         }
     }
 
@@ -258,14 +258,14 @@ mod tests {
                 .map(|(name, value)| (name.into(), value.into()))
         };
         assert_eq!(
-            policy.login_of(&claims("auth0|5f7c")),
+            policy.login_from_claims(&claims("auth0|5f7c")),
             Login::User("auth0|5f7c".parse().unwrap())
         );
         for claims in [&claims("")[..], &claims(&"x".repeat(257)), &claims("dana")[..1]] {
-            assert_eq!(policy.login_of(claims), Login::Absent);
+            assert_eq!(policy.login_from_claims(claims), Login::Absent);
         }
         assert_eq!(
-            NamePolicy::Claim("sub".into()).login_of(&claims("dana")),
+            NamePolicy::Claim("sub".into()).login_from_claims(&claims("dana")),
             Login::NotOffered
         );
         for text in ["user", "user:", "user: sub", "users:sub"] {

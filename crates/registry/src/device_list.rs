@@ -38,7 +38,7 @@ impl StoredDevice {
 
 /// Builds the lookup response for an agent that has no user. If the agent is a device whose user was
 /// `erased`, it is still listed, so that peers learn that it is retired.
-pub(crate) fn without_user(erased: Option<StoredDevice>) -> User {
+pub(crate) fn response_without_user(erased: Option<StoredDevice>) -> User {
     User {
         devices: Vec::from_iter(erased.map(|device| device.to_wire(State::Retired, false))),
         ..User::default()

@@ -10,8 +10,8 @@ use crate::{
     Registry,
     device_list::{self, DeviceList, LISTED_DEVICES_MAX, StoredDevice},
     failure::Failure,
-    milliseconds,
     request::{Sender, UserKey},
+    to_milliseconds,
 };
 
 /// The table of devices, with one permanent row each. `user_id` is a blob because it may contain a zero byte,
@@ -54,15 +54,15 @@ impl<S: Sql> Registry<S> {
         registered_ms: u64,
         now_ns: u64,
     ) -> Result<(), Failure> {
-        let now_ms = milliseconds(now_ns);
+        let now_ms = to_milliseconds(now_ns);
         Ok(self.sql.execute(
             "INSERT INTO device (agent_name, agent_id, user_id, registered_ms, opened_ms) VALUES (?, ?, ?, ?, ?)",
             &[
                 card.agent_name().as_str().into(),
                 card.agent_id().as_bytes().as_slice().into(),
-                blob(user),
+                user_id_blob(user),
                 Value::integer(registered_ms)?,
-                Value::integer(opening_ms(self.opened_last(user)?.as_ref(), now_ms))?,
+                Value::integer(next_opened_ms(self.last_opened_device(user)?.as_ref(), now_ms))?,
             ],
         )?)
     }
@@ -73,22 +73,22 @@ impl<S: Sql> Registry<S> {
         let agent = sender.require_agent()?;
         let user = sender.require_user()?;
         let name = device_name(agent);
-        let now_ms = milliseconds(now_ns);
+        let now_ms = to_milliseconds(now_ns);
         self.write(|| {
             if let Some(card) = &sender.card
-                && self.owner_of(&name)?.is_none()
+                && self.device_owner(&name)?.is_none()
             {
                 self.readmit(card, agent, user, now_ns)?;
             }
             self.require_device(&name, Some(user))?;
-            let last = self.opened_last(user)?;
+            let last = self.last_opened_device(user)?;
             let is_repeat =
                 |last: &StoredDevice| last.agent == agent && now_ms < last.opened_ms + REOPENED_MS;
             if !last.as_ref().is_some_and(is_repeat) {
                 self.sql.execute(
                     "UPDATE device SET opened_ms = ? WHERE agent_name = ? AND retired_ms IS NULL",
                     &[
-                        Value::integer(opening_ms(last.as_ref(), now_ms))?,
+                        Value::integer(next_opened_ms(last.as_ref(), now_ms))?,
                         name.as_str().into(),
                     ],
                 )?;
@@ -112,7 +112,7 @@ impl<S: Sql> Registry<S> {
             self.require_device(name, owner)?;
             self.exists(
                 "UPDATE device SET retired_ms = ? WHERE agent_name = ? AND retired_ms IS NULL RETURNING 1",
-                &[Value::integer(milliseconds(now_ns))?, name.as_str().into()],
+                &[Value::integer(to_milliseconds(now_ns))?, name.as_str().into()],
             )
         })
     }
@@ -121,7 +121,7 @@ impl<S: Sql> Registry<S> {
     ///
     /// # Errors
     /// `INTERNAL` if storage fails.
-    pub fn devices_of(&self, user: &UserId, now_ns: u64) -> Result<User, Status> {
+    pub fn user_devices(&self, user: &UserId, now_ns: u64) -> Result<User, Status> {
         self.lookup_user(&UserKey::UserId(user.clone()), Some(user), now_ns)
     }
 
@@ -134,26 +134,26 @@ impl<S: Sql> Registry<S> {
     ) -> Result<User, Status> {
         let (user, asked) = match key {
             UserKey::UserId(user) => (user.clone(), None),
-            UserKey::Device(name) => match (self.owner_of(name)?, self.device(name)?) {
+            UserKey::Device(name) => match (self.device_owner(name)?, self.device(name)?) {
                 (Some(user), asked) => (user, asked),
-                (None, erased) => return Ok(device_list::without_user(erased)),
+                (None, erased) => return Ok(device_list::response_without_user(erased)),
             },
         };
         // Fetch one extra row to detect whether there are more.
-        let of_user = [blob(&user), Value::from(LISTED_DEVICES_MAX + 1)];
+        let of_user = [user_id_blob(&user), Value::from(LISTED_DEVICES_MAX + 1)];
         let list = DeviceList::new(
-            self.devices(
+            self.query_devices(
                 "user_id = ? AND retired_ms IS NULL ORDER BY opened_ms DESC LIMIT ?",
                 &of_user,
             )?,
-            self.devices(
+            self.query_devices(
                 "user_id = ? AND retired_ms IS NOT NULL ORDER BY retired_ms DESC LIMIT ?",
                 &of_user,
             )?,
             asked,
         );
         let is_suspended = |agent| self.is_agent_suspended(agent, &device_name(agent), Some(&user));
-        Ok(list.into_wire(&user, reader, milliseconds(now_ns), is_suspended)?)
+        Ok(list.into_wire(&user, reader, to_milliseconds(now_ns), is_suspended)?)
     }
 
     pub(crate) fn is_retired(&self, agent: AgentId) -> Result<bool, Failure> {
@@ -166,26 +166,28 @@ impl<S: Sql> Registry<S> {
     /// Returns the retired devices whose proofs may still be cached in a Worker isolate, most recently
     /// retired first.
     pub(crate) fn recently_retired(&self, now_ns: u64) -> Result<Vec<AgentId>, Failure> {
-        let since_ms = milliseconds(now_ns).saturating_sub(RECENTLY_RETIRED_MS);
-        let devices = self.devices(
+        let since_ms = to_milliseconds(now_ns).saturating_sub(RECENTLY_RETIRED_MS);
+        let devices = self.query_devices(
             "retired_ms > ? ORDER BY retired_ms DESC LIMIT ?",
             &[Value::integer(since_ms)?, RECENTLY_RETIRED_MAX.into()],
         )?;
         Ok(devices.iter().map(|device| device.agent).collect())
     }
 
-    fn opened_last(&self, user: &UserId) -> Result<Option<StoredDevice>, Failure> {
+    fn last_opened_device(&self, user: &UserId) -> Result<Option<StoredDevice>, Failure> {
         let condition = "user_id = ? AND retired_ms IS NULL ORDER BY opened_ms DESC LIMIT 1";
-        Ok(self.devices(condition, &[blob(user)])?.pop())
+        Ok(self.query_devices(condition, &[user_id_blob(user)])?.pop())
     }
 
     pub(crate) fn device(&self, name: &AgentName) -> Result<Option<StoredDevice>, Failure> {
-        Ok(self.devices("agent_name = ?", &[name.as_str().into()])?.pop())
+        Ok(self
+            .query_devices("agent_name = ?", &[name.as_str().into()])?
+            .pop())
     }
 
     /// Returns the user who owns the device `name`, or `None` if `name` is not a device or its user has been
     /// erased.
-    pub(crate) fn owner_of(&self, name: &AgentName) -> Result<Option<UserId>, Failure> {
+    pub(crate) fn device_owner(&self, name: &AgentName) -> Result<Option<UserId>, Failure> {
         let statement = "SELECT user_id FROM device WHERE agent_name = ? AND user_id != x''";
         let rows = self.sql.query(statement, &[name.as_str().into()])?;
         let Some(row) = rows.first() else { return Ok(None) };
@@ -198,14 +200,14 @@ impl<S: Sql> Registry<S> {
 
     fn require_device(&self, name: &AgentName, owner: Option<&UserId>) -> Result<(), Failure> {
         let problem = match owner {
-            Some(_) if self.owner_of(name)?.as_ref() != owner => "is not a device of the calling user",
+            Some(_) if self.device_owner(name)?.as_ref() != owner => "is not a device of the calling user",
             None if self.device(name)?.is_none() => "is not a device",
             _ => return Ok(()),
         };
         Err(Failure(Status::not_found(format!("{name} {problem}"))))
     }
 
-    fn devices(&self, condition: &str, parameters: &[Value]) -> Result<Vec<StoredDevice>, Failure> {
+    fn query_devices(&self, condition: &str, parameters: &[Value]) -> Result<Vec<StoredDevice>, Failure> {
         let statement =
             format!("SELECT agent_id, registered_ms, opened_ms, retired_ms FROM device WHERE {condition}");
         let rows = self.sql.query(&statement, parameters)?;
@@ -223,10 +225,10 @@ impl<S: Sql> Registry<S> {
 
 /// Returns the last-opened time to store for a device. It is always later than that of `last`, the user's
 /// most recently used device, even if the clock has stalled or moved backwards.
-fn opening_ms(last: Option<&StoredDevice>, now_ms: u64) -> u64 {
+fn next_opened_ms(last: Option<&StoredDevice>, now_ms: u64) -> u64 {
     last.map_or(now_ms, |last| now_ms.max(last.opened_ms + 1))
 }
 
-pub(crate) fn blob(user: &UserId) -> Value {
+pub(crate) fn user_id_blob(user: &UserId) -> Value {
     user.as_str().as_bytes().into()
 }

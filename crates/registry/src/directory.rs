@@ -34,7 +34,7 @@ impl<S: Sql> Registry<S> {
         // sorts before every id.
         let limit = u32::try_from(LIST_PAGE_LENGTH + 1).unwrap_or(u32::MAX);
         let after = after.map_or(Vec::new(), |id| id.as_bytes().to_vec());
-        let mut cards = self.cards(
+        let mut cards = self.query_cards(
             "SELECT card FROM agent INDEXED BY agent_listed
              WHERE agent_id > ? AND agent_name NOT GLOB 'u-*' AND agent_name NOT IN suspension ORDER BY agent_id LIMIT ?",
             &[after.into(), limit.into()],
@@ -47,7 +47,7 @@ impl<S: Sql> Registry<S> {
         })
     }
 
-    fn cards(&self, statement: &str, parameters: &[Value]) -> Result<Vec<Vec<u8>>, Status> {
+    fn query_cards(&self, statement: &str, parameters: &[Value]) -> Result<Vec<Vec<u8>>, Status> {
         let read = || -> Result<Vec<Vec<u8>>, SqlError> {
             let rows = self.sql.query(statement, parameters)?;
             rows.iter().map(|row| row.blob(0).map(Vec::from)).collect()

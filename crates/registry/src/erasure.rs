@@ -8,7 +8,9 @@ use conclave_grpc_web::Status;
 use conclave_limits::CallerId;
 use conclave_sql::{Sql, Value};
 
-use crate::{Registry, device_list::LISTED_DEVICES_MAX, devices::blob, failure::Failure, milliseconds};
+use crate::{
+    Registry, device_list::LISTED_DEVICES_MAX, devices::user_id_blob, failure::Failure, to_milliseconds,
+};
 
 /// One page of a user's device names, in alphabetical order.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,7 +23,7 @@ pub struct DevicePage {
 
 /// The result of erasing a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Erased {
+pub struct ErasureResult {
     /// The number of devices from which the user id was removed.
     pub devices: u64,
     /// Whether the user was suspended. Erasure lifts the suspension, because its row contains the user id.
@@ -43,14 +45,14 @@ impl<S: Sql> Registry<S> {
         self.write(|| {
             self.sql.execute(
                 "UPDATE device SET retired_ms = ? WHERE user_id = ? AND retired_ms IS NULL",
-                &[Value::integer(milliseconds(now_ns))?, blob(user)],
+                &[Value::integer(to_milliseconds(now_ns))?, user_id_blob(user)],
             )?;
             // Fetch one extra row to detect whether there are more.
             let rows = self.sql.query(
                 "SELECT agent_name FROM device INDEXED BY device_by_user
                  WHERE user_id = ? AND agent_name > ? ORDER BY agent_name LIMIT ?",
                 &[
-                    blob(user),
+                    user_id_blob(user),
                     after.map_or("", AgentName::as_str).into(),
                     (LISTED_DEVICES_MAX + 1).into(),
                 ],
@@ -71,8 +73,8 @@ impl<S: Sql> Registry<S> {
     /// # Errors
     /// `FAILED_PRECONDITION` if the user has a device that is not retired or was not listed, and `INTERNAL`
     /// if storage fails.
-    pub fn erase_user(&self, user: &UserId, listed: u32) -> Result<Erased, Status> {
-        let id = [blob(user)];
+    pub fn erase_user(&self, user: &UserId, listed: u32) -> Result<ErasureResult, Status> {
+        let id = [user_id_blob(user)];
         let caller = CallerId::user(user);
         self.write(|| {
             // Fail if the user still has a device that is not retired. Retiring it here would hide it from
@@ -84,7 +86,7 @@ impl<S: Sql> Registry<S> {
             }
             // The user may have added a device and retired it between the calls to `retire_user` and
             // `erase_user`.
-            if self.exists("SELECT 1 FROM device WHERE user_id = ? LIMIT 1 OFFSET ?", &[blob(user), listed.into()])? {
+            if self.exists("SELECT 1 FROM device WHERE user_id = ? LIMIT 1 OFFSET ?", &[user_id_blob(user), listed.into()])? {
                 return Err(Failure(Status::failed_precondition(
                     "the user added a device during the erasure; end the user's login, and erase the user \
                      again",
@@ -92,7 +94,7 @@ impl<S: Sql> Registry<S> {
             }
             let devices = self.sql.query("UPDATE device SET user_id = x'', opened_ms = 0 WHERE user_id = ? RETURNING 1", &id)?;
             self.erase_charges(caller.as_str())?;
-            Ok(Erased {
+            Ok(ErasureResult {
                 devices: devices.len() as u64,
                 was_suspended: self.resume_caller(&caller).map_err(Failure)?,
             })

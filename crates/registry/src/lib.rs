@@ -64,22 +64,22 @@ pub use configuration::{AdmissionToken, AdmissionTokenError, NamePolicy, Registr
 pub use device_list::{ACTIVE_DEVICES_MAX, ACTIVE_MS, LISTED_DEVICES_MAX};
 pub use devices::{IS_RETIRED_METHOD, RECENTLY_RETIRED_MAX};
 pub use directory::LIST_PAGE_LENGTH;
-pub use erasure::{DevicePage, Erased};
+pub use erasure::{DevicePage, ErasureResult};
 pub use name_token::TOKEN_LIFETIME_SECONDS_DEFAULT;
-pub use registration::MINT_ATTEMPTS_MAX;
+pub use registration::AGENT_ID_ATTEMPTS_MAX;
 pub use request::REQUEST_BYTES_MAX;
-pub use rotation::Rotated;
+pub use rotation::RotationResult;
 pub use storage::{RegistryOpenError, SCHEMA};
 pub use suspension::SUSPENDED_NAMES_MAX;
 pub use timestamp::TIMESTAMP_AGENTS_MAX;
 
 const NANOSECONDS_PER_SECOND: u64 = 1_000_000_000;
 
-const fn seconds(nanoseconds: u64) -> u64 {
+const fn to_seconds(nanoseconds: u64) -> u64 {
     nanoseconds / NANOSECONDS_PER_SECOND
 }
 
-const fn milliseconds(nanoseconds: u64) -> u64 {
+const fn to_milliseconds(nanoseconds: u64) -> u64 {
     nanoseconds / 1_000_000
 }
 
@@ -106,7 +106,7 @@ impl<S: Sql> Registry<S> {
         configuration: RegistryConfiguration,
         randomness: &mut dyn Randomness,
     ) -> Result<Self, RegistryOpenError> {
-        Self::open_speaking(sql, configuration, WIRE_VERSION, randomness)
+        Self::open_with_wire_version(sql, configuration, WIRE_VERSION, randomness)
     }
 
     /// Like [`Registry::open`], but issues agent cards in the given `wire_version`.
@@ -114,7 +114,7 @@ impl<S: Sql> Registry<S> {
     /// # Errors
     ///
     /// Same as [`Registry::open`].
-    pub fn open_speaking(
+    pub fn open_with_wire_version(
         sql: S,
         configuration: RegistryConfiguration,
         wire_version: WireVersion,
@@ -184,33 +184,33 @@ impl<S: Sql> Registry<S> {
             request::decode::<GetSigner>(request)?;
             Ok(self.get_signer().encode_to_vec())
         } else if path == Register::PATH {
-            let attempt = request::registration(request)?;
+            let attempt = request::parse_registration(request)?;
             let answer = self.write(|| self.register(&attempt, now_ns, randomness))?;
             Ok(RegisterResponse { result: Some(answer) }.encode_to_vec())
         } else if path == Lookup::PATH {
-            let key = request::lookup(request::decode::<Lookup>(request)?)?;
+            let key = request::parse_lookup(request::decode::<Lookup>(request)?)?;
             Ok(self.lookup(&key)?.encode_to_vec())
         } else if path == List::PATH {
-            let after = request::list(request::decode::<List>(request)?)?;
+            let after = request::parse_list(request::decode::<List>(request)?)?;
             self.list(after).map(|response| response.encode_to_vec())
         } else if path == Timestamp::PATH {
-            self.timestamp(&request::decode::<Timestamp>(request)?, now_ns)
+            self.issue_timestamp(&request::decode::<Timestamp>(request)?, now_ns)
                 .map(|response| response.encode_to_vec())
         } else if path == LookupUser::PATH {
-            let (request, sender) = request::user_call::<LookupUser>(request)?;
-            let user = self.lookup_user(&request::user_key(request)?, sender.user.as_ref(), now_ns)?;
+            let (request, sender) = request::parse_user_call::<LookupUser>(request)?;
+            let user = self.lookup_user(&request::parse_user_key(request)?, sender.user.as_ref(), now_ns)?;
             Ok(user.encode_to_vec())
         } else if path == ReportOpened::PATH {
-            let (_, sender) = request::user_call::<ReportOpened>(request)?;
+            let (_, sender) = request::parse_user_call::<ReportOpened>(request)?;
             self.report_opened(&sender, now_ns)?;
             Ok(ReportOpenedResponse {}.encode_to_vec())
         } else if path == RetireDevice::PATH {
-            let (request, sender) = request::user_call::<RetireDevice>(request)?;
-            let name = request::field("agent_name", &request.agent_name)?;
+            let (request, sender) = request::parse_user_call::<RetireDevice>(request)?;
+            let name = request::parse_field("agent_name", &request.agent_name)?;
             let changed = self.retire_device(&name, Some(sender.require_user()?), now_ns)?;
             Ok(RetireDeviceResponse { changed }.encode_to_vec())
         } else if path == IS_RETIRED_METHOD {
-            Ok(vec![self.is_retired(request::agent_id(request)?)?.into()])
+            Ok(vec![self.is_retired(request::parse_agent_id(request)?)?.into()])
         } else if path == ACCESS_METHOD {
             self.access_list(now_ns).map(|list| list.encode_to_vec())
         } else {

@@ -1,7 +1,7 @@
 //! One-time tokens. Each lets its holder register one name. Only a hash of the token is stored.
 
 use crate::{
-    Registry, failure::Failure, registration::is_for_devices, request::RegistrationAttempt, seconds,
+    Registry, failure::Failure, registration::has_device_prefix, request::RegistrationAttempt, to_seconds,
 };
 use conclave_crypto::{AgentName, Randomness, base64url, randomness::random_array};
 use conclave_grpc_web::Status;
@@ -25,7 +25,7 @@ impl<S: Sql> Registry<S> {
         now_ns: u64,
         randomness: &mut dyn Randomness,
     ) -> Result<String, Status> {
-        if is_for_devices(name) {
+        if has_device_prefix(name) {
             return Err(Status::failed_precondition(format!(
                 "the name {name} starts with a prefix that is reserved for users' devices"
             )));
@@ -36,7 +36,7 @@ impl<S: Sql> Registry<S> {
             )));
         }
         let token = format!("nmt_{}", base64url::encode(&random_array::<24>(randomness)));
-        let now = seconds(now_ns);
+        let now = to_seconds(now_ns);
         self.write(|| {
             self.sql.execute("DELETE FROM name_token WHERE expires_seconds <= ?", &[Value::integer(now)?])?;
             Ok(self.sql.execute(
@@ -57,17 +57,17 @@ impl<S: Sql> Registry<S> {
             &[
                 attempt.request.agent_name.as_str().into(),
                 hash(token),
-                Value::integer(seconds(now_ns))?,
+                Value::integer(to_seconds(now_ns))?,
             ],
         )
     }
 
     /// Returns whether an unexpired one-time token exists for `name`, which reserves the name for the token's
     /// holder.
-    pub(crate) fn is_promised(&self, name: &AgentName, now_ns: u64) -> Result<bool, Failure> {
+    pub(crate) fn is_reserved_by_token(&self, name: &AgentName, now_ns: u64) -> Result<bool, Failure> {
         self.exists(
             "SELECT 1 FROM name_token WHERE agent_name = ? AND expires_seconds > ?",
-            &[name.as_str().into(), Value::integer(seconds(now_ns))?],
+            &[name.as_str().into(), Value::integer(to_seconds(now_ns))?],
         )
     }
 

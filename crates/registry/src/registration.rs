@@ -4,7 +4,9 @@
 //! card, or a conflict if the content differs. Refusals are not stored, so a rejected caller cannot fill the
 //! database.
 
-use crate::{NamePolicy, Registry, failure::Failure, milliseconds, request::RegistrationAttempt, seconds};
+use crate::{
+    NamePolicy, Registry, failure::Failure, request::RegistrationAttempt, to_milliseconds, to_seconds,
+};
 use conclave_crypto::{
     AgentCard, AgentId, AgentName, IssuedAt, Randomness, UserId,
     agent_card::AgentCardClaims,
@@ -14,13 +16,13 @@ use conclave_crypto::{
 };
 use conclave_grpc_web::Status;
 use conclave_limits::Login;
-use conclave_proto::conclave::registry::v1::register_response::{Refusal, Result as Answer};
+use conclave_proto::conclave::registry::v1::register_response::{Refusal, Result as RegisterResult};
 use conclave_sql::{Sql, Value};
 use sha2::{Digest, Sha256};
 
 /// How many random agent ids a registration tries before it fails. An id has 16 bytes, so collisions mean
 /// that the random source is broken.
-pub const MINT_ATTEMPTS_MAX: usize = 8;
+pub const AGENT_ID_ATTEMPTS_MAX: usize = 8;
 
 impl<S: Sql> Registry<S> {
     /// Processes a registration attempt, and returns either the agent card or a refusal. Must be called
@@ -30,10 +32,10 @@ impl<S: Sql> Registry<S> {
         attempt: &RegistrationAttempt,
         now_ns: u64,
         randomness: &mut dyn Randomness,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<RegisterResult, Failure> {
         let request = &attempt.request;
-        let stored = self.stored_answer(request)?;
-        let is_granted = attempt.is_vouched_for() || self.has_name_token(attempt, now_ns)?;
+        let stored = self.stored_response(request)?;
+        let is_granted = attempt.is_authenticated_program() || self.has_name_token(attempt, now_ns)?;
         // A retry of a successful registration is always permitted, because the first attempt may have used
         // up its one-time token.
         let is_permitted = stored.is_some() || is_granted;
@@ -46,7 +48,7 @@ impl<S: Sql> Registry<S> {
         let shared_token = self.configuration.admission_token.as_ref();
         let is_admitted = is_permitted
             || attempt.device_owner().is_some()
-            || shared_token.is_none_or(|token| token.admits(attempt.admission_token.as_deref()));
+            || shared_token.is_none_or(|token| token.matches(attempt.admission_token.as_deref()));
         // An invalid proof and an invalid admission token return the same error, so that a caller cannot tell
         // which check failed.
         if !(request.is_proven_by(&attempt.proof) && is_admitted) {
@@ -55,25 +57,25 @@ impl<S: Sql> Registry<S> {
             )));
         }
         if self.is_suspended(&request.agent_name)? {
-            return Ok(Answer::Refusal(Refusal::NameSuspended.into()));
+            return Ok(RegisterResult::Refusal(Refusal::NameSuspended.into()));
         }
-        if let Some(answer) = stored {
-            return Ok(answer);
+        if let Some(response) = stored {
+            return Ok(response);
         }
-        if let Some(refusal) = self.refusal(attempt, is_granted, now_ns)? {
-            return Ok(Answer::Refusal(refusal.into()));
+        if let Some(rejection) = self.find_rejection(attempt, is_granted, now_ns)? {
+            return Ok(RegisterResult::Refusal(rejection.into()));
         }
-        let card = self.issue(request, attempt.device_owner(), now_ns, randomness)?;
+        let card = self.issue_card(request, attempt.device_owner(), now_ns, randomness)?;
         self.delete_name_token(&request.agent_name)?;
         if let Some(charge) = charge {
             self.store_charge(&attempt.caller, &charge)?;
         }
-        Ok(Answer::AgentCard(card.into()))
+        Ok(RegisterResult::AgentCard(card.into()))
     }
 
     /// Returns the first reason to refuse a new registration attempt, if any. `is_granted` is whether the
     /// operator or the app has granted the requested name to the caller.
-    fn refusal(
+    fn find_rejection(
         &self,
         attempt: &RegistrationAttempt,
         is_granted: bool,
@@ -92,7 +94,7 @@ impl<S: Sql> Registry<S> {
         if attempt.is_for_device() {
             return Ok(attempt.login.user().is_none().then_some(Refusal::LoginRequired));
         }
-        if is_for_devices(name) {
+        if has_device_prefix(name) {
             return Ok(Some(Refusal::NameReserved));
         }
         if self.is_taken(name)? {
@@ -111,8 +113,10 @@ impl<S: Sql> Registry<S> {
             // A user who could choose a name could pose as one of the app's programs.
             (Login::User(_), _) | (_, NamePolicy::Token) => Some(Refusal::TokenRequired),
             (_, NamePolicy::User(_)) if !attempt.has_api_key => Some(Refusal::TokenRequired),
-            (_, NamePolicy::Claim(claim)) if !attempt.is_claimed_by(claim) => Some(Refusal::NameNotClaimed),
-            _ => (is_reserved || self.is_promised(name, now_ns)?).then_some(Refusal::NameReserved),
+            (_, NamePolicy::Claim(claim)) if !attempt.name_matches_claim(claim) => {
+                Some(Refusal::NameNotClaimed)
+            }
+            _ => (is_reserved || self.is_reserved_by_token(name, now_ns)?).then_some(Refusal::NameReserved),
         })
     }
 
@@ -125,22 +129,22 @@ impl<S: Sql> Registry<S> {
 
     /// Signs and stores a new agent card, and returns its canonical bytes. If `owner` is given, the agent is
     /// registered as a device of that user.
-    fn issue(
+    fn issue_card(
         &self,
         request: &RegistrationRequest,
         owner: Option<&UserId>,
         now_ns: u64,
         randomness: &mut dyn Randomness,
     ) -> Result<Vec<u8>, Failure> {
-        let issued_at = IssuedAt::from_unix_seconds(seconds(now_ns))
+        let issued_at = IssuedAt::from_unix_seconds(to_seconds(now_ns))
             .ok_or_else(|| Failure(Status::internal("the Registry's clock is past the year 9999")))?;
-        let agent_id = self.mint(randomness)?;
+        let agent_id = self.generate_agent_id(randomness)?;
         let (agent_name, principal_id) = match owner {
             Some(user) => (device_name(agent_id), user.principal_id()),
             None => (request.agent_name.clone(), request.principal_id),
         };
         let card = AgentCard::issue(
-            self.signers.borrow().signing(),
+            self.signers.borrow().signing_key(),
             AgentCardClaims {
                 agent_id,
                 principal_id,
@@ -161,7 +165,7 @@ impl<S: Sql> Registry<S> {
             ],
         )?;
         if let Some(user) = owner {
-            self.add_device(&card, user, milliseconds(now_ns), now_ns)?;
+            self.add_device(&card, user, to_milliseconds(now_ns), now_ns)?;
         }
         Ok(card.encoded().to_canonical_bytes())
     }
@@ -181,7 +185,7 @@ impl<S: Sql> Registry<S> {
 
     /// Returns the response for a retry of a successful registration: the original agent card, or a conflict
     /// if the request has changed. Returns `None` if the operation has not succeeded before.
-    fn stored_answer(&self, request: &RegistrationRequest) -> Result<Option<Answer>, Failure> {
+    fn stored_response(&self, request: &RegistrationRequest) -> Result<Option<RegisterResult>, Failure> {
         let rows = self.sql.query(
             "SELECT operation.request_hash, agent.card
              FROM operation JOIN agent ON agent.agent_id = operation.agent_id
@@ -193,13 +197,13 @@ impl<S: Sql> Registry<S> {
         )?;
         let Some(row) = rows.first() else { return Ok(None) };
         if row.array(0)? != request_hash(request) {
-            return Ok(Some(Answer::Refusal(Refusal::IdempotencyConflict.into())));
+            return Ok(Some(RegisterResult::Refusal(Refusal::IdempotencyConflict.into())));
         }
-        Ok(Some(Answer::AgentCard(row.blob(1)?)))
+        Ok(Some(RegisterResult::AgentCard(row.blob(1)?)))
     }
 
-    fn mint(&self, randomness: &mut dyn Randomness) -> Result<AgentId, Failure> {
-        for _ in 0..MINT_ATTEMPTS_MAX {
+    fn generate_agent_id(&self, randomness: &mut dyn Randomness) -> Result<AgentId, Failure> {
+        for _ in 0..AGENT_ID_ATTEMPTS_MAX {
             let bytes = random_array::<16>(randomness);
             if !self.exists(
                 "SELECT 1 FROM agent WHERE agent_id = ?",
@@ -209,13 +213,13 @@ impl<S: Sql> Registry<S> {
             }
         }
         Err(Failure(Status::resource_exhausted(format!(
-            "no free agent id was found in {MINT_ATTEMPTS_MAX} attempts"
+            "no free agent id was found in {AGENT_ID_ATTEMPTS_MAX} attempts"
         ))))
     }
 }
 
 /// Returns whether `name` has the prefix reserved for devices, whose names only the Registry may choose.
-pub(crate) fn is_for_devices(name: &AgentName) -> bool {
+pub(crate) fn has_device_prefix(name: &AgentName) -> bool {
     name.as_str().starts_with(DEVICE_NAME_PREFIX)
 }
 

@@ -51,13 +51,13 @@ impl RegistrationAttempt {
     }
 
     /// Returns whether the app has authenticated the caller as a program with exactly the requested name.
-    pub(crate) fn is_vouched_for(&self) -> bool {
+    pub(crate) fn is_authenticated_program(&self) -> bool {
         matches!(&self.login, Login::Program(name) if *name == self.request.agent_name)
     }
 
     /// Returns whether the token claim called `name` exactly equals the requested agent name. Normalising the
     /// value would let two users claim the same name.
-    pub(crate) fn is_claimed_by(&self, name: &str) -> bool {
+    pub(crate) fn name_matches_claim(&self, name: &str) -> bool {
         self.claims
             .iter()
             .any(|claim| claim.name == name && claim.value == self.request.agent_name.as_str())
@@ -111,42 +111,42 @@ pub(crate) fn decode<R: Rpc>(bytes: &[u8]) -> Result<R::Request, Status> {
 /// Decodes the wrapper in which the Worker passes a request and the caller's identity. Unknown fields are
 /// rejected, because information added by a newer Worker must not be silently ignored.
 fn decode_call<T: Message + Default>(bytes: &[u8]) -> Result<T, Status> {
-    let call = T::decode(bytes).map_err(|error| invalid("the call", error))?;
+    let call = T::decode(bytes).map_err(|error| invalid_field("the call", error))?;
     if call.encoded_len() < bytes.len() {
         return Err(Status::unimplemented("a call has an unknown field"));
     }
     Ok(call)
 }
 
-pub(crate) fn registration(call: &[u8]) -> Result<RegistrationAttempt, Status> {
+pub(crate) fn parse_registration(call: &[u8]) -> Result<RegistrationAttempt, Status> {
     let call = decode_call::<RegisterCall>(call)?;
     let request = decode::<Register>(&call.request)?;
-    let public_jwk =
-        PublicJwk::from_canonical_bytes(&request.public_jwk).map_err(|error| invalid("public_jwk", error))?;
+    let public_jwk = PublicJwk::from_canonical_bytes(&request.public_jwk)
+        .map_err(|error| invalid_field("public_jwk", error))?;
     let principal_id = match request.principal_id {
-        Some(text) => field("principal_id", &text)?,
+        Some(text) => parse_field("principal_id", &text)?,
         None => PRINCIPAL_ID_DEFAULT,
     };
     let proof = <[u8; 64]>::try_from(&*request.proof).map_err(|_| {
-        invalid(
+        invalid_field(
             "proof",
             format_args!("{} bytes instead of 64", request.proof.len()),
         )
     })?;
     let login = match &call.standing {
-        Some(Standing::UserId(user)) => Login::User(field("the user id", user)?),
-        Some(Standing::ProgramName(name)) => Login::Program(field("the program's name", name)?),
+        Some(Standing::UserId(user)) => Login::User(parse_field("the user id", user)?),
+        Some(Standing::ProgramName(name)) => Login::Program(parse_field("the program's name", name)?),
         _ if call.has_users => Login::Absent,
         _ => Login::NotOffered,
     };
     Ok(RegistrationAttempt {
         request: RegistrationRequest {
-            operation_id: field("operation_id", &request.operation_id)?,
-            agent_name: field("agent_name", &request.agent_name)?,
+            operation_id: parse_field("operation_id", &request.operation_id)?,
+            agent_name: parse_field("agent_name", &request.agent_name)?,
             principal_id,
             public_key: public_jwk.public_key(),
         },
-        proof: Signature::from_bytes(proof).map_err(|error| invalid("proof", error))?,
+        proof: Signature::from_bytes(proof).map_err(|error| invalid_field("proof", error))?,
         admission_token: request.admission_token,
         caller: call.caller,
         claims: call.claims,
@@ -155,63 +155,69 @@ pub(crate) fn registration(call: &[u8]) -> Result<RegistrationAttempt, Status> {
     })
 }
 
-pub(crate) fn user_call<R: Rpc>(call: &[u8]) -> Result<(R::Request, Sender), Status> {
+pub(crate) fn parse_user_call<R: Rpc>(call: &[u8]) -> Result<(R::Request, Sender), Status> {
     let call = decode_call::<UserCall>(call)?;
     let sender = Sender {
-        user: call.user_id.map(|text| field("the user id", &text)).transpose()?,
+        user: call
+            .user_id
+            .map(|text| parse_field("the user id", &text))
+            .transpose()?,
         agent: call
             .agent_id
-            .map(|text| field("the agent id", &text))
+            .map(|text| parse_field("the agent id", &text))
             .transpose()?,
         card: call
             .agent_card
             .map(|bytes| {
-                EncodedAgentCard::from_canonical_bytes(&bytes).map_err(|error| invalid("the card", error))
+                EncodedAgentCard::from_canonical_bytes(&bytes)
+                    .map_err(|error| invalid_field("the card", error))
             })
             .transpose()?,
     };
     Ok((decode::<R>(&call.request)?, sender))
 }
 
-pub(crate) fn user_key(request: LookupUserRequest) -> Result<UserKey, Status> {
+pub(crate) fn parse_user_key(request: LookupUserRequest) -> Result<UserKey, Status> {
     match request.by {
-        Some(UserBy::UserId(text)) => field("user_id", &text).map(UserKey::UserId),
-        Some(UserBy::AgentId(text)) => field("agent_id", &text).map(device_name).map(UserKey::Device),
-        Some(UserBy::AgentName(text)) => field("agent_name", &text).map(UserKey::Device),
+        Some(UserBy::UserId(text)) => parse_field("user_id", &text).map(UserKey::UserId),
+        Some(UserBy::AgentId(text)) => parse_field("agent_id", &text)
+            .map(device_name)
+            .map(UserKey::Device),
+        Some(UserBy::AgentName(text)) => parse_field("agent_name", &text).map(UserKey::Device),
         None => Err(Status::invalid_argument(
             "exactly one of user_id, agent_id and agent_name is required",
         )),
     }
 }
 
-pub(crate) fn agent_id(bytes: &[u8]) -> Result<AgentId, Status> {
+pub(crate) fn parse_agent_id(bytes: &[u8]) -> Result<AgentId, Status> {
     bytes
         .try_into()
         .map(AgentId::from_bytes)
-        .map_err(|error| invalid("the agent id", error))
+        .map_err(|error| invalid_field("the agent id", error))
 }
 
-pub(crate) fn lookup(request: LookupRequest) -> Result<LookupKey, Status> {
+pub(crate) fn parse_lookup(request: LookupRequest) -> Result<LookupKey, Status> {
     match request.by {
-        Some(By::AgentId(text)) => field("agent_id", &text).map(LookupKey::AgentId),
-        Some(By::AgentName(text)) => field("agent_name", &text).map(LookupKey::AgentName),
+        Some(By::AgentId(text)) => parse_field("agent_id", &text).map(LookupKey::AgentId),
+        Some(By::AgentName(text)) => parse_field("agent_name", &text).map(LookupKey::AgentName),
         None => Err(Status::invalid_argument(
             "exactly one of agent_id and agent_name is required",
         )),
     }
 }
 
-pub(crate) fn list(request: ListRequest) -> Result<Option<AgentId>, Status> {
+pub(crate) fn parse_list(request: ListRequest) -> Result<Option<AgentId>, Status> {
     request
         .after_agent_id
-        .map(|text| field("after_agent_id", &text))
+        .map(|text| parse_field("after_agent_id", &text))
         .transpose()
 }
 
-pub(crate) fn field<T: FromStr<Err: Display>>(name: &str, text: &str) -> Result<T, Status> {
-    text.parse().map_err(|error| invalid(name, error))
+pub(crate) fn parse_field<T: FromStr<Err: Display>>(name: &str, text: &str) -> Result<T, Status> {
+    text.parse().map_err(|error| invalid_field(name, error))
 }
 
-fn invalid(name: &str, problem: impl Display) -> Status {
+fn invalid_field(name: &str, problem: impl Display) -> Status {
     Status::invalid_argument(format!("{name}: {problem}"))
 }

@@ -1,7 +1,7 @@
 //! Rotates the key that signs agent cards. The new key is published immediately, and starts signing after a
 //! notice period.
 
-use crate::{NANOSECONDS_PER_SECOND, Registry, RegistryConfiguration, RegistryOpenError, seconds};
+use crate::{NANOSECONDS_PER_SECOND, Registry, RegistryConfiguration, RegistryOpenError, to_seconds};
 use conclave_crypto::{
     AgentKey, PublicKey, Randomness, RegistryKeys, TrustedKeys,
     randomness::random_array,
@@ -12,7 +12,7 @@ use conclave_sql::{Sql, Value};
 
 /// The result of rotating the Registry's signing key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Rotated {
+pub struct RotationResult {
     /// The new key.
     pub key: PublicKey,
     /// When the new key starts signing agent cards, in nanoseconds since the Unix epoch.
@@ -54,7 +54,7 @@ impl Signers {
         )? {
             let old = PublicKey::from_bytes(row.array(0)?).map_err(|_| RegistryOpenError::BrokenRotation)?;
             let keys = rotated.get_or_insert_with(|| old.into());
-            keys.learn(&row.blob(1)?)
+            keys.apply_rotations(&row.blob(1)?)
                 .map_err(|_| RegistryOpenError::BrokenRotation)?;
             signs_from = row.unsigned(2)?;
         }
@@ -91,7 +91,7 @@ impl Signers {
     }
 
     /// Returns the key that currently signs new agent cards.
-    pub(crate) fn signing(&self) -> &AgentKey {
+    pub(crate) fn signing_key(&self) -> &AgentKey {
         self.retiring.as_ref().map_or(&self.newest, |(key, _)| key)
     }
 }
@@ -111,11 +111,11 @@ impl<S: Sql> Registry<S> {
         notice_seconds: u32,
         now_ns: u64,
         randomness: &mut dyn Randomness,
-    ) -> Result<Rotated, Status> {
+    ) -> Result<RotationResult, Status> {
         self.retire_old_key(now_ns)?;
         let mut signers = self.signers.borrow_mut();
         if let Some((_, until)) = signers.retiring {
-            let left = until - seconds(now_ns);
+            let left = until - to_seconds(now_ns);
             return Err(Status::failed_precondition(format!(
                 "the previous rotation is still pending; it takes effect in {left} seconds"
             )));
@@ -136,12 +136,12 @@ impl<S: Sql> Registry<S> {
         let rotation: Rotation = sign_rotation(&signers.newest, &key);
         let mut keys = signers.keys.clone();
         if !keys
-            .learn(&rotation)
+            .apply_rotations(&rotation)
             .map_err(|error| Status::failed_precondition(error.to_string()))?
         {
             return Err(needs_seed());
         }
-        let signs_from = seconds(now_ns) + u64::from(notice_seconds);
+        let signs_from = to_seconds(now_ns) + u64::from(notice_seconds);
         self.write(|| {
             Ok(self.sql.execute(
                 "INSERT INTO rotation (signed, signs_from_seconds, seed) VALUES (?, ?, ?)",
@@ -158,7 +158,7 @@ impl<S: Sql> Registry<S> {
             newest,
             retiring,
         };
-        Ok(Rotated {
+        Ok(RotationResult {
             key,
             signs_from_ns: signs_from.saturating_mul(NANOSECONDS_PER_SECOND),
         })
@@ -167,7 +167,7 @@ impl<S: Sql> Registry<S> {
     /// Deletes the previous private key once the rotation's notice period has ended.
     pub(crate) fn retire_old_key(&self, now_ns: u64) -> Result<(), Status> {
         let mut signers = self.signers.borrow_mut();
-        if matches!(signers.retiring, Some((_, until)) if until <= seconds(now_ns)) {
+        if matches!(signers.retiring, Some((_, until)) if until <= to_seconds(now_ns)) {
             self.write(|| {
                 self.sql.execute("UPDATE foundation SET seed = NULL WHERE seed NOT NULL", &[])?;
                 let older = "UPDATE rotation SET seed = NULL WHERE seed NOT NULL AND id < (SELECT max(id) FROM rotation)";

@@ -164,17 +164,17 @@ pub(crate) fn open<S: Sql>(
     randomness: &mut dyn Randomness,
 ) -> Result<Signers, RegistryOpenError> {
     sql.transaction(|| {
-        refuse_unversioned(sql)?;
+        reject_unversioned(sql)?;
         SCHEMA.migrate(sql)?;
         let foundation = sql.query("SELECT wire_version, signer FROM foundation", &[])?;
         let first_thumbprint = match foundation.first() {
-            Some(foundation) => check(foundation, wire_version)?,
+            Some(foundation) => check_wire_version(foundation, wire_version)?,
             // Fail even if a seed is configured: a new Registry would make every name available again and
             // readmit every retired device.
             None if configuration.pinned_key.is_some() => return Err(RegistryOpenError::Lost),
             None => create(sql, configuration.signing_seed, wire_version, randomness)?,
         };
-        if let Some(pinned) = configuration.pin_against(&first_thumbprint) {
+        if let Some(pinned) = configuration.mismatched_pin(&first_thumbprint) {
             return Err(RegistryOpenError::PinMismatch {
                 stored: first_thumbprint,
                 pinned: pinned.to_owned(),
@@ -186,7 +186,7 @@ pub(crate) fn open<S: Sql>(
 
 /// Rejects a Registry database that has no recorded schema version, which would otherwise be mistaken for an
 /// empty one.
-fn refuse_unversioned(sql: &impl Sql) -> Result<(), MigrationError> {
+fn reject_unversioned(sql: &impl Sql) -> Result<(), MigrationError> {
     let tables = "SELECT name FROM sqlite_master WHERE name IN ('foundation', 'migration')";
     match sql.query(tables, &[])?.as_slice() {
         [only] if only.text(0)? == "foundation" => Err(MigrationError::EarlierSchema {
@@ -199,7 +199,7 @@ fn refuse_unversioned(sql: &impl Sql) -> Result<(), MigrationError> {
 
 /// Checks that the `foundation` row has the expected wire version, and returns the thumbprint URI of the
 /// Registry's first key.
-fn check(foundation: &Row, wire_version: WireVersion) -> Result<String, RegistryOpenError> {
+fn check_wire_version(foundation: &Row, wire_version: WireVersion) -> Result<String, RegistryOpenError> {
     let stored_version = foundation.text(0)?.to_owned();
     if stored_version != wire_version.to_string() {
         return Err(RegistryOpenError::WireVersionMismatch {

@@ -12,7 +12,7 @@ use conclave_grpc_web::Status;
 use conclave_proto::conclave::registry::v1::{TimestampRequest, TimestampResponse};
 use conclave_sql::Sql;
 
-use crate::{Registry, failure::Failure, request, seconds};
+use crate::{Registry, failure::Failure, request, to_seconds};
 
 /// The maximum number of agents in one timestamp, which equals the maximum number of members in a
 /// conversation.
@@ -46,7 +46,7 @@ impl AgentState {
 }
 
 impl<S: Sql> Registry<S> {
-    pub(crate) fn timestamp(
+    pub(crate) fn issue_timestamp(
         &self,
         request: &TimestampRequest,
         now_ns: u64,
@@ -56,12 +56,12 @@ impl<S: Sql> Registry<S> {
             .try_into()
             .map_err(|_| Status::invalid_argument(format!("sha256: {} bytes, expected 32", hash.len())))?;
         // Round up to the next second, so that the hash really did exist before the stated time.
-        let time = time_of(seconds(now_ns) + 1)?;
+        let time = to_issued_at(to_seconds(now_ns) + 1)?;
         let states = self.states_json(&request.agent_ids)?;
         let signers = self.signers.borrow();
         let Timestamp {
             signature, states, ..
-        } = Timestamp::sign(hash, time, states, signers.signing());
+        } = Timestamp::sign(hash, time, states, signers.signing_key());
         Ok(TimestampResponse {
             time: time.to_string(),
             signature: signature.as_bytes().to_vec().into(),
@@ -79,16 +79,18 @@ impl<S: Sql> Registry<S> {
         // Each field starts with its agent id, so the set sorts the fields into canonical order.
         let mut fields = BTreeSet::new();
         for text in agent_ids {
-            let agent: AgentId = request::field("agent_ids", text)?;
-            fields.insert(format!(r#""{agent}":{}"#, self.state_of(agent)?.to_json()));
+            let agent: AgentId = request::parse_field("agent_ids", text)?;
+            fields.insert(format!(r#""{agent}":{}"#, self.agent_state(agent)?.to_json()));
         }
         Ok(format!("{{{}}}", Vec::from_iter(fields).join(",")))
     }
 
-    fn state_of(&self, agent: AgentId) -> Result<AgentState, Failure> {
+    fn agent_state(&self, agent: AgentId) -> Result<AgentState, Failure> {
         let device = self.device(&device_name(agent))?;
         if let Some(retired_ms) = device.and_then(|device| device.retired_ms) {
-            return Ok(AgentState::Retired(time_of(retired_ms / 1_000).map_err(Failure)?));
+            return Ok(AgentState::Retired(
+                to_issued_at(retired_ms / 1_000).map_err(Failure)?,
+            ));
         }
         let statement = "SELECT agent_name FROM agent WHERE agent_id = ? AND agent_name NOT IN suspension";
         let Some(row) = self
@@ -102,14 +104,14 @@ impl<S: Sql> Registry<S> {
             .text(0)?
             .parse()
             .map_err(|_| Failure(Status::internal("a stored name is corrupt")))?;
-        if self.is_agent_suspended(agent, &name, self.owner_of(&name)?.as_ref())? {
+        if self.is_agent_suspended(agent, &name, self.device_owner(&name)?.as_ref())? {
             return Ok(AgentState::Suspended);
         }
         Ok(AgentState::Active)
     }
 }
 
-fn time_of(unix_seconds: u64) -> Result<IssuedAt, Status> {
+fn to_issued_at(unix_seconds: u64) -> Result<IssuedAt, Status> {
     IssuedAt::from_unix_seconds(unix_seconds)
         .ok_or_else(|| Status::internal("the clock is past the year 9999"))
 }

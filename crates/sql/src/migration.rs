@@ -46,7 +46,7 @@ pub struct Schema {
 impl Schema {
     /// Returns the latest schema version, which new and migrated databases have.
     #[must_use]
-    pub const fn current(&self) -> u32 {
+    pub const fn current_version(&self) -> u32 {
         self.baseline + self.migrations.len() as u32
     }
 
@@ -57,7 +57,7 @@ impl Schema {
     /// the database is left unchanged.
     pub fn migrate(&self, sql: &impl Sql) -> Result<(), MigrationError> {
         let baseline = self.baseline;
-        let known = self.current();
+        let known = self.current_version();
         let stored = stored_version(sql)?;
         match stored {
             Some(found) if found < u64::from(baseline) => {
@@ -109,7 +109,7 @@ mod tests {
         ..FIRST
     };
 
-    fn database_of(schema: Schema) -> Database {
+    fn create_database(schema: Schema) -> Database {
         let database = Database::in_memory().expect("a database");
         schema.migrate(&database).expect("the tables");
         database
@@ -123,15 +123,15 @@ mod tests {
 
     #[test]
     fn a_migration_is_applied_once_to_an_old_and_to_a_new_database() {
-        for database in [FIRST, NEXT].map(database_of) {
+        for database in [FIRST, NEXT].map(create_database) {
             assert_eq!(NEXT.migrate(&database), Ok(()));
             assert_eq!(version_and_value(&database), (Some(6), 2));
         }
     }
 
     #[test]
-    fn a_version_outside_the_schema_is_refused_and_not_changed() {
-        for (baseline, refusal) in [
+    fn a_version_outside_the_schema_is_rejected_and_not_changed() {
+        for (baseline, rejection) in [
             (
                 4,
                 MigrationError::EarlierSchema {
@@ -141,15 +141,15 @@ mod tests {
             ),
             (7, MigrationError::LaterSchema { found: 7, known: 6 }),
         ] {
-            let database = database_of(Schema { baseline, ..FIRST });
-            assert_eq!(NEXT.migrate(&database), Err(refusal));
+            let database = create_database(Schema { baseline, ..FIRST });
+            assert_eq!(NEXT.migrate(&database), Err(rejection));
             assert_eq!(version_and_value(&database), (Some(baseline.into()), 1));
         }
     }
 
     #[test]
     fn a_failed_migration_leaves_nothing_behind() {
-        let database = database_of(FIRST);
+        let database = create_database(FIRST);
         let failing = Schema {
             migrations: &[&["UPDATE a SET x = 9", "nonsense"]],
             ..FIRST

@@ -31,7 +31,9 @@ impl Database {
     /// # Errors
     /// Fails if SQLite cannot allocate the database.
     pub fn in_memory() -> Result<Self, SqlError> {
-        Connection::open_in_memory().map(Self::over).map_err(from_sqlite)
+        Connection::open_in_memory()
+            .map(Self::from_connection)
+            .map_err(from_sqlite)
     }
 
     /// Opens the database file at `path`, creating it if it does not exist.
@@ -39,7 +41,9 @@ impl Database {
     /// # Errors
     /// Fails if the file cannot be opened or is not a database.
     pub fn open(path: &Path) -> Result<Self, SqlError> {
-        Connection::open(path).map(Self::over).map_err(from_sqlite)
+        Connection::open(path)
+            .map(Self::from_connection)
+            .map_err(from_sqlite)
     }
 
     /// Copies this database into a new in-memory one. Do not call it inside a transaction.
@@ -52,7 +56,7 @@ impl Database {
             .and_then(|backup| backup.step(ALL_PAGES))
             .map_err(from_sqlite)?;
         match copied {
-            StepResult::Done => Ok(Self::over(connection)),
+            StepResult::Done => Ok(Self::from_connection(connection)),
             other => Err(SqlError::Database {
                 message: format!("failed to copy the database: {other:?}"),
             }),
@@ -62,11 +66,11 @@ impl Database {
     /// Returns the number of SQLite virtual machine instructions that queries have executed. This is a proxy
     /// for rows read, which only a Durable Object reports.
     #[must_use]
-    pub fn instructions(&self) -> u64 {
+    pub fn instruction_count(&self) -> u64 {
         self.instructions.get()
     }
 
-    fn over(connection: Connection) -> Self {
+    fn from_connection(connection: Connection) -> Self {
         connection.set_prepared_statement_cache_capacity(PREPARED_STATEMENTS);
         Self {
             connection,
@@ -76,7 +80,7 @@ impl Database {
         }
     }
 
-    fn control(&self, statement: &str) -> Result<(), SqlError> {
+    fn execute_control(&self, statement: &str) -> Result<(), SqlError> {
         let mut prepared = self.connection.prepare_cached(statement).map_err(from_sqlite)?;
         prepared.execute([]).map(drop).map_err(from_sqlite)
     }
@@ -108,18 +112,18 @@ impl Sql for Database {
 
     fn transaction<T, E: From<SqlError>>(&self, body: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
         let depth = self.depth.get();
-        self.control(&format!("SAVEPOINT nested_{depth}"))?;
+        self.execute_control(&format!("SAVEPOINT nested_{depth}"))?;
         self.depth.set(depth + 1);
         let outcome = body();
         self.depth.set(depth);
         match outcome {
             Ok(value) => {
-                self.control(&format!("RELEASE nested_{depth}"))?;
+                self.execute_control(&format!("RELEASE nested_{depth}"))?;
                 Ok(value)
             }
             Err(error) => {
-                self.control(&format!("ROLLBACK TO nested_{depth}"))?;
-                self.control(&format!("RELEASE nested_{depth}"))?;
+                self.execute_control(&format!("ROLLBACK TO nested_{depth}"))?;
+                self.execute_control(&format!("RELEASE nested_{depth}"))?;
                 Err(error)
             }
         }
@@ -221,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn integers_that_a_float_cannot_carry_are_refused() {
+    fn integers_that_a_float_cannot_carry_are_rejected() {
         assert!(Value::integer(crate::INTEGER_MAX).is_ok());
         assert_eq!(
             Value::integer(1_i64 << 53),

@@ -126,7 +126,7 @@ impl Row {
         })
     }
 
-    fn wrong(column: usize, expected: &'static str, found: &Value) -> SqlError {
+    fn type_mismatch(column: usize, expected: &'static str, found: &Value) -> SqlError {
         SqlError::Shape {
             column,
             expected,
@@ -141,7 +141,7 @@ impl Row {
     pub fn integer(&self, column: usize) -> Result<i64, SqlError> {
         match self.column(column, "an integer")? {
             Value::Integer(value) => Ok(value.get()),
-            other => Err(Self::wrong(column, "an integer", other)),
+            other => Err(Self::type_mismatch(column, "an integer", other)),
         }
     }
 
@@ -176,7 +176,7 @@ impl Row {
     pub fn text(&self, column: usize) -> Result<&str, SqlError> {
         match self.column(column, "text")? {
             Value::Text(value) => Ok(value),
-            other => Err(Self::wrong(column, "text", other)),
+            other => Err(Self::type_mismatch(column, "text", other)),
         }
     }
 
@@ -187,7 +187,7 @@ impl Row {
     pub fn blob(&self, column: usize) -> Result<Bytes, SqlError> {
         match self.column(column, "a blob")? {
             Value::Blob(value) => Ok(value.clone()),
-            other => Err(Self::wrong(column, "a blob", other)),
+            other => Err(Self::type_mismatch(column, "a blob", other)),
         }
     }
 

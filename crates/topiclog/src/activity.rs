@@ -15,7 +15,7 @@ use crate::session;
 
 /// A metric family: a set of counters that differ only in their label.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Family {
+pub enum MetricFamily {
     /// Envelopes submitted for publishing, by outcome.
     PublishEnvelopes,
     /// Invalid publishes, by reason.
@@ -30,9 +30,9 @@ pub enum Family {
 
 /// The value of a metric for one label.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Count {
+pub struct MetricCount {
     /// The metric family that this counter belongs to.
-    pub family: Family,
+    pub family: MetricFamily,
     /// The value of the family's only label.
     pub label: &'static str,
     /// The counter's current value.
@@ -41,31 +41,31 @@ pub struct Count {
 
 /// The metric counters of one process. Clones share the same counters.
 #[derive(Clone, Debug, Default)]
-pub struct Activity(Rc<RefCell<Vec<Count>>>);
+pub struct Activity(Rc<RefCell<Vec<MetricCount>>>);
 
 impl Activity {
     /// Returns every counter that has recorded at least one event.
     #[must_use]
-    pub fn counts(&self) -> Vec<Count> {
+    pub fn counts(&self) -> Vec<MetricCount> {
         self.0.borrow().clone()
     }
 
     /// Records the outcome of a publish. `envelopes` is the number submitted, and `stored` is either how many
     /// of them were new or the error.
-    pub(crate) fn published(&self, envelopes: usize, stored: Result<u32, &Status>) {
+    pub(crate) fn record_publish(&self, envelopes: usize, stored: Result<u32, &Status>) {
         match stored {
             Ok(stored) => {
-                self.add(Family::PublishEnvelopes, "stored", stored.into());
+                self.add(MetricFamily::PublishEnvelopes, "stored", stored.into());
                 self.add(
-                    Family::PublishEnvelopes,
+                    MetricFamily::PublishEnvelopes,
                     "duplicate",
                     envelopes as i64 - i64::from(stored),
                 );
             }
             Err(failure) => {
-                self.add(Family::PublishEnvelopes, "rejected", envelopes as i64);
+                self.add(MetricFamily::PublishEnvelopes, "rejected", envelopes as i64);
                 if let Some(Ok(error)) = failure.detail(PUBLISH_ERROR_TYPE_URL).map(PublishError::decode) {
-                    self.add(Family::PublishRejections, error.reason().as_str_name(), 1);
+                    self.add(MetricFamily::PublishRejections, error.reason().as_str_name(), 1);
                 }
             }
         }
@@ -73,18 +73,18 @@ impl Activity {
 
     /// Records the result of a wallet signature verification. `None` means that the chain returned no
     /// verdict.
-    pub(crate) fn wallet_checked(&self, is_valid: Option<bool>) {
+    pub(crate) fn record_wallet_check(&self, is_valid: Option<bool>) {
         let result = match is_valid {
             Some(true) => "valid",
             Some(false) => "invalid",
             None => "error",
         };
-        self.add(Family::WalletVerifications, result, 1);
+        self.add(MetricFamily::WalletVerifications, result, 1);
     }
 
     /// Counts a stream as open until the returned guard is dropped. `kind` is `bidi` or `static`.
-    pub(crate) fn stream_opened(&self, kind: &'static str) -> OpenStream {
-        self.add(Family::StreamSessions, kind, 1);
+    pub(crate) fn track_stream(&self, kind: &'static str) -> OpenStream {
+        self.add(MetricFamily::StreamSessions, kind, 1);
         OpenStream {
             activity: self.clone(),
             kind,
@@ -92,14 +92,14 @@ impl Activity {
         }
     }
 
-    fn add(&self, family: Family, label: &'static str, value: i64) {
+    fn add(&self, family: MetricFamily, label: &'static str, value: i64) {
         let mut counts = self.0.borrow_mut();
         match counts
             .iter_mut()
             .find(|count| count.family == family && count.label == label)
         {
             Some(count) => count.value += value,
-            None if value != 0 => counts.push(Count { family, label, value }),
+            None if value != 0 => counts.push(MetricCount { family, label, value }),
             None => {}
         }
     }
@@ -116,7 +116,7 @@ pub(crate) struct OpenStream {
 impl OpenStream {
     /// Records why the stream failed. Several reasons share a status code, so they are distinguished by the
     /// status message.
-    pub(crate) fn failed(&mut self, failure: &Status) {
+    pub(crate) fn record_failure(&mut self, failure: &Status) {
         let says = |text| failure.message.ends_with(text);
         let is_over_rate = limited_category(failure).is_some_and(|category| category != "memory");
         self.reason = match failure.code {
@@ -134,7 +134,7 @@ impl OpenStream {
 
 impl Drop for OpenStream {
     fn drop(&mut self) {
-        self.activity.add(Family::StreamSessions, self.kind, -1);
-        self.activity.add(Family::StreamsEnded, self.reason, 1);
+        self.activity.add(MetricFamily::StreamSessions, self.kind, -1);
+        self.activity.add(MetricFamily::StreamsEnded, self.reason, 1);
     }
 }

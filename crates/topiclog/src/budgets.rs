@@ -10,19 +10,19 @@ use conclave_limits::{Caller, CallerId, Pool, Rate, Rates, TokenBucket};
 pub(crate) const MIB: u64 = 1 << 20;
 pub(crate) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 /// How long a caller's budget row is kept after its token bucket has fully refilled, in milliseconds.
-pub(crate) const ROW_KEPT_MS: u64 = 7 * DAY_MS;
+pub(crate) const ROW_RETENTION_MS: u64 = 7 * DAY_MS;
 /// How many tenths of the storage capacity can be used before budgets shrink. Each further tenth halves them.
 pub(crate) const FREE_TENTHS: u64 = 3;
 
 /// Returns how many times to halve the budgets when `filled_tenths` tenths of the storage capacity are in
 /// use.
-pub(crate) fn halvings(filled_tenths: u64) -> u64 {
+pub(crate) fn halving_count(filled_tenths: u64) -> u64 {
     filled_tenths.min(10).saturating_sub(FREE_TENTHS)
 }
 
 /// Returns a budget's token bucket after charging it `cost_ms`. The overdraft is capped so that no charge can
 /// block a caller for more than a day.
-pub(crate) fn charged(mut bucket: TokenBucket, cost_ms: u64, now_ms: u64) -> TokenBucket {
+pub(crate) fn charge_bucket(mut bucket: TokenBucket, cost_ms: u64, now_ms: u64) -> TokenBucket {
     bucket.take(cost_ms, now_ms);
     TokenBucket::new(bucket.full_at().min(now_ms + 2 * DAY_MS))
 }
@@ -74,7 +74,7 @@ impl Default for Budgets {
             },
             topic_percent: 50,
             exempt: Vec::new(),
-            wide_publish: Rates::of(&[Rate::new(3_000, 60)]),
+            wide_publish: Rates::from_slice(&[Rate::new(3_000, 60)]),
             shard_mib: 9_000,
             idle_group_seconds: 0,
             memory_mib: 48,
@@ -84,7 +84,7 @@ impl Default for Budgets {
 
 /// Returns the candidates to charge for a call, in order of preference: its account, then its IP address. The
 /// agent is never a candidate, because new agents are free to create.
-pub(crate) fn payers(caller: &Caller) -> impl Iterator<Item = CallerId> {
+pub(crate) fn candidate_payers(caller: &Caller) -> impl Iterator<Item = CallerId> {
     let address = caller
         .address()
         .filter(|address| caller.account() != Some(address));
@@ -96,9 +96,9 @@ impl Budgets {
     /// site (its /48 network).
     pub(crate) fn payer(&self, mut payers: impl Iterator<Item = CallerId>) -> Option<CallerId> {
         payers
-            .find(|caller| !caller.names().any(|name| self.exempt.contains(&name)))
+            .find(|caller| !caller.aliases().any(|name| self.exempt.contains(&name)))
             .as_ref()
-            .map(CallerId::whole_site)
+            .map(CallerId::ipv6_site_or_self)
     }
 
     /// Returns the size at which a shard rejects new envelopes, in bytes.
@@ -111,11 +111,11 @@ impl Budgets {
     /// more to reach the published limits, because any request within those limits must be accepted
     /// (API-282).
     #[must_use]
-    pub fn memory(&self, limits: &Limits) -> Pool {
+    pub fn new_memory_pool(&self, limits: &Limits) -> Pool {
         Pool::new(self.memory_bytes(limits))
     }
 
-    /// Returns the size of the pool that [`Budgets::memory`] creates, in bytes.
+    /// Returns the size of the pool that [`Budgets::new_memory_pool`] creates, in bytes.
     pub(crate) fn memory_bytes(&self, limits: &Limits) -> u64 {
         let largest_call = (4 * limits.max_request_bytes).max(3 * limits.max_response_bytes);
         // Each topic uses less than 100 of these 160 bytes. The rest is for the stream's output.
@@ -145,7 +145,10 @@ mod tests {
                 ..Budgets::default()
             };
             assert_eq!(
-                budgets.payer(payers(&caller)).as_ref().map(CallerId::as_str),
+                budgets
+                    .payer(candidate_payers(&caller))
+                    .as_ref()
+                    .map(CallerId::as_str),
                 expected
             );
         }

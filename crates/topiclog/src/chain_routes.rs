@@ -21,7 +21,7 @@ impl ChainRoutes {
     /// Extracts the chain id from a variable name of the form `CHAIN_<number>_RPC_URL`, where the number is
     /// in canonical decimal form. Returns `None` for any other name.
     #[must_use]
-    pub fn chain_of_key(name: &str) -> Option<u64> {
+    pub fn parse_chain_id(name: &str) -> Option<u64> {
         let number = name.strip_prefix(KEY_PREFIX)?.strip_suffix(KEY_SUFFIX)?;
         let is_canonical =
             number.bytes().all(|digit| digit.is_ascii_digit()) && (number == "0" || !number.starts_with('0'));
@@ -48,7 +48,7 @@ impl ChainRoutes {
     }
 
     /// Returns the ids of the chains whose nodes are called without TLS, in ascending order.
-    pub fn plain_http(&self) -> impl Iterator<Item = u64> {
+    pub fn plain_http_chains(&self) -> impl Iterator<Item = u64> {
         self.0
             .iter()
             .filter(|(_, url)| !url.origin().is_https())
@@ -117,9 +117,9 @@ mod tests {
 
     #[test]
     fn a_variable_names_a_chain_by_its_canonical_number() {
-        assert_eq!(ChainRoutes::chain_of_key("CHAIN_1_RPC_URL"), Some(1));
+        assert_eq!(ChainRoutes::parse_chain_id("CHAIN_1_RPC_URL"), Some(1));
         assert_eq!(
-            ChainRoutes::chain_of_key("CHAIN_18446744073709551615_RPC_URL"),
+            ChainRoutes::parse_chain_id("CHAIN_18446744073709551615_RPC_URL"),
             Some(u64::MAX)
         );
         for name in [
@@ -131,7 +131,7 @@ mod tests {
             "CHAIN_1_RPC",
             "CHAIN_1",
         ] {
-            assert_eq!(ChainRoutes::chain_of_key(name), None, "{name}");
+            assert_eq!(ChainRoutes::parse_chain_id(name), None, "{name}");
         }
     }
 

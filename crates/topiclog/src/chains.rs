@@ -7,7 +7,7 @@
 use std::fmt;
 
 use bytes::Bytes;
-use conclave_identity::{AccountId, WalletQuestion, WalletVerdict};
+use conclave_identity::{AccountId, WalletQuery, WalletVerdict};
 use futures_util::future::{LocalBoxFuture, ready};
 
 /// The block at which a signature is verified.
@@ -55,18 +55,18 @@ pub struct ChainCost {
 /// or invalid signature (API-231).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("could not get a verdict from chain {chain_id}: {reason}")]
-pub struct Unavailable {
+pub struct ChainUnavailable {
     /// The EIP-155 chain id.
     pub chain_id: u64,
     /// A human-readable reason.
     pub reason: String,
 }
 
-impl Unavailable {
+impl ChainUnavailable {
     /// Creates the error for a chain that is not configured.
     #[must_use]
-    pub fn no_route(chain_id: u64) -> Unavailable {
-        Unavailable {
+    pub fn no_route(chain_id: u64) -> ChainUnavailable {
+        ChainUnavailable {
             chain_id,
             reason: "this chain is not configured in this deployment".to_owned(),
         }
@@ -79,9 +79,9 @@ impl Unavailable {
 pub trait Chains: fmt::Debug {
     /// Returns the work that [`Chains::verify`] would currently require from chain nodes. The default
     /// implementation assumes that nothing is cached.
-    fn cost(&self, questions: &[ChainQuestion]) -> ChainCost {
+    fn cost(&self, wallet_queries: &[ChainQuestion]) -> ChainCost {
         ChainCost {
-            signatures: questions.len(),
+            signatures: wallet_queries.len(),
             headers: 0,
         }
     }
@@ -89,16 +89,16 @@ pub trait Chains: fmt::Debug {
     /// Verifies signatures. Returns one verdict per question, in order, or fails as a whole.
     fn verify<'a>(
         &'a self,
-        questions: &'a [ChainQuestion],
+        wallet_queries: &'a [ChainQuestion],
         deadline_ms: u32,
-    ) -> LocalBoxFuture<'a, Result<Vec<ChainVerdict>, Unavailable>>;
+    ) -> LocalBoxFuture<'a, Result<Vec<ChainVerdict>, ChainUnavailable>>;
 
     /// Verifies the wallet signatures of a new identity update and the freshness of their blocks
     /// ([`conclave_identity::signature::wallet::is_fresh`], IDENT-062). Returns one verdict per question, in
     /// order. An unavailable verdict does not affect the others.
-    fn admit<'a>(
+    fn verify_for_update<'a>(
         &'a self,
-        questions: &'a [&'a WalletQuestion],
+        wallet_queries: &'a [&'a WalletQuery],
         deadline_ms: u32,
     ) -> LocalBoxFuture<'a, Vec<WalletVerdict>>;
 }
@@ -111,22 +111,22 @@ pub struct NoChains;
 impl Chains for NoChains {
     fn verify<'a>(
         &'a self,
-        questions: &'a [ChainQuestion],
+        wallet_queries: &'a [ChainQuestion],
         _deadline_ms: u32,
-    ) -> LocalBoxFuture<'a, Result<Vec<ChainVerdict>, Unavailable>> {
-        let verdicts = match questions.first() {
-            Some(question) => Err(Unavailable::no_route(question.account.chain_id)),
+    ) -> LocalBoxFuture<'a, Result<Vec<ChainVerdict>, ChainUnavailable>> {
+        let verdicts = match wallet_queries.first() {
+            Some(wallet_query) => Err(ChainUnavailable::no_route(wallet_query.account.chain_id)),
             None => Ok(Vec::new()),
         };
         Box::pin(ready(verdicts))
     }
 
-    fn admit<'a>(
+    fn verify_for_update<'a>(
         &'a self,
-        questions: &'a [&'a WalletQuestion],
+        wallet_queries: &'a [&'a WalletQuery],
         _deadline_ms: u32,
     ) -> LocalBoxFuture<'a, Vec<WalletVerdict>> {
-        Box::pin(ready(vec![WalletVerdict::Unavailable; questions.len()]))
+        Box::pin(ready(vec![WalletVerdict::Unavailable; wallet_queries.len()]))
     }
 }
 
@@ -139,7 +139,7 @@ mod tests {
     // API-231
     #[test]
     fn without_chains_there_is_no_verdict_and_nothing_is_called_invalid() {
-        let question = ChainQuestion {
+        let wallet_query = ChainQuestion {
             account: AccountId::parse("eip155:1:0x1111111111111111111111111111111111111111")
                 .expect("an account"),
             block: BlockChoice::Latest,
@@ -147,16 +147,21 @@ mod tests {
             signature: Bytes::new(),
         };
         let verdicts = NoChains
-            .verify(std::slice::from_ref(&question), 1_000)
+            .verify(std::slice::from_ref(&wallet_query), 1_000)
             .now_or_never();
-        assert!(matches!(verdicts, Some(Err(Unavailable { chain_id: 1, .. }))));
-        let asked = WalletQuestion {
-            account: question.account,
+        assert!(matches!(
+            verdicts,
+            Some(Err(ChainUnavailable { chain_id: 1, .. }))
+        ));
+        let asked = WalletQuery {
+            account: wallet_query.account,
             block_number: 1,
-            hash: question.hash,
-            signature: question.signature,
+            hash: wallet_query.hash,
+            signature: wallet_query.signature,
         };
-        let verdicts = NoChains.admit(&[&asked, &asked], 1_000).now_or_never();
+        let verdicts = NoChains
+            .verify_for_update(&[&asked, &asked], 1_000)
+            .now_or_never();
         assert_eq!(verdicts, Some(vec![WalletVerdict::Unavailable; 2]));
     }
 }

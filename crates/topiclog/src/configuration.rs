@@ -3,7 +3,7 @@
 
 use conclave_envelope::{Limits, RetentionSeconds};
 use conclave_identity::HandlePolicy;
-use conclave_limits::{RateSettings, Scale};
+use conclave_limits::{LimitScale, RateSettings};
 use conclave_proto::xmtp::backend::v1 as wire;
 use conclave_push::PushSettings;
 
@@ -47,7 +47,7 @@ pub struct Configuration {
     pub rates: RateSettings,
     /// A global adjustment that disables or scales up every rate limit and budget. It does not affect the
     /// published limits.
-    pub limit_scale: Scale,
+    pub limit_scale: LimitScale,
     /// Minimum time to keep each kind of envelope, in seconds.
     pub retention: RetentionSeconds,
     /// The limits on storage and memory.
@@ -81,7 +81,7 @@ pub struct Configuration {
     /// The blockchains on which wallet signatures can be verified, and their node URLs.
     pub chains: ChainRoutes,
     /// MLS settings recommended to clients. The backend does not enforce them.
-    pub mls: MlsAdvice,
+    pub mls: MlsSettings,
     /// A label that the operator changes after rolling back the deployment's storage, or empty. Each distinct
     /// label yields a different Router instance id, which lets clients detect the rollback.
     pub restored: String,
@@ -92,7 +92,7 @@ pub struct Configuration {
 
 /// Group settings recommended to clients (CONF section 2.4).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct MlsAdvice {
+pub struct MlsSettings {
     /// Maximum members per group.
     pub max_group_members: u32,
     /// Maximum installations per inbox.
@@ -101,7 +101,7 @@ pub struct MlsAdvice {
     pub commit_log_enabled: bool,
 }
 
-impl Default for MlsAdvice {
+impl Default for MlsSettings {
     fn default() -> Self {
         Self {
             max_group_members: 250,
@@ -118,7 +118,7 @@ impl Default for Configuration {
             shard_count: DEFAULT_SHARD_COUNT,
             limits: Limits::default(),
             rates: RateSettings::default(),
-            limit_scale: Scale::default(),
+            limit_scale: LimitScale::default(),
             retention: RetentionSeconds::default(),
             budgets: Budgets::default(),
             archive: ArchiveSettings::default(),
@@ -133,7 +133,7 @@ impl Default for Configuration {
             handles: HandlePolicy::default(),
             min_libxmtp_version: String::new(),
             chains: ChainRoutes::default(),
-            mls: MlsAdvice::default(),
+            mls: MlsSettings::default(),
             restored: String::new(),
             auth: wire::AuthConfiguration::default(),
         }

@@ -1,6 +1,6 @@
 //! The deployment record, which holds the identifier (never changes), the shard count and slot table (changed
 //! by a reshard or a restore), and the Router instance (changes when storage is restored to an earlier
-//! state). Start at `ensure`.
+//! state). Start at `get_or_init`.
 //!
 //! Shard 0, which exists at every shard count, creates the record from its configuration, and the other
 //! objects fetch it from there. From then on the record determines the shard count, regardless of the
@@ -19,8 +19,9 @@ use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 
 use crate::{
-    Configuration, answer, moved,
+    Configuration, call_result,
     platform::{ObjectName, ObjectPlatform, Platform},
+    redirect,
     routing::Routing,
     status,
 };
@@ -58,7 +59,9 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
         name: ObjectName,
     ) -> Result<Self, SqlError> {
         let record = load(platform.sql())?.map(Rc::new);
-        let current = record.as_ref().map(|record| in_effect(record, &configuration));
+        let current = record
+            .as_ref()
+            .map(|record| effective_record(record, &configuration));
         Ok(Self {
             platform,
             configuration,
@@ -70,11 +73,11 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
 
     /// Returns the deployment record, fetching or creating it on first use. Fails if it does not match the
     /// configuration.
-    pub(crate) async fn ensure(&self) -> Result<Rc<DeploymentRecord>, Status> {
+    pub(crate) async fn get_or_init(&self) -> Result<Rc<DeploymentRecord>, Status> {
         if let Some(current) = self.current.borrow().clone() {
             return current;
         }
-        self.keep(match self.name {
+        self.validate_and_store(match self.name {
             ObjectName::Shard(0) => create(&self.platform, &self.configuration),
             _ => fetch(&self.platform).await?,
         })
@@ -82,42 +85,42 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
 
     /// Fails with a [moved] error if the encoded `request` assumes a shard count that differs from the
     /// record's.
-    pub(crate) async fn check_count(&self, request: &[u8]) -> Result<(), Status> {
-        let Some(named) = moved::named_count(request) else {
+    pub(crate) async fn check_shard_count(&self, request: &[u8]) -> Result<(), Status> {
+        let Some(named) = redirect::parse_shard_count(request) else {
             return Ok(());
         };
-        match self.ensure().await?.shard_count {
+        match self.get_or_init().await?.shard_count {
             count if count == named => Ok(()),
-            count => Err(moved::to(count)),
+            count => Err(redirect::to_shard_count(count)),
         }
     }
 
-    /// Returns the topic routing for the record's shard count. Call [`Self::ensure`] first.
+    /// Returns the topic routing for the record's shard count. Call [`Self::get_or_init`] first.
     pub(crate) fn routing(&self) -> Result<Routing, Status> {
         let record = self
-            .known()
+            .cached()
             .ok_or_else(|| Status::internal("the deployment record is not loaded"))?;
         Ok(Routing::initial(record.shard_count))
     }
 
     /// Returns the deployment record if this object has already loaded it and can use it.
-    pub(crate) fn known(&self) -> Option<Rc<DeploymentRecord>> {
+    pub(crate) fn cached(&self) -> Option<Rc<DeploymentRecord>> {
         self.current.borrow().clone()?.ok()
     }
 
     pub(crate) fn router_instance(&self) -> Option<String> {
-        self.known().map(|record| record.router_instance.clone())
+        self.cached().map(|record| record.router_instance.clone())
     }
 
     /// Handles the "instance" method, which returns the current Router instance id.
-    pub(crate) async fn instance(&self) -> Result<GetInstanceResponse, Status> {
-        let router_instance_id = self.ensure().await?.router_instance.clone();
+    pub(crate) async fn get_instance(&self) -> Result<GetInstanceResponse, Status> {
+        let router_instance_id = self.get_or_init().await?.router_instance.clone();
         Ok(GetInstanceResponse { router_instance_id })
     }
 
     /// Serves the record to another object, which then checks it against its own configuration.
-    pub(crate) async fn answer(&self) -> Result<DeploymentRecordResponse, Status> {
-        self.ensure().await?;
+    pub(crate) async fn serve_record(&self) -> Result<DeploymentRecordResponse, Status> {
+        self.get_or_init().await?;
         Ok(DeploymentRecordResponse {
             record: self.record.borrow().as_deref().cloned(),
         })
@@ -125,16 +128,16 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
 
     /// Validates and stores `record`. If another record has been stored in the meantime, returns that one
     /// instead.
-    fn keep(&self, record: DeploymentRecord) -> Result<Rc<DeploymentRecord>, Status> {
+    fn validate_and_store(&self, record: DeploymentRecord) -> Result<Rc<DeploymentRecord>, Status> {
         if let Some(current) = self.current.borrow().clone() {
             return current;
         }
         let record = Rc::new(record);
-        let current = in_effect(&record, &self.configuration)?;
+        let current = effective_record(&record, &self.configuration)?;
         // This object is not needed at the record's shard count, so the caller must have guessed the count
         // wrong. Store no record, so that the object can join the deployment later.
         if self.name.is_surplus(record.shard_count) {
-            return Err(moved::to(record.shard_count));
+            return Err(redirect::to_shard_count(record.shard_count));
         }
         store(self.platform.sql(), &record).map_err(status::from_sql_error)?;
         self.record.replace(Some(record));
@@ -153,7 +156,7 @@ pub(crate) async fn fetch(platform: &impl Platform) -> Result<DeploymentRecord, 
             CALL_DEADLINE_MS,
         )
         .await?;
-    DeploymentRecordResponse::decode(answer::decode(answered).result?)
+    DeploymentRecordResponse::decode(call_result::decode(answered).result?)
         .ok()
         .and_then(|response| response.record)
         .ok_or_else(|| Status::internal("failed to decode the deployment record in a response"))
@@ -171,7 +174,7 @@ fn create(platform: &impl Platform, configuration: &Configuration) -> Deployment
 
 pub(crate) fn mint_router_instance(platform: &impl Platform) -> String {
     let mut bytes = [0; ROUTER_INSTANCE_BYTES];
-    platform.random(&mut bytes);
+    platform.fill_random(&mut bytes);
     to_router_instance(&bytes)
 }
 
@@ -182,7 +185,7 @@ fn to_router_instance(bytes: &[u8]) -> String {
 /// Returns `record` with a new Router instance derived from the configured restore label, if there is one, so
 /// that clients that saw the lost data can detect the restore. The other fields are unchanged. The derivation
 /// is deterministic, so all objects agree without communicating.
-fn restored(record: &Rc<DeploymentRecord>, configuration: &Configuration) -> Rc<DeploymentRecord> {
+fn apply_restore_label(record: &Rc<DeploymentRecord>, configuration: &Configuration) -> Rc<DeploymentRecord> {
     if configuration.restored.is_empty() {
         return Rc::clone(record);
     }
@@ -199,7 +202,7 @@ fn restored(record: &Rc<DeploymentRecord>, configuration: &Configuration) -> Rc<
 
 /// Returns the effective record under `configuration`. Fails if the two identifiers differ, with a message
 /// that shows both, or if the slot table does not match this build's routing.
-fn in_effect(
+fn effective_record(
     record: &Rc<DeploymentRecord>,
     configuration: &Configuration,
 ) -> Result<Rc<DeploymentRecord>, Status> {
@@ -214,7 +217,7 @@ fn in_effect(
             "this deployment's slot table does not match the one that this build uses for routing",
         ));
     }
-    Ok(restored(record, configuration))
+    Ok(apply_restore_label(record, configuration))
 }
 
 /// Replaces the Router instance in a restored database. Does nothing if the object has no record yet, because
@@ -228,7 +231,7 @@ pub(crate) fn replace_router_instance(sql: &impl Sql, router_instance: &str) -> 
 }
 
 /// Stores `record` with a new shard count. The object must restart afterwards.
-pub(crate) fn store_with_count(
+pub(crate) fn store_with_shard_count(
     sql: &impl Sql,
     record: DeploymentRecord,
     shard_count: u32,
@@ -274,7 +277,7 @@ mod tests {
             restored: restored_as.to_owned(),
             ..Configuration::default()
         };
-        let current = restored(&record, &configuration);
+        let current = apply_restore_label(&record, &configuration);
         assert_eq!(current.shard_count, 4);
         current.router_instance.clone()
     }

@@ -2,7 +2,7 @@
 //! storage, the alarm, the shards and the network. Start at `send_due`.
 //!
 //! Delivery attempts run in the background, and each one that finishes starts the next. Webhook attempts are
-//! started only by the alarm (see [`Moment`]). The alarm also wakes the object for deliveries that are due
+//! started only by the alarm (see [`AlarmPhase`]). The alarm also wakes the object for deliveries that are due
 //! later, for maintenance, and after a crash.
 
 use std::{
@@ -17,8 +17,8 @@ use conclave_grpc_web::Status;
 use conclave_limits::CallerId;
 use conclave_proto::xmtp::backend::v1::RecipientState;
 use conclave_push::{
-    calls::{Heads, Update, Watch},
-    dispatcher::{self, Failure, Moment},
+    calls::{TopicHeads, Update, WatchRequest},
+    dispatcher::{self, AlarmPhase, Failure},
     target::ATTEMPT_DEADLINE_MS,
 };
 use conclave_sql::SqlError;
@@ -27,10 +27,11 @@ use prost::Message as _;
 
 use crate::{
     Configuration,
-    answer::{self, Encoded, decode_message, decode_request},
+    call_result::{self, EncodedResponse, decode_message, decode_request},
     command::{Body, Command},
-    deployment_record, moved,
+    deployment_record,
     platform::{ObjectName, ObjectPlatform, Platform},
+    redirect,
     routing::Routing,
     status::from_sql_error,
     storage::{self, OpenError},
@@ -54,7 +55,7 @@ struct PlatformRandomness<P>(P);
 
 impl<P: Platform> Randomness for PlatformRandomness<P> {
     fn fill(&mut self, bytes: &mut [u8]) {
-        self.0.random(bytes);
+        self.0.fill_random(bytes);
     }
 }
 
@@ -74,19 +75,23 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
     }
 
     /// Handles a call that arrives through [`Platform::call`], then starts any deliveries that are due.
-    pub(crate) async fn handle(self: Rc<Self>, method: &str, request: Bytes) -> Result<Encoded, Status> {
+    pub(crate) async fn handle(
+        self: Rc<Self>,
+        method: &str,
+        request: Bytes,
+    ) -> Result<EncodedResponse, Status> {
         let result = self.dispatch(method, request).await;
-        self.send_due(Moment::Other);
+        self.send_due(AlarmPhase::Other);
         result.map_err(|failure| match failure {
-            Failure::Refused(status) => status,
+            Failure::Rejected(status) => status,
             Failure::Storage(error) => from_sql_error(error),
         })
     }
 
     /// Runs an operator command. Only `EraseUser` is supported.
-    pub(crate) fn operate(self: &Rc<Self>, command: &Command) -> Result<Body, Status> {
+    pub(crate) fn run_command(self: &Rc<Self>, command: &Command) -> Result<Body, Status> {
         let Command::EraseUser { user, .. } = command else {
-            return Err(command.not_served());
+            return Err(command.unimplemented_error());
         };
         let erased = self.rules.erase_account(
             self.platform.sql(),
@@ -94,15 +99,15 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
             self.now_ms(),
             &mut *self.randomness.borrow_mut(),
         );
-        self.send_due(Moment::Other);
+        self.send_due(AlarmPhase::Other);
         erased.map(|()| Body::default()).map_err(from_sql_error)
     }
 
     /// Handles the alarm: runs maintenance and starts the deliveries that are due. Awaits nothing, because
     /// that would delay the next alarm, and with it the next webhook.
-    pub(crate) fn alarm(self: &Rc<Self>) -> Result<(), Status> {
+    pub(crate) fn on_alarm(self: &Rc<Self>) -> Result<(), Status> {
         let unwatched = self.rules.run_maintenance(self.platform.sql(), self.now_ms());
-        self.send_due(Moment::StartOfAlarm);
+        self.send_due(AlarmPhase::StartOfAlarm);
         let object = Rc::clone(self);
         let unwatched = unwatched.map_err(from_sql_error)?;
         self.platform
@@ -112,36 +117,46 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
 
     /// Tells the shards to stop watching the topics in `unwatched`. The next maintenance run retries any that
     /// fail.
-    async fn unwatch(self: &Rc<Self>, unwatched: &Watch) {
-        let answers = self.call_shards("unwatch", unwatched).await;
-        for (part, _) in answers.iter().flatten().filter(|(_, answer)| answer.is_ok()) {
+    async fn unwatch(self: &Rc<Self>, unwatched: &WatchRequest) {
+        let responses = self.call_shards("unwatch", unwatched).await;
+        for (part, _) in responses
+            .iter()
+            .flatten()
+            .filter(|(_, response)| response.is_ok())
+        {
             if self
                 .rules
-                .released(self.platform.sql(), part, self.now_ms())
+                .delete_released_topics(self.platform.sql(), part, self.now_ms())
                 .is_ok()
             {
-                self.send_due(Moment::Other);
+                self.send_due(AlarmPhase::Other);
             }
         }
     }
 
-    async fn dispatch(self: &Rc<Self>, method: &str, request: Bytes) -> Result<Encoded, Failure> {
+    async fn dispatch(self: &Rc<Self>, method: &str, request: Bytes) -> Result<EncodedResponse, Failure> {
         let rules = &self.rules;
         let sql = self.platform.sql();
         let now_ms = self.now_ms();
         Ok(match method {
-            "key" => Encoded::of(&rules.key(sql, &mut *self.randomness.borrow_mut())?),
-            "check" => Encoded::of(&rules.check(sql, &decode(request)?)?),
+            "key" => EncodedResponse::from_message(
+                &rules.get_vapid_public_key(sql, &mut *self.randomness.borrow_mut())?,
+            ),
+            "check" => EncodedResponse::from_message(&rules.check_owner(sql, &decode(request)?)?),
             "register" => {
                 let randomness = &mut *self.randomness.borrow_mut();
-                Encoded::of(&rules.register(sql, &decode(request)?, now_ms, randomness)?)
+                EncodedResponse::from_message(&rules.register(sql, &decode(request)?, now_ms, randomness)?)
             }
-            "unregister" => Encoded::of(&rules.unregister(sql, &decode(request)?, now_ms)?),
-            "update" => Encoded::of(&self.update(&decode(request)?).await?),
-            "hand_over" => Encoded::of(&rules.accept(sql, &decode(request)?, now_ms)?),
+            "unregister" => {
+                EncodedResponse::from_message(&rules.unregister(sql, &decode(request)?, now_ms)?)
+            }
+            "update" => EncodedResponse::from_message(&self.update(&decode(request)?).await?),
+            "hand_over" => {
+                EncodedResponse::from_message(&rules.enqueue_deliveries(sql, &decode(request)?, now_ms)?)
+            }
             _ => {
                 let message = format!("the Dispatcher has no method {method:?}");
-                return Err(Failure::Refused(Status::unimplemented(message)));
+                return Err(Failure::Rejected(Status::unimplemented(message)));
             }
         })
     }
@@ -149,21 +164,21 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
     async fn update(self: &Rc<Self>, update: &Update) -> Result<RecipientState, Failure> {
         let running = self
             .rules
-            .begin_update(self.platform.sql(), update, self.now_ms())?;
+            .start_update(self.platform.sql(), update, self.now_ms())?;
         // Set the maintenance alarm, so that this update is cleaned up if it never completes.
-        self.send_due(Moment::Other);
+        self.send_due(AlarmPhase::Other);
         let count = self.shard_count.get();
-        let mut answers = self.call_shards("watch", running.watch()).await;
+        let mut responses = self.call_shards("watch", running.watch()).await;
         if count.is_some() && count != self.shard_count.get() {
-            answers = self.call_shards("watch", running.watch()).await;
+            responses = self.call_shards("watch", running.watch()).await;
         }
         let mut heads = BTreeMap::new();
-        for (part, answer) in answers.map_err(Failure::Refused)? {
-            let Heads { sequence_ids } = answer.and_then(decode_message).map_err(Failure::Refused)?;
+        for (part, response) in responses.map_err(Failure::Rejected)? {
+            let TopicHeads { sequence_ids } = response.and_then(decode_message).map_err(Failure::Rejected)?;
             heads.extend(part.topics.into_iter().zip(sequence_ids));
         }
         self.rules
-            .end_update(self.platform.sql(), (update, running), &heads, self.now_ms())
+            .finish_update(self.platform.sql(), (update, running), &heads, self.now_ms())
     }
 
     /// Splits the topics of `watch` by shard and calls `method` on each shard concurrently. Returns each
@@ -171,8 +186,8 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
     async fn call_shards(
         &self,
         method: &str,
-        watch: &Watch,
-    ) -> Result<Vec<(Watch, Result<Bytes, Status>)>, Status> {
+        watch: &WatchRequest,
+    ) -> Result<Vec<(WatchRequest, Result<Bytes, Status>)>, Status> {
         if watch.topics.is_empty() {
             return Ok(Vec::new());
         }
@@ -180,21 +195,21 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
         let mut parts: BTreeMap<u32, Vec<Bytes>> = BTreeMap::new();
         for topic in &watch.topics {
             parts
-                .entry(routing.shard_of(topic))
+                .entry(routing.shard_for(topic))
                 .or_default()
                 .push(topic.clone());
         }
         let calls = parts.into_iter().map(async |(shard, topics)| {
             let version = watch.version;
-            let part = Watch { version, topics };
+            let part = WatchRequest { version, topics };
             let mut request = part.encode_to_vec();
-            moved::name_count(&mut request, &routing);
+            redirect::append_shard_count(&mut request, &routing);
             let call = self
                 .platform
                 .call(ObjectName::Shard(shard), method, request, CALL_DEADLINE_MS);
-            let answered = call.await.map_err(Status::from);
-            let result = answered.and_then(|bytes| answer::decode(bytes).result);
-            if let Some(count) = result.as_ref().err().and_then(moved::count_in) {
+            let call_result = call.await.map_err(Status::from);
+            let result = call_result.and_then(|bytes| call_result::decode(bytes).result);
+            if let Some(count) = result.as_ref().err().and_then(redirect::shard_count_from_status) {
                 self.shard_count.set(Some(count));
             }
             (part, result)
@@ -212,10 +227,10 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
     }
 
     /// Starts every delivery attempt that can start now, and sets the alarm for the rest.
-    fn send_due(self: &Rc<Self>, moment: Moment) {
+    fn send_due(self: &Rc<Self>, moment: AlarmPhase) {
         let now_ms = self.now_ms();
         if let Some(at_ms) = self
-            .begin_attempts(now_ms, moment)
+            .start_attempts(now_ms, moment)
             .unwrap_or(Some(now_ms + RETRY_MS))
         {
             self.platform.set_alarm(at_ms);
@@ -223,20 +238,20 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
     }
 
     /// Spawns every delivery attempt that can start now. Returns when the alarm must fire next, if at all.
-    fn begin_attempts(self: &Rc<Self>, now_ms: u64, moment: Moment) -> Result<Option<u64>, SqlError> {
+    fn start_attempts(self: &Rc<Self>, now_ms: u64, moment: AlarmPhase) -> Result<Option<u64>, SqlError> {
         let sql = self.platform.sql();
-        let begin = || {
+        let start_attempt = || {
             self.rules
-                .begin_attempt(sql, now_ms, moment, &mut *self.randomness.borrow_mut())
+                .start_attempt(sql, now_ms, moment, &mut *self.randomness.borrow_mut())
         };
-        while let Some((attempt, post)) = begin()? {
+        while let Some((attempt, post)) = start_attempt()? {
             let object = Rc::clone(self);
             self.platform.spawn(async move {
                 let status = object.platform.post(post, ATTEMPT_DEADLINE_MS).await;
                 let sql = object.platform.sql();
                 let now_ms = object.now_ms();
-                match object.rules.end_attempt(sql, attempt, status, now_ms) {
-                    Ok(()) => object.send_due(Moment::Other),
+                match object.rules.finish_attempt(sql, attempt, status, now_ms) {
+                    Ok(()) => object.send_due(AlarmPhase::Other),
                     Err(_) => object.platform.set_alarm(now_ms + RETRY_MS),
                 }
             });
@@ -250,5 +265,5 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
 }
 
 fn decode<T: prost::Message + Default>(request: Bytes) -> Result<T, Failure> {
-    decode_request(request).map_err(Failure::Refused)
+    decode_request(request).map_err(Failure::Rejected)
 }

@@ -28,7 +28,7 @@ impl Epoch {
     /// Returns 0 for anything but a frame of a Conclave conversation, so XMTP's own group messages are never
     /// kept past their expiry.
     #[must_use]
-    pub fn of_frame(data: &[u8]) -> Self {
+    pub fn from_frame(data: &[u8]) -> Self {
         match Framing::parse(data) {
             Ok(framing) if framing.lacks_sender && framing.content_type == ContentType::Application => {
                 Self(framing.epoch.min(INTEGER_MAX.unsigned_abs()))
@@ -40,17 +40,17 @@ impl Epoch {
     /// Returns whether an envelope with this epoch is kept after it expires, given the highest epoch on its
     /// topic.
     #[must_use]
-    pub fn is_spared(self, highest_on_topic: Self) -> bool {
+    pub fn is_retained(self, highest_on_topic: Self) -> bool {
         self.0 != 0 && self >= highest_on_topic
     }
 
     /// Reads the epoch from an envelope that is about to be stored. Decoding does not copy the body.
-    pub(crate) fn of_envelope(envelope: &NewEnvelope) -> Self {
+    pub(crate) fn from_envelope(envelope: &NewEnvelope) -> Self {
         if envelope.retention() != Retention::Conversation {
             return Self::default();
         }
         match ClientEnvelope::decode(envelope.body.clone()).map(|decoded| decoded.payload) {
-            Ok(Some(Payload::GroupMessage(message))) => Self::of_frame(&message.data),
+            Ok(Some(Payload::GroupMessage(message))) => Self::from_frame(&message.data),
             // Expected: decoding cannot fail here, because the `Conversation` retention class is assigned
             // only to group messages that were decoded successfully when they were published.
             _ => Self::default(),
@@ -100,22 +100,22 @@ mod tests {
 
     #[test]
     fn only_a_conversation_frame_has_an_epoch() {
-        assert_eq!(Epoch::of_frame(&frame(7, APPLICATION, b"")), Epoch(7));
-        assert_eq!(Epoch::of_frame(&frame(7, APPLICATION, b"sender")), Epoch(0));
-        assert_eq!(Epoch::of_frame(&frame(7, COMMIT, b"")), Epoch(0));
-        assert_eq!(Epoch::of_frame(b"not a frame"), Epoch(0));
+        assert_eq!(Epoch::from_frame(&frame(7, APPLICATION, b"")), Epoch(7));
+        assert_eq!(Epoch::from_frame(&frame(7, APPLICATION, b"sender")), Epoch(0));
+        assert_eq!(Epoch::from_frame(&frame(7, COMMIT, b"")), Epoch(0));
+        assert_eq!(Epoch::from_frame(b"not a frame"), Epoch(0));
     }
 
     #[test]
     fn an_epoch_is_clamped_to_the_largest_sql_integer() {
-        let epoch = Epoch::of_frame(&frame(u64::MAX, APPLICATION, b""));
+        let epoch = Epoch::from_frame(&frame(u64::MAX, APPLICATION, b""));
         assert_eq!(epoch.to_value(), Value::integer(INTEGER_MAX));
     }
 
     #[test]
     fn only_the_highest_epoch_is_spared_and_zero_never() {
-        assert!(Epoch(2).is_spared(Epoch(2)));
-        assert!(!Epoch(1).is_spared(Epoch(2)));
-        assert!(!Epoch(0).is_spared(Epoch(0)));
+        assert!(Epoch(2).is_retained(Epoch(2)));
+        assert!(!Epoch(1).is_retained(Epoch(2)));
+        assert!(!Epoch(0).is_retained(Epoch(0)));
     }
 }

@@ -7,20 +7,20 @@ use conclave_identity::{
 };
 
 /// Returns the storage key for the claim on `handle`.
-pub(crate) fn of_handle(handle: &Handle) -> Bytes {
-    tagged("handle", handle.as_str().as_bytes())
+pub(crate) fn for_handle(handle: &Handle) -> Bytes {
+    tagged_key("handle", handle.as_str().as_bytes())
 }
 
 /// Returns the storage key for the inbox associations of `identifier`.
-pub(crate) fn of_identifier(identifier: &IdentifierKey) -> Bytes {
+pub(crate) fn for_identifier(identifier: &IdentifierKey) -> Bytes {
     let tag = match identifier.kind {
         LookupKind::Ethereum => "ethereum",
         LookupKind::Passkey => "passkey",
     };
-    tagged(tag, &identifier.key)
+    tagged_key(tag, &identifier.key)
 }
 
 /// Builds `tag:content`. Tags contain no colon, so keys of different kinds cannot collide.
-fn tagged(tag: &str, content: &[u8]) -> Bytes {
+fn tagged_key(tag: &str, content: &[u8]) -> Bytes {
     [tag.as_bytes(), b":", content].concat().into()
 }

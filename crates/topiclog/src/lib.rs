@@ -27,18 +27,18 @@
 //! - [`reshard`]: the stages of adding shards to a deployment;
 //! - [`activity`]: counts events for the metrics;
 //! - [`routing`]: maps topics to shards;
-//! - [`moved`]: corrects a Worker that assumes the wrong shard count;
+//! - [`redirect`]: corrects a Worker that assumes the wrong shard count;
 //! - [`deployment_record`]: the deployment's identifier, shard count and Router instance;
 //! - [`placement`]: selects the shards for a publish;
 //! - `keys`: the storage keys for handles and identifiers;
 //! - `oversize`: the errors for a read that is too large;
-//! - [`answer`]: the encoding of an object's reply to a call.
+//! - [`call_result`]: the encoding of an object's reply to a call.
 
 pub mod activity;
-pub mod answer;
 pub mod archive;
 pub mod backend;
 pub mod budgets;
+pub mod call_result;
 mod callers;
 pub mod chain_routes;
 pub mod chains;
@@ -50,13 +50,14 @@ mod epoch;
 pub mod evm;
 pub mod files;
 pub mod host;
+mod hybrid_clock;
 pub mod isolate;
 mod keys;
 mod meta;
-pub mod moved;
 mod oversize;
 pub mod placement;
 pub mod platform;
+pub mod redirect;
 pub mod reshard;
 pub mod routing;
 pub mod sequencer;
@@ -64,7 +65,6 @@ pub mod session;
 pub mod shard;
 mod status;
 pub mod storage;
-mod timeline;
 
 pub use backend::{Backend, CallContext, Reply};
 pub use conclave_envelope::limits::TRANSPORT_CEILING_BYTES;
@@ -74,7 +74,7 @@ pub use isolate::Isolate;
 pub use sequencer::Sequencer;
 pub use session::{Requests, ShardLinks, StreamSession};
 pub use shard::Shard;
-pub use status::busy;
+pub use status::busy_error;
 
 /// The version that this build reports to clients.
 pub const SERVER_VERSION: &str = env!("CARGO_PKG_VERSION");

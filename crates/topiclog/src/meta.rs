@@ -27,7 +27,7 @@ pub(crate) fn build(
 }
 
 /// Returns the envelope's topic, or an empty slice if it has none. A real topic is never empty.
-pub(crate) fn topic_of(stored: &StoredEnvelope) -> &[u8] {
+pub(crate) fn envelope_topic(stored: &StoredEnvelope) -> &[u8] {
     let topic = stored.meta.as_ref().and_then(|meta| meta.topic.as_ref());
     topic.map_or(&[], |topic| &topic.topic)
 }

@@ -4,14 +4,14 @@
 use conclave_grpc_web::Status;
 use prost::Message as _;
 
-use crate::answer::decode_message;
+use crate::call_result::decode_message;
 
 /// The type URL of the status detail that carries the size of an oversized read.
 const DETAIL: &str = "type.googleapis.com/conclave.internal.v1.Oversize";
 
 /// A shard's rejection of a read whose envelope bodies exceed the request's `max_bytes`. Nothing was loaded.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
-pub(crate) struct Oversize {
+pub(crate) struct OversizedRead {
     /// The total size of the bodies, including archived ones.
     #[prost(uint64, tag = "1")]
     pub(crate) bytes: u64,
@@ -20,25 +20,25 @@ pub(crate) struct Oversize {
     pub(crate) count: u64,
 }
 
-impl Oversize {
-    /// Moves an `Oversize` rejection from a shard call's error into the inner `Result`. Other errors stay in
+impl OversizedRead {
+    /// Moves an `OversizedRead` rejection from a shard call's error into the inner `Result`. Other errors stay in
     /// the outer one.
-    pub(crate) fn catch<T>(result: Result<T, Status>) -> Result<Result<T, Self>, Status> {
+    pub(crate) fn extract<T>(result: Result<T, Status>) -> Result<Result<T, Self>, Status> {
         result
             .map(Ok)
             .or_else(|status| decode_message(status.detail(DETAIL).ok_or(status)?).map(Err))
     }
 }
 
-impl From<Oversize> for Status {
-    fn from(oversize: Oversize) -> Self {
+impl From<OversizedRead> for Status {
+    fn from(oversize: OversizedRead) -> Self {
         Status::out_of_range(format!("the read requires {} bytes", oversize.bytes))
             .with_detail(DETAIL, oversize.encode_to_vec())
     }
 }
 
 /// Returns the error for an oversized response (API-282, API-283).
-pub(crate) fn too_long(max_response_bytes: u64) -> Status {
+pub(crate) fn response_too_large(max_response_bytes: u64) -> Status {
     Status::out_of_range(format!(
         "the response exceeds max_response_bytes ({max_response_bytes}); request less data"
     ))

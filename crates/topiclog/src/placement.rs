@@ -20,7 +20,7 @@ pub struct Placement {
 impl Placement {
     /// Computes the shard of every item in `request`.
     #[must_use]
-    pub fn of(request: &StoreRequest, routing: &Routing) -> Self {
+    pub fn compute(request: &StoreRequest, routing: &Routing) -> Self {
         // Destructure without `..`, so that adding a field is a compile error until it is handled here.
         let StoreRequest {
             envelopes,
@@ -33,16 +33,16 @@ impl Placement {
         Self {
             envelopes: envelopes
                 .iter()
-                .map(|item| routing.shard_of(&item.topic))
+                .map(|item| routing.shard_for(&item.topic))
                 .collect(),
             preconditions: preconditions
                 .iter()
-                .map(|item| routing.shard_of(&item.topic))
+                .map(|item| routing.shard_for(&item.topic))
                 .collect(),
-            claims: claims.iter().map(|item| routing.shard_of(&item.key)).collect(),
+            claims: claims.iter().map(|item| routing.shard_for(&item.key)).collect(),
             associations: associations
                 .iter()
-                .map(|item| routing.shard_of(&item.key))
+                .map(|item| routing.shard_for(&item.key))
                 .collect(),
         }
     }
@@ -50,7 +50,7 @@ impl Placement {
     /// Returns the shard that receives and coordinates the publish: the lowest-numbered shard with an item,
     /// or 0 for an empty publish.
     #[must_use]
-    pub fn home(&self) -> u32 {
+    pub fn coordinator_shard(&self) -> u32 {
         self.shards().min().unwrap_or(0)
     }
 

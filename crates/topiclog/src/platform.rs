@@ -12,10 +12,10 @@ use std::{
 
 use bytes::Bytes;
 use conclave_limits::Pool;
-pub use conclave_push::Post;
+pub use conclave_push::PushRequest;
 use conclave_sql::Sql;
 
-use crate::answer::{self, Answered};
+use crate::call_result::{self, CallResult};
 
 /// Identifies one of a deployment's Durable Objects by its role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -133,7 +133,7 @@ pub trait Platform: Clone + 'static {
     fn now_ns(&self) -> u64;
 
     /// Fills `bytes` with unpredictable random data.
-    fn random(&self, bytes: &mut [u8]);
+    fn fill_random(&self, bytes: &mut [u8]);
 
     /// Calls `method` on another object and returns an encoded `conclave.internal.v1.Answer`.
     ///
@@ -150,24 +150,24 @@ pub trait Platform: Clone + 'static {
     ) -> Result<Vec<u8>, CallError>;
 
     /// A response that is forwarded to the client unchanged.
-    type Passed: Passed;
+    type EncodedBody: EncodedBody;
 
     /// Like [`Platform::call`], but for a response that is forwarded to the client unchanged, so the platform
     /// can avoid copying it.
     ///
     /// # Errors
     /// [`CallError`]: the call may or may not have run.
-    async fn call_passing(
+    async fn call_passthrough(
         &self,
         to: ObjectName,
         method: &str,
         request: Vec<u8>,
         deadline_ms: u32,
-    ) -> Result<Answered<Self::Passed>, CallError> {
-        let answered = answer::decode(self.call(to, method, request, deadline_ms).await?);
-        Ok(Answered {
-            result: answered.result.map(Self::Passed::from),
-            router_instance: answered.router_instance,
+    ) -> Result<CallResult<Self::EncodedBody>, CallError> {
+        let call_result = call_result::decode(self.call(to, method, request, deadline_ms).await?);
+        Ok(CallResult {
+            result: call_result.result.map(Self::EncodedBody::from),
+            router_instance: call_result.router_instance,
         })
     }
 
@@ -187,12 +187,12 @@ pub trait Platform: Clone + 'static {
 }
 
 /// An encoded response message, possibly in a buffer that the platform owns.
-pub trait Passed: From<Bytes> {
+pub trait EncodedBody: From<Bytes> {
     /// Returns the length of the encoded response, in bytes.
     fn length(&self) -> usize;
 }
 
-impl Passed for Bytes {
+impl EncodedBody for Bytes {
     fn length(&self) -> usize {
         self.len()
     }
@@ -264,13 +264,13 @@ pub trait ObjectPlatform: Platform {
     /// Fails if the writes were lost, in which case the object is about to be restarted.
     async fn sync(&self) -> Result<(), CallError>;
 
-    /// Schedules [`crate::host::Host::alarm`] for `at_ms` since the Unix epoch, unless an earlier alarm
+    /// Schedules [`crate::host::Host::on_alarm`] for `at_ms` since the Unix epoch, unless an earlier alarm
     /// is set. The alarm may run late or more than once, but runs at least once.
     fn set_alarm(&self, at_ms: u64);
 
     /// Sends a POST request to an external server, and returns the response's HTTP status. Returns `None` if
     /// no response arrives within `deadline_ms`, or if the address is not public (PUSH-256).
-    async fn post(&self, post: Post, deadline_ms: u32) -> Option<u16>;
+    async fn post(&self, post: PushRequest, deadline_ms: u32) -> Option<u16>;
 
     /// Sends a message on one of this object's streams. Does nothing if the stream has ended.
     fn send(&self, socket: SocketId, message: Vec<u8>);
@@ -287,7 +287,7 @@ pub trait ObjectPlatform: Platform {
 
     /// Replaces a stream's attachment: at most 2,000 bytes that last as long as the stream, even if the
     /// object hibernates.
-    fn attach(&self, socket: SocketId, attachment: Option<&[u8]>);
+    fn set_attachment(&self, socket: SocketId, attachment: Option<&[u8]>);
 
     /// Returns a stream's attachment, if it has one.
     fn attachment(&self, socket: SocketId) -> Option<Vec<u8>>;
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_of_no_object_is_refused() {
+    fn a_name_of_no_object_is_rejected() {
         for name in ["", "shard-", "shard--1", "shard-x", "archive-1", "Sequencer"] {
             assert_eq!(ObjectName::parse(name), None, "{name}");
         }

@@ -12,7 +12,7 @@ pub const SHARD_COUNT_MAX: u32 = SLOT_COUNT as u32;
 /// Returns the hash slot of a topic: the first eight bytes of its SHA-256, read as a big-endian integer,
 /// modulo [`SLOT_COUNT`].
 #[must_use]
-pub fn slot_of(topic: &[u8]) -> u16 {
+pub fn hash_slot(topic: &[u8]) -> u16 {
     let digest = Sha256::digest(topic);
     let mut first = [0; 8];
     first.copy_from_slice(&digest[..8]);
@@ -43,11 +43,11 @@ impl Routing {
 
     /// Returns the shard that stores `topic`.
     #[must_use]
-    pub fn shard_of(&self, topic: &[u8]) -> u32 {
+    pub fn shard_for(&self, topic: &[u8]) -> u32 {
         match self.shard_count {
             // With a single shard, there is no need to hash the topic.
             1 => 0,
-            count => (slot_of(topic) % count).into(),
+            count => (hash_slot(topic) % count).into(),
         }
     }
 
@@ -68,7 +68,7 @@ mod tests {
     #[test]
     fn the_slot_is_the_head_of_the_hash_modulo_1024() {
         // The SHA-256 of empty input begins with e3b0c44298fc1c14.
-        assert_eq!(u64::from(slot_of(b"")), 0xe3b0_c442_98fc_1c14 % 1024);
+        assert_eq!(u64::from(hash_slot(b"")), 0xe3b0_c442_98fc_1c14 % 1024);
     }
 
     #[test]
@@ -76,7 +76,7 @@ mod tests {
         for count in [1, 2, 4, 16, SHARD_COUNT_MAX] {
             let routing = Routing::initial(count);
             let mut seen: Vec<u32> = (0..20_000u32)
-                .map(|n| routing.shard_of(&n.to_be_bytes()))
+                .map(|n| routing.shard_for(&n.to_be_bytes()))
                 .collect();
             seen.sort_unstable();
             seen.dedup();

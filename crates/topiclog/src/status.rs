@@ -28,7 +28,7 @@ pub(crate) fn from_sql_error(error: SqlError) -> Status {
 /// Returns the rate-limit status for a caller that has too much work in flight. The retry delay is short,
 /// because calls finish quickly.
 #[must_use]
-pub fn busy(category: &str) -> Status {
+pub fn busy_error(category: &str) -> Status {
     const DELAY_MS: u64 = 1_000;
     conclave_limits::rate_limited(category, DELAY_MS)
 }

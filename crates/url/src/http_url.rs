@@ -24,7 +24,7 @@ impl HttpUrl {
     ///
     /// # Errors
     /// Fails if the URL is empty or longer than [`URL_CHARS_MAX`], contains a forbidden character, has
-    /// another scheme, or has an origin that [`Origin::of`] rejects.
+    /// another scheme, or has an origin that [`Origin::from_url`] rejects.
     pub fn parse(text: &str) -> Result<Self, UrlError> {
         if text.is_empty() || text.chars().nth(URL_CHARS_MAX).is_some() {
             return Err(UrlError::Length);

@@ -27,7 +27,7 @@ impl Origin {
     /// # Errors
     /// Fails if the URL is relative or contains credentials, or if its scheme, host or port is invalid or
     /// unusually spelled.
-    pub fn of(url: &str) -> Result<Self, UrlError> {
+    pub fn from_url(url: &str) -> Result<Self, UrlError> {
         Self::split(url).map(|(origin, _)| origin)
     }
 
@@ -35,7 +35,7 @@ impl Origin {
     /// `?` or `#`.
     ///
     /// # Errors
-    /// Fails in the same cases as [`Origin::of`].
+    /// Fails in the same cases as [`Origin::from_url`].
     pub fn split(text: &str) -> Result<(Self, &str), UrlError> {
         let (scheme, rest) = text.split_once("://").ok_or(UrlError::Scheme)?;
         let (authority, rest) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
@@ -191,7 +191,7 @@ mod tests {
             ("capacitor://LocalHost", "capacitor://localhost"),
             ("app://./index.html", "app://."),
         ] {
-            assert_eq!(Origin::of(url).unwrap().to_string(), expected);
+            assert_eq!(Origin::from_url(url).unwrap().to_string(), expected);
         }
     }
 
@@ -227,7 +227,7 @@ mod tests {
             &too_long,
         ] {
             let url = format!("https://{authority}/");
-            assert_eq!(Origin::of(&url), Err(UrlError::Authority), "{url}");
+            assert_eq!(Origin::from_url(&url), Err(UrlError::Authority), "{url}");
         }
     }
 
@@ -244,7 +244,7 @@ mod tests {
             ("https://@app.example", UrlError::Credentials),
             ("https://:password@app.example", UrlError::Credentials),
         ] {
-            assert_eq!(Origin::of(url), Err(expected), "{url}");
+            assert_eq!(Origin::from_url(url), Err(expected), "{url}");
         }
     }
 
@@ -274,7 +274,7 @@ mod tests {
             ("localhost.example", false, true),
             ("127.0.0.1.example", false, true),
         ] {
-            let origin = Origin::of(&format!("http://{host}")).unwrap();
+            let origin = Origin::from_url(&format!("http://{host}")).unwrap();
             assert_eq!(origin.is_loopback(), is_loopback, "{host}");
             assert_eq!(origin.public_domain().is_some(), is_public, "{host}");
         }

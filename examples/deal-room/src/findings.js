@@ -12,7 +12,7 @@ const ANSWER_MS_MAX = 86_400_000;
  * Returns what the recorded times reveal about each post in a report's `result`. An unanswered post's silence is
  * measured up to `now`, or up to the last post if `now` is not given.
  */
-export function findingsOf({ posts: history, states = [] }, notes, devices, now) {
+export function analyzePostTimes({ posts: history, states = [] }, notes, devices, now) {
   const byHash = new Map(notes.map((note) => [note.hash, note]));
   const retiredAt = (device) =>
     Date.parse(states.find(({ agent, state }) => agent === device && state === "retired")?.since);
@@ -34,7 +34,7 @@ export function findingsOf({ posts: history, states = [] }, notes, devices, now)
       readerHadItAt: isOwnersSignature ? signedAt : undefined,
       // An author can announce a post and only propose it days later.
       isCertifiedLate: post.certifiedAt - post.receivedAt > GAP_MS_MAX,
-      silence: posts[position - 1]?.author === post.author ? undefined : silenceOf(reader, rest, now),
+      silence: posts[position - 1]?.author === post.author ? undefined : findUnansweredPeriod(reader, rest, now),
     };
   });
 }
@@ -43,7 +43,7 @@ export function findingsOf({ posts: history, states = [] }, notes, devices, now)
  * Returns the notes for posts that are not in the history. `replacedBy` is the number of the message that was certified
  * with the same post id, if any.
  */
-export function uncertifiedOf(history, notes) {
+export function uncertifiedNotes(history, notes) {
   const hashes = new Set(history.map(({ hash }) => hash));
   const numbers = new Map(history.map(({ author, postId, position }) => [`${author} ${postId}`, position + 1]));
   return notes
@@ -52,7 +52,7 @@ export function uncertifiedOf(history, notes) {
 }
 
 /** Returns the reader's silence after the first of `posts`, if that post went unanswered for more than a day. */
-function silenceOf(reader, posts, now) {
+function findUnansweredPeriod(reader, posts, now) {
   const answer = posts.find(({ author }) => author === reader);
   const endedAt = answer ? answer.certifiedAt : (now ?? posts.at(-1).certifiedAt);
   return endedAt - posts[0].certifiedAt > ANSWER_MS_MAX ? { until: answer?.certifiedAt } : undefined;

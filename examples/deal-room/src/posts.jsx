@@ -5,17 +5,17 @@ import { splitIntoBlocks } from "@conclave/client";
 import { withDisplay } from "@conclave/client/app";
 import { severityOf } from "@conclave/client/verify";
 import { timeText } from "./api.js";
-import { findingsOf, GAP_MS_MAX, uncertifiedOf } from "./findings.js";
+import { analyzePostTimes, GAP_MS_MAX, uncertifiedNotes } from "./findings.js";
 
 /**
  * Returns whether to show a finding as a warning. The file comes straight from our own witness, so the server is not in
  * doubt. `Receipt` deals with the file's unconfirmed end.
  */
-const warns = ({ topic, concerns = [] }) => topic !== "server" && severityOf(concerns) === "warning";
+const shouldWarn = ({ topic, concerns = [] }) => topic !== "server" && severityOf(concerns) === "warning";
 
-const AWAITED = { proposal: "to finish an announced post", signatures: "to sign a post", votes: "to store a post" };
+const PENDING_LABELS = { proposal: "to finish an announced post", signatures: "to sign a post", votes: "to store a post" };
 
-const DISGUISE = { kind: "spoofing", isWarning: true, text: "Contains characters or data that could be misleading. Other apps may have displayed it differently." };
+const SPOOFING_LABELS = { kind: "spoofing", isWarning: true, text: "Contains characters or data that could be misleading. Other apps may have displayed it differently." };
 
 /**
  * Renders a conversation's posts. `report` is `undefined` until a post is certified. `devices` lists the device of each
@@ -24,12 +24,12 @@ const DISGUISE = { kind: "spoofing", isWarning: true, text: "Contains characters
 export function Posts({ report, notes = [], awaited, devices, users, closedAt, now }) {
   if (report?.verdict === "failed") return <p role="alert">{report.headline}. {report.summary}</p>;
   const userOf = (device) => users[devices.indexOf(device)] ?? "a witness";
-  const posts = report ? findingsOf(report.result, notes, devices, now) : [];
-  const uncertified = uncertifiedOf(posts, notes);
+  const posts = report ? analyzePostTimes(report.result, notes, devices, now) : [];
+  const uncertified = uncertifiedNotes(posts, notes);
   const replacing = new Set(uncertified.map(({ replacedBy }) => replacedBy));
   return (
     <>
-      {report?.findings.filter(warns).map(({ topic, question, answer }) => <mark key={topic}><b>{question}</b> {answer}.</mark>)}
+      {report?.findings.filter(shouldWarn).map(({ topic, question, answer }) => <mark key={topic}><b>{question}</b> {answer}.</mark>)}
       <ol>
         {report?.messages.map((message, index) => (
           <Card key={message.number} title={`${message.number}. ${userOf(posts[index].author)}`} post={posts[index]}>
@@ -40,12 +40,12 @@ export function Posts({ report, notes = [], awaited, devices, users, closedAt, n
           </Card>
         ))}
       </ol>
-      {awaited && <Awaited awaited={awaited} states={report?.result.states} userOf={userOf} />}
+      {awaited && <PendingMembers awaited={awaited} states={report?.result.states} userOf={userOf} />}
       {/* One list per author, because in a shared list a yes would seem to answer the other's text above it. */}
       {[...Map.groupBy(uncertified, ({ author }) => author)].map(([author, own]) => (
         <section key={author}>
           <h3>Only announced by {userOf(author)}</h3>
-          <ul>{own.map((note) => <Announced key={note.hash} note={note} user={userOf(author)} closedAt={closedAt} />)}</ul>
+          <ul>{own.map((note) => <UncertifiedPost key={note.hash} note={note} user={userOf(author)} closedAt={closedAt} />)}</ul>
         </section>
       ))}
     </>
@@ -56,9 +56,9 @@ export function Posts({ report, notes = [], awaited, devices, users, closedAt, n
  * Says who the witness is waiting for. A retired device never returns, so if only retired devices are missing, it names
  * them without suggesting that the wait will end.
  */
-function Awaited({ awaited, states = [], userOf }) {
+function PendingMembers({ awaited, states = [], userOf }) {
   const inUse = awaited.members.filter((one) => !states.some(({ agent, state }) => agent === one && state === "retired"));
-  const step = AWAITED[awaited.for] ?? "to respond";
+  const step = PENDING_LABELS[awaited.for] ?? "to respond";
   const since = awaited.since && ` since ${timeText(awaited.since)}`;
   const reason = awaited.for === "proposal" && " Only the author's browser can do that, once it is back online.";
   if (inUse.length > 0) return <mark>The witness has been waiting for {inUse.map(userOf).join(" and ")} {step}{since}.{reason}</mark>;
@@ -96,14 +96,14 @@ function Text({ kind, text }) {
 }
 
 /** Prepares a post for display without the posts around it, so only its `spoofing` marks are meaningful. */
-const displayAlone = (post) => withDisplay([post], new Set())[0];
+const displayWithoutContext = (post) => withDisplay([post], new Set())[0];
 
-function Announced({ note, user, closedAt }) {
+function UncertifiedPost({ note, user, closedAt }) {
   const post = { ...note, content: JSON.parse(note.json ?? "[]") };
-  const { parts, marks } = displayAlone(post);
+  const { parts, marks } = displayWithoutContext(post);
   return (
     <Card title={user} post={post}>
-      <Message parts={parts} marks={marks.some(({ kind }) => kind === DISGUISE.kind) ? [DISGUISE] : []} />
+      <Message parts={parts} marks={marks.some(({ kind }) => kind === SPOOFING_LABELS.kind) ? [SPOOFING_LABELS] : []} />
       {!note.json && <mark>The witness did not keep this text, because {user} had already replaced too many texts.</mark>}
       {note.replacedBy && <mark>The author replaced this with message {note.replacedBy}.</mark>}
       <mark>Not certified: this has no place in the order of posts, so do not read it as an answer to anything above.</mark>
@@ -114,7 +114,7 @@ function Announced({ note, user, closedAt }) {
 
 function Times({ post, closedAt }) {
   const { receivedAt, certifiedAt, isCertifiedLate, isReturn } = post;
-  const claimedAt = displayAlone(post).at;
+  const claimedAt = displayWithoutContext(post).at;
   return (
     <>
       {receivedAt - claimedAt > GAP_MS_MAX && (

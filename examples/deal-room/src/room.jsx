@@ -51,16 +51,16 @@ export function Room({ id, user }) {
 
   const other = deal.users.find((one) => one !== user);
   const isOpen = deal.closedAt === undefined;
-  const isHere = ({ devices }) => devices.includes(endpoint.address);
+  const includesThisDevice = ({ devices }) => devices.includes(endpoint.address);
   const current = deal.conversations.find(({ address }) => address === deal.current);
-  const isElsewhere = isOpen && !(current && isHere(current));
+  const isElsewhere = isOpen && !(current && includesThisDevice(current));
   // Conversations whose first post is still waiting for a signature.
   const waiting = deal.conversations.filter((one) => one !== current && !one.hasCertified && one.begunAt > deal.movedAt);
-  const isBegunHere = (one) => one.begunBy === user && isHere(one);
+  const isStartedHere = (one) => one.begunBy === user && includesThisDevice(one);
   const chosen = draft?.movedAt === deal.movedAt ? draft : undefined;
-  const shown = isOpen ? (chosen ?? waiting.findLast(isBegunHere) ?? (isElsewhere ? undefined : current)) : undefined;
+  const shown = isOpen ? (chosen ?? waiting.findLast(isStartedHere) ?? (isElsewhere ? undefined : current)) : undefined;
   // Keep the user's own posts visible, even in conversations where none was certified.
-  const rest = deal.conversations.filter((one) => one.address !== shown?.address && (one === current || one.hasCertified || isBegunHere(one)));
+  const rest = deal.conversations.filter((one) => one.address !== shown?.address && (one === current || one.hasCertified || isStartedHere(one)));
   const hasEnded = (one) => one !== current || !isOpen;
   const choose = (address) => setDraft({ address, movedAt: deal.movedAt });
 
@@ -86,10 +86,10 @@ export function Room({ id, user }) {
       )}
       {shown && <Chat key={shown.address} address={shown.address} labels={LABELS} onSelect={choose} />}
       {shown?.devices && <Contact key={`contact ${shown.address}`} {...shown} other={other} />}
-      {isElsewhere && !shown && <MoveHere isFirst={!current} other={other} moveHere={moveHere} />}
+      {isElsewhere && !shown && <ContinueHerePrompt isFirst={!current} other={other} moveHere={moveHere} />}
       {rest.toReversed().map((one) => (
         <section key={one.address} aria-label={hasEnded(one) ? "An ended conversation" : "The conversation so far"}>
-          {isHere(one) ? (
+          {includesThisDevice(one) ? (
             <Chat address={one.address} title={titleOf(one)} labels={LABELS} isEnded={hasEnded(one)} />
           ) : (
             <div className="card">
@@ -99,7 +99,7 @@ export function Room({ id, user }) {
             </div>
           )}
           {/* Posting here does not need the other user's signature, whereas they could refuse a new conversation. */}
-          {isElsewhere && isHere(one) && <p className="actions"><button onClick={() => choose(one.address)}>Write here again</button></p>}
+          {isElsewhere && includesThisDevice(one) && <p className="actions"><button onClick={() => choose(one.address)}>Write here again</button></p>}
         </section>
       ))}
     </>
@@ -107,7 +107,7 @@ export function Room({ id, user }) {
 }
 
 /** Offers to continue in this browser, which ends the previous conversation. The first one starts without asking. */
-function MoveHere({ isFirst, other, moveHere }) {
+function ContinueHerePrompt({ isFirst, other, moveHere }) {
   const [error, setError] = useState();
   const move = () => void moveHere().catch(setError);
   const moveUnasked = useEffectEvent(move);

@@ -1,27 +1,27 @@
 // The deal room's routes. A deal's two users can read it, but only support staff can change it.
 import { routeConclave } from "conclave/worker";
-import { isSupport, parseUser, sendMail, userOf } from "./stand_ins.js";
+import { isSupport, parseUser, sendMail, getSignedInUser } from "./stand_ins.js";
 import { witnessNames } from "./witness.js";
 
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
 export { Witness } from "./witness.js";
 
-const status = (code) => new Response(null, { status: code });
-const witnessesOf = (env, id) => witnessNames(id).map((name) => env.Witness.getByName(name));
+const statusResponse = (code) => new Response(null, { status: code });
+const getWitnesses = (env, id) => witnessNames(id).map((name) => env.Witness.getByName(name));
 
 // Expected: the body is not valid JSON. The route then rejects the request because its fields are missing.
-const bodyOf = async (request) => (await request.json().catch(() => undefined)) ?? {};
+const readJsonBody = async (request) => (await request.json().catch(() => undefined)) ?? {};
 
 /** Opens a deal. A real app should do this only for an order, because each deal costs two objects and an email. */
 async function openDeal(env, user, { title, partner }) {
   const other = parseUser(partner);
-  if (other === undefined || other === user || [user, other].some(isSupport)) return status(400);
-  if (typeof title !== "string" || title === "" || title.length > 100) return status(400);
+  if (other === undefined || other === user || [user, other].some(isSupport)) return statusResponse(400);
+  if (typeof title !== "string" || title === "" || title.length > 100) return statusResponse(400);
   const id = crypto.getRandomValues(new Uint8Array(12)).toHex();
   // A real app must first store the id and both users in its own database, because nothing else lists the deals.
-  const witnesses = witnessesOf(env, id);
+  const witnesses = getWitnesses(env, id);
   try {
-    for (const witness of witnesses) await witness.begin({ id, title, users: [user, other] });
+    for (const witness of witnesses) await witness.startDeal({ id, title, users: [user, other] });
   } catch (error) {
     // Clean up, because a witness that has already started would otherwise wake every day indefinitely.
     await Promise.all(witnesses.map((witness) => witness.erase()));
@@ -33,13 +33,13 @@ async function openDeal(env, user, { title, partner }) {
 
 async function routeDeal(request, user, witnesses, path) {
   const route = `${request.method} ${path}`;
-  const onBoth = (call) => Promise.all(witnesses.map(call)).then(() => status(204));
+  const callBothWitnesses = (call) => Promise.all(witnesses.map(call)).then(() => statusResponse(204));
   // Handle deletion first, so that support staff can retry one that failed halfway.
-  if (route === "DELETE /" && isSupport(user)) return onBoth((witness) => witness.erase());
+  if (route === "DELETE /" && isSupport(user)) return callBothWitnesses((witness) => witness.erase());
 
   const [first] = witnesses;
   const deal = await first.deal();
-  if (deal === undefined || !(deal.users.includes(user) || isSupport(user))) return status(404);
+  if (deal === undefined || !(deal.users.includes(user) || isSupport(user))) return statusResponse(404);
   const isOpen = deal.closedAt === undefined;
   const conversationAt = (start) => deal.conversations.find((_, index) => route === `${start}/${index + 1}`);
   const exported = conversationAt("GET /exports");
@@ -52,34 +52,34 @@ async function routeDeal(request, user, witnesses, path) {
   }
   if (isSupport(user)) {
     const full = conversationAt("POST /quotas");
-    if (full && isOpen) return onBoth((witness) => witness.grantQuota(full.address));
+    if (full && isOpen) return callBothWitnesses((witness) => witness.grantQuota(full.address));
     if (route === "GET /record") return Response.json(deal);
     const noted = conversationAt("GET /notes");
     if (noted) return Response.json(await first.notes(noted.address));
     // The support page does not wait for an absent member to confirm that the export is complete.
     const shown = conversationAt("GET /files");
     if (shown) return first.transcript(shown.address, { confirm: false });
-    if (route === "POST /close") return onBoth((witness) => witness.close());
+    if (route === "POST /close") return callBothWitnesses((witness) => witness.close());
   } else if (route === "POST /visit") {
-    await first.visit(user);
+    await first.recordVisit(user);
     return Response.json(deal);
   }
-  return status(403);
+  return statusResponse(403);
 }
 
 export default {
   async fetch(request, env, ctx) {
-    const authenticate = (call) => (userOf(call) ? { user: userOf(call) } : null);
-    const answer = await routeConclave(request, env, ctx, { authenticate });
-    if (answer) return answer;
-    const user = userOf(request);
+    const authenticate = (call) => (getSignedInUser(call) ? { user: getSignedInUser(call) } : null);
+    const response = await routeConclave(request, env, ctx, { authenticate });
+    if (response) return response;
+    const user = getSignedInUser(request);
     const { origin, pathname } = new URL(request.url);
     if (pathname === "/api/me") return Response.json({ user, isSupport: isSupport(user) });
-    if (user === undefined) return status(401);
+    if (user === undefined) return statusResponse(401);
     // Reject cross-origin requests, because they could carry the user's cookie.
-    if ((request.headers.get("origin") ?? origin) !== origin) return status(403);
-    if (pathname === "/api/deals" && request.method === "POST") return openDeal(env, user, await bodyOf(request));
+    if ((request.headers.get("origin") ?? origin) !== origin) return statusResponse(403);
+    if (pathname === "/api/deals" && request.method === "POST") return openDeal(env, user, await readJsonBody(request));
     const [, id, path = "/"] = /^\/api\/deals\/([0-9a-f]{24})(\/.+)?$/.exec(pathname) ?? [];
-    return id ? routeDeal(request, user, witnessesOf(env, id), path) : status(404);
+    return id ? routeDeal(request, user, getWitnesses(env, id), path) : statusResponse(404);
   },
 };

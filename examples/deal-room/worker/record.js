@@ -10,7 +10,7 @@ const CONVERSATIONS_PER_USER_MAX = 20;
  */
 export const ANNOUNCED_LENGTH_MAX = 2 ** 21;
 
-function moveTo(deal, { address, devices }, now) {
+function setCurrentConversation(deal, { address, devices }, now) {
   deal.current = address;
   deal.devices = [...devices];
   deal.movedAt = now;
@@ -39,7 +39,7 @@ export class DealRecord {
     return this.#kv.get("deal");
   }
 
-  begin(deal) {
+  create(deal) {
     this.#kv.put("deal", { ...deal, conversations: [], lastPostAt: 0 });
   }
 
@@ -64,7 +64,7 @@ export class DealRecord {
     const side = devices.indexOf(from);
     const begunBy = deal.users[side];
     if (deal.conversations.filter((one) => one.begunBy === begunBy).length >= CONVERSATIONS_PER_USER_MAX) return false;
-    if (deal.current === undefined) moveTo(deal, { address, devices }, now);
+    if (deal.current === undefined) setCurrentConversation(deal, { address, devices }, now);
     const changed = deal.users.filter((_, index) => devices[index] !== deal.devices[index]);
     // An invitation only shows which device its sender is using.
     deal.devices[side] = from;
@@ -121,7 +121,7 @@ export class DealRecord {
    * suspended, a thief could otherwise end the owner's conversation. And a post that has been pending since before the
    * last move proves nothing, because it is certified whenever someone opens an old browser.
    */
-  onJudged(address, { hash, certifiedAt }, checks) {
+  onAuthorChecked(address, { hash, certifiedAt }, checks) {
     const { deal } = this;
     const note = this.#kv.get(`note/${address}/${hash}`);
     if (deal === undefined || note.device !== undefined || note.certifiedAt !== certifiedAt) return;
@@ -136,7 +136,7 @@ export class DealRecord {
         // Only a first post needs the other user's signature, so returning to an old conversation says nothing about
         // which device they use.
         const devices = note.isReturn ? deal.devices : conversation.devices;
-        if (address !== deal.current) moveTo(deal, { address, devices }, certifiedAt);
+        if (address !== deal.current) setCurrentConversation(deal, { address, devices }, certifiedAt);
         deal.lastPostAt = certifiedAt;
       }
       conversation.hasCertified = true;
@@ -158,7 +158,7 @@ export class DealRecord {
     this.#kv.put("deal", deal);
   }
 
-  notesOf(address) {
+  listNotes(address) {
     return Array.from(this.#kv.list({ prefix: `note/${address}/` }), ([, note]) => note).sort(
       (a, b) => a.order - b.order,
     );

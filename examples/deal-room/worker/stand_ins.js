@@ -8,7 +8,8 @@ if (env.STAND_IN_LOGIN !== "local") throw new Error("Replace the login, or add S
 export const parseUser = (text) =>
   typeof text === "string" && /^[\w.-]{1,64}@[\w.-]{1,64}$/.test(text) ? text.toLowerCase() : undefined;
 
-export const userOf = (request) => parseUser(request.headers.get("cookie")?.match(/(?:^|; )user=([^;]+)/)?.[1]);
+export const getSignedInUser = (request) =>
+  parseUser(request.headers.get("cookie")?.match(/(?:^|; )user=([^;]+)/)?.[1]);
 
 export const isSupport = (user) => user === "support@example.org";
 

@@ -40,9 +40,9 @@ export class Witness extends AgentObject {
   /** The users who have a download in progress. */
   #downloading = new Set();
 
-  async begin({ id, title, users }) {
+  async startDeal({ id, title, users }) {
     const witnesses = witnessNames(id).map((name) => `agent:${name}`);
-    this.#record.begin({ id, title, users, witnesses, sendsMail: `agent:${this.ctx.id.name}` === witnesses[0] });
+    this.#record.create({ id, title, users, witnesses, sendsMail: `agent:${this.ctx.id.name}` === witnesses[0] });
     await this.start();
   }
 
@@ -51,7 +51,7 @@ export class Witness extends AgentObject {
     return this.#record.deal;
   }
 
-  visit(user) {
+  recordVisit(user) {
     if (this.deal()) this.#kv.put(`visit/${user}`, Date.now());
   }
 
@@ -78,7 +78,7 @@ export class Witness extends AgentObject {
   notes(address) {
     return this.withEndpoint(async (endpoint) => {
       const awaited = await endpoint.waitingFor(address);
-      const notes = this.#record.notesOf(address);
+      const notes = this.#record.listNotes(address);
       // Use the backend's times, because a flood can make a witness read a post minutes late.
       const times = await endpoint.receivedAt(
         address,
@@ -129,7 +129,7 @@ export class Witness extends AgentObject {
 
   /** Receives each certified post from a device in good standing. It is retried if a lookup or the email fails. */
   async onMessage(message) {
-    await this.withEndpoint((endpoint) => this.#take(endpoint, message, true));
+    await this.withEndpoint((endpoint) => this.#recordPost(endpoint, message, true));
   }
 
   /**
@@ -139,7 +139,7 @@ export class Witness extends AgentObject {
   async #watch(endpoint) {
     for await (const event of endpoint.events()) {
       if (event.kind === "post")
-        this.#take(endpoint, event, event.stage === "certified").catch((error) => this.onError(error));
+        this.#recordPost(endpoint, event, event.stage === "certified").catch((error) => this.onError(error));
       if (event.kind === "quota" && this.deal()) this.#record.onQuota(event, Date.now());
     }
   }
@@ -152,7 +152,7 @@ export class Witness extends AgentObject {
   }
 
   /** Records a post and notifies the other user. */
-  async #take(endpoint, post, isCertified) {
+  async #recordPost(endpoint, post, isCertified) {
     const deal = this.deal();
     if (deal === undefined) return;
     const { address } = post;
@@ -163,7 +163,7 @@ export class Witness extends AgentObject {
     const checks = await Promise.all(
       devices.map(async (author) => (await checkAuthor(endpoint, address, { author }, age)).device),
     );
-    this.#record.onJudged(address, note, checks);
+    this.#record.onAuthorChecked(address, note, checks);
     const side = devices.indexOf(note.author);
     if (!deal.sendsMail || checks[side] !== "ok") return;
     await scheduler.wait(Math.max(note.seenAt + MAIL_DELAY_MS - Date.now(), 0));

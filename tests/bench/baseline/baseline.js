@@ -8,7 +8,7 @@ import { DurableObject } from "cloudflare:workers";
 const LENGTH_BYTES = 4;
 
 /** Splits a body into its length-prefixed pieces. */
-function piecesOf(body) {
+function splitPieces(body) {
   const view = new DataView(body);
   const pieces = [];
   for (let at = 0; at < body.byteLength; ) {
@@ -55,7 +55,7 @@ export class Baseline extends DurableObject {
   }
 
   async #storeBatch(request) {
-    const pieces = piecesOf(await request.arrayBuffer());
+    const pieces = splitPieces(await request.arrayBuffer());
     const hashes = await Promise.all(pieces.map(digest));
     const ids = this.ctx.storage.transactionSync(() => pieces.map((piece, at) => this.#insert(hashes[at], piece)));
     return ids.join();

@@ -6,9 +6,9 @@
 
 import { DurableObject } from "cloudflare:workers";
 
-const ANSWER = new Uint8Array(200).fill(0x40);
+const RESPONSE = new Uint8Array(200).fill(0x40);
 
-function envelopesOf(publish) {
+function splitEnvelopes(publish) {
   const view = new DataView(publish);
   const envelopes = [];
   for (let at = 0; at < publish.byteLength; at += 4 + view.getUint32(at))
@@ -37,14 +37,14 @@ export class Shard extends DurableObject {
   }
 
   async webSocketMessage(socket, publish) {
-    const envelopes = envelopesOf(publish);
+    const envelopes = splitEnvelopes(publish);
     const hashes = await Promise.all(envelopes.map((envelope) => crypto.subtle.digest("SHA-256", envelope)));
     await new Promise((done) => {
       this.#queue.push({ envelopes, hashes, done });
       if (!this.#isCommitting) this.#commit();
     });
     for (const reader of this.ctx.getWebSockets()) reader.send(publish);
-    socket.send(ANSWER);
+    socket.send(RESPONSE);
   }
 
   webSocketClose(socket) {

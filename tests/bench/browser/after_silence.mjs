@@ -3,12 +3,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Relay } from "../../support/relay.mjs";
 import { until } from "../../support/until.mjs";
-import { loginOf } from "../../support/users.mjs";
+import { loginToken } from "../../support/users.mjs";
 import { isQuick, reportCount, reportTurns } from "../support/figures.mjs";
 import { Lockstep } from "../support/lockstep.mjs";
-import { quiet } from "../support/quiet.mjs";
-import { silence } from "../support/silence.mjs";
-import { textOf } from "./peers.mjs";
+import { waitUntilQuiet } from "../support/quiet.mjs";
+import { waitForSilence } from "../support/silence.mjs";
+import { postText } from "./peers.mjs";
 import { ReadersBrowser } from "./readers_browser.mjs";
 
 const TRIP_MS = 500;
@@ -21,18 +21,18 @@ const LIVELY_PAUSE_MS = 2_000;
 const GOAL_TRIPS = 1.5;
 
 /** Two users who have their conversation open, and reach the deployment through one relay. */
-class Pair {
+class ChatPair {
   #relay;
   #author;
   #reader;
   #posts = 0;
 
   static async open(browser, relay) {
-    const pair = new Pair();
+    const pair = new ChatPair();
     pair.#relay = relay;
     const openTab = async (user) => {
       const tab = await browser.newTab({ url: relay.url });
-      await tab.load({ page: "chat", token: await loginOf(user) });
+      await tab.load({ page: "chat", token: await loginToken(user) });
       return { tab, address: await tab.call("address") };
     };
     const author = await openTab("author");
@@ -74,10 +74,10 @@ class Pair {
   }
 
   async #type() {
-    const text = textOf((this.#posts += 1));
+    const text = postText((this.#posts += 1));
     await this.#reader.call("expect", text);
     await until("the message field", () => this.#author.call("type", text));
-    await quiet();
+    await waitUntilQuiet();
     return text;
   }
 
@@ -87,17 +87,17 @@ class Pair {
   }
 }
 
-export async function afterSilence(machine) {
+export async function measureAfterSilence(machine) {
   using stack = new DisposableStack();
   const relay = stack.adopt(await Relay.start(machine.url), (started) => started.stop());
   await using browser = await ReadersBrowser.launch(machine.url);
-  const pair = await Pair.open(browser, relay);
+  const pair = await ChatPair.open(browser, relay);
   for (let posts = 0; posts < WARM_UP_POSTS; posts += 1) await pair.time(0);
 
   const turns = [];
   while (turns.length < TURNS) {
     console.error(`turn ${turns.length + 1} of ${TURNS}`);
-    await silence(relay);
+    await waitForSilence(relay);
     const afterSilenceMs = await pair.time(TRIP_MS);
     await sleep(LIVELY_PAUSE_MS);
     turns.push({ afterSilenceMs, livelyMs: await pair.time(TRIP_MS) });
@@ -111,6 +111,6 @@ export async function afterSilence(machine) {
   reportTime(lively, ({ livelyMs }) => livelyMs);
   reportTime(silent, ({ afterSilenceMs }) => afterSilenceMs);
 
-  await silence(relay);
+  await waitForSilence(relay);
   reportCount(silent, await pair.count(), "trips", { goal: 1 });
 }

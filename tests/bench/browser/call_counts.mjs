@@ -52,7 +52,7 @@ export function countCalls() {
 }
 
 /** One line for each sort of call, with its number for a post. */
-export function itemised(calls, posts) {
+export function formatCallCounts(calls, posts) {
   const sorts = Map.groupBy(calls, ({ kind, scope, detail }) => `${kind}, ${scope}: ${detail}`.slice(0, 140));
   return [...sorts]
     .sort(([one], [other]) => one.localeCompare(other))

@@ -57,11 +57,11 @@ if (bare) {
   );
 }
 
-const all = (selector) => [...document.querySelectorAll(selector)];
+const queryAll = (selector) => [...document.querySelectorAll(selector)];
 
 function showsAsRead(text) {
-  const newest = all(".conclave-post[data-status=certified]").at(-1);
-  const [line] = all(".conclave-summary[aria-current]");
+  const newest = queryAll(".conclave-post[data-status=certified]").at(-1);
+  const [line] = queryAll(".conclave-summary[aria-current]");
   // The list shortens a text.
   const hasText = (element) => element?.textContent.includes(text.slice(0, 20));
   return hasText(newest) && hasText(line) && line.querySelector(".conclave-badge") === null;
@@ -73,10 +73,10 @@ new PerformanceObserver((tasks) => longTasks.push(...tasks.getEntries())).observ
 /** When the row of the expected post was added, in milliseconds since the epoch. */
 let shownAt;
 
-function expect(text) {
+function expectPost(text) {
   shownAt = undefined;
   new MutationObserver((_, observer) => {
-    if (!all(".conclave-bubble").at(-1)?.textContent.includes(text)) return;
+    if (!queryAll(".conclave-bubble").at(-1)?.textContent.includes(text)) return;
     shownAt = Date.now();
     observer.disconnect();
   }).observe(document.body, { childList: true, subtree: true });
@@ -89,7 +89,7 @@ window.app = {
 
   /** Opens a conversation of the list. Returns whether it is there. */
   select(address) {
-    const [line] = all(`.conclave-summary[data-address="${address}"]`);
+    const [line] = queryAll(`.conclave-summary[data-address="${address}"]`);
     line?.click();
     return line !== undefined;
   },
@@ -99,7 +99,7 @@ window.app = {
 
   /** Types into the message field. Returns whether there is one. */
   type(text) {
-    const [field] = all(".conclave-field > textarea");
+    const [field] = queryAll(".conclave-field > textarea");
     field?.focus();
     return field !== undefined && document.execCommand("insertText", false, text);
   },
@@ -119,20 +119,20 @@ window.app = {
   /** Presses "Send", and returns the time. */
   send() {
     const sentAt = Date.now();
-    all(".conclave-field > .conclave-primary")[0].click();
+    queryAll(".conclave-field > .conclave-primary")[0].click();
     return sentAt;
   },
 
   /** Starts to watch for a post with this text. `shownAt` then says when its row was added. */
-  expect,
+  expect: expectPost,
 
   shownAt: () => shownAt,
 
-  lines: () => all(".conclave-summary").length,
+  lines: () => queryAll(".conclave-summary").length,
 
-  posts: () => all(".conclave-post").length,
+  posts: () => queryAll(".conclave-post").length,
 
-  unread: () => Number.parseInt(all(".conclave-badge")[0]?.textContent),
+  unread: () => Number.parseInt(queryAll(".conclave-badge")[0]?.textContent),
 
   /** Returns the milliseconds of each task of 50 or more since the last call. */
   takeLongTasks: () => longTasks.splice(0).map(({ duration }) => duration),

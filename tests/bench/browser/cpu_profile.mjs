@@ -20,21 +20,21 @@ const SHOWN_FROM_MS = 5;
 
 const THREADS = { CrRendererMain: "the page", "DedicatedWorker thread": "a worker" };
 
-function kindOf({ functionName, url, codeType }) {
+function classifyFrame({ functionName, url, codeType }) {
   if (functionName.startsWith("(")) return functionName;
   if (codeType === "wasm" || url?.endsWith(".wasm")) return "wasm";
   return url ? "JavaScript" : "the browser's functions";
 }
 
-function nameOf(frame) {
-  const kind = kindOf(frame);
+function formatFrame(frame) {
+  const kind = classifyFrame(frame);
   if (kind === "JavaScript")
     return `${frame.functionName || "(anonymous)"}  ${path.basename(frame.url)}:${frame.lineNumber + 1}`;
   return frame.functionName.replace(/::h[0-9a-f]{16}|\[[0-9a-f]{16}\]/g, "").slice(0, 160);
 }
 
 /** Returns each thread's name and samples. A sample has its milliseconds, and its stack from the innermost frame. */
-function threadsOf(events) {
+function collectThreads(events) {
   const named = (name) => events.filter((event) => event.name === name);
   const chunks = Map.groupBy(named("ProfileChunk"), ({ pid, id }) => `${pid} ${id}`);
   return named("Profile").map(({ pid, tid, id }) => {
@@ -51,7 +51,7 @@ function threadsOf(events) {
 }
 
 /** One line for each name with its milliseconds, largest first. `namesOf` says for which names an item counts. */
-function ranking(items, namesOf) {
+function formatRanking(items, namesOf) {
   const sums = new Map();
   for (const item of items) for (const name of new Set(namesOf(item))) sums.set(name, (sums.get(name) ?? 0) + item.ms);
   return [...sums]
@@ -60,16 +60,16 @@ function ranking(items, namesOf) {
     .map(([name, ms]) => `${ms.toFixed(0).padStart(8)} ms  ${name}`);
 }
 
-function describe({ name, samples }) {
+function describeThread({ name, samples }) {
   const ours = samples.filter(({ stack }) => stack.some(({ url }) => url?.startsWith("http")));
   if (ours.reduce((sum, { ms }) => sum + ms, 0) < SHOWN_FROM_MS) return [];
   return [
     `${name}:`,
-    ...ranking(samples, ({ stack }) => [kindOf(stack[0])]),
+    ...formatRanking(samples, ({ stack }) => [classifyFrame(stack[0])]),
     `${name}, the functions' own time:`,
-    ...ranking(ours, ({ stack }) => [nameOf(stack[0])]),
+    ...formatRanking(ours, ({ stack }) => [formatFrame(stack[0])]),
     `${name}, with the functions that they call:`,
-    ...ranking(ours, ({ stack }) => stack.map(nameOf)),
+    ...formatRanking(ours, ({ stack }) => stack.map(formatFrame)),
   ];
 }
 
@@ -77,7 +77,7 @@ function describe({ name, samples }) {
  * Returns the result of `work`, which has the CPU time of the browser's `processes`. If `CONCLAVE_BENCH_PROFILE` is set
  * and there is a title `what`, also prints a profile and keeps its trace.
  */
-export async function profiled(what, browser, work) {
+export async function withCpuProfile(what, browser, work) {
   if (!isProfiled || !what) return work();
   const file = path.join(FOLDER, `${what.replaceAll(/\W+/g, "-")}.json`);
   fs.mkdirSync(FOLDER, { recursive: true });
@@ -87,8 +87,8 @@ export async function profiled(what, browser, work) {
   const lines = [
     `profile of ${what} (${path.relative(root, file)})`,
     "CPU time of the processes, the profiler included:",
-    ...ranking(result.processes, ({ type }) => [type]),
-    ...threadsOf(traceEvents).flatMap(describe),
+    ...formatRanking(result.processes, ({ type }) => [type]),
+    ...collectThreads(traceEvents).flatMap(describeThread),
   ];
   console.error(`${lines.join("\n")}\n`);
   return result;

@@ -2,8 +2,8 @@
 // member.
 
 import { Relay } from "../../support/relay.mjs";
-import { loginOf } from "../../support/users.mjs";
-import { BUILDS, inTurns, reportBuilds } from "../support/builds.mjs";
+import { loginToken } from "../../support/users.mjs";
+import { BUILDS, measureAlternately, reportBuilds } from "../support/builds.mjs";
 import { fewestTrips, Lockstep } from "../support/lockstep.mjs";
 import { ReadersBrowser } from "./readers_browser.mjs";
 
@@ -15,7 +15,7 @@ const hasReceived = async (endpoint, text) =>
 
 async function countTrips(machine, browser, build) {
   const visitor = crypto.randomUUID();
-  const other = await machine.member(undefined, { credential: await loginOf(`host-${visitor}`) });
+  const other = await machine.member(undefined, { credential: await loginToken(`host-${visitor}`) });
   const firstPost = { to: `user:host-${visitor}`, text: "Hello" };
 
   using relays = new DisposableStack();
@@ -29,14 +29,16 @@ async function countTrips(machine, browser, build) {
   using links = new Lockstep(site, backend);
 
   console.error(`the trips of a first visit with the ${build.name} build:`);
-  const loaded = tab.load({ page: "chat", build, token: await loginOf(visitor), firstPost });
+  const loaded = tab.load({ page: "chat", build, token: await loginToken(visitor), firstPost });
   const [trips] = await Promise.all([links.stepUntil(() => other.run(hasReceived, firstPost.text)), loaded]);
   return trips;
 }
 
-export async function visit(machine) {
+export async function measureFirstVisit(machine) {
   await using browser = await ReadersBrowser.launch(machine.url, { builds: BUILDS });
-  const turns = await inTurns(1, BUILDS, (build) => fewestTrips(GOAL_TRIPS, () => countTrips(machine, browser, build)));
+  const turns = await measureAlternately(1, BUILDS, (build) =>
+    fewestTrips(GOAL_TRIPS, () => countTrips(machine, browser, build)),
+  );
   reportBuilds("a first visit, until its first post is at the other member", turns, (trips) => trips, "trips", {
     goal: GOAL_TRIPS,
   });

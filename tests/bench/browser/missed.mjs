@@ -3,15 +3,15 @@
 import assert from "node:assert/strict";
 import { isQuick, reportTurns, reportValue } from "../support/figures.mjs";
 import { median } from "../support/load.mjs";
-import { Peers, textOf } from "./peers.mjs";
+import { Peers, postText } from "./peers.mjs";
 import { ReadersBrowser } from "./readers_browser.mjs";
 
-const MISSED = Number(process.env.CONCLAVE_BENCH_POSTS ?? (isQuick ? 30 : 300));
+const MISSED_POSTS = Number(process.env.CONCLAVE_BENCH_POSTS ?? (isQuick ? 30 : 300));
 const TURNS = isQuick ? 1 : 2;
 /** A view's first page. So the baseline of every turn shows as many rows. */
 const EARLIER_POSTS = 50;
 
-async function missedAmong(size, browser, machine) {
+async function measureMissedInGroup(size, browser, machine) {
   const name = `returner-of-${size}`;
   const peers = await Peers.start(machine, name, size - 1);
   const app = { name, address: peers.address };
@@ -28,7 +28,7 @@ async function missedAmong(size, browser, machine) {
     await peers.post(count, { until: size === 2 ? "stored" : "certified" });
     await peers.settled();
     await using tab = await browser.newTab();
-    const newest = textOf(peers.posts);
+    const newest = postText(peers.posts);
     const result = await browser.measure(title, async () => {
       await tab.load({ ...app, newest });
       return { shown: await tab.call("firstShown"), read: await tab.call("hasRead", peers.posts) };
@@ -41,12 +41,12 @@ async function missedAmong(size, browser, machine) {
     return result;
   }
 
-  const what = `${MISSED} missed posts of ${size} members`;
+  const what = `${MISSED_POSTS} missed posts of ${size} members`;
   const turns = [];
   while (turns.length < TURNS) {
     // The first start after many posts may have more to check. As a baseline, it would flatter the ratio.
     await returnAfter(0);
-    turns.push([await returnAfter(0), await returnAfter(MISSED, turns.length === TURNS - 1 && what)]);
+    turns.push([await returnAfter(0), await returnAfter(MISSED_POSTS, turns.length === TURNS - 1 && what)]);
   }
   const pairs = turns.map((turn) => turn.map(({ shown }) => shown.ms));
   reportTurns(`until the newest of ${what} shows (baseline: a start with none missed)`, pairs, "ms", 2);
@@ -59,10 +59,10 @@ async function missedAmong(size, browser, machine) {
   );
 }
 
-export async function missed(machine) {
+export async function measureMissedPosts(machine) {
   await using browser = await ReadersBrowser.launch(machine.url);
   for (const size of [2, 4]) {
-    await missedAmong(size, browser, machine);
+    await measureMissedInGroup(size, browser, machine);
     await machine.stopChildren();
   }
 }

@@ -13,14 +13,14 @@ const { options, address, newest, late } = JSON.parse(new URLSearchParams(locati
 const seen = { list: undefined, view: undefined, longestTaskMs: 0 };
 let changed = Promise.withResolvers();
 
-function note(change) {
+function updateSeen(change) {
   Object.assign(seen, change);
   changed.resolve();
   changed = Promise.withResolvers();
 }
 
 /** Resolves with the time at which `holds` is first true. */
-async function when(holds) {
+async function waitUntil(holds) {
   for (;;) {
     const error = seen.error ?? seen.list?.error ?? seen.view?.error;
     if (error) throw error;
@@ -29,7 +29,7 @@ async function when(holds) {
   }
 }
 
-const fail = (error) => note({ error });
+const fail = (error) => updateSeen({ error });
 
 const longTasks = new PerformanceObserver((tasks) => {
   seen.longestTaskMs = Math.max(seen.longestTaskMs, ...tasks.getEntries().map(({ duration }) => duration));
@@ -38,10 +38,10 @@ const longTasks = new PerformanceObserver((tasks) => {
 function subscribe(endpoint) {
   // Not earlier: running the scripts is a long task of every start.
   longTasks.observe({ type: "longtask" });
-  conversations(endpoint).subscribe((list) => note({ list }));
+  conversations(endpoint).subscribe((list) => updateSeen({ list }));
   const view = conversation(endpoint, address);
   view.subscribe((snapshot) => {
-    note({ view: snapshot });
+    updateSeen({ view: snapshot });
     if (snapshot.unread > 0) view.markRead().catch(fail);
   });
 }
@@ -52,11 +52,11 @@ opened.then(readable.resolve, fail);
 readable.promise.then(subscribe).catch(fail);
 
 const newestRow = () => seen.view?.rows.at(-1);
-const openLine = () => seen.list?.conversations.find((line) => line.address === address);
+const openSummary = () => seen.list?.conversations.find((line) => line.address === address);
 const isLoaded = () => seen.list?.isLoading === false && seen.view?.isLoading === false;
 
 /** What the page shows now, for the benchmark's assertions. */
-const shown = () => ({
+const shownState = () => ({
   lines: seen.list.conversations.length,
   rows: seen.view.rows.length,
   newest: newestRow()?.text,
@@ -64,9 +64,9 @@ const shown = () => ({
   unread: seen.view.unread,
 });
 
-const firstShown = when(() => isLoaded() && (newest === undefined || newestRow()?.text === newest)).then((ms) => ({
+const firstShown = waitUntil(() => isLoaded() && (newest === undefined || newestRow()?.text === newest)).then((ms) => ({
   ms,
-  ...shown(),
+  ...shownState(),
 }));
 
 window.app = {
@@ -82,20 +82,22 @@ window.app = {
     // Early rows lack the unread marks, so the page reads everything again.
     await Promise.all([conversations(endpoint).load(), conversation(endpoint, address).load()]);
     await endpoint.settled({ quietMs: 0 });
-    return { ms: performance.now(), ...shown() };
+    return { ms: performance.now(), ...shownState() };
   },
 
   /** Resolves when the conversation has `posts` certified posts, and the view and the list show them as read. */
   async hasRead(posts) {
-    const isListed = () => openLine()?.unread === 0 && openLine().last?.entry?.position === posts - 1;
-    const ms = await when(() => isLoaded() && shown().posts === posts && seen.view.unread === 0 && isListed());
-    return { ms, longestTaskMs: seen.longestTaskMs, ...shown() };
+    const isListed = () => openSummary()?.unread === 0 && openSummary().last?.entry?.position === posts - 1;
+    const ms = await waitUntil(
+      () => isLoaded() && shownState().posts === posts && seen.view.unread === 0 && isListed(),
+    );
+    return { ms, longestTaskMs: seen.longestTaskMs, ...shownState() };
   },
 
   /** Sends a post, and resolves when it has left. */
   async send(text) {
     await (await opened).send(address, text, { until: "stored" });
-    await when(() => newestRow()?.text === text && newestRow().status === "sent");
+    await waitUntil(() => newestRow()?.text === text && newestRow().status === "sent");
   },
 
   registered: () => opened.then(() => undefined),

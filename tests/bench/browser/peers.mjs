@@ -1,9 +1,9 @@
 // The other members of a reader's conversation. They run in Node, so that their work is not the browser's.
 
-import { loginOf } from "../../support/users.mjs";
+import { loginToken } from "../../support/users.mjs";
 
 /** The text of a conversation's post with this number, from 1. It has 100 bytes. */
-export const textOf = (number) => `Post ${number} `.padEnd(100, "x");
+export const postText = (number) => `Post ${number} `.padEnd(100, "x");
 
 /** Runs in a member's process. */
 const acknowledgeAll = (endpoint) => {
@@ -36,7 +36,7 @@ export class Peers {
     peers.address = count === 1 ? `agent:${names[0]}` : group;
     peers.#ownAddress = count === 1 ? `agent:${reader}` : group;
     peers.#members = await Promise.all(names.map((name) => machine.member(name)));
-    await peers.#inAll(acknowledgeAll);
+    await peers.#runInAllMembers(acknowledgeAll);
     return peers;
   }
 
@@ -44,8 +44,8 @@ export class Peers {
   static async startUser(machine, user, readerAddress) {
     const peers = new Peers();
     peers.#ownAddress = readerAddress;
-    peers.#members = [await machine.member(undefined, { credential: await loginOf(user) })];
-    [peers.address] = await peers.#inAll((endpoint) => endpoint.address);
+    peers.#members = [await machine.member(undefined, { credential: await loginToken(user) })];
+    [peers.address] = await peers.#runInAllMembers((endpoint) => endpoint.address);
     return peers;
   }
 
@@ -57,21 +57,21 @@ export class Peers {
     await tab.call("registered");
     await this.post(1);
     await tab.call("accept");
-    await this.#inAll((endpoint, address) => endpoint.accept(address), this.#ownAddress);
+    await this.#runInAllMembers((endpoint, address) => endpoint.accept(address), this.#ownAddress);
   }
 
   /** Writes `count` posts, one after the other. */
   async post(count, { until = "certified", pauseMs = 0 } = {}) {
-    const texts = Array.from({ length: count }, () => textOf((this.posts += 1)));
+    const texts = Array.from({ length: count }, () => postText((this.posts += 1)));
     await this.#members[0].run(sendAll, { address: this.#ownAddress, texts, until, pauseMs });
   }
 
   /** Resolves when no member has anything left to send. */
   settled() {
-    return this.#inAll((endpoint) => endpoint.settled({ quietMs: 250 }));
+    return this.#runInAllMembers((endpoint) => endpoint.settled({ quietMs: 250 }));
   }
 
-  #inAll(work, argument) {
+  #runInAllMembers(work, argument) {
     return Promise.all(this.#members.map((member) => member.run(work, argument)));
   }
 }

@@ -1,17 +1,17 @@
 // What a received post costs a user's page with `<Chat>` and a list, and a page that only reads and acknowledges
-// `messages()`. `post` measures the CPU time in a burst of posts, and `paced` in a long chat at a human pace. `counts`
-// counts the calls of the browser in a run of its own, because counting costs time. `typing` counts the
+// `messages()`. `post` measures the CPU time in a burst of posts, and `measureHumanPace` in a long chat at a human pace. `measureCallCounts`
+// counts the calls of the browser in a run of its own, because counting costs time. `measureTyping` counts the
 // transactions that save a draft.
 
 import assert from "node:assert/strict";
 import { until } from "../../support/until.mjs";
-import { loginOf } from "../../support/users.mjs";
-import { BUILDS, CURRENT, inTurns, isComparison, reportBuilds } from "../support/builds.mjs";
+import { loginToken } from "../../support/users.mjs";
+import { BUILDS, CURRENT, measureAlternately, isComparison, reportBuilds } from "../support/builds.mjs";
 import { isQuick, reportCount, reportTurns } from "../support/figures.mjs";
 import { COMPARED_TURNS } from "../support/limits.mjs";
-import { quiet } from "../support/quiet.mjs";
-import { itemised, KINDS } from "./call_counts.mjs";
-import { Peers, textOf } from "./peers.mjs";
+import { waitUntilQuiet } from "../support/quiet.mjs";
+import { formatCallCounts, KINDS } from "./call_counts.mjs";
+import { Peers, postText } from "./peers.mjs";
 import { ReadersBrowser } from "./readers_browser.mjs";
 import { CONVERSATIONS } from "./start.mjs";
 
@@ -27,7 +27,7 @@ const LONG_CHAT_ROWS = 300;
 const RESTYLED_MAX = 150;
 
 /** `<ConversationList>` draws more only on request. */
-const LINES_MAX = 25;
+const SUMMARIES_MAX = 25;
 
 const COUNTED_POSTS = isQuick ? 4 : 10;
 const COUNTED_CONVERSATIONS = 3;
@@ -58,7 +58,7 @@ class Reader {
     reader.#browser = browser;
     reader.#isBare = kind === "bare";
     reader.#tab = await browser.newTab();
-    await reader.#tab.load({ page: "chat", build, token: await loginOf(reader.name), bare: reader.#isBare });
+    await reader.#tab.load({ page: "chat", build, token: await loginToken(reader.name), bare: reader.#isBare });
     reader.address = await reader.#tab.call("address");
     reader.#peers = await Peers.startUser(machine, `${reader.name}-peer`, reader.address);
     return reader;
@@ -74,17 +74,17 @@ class Reader {
     await this.#peers.post(1);
     if (this.#isBare) return;
     await until("the new conversation's line", () => this.#tab.call("select", this.#peers.address));
-    const lines = Math.min(conversations, LINES_MAX);
+    const lines = Math.min(conversations, SUMMARIES_MAX);
     await until(`a list of ${lines}`, async () => (await this.#tab.call("lines")) === lines);
     // Until then, the chat would stop at its first unread post, and not follow the next ones.
-    await until("the first post to be read", () => this.#tab.call("hasRead", textOf(this.#peers.posts)));
+    await until("the first post to be read", () => this.#tab.call("hasRead", postText(this.#peers.posts)));
   }
 
   /** Resolves when the browser has ended all work for `count` new posts. */
   async receive(count, pauseMs) {
     await this.#peers.post(count, { pauseMs });
     await this.#untilRead();
-    await quiet();
+    await waitUntilQuiet();
   }
 
   /** Returns the CPU time of one post. */
@@ -110,7 +110,7 @@ class Reader {
   }
 
   #untilRead() {
-    return until(`${this.name} to read the post`, () => this.#tab.call("hasRead", textOf(this.#peers.posts)));
+    return until(`${this.name} to read the post`, () => this.#tab.call("hasRead", postText(this.#peers.posts)));
   }
 
   /** Returns the calls for each of some posts. A post waits for the end of the one before, so no two share a call. */
@@ -124,17 +124,17 @@ class Reader {
       await this.receive(1);
       posts.push(await this.#tab.takeCalls());
     }
-    console.error(`the calls for a post in ${this.name}:\n${itemised(posts.flat(), COUNTED_POSTS)}`);
+    console.error(`the calls for a post in ${this.name}:\n${formatCallCounts(posts.flat(), COUNTED_POSTS)}`);
     return posts;
   }
 
   /** Types into the message field, and returns the calls that the browser makes until the draft is saved. */
   async countTyping() {
-    await quiet();
+    await waitUntilQuiet();
     await this.#tab.takeCalls();
     await this.#tab.call("typeAtPace", TYPING);
     await until("the draft to be saved", () => this.#tab.call("hasSavedDraft"));
-    await quiet();
+    await waitUntilQuiet();
     return this.#tab.takeCalls();
   }
 }
@@ -145,8 +145,8 @@ async function fillLists(url, readers, count) {
   for (let index = 0; index < count; index += 1) {
     // A store in memory lasts as long as the process, and each part has another deployment.
     const place = { store: ":memory:", storageName: crypto.randomUUID() };
-    const writer = await Endpoint.open({ url, credential: await loginOf(`writer-${index}`), ...place });
-    const content = withContext(textOf(0), { at: await writer.checkedNow(), after: null });
+    const writer = await Endpoint.open({ url, credential: await loginToken(`writer-${index}`), ...place });
+    const content = withContext(postText(0), { at: await writer.checkedNow(), after: null });
     await Promise.all(readers.map((reader) => reader.accept(writer.address)));
     await Promise.all(readers.map((reader) => writer.send(reader.address, content)));
     await writer.settled({ quietMs: 0 });
@@ -171,12 +171,12 @@ async function openReaders(stack, machine, { conversations, isCounted }) {
   return sides;
 }
 
-const BARE = "a received post in the bare endpoint";
-const withChat = (conversations) => `a received post with a login, \`<Chat>\` and a list of ${conversations}`;
+const BARE_TITLE = "a received post in the bare endpoint";
+const chatTitle = (conversations) => `a received post with a login, \`<Chat>\` and a list of ${conversations}`;
 
 /** Measures the CPU time of a post at this `pace`. `goal` is for the ratio of the chat to the bare endpoint. */
 async function reportTimes(sides, pace, { chatRow, bareRow, goal }) {
-  const turns = await inTurns(TURNS, sides, async ({ bare, chat }, isLast) => ({
+  const turns = await measureAlternately(TURNS, sides, async ({ bare, chat }, isLast) => ({
     bare: await bare.time(pace, isLast),
     chat: await chat.time(pace, isLast),
   }));
@@ -189,27 +189,27 @@ async function reportTimes(sides, pace, { chatRow, bareRow, goal }) {
   }
 }
 
-export async function post(machine) {
+export async function measureBurst(machine) {
   await using stack = new AsyncDisposableStack();
   const sides = await openReaders(stack, machine, { conversations: CONVERSATIONS });
   await Promise.all(sides.flatMap(Object.values).map((reader) => reader.receive(WARM_UP_POSTS)));
-  await reportTimes(sides, BURST, { chatRow: withChat(CONVERSATIONS), bareRow: BARE, goal: 1.25 });
+  await reportTimes(sides, BURST, { chatRow: chatTitle(CONVERSATIONS), bareRow: BARE_TITLE, goal: 1.25 });
 }
 
-export async function paced(machine) {
+export async function measureHumanPace(machine) {
   await using stack = new AsyncDisposableStack();
   const sides = await openReaders(stack, machine, { conversations: CONVERSATIONS });
   await Promise.all(sides.flatMap(Object.values).map((reader) => reader.growTo(LONG_CHAT_ROWS)));
   const chatRow = `a received post at a human pace, with a list of ${CONVERSATIONS} and ${LONG_CHAT_ROWS} rows in \`<Chat>\``;
-  await reportTimes(sides, HUMAN_PACE, { chatRow, bareRow: `${BARE} at a human pace`, goal: 2 });
-  const counted = await inTurns(1, sides, ({ chat }) => chat.countRestyled(HUMAN_PACE));
+  await reportTimes(sides, HUMAN_PACE, { chatRow, bareRow: `${BARE_TITLE} at a human pace`, goal: 2 });
+  const counted = await measureAlternately(1, sides, ({ chat }) => chat.countRestyled(HUMAN_PACE));
   reportBuilds(chatRow, counted, (elements) => elements, "restyled elements", { budget: RESTYLED_MAX });
 }
 
-export async function counts(machine) {
+export async function measureCallCounts(machine) {
   await using stack = new AsyncDisposableStack();
   const sides = await openReaders(stack, machine, { conversations: COUNTED_CONVERSATIONS, isCounted: true });
-  for (const [page, what] of Object.entries({ chat: withChat(COUNTED_CONVERSATIONS), bare: BARE })) {
+  for (const [page, what] of Object.entries({ chat: chatTitle(COUNTED_CONVERSATIONS), bare: BARE_TITLE })) {
     const builds = [];
     for (const side of sides) builds.push(await side[page].count());
     const turns = Array.from({ length: COUNTED_POSTS }, (_, index) => builds.map((posts) => posts[index]));
@@ -220,12 +220,12 @@ export async function counts(machine) {
   }
 }
 
-export async function typing(machine) {
+export async function measureTyping(machine) {
   await using browser = await ReadersBrowser.launch(machine.url, { isCounted: true });
   const reader = await Reader.open(machine, browser, CURRENT, "chat");
   await reader.begin(1);
   const calls = await reader.countTyping();
-  console.error(`the calls for typing:\n${itemised(calls, 1)}`);
+  console.error(`the calls for typing:\n${formatCallCounts(calls, 1)}`);
   const commits = calls.filter(({ kind }) => kind === "readwrite").length;
   reportCount(`typing ${TYPING.characters} characters in \`<Chat>\`, five a second`, commits, KINDS.readwrite, {
     budget: TYPING_COMMITS_MAX,

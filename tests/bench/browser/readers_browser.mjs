@@ -5,18 +5,18 @@ import fs from "node:fs";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { chromium } from "playwright-core";
-import { LAUNCH } from "../../support/browser.mjs";
+import { LAUNCH_OPTIONS } from "../../support/browser.mjs";
 import { temporaryFolder } from "../../support/deployment.mjs";
 import { writeLongHistory } from "../../support/long_history.mjs";
 import { countRestyled } from "../../support/restyles.mjs";
 import { CURRENT } from "../support/builds.mjs";
 import { cpuMs } from "../support/cpu.mjs";
-import { quiet } from "../support/quiet.mjs";
-import { profiled } from "./cpu_profile.mjs";
+import { waitUntilQuiet } from "../support/quiet.mjs";
+import { withCpuProfile } from "./cpu_profile.mjs";
 import { serveSite } from "./site.mjs";
 
 /** The longest wait for a page. The full check of the largest store takes minutes on a busy machine. */
-const CALL_MS = 20 * 60_000;
+const CALL_TIMEOUT_MS = 20 * 60_000;
 
 /** One tab, which loads a page of `site.mjs`. */
 class Tab {
@@ -38,13 +38,13 @@ class Tab {
   async load({ page = "views", build = CURRENT, name, options, ...rest }) {
     const app = JSON.stringify({ options: { url: this.#url, name, storageName: name, ...options }, ...rest });
     await this.#page.goto(`${this.#site}/${build.name}/${page}.html?${new URLSearchParams({ app })}`, {
-      timeout: CALL_MS,
+      timeout: CALL_TIMEOUT_MS,
     });
   }
 
   /** Calls a function of the page's `app`. */
   call(name, argument) {
-    const late = sleep(CALL_MS, undefined, { ref: false }).then(() => {
+    const late = sleep(CALL_TIMEOUT_MS, undefined, { ref: false }).then(() => {
       throw new Error(`the page has not answered \`${name}\``);
     });
     return Promise.race([late, this.#page.evaluate(([own, value]) => window.app[own](value), [name, argument])]);
@@ -78,7 +78,7 @@ export class ReadersBrowser {
     browser.#url = url;
     browser.#site = await serveSite(path.join(folder, "site"), siteOptions);
     // A profile in memory would make IndexedDB's durable transactions free.
-    browser.#context = await chromium.launchPersistentContext(path.join(folder, "profile"), LAUNCH);
+    browser.#context = await chromium.launchPersistentContext(path.join(folder, "profile"), LAUNCH_OPTIONS);
     browser.#session = await browser.#context.browser().newBrowserCDPSession();
     return browser;
   }
@@ -109,14 +109,14 @@ export class ReadersBrowser {
   async measure(what, work) {
     // A new tab and a closed one keep the browser busy for a while. That work would make the two sides of a ratio more
     // alike.
-    await quiet();
-    return profiled(what, this.#context.browser(), async () => {
+    await waitUntilQuiet();
+    return withCpuProfile(what, this.#context.browser(), async () => {
       const before = await this.#processes();
       const result = await work();
-      const processes = await this.#usedSince(before);
+      const processes = await this.#cpuUsedSince(before);
       const [page] = processes.filter(({ type }) => type === "renderer").sort((one, other) => other.ms - one.ms);
       const [, peakKib] = /VmHWM:\s*(\d+)/.exec(fs.readFileSync(`/proc/${page.id}/status`, "latin1"));
-      return { ...result, processes, cpuMs: total(processes), peakMib: peakKib / 1_024 };
+      return { ...result, processes, cpuMs: totalCpuMs(processes), peakMib: peakKib / 1_024 };
     });
   }
 
@@ -130,7 +130,7 @@ export class ReadersBrowser {
     return processInfo.map(({ id, type }) => ({ id, type, ms: cpuMs(id) ?? 0 }));
   }
 
-  async #usedSince(before) {
+  async #cpuUsedSince(before) {
     const earlier = new Map(before.map(({ id, ms }) => [id, ms]));
     return (await this.#processes()).map((one) => ({
       ...one,
@@ -145,4 +145,4 @@ export class ReadersBrowser {
   }
 }
 
-const total = (processes) => processes.reduce((sum, { ms }) => sum + ms, 0);
+const totalCpuMs = (processes) => processes.reduce((sum, { ms }) => sum + ms, 0);

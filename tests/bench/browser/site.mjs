@@ -18,7 +18,7 @@ const HEAD = '<!doctype html><meta charset="utf-8"><link rel="icon" href="data:,
 /**
  * Returns a function that finds the file of a public entry point, such as `./app`. Other files differ between builds.
  */
-function entryPointsOf({ client }) {
+function entryPointResolver({ client }) {
   const { exports } = JSON.parse(fs.readFileSync(path.join(client, "package.json"), "utf8"));
   return (name) => {
     if (!(name in exports)) throw new Error(`the package in ${client} has no entry point ${name}`);
@@ -30,25 +30,25 @@ function entryPointsOf({ client }) {
  * A release has no function names. So a profile takes the TypeScript sources, and the module as it is before
  * `wasm-opt`.
  */
-function withNames(name) {
+function unminifiedEntryPoint(name) {
   if (name.endsWith(MODULE)) return path.join(root, "target/client-module/plain.wasm");
   return path.join(root, "web-client/ts", `${name === "." ? "index" : name}.ts`);
 }
 
 /** Resolves a page's imports of the package. The sources also import the glue, which only a build has. */
-const clientAt = (fileOf) => ({
+const clientResolverPlugin = (fileOf) => ({
   name: "client",
   setup({ onResolve }) {
     onResolve({ filter: /^@conclave\/client/ }, (found) => ({
       path: fileOf(found.path.replace("@conclave/client", ".")),
     }));
-    if (fileOf === withNames)
+    if (fileOf === unminifiedEntryPoint)
       onResolve({ filter: /\/conclave_web_client\.js$/ }, () => ({ path: path.join(DIST, "conclave_web_client.js") }));
   },
 });
 
 async function writePages(folder, build, isCounted) {
-  const fileOf = isProfiled && build === CURRENT ? withNames : entryPointsOf(build);
+  const fileOf = isProfiled && build === CURRENT ? unminifiedEntryPoint : entryPointResolver(build);
   await bundle({
     absWorkingDir: import.meta.dirname,
     entryPoints: { ...PAGES, conclave_worker: fileOf("./worker") },
@@ -63,7 +63,7 @@ async function writePages(folder, build, isCounted) {
     ignoreAnnotations: isProfiled,
     banner: { js: isCounted ? `(${String(countCalls)})();` : "" },
     outdir: folder,
-    plugins: [clientAt(fileOf)],
+    plugins: [clientResolverPlugin(fileOf)],
   });
   fs.copyFileSync(fileOf(`./${MODULE}`), path.join(folder, MODULE));
   for (const page of Object.keys(PAGES))

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { POST_TEXT } from "../../support/long_history.mjs";
-import { BUILDS, inTurns, reportBuilds } from "../support/builds.mjs";
+import { BUILDS, measureAlternately, reportBuilds } from "../support/builds.mjs";
 import { isQuick, reportTurns, reportValue } from "../support/figures.mjs";
 import { COMPARED_TURNS } from "../support/limits.mjs";
 import { median } from "../support/load.mjs";
@@ -16,7 +16,7 @@ const TURNS = isQuick ? 1 : COMPARED_TURNS;
 const LARGE_TURNS = isQuick ? 1 : 3;
 
 /** The most lines in a list's first snapshot, and the most rows in a view's. */
-const FIRST_LINES = 25;
+const FIRST_SUMMARIES = 25;
 const FIRST_ROWS = 50;
 
 /** An agent with a written history. */
@@ -65,14 +65,14 @@ class Reader {
         { rows: Math.min(each, FIRST_ROWS), posts: each, newest: POST_TEXT, unread: 0 },
       );
     const { lines } = started.first;
-    assert.ok(lines >= Math.min(this.#conversations, FIRST_LINES), `the list has ${lines} lines`);
+    assert.ok(lines >= Math.min(this.#conversations, FIRST_SUMMARIES), `the list has ${lines} lines`);
     assert.equal(started.ended.lines, this.#conversations);
     if (isLast) await tab.call("send", "a post that leaves");
     return started;
   }
 }
 
-export async function start(machine) {
+export async function measureStart(machine) {
   await using browser = await ReadersBrowser.launch(machine.url);
   const baselines = [
     await Reader.create(browser, FEW_POSTS, 1),
@@ -111,14 +111,14 @@ export async function compareStarts(machine) {
   const reader = await Reader.create(browser, POSTS, CONVERSATIONS);
   // Only the current build is in the HTTP cache so far.
   await reader.start({ build: BUILDS[0] });
-  const turns = await inTurns(TURNS, BUILDS, (build) => reader.start({ build }));
+  const turns = await measureAlternately(TURNS, BUILDS, (build) => reader.start({ build }));
   const ended = `until the start has ended and a post can be sent: ${reader}`;
   reportBuilds(`until list and conversation show: ${reader}`, turns, ({ ms }) => ms, "ms");
   reportBuilds(ended, turns, ({ endedMs }) => endedMs, "ms");
   reportBuilds(ended, turns, ({ cpuMs }) => cpuMs, "ms of CPU");
 }
 
-export async function large(machine) {
+export async function measureLargeStart(machine) {
   await using browser = await ReadersBrowser.launch(machine.url);
   const reader = await Reader.create(browser, LARGE_POSTS, CONVERSATIONS);
   const starts = [];

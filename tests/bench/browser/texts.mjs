@@ -3,9 +3,9 @@
 
 import { HOSTILE_POSTS } from "../../support/hostile_texts.mjs";
 import { until } from "../../support/until.mjs";
-import { loginOf } from "../../support/users.mjs";
+import { loginToken } from "../../support/users.mjs";
 import { isQuick, reportValue } from "../support/figures.mjs";
-import { quiet } from "../support/quiet.mjs";
+import { waitUntilQuiet } from "../support/quiet.mjs";
 import { ReadersBrowser } from "./readers_browser.mjs";
 
 const POSTS = 40;
@@ -16,16 +16,16 @@ const KINDS = ["numbers after a mark", "just within the budget", "parts", "files
 async function announce(url, name, reader, content) {
   const { Endpoint } = await import("../../../target/client-package/dist/node.js");
   const place = { store: ":memory:", storageName: crypto.randomUUID() };
-  await using stranger = await Endpoint.open({ url, credential: await loginOf(name), ...place });
+  await using stranger = await Endpoint.open({ url, credential: await loginToken(name), ...place });
   for (let count = 0; count < POSTS; count += 1) await stranger.send(reader, content, { until: "stored" });
   await stranger.settled();
   return stranger.address;
 }
 
-export async function texts(machine) {
+export async function measureHostileTexts(machine) {
   await using browser = await ReadersBrowser.launch(machine.url);
   for (const [index, kind] of KINDS.slice(0, isQuick ? 1 : undefined).entries()) {
-    const app = { page: "chat", token: await loginOf(`reader-${index}`) };
+    const app = { page: "chat", token: await loginToken(`reader-${index}`) };
     await using tab = await browser.newTab();
     await tab.load(app);
     const reader = await tab.call("address");
@@ -38,7 +38,7 @@ export async function texts(machine) {
 
     async function report(place, isShown) {
       await until(place, isShown);
-      await quiet();
+      await waitUntilQuiet();
       const tasks = await tab.call("takeLongTasks");
       const what = `${place} with ${POSTS} hostile posts (${kind})`;
       const sum = tasks.reduce((total, ms) => total + ms, 0);

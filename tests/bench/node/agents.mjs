@@ -8,7 +8,7 @@ export const newNames = (count) =>
   Array.from({ length: count }, () => `agent-${String((lastNumber += 1)).padStart(4, "0")}`);
 
 /** The address at which `own` finds the conversation of `names`. */
-export const addressOf = (names, own) =>
+export const conversationAddress = (names, own) =>
   names.length === 2 ? `agent:${names.find((name) => name !== own)}` : `group:${names}`;
 
 /** Runs in the process. Opens agents that acknowledge every message, and never run out of their quota. */
@@ -78,7 +78,7 @@ export class Agents {
   }
 
   /** Waits until an agent has acknowledged `count` messages in all. Polling would cost the process CPU time. */
-  hasTaken(name, count) {
+  waitForAcknowledged(name, count) {
     const wait = async (_, [own, wanted]) => {
       while (taken[own].count < wanted) await new Promise((resolve) => (taken[own].onMore = resolve));
     };
@@ -96,7 +96,7 @@ export class Agents {
 }
 
 /** The CPU time that `processes` use during `work`, in milliseconds. */
-export async function cpuMsOf(processes, work) {
+export async function measureCpuMs(processes, work) {
   const total = async () => (await Promise.all(processes.map((agents) => agents.cpuMs()))).reduce((a, b) => a + b);
   const before = await total();
   await work();
@@ -111,7 +111,7 @@ export class Conversation {
   static async begin(names, processes) {
     const conversation = Object.assign(new Conversation(), { names, processes });
     await conversation.post(1);
-    for (const [place, name] of names.entries()) await processes[place].accept(name, addressOf(names, name));
+    for (const [place, name] of names.entries()) await processes[place].accept(name, conversationAddress(names, name));
     return conversation;
   }
 
@@ -124,14 +124,14 @@ export class Conversation {
   /** Writes `count` posts, one after the other, and waits until the first `present` members have them. */
   async post(count, present = this.names.length) {
     const [author] = this.names;
-    await this.processes[0].post(author, Array(count).fill(addressOf(this.names, author)));
+    await this.processes[0].post(author, Array(count).fill(conversationAddress(this.names, author)));
     this.#posts += count;
     for (let place = 1; place < present; place += 1) await this.reaches(place);
   }
 
   /** Waits until a member other than the author has every post. */
   reaches(place) {
-    return this.processes[place].hasTaken(this.names[place], this.#posts);
+    return this.processes[place].waitForAcknowledged(this.names[place], this.#posts);
   }
 
   stop() {

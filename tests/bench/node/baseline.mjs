@@ -9,38 +9,41 @@ const STATEMENT = crypto.randomBytes(1_024);
 const MESSAGE_KIB = { 2: 7.6, 4: 9.5, 10: 15.1 };
 const WRAP_IV = Buffer.alloc(8, 0xa6);
 
-const signing = crypto.generateKeyPairSync("ed25519");
-const opening = crypto.generateKeyPairSync("x25519");
+const signingKeys = crypto.generateKeyPairSync("ed25519");
+const encryptionKeys = crypto.generateKeyPairSync("x25519");
 
 const sha256 = (bytes) => crypto.hash("sha256", bytes, "buffer");
-const through = (cipher, bytes) => Buffer.concat([cipher.update(bytes), cipher.final()]);
+const applyCipher = (cipher, bytes) => Buffer.concat([cipher.update(bytes), cipher.final()]);
 
 function seal(plaintext, recipients) {
   const key = crypto.randomBytes(32);
   const iv = crypto.randomBytes(12);
   const entries = Array.from({ length: recipients }, () => {
     const { privateKey, publicKey } = crypto.generateKeyPairSync("x25519", { publicKeyEncoding: { format: "jwk" } });
-    const wrapping = sha256(crypto.diffieHellman({ privateKey, publicKey: opening.publicKey }));
-    return { ephemeral: publicKey, wrapped: through(crypto.createCipheriv("id-aes256-wrap", wrapping, WRAP_IV), key) };
+    const wrapping = sha256(crypto.diffieHellman({ privateKey, publicKey: encryptionKeys.publicKey }));
+    return {
+      ephemeral: publicKey,
+      wrapped: applyCipher(crypto.createCipheriv("id-aes256-wrap", wrapping, WRAP_IV), key),
+    };
   });
   const cipher = crypto.createCipheriv("aes-256-gcm", key, iv);
-  return { entries, iv, commitment: sha256(plaintext), body: through(cipher, plaintext), tag: cipher.getAuthTag() };
+  return { entries, iv, commitment: sha256(plaintext), body: applyCipher(cipher, plaintext), tag: cipher.getAuthTag() };
 }
 
 function open({ entries: [{ ephemeral, wrapped }], iv, body, tag }) {
   const publicKey = crypto.createPublicKey({ key: ephemeral, format: "jwk" });
-  const wrapping = sha256(crypto.diffieHellman({ privateKey: opening.privateKey, publicKey }));
-  const key = through(crypto.createDecipheriv("id-aes256-wrap", wrapping, WRAP_IV), wrapped);
-  return sha256(through(crypto.createDecipheriv("aes-256-gcm", key, iv).setAuthTag(tag), body));
+  const wrapping = sha256(crypto.diffieHellman({ privateKey: encryptionKeys.privateKey, publicKey }));
+  const key = applyCipher(crypto.createDecipheriv("id-aes256-wrap", wrapping, WRAP_IV), wrapped);
+  return sha256(applyCipher(crypto.createDecipheriv("aes-256-gcm", key, iv).setAuthTag(tag), body));
 }
 
 function signAndVerify(bytes, readers) {
-  const signature = crypto.sign(null, bytes, signing.privateKey);
-  for (let reader = 0; reader < readers; reader += 1) crypto.verify(null, bytes, signing.publicKey, signature);
+  const signature = crypto.sign(null, bytes, signingKeys.privateKey);
+  for (let reader = 0; reader < readers; reader += 1) crypto.verify(null, bytes, signingKeys.publicKey, signature);
 }
 
 /** The CPU time of one of `count` runs of `work`, in milliseconds. */
-function cpuMsOfOne(count, work) {
+function meanCpuMs(count, work) {
   const before = process.cpuUsage();
   for (let run = 0; run < count; run += 1) work();
   const { user, system } = process.cpuUsage(before);
@@ -63,11 +66,11 @@ export function postMs(members, count) {
     }
     for (let statement = 0; statement < 2 * members; statement += 1) signAndVerify(STATEMENT, members - 1);
   };
-  return cpuMsOfOne(count, post) / members;
+  return meanCpuMs(count, post) / members;
 }
 
 /** The CPU time of one Ed25519 verification, in milliseconds. */
-export function checkMs() {
-  const signature = crypto.sign(null, STATEMENT, signing.privateKey);
-  return cpuMsOfOne(2_000, () => crypto.verify(null, STATEMENT, signing.publicKey, signature));
+export function verifyMs() {
+  const signature = crypto.sign(null, STATEMENT, signingKeys.privateKey);
+  return meanCpuMs(2_000, () => crypto.verify(null, STATEMENT, signingKeys.publicKey, signature));
 }

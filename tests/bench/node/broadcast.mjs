@@ -1,20 +1,20 @@
 // An author's CPU time for one post to many contacts at once. The contacts share one process, so they answer slowly.
 
 import { checkValue, isQuick, reportTurns } from "../support/figures.mjs";
-import { Agents, cpuMsOf, newNames } from "./agents.mjs";
+import { Agents, measureCpuMs, newNames } from "./agents.mjs";
 
 const CONTACTS = isQuick ? 40 : 200;
 /** How many of them get the posts that are sent one at a time. */
 const SAMPLE = 30;
 const TURNS = isQuick ? 1 : 3;
 
-export async function broadcast(machine) {
+export async function measureBroadcast(machine) {
   const [name, ...contacts] = newNames(1 + CONTACTS);
   const [author] = await Promise.all([Agents.start(machine, [name]), Agents.start(machine, contacts)]);
   const addresses = contacts.map((contact) => `agent:${contact}`);
   let pending = 0;
   const cpuMsOfPost = async (to, inFlight) =>
-    (await cpuMsOf([author], async () => (pending += await author.post(name, to, inFlight)))) / to.length;
+    (await measureCpuMs([author], async () => (pending += await author.post(name, to, inFlight)))) / to.length;
   // The first post of a conversation costs more than the later ones.
   await author.post(name, addresses, 4);
   const turns = [];

@@ -7,7 +7,7 @@ import { writeLongHistory } from "../../support/long_history.mjs";
 import { checkCount, isQuick, repeatNearGoal, reportTurns, reportValue } from "../support/figures.mjs";
 import { median } from "../support/load.mjs";
 import { newNames } from "./agents.mjs";
-import { checkMs } from "./baseline.mjs";
+import { verifyMs } from "./baseline.mjs";
 
 const POSTS = Number(process.env.CONCLAVE_BENCH_POSTS ?? (isQuick ? 500 : 10_000));
 const TURNS = 3;
@@ -22,7 +22,7 @@ async function start(machine, name, options = {}) {
 }
 
 /** Returns the file of a store with a long history. A browser writes its rows, and the agent then moves to Node. */
-async function longHistory(machine, name) {
+async function createLongHistoryStore(machine, name) {
   const moved = machine.file("moved");
   const store = machine.file("state/long.db");
   const browser = await launch();
@@ -55,9 +55,9 @@ async function longHistory(machine, name) {
   return store;
 }
 
-export async function history(machine) {
+export async function measureHistory(machine) {
   const [name, newcomer] = newNames(2);
-  const store = await longHistory(machine, name);
+  const store = await createLongHistoryStore(machine, name);
   // The first start of a store does work that no later one repeats.
   await start(machine, newcomer);
   await start(machine, name, { store });
@@ -65,7 +65,7 @@ export async function history(machine) {
     const turns = [];
     while (turns.length < TURNS)
       turns.push({
-        signatureMs: checkMs(),
+        signatureMs: verifyMs(),
         empty: await start(machine, newcomer),
         ordinary: await start(machine, name, { store }),
         full: await start(machine, name, { store, verifyAll: true }),

@@ -7,10 +7,10 @@ import { Endpoint } from "../../../target/client-package/dist/node.js";
 import { Deployment } from "../../support/deployment.mjs";
 import { Relay } from "../../support/relay.mjs";
 import { until } from "../../support/until.mjs";
-import { loginOf, WITH_USERS } from "../../support/users.mjs";
+import { loginToken, WITH_USERS } from "../../support/users.mjs";
 import { isQuick, reportCount } from "../support/figures.mjs";
 import { RAISED_LIMITS } from "../support/load.mjs";
-import { isLookup, silence } from "../support/silence.mjs";
+import { isLookup, waitForSilence } from "../support/silence.mjs";
 
 const SIZES = isQuick ? [4, 8] : [4, 8, 32];
 /** The author looks up each reader, and each reader looks up the author. */
@@ -35,7 +35,12 @@ class Group {
     const endpoints = [];
     while (endpoints.length < size) {
       const user = `member-${endpoints.length}-of-${size}`;
-      const options = { url: group.#relay.url, credential: await loginOf(user), store: ":memory:", storageName: user };
+      const options = {
+        url: group.#relay.url,
+        credential: await loginToken(user),
+        store: ":memory:",
+        storageName: user,
+      };
       endpoints.push(stack.adopt(await Endpoint.open(options), (endpoint) => endpoint.close()));
     }
     const address = `group:${endpoints.map(({ name }) => name).sort()}`;
@@ -63,7 +68,7 @@ class Group {
 
   /** Returns the number of all members' lookups during one post after a silence. */
   async countLookups() {
-    await silence(this.#relay);
+    await waitForSilence(this.#relay);
     this.#relay.events = [];
     await this.#post();
     return this.#relay.calls.filter(isLookup).length;
@@ -77,7 +82,7 @@ async function countWithoutPolls(group, goal) {
 }
 
 /** The family's deployment has no logins, so this part starts its own. */
-export async function lookups() {
+export async function measureLookups() {
   await using stack = new AsyncDisposableStack();
   const variables = { ...RAISED_LIMITS, ...WITH_USERS };
   const { url } = stack.adopt(await Deployment.start({ shards: 1, variables }), (deployment) => deployment.stop());

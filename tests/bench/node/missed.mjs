@@ -1,20 +1,20 @@
 // The CPU time of a member of four who returns, for each post that it has missed.
 
 import { isQuick, reportTurns } from "../support/figures.mjs";
-import { Conversation, cpuMsOf } from "./agents.mjs";
+import { Conversation, measureCpuMs } from "./agents.mjs";
 
 const TURNS = isQuick ? 1 : 3;
 const POSTS = 100;
 const PRESENT_POSTS = 20;
 
-export async function missed(machine) {
+export async function measureMissedPosts(machine) {
   const conversation = await Conversation.apart(machine, 4);
   const name = conversation.names[3];
   const agents = conversation.processes[3];
   const returnAfter = async (count) => {
     await agents.close([name]);
     await conversation.post(count, 3);
-    return cpuMsOf([agents], async () => {
+    return measureCpuMs([agents], async () => {
       await agents.open([name]);
       await conversation.reaches(3);
     });
@@ -23,7 +23,7 @@ export async function missed(machine) {
   await conversation.post(POSTS / 2);
   const turns = [];
   while (turns.length < TURNS) {
-    const presentMs = await cpuMsOf([agents], () => conversation.post(PRESENT_POSTS));
+    const presentMs = await measureCpuMs([agents], () => conversation.post(PRESENT_POSTS));
     // A start verifies the records that are new to it. The next two starts have none, so they cost the same.
     await returnAfter(0);
     const startMs = await returnAfter(0);

@@ -1,12 +1,12 @@
 // A member's CPU time for a post, over the bare cryptography.
 
 import { isQuick, repeatNearGoal, reportTurns } from "../support/figures.mjs";
-import { Conversation, cpuMsOf } from "./agents.mjs";
+import { Conversation, measureCpuMs } from "./agents.mjs";
 import { postMs } from "./baseline.mjs";
 
 const TURNS = isQuick ? 1 : 5;
 
-export async function posts(machine) {
+export async function measurePosts(machine) {
   for (const [members, warmUp, count, goal] of [
     [2, 300, 40, 3.8],
     [4, 120, 12, 2.6],
@@ -18,7 +18,7 @@ export async function posts(machine) {
     await repeatNearGoal(async () => {
       const turns = [];
       while (turns.length < TURNS) {
-        const cpuMs = await cpuMsOf(conversation.processes, () => conversation.post(count));
+        const cpuMs = await measureCpuMs(conversation.processes, () => conversation.post(count));
         turns.push([postMs(members, count), cpuMs / count / members]);
       }
       reportTurns(

@@ -5,7 +5,7 @@ import { Relay } from "../../support/relay.mjs";
 import { reportCount } from "../support/figures.mjs";
 import { Agents, Conversation, newNames } from "./agents.mjs";
 
-export async function sizes(machine) {
+export async function measureSizes(machine) {
   const relay = await Relay.start(machine.url);
   try {
     // A store's file grows in steps, so its growth needs many posts.

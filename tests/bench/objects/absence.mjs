@@ -2,7 +2,7 @@
 
 import { conversation } from "../../../target/client-package/dist/app.js";
 import { checkCount, repeatNearGoal, reportTurns } from "../support/figures.mjs";
-import { eventually, repeat } from "./stage.mjs";
+import { eventually, repeat } from "./fixture.mjs";
 
 const DAY_MS = 86_400_000;
 

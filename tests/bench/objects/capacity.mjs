@@ -1,7 +1,7 @@
 // Measures how much of an object's storage posts take for ever, and what each device adds.
 
 import { reportCount } from "../support/figures.mjs";
-import { repeat } from "./stage.mjs";
+import { repeat } from "./fixture.mjs";
 
 const USERS = 10;
 const KB_MAX = 18;

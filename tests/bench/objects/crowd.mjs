@@ -4,7 +4,7 @@
 import { temporaryFolder } from "../../support/deployment.mjs";
 import { operate } from "../../support/operator.mjs";
 import { checkCount, checkValue, repeatNearGoal, reportCount, reportTurns, reportValue } from "../support/figures.mjs";
-import { counted, eventually, postsWith } from "./stage.mjs";
+import { formatCount, eventually, countPostsWith } from "./fixture.mjs";
 
 const AT_ONCE = 8;
 
@@ -31,7 +31,7 @@ const CHECKS = [
 ];
 
 /** Calls `work` with the numbers from `first` to below `end`, a few at once. */
-async function each(first, end, atOnce, work) {
+async function forEachConcurrently(first, end, atOnce, work) {
   let next = first;
   const worker = async () => {
     while (next < end) await work(next++);
@@ -45,14 +45,14 @@ export async function measure(stage, scaled) {
   const { objects, deployment } = stage;
   const devices = [];
   const isAway = (user) => user % 3 === 2;
-  await each(0, users, AT_ONCE, async (user) => {
+  await forEachConcurrently(0, users, AT_ONCE, async (user) => {
     devices[user] = await stage.device(`user-${user}`);
     if (isAway(user)) await devices[user].close();
   });
   // A turn is an exchange, or one post to a user who is away. Each user has one turn at a time.
   const turns = [];
   const talk = (first, end) =>
-    each(first, end, AT_ONCE, (number) => {
+    forEachConcurrently(first, end, AT_ONCE, (number) => {
       const user = number % users;
       const work = () =>
         isAway(user) ? stage.post("assistant", devices[user]) : stage.exchange("assistant", devices[user]);
@@ -64,7 +64,7 @@ export async function measure(stage, scaled) {
   const first = await stage.cost("assistant", () => talk(users, users + batch));
   await stage.cost("assistant", () => talk(users + batch, total - batch));
   const last = await stage.cost("assistant", () => talk(total - batch, total));
-  const after = `after ${counted(total)} turns`;
+  const after = `after ${formatCount(total)} turns`;
   reportTurns(`slowdown ${after}`, [[first.cpuMs, last.cpuMs]], "ms of CPU", SLOWDOWN_MAX);
   for (const [name, field, unit] of CHECKS)
     checkCount(`growth of ${name} ${after}`, last[field], unit, {
@@ -75,7 +75,7 @@ export async function measure(stage, scaled) {
 
   const present = devices.filter((_, user) => !isAway(user));
   let certified = 0;
-  for (const device of present) certified += await postsWith("assistant", device);
+  for (const device of present) certified += await countPostsWith("assistant", device);
   await Promise.all(present.map((device) => device.close()));
   const maintain = (scrubs) =>
     stage.cost("assistant", async () => {
@@ -89,7 +89,7 @@ export async function measure(stage, scaled) {
     checkValue("the longest event while old records are verified", scrub.eventMs, "ms of CPU", 30_000);
     // The opening and the sweep are in both.
     const dailyMs = ((scrub.cpuMs - sweep.cpuMs) * LARGE) / certified / 7;
-    reportValue(`verifying old records, scaled to ${counted(LARGE)} posts`, dailyMs / 1_000, "s of CPU a day", 40);
+    reportValue(`verifying old records, scaled to ${formatCount(LARGE)} posts`, dailyMs / 1_000, "s of CPU a day", 40);
   });
 
   const backup = temporaryFolder();

@@ -1,7 +1,7 @@
 // Measures the longest chain of invocations while two agents in the Worker of their backend answer each other.
 
 import { reportCount } from "../support/figures.mjs";
-import { eventually } from "./stage.mjs";
+import { eventually } from "./fixture.mjs";
 
 export async function measure({ objects }, scaled) {
   await objects.listen();

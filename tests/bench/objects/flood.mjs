@@ -1,7 +1,7 @@
 // Measures how much later one user's message is handled while another user floods the agent.
 
 import { checkCount, reportCount, reportValue } from "../support/figures.mjs";
-import { eventually, MIB } from "./stage.mjs";
+import { eventually, MIB } from "./fixture.mjs";
 
 /** What the Worker's handler takes for the text `slow`. */
 const HANDLER_MS = 1_000;

@@ -1,7 +1,7 @@
 // Measures the isolate's memory while the posts of several users wait.
 
 import { NESTED, reportMemory } from "./flood.mjs";
-import { eventually } from "./stage.mjs";
+import { eventually } from "./fixture.mjs";
 
 /** The large messages of three users. */
 const MESSAGES = 207;

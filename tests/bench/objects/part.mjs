@@ -1,12 +1,12 @@
 // Runs the part of the benchmark that its first argument names.
 
 import { isQuick } from "../support/figures.mjs";
-import { Stage } from "./stage.mjs";
+import { BenchFixture } from "./fixture.mjs";
 
 const SCALE = Number(process.env.CONCLAVE_BENCH_SCALE ?? (isQuick ? 0.05 : 1));
 
 const { measure } = await import(`./${process.argv[2]}.mjs`);
-const stage = new Stage();
+const stage = new BenchFixture();
 try {
   await measure(stage, (count) => Math.ceil(count * SCALE));
 } catch (error) {

@@ -2,8 +2,8 @@
 // ballast.
 
 import { checkCount, reportCount, reportTurns, reportValue } from "../support/figures.mjs";
-import { Ballast } from "./ballast.mjs";
-import { counted, eventually, postsWith, repeat } from "./stage.mjs";
+import { StoreInflater } from "./store_inflater.mjs";
+import { formatCount, eventually, countPostsWith, repeat } from "./fixture.mjs";
 
 const POSTS_EACH = 40;
 
@@ -46,7 +46,7 @@ export async function measure(stage, scaled) {
   ]);
   await Promise.all(["new", "large"].map((agent) => stage.asleep(agent)));
   await objects.restart((state) => {
-    const ballast = new Ballast(state, active.address);
+    const ballast = new StoreInflater(state, active.address);
     ballast.copyUser(active, users - away);
     ballast.copyUser(absent, away);
     ballast.close();
@@ -60,7 +60,7 @@ export async function measure(stage, scaled) {
     await active.close();
   };
   const certified = (count) =>
-    eventually("the posts", async () => (await postsWith("large", active)) === POSTS_EACH + count);
+    eventually("the posts", async () => (await countPostsWith("large", active)) === POSTS_EACH + count);
   await active.close();
   const whole = await stage.cost("large", async () => {
     await repeat(2, () => stage.post("large", active));
@@ -93,12 +93,12 @@ export async function measure(stage, scaled) {
   for (const [agent, device] of cases)
     costs.push(await stage.cost(agent, () => stage.exchange(agent, device), { pausesProbe: true }));
   const [young, large, longest] = costs;
-  const size = `${counted(users)} users and ${counted(users * POSTS_EACH)} posts`;
+  const size = `${formatCount(users)} users and ${formatCount(users * POSTS_EACH)} posts`;
   const wake = `a wake for one exchange, with ${size} (baseline: a new agent's)`;
   reportTurns(wake, [[young.cpuMs, large.cpuMs]], "ms of CPU", 2);
   for (const [name, field, unit, goal] of CHECKS)
     checkCount(`${name} of ${wake}`, large[field], unit, { baseline: young[field], goal, budget: RATIO_MAX });
-  const history = `a wake for a user with ${counted(longCount)} earlier posts`;
+  const history = `a wake for a user with ${formatCount(longCount)} earlier posts`;
   reportValue(`extra work in ${history}`, longest.cpuMs - large.cpuMs, "ms of CPU", 150);
   checkCount(`extra wasm memory in ${history}`, longest.wasmMiB - large.wasmMiB, "MiB", { goal: 12 });
 
@@ -116,5 +116,5 @@ export async function measure(stage, scaled) {
     await eventually("the sweep", async () => (await objects.call("large", "stored")).sweptAt > 0);
   });
   checkCount("publishes on a day without new messages", day.publishes, "calls", { goal: 0 });
-  reportValue(`the daily search for missed messages, with ${counted(users)} users`, day.cpuMs, "ms of CPU");
+  reportValue(`the daily search for missed messages, with ${formatCount(users)} users`, day.cpuMs, "ms of CPU");
 }

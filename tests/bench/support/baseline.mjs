@@ -5,7 +5,7 @@ import path from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { temporaryFolder } from "../../support/deployment.mjs";
-import { post } from "./http.mjs";
+import { encodePost } from "./http.mjs";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 const workerd = path.join(root, "node_modules/workerd/bin/workerd");
@@ -38,7 +38,7 @@ export async function startBaseline(socket = "http") {
     port,
     pid: runtime.pid,
     /** Builds a request to the object called `name`. */
-    request: (name, method, body = Buffer.alloc(0)) => post(`/${name}/${method}`, {}, body),
+    request: (name, method, body = Buffer.alloc(0)) => encodePost(`/${name}/${method}`, {}, body),
     async stop() {
       runtime.kill("SIGKILL");
       await ended;

@@ -12,14 +12,14 @@ const { against } = parseArgs({ options: { against: { type: "string" }, quick: {
 
 export const isComparison = against !== undefined;
 
-const buildIn = (name, folder) => ({
+const buildAtFolder = (name, folder) => ({
   name,
   client: path.resolve(folder, "client-package"),
   worker: path.resolve(folder, "worker"),
 });
 
-export const CURRENT = buildIn("current", path.join(root, "target"));
-export const BUILDS = isComparison ? [buildIn("earlier", against), CURRENT] : [CURRENT];
+export const CURRENT = buildAtFolder("current", path.join(root, "target"));
+export const BUILDS = isComparison ? [buildAtFolder("earlier", against), CURRENT] : [CURRENT];
 if (isComparison && ![BUILDS[0].client, BUILDS[0].worker].every(fs.existsSync))
   throw new Error(`${against} lacks the built client or Worker`);
 
@@ -27,7 +27,7 @@ if (isComparison && ![BUILDS[0].client, BUILDS[0].worker].every(fs.existsSync))
  * Runs `measure(side, isLast)` for each of `sides`, `count` times. Returns each turn's results, in the order of
  * `sides`. Every second turn runs backwards, so that a machine that is slowing down favours no side.
  */
-export async function inTurns(count, sides, measure) {
+export async function measureAlternately(count, sides, measure) {
   const turns = [];
   while (turns.length < count) {
     console.error(`turn ${turns.length + 1} of ${count}`);

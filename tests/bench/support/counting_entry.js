@@ -33,7 +33,7 @@ function countSql(storage, add) {
 /** The name of each object, by its id. The runtime provides the name only when the object is called by name. */
 const names = {};
 
-function counted(Base) {
+function withCounters(Base) {
   return class extends Base {
     #add;
 
@@ -73,9 +73,9 @@ function counted(Base) {
   };
 }
 
-export const ConclaveSequencer = counted(built.ConclaveSequencer);
-export const ConclaveShard = counted(built.ConclaveShard);
-export const ConclaveRegistry = counted(built.ConclaveRegistry);
+export const ConclaveSequencer = withCounters(built.ConclaveSequencer);
+export const ConclaveShard = withCounters(built.ConclaveShard);
+export const ConclaveRegistry = withCounters(built.ConclaveRegistry);
 
 export default {
   fetch: (request, env, ctx) =>

@@ -1,8 +1,8 @@
 // Reads a process's CPU time, which measures request cost regardless of other load. Linux only.
 
-import { statOf } from "../../support/stat.mjs";
+import { readProcStat } from "../../support/stat.mjs";
 
 /** Returns a process's user plus system time in milliseconds, or `undefined` if it is unavailable. */
 export function cpuMs(pid) {
-  return statOf(`/proc/${pid}`)?.cpuMs;
+  return readProcStat(`/proc/${pid}`)?.cpuMs;
 }

@@ -1,7 +1,7 @@
 // Watches a process's use of the disk, to tell its own work from a disk that stalls. Linux only.
 
 import fs from "node:fs";
-import { statOf } from "../../support/stat.mjs";
+import { readProcStat } from "../../support/stat.mjs";
 
 /** No divisor of a benchmark's intervals, so that the samples do not keep step with its requests. */
 const SAMPLE_MS = 13;
@@ -18,7 +18,7 @@ export class DiskWatch {
     let previousMs = performance.now();
     this.#timer = setInterval(() => {
       const nowMs = performance.now();
-      if (statOf(`/proc/${pid}`)?.state === "D") this.#waits.push([previousMs, nowMs]);
+      if (readProcStat(`/proc/${pid}`)?.state === "D") this.#waits.push([previousMs, nowMs]);
       previousMs = nowMs;
     }, SAMPLE_MS);
   }

@@ -4,8 +4,8 @@
 // Any result may have a goal, and only a count may have a budget: see `limits.mjs`. Both apply to the ratio, or to the
 // value if there is no baseline.
 
-import { isSlowdown, judgeGoal, judgeBudget, meetsGoal } from "./limits.mjs";
-import { Side, median } from "./load.mjs";
+import { isSlowdown, evaluateGoal, evaluateBudget, meetsGoal } from "./limits.mjs";
+import { LoadGenerator, median } from "./load.mjs";
 import { profile } from "./profile.mjs";
 
 /** Whether to do a shorter, less precise run. */
@@ -26,7 +26,7 @@ export const TURN_MS = isQuick ? 250 : 500;
 export const WARM_UP_MS = isQuick ? 500 : 2_000;
 
 /** The metrics: how to compute each from a run, its unit, its decimal places, and whether more is better. */
-export const MEASURES = {
+export const METRICS = {
   requests: { of: (run) => run.perSecond, unit: "requests/s", digits: 0, isMoreBetter: true },
   rows: (rows) => ({ of: (run) => run.perSecond * rows, unit: "rows/s", digits: 0, isMoreBetter: true }),
   bytes: { of: (run) => run.bytesPerSecond / 1e6, unit: "MB/s", digits: 1, isMoreBetter: true },
@@ -38,7 +38,7 @@ const MARGIN = 0.15;
 const RUNS_NEAR_GOAL = 3;
 
 /** Takes each result. `repeatNearGoal` replaces it while it collects a run. */
-let take = (result) => print([result]);
+let onResult = (result) => print([result]);
 
 /** A count is not worth repeating, and one with a goal always has a budget. */
 const needsRepeating = (result) => result.budget === undefined && !meetsGoal(result, MARGIN);
@@ -57,8 +57,8 @@ function print(runs) {
     baseline: range("baseline", digits),
     conclave: range("conclave", digits),
     ratio: range("ratio", 2),
-    goal: judgeGoal(runs),
-    budget: judgeBudget(runs),
+    goal: evaluateGoal(runs),
+    budget: evaluateBudget(runs),
     isSlower: false,
   };
   console.log(JSON.stringify(figure));
@@ -70,23 +70,23 @@ function print(runs) {
  */
 export async function repeatNearGoal(measure) {
   const runs = [];
-  const outer = take;
+  const outer = onResult;
   try {
     do {
       const run = [];
-      take = (result) => run.push(result);
+      onResult = (result) => run.push(result);
       await measure(runs.length);
       runs.push(run);
     } while (!isQuick && runs.length < RUNS_NEAR_GOAL && runs[0].some(needsRepeating));
   } finally {
-    take = outer;
+    onResult = outer;
   }
   for (const rows of Map.groupBy(runs.flat(), ({ what, unit }) => `${what} ${unit}`).values()) print(rows);
 }
 
 /** Reports one result: `{ what, baseline, conclave, ratio, goal, isMoreBetter, unit, digits }`. */
 export function report(result) {
-  take(result);
+  onResult(result);
 }
 
 /**
@@ -115,7 +115,7 @@ export function reportSpread(what, turns, unit, budget) {
   const ratio = spread(ratios, (value) => value.toFixed(2));
   const verdicts = {
     goal: null,
-    budget: judgeBudget([{ what, unit, budget, conclave: median(sides[1]) }]),
+    budget: evaluateBudget([{ what, unit, budget, conclave: median(sides[1]) }]),
     isSlower: isSlowdown(turns),
   };
   console.log(JSON.stringify({ what, unit, baseline, conclave, ratio, ...verdicts }));
@@ -154,11 +154,11 @@ export function reportCount(what, count, unit, options) {
 /** As `reportCount`, but the count gets a row only if it is above a limit. */
 export function checkCount(what, count, unit, options) {
   const result = countResult(what, count, unit, options);
-  if (judgeBudget([result]).isExceeded || !meetsGoal(result)) report(result);
+  if (evaluateBudget([result]).isExceeded || !meetsGoal(result)) report(result);
 }
 
 /**
- * Runs `baseline` and `conclave` (both options for `Side.open`) alternately and reports the medians. `conclave.pid` is
+ * Runs `baseline` and `conclave` (both options for `LoadGenerator.open`) alternately and reports the medians. `conclave.pid` is
  * the process to profile.
  */
 export function compare(what, options) {
@@ -166,7 +166,7 @@ export function compare(what, options) {
 }
 
 async function compareOnce(what, { measure, goal, baseline, conclave }) {
-  const sides = [await Side.open(baseline), await Side.open(conclave)];
+  const sides = [await LoadGenerator.open(baseline), await LoadGenerator.open(conclave)];
   const turns = [];
   try {
     for (const side of sides) await side.run(WARM_UP_MS);

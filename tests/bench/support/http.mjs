@@ -5,10 +5,10 @@ import net from "node:net";
 
 const HEAD_END = Buffer.from("\r\n\r\n");
 const LINE_END = Buffer.from("\r\n");
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
 /** Encodes a POST request. */
-export function post(path, headers, body) {
+export function encodePost(path, headers, body) {
   const lines = Object.entries({ host: "localhost", "content-length": body.length, ...headers }).map(
     ([name, value]) => `${name}: ${value}\r\n`,
   );
@@ -16,9 +16,9 @@ export function post(path, headers, body) {
 }
 
 /** Parses one response incrementally. */
-class Answer {
-  #rest = NOTHING;
-  #read = (bytes) => this.#head(bytes);
+class ResponseParser {
+  #rest = EMPTY;
+  #read = (bytes) => this.#readHead(bytes);
   #skip = 0;
   #isChunked = false;
   isWhole = false;
@@ -30,7 +30,7 @@ class Answer {
 
   push(bytes) {
     let left = this.#rest.length > 0 ? Buffer.concat([this.#rest, bytes]) : bytes;
-    this.#rest = NOTHING;
+    this.#rest = EMPTY;
     while (!this.isWhole && left.length > 0) {
       const used = this.#read(left);
       if (used === 0) {
@@ -41,7 +41,7 @@ class Answer {
     }
   }
 
-  #head(bytes) {
+  #readHead(bytes) {
     const end = bytes.indexOf(HEAD_END);
     if (end < 0) return 0;
     const head = bytes.toString("latin1", 0, end).toLowerCase();
@@ -49,39 +49,39 @@ class Answer {
     this.status = Number(head.slice(9, 12));
     this.#isChunked = head.includes("\r\ntransfer-encoding: chunked");
     if (this.#isChunked) {
-      this.#read = (left) => this.#chunkHead(left);
+      this.#read = (left) => this.#readChunkHead(left);
     } else {
       this.#skip = Number(/\r\ncontent-length: (\d+)/.exec(head)?.[1] ?? 0);
       this.isWhole = this.#skip === 0;
-      this.#read = (left) => this.#content(left);
+      this.#read = (left) => this.#readContent(left);
     }
     return end + HEAD_END.length;
   }
 
-  #chunkHead(bytes) {
+  #readChunkHead(bytes) {
     const end = bytes.indexOf(LINE_END);
     if (end < 0) return 0;
     this.#skip = Number.parseInt(bytes.toString("latin1", 0, end), 16);
     const isLast = this.#skip === 0;
-    this.#read = isLast ? (left) => this.#lineEnd(left, true) : (left) => this.#content(left);
+    this.#read = isLast ? (left) => this.#readLineEnd(left, true) : (left) => this.#readContent(left);
     return end + LINE_END.length;
   }
 
-  #content(bytes) {
+  #readContent(bytes) {
     const taken = bytes.subarray(0, this.#skip);
     this.body.push(taken);
     this.#skip -= taken.length;
     if (this.#skip === 0) {
       this.isWhole = !this.#isChunked;
-      this.#read = (left) => this.#lineEnd(left, false);
+      this.#read = (left) => this.#readLineEnd(left, false);
     }
     return taken.length;
   }
 
-  #lineEnd(bytes, isLast) {
+  #readLineEnd(bytes, isLast) {
     if (bytes.length < LINE_END.length) return 0;
     this.isWhole = isLast;
-    this.#read = (left) => this.#chunkHead(left);
+    this.#read = (left) => this.#readChunkHead(left);
     return LINE_END.length;
   }
 }
@@ -89,7 +89,7 @@ class Answer {
 /** One connection. */
 export class Connection {
   #socket;
-  #answer;
+  #response;
   #settle;
 
   static open(port) {
@@ -105,23 +105,23 @@ export class Connection {
 
   constructor(socket) {
     this.#socket = socket;
-    socket.on("data", (bytes) => this.#take(bytes));
+    socket.on("data", (bytes) => this.#onData(bytes));
     socket.on("error", (error) => this.#settle?.reject(error));
     socket.on("close", () => this.#settle?.reject(new Error("the connection was closed")));
   }
 
-  #take(bytes) {
-    this.#answer.push(bytes);
-    if (!this.#answer.isWhole) return;
+  #onData(bytes) {
+    this.#response.push(bytes);
+    if (!this.#response.isWhole) return;
     const { resolve } = this.#settle;
     this.#settle = undefined;
-    resolve(this.#answer);
+    resolve(this.#response);
   }
 
   /** Sends a request and resolves with the answer: `status`, and `body` as a list of buffers. */
   send(request) {
     return new Promise((resolve, reject) => {
-      this.#answer = new Answer();
+      this.#response = new ResponseParser();
       this.#settle = { resolve, reject };
       this.#socket.write(request);
     });

@@ -3,10 +3,10 @@
 // missed *goal* is only reported.
 
 /** What can be counted. A faster machine changes none of these. */
-const COUNTS =
+const COUNT_UNITS =
   /\b(trips|connections|calls|requests|messages|events|invocations|wakes|errors|rows|statements|transactions|loads|elements|bytes|[KM]i?B)\b/;
 /** Such a word turns a count into a rate, as in "rows/s" or "calls a second". */
-const TIME = /\b(ms|s|seconds?|minutes?|CPU)\b/;
+const TIME_UNITS = /\b(ms|s|seconds?|minutes?|CPU)\b/;
 
 /**
  * A slowdown needs this many turns. Of two equal builds, one loses them all by chance once in 64 runs, even without a
@@ -22,7 +22,7 @@ export function meetsGoal({ conclave, ratio = conclave, isMoreBetter, goal }, ma
 }
 
 /** Returns the goal of one result in words, and how its `runs` compare with it. */
-export function judgeGoal(runs) {
+export function evaluateGoal(runs) {
   const [{ goal, isMoreBetter }] = runs;
   if (goal === undefined) return null;
   const met = runs.filter((run) => meetsGoal(run)).length;
@@ -36,10 +36,10 @@ export function judgeGoal(runs) {
  * Returns the budget of one result in words, and whether one of its `runs` exceeds it. Throws if the result is no
  * count.
  */
-export function judgeBudget(runs) {
+export function evaluateBudget(runs) {
   const [{ what, unit, budget }] = runs;
   if (budget === undefined) return null;
-  if (!COUNTS.test(unit) || TIME.test(unit))
+  if (!COUNT_UNITS.test(unit) || TIME_UNITS.test(unit))
     throw new Error(`"${what}" cannot have a budget, because "${unit}" is no count; give it a goal`);
   return { text: `at most ${budget}`, isExceeded: !runs.every(({ conclave, ratio = conclave }) => ratio <= budget) };
 }

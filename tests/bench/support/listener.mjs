@@ -8,7 +8,7 @@ const LONG_LENGTH = 126;
 const LONGER_LENGTH = 127;
 
 /** Encodes a client message, with an all-zero mask. */
-function masked(payload) {
+function encodeClientFrame(payload) {
   const head = Buffer.alloc(payload.length < LONG_LENGTH ? 6 : payload.length < 1 << 16 ? 8 : 14);
   head[0] = 0x80 | BINARY;
   if (head.length === 6) {
@@ -57,8 +57,8 @@ export class Listener {
           listener.isClosed = true;
           listener.#fail(new Error("the stream ended"));
         });
-        connection.on("data", (bytes) => listener.#take(bytes));
-        listener.#take(head.subarray(end + 4));
+        connection.on("data", (bytes) => listener.#onData(bytes));
+        listener.#onData(head.subarray(end + 4));
         resolve(listener);
       });
       const lines = [
@@ -73,7 +73,7 @@ export class Listener {
     });
   }
 
-  #take(bytes) {
+  #onData(bytes) {
     this.bytes += bytes.length;
     let left = this.#rest.length > 0 ? Buffer.concat([this.#rest, bytes]) : bytes;
     for (;;) {
@@ -89,7 +89,7 @@ export class Listener {
         this.count += 1;
         this.onMessage();
       }
-      const length = this.#head(left);
+      const length = this.#parseHeader(left);
       if (length === 0) {
         this.#rest = left;
         return;
@@ -99,7 +99,7 @@ export class Listener {
   }
 
   /** Parses a frame header. Returns the header's length, or 0 if it is incomplete. */
-  #head(bytes) {
+  #parseHeader(bytes) {
     if (bytes.length < 2) return 0;
     const short = bytes[1] & 0x7f;
     const length = short < LONG_LENGTH ? 2 : short === LONG_LENGTH ? 4 : 10;
@@ -112,7 +112,7 @@ export class Listener {
   }
 
   send(payload) {
-    this.#connection.write(masked(payload));
+    this.#connection.write(encodeClientFrame(payload));
   }
 
   /** Resolves when `count` messages have arrived in total. */

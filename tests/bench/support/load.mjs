@@ -13,7 +13,7 @@ export function median(values) {
 }
 
 /** One side of a comparison: connections to a port, and what to send on them. */
-export class Side {
+export class LoadGenerator {
   #connections;
   #next;
   #expect;
@@ -23,7 +23,7 @@ export class Side {
    * response.
    */
   static async open({ port, inFlight, next, expect }) {
-    const side = new Side();
+    const side = new LoadGenerator();
     side.#connections = await Promise.all(Array.from({ length: inFlight }, () => Connection.open(port)));
     side.#next = next;
     side.#expect = expect;
@@ -64,6 +64,6 @@ export class Side {
 }
 
 /** Returns a deployment's port and process id. */
-export function addressOf(deployment) {
+export function portAndPid(deployment) {
   return { port: Number(new URL(deployment.url).port), pid: deployment.runtimes()[0].pid };
 }

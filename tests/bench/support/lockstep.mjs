@@ -3,7 +3,7 @@
 // its answers. That is one trip.
 
 import { until } from "../../support/until.mjs";
-import { quiet } from "./quiet.mjs";
+import { waitUntilQuiet } from "./quiet.mjs";
 
 const TRIPS_MAX = 30;
 const ATTEMPTS = 3;
@@ -30,9 +30,9 @@ export class Lockstep {
   async stepUntil(isDone) {
     while (this.#trips <= TRIPS_MAX) {
       await until("a call, or the end", () => this.#isHolding() || isDone());
-      await quiet();
+      await waitUntilQuiet();
       if (await isDone()) return this.#trips;
-      this.#step();
+      this.#advanceTrip();
     }
     throw new Error(`the work has not ended after ${TRIPS_MAX} trips`);
   }
@@ -48,7 +48,7 @@ export class Lockstep {
     );
   }
 
-  #step() {
+  #advanceTrip() {
     this.#trips += 1;
     const calls = Map.groupBy(
       this.#relays.flatMap((relay) => relay.calls),

@@ -1,6 +1,6 @@
 // Counts what Cloudflare bills for the posts of four real endpoints, and prices it. Start at `reportPrice`.
 
-import { CountedDeployment } from "./counted.mjs";
+import { CountedDeployment } from "./counted_deployment.mjs";
 import { isQuick, reportValue } from "./figures.mjs";
 import { Members } from "./members.mjs";
 

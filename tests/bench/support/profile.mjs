@@ -25,7 +25,7 @@ const PARTS = [
   ["HTTP and its bodies", /Readable|Draining|api::(Body|Headers|Request|Response)\b|Http/],
 ];
 
-function partOf(stack) {
+function classifyStack(stack) {
   if (OUR_CODE.test(stack[0])) return "JavaScript and WebAssembly";
   for (const frame of stack) {
     // The frames further out only show which event ran our code.
@@ -37,7 +37,7 @@ function partOf(stack) {
 }
 
 /** One line for each name with its share of the samples, largest first. */
-function shares(stacks, nameOf) {
+function formatShares(stacks, nameOf) {
   return [...Map.groupBy(stacks, nameOf)]
     .sort(([, one], [, other]) => other.length - one.length)
     .map(([name, own]) => `${((100 * own.length) / stacks.length).toFixed(1).padStart(6)} %  ${name}`);
@@ -63,10 +63,14 @@ export async function profile(what, pid, run) {
       .trim()
       .split(/\n{2,}/)
       .map((sample) => sample.split("\n").map((frame) => frame.replace(/^\s*\w+ /, "")));
-    const functions = shares(stacks, ([frame]) => frame.replace(/ \(\S+\)$/, "").slice(0, 100)).filter(
+    const functions = formatShares(stacks, ([frame]) => frame.replace(/ \(\S+\)$/, "").slice(0, 100)).filter(
       (line) => !line.endsWith("[unknown]"),
     );
-    const lines = [...shares(stacks, partOf), "the busiest native functions:", ...functions.slice(0, FUNCTIONS_SHOWN)];
+    const lines = [
+      ...formatShares(stacks, classifyStack),
+      "the busiest native functions:",
+      ...functions.slice(0, FUNCTIONS_SHOWN),
+    ];
     console.error(`profile of ${what} (${stacks.length} samples):\n${lines.join("\n")}\n`);
   } finally {
     folder.remove();

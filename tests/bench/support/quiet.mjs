@@ -4,7 +4,7 @@ import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { until } from "../../support/until.mjs";
 import { cpuMs } from "./cpu.mjs";
-import { statOf } from "../../support/stat.mjs";
+import { readProcStat } from "../../support/stat.mjs";
 
 /** Quiet processes use at most `QUIET_CPU_MS` in `QUIET_MS`. */
 const QUIET_MS = 150;
@@ -12,22 +12,22 @@ const QUIET_CPU_MS = 10;
 const DEADLINE_MS = 120_000;
 
 /** Lists the processes in `/proc`, or the threads in `/proc/PID/task`. */
-function tasksIn(folder) {
+function listTasks(folder) {
   return fs
     .readdirSync(folder)
     .filter(Number)
     .flatMap((id) => {
-      const stat = statOf(`${folder}/${id}`);
+      const stat = readProcStat(`${folder}/${id}`);
       return stat ? { id, ...stat } : [];
     });
 }
 
-function descendantsOf(pid, all = tasksIn("/proc")) {
+function descendantsOf(pid, all = listTasks("/proc")) {
   return all.filter(({ parent }) => parent === pid).flatMap(({ id }) => [id, ...descendantsOf(id, all)]);
 }
 
 /** A thread that waits for a core (R) or for the disk (D) uses no CPU time, but has work. */
-const hasWork = (pid) => tasksIn(`/proc/${pid}/task`).some(({ state }) => state === "R" || state === "D");
+const hasWork = (pid) => listTasks(`/proc/${pid}/task`).some(({ state }) => state === "R" || state === "D");
 
 async function isQuiet() {
   const pids = descendantsOf(String(process.pid));
@@ -39,6 +39,6 @@ async function isQuiet() {
 }
 
 /** Resolves when all processes that this one has started are quiet. Rejects after two minutes. */
-export function quiet() {
+export function waitUntilQuiet() {
   return until("every process to be quiet", isQuiet, DEADLINE_MS, 0);
 }

@@ -1,9 +1,9 @@
-// Prebuilt backend requests. `Fresh` writes a counter into each payload, so that no envelope is a duplicate.
+// Prebuilt backend requests. `RequestTemplate` writes a counter into each payload, so that no envelope is a duplicate.
 
 import * as envelopes from "../../support/envelopes.mjs";
-import { frame } from "../../support/raw.mjs";
+import { frame } from "../../support/raw_http.mjs";
 import { encode } from "../../support/wire.mjs";
-import { post } from "./http.mjs";
+import { encodePost } from "./http.mjs";
 
 const HEADERS = { "content-type": "application/grpc-web+proto" };
 
@@ -26,7 +26,7 @@ export function payload(bytes) {
 let number = 0n;
 
 /** A request template whose marked payloads get new counter values on every `take`. */
-export class Fresh {
+export class RequestTemplate {
   #bytes;
   #places = [];
 
@@ -46,13 +46,13 @@ export class Fresh {
 
 /** Encodes a unary call. */
 function unary(path, type, fields) {
-  return post(path, HEADERS, frame(Buffer.from(encode(type, fields))));
+  return encodePost(path, HEADERS, frame(Buffer.from(encode(type, fields))));
 }
 
 /** Builds a Publish request. The envelopes' payloads must come from `payload`. */
 export function publish(list) {
   const bytes = unary("/xmtp.backend.v1.PublishService/Publish", "xmtp.backend.v1.PublishRequest", { envelopes: list });
-  return new Fresh(bytes);
+  return new RequestTemplate(bytes);
 }
 
 /** Builds a Query request from `[topic, cursor]` pairs. */

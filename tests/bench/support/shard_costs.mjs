@@ -3,7 +3,7 @@
 
 import { reportCount } from "./figures.mjs";
 import { Connection } from "./http.mjs";
-import { addressOf, median } from "./load.mjs";
+import { portAndPid, median } from "./load.mjs";
 import { expectSuccess } from "./requests.mjs";
 
 /** The median of these leaves out a round in which the shard woke, or its alarm rang. */
@@ -32,7 +32,7 @@ export async function reportShardCosts(what, deployment, work, budgets) {
 
 /** As `reportShardCosts`, for the sum of `inFlight` requests that arrive together. `next` returns the bytes of each. */
 export async function reportRequestCosts(what, deployment, { next, inFlight = 1 }, budgets) {
-  const { port, pid } = addressOf(deployment);
+  const { port, pid } = portAndPid(deployment);
   const send = async (connection) => {
     expectSuccess(await connection.send(next()).finally(() => connection.close()));
   };

@@ -16,7 +16,7 @@ export const isLookup = (call) => /^(POST|socket) LookupUser$/.test(call);
  * Resolves after more than a minute in which no lookup has passed `relay`. For a view that has just opened, that takes
  * three minutes.
  */
-export function silence(relay) {
+export function waitForSilence(relay) {
   const startMs = performance.now();
   const lastLookupMs = () => relay.events.findLast(({ call }) => isLookup(call))?.atMs ?? startMs;
   const isSilent = () => performance.now() - Math.max(startMs, lastLookupMs()) > SILENCE_MS;

@@ -4,9 +4,9 @@ use std::{fs, path::PathBuf};
 
 use conclave_conversation::binding::{TopicContent, open_invitation};
 use conclave_conversation::compact;
-use conclave_conversation::export::{ExportBegin, ExportVerifier};
+use conclave_conversation::export::{ExportStart, ExportVerifier};
 use conclave_crypto::{EncodedAgentCard, PublicKey, WireVersions};
-use conclave_envelope::{Limits, Unchecked, request::AdmittedPublish};
+use conclave_envelope::{Limits, PendingValidation, request::AdmittedPublish};
 use conclave_fuzz::{
     TARGETS,
     targets::{
@@ -42,7 +42,7 @@ fn the_signed_seeds_are_in_the_current_wire_format() {
     let seed = |name: &str| fs::read(fuzz_folder().join("corpus").join(name)).expect("a seed");
     EncodedAgentCard::from_canonical_bytes(&seed("agent_artifacts/card_a")).expect("a card");
     KEYS.open(&seed("outer_message/frame")).expect("an envelope");
-    for name in ["messages", "topic_signature", "full_notice", "invitation"] {
+    for name in ["messages", "topic_signature", "quota_full_notice", "invitation"] {
         TopicContent::parse(&seed(&format!("outer_message/{name}"))).expect("content");
     }
     for name in ["signature", "vote", "proposal", "copy", "reanchored_record"] {
@@ -57,15 +57,17 @@ fn the_signed_seeds_are_in_the_current_wire_format() {
             &Limits::default(),
         );
         let publish = publish.expect("a publish");
-        let unchecked = publish.envelopes()[0].unchecked();
-        assert!(matches!(unchecked, Some(Unchecked::Signature(signature)) if signature.verify().is_ok()));
+        let unchecked = publish.envelopes()[0].pending_validation();
+        assert!(
+            matches!(unchecked, Some(PendingValidation::Signature(signature)) if signature.verify().is_ok())
+        );
     }
     let registry = PublicKey::from_bytes(REGISTRY).expect("a key");
     for name in ["two_members", "signed"] {
-        let mut verifier = ExportVerifier::new(registry, WireVersions::history(), ExportBegin::Genesis);
+        let mut verifier = ExportVerifier::new(registry, WireVersions::history(), ExportStart::Genesis);
         let file = seed(&format!("exported_history/{name}"));
         for line in file.trim_ascii_end().split(|byte| *byte == b'\n') {
-            verifier.line(line).expect("a valid line");
+            verifier.verify_line(line).expect("a valid line");
         }
     }
 }

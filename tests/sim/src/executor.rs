@@ -17,14 +17,14 @@ use std::{
 use crate::random::Random;
 
 type Task = Pin<Box<dyn Future<Output = ()>>>;
-type Ready = Arc<Mutex<Vec<u64>>>;
+type ReadyQueue = Arc<Mutex<Vec<u64>>>;
 type Timers = Rc<RefCell<BTreeMap<(u64, u64), Rc<Timer>>>>;
 
 /// The executor. Tasks that have not ended when it is dropped are dropped with it.
 #[derive(Default)]
 pub struct Executor {
     tasks: RefCell<BTreeMap<u64, (Task, Arc<TaskWaker>)>>,
-    ready: Ready,
+    ready: ReadyQueue,
     next_task: Cell<u64>,
     timers: Timers,
     next_timer: Cell<u64>,
@@ -35,7 +35,7 @@ pub struct Executor {
 struct TaskWaker {
     task: u64,
     is_queued: AtomicBool,
-    ready: Ready,
+    ready: ReadyQueue,
 }
 
 impl Wake for TaskWaker {

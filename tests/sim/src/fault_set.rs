@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use clap::ValueEnum;
 
-use crate::{random::Random, simulation::name_of};
+use crate::{random::Random, simulation::cli_name};
 
 /// The kinds of fault of one simulation.
 pub trait FaultKind: Copy + PartialEq + ValueEnum {
@@ -42,7 +42,7 @@ impl<K: FaultKind> FaultSet<K> {
     }
 
     /// The value of `--faults` that gives this set. `None` for the default.
-    pub(crate) fn argument(&self) -> Option<String> {
+    pub(crate) fn to_argument(&self) -> Option<String> {
         if self.0.is_empty() {
             return Some("none".to_owned());
         }
@@ -50,7 +50,7 @@ impl<K: FaultKind> FaultSet<K> {
     }
 
     fn names(&self) -> String {
-        let names: Vec<_> = self.0.iter().copied().map(name_of).collect();
+        let names: Vec<_> = self.0.iter().copied().map(cli_name).collect();
         names.join(",")
     }
 }
@@ -81,7 +81,7 @@ pub struct Rates<K>(Vec<(K, u64)>);
 impl<K: FaultKind> Rates<K> {
     /// Picks one seed's rates. Enables each allowed kind with a chance of `likely` in 1,000, at a random
     /// strength.
-    pub fn draw(set: &FaultSet<K>, likely: u64, random: &Random) -> Self {
+    pub fn generate(set: &FaultSet<K>, likely: u64, random: &Random) -> Self {
         let draw = |kind: &K| {
             let is_on = random.chance(likely);
             let strength = random.between(1, 100);
@@ -121,7 +121,7 @@ impl<K: FaultKind> Rates<K> {
 
     /// The rate of a kind.
     #[must_use]
-    pub fn of(&self, kind: K) -> u64 {
+    pub fn get(&self, kind: K) -> u64 {
         let found = self.0.iter().find(|(known, _)| *known == kind);
         found.map_or(0, |(_, rate)| *rate)
     }
@@ -133,7 +133,7 @@ mod tests {
 
     #[test]
     fn a_set_of_faults_is_read_as_it_is_written() {
-        let written = |text: &str| text.parse::<FaultSet>().map(|set| set.argument());
+        let written = |text: &str| text.parse::<FaultSet>().map(|set| set.to_argument());
         for text in ["none", "lose,crash", "stream"] {
             assert_eq!(written(text), Ok(Some(text.to_owned())));
         }

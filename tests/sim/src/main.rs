@@ -9,7 +9,7 @@ use conclave_sim::{
     Simulation,
     backend::{
         self,
-        load::{Figures, Load},
+        load::{LoadOptions, LoadReport},
     },
     conversation, kept_seeds,
     report::Totals,
@@ -28,18 +28,18 @@ const PROGRESS_EVERY: usize = 250;
 #[command(bin_name = "cargo xtask sim")]
 enum Command {
     /// The backend: objects, Workers and clients, with faults.
-    Backend(Run<backend::simulation::Options>),
+    Backend(RunArguments<backend::simulation::Options>),
     /// Conversations: engines, their stores and one Router, with faults and Byzantine members.
-    Conversation(Run<conversation::simulation::Options>),
+    Conversation(RunArguments<conversation::simulation::Options>),
     /// What a publish waits for when many shards share one Sequencer.
-    Load(Load),
+    Load(LoadOptions),
     /// Reads the JSON history of a real deployment from standard input, and prints one line for each
     /// violation.
     CheckHistory,
 }
 
 #[derive(Args)]
-struct Run<S: Args> {
+struct RunArguments<S: Args> {
     /// The seeds to run, both ends included [default: the seeds that once failed, then 1..2000].
     #[arg(long, value_name = "A..B", value_parser = parse_seeds)]
     seeds: Option<RangeInclusive<u64>>,
@@ -75,8 +75,8 @@ fn main() -> ExitCode {
 }
 
 /// Returns whether every publish succeeded.
-fn print_load(load: &Load) -> bool {
-    println!("{}", Figures::HEAD);
+fn print_load(load: &LoadOptions) -> bool {
+    println!("{}", LoadReport::HEAD);
     let mut failures = 0;
     for figures in load.run() {
         println!("{figures}");
@@ -102,7 +102,7 @@ fn check_history() -> ExitCode {
 }
 
 /// Returns whether every seed passed.
-fn run<S: Simulation>(arguments: &Run<S>) -> bool {
+fn run<S: Simulation>(arguments: &RunArguments<S>) -> bool {
     let (kept, range) = match (arguments.replay, arguments.seeds.clone()) {
         (Some(seed), _) => (Vec::new(), seed..=seed),
         (None, Some(range)) => (Vec::new(), range),

@@ -20,7 +20,7 @@ pub struct Violation {
 
 impl Violation {
     /// The simulated code panicked with this payload.
-    pub(crate) fn of_panic(payload: &(dyn Any + Send)) -> Self {
+    pub(crate) fn from_panic(payload: &(dyn Any + Send)) -> Self {
         let text = payload
             .downcast_ref::<String>()
             .map(String::as_str)
@@ -44,7 +44,7 @@ pub(crate) trait Timeline {
     }
 
     /// The entries that mention one of these sequence ids.
-    fn mentions(&self, _ids: &[u64]) -> Vec<String> {
+    fn entries_mentioning(&self, _ids: &[u64]) -> Vec<String> {
         Vec::new()
     }
 }
@@ -108,7 +108,7 @@ impl fmt::Display for Report {
         for violation in violations.iter().take(VIOLATIONS_MAX) {
             writeln!(out, "  {}: {}", violation.checker, violation.text)?;
             let history = self.outcome.history.iter();
-            let lines = history.flat_map(|history| history.mentions(&violation.ids));
+            let lines = history.flat_map(|history| history.entries_mentioning(&violation.ids));
             for line in lines.take(LINES_MAX) {
                 writeln!(out, "    {line}")?;
             }

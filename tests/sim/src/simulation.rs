@@ -28,7 +28,7 @@ pub fn simulate<S: Simulation>(seed: u64, options: &S) -> Report {
     let outcome = catch_unwind(AssertUnwindSafe(|| options.run(seed))).unwrap_or_else(|panic| Outcome {
         setup: "not finished".to_owned(),
         counts: Vec::new(),
-        violations: vec![Violation::of_panic(&*panic)],
+        violations: vec![Violation::from_panic(&*panic)],
         history: None,
     });
     let mut replay_command = format!("cargo xtask sim {} --replay {seed}", S::NAME);
@@ -68,7 +68,7 @@ pub fn kept_seeds<S: Simulation>() -> Vec<(u64, S)> {
 }
 
 /// The command line name of a fault, a bug or a workload, such as `torn-transactions`.
-pub(crate) fn name_of(value: impl ValueEnum) -> String {
+pub(crate) fn cli_name(value: impl ValueEnum) -> String {
     let value = value.to_possible_value().expect("no variant is skipped");
     value.get_name().to_owned()
 }

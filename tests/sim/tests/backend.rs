@@ -13,14 +13,14 @@ use conclave_sim::{
 };
 
 /// How many seeds of a workload every commit gets. A planted bug must be found within them.
-const fn seeds(workload: Workload) -> u64 {
+const fn seed_count(workload: Workload) -> u64 {
     match workload {
         Workload::Mixed => 100,
         Workload::Streams | Workload::Push => 20,
     }
 }
 
-fn assert_holds(report: &Report) {
+fn assert_passed(report: &Report) {
     assert!(report.passed(), "{report}");
 }
 
@@ -30,18 +30,18 @@ fn run(workload: Workload, seeds: RangeInclusive<u64>) {
         ..Options::default()
     };
     for seed in seeds {
-        assert_holds(&simulate(seed, &options));
+        assert_passed(&simulate(seed, &options));
     }
 }
 
 /// Plants `bug` and returns the report of the first seed that fails.
-fn find(bug: Bug, workload: Workload) -> Report {
+fn find_planted_bug(bug: Bug, workload: Workload) -> Report {
     let options = Options {
         workload,
         bug: Some(bug),
         ..Options::default()
     };
-    let found = (1..=seeds(workload))
+    let found = (1..=seed_count(workload))
         .map(|seed| simulate(seed, &options))
         .find(|report| !report.passed());
     found.unwrap_or_else(|| panic!("{bug:?} is not found"))
@@ -50,7 +50,7 @@ fn find(bug: Bug, workload: Workload) -> Report {
 #[test]
 fn seeds_that_once_failed_hold() {
     for (seed, options) in kept_seeds::<Options>() {
-        assert_holds(&simulate(seed, &options));
+        assert_passed(&simulate(seed, &options));
     }
 }
 
@@ -85,7 +85,7 @@ fn run_with_reshards(seeds: RangeInclusive<u64>) {
             reshard: Some(true),
             ..Options::default()
         };
-        assert_holds(&simulate(seed, &options));
+        assert_passed(&simulate(seed, &options));
     }
 }
 
@@ -101,7 +101,7 @@ fn a_seed_replays_exactly() {
 
 #[test]
 fn finds_cached_pages_and_names_the_command_that_replays_the_seed() {
-    let report = find(Bug::PagesCached, Workload::Mixed);
+    let report = find_planted_bug(Bug::PagesCached, Workload::Mixed);
     let command = format!(
         "cargo xtask sim backend --replay {} --bug pages-cached",
         report.seed
@@ -132,19 +132,19 @@ mod thorough {
     // API-289, API-290, API-291
     #[test]
     fn everything_holds_in_the_seeds_from_73() {
-        run(Workload::Mixed, 73..=seeds(Workload::Mixed));
+        run(Workload::Mixed, 73..=seed_count(Workload::Mixed));
     }
 
     // API-250, API-252, API-253, API-254, API-256, API-257, API-258, API-259, API-261
     #[test]
     fn everything_holds_in_more_seeds_with_streams() {
-        run(Workload::Streams, 7..=seeds(Workload::Streams) * scale());
+        run(Workload::Streams, 7..=seed_count(Workload::Streams) * scale());
     }
 
     // PUSH-216, PUSH-234, PUSH-257
     #[test]
     fn every_push_is_attempted_in_more_seeds() {
-        run(Workload::Push, 7..=seeds(Workload::Push) * scale());
+        run(Workload::Push, 7..=seed_count(Workload::Push) * scale());
     }
 
     // API-201, API-202, API-203, API-220, API-222, API-254, API-289
@@ -159,7 +159,7 @@ mod thorough {
             $(
                 #[test]
                 fn $name() {
-                    assert_ne!(find($bug, Workload::$workload).outcome.violations, []);
+                    assert_ne!(find_planted_bug($bug, Workload::$workload).outcome.violations, []);
                 }
             )*
         };

@@ -23,24 +23,24 @@ const DAMAGE_COUNTS: [&str; 4] = [
     "damaged stores opened",
 ];
 
-fn assert_holds(report: &Report) {
+fn assert_passed(report: &Report) {
     assert!(report.passed(), "{report}");
 }
 
 fn run(seeds: RangeInclusive<u64>) {
     for seed in seeds {
-        assert_holds(&simulate(seed, &Options::default()));
+        assert_passed(&simulate(seed, &Options::default()));
     }
 }
 
 /// Plants `bug` and returns the report of the first seed that fails, starting at `first`.
 /// `faults` names the faults that trigger the bug.
-fn find(bug: Bug, members: usize, byzantine: usize, faults: &str, first: u64) -> Report {
-    find_in(None, bug, members, byzantine, faults, first)
+fn find_planted_bug(bug: Bug, members: usize, byzantine: usize, faults: &str, first: u64) -> Report {
+    find_planted_bug_in(None, bug, members, byzantine, faults, first)
 }
 
 /// Like [`find`], in a scenario.
-fn find_in(
+fn find_planted_bug_in(
     scenario: Option<Scenario>,
     bug: Bug,
     members: usize,
@@ -60,7 +60,7 @@ fn find_in(
         .find(|report| !report.passed());
     let found = found.unwrap_or_else(|| panic!("{bug:?} is not found"));
     // It is the bug that was found.
-    assert_holds(&simulate(found.seed, &Options { bug: None, ..options }));
+    assert_passed(&simulate(found.seed, &Options { bug: None, ..options }));
     found
 }
 
@@ -78,7 +78,7 @@ fn run_scenario(scenario: Scenario, members: usize, byzantine: usize) {
             scenario: Some(scenario),
             bug: None,
         };
-        assert_holds(&simulate(seed, &options));
+        assert_passed(&simulate(seed, &options));
     }
 }
 
@@ -116,7 +116,7 @@ fn a_member_that_returns_applies_records_early_with_and_without_a_liar() {
         };
         let looks_ahead = |seed| {
             let report = simulate(seed, &options);
-            assert_holds(&report);
+            assert_passed(&report);
             let mut counts = report.outcome.counts.iter();
             counts.any(|(name, count)| name == "records applied early" && *count > 0)
         };
@@ -153,7 +153,7 @@ fn honest_members_that_leave_in_mid_post_certify_every_post_although_envelopes_e
 
 #[test]
 fn finds_a_latest_post_that_expires() {
-    let report = find_in(Some(Scenario::Churn), Bug::LatestPostExpires, 2, 0, "none", 1);
+    let report = find_planted_bug_in(Some(Scenario::Churn), Bug::LatestPostExpires, 2, 0, "none", 1);
     let mut violations = report.outcome.violations.iter();
     assert!(violations.any(|found| found.checker == "liveness"), "{report}");
 }
@@ -169,7 +169,7 @@ fn run_long(seeds: RangeInclusive<u64>, members: usize, byzantine: usize) -> BTr
     let mut sums = BTreeMap::new();
     for seed in seeds {
         let report = simulate(seed, &options);
-        assert_holds(&report);
+        assert_passed(&report);
         for (name, count) in report.outcome.counts {
             *sums.entry(name).or_default() += count;
         }
@@ -214,7 +214,7 @@ fn a_seed_replays_exactly() {
 
 #[test]
 fn a_report_names_the_command_that_replays_it() {
-    let report = find(Bug::OnlyAuthorShares, 2, 0, "all", 1);
+    let report = find_planted_bug(Bug::OnlyAuthorShares, 2, 0, "all", 1);
     let command = format!(
         "cargo xtask sim conversation --replay {} --members 2 --byzantine 0 --bug only-author-shares",
         report.seed
@@ -229,7 +229,7 @@ mod thorough {
     #[test]
     fn seeds_that_once_failed_hold() {
         for (seed, options) in kept_seeds::<Options>() {
-            assert_holds(&simulate(seed, &options));
+            assert_passed(&simulate(seed, &options));
         }
     }
 
@@ -256,7 +256,7 @@ mod thorough {
             ..Options::default()
         };
         for seed in 1..=3 * scale() {
-            assert_holds(&simulate(seed, &options));
+            assert_passed(&simulate(seed, &options));
         }
     }
 
@@ -270,7 +270,7 @@ mod thorough {
             (Bug::OlderDeliveryDropped, "none", "nothing_due"),
             (Bug::UsageNotStored, "none", "same_as_start"),
         ] {
-            let report = find_in(Some(Scenario::Crowd), bug, 6, 0, faults, 1);
+            let report = find_planted_bug_in(Some(Scenario::Crowd), bug, 6, 0, faults, 1);
             let mut violations = report.outcome.violations.iter();
             assert!(violations.any(|found| found.checker == checker), "{report}");
         }
@@ -299,7 +299,7 @@ mod thorough {
             (Sleepers, Bug::NudgeWithResend, 3, "none", "sleepers"),
             (Sleepers, Bug::AlarmNotSetAgain, 2, "none", "sleepers"),
         ] {
-            let report = find_in(Some(scenario), bug, members, 0, faults, 1);
+            let report = find_planted_bug_in(Some(scenario), bug, members, 0, faults, 1);
             let mut violations = report.outcome.violations.iter();
             assert!(violations.any(|found| found.checker == checker), "{report}");
         }
@@ -311,7 +311,7 @@ mod thorough {
             $(
                 #[test]
                 fn $name() {
-                    assert_ne!(find($bug, $members, $byzantine, $faults, $first).outcome.violations, []);
+                    assert_ne!(find_planted_bug($bug, $members, $byzantine, $faults, $first).outcome.violations, []);
                 }
             )*
         };

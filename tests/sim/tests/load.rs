@@ -1,14 +1,14 @@
 //! Holds what decision 0004 says about the Sequencer, at an eighth of its size. All times are virtual.
 
 use clap::Parser as _;
-use conclave_sim::backend::load::{Figures, Load};
+use conclave_sim::backend::load::{LoadOptions, LoadReport};
 
 /// The time in which the Sequencer serves each shard once.
 const ROUND_MS: f64 = 64.0;
 
-fn run(options: &str) -> Figures {
+fn run(options: &str) -> LoadReport {
     let line = format!("load --users 125000 --shards 8 --sequencer-rate 125 --publishes 600 {options}");
-    let load = Load::parse_from(line.split_whitespace());
+    let load = LoadOptions::parse_from(line.split_whitespace());
     load.run().next().expect("one run")
 }
 

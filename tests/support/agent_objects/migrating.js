@@ -5,7 +5,7 @@
 import { DurableObject } from "cloudflare:workers";
 import wasm from "./conclave_web_client_bg.wasm";
 import { ObjectDatabase } from "./hosts/durable_object/database.js";
-import { openInObject } from "./endpoint/open_in.js";
+import { openInObject } from "./endpoint/open_variants.js";
 
 export class Agent extends DurableObject {
   /** `rows` have their values as arrays of bytes. */

@@ -8,16 +8,16 @@ import router, { Agent as Plain } from "./worker.js";
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer } from "conclave/worker";
 
 /** `ctx.abort` ends an invocation as the CPU limit does: no `catch` and no `finally` runs. */
-const cuts = { planned: undefined, done: [] };
+const aborts = { planned: undefined, done: [] };
 
-function cutIfPlanned(who, ctx) {
-  if (cuts.planned !== who || !new Error().stack.includes("wasm://")) return;
-  cuts.planned = undefined;
-  cuts.done.push(who);
+function abortIfPlanned(who, ctx) {
+  if (aborts.planned !== who || !new Error().stack.includes("wasm://")) return;
+  aborts.planned = undefined;
+  aborts.done.push(who);
   try {
     ctx.abort("cut short");
   } finally {
-    cuts.done.push("an ordinary exception");
+    aborts.done.push("an ordinary exception");
   }
 }
 
@@ -26,7 +26,7 @@ export class ConclaveShard extends Shard {
     super(ctx, env);
     const { sql } = ctx.storage;
     const exec = sql.exec.bind(sql);
-    sql.exec = (...args) => (cutIfPlanned(ctx.id.name, ctx), exec(...args));
+    sql.exec = (...args) => (abortIfPlanned(ctx.id.name, ctx), exec(...args));
   }
 }
 
@@ -37,7 +37,7 @@ WebAssembly.instantiate = (module, imports) => {
   const { name, ctx } = opening;
   for (const functions of Object.values(imports).filter(Object.isExtensible)) {
     for (const [key, call] of Object.entries(functions).filter(([key]) => key.startsWith("__wbg_new")))
-      functions[key] = (...args) => (cutIfPlanned(name, ctx), call(...args));
+      functions[key] = (...args) => (abortIfPlanned(name, ctx), call(...args));
   }
   return instantiate(module, imports);
 };
@@ -110,7 +110,7 @@ export default {
   async fetch(request, env, ctx) {
     const { pathname, search } = new URL(request.url);
     if (pathname !== "/cut") return (await routeConclave(request, env, ctx)) ?? router.fetch(request, env);
-    if (search) cuts.planned = search.slice(1);
-    return Response.json(cuts.done);
+    if (search) aborts.planned = search.slice(1);
+    return Response.json(aborts.done);
   },
 };

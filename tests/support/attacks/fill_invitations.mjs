@@ -3,7 +3,7 @@
 /** @import { Agent } from "../agents.mjs" */
 /** @import { Member } from "../private_topics.mjs" */
 import { registerAgent } from "../agents.mjs";
-import { inviterOf, publishAs } from "../private_topics.mjs";
+import { makeInvitationSealer, publishAs } from "../private_topics.mjs";
 
 /**
  * Each of `names` new agents sends `each` valid invitations, all to different groups. Returns the number of
@@ -15,7 +15,7 @@ export async function attack({ url, victim, names, each }) {
   const strangers = [];
   for (let number = 0; number < names; number += 1)
     strangers.push(await registerAgent(url, `${victim.name}-filler-${number}`));
-  const invite = inviterOf(victim);
+  const invite = makeInvitationSealer(victim);
   for (const [at, signer] of strangers.entries()) {
     // The bits of a group's number select its other members from the strangers that follow the signer.
     /** @param {number} number */

@@ -3,7 +3,7 @@
 /** @import { Attacker } from "../flood.mjs" */
 import { createHash } from "node:crypto";
 import * as envelopes from "../envelopes.mjs";
-import { PUBLISH, bodyOf, flood, variantOf } from "../flood.mjs";
+import { PUBLISH, encodeBody, flood, randomVariant } from "../flood.mjs";
 
 /** An eighth of the default, so that the attack reaches the budget within seconds. */
 export const variables = { CONCLAVE_BUDGET_PERMANENT_MIB: "16" };
@@ -19,6 +19,6 @@ function groupOnFirstShard() {
 /** @param {Attacker} target */
 export function attack(target) {
   const commit = envelopes.commit(envelopes.groupId(), "x".repeat(1_000_000));
-  const body = () => bodyOf("PublishRequest", { envelopes: [variantOf(commit, groupOnFirstShard())] });
+  const body = () => encodeBody("PublishRequest", { envelopes: [randomVariant(commit, groupOnFirstShard())] });
   return flood(target, { connections: 4, path: PUBLISH, body });
 }

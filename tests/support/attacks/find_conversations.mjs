@@ -6,7 +6,7 @@
 import { invitationTopic } from "../agents.mjs";
 import { Code, connect } from "../clients.mjs";
 import { groupTopic, welcomeTopic } from "../envelopes.mjs";
-import { conversationId, secretOf, seedOf, topicKeys } from "../private_topics.mjs";
+import { conversationId, deriveSecret, agentSeed, topicKeys } from "../private_topics.mjs";
 
 /**
  * The group ids that follow from public data and the stranger's own key, for every set of two or more of `members`.
@@ -21,7 +21,7 @@ export function guessGroups(stranger, members) {
     .filter((set) => set.length >= 2)
     .flatMap((set) => {
       const id = conversationId(set);
-      const secrets = [id, Buffer.alloc(32), ...set.map(({ key }) => secretOf(seedOf(stranger), key, id))];
+      const secrets = [id, Buffer.alloc(32), ...set.map(({ key }) => deriveSecret(agentSeed(stranger), key, id))];
       return [id.subarray(0, 16), ...secrets.map((secret) => topicKeys(secret, id).group)];
     });
 }

@@ -2,8 +2,8 @@
 
 /** @import { Agent } from "../agents.mjs" */
 /** @import { Invitation, Member } from "../private_topics.mjs" */
-import { claimsOf } from "../agents.mjs";
-import { inviterOf, publishAs } from "../private_topics.mjs";
+import { cardClaims } from "../agents.mjs";
+import { makeInvitationSealer, publishAs } from "../private_topics.mjs";
 
 /** @typedef {{ stranger: Agent, victim: Member, impersonated: Member }} Roles */
 
@@ -11,8 +11,8 @@ import { inviterOf, publishAs } from "../private_topics.mjs";
  * The card of `agent` with the key of `stranger` in it. The Registry's signature no longer fits.
  * @param {Agent} stranger @param {Member} agent
  */
-function withKeyOf(stranger, agent) {
-  const [claims, { publicKey }] = [agent.card, stranger.card].map(claimsOf);
+function forgeCard(stranger, agent) {
+  const [claims, { publicKey }] = [agent.card, stranger.card].map(cardClaims);
   const payload = Buffer.from(JSON.stringify({ ...claims, publicKey })).toString("base64url");
   return { ...agent, card: { ...agent.card, payload } };
 }
@@ -24,7 +24,7 @@ function withKeyOf(stranger, agent) {
 export const FORGERIES = {
   "a wrong signature": ({ impersonated }) => ({ sender: impersonated }),
   "a sender that is no member": ({ impersonated, victim }) => ({ members: [impersonated, victim] }),
-  "a forged card": ({ impersonated, stranger }) => ({ sender: withKeyOf(stranger, impersonated) }),
+  "a forged card": ({ impersonated, stranger }) => ({ sender: forgeCard(stranger, impersonated) }),
 };
 
 /**
@@ -32,7 +32,7 @@ export const FORGERIES = {
  * @param {Roles & { url: string, forgery: string, count: number }} options
  */
 export function attack({ url, stranger, victim, impersonated, forgery, count }) {
-  const invite = inviterOf(victim);
+  const invite = makeInvitationSealer(victim);
   const forged = { signer: stranger, ...FORGERIES[forgery]({ stranger, victim, impersonated }) };
   return publishAs(
     url,

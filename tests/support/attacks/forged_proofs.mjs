@@ -3,7 +3,7 @@
 /** @import { Attacker } from "../flood.mjs" */
 import { generateKeyPairSync, randomBytes } from "node:crypto";
 import { registerAgent } from "../agents.mjs";
-import { QUERY, bodyOf, repeatCall } from "../flood.mjs";
+import { QUERY, encodeBody, repeatCall } from "../flood.mjs";
 
 export const title = "make the Worker verify forged agent proofs";
 
@@ -14,5 +14,5 @@ export const title = "make the Worker verify forged agent proofs";
 export async function attack(target) {
   const agent = await registerAgent(target.url, `forger-${randomBytes(4).toString("hex")}`);
   const forged = await agent.proof({}, generateKeyPairSync("ed25519").privateKey);
-  return repeatCall({ ...target, headers: { "conclave-agent": forged } }, QUERY, bodyOf("QueryRequest", {}));
+  return repeatCall({ ...target, headers: { "conclave-agent": forged } }, QUERY, encodeBody("QueryRequest", {}));
 }

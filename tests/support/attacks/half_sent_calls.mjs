@@ -3,7 +3,7 @@
 /** @import { Attacker } from "../flood.mjs" */
 import { once } from "node:events";
 import http2 from "node:http2";
-import { frame } from "../raw.mjs";
+import { frame } from "../raw_http.mjs";
 
 export const title = "10,240 half-sent calls";
 
@@ -15,7 +15,7 @@ const HEAD = {
   "content-type": "application/grpc",
 };
 const DEADLINE_EXCEEDED = "4";
-const HALF = frame(Buffer.alloc(100)).subarray(0, 50);
+const HALF_FRAME = frame(Buffer.alloc(100)).subarray(0, 50);
 
 /**
  * `admitted` counts the calls that are still open, and `expired` those that timed out.
@@ -44,7 +44,7 @@ export async function attack({ url, address, signal, counts = {} }) {
       stream.on("response", (head) => {
         if (head["grpc-status"] === DEADLINE_EXCEEDED) outcome = "expired";
       });
-      stream.resume().write(HALF);
+      stream.resume().write(HALF_FRAME);
     }
   }
   if (!signal.aborted) await once(signal, "abort");

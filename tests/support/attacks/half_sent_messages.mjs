@@ -2,7 +2,7 @@
 
 /** @import { Attacker } from "../flood.mjs" */
 import { once } from "node:events";
-import { DeafSocket } from "../subscriber.mjs";
+import { NonReadingSocket } from "../subscriber.mjs";
 
 export { listener as victim } from "../victims.mjs";
 
@@ -17,7 +17,7 @@ export async function attack({ url, address, signal, counts = {} }) {
   Object.assign(counts, { sent: 0, closed: 0 });
   const zeros = Buffer.alloc(31 * MIB);
   const open = async (/** @type {number} */ length) => {
-    const { connection } = await DeafSocket.open(url, { address });
+    const { connection } = await NonReadingSocket.open(url, { address });
     // A final binary frame with a length of eight bytes, masked with zeros.
     const head = Buffer.concat([Buffer.of(0x82, 0xff), Buffer.alloc(12)]);
     head.writeBigUInt64BE(BigInt(length), 2);

@@ -2,7 +2,7 @@
 
 /** @import { Attacker } from "../flood.mjs" */
 import { groupId, groupMessage } from "../envelopes.mjs";
-import { PUBLISH, bodyOf, repeatCall } from "../flood.mjs";
+import { PUBLISH, encodeBody, repeatCall } from "../flood.mjs";
 
 export const title = "publish without a pause and ignore the delay";
 
@@ -10,5 +10,5 @@ export const title = "publish without a pause and ignore the delay";
 export function attack(target) {
   // Duplicates store nothing, so only the rate limit stops them.
   const envelopes = Array(1_000).fill(groupMessage(groupId(), "again"));
-  return repeatCall(target, PUBLISH, bodyOf("PublishRequest", { envelopes }));
+  return repeatCall(target, PUBLISH, encodeBody("PublishRequest", { envelopes }));
 }

@@ -2,19 +2,19 @@
 
 /** @import { Attacker } from "../flood.mjs" */
 import { groupId, groupMessage } from "../envelopes.mjs";
-import { PUBLISH, bodyOf, flood } from "../flood.mjs";
-import { beginner } from "../victims.mjs";
+import { PUBLISH, encodeBody, flood } from "../flood.mjs";
+import { initiator } from "../victims.mjs";
 
 export const variables = { CONCLAVE_ALLOW_ANONYMOUS: true };
 export const trustedProxies = "127.0.0.0/8";
 
 /** A caller in the next /48 network. @param {string} url */
-export const victim = (url) => beginner(url, { "x-forwarded-for": "[2001:db8:2::1]:50000" });
+export const victim = (url) => initiator(url, { "x-forwarded-for": "[2001:db8:2::1]:50000" });
 
 /** @param {Attacker} options */
 export async function attack({ counts = {}, ...target }) {
   // Duplicates store nothing, so only the rate limit stops them.
-  const body = bodyOf("PublishRequest", { envelopes: Array(1_000).fill(groupMessage(groupId(), "again")) });
+  const body = encodeBody("PublishRequest", { envelopes: Array(1_000).fill(groupMessage(groupId(), "again")) });
   const from = (/** @type {number} */ subnet) => ({ "x-forwarded-for": `[2001:db8:1:${subnet}::1]:50000` });
   const options = { connections: 2, path: PUBLISH, body: () => body };
   await Promise.all(

@@ -2,9 +2,9 @@
 
 /** @import { Attacker } from "../flood.mjs" */
 import { setTimeout as pause } from "node:timers/promises";
-import { groupId, groupMessageOf, groupTopic } from "../envelopes.mjs";
-import { PUBLISH, bodyOf, call, variantOf } from "../flood.mjs";
-import { DeafSocket } from "../subscriber.mjs";
+import { groupId, groupMessageOfSize, groupTopic } from "../envelopes.mjs";
+import { PUBLISH, encodeBody, call, randomVariant } from "../flood.mjs";
+import { NonReadingSocket } from "../subscriber.mjs";
 
 export { listener as victim } from "../victims.mjs";
 
@@ -20,7 +20,7 @@ export async function attack({ counts = {}, ...target }) {
   Object.assign(counts, { published: 0, delivered: 0 });
   const group = groupId();
   const subscribe = async () => {
-    const socket = await DeafSocket.open(target.url, target);
+    const socket = await NonReadingSocket.open(target.url, target);
     socket.send({ case: "update", value: { id: 1n, adds: [{ topic: groupTopic(group) }], removes: [] } });
     socket.connection.resume().on("data", (/** @type {Buffer} */ bytes) => {
       counts.delivered += bytes.length;
@@ -29,9 +29,9 @@ export async function attack({ counts = {}, ...target }) {
     return socket;
   };
   const sockets = await Promise.all(Array.from({ length: SOCKETS }, subscribe));
-  const message = groupMessageOf(ENVELOPE_BYTES, group);
+  const message = groupMessageOfSize(ENVELOPE_BYTES, group);
   while (!target.signal.aborted) {
-    const body = bodyOf("PublishRequest", { envelopes: [variantOf(message)] });
+    const body = encodeBody("PublishRequest", { envelopes: [randomVariant(message)] });
     const [outcome] = await Promise.all([call(target, PUBLISH, body), pause(PUBLISH_EVERY_MS)]);
     if (outcome === "ok") counts.published += ENVELOPE_BYTES;
   }

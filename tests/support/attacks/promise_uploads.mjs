@@ -2,8 +2,8 @@
 
 /** @import { Target } from "../flood.mjs" */
 import { setMaxListeners } from "node:events";
-import { PUBLISH, begin, call } from "../flood.mjs";
-import { frame } from "../raw.mjs";
+import { PUBLISH, startRequest, call } from "../flood.mjs";
+import { frame } from "../raw_http.mjs";
 
 /** Counted twice, these fill a quota of 16 MiB. */
 const LENGTHS = Array.from({ length: 27 }, (_, number) => Math.floor(2_080_000 * 0.75 ** number));
@@ -16,7 +16,8 @@ const SENT_BYTES = 200;
 export async function attack({ url, cut }, callers) {
   setMaxListeners(0, cut);
   for (const length of LENGTHS) {
-    for (const caller of callers) begin({ url, cut, ...caller }, url + PUBLISH, length).write(Buffer.alloc(SENT_BYTES));
+    for (const caller of callers)
+      startRequest({ url, cut, ...caller }, url + PUBLISH, length).write(Buffer.alloc(SENT_BYTES));
     // A whole call in between lets the uploads arrive in their order.
     await call({ url }, `${url}/grpc.health.v1.Health/Check`, frame(Buffer.alloc(0)));
   }

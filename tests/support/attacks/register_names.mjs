@@ -3,7 +3,7 @@
 /** @import { Attacker } from "../flood.mjs" */
 import { randomBytes } from "node:crypto";
 import { Code, connect } from "../clients.mjs";
-import { agent, registration } from "../registration.mjs";
+import { newKeyPair, registration } from "../registration.mjs";
 
 const CONNECTIONS = 8;
 
@@ -16,7 +16,7 @@ export async function attack({ url, address, signal, counts = {} }) {
     Array.from({ length: CONNECTIONS }, async () => {
       while (!signal.aborted) {
         const name = trusted.pop() ?? randomBytes(8).toString("hex");
-        const answer = await registry.register(registration(agent(), name)).catch((error) => {
+        const answer = await registry.register(registration(newKeyPair(), name)).catch((error) => {
           if (error.code !== Code.ResourceExhausted) throw error;
         });
         counts[answer?.result.case === "agentCard" ? "admitted" : "refused"] += 1;

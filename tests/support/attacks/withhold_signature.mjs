@@ -7,21 +7,21 @@
 /** @import { GroupMessage } from "../messages.js" */
 import { createPrivateKey, sign } from "node:crypto";
 import { DatabaseSync } from "node:sqlite";
-import { claimsOf, registerAgent } from "../agents.mjs";
+import { cardClaims, registerAgent } from "../agents.mjs";
 import { connect } from "../clients.mjs";
-import { directKeys, memberOf, publishAs } from "../private_topics.mjs";
-import { dated } from "../timestamps.mjs";
+import { directKeys, memberFromCard, publishAs } from "../private_topics.mjs";
+import { appendTimestamp } from "../timestamps.mjs";
 import { until } from "../until.mjs";
 
 const HEAD_REQUEST = 0x10;
-const HEAD_ANSWER = 0x12;
+const HEAD_RESPONSE = 0x12;
 const PKCS8_PREFIX = Buffer.from("302e020100300506032b657004220420", "hex");
 
 /** @param {Uint8Array} bytes */
 const encode = (bytes) => Buffer.from(bytes).toString("base64url");
 
 /** @param {string} store */
-function keyIn(store) {
+function readPrivateKey(store) {
   const database = new DatabaseSync(store, { readOnly: true });
   const row = database.prepare("SELECT CAST(value AS TEXT) AS json FROM local WHERE json LIKE '{%seed%'").get();
   database.close();
@@ -55,10 +55,10 @@ export async function attack({ url, name, store, earlier, dropsConfirmation = fa
   const lines = earlier.split("\n").filter((line, at) => at === 0 || /^\{"(?!kind":"export_)/.test(line));
   /** @type {Agent["card"][]} */
   const cards = JSON.parse(lines[1]).members;
-  const place = cards.findIndex((card) => claimsOf(card).agentName !== name);
-  const victim = memberOf(cards[place]);
-  const privateKey = keyIn(store);
-  const own = memberOf(cards[1 - place]);
+  const place = cards.findIndex((card) => cardClaims(card).agentName !== name);
+  const victim = memberFromCard(cards[place]);
+  const privateKey = readPrivateKey(store);
+  const own = memberFromCard(cards[1 - place]);
   const carrier = await registerAgent(url, `${name}-carrier`);
   const { topic, seal, open } = directKeys(
     { ...carrier, idBytes: Buffer.from(own.idBytes), card: own.card, privateKey },
@@ -76,7 +76,7 @@ export async function attack({ url, name, store, earlier, dropsConfirmation = fa
     const { envelopes } = await connect(url).query.query({ queries: [{ topic }], limit: 100 });
     return envelopes
       .map(({ envelope }) => open(/** @type {GroupMessage} */ (envelope).payload.value.data))
-      .find(([kind]) => kind === HEAD_ANSWER);
+      .find(([kind]) => kind === HEAD_RESPONSE);
   });
   const claim = answer.subarray(17, -64);
   if (!dropsConfirmation) lines.push(headLine("export_confirmation", victim.idBytes, claim, answer.subarray(-64)));
@@ -86,6 +86,6 @@ export async function attack({ url, name, store, earlier, dropsConfirmation = fa
   const signed = Buffer.concat([Buffer.from("conclave/v1/export-ending\0"), membership, ownClaim]);
   lines.push(headLine("export_ending", own.idBytes, ownClaim, sign(null, signed, privateKey)));
 
-  const agentIds = cards.map((card) => claimsOf(card).agentId);
-  return dated(url, carrier.headers, `${lines.join("\n")}\n`, agentIds);
+  const agentIds = cards.map((card) => cardClaims(card).agentId);
+  return appendTimestamp(url, carrier.headers, `${lines.join("\n")}\n`, agentIds);
 }

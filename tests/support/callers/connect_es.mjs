@@ -17,9 +17,9 @@ export class ConnectCaller {
   /** @param {string} path @param {Options} options @param {Listener} listener @returns {Handle} */
   begin(path, { timeoutMs, headers }, listener) {
     const method = wire.method(path);
-    const requests = new Requests();
+    const requests = new RequestQueue();
     const controller = new AbortController();
-    this.#follow(method, controller.signal, timeoutMs, headers, requests, listener).then(
+    this.#runCall(method, controller.signal, timeoutMs, headers, requests, listener).then(
       () => listener.end({ code: 0, text: "", details: new Uint8Array() }),
       (cause) => {
         const error = ConnectError.from(cause);
@@ -40,9 +40,9 @@ export class ConnectCaller {
 
   /**
    * @param {DescMethod} method @param {AbortSignal} signal @param {number | undefined} timeoutMs
-   * @param {HeadersInit | undefined} headers @param {Requests} requests @param {Listener} listener
+   * @param {HeadersInit | undefined} headers @param {RequestQueue} requests @param {Listener} listener
    */
-  async #follow(method, signal, timeoutMs, headers, requests, listener) {
+  async #runCall(method, signal, timeoutMs, headers, requests, listener) {
     const response = await (method.methodKind === "unary"
       ? this.transport.unary(
           /** @type {DescMethodUnary} */ (method),
@@ -60,7 +60,7 @@ export class ConnectCaller {
 }
 
 /** A closable queue of outgoing messages. */
-class Requests {
+class RequestQueue {
   /** @type {Message[]} */
   #waiting = [];
   #isClosed = false;

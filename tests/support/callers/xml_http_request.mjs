@@ -28,7 +28,7 @@ export class XmlHttpRequest {
   /** @param {string} method @param {string} url */
   open(method, url) {
     [this.#method, this.#url] = [method, url];
-    this.#become(1);
+    this.#setReadyState(1);
   }
 
   /** @param {string} name @param {string} value */
@@ -52,13 +52,13 @@ export class XmlHttpRequest {
       this.status = response.statusCode ?? 0;
       this.statusText = response.statusMessage ?? "";
       this.#responseHeaders = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
-      this.#become(2);
+      this.#setReadyState(2);
       response.setEncoding("latin1");
       response.on("data", (text) => {
         this.responseText += text;
-        this.#become(3);
+        this.#setReadyState(3);
       });
-      response.on("end", () => this.#become(4));
+      response.on("end", () => this.#setReadyState(4));
       response.on("error", () => this.#fail());
     });
     this.#request.on("error", () => this.#fail());
@@ -73,11 +73,11 @@ export class XmlHttpRequest {
   #fail() {
     if (this.readyState === 4) return;
     [this.status, this.statusText] = [0, ""];
-    this.#become(4);
+    this.#setReadyState(4);
   }
 
   /** @param {number} state */
-  #become(state) {
+  #setReadyState(state) {
     this.readyState = state;
     this.onreadystatechange?.call(this, { type: "readystatechange" });
   }

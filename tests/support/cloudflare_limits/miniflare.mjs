@@ -4,7 +4,7 @@
 
 import Module from "node:module";
 import path from "node:path";
-import { ENTRYPOINT, probedModules, V8_FLAGS } from "./probed.mjs";
+import { ENTRYPOINT, probedModules, V8_FLAGS } from "./probe_config.mjs";
 
 /** They delay the making of workerd's configuration until its process id is known. */
 const PATCHES = /** @type {const} */ ([

@@ -23,7 +23,7 @@ const current = () => invocation.getStore()?.event;
 const emptyReport = () => ({ peaks: {}, sums: { totalCpuMs: 0, rowsRead: 0, rowsWritten: 0, events: 0 } });
 let report = emptyReport();
 
-function peak(limit, count, event) {
+function recordPeak(limit, count, event) {
   if (count > (report.peaks[limit]?.[0] ?? 0)) report.peaks[limit] = [Math.round(count), event?.name ?? "the isolate"];
 }
 
@@ -31,7 +31,7 @@ function peak(limit, count, event) {
  * Finds out which event uses the thread. No hook shows the end of a turn, so an event runs from each of its signs to
  * the next sign or beat.
  */
-class Cpu {
+class CpuTracker {
   #event;
   #isRunning = false;
   #since = 0;
@@ -75,15 +75,15 @@ class Cpu {
     const newMs = Math.max(0, threadMs - (this.#threadMs ?? threadMs));
     const clockMs = [...this.#closed.values()].reduce((sum, ms) => sum + ms, 0);
     const usedMs = Math.min(clockMs, newMs + this.#spareMs);
-    for (const [event, ms] of this.#closed) peak("cpuMs", (event.cpuMs += (usedMs * ms) / (clockMs || 1)), event);
+    for (const [event, ms] of this.#closed) recordPeak("cpuMs", (event.cpuMs += (usedMs * ms) / (clockMs || 1)), event);
     report.sums.totalCpuMs += Math.round(usedMs);
     [this.#threadMs, this.#spareMs] = [threadMs, Math.min(newMs, newMs + this.#spareMs - usedMs)];
   }
 }
 
-const cpu = new Cpu();
+const cpu = new CpuTracker();
 
-class Memory {
+class MemorySampler {
   #usedBytes = 0;
   #nextAt = 0;
 
@@ -94,11 +94,11 @@ class Memory {
 
   measure(mustCollect = false) {
     const start = now();
-    if (mustCollect || Memory.#bytes() > this.#usedBytes + SLACK_BYTES) {
+    if (mustCollect || MemorySampler.#bytes() > this.#usedBytes + SLACK_BYTES) {
       // The second collection frees the buffers of what the first one found.
       gc();
       gc();
-      peak("memoryBytes", (this.#usedBytes = Memory.#bytes()));
+      recordPeak("memoryBytes", (this.#usedBytes = MemorySampler.#bytes()));
     }
     this.#nextAt = now() + Math.max(REPORT_MS, 10 * (now() - start));
     cpu.skip();
@@ -110,12 +110,12 @@ class Memory {
   }
 }
 
-const memory = new Memory();
+const memory = new MemorySampler();
 
-function begin(name, depth) {
+function startEvent(name, depth) {
   const event = { name, depth, subrequests: 0, cpuMs: 0 };
   report.sums.events += 1;
-  peak("depth", depth, event);
+  recordPeak("depth", depth, event);
   cpu.sign(event);
   return event;
 }
@@ -127,14 +127,14 @@ function begin(name, depth) {
 const UNKNOWN = { name: "an unknown event", depth: 1_000, subrequests: 0, cpuMs: 0 };
 
 /** Counts a subrequest, and returns the depth of the invocation that it causes. */
-function callOut() {
+function countSubrequest() {
   const event = current() ?? UNKNOWN;
   cpu.sign(event);
-  peak("subrequests", (event.subrequests += 1), event);
+  recordPeak("subrequests", (event.subrequests += 1), event);
   return event.depth + 1;
 }
 
-const depthOf = (request) => Number(request.headers.get(DEPTH) ?? 1);
+const requestDepth = (request) => Number(request.headers.get(DEPTH) ?? 1);
 
 const wrapped = new WeakSet();
 
@@ -155,7 +155,7 @@ function wrap(instance, name, around) {
 
 // Both WebAssembly modules read the clock in nearly every step.
 wrap(Date, "now", (read) => (current() && cpu.sign(current()), read()));
-wrap(globalThis, "fetch", (fetch, ...args) => (callOut(), fetch(...args)));
+wrap(globalThis, "fetch", (fetch, ...args) => (countSubrequest(), fetch(...args)));
 // The runtime would call a listener outside the invocation that added it.
 WebSocket.prototype.addEventListener = function (type, listener, options) {
   EventTarget.prototype.addEventListener.call(this, type, AsyncLocalStorage.bind(listener), options);
@@ -165,7 +165,7 @@ WebSocket.prototype.addEventListener = function (type, listener, options) {
 function watchBindings(env, ctx) {
   wrap(Object.getPrototypeOf(ctx.exports.LimitsProbe), "fetch", (fetch, ...args) => {
     const request = new Request(...args);
-    request.headers.set(DEPTH, callOut());
+    request.headers.set(DEPTH, countSubrequest());
     return fetch(request);
   });
   const namespace = Object.values(env).find((value) => value?.[Symbol.toStringTag] === "DurableObjectNamespace");
@@ -177,19 +177,19 @@ function watchedStub(stub) {
     get(_, key) {
       if (key === "fetch") return (...args) => stub.fetch(...args);
       if (typeof key === "symbol" || ["id", "name", "then", "constructor"].includes(key)) return stub[key];
-      return (...args) => stub[key](...args, { [DEPTH]: callOut() });
+      return (...args) => stub[key](...args, { [DEPTH]: countSubrequest() });
     },
   });
 }
 
-const bytesOf = (value) => (typeof value === "string" ? Buffer.byteLength(value) : (value?.byteLength ?? 8));
+const byteSize = (value) => (typeof value === "string" ? Buffer.byteLength(value) : (value?.byteLength ?? 8));
 
 function countStatement(exec, statement, ...values) {
-  const sizes = values.map(bytesOf);
+  const sizes = values.map(byteSize);
   const hasSeveralRows = /\?\d*\s*\)\s*,\s*\(/.test(statement);
   const bytes = hasSeveralRows ? Math.max(...sizes) : sizes.reduce((sum, size) => sum + size, 0);
   if (current()) cpu.sign(current());
-  if (/^\s*(INSERT|REPLACE|UPDATE)/i.test(statement)) peak("rowBytes", bytes, current());
+  if (/^\s*(INSERT|REPLACE|UPDATE)/i.test(statement)) recordPeak("rowBytes", bytes, current());
   // A file is written in one turn, which no beat would see.
   if (bytes >= MIB) memory.measure();
   const cursor = exec(statement, ...values);
@@ -212,11 +212,11 @@ export function watchedObject(className, Base) {
       // Vite adds an object without storage.
       wrap(ctx.storage?.sql, "exec", countStatement);
       const name = `${className} ${ctx.id.name ?? ""}`.trim();
-      const store = { event: begin(`the constructor of ${name}`, 1) };
+      const store = { event: startEvent(`the constructor of ${name}`, 1) };
       const object = invocation.run(store, () => super(ctx, env));
       let socketDepth = 1;
       const depthIn = (method, args) => {
-        if (method === "fetch") return (socketDepth = depthOf(args[0]));
+        if (method === "fetch") return (socketDepth = requestDepth(args[0]));
         if (method.startsWith("webSocket")) return socketDepth;
         return args.at(-1)?.[DEPTH] === undefined ? 1 : args.pop()[DEPTH];
       };
@@ -225,7 +225,7 @@ export function watchedObject(className, Base) {
           const value = object[key];
           if (typeof value !== "function" || typeof key === "symbol" || key === "constructor") return value;
           return (...args) => {
-            store.event = begin(`${key} of ${name}`, depthIn(key, args));
+            store.event = startEvent(`${key} of ${name}`, depthIn(key, args));
             return invocation.run(store, () => Reflect.apply(value, object, args));
           };
         },
@@ -244,7 +244,7 @@ export function watchEntrypoints(exports) {
     if (fetch === undefined) continue;
     handlers.fetch = function (request, env = this.env, ctx = this.ctx) {
       watchBindings(env, ctx);
-      const event = begin(`${request.method} ${new URL(request.url).pathname}`, depthOf(request));
+      const event = startEvent(`${request.method} ${new URL(request.url).pathname}`, requestDepth(request));
       return invocation.run({ event }, () => fetch.call(this, request, env, ctx));
     };
   }

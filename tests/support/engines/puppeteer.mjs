@@ -3,8 +3,8 @@
 
 /** @import { Engine } from "./engine.js" */
 import { createRequire } from "node:module";
-import { LAUNCH } from "../browser.mjs";
-import { SOON_MS } from "../until.mjs";
+import { LAUNCH_OPTIONS } from "../browser.mjs";
+import { DEFAULT_DEADLINE_MS } from "../until.mjs";
 
 /**
  * @param {{ browser: "chrome" | "firefox", executablePath: string, args?: string[], extraPrefsFirefox?: object }}
@@ -15,11 +15,11 @@ async function start(options) {
   // Not imported, because types are checked before the packages of `tests/tools` are installed.
   const puppeteer = createRequire(import.meta.url)("puppeteer-core");
   // No test looks at requests, and reporting each one took a third of the time in Firefox.
-  const browser = await puppeteer.launch({ ...options, networkEnabled: false, timeout: 4 * SOON_MS });
+  const browser = await puppeteer.launch({ ...options, networkEnabled: false, timeout: 4 * DEFAULT_DEADLINE_MS });
   return {
     async tab(url) {
       const page = await browser.newPage();
-      page.setDefaultTimeout(2 * SOON_MS);
+      page.setDefaultTimeout(2 * DEFAULT_DEADLINE_MS);
       await page.goto(url);
       const session = options.browser === "chrome" ? await page.createCDPSession() : undefined;
       return {
@@ -34,7 +34,7 @@ async function start(options) {
 }
 
 export const startChromium = () =>
-  start({ browser: "chrome", executablePath: LAUNCH.executablePath, args: LAUNCH.args });
+  start({ browser: "chrome", executablePath: LAUNCH_OPTIONS.executablePath, args: LAUNCH_OPTIONS.args });
 
 /** Turns off work that no page can observe. */
 const FIREFOX_PREFERENCES = {

@@ -6,23 +6,23 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { DELAYED, Deployment } from "../deployment.mjs";
+import { DELAYED_LINK, Deployment } from "../deployment.mjs";
 import { makeProject, serve } from "../project.mjs";
-import { SOON_MS, until } from "../until.mjs";
-import { loginOf, PROGRAM_KEY, WITH_USERS } from "../users.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../until.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "../users.mjs";
 
 const DIST = "node_modules/@conclave/client/dist";
 
 const PAGE = `<!doctype html><script type="importmap">{ "imports": { "/client/": "/${DIST}/" } }</script><body>`;
 
 /** Waits longer than `until`, because three browsers start slowly on a busy machine. @type {typeof until} */
-export const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 50);
+export const eventually = (what, probe) => until(what, probe, 2 * DEFAULT_DEADLINE_MS, 50);
 
 /**
  * Follows a link to `pathname`, as a user would.
  * @param {Tab} tab @param {string} pathname
  */
-export function follow(tab, pathname) {
+export function followLink(tab, pathname) {
   return leave(tab, pathname, (to) => {
     const link = document.body.appendChild(Object.assign(document.createElement("a"), { href: to }));
     setTimeout(() => link.click());
@@ -46,7 +46,7 @@ export const goBack = (tab, pathname) => leave(tab, pathname, () => void setTime
  * functions that define the shared tests, and the helpers for more.
  * @param {() => Promise<Engine>} start
  */
-export function inEngine(start) {
+export function setUpEngineSuite(start) {
   const project = makeProject({ "one.html": PAGE, "two.html": PAGE });
   /** @type {Engine} */ let engine;
   /** @type {Deployment} */ let deployment;
@@ -152,7 +152,7 @@ export function inEngine(start) {
 
     test("a user who is logged in answers a program", async (context) => {
       const variables = { ...WITH_USERS, CONCLAVE_ALLOWED_ORIGINS: "*" };
-      const app = await Deployment.start({ shards: 1, variables, ...DELAYED });
+      const app = await Deployment.start({ shards: 1, variables, ...DELAYED_LINK });
       /** @type {client.Endpoint | undefined} */ let shop;
       context.after(async () => {
         await shop?.close();
@@ -167,7 +167,7 @@ export function inEngine(start) {
           const { Endpoint } = await import("/client/index.js");
           window.endpoint = await Endpoint.open({ url, credential: () => token });
         },
-        { url: app.url, token: await loginOf("dana") },
+        { url: app.url, token: await loginToken("dana") },
       );
       /** @type {typeof import("@conclave/client/app")} */
       const { addressWith } = await import(path.join(project.path, DIST, "app.js"));
@@ -198,7 +198,7 @@ export function inEngine(start) {
         const tab = await newTab();
         await open(tab, name, worker);
         await post(tab, "one");
-        await follow(tab, "/two.html");
+        await followLink(tab, "/two.html");
         await open(tab, name, worker);
         await post(tab, "two");
         await goBack(tab, "/one.html");

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import http from "node:http";
 import { temporaryFolder } from "../deployment.mjs";
 import { listen } from "../listen.mjs";
-import { SOON_MS, until } from "../until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../until.mjs";
 
 const DRIVER = process.env.CONCLAVE_WEBKIT_DRIVER ?? "/usr/bin/WebKitWebDriver";
 
@@ -35,7 +35,7 @@ async function startDriver() {
     stdio: ["ignore", "pipe", "ignore"],
   });
   await once(display, "spawn");
-  const [number] = await once(display.stdout, "data", { signal: AbortSignal.timeout(2 * SOON_MS) });
+  const [number] = await once(display.stdout, "data", { signal: AbortSignal.timeout(2 * DEFAULT_DEADLINE_MS) });
   const env = { ...process.env, ...VARIABLES, HOME: home.path, DISPLAY: `:${parseInt(number)}` };
   const driver = spawn(DRIVER, [`--port=${port}`], { env, stdio: "ignore" });
   const ended = Promise.allSettled([once(driver, "close"), once(display, "close")]);
@@ -61,10 +61,10 @@ async function command(method, url, body) {
 /** @returns {Promise<Engine>} */
 export async function startWebKit() {
   const driver = await startDriver();
-  const session = await until("WebKit's driver", () => command("GET", `${driver.url}/status`), 2 * SOON_MS)
+  const session = await until("WebKit's driver", () => command("GET", `${driver.url}/status`), 2 * DEFAULT_DEADLINE_MS)
     .then(() =>
       command("POST", `${driver.url}/session`, {
-        capabilities: { alwaysMatch: { timeouts: { script: 4 * SOON_MS } } },
+        capabilities: { alwaysMatch: { timeouts: { script: 4 * DEFAULT_DEADLINE_MS } } },
       }),
     )
     .catch((error) => driver.stop().then(() => Promise.reject(error)));

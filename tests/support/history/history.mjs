@@ -46,7 +46,7 @@ export function plainMeta(meta) {
  * Returns an envelope's identity: its topic and hash.
  * @param {{ topic: string, hash: string }} envelope
  */
-export function keyOf({ topic, hash }) {
+export function envelopeKey({ topic, hash }) {
   return [topic, hash];
 }
 

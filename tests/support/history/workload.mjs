@@ -9,8 +9,8 @@ import { connect } from "../clients.mjs";
 import * as envelopes from "../envelopes.mjs";
 import { AS_OPERATOR } from "../operator.mjs";
 import { seededRandom } from "../random.mjs";
-import { SOON_MS, until } from "../until.mjs";
-import { keyOf, plainMeta } from "./history.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../until.mjs";
+import { envelopeKey, plainMeta } from "./history.mjs";
 
 /** @typedef {{ topic: Uint8Array, envelope: Envelope }} Content */
 /** @typedef {Publish & { request: { envelopes: Envelope[] } }} Sent */
@@ -19,7 +19,7 @@ import { keyOf, plainMeta } from "./history.mjs";
 const ATTEMPT_MS = 10_000;
 
 /** Permanent rejections. This workload must never get one. */
-const REFUSALS = [Code.InvalidArgument, Code.Unimplemented, Code.FailedPrecondition, Code.OutOfRange, Code.DataLoss];
+const REJECTIONS = [Code.InvalidArgument, Code.Unimplemented, Code.FailedPrecondition, Code.OutOfRange, Code.DataLoss];
 
 const MESSAGES_MAX = 6;
 /** @param {Uint8Array} bytes */
@@ -29,9 +29,9 @@ const hex = (bytes) => Buffer.from(bytes).toString("hex");
  * Throws if the error is a permanent rejection. Any other error is retried.
  * @param {unknown} error
  */
-function unlessRefused(error) {
+function throwIfRejected(error) {
   const failure = ConnectError.from(error);
-  if (REFUSALS.includes(failure.code)) throw failure;
+  if (REJECTIONS.includes(failure.code)) throw failure;
 }
 
 export class Workload {
@@ -62,17 +62,17 @@ export class Workload {
   }
 
   /** @template T @param {T[]} list */
-  #one(list) {
+  #pickOne(list) {
     return list[this.#draw(list.length)];
   }
 
   /** @template T @param {T[]} list @param {number} most */
-  #some(list, most) {
-    return Array.from({ length: 1 + this.#draw(most) }, () => this.#one(list));
+  #pickSome(list, most) {
+    return Array.from({ length: 1 + this.#draw(most) }, () => this.#pickOne(list));
   }
 
   #client() {
-    return this.#one(this.#clients);
+    return this.#pickOne(this.#clients);
   }
 
   #text() {
@@ -87,12 +87,12 @@ export class Workload {
   }
 
   #welcome() {
-    const key = this.#one(this.#keys);
+    const key = this.#pickOne(this.#keys);
     return { topic: envelopes.welcomeTopic(key).topic, envelope: envelopes.welcome(key, this.#text()) };
   }
 
   #commit() {
-    const group = this.#one(this.#groups);
+    const group = this.#pickOne(this.#groups);
     return { topic: envelopes.groupTopic(group).topic, envelope: envelopes.commit(group, this.#text()) };
   }
 
@@ -104,14 +104,14 @@ export class Workload {
     if (percent < 75) return [this.#commit(), ...Array.from({ length: 1 + this.#draw(4) }, () => this.#welcome())];
     if (this.#sent.length === 0 || percent < 85) return [this.#welcome()];
     // Repeat a recent publish, which may still be running, together with a new envelope.
-    return [...this.#one(this.#sent.slice(-8)), this.#message()];
+    return [...this.#pickOne(this.#sent.slice(-8)), this.#message()];
   }
 
   #publish() {
     const contents = this.#contents();
     this.#sent.push(contents);
     const keys = contents.map(({ topic, envelope }) =>
-      keyOf({ topic: hex(topic), hash: hex(envelopes.hashOf(envelope)) }),
+      envelopeKey({ topic: hex(topic), hash: hex(envelopes.hashOf(envelope)) }),
     );
     const publish = { keys, attempts: [], request: { envelopes: contents.map(({ envelope }) => envelope) } };
     this.#history.publishes.push(publish);
@@ -132,41 +132,41 @@ export class Workload {
       attempt.metas = envelopeMetas.map(plainMeta);
       return true;
     } catch (error) {
-      unlessRefused(error);
+      throwIfRejected(error);
       return false;
     }
   }
 
   /** @param {Sent} publish */
-  #settle(publish) {
-    return this.#again("a publish to be answered", () => this.#attempt(publish));
+  #retryPublish(publish) {
+    return this.#retry("a publish to be answered", () => this.#attempt(publish));
   }
 
   /**
    * Retries until the call succeeds or is permanently rejected.
    * @param {string} what @param {() => Promise<boolean>} probe
    */
-  async #again(what, probe) {
-    let refusal;
+  async #retry(what, probe) {
+    let rejection;
     await until(
       what,
       async () => {
         try {
           return await probe();
         } catch (error) {
-          refusal = error;
+          rejection = error;
           return true;
         }
       },
-      2 * SOON_MS,
+      2 * DEFAULT_DEADLINE_MS,
     );
-    if (refusal) throw refusal;
+    if (rejection) throw rejection;
   }
 
   /** @param {[Uint8Array, bigint][]} positions @param {number} limit */
   #query(positions, limit) {
     const queries = positions.map(([topic, sequenceId]) => ({ topic: { topic }, cursor: { sequenceId } }));
-    return this.#again("a page", async () => {
+    return this.#retry("a page", async () => {
       const invoked = this.#history.tick();
       try {
         const page = await this.#client().query.query({ queries, limit }, { timeoutMs: ATTEMPT_MS });
@@ -180,14 +180,14 @@ export class Workload {
         });
         return true;
       } catch (error) {
-        unlessRefused(error);
+        throwIfRejected(error);
         return false;
       }
     });
   }
 
   #status() {
-    return this.#again("the boundary", async () => {
+    return this.#retry("the boundary", async () => {
       const invoked = this.#history.tick();
       try {
         const status = await this.#client().operator.getStatus({}, { ...AS_OPERATOR, timeoutMs: ATTEMPT_MS });
@@ -199,32 +199,32 @@ export class Workload {
         });
         return true;
       } catch (error) {
-        unlessRefused(error);
+        throwIfRejected(error);
         return false;
       }
     });
   }
 
-  #page() {
-    const topics = [...new Set(this.#some(this.#topics, 6))];
+  #queryRandomPage() {
+    const topics = [...new Set(this.#pickSome(this.#topics, 6))];
     const seen = this.#history.queries.at(-1)?.metas ?? [];
-    const after = () => (seen.length > 0 && this.#draw(100) < 70 ? this.#one(seen).id : 0n);
+    const after = () => (seen.length > 0 && this.#draw(100) < 70 ? this.#pickOne(seen).id : 0n);
     return this.#query(
       topics.map((topic) => [topic, after()]),
       1 + this.#draw(60),
     );
   }
 
-  async #writer() {
+  async #runWriter() {
     while (!this.#isOver) {
       const percent = this.#draw(100);
       if (percent < 12) await this.#status();
-      else if (percent < 40) await this.#page();
+      else if (percent < 40) await this.#queryRandomPage();
       else if (percent < 55) {
         // The same bytes twice at once, through different connections.
         const publish = this.#publish();
-        await Promise.all([this.#settle(publish), this.#settle(publish)]);
-      } else await this.#settle(this.#publish());
+        await Promise.all([this.#retryPublish(publish), this.#retryPublish(publish)]);
+      } else await this.#retryPublish(this.#publish());
     }
   }
 
@@ -232,7 +232,7 @@ export class Workload {
    * Streams topics, resuming after each failure, until every stored envelope has been delivered.
    * @param {Uint8Array[]} topics
    */
-  async #reader(topics) {
+  async #runReader(topics) {
     const cursors = new Map(topics.map((topic) => [hex(topic), 0n]));
     const isDone = () => this.#isOver && [...cursors].every(([topic, cursor]) => cursor === this.#heads?.get(topic));
     while (!isDone() && !this.#failure) {
@@ -241,7 +241,7 @@ export class Workload {
       this.#history.streams.push(stream);
       const leaving = new AbortController();
       const stop = () => isDone() && leaving.abort();
-      this.#whenOver.push(stop);
+      this.#endCallbacks.push(stop);
       const request = {
         topics: topics.map((topic) => ({ topic: { topic }, cursor: { sequenceId: cursors.get(hex(topic)) ?? 0n } })),
       };
@@ -258,13 +258,13 @@ export class Workload {
           stop();
         }
       } catch (error) {
-        unlessRefused(error);
+        throwIfRejected(error);
       }
     }
   }
 
   /** @type {(() => void)[]} */
-  #whenOver = [];
+  #endCallbacks = [];
   /** @type {Map<string, bigint> | undefined} */
   #heads;
 
@@ -279,10 +279,10 @@ export class Workload {
         this.#failure ??= error;
         this.#isOver = true;
       });
-    const writers = Array.from({ length: 8 }, () => guard(this.#writer()));
+    const writers = Array.from({ length: 8 }, () => guard(this.#runWriter()));
     const half = this.#topics.length / 2;
     const readers = [this.#topics, this.#topics.slice(0, half), this.#topics.slice(half), this.#topics.slice(0, 1)].map(
-      (topics) => guard(this.#reader(topics)),
+      (topics) => guard(this.#runReader(topics)),
     );
     await Promise.race([disturbances, Promise.all(writers)]);
     this.#isOver = true;
@@ -292,12 +292,12 @@ export class Workload {
       this.#heads = new Map(
         this.#topics.map((topic) => [hex(topic), this.#history.logs.get(hex(topic))?.at(-1)?.id ?? 0n]),
       );
-      for (const stop of this.#whenOver) stop();
+      for (const stop of this.#endCallbacks) stop();
       let isDelivered = false;
       Promise.all(readers).then(() => {
         isDelivered = true;
       });
-      await until("the streams to deliver everything", () => isDelivered || this.#failure, 2 * SOON_MS);
+      await until("the streams to deliver everything", () => isDelivered || this.#failure, 2 * DEFAULT_DEADLINE_MS);
     }
     if (this.#failure) throw this.#failure;
   }

@@ -2,11 +2,11 @@
 // One checker for each invariant of the simulated year. Each gets the `World`, and returns a generator of the problems
 // that it has now.
 //
-// A promise about time holds `SOON` after the last thing that could delay it. So a checker can look at any moment.
+// A promise about time holds `SOON_MS` after the last thing that could delay it. So a checker can look at any moment.
 
 import { DAY, MINUTE, SECOND } from "./scheduler.mjs";
 
-export const SOON = 30 * SECOND;
+export const SOON_MS = 30 * SECOND;
 
 /** This long after an event, every fault is over, and every backoff is long. */
 export const QUIET_MS = 7 * DAY;
@@ -22,12 +22,12 @@ const CALLS_A_DAY = 50;
 const TIMERS_MAX = 20;
 
 /** The warnings about a post of a device that may not speak, or about a reply that its conversation does not take. */
-const ABOUT_ONE_POST = ["delivery dropped", "delivery held"];
+const SINGLE_POST_WARNINGS = ["delivery dropped", "delivery held"];
 
-export const isOverdue = ({ time }, ...since) => time.now > Math.max(...since) + SOON;
+export const isOverdue = ({ time }, ...since) => time.now > Math.max(...since) + SOON_MS;
 
 /** Yields the posts that the shop must have answered by now. Full values are no excuse. */
-function* dueForReply(world) {
+function* postsDueForReply(world) {
   const { shop } = world;
   for (const post of world.posts) {
     const { topic, engine, others } = post.side;
@@ -45,7 +45,7 @@ function* dueForReply(world) {
  * Yields the texts that do not follow the earlier ones of their series. A text is the name of a series, and a growing
  * number.
  */
-function* outOfOrder(texts) {
+function* findOutOfOrder(texts) {
   const last = new Map();
   for (const text of texts) {
     const [, series, number] = /^(.*) (\d+)$/.exec(text);
@@ -69,7 +69,7 @@ export const CHECKERS = {
       const { handled } = world.shop;
       for (const { name, device, at, isAccepted, couldLookUpSince } of handled.slice(seen)) {
         const knowableAt = Math.max(world.registry.retiredAt(device.address) ?? Infinity, couldLookUpSince);
-        if (!isAccepted || at > knowableAt + RETIREMENT_MS + SOON) yield `it gets "${name}"`;
+        if (!isAccepted || at > knowableAt + RETIREMENT_MS + SOON_MS) yield `it gets "${name}"`;
       }
       seen = handled.length;
     };
@@ -77,15 +77,16 @@ export const CHECKERS = {
 
   "a message arrives at most once, and in order": (world) =>
     function* () {
-      for (const names of world.messages.values()) for (const name of outOfOrder(names)) yield `"${name}" is posted`;
+      for (const names of world.messages.values())
+        for (const name of findOutOfOrder(names)) yield `"${name}" is posted`;
       const handled = new Set(world.shop.handled.map(({ name }) => name));
-      for (const name of outOfOrder(handled)) yield `the handler gets "${name}"`;
+      for (const name of findOutOfOrder(handled)) yield `the handler gets "${name}"`;
     },
 
   "a message is answered": (world) =>
     function* () {
       const unacknowledged = new Set(world.shop.engine.inbox.values().map(({ post }) => post.hash));
-      for (const { name, side, hash } of dueForReply(world)) {
+      for (const { name, side, hash } of postsDueForReply(world)) {
         if (!world.messages.get(side.topic)?.includes(`re ${name}`)) yield `"${name}" has no reply`;
         if (unacknowledged.has(hash)) yield `"${name}" is still in the inbox`;
       }
@@ -96,12 +97,12 @@ export const CHECKERS = {
     const reporters = new Map();
     return function* () {
       for (const { process, message, fields, line, at } of world.reports.splice(0)) {
-        if (at <= world.recoveredAt(["outage", "handler", "registry", "full"]) + SOON) continue;
+        if (at <= world.recoveredAt(["outage", "handler", "registry", "full"]) + SOON_MS) continue;
         // A process that ends reports the work that was cut off.
         if (fields.code === "device-retired" || fields.code === "closed") continue;
         // So does a lookup that an erasure has overtaken.
         if (world.shop.engine.forgotten.has(fields.conversation)) continue;
-        if (!ABOUT_ONE_POST.includes(message)) yield `a report without a fault: ${line}`;
+        if (!SINGLE_POST_WARNINGS.includes(message)) yield `a report without a fault: ${line}`;
         if (reporters.get(line) === process) yield `a second report: ${line}`;
         reporters.set(line, process);
       }

@@ -26,7 +26,7 @@ export class Contacts {
     this.#engine = engine;
   }
 
-  standingOf(agent) {
+  contactStatusOf(agent) {
     const party = this.#partyOf(agent);
     let standing = party === this.#partyOf(this.#engine.address) ? "known" : "stranger";
     for (const [other, choice] of this.choices)
@@ -40,17 +40,17 @@ export class Contacts {
    */
   isFromStranger(side) {
     const isUnanswered = (side.phase === "invited" || side.phase === "stored") && !side.isAccepted;
-    return isUnanswered && this.standingOf(side.topic.beginner.engine.address) !== "known";
+    return isUnanswered && this.contactStatusOf(side.topic.beginner.engine.address) !== "known";
   }
 
   isInvitation(side) {
-    return this.isFromStranger(side) && this.standingOf(side.topic.beginner.engine.address) !== "blocked";
+    return this.isFromStranger(side) && this.contactStatusOf(side.topic.beginner.engine.address) !== "blocked";
   }
 
   /** A group that has begun outlasts a block. */
   blocks(side) {
     const mayStop = side.isDirect || side.phase !== "stored";
-    return mayStop && side.others.some((member) => this.standingOf(member) === "blocked");
+    return mayStop && side.others.some((member) => this.contactStatusOf(member) === "blocked");
   }
 
   /**
@@ -62,29 +62,29 @@ export class Contacts {
     const isNew = side.phase === "invited";
     if (isNew && !this.#engine.admitsAll && this.isInvitation(side)) return { verdict: "waits" };
     const author = side.topic.published[side.certified - 1]?.author ?? side.topic.beginner?.engine.address;
-    if (author === undefined || this.#roomOf(author) > 0) return { verdict: "read" };
-    const isStranger = this.standingOf(author) === "stranger";
+    if (author === undefined || this.#remainingQuota(author) > 0) return { verdict: "read" };
+    const isStranger = this.contactStatusOf(author) === "stranger";
     this.#engine.world.noteLimit(isStranger ? "strangerBytes" : "knownBytes");
     if (!isStranger) this.#reviewTomorrow();
     return isNew && this.isInvitation(side) ? { verdict: "waits" } : { verdict: "used-up", usedUpBy: author };
   }
 
   hasRoomForNotice(post, side) {
-    if (this.standingOf(post.author) === "blocked") return false;
+    if (this.contactStatusOf(post.author) === "blocked") return false;
     const others = [...side.open.keys()].filter(({ author }) => author === post.author);
-    return [post, ...others].reduce((sum, { json }) => sum + json.length, 0) <= this.#roomOf(post.author);
+    return [post, ...others].reduce((sum, { json }) => sum + json.length, 0) <= this.#remainingQuota(post.author);
   }
 
   /** Counts a certified post. */
   charge({ author, json }, side) {
     this.#usageOf(author).bytes += json.length;
-    if (this.#roomOf(author) > 0) side.review();
+    if (this.#remainingQuota(author) > 0) side.review();
     else this.#review();
   }
 
   /** Makes all members known, as a post or `Endpoint.accept` does. */
   accept(side) {
-    const strangers = side.others.filter((one) => !this.choices.has(one) && this.standingOf(one) !== "blocked");
+    const strangers = side.others.filter((one) => !this.choices.has(one) && this.contactStatusOf(one) !== "blocked");
     if (side.isAccepted && strangers.length === 0) return;
     side.isAccepted = true;
     if (side.phase === "unknown") side.syncSoon();
@@ -101,7 +101,7 @@ export class Contacts {
     if (choice === "accept") {
       this.accept(side);
       for (const member of side.others)
-        if (this.#roomOf(member) <= 0) this.#usageOf(member).agreed = this.#usageOf(member).bytes;
+        if (this.#remainingQuota(member) <= 0) this.#usageOf(member).agreed = this.#usageOf(member).bytes;
     }
     this.#review();
   }
@@ -133,11 +133,11 @@ export class Contacts {
   }
 
   /** The bytes that are left of an agent's quota. */
-  #roomOf(agent) {
+  #remainingQuota(agent) {
     if (agent === this.#engine.address) return Infinity;
     const { knownBytes, strangerBytes } = this.#engine.world.limits;
     const { bytes, agreed, since = this.#today } = this.#usageOf(agent);
-    if (this.standingOf(agent) === "stranger") return strangerBytes - bytes;
+    if (this.contactStatusOf(agent) === "stranger") return strangerBytes - bytes;
     return agreed + knownBytes * (1 + (this.#today - since) / GROWTH_DAYS) - bytes;
   }
 

@@ -1,5 +1,5 @@
 // @ts-nocheck
-// Stands in for a conversation of two or three members. Start at `Side.#sync`.
+// Stands in for a conversation of two or three members. Start at `MemberState.#sync`.
 //
 // A post can be read as soon as it is published (decision 0060). Posts are certified one at a time, and every member
 // must sign and store each. So a member that is away, or does not read, stops the conversation, and the others' posts
@@ -14,7 +14,7 @@ import { SECOND } from "./scheduler.mjs";
 const STALL_MS = 30 * SECOND;
 
 /** A post that nobody has signed yet. */
-export function postOf(author, postId, content) {
+export function unsignedPost(author, postId, content) {
   const json = JSON.stringify(content);
   const hash = `pit_${digestOf(postId + json)}`;
   const at = readContent(content).context?.at;
@@ -32,7 +32,7 @@ export class Topic {
   /** A post that its author does not propose yet. Those behind it wait. */
   unproposed;
   hasLiar = false;
-  /** The `Side` that has invited the others. */
+  /** The `MemberState` that has invited the others. */
   beginner;
   /** Only the first two members can make the secret, and no post leaves without it. */
   hasSecret = false;
@@ -41,12 +41,12 @@ export class Topic {
     const sorted = engines.toSorted((one, other) => (one.address < other.address ? -1 : 1));
     this.members = sorted.map(({ address }) => address);
     this.address = `group:${sorted.map(({ identity }) => identity.agentName)}`;
-    this.sides = sorted.map((engine) => new Side(engine, this));
+    this.sides = sorted.map((engine) => new MemberState(engine, this));
   }
 }
 
 /** One member's part of a conversation. */
-class Side {
+class MemberState {
   /**
    * `unknown`; `invited` when it has read the invitation; `stored` when it has signed or written a post; `forgotten`.
    */
@@ -72,9 +72,9 @@ class Side {
   #fullMembers = new Set();
   #unpublished = [];
   /** How many of the notices this member has read. */
-  #read = 0;
+  #readNoticeCount = 0;
   /** The ids of the open and the certified posts. */
-  #met = new Set();
+  #knownPostIds = new Set();
   #isSyncDue = false;
   /** The post that this member has waited for `since` a time, and the `waits` that it has reported. */
   #stall;
@@ -107,7 +107,7 @@ class Side {
       engine.world.noteLimit("unfinishedPosts");
       throw new ConclaveError("certification-unavailable", "too many posts are unfinished", { retryable: true });
     }
-    const post = postOf(engine.address, postId, content);
+    const post = unsignedPost(engine.address, postId, content);
     if (key !== undefined) this.byKey.set(key, post);
     this.phase = "stored";
     this.unfinished.add(post);
@@ -243,9 +243,9 @@ class Side {
 
   #readNotices() {
     const { engine, topic, address } = this;
-    for (; this.#read < topic.notices.length; this.#read++) {
-      const post = topic.notices[this.#read];
-      if (this.#met.has(post.postId)) continue;
+    for (; this.#readNoticeCount < topic.notices.length; this.#readNoticeCount++) {
+      const post = topic.notices[this.#readNoticeCount];
+      if (this.#knownPostIds.has(post.postId)) continue;
       if (engine.contacts.hasRoomForNotice(post, this)) this.#report(post, "sent");
       else topic.hasDroppedNotice = true;
     }
@@ -269,7 +269,7 @@ class Side {
       this.#stall = stall;
       time.after(STALL_MS, () => this.#stall === stall && this.phase === "stored" && this.#reviewStall());
     }
-    const waits = time.now >= this.#stall?.since + STALL_MS ? this.#waits() : null;
+    const waits = time.now >= this.#stall?.since + STALL_MS ? this.#describeWait() : null;
     if (JSON.stringify(waits) === JSON.stringify(before?.waitingFor ?? null)) return;
     if (this.#stall) this.#stall.waitingFor = waits;
     engine.emit({ kind: "stall", address, waitingFor: waits });
@@ -280,11 +280,11 @@ class Side {
     if (this.verdict !== "read" || this.open.size === 0) return undefined;
     const next = this.topic.published[this.certified];
     const isAnnounced = this.open.get(next)?.stage === "sent" && next.author !== this.engine.address;
-    const waits = isAnnounced ? { for: "proposal", missing: [next.author] } : this.#waits();
+    const waits = isAnnounced ? { for: "proposal", missing: [next.author] } : this.#describeWait();
     return { members: waits.missing, for: waits.for, since: undefined };
   }
 
-  #waits() {
+  #describeWait() {
     const next = this.topic.published[this.certified];
     const { stage, signedBy = [], storedBy } = this.open.get(next) ?? {};
     const behindAnother = this.unfinished.size > 0 && this.open.has(next) && !this.unfinished.has(next);
@@ -305,9 +305,9 @@ class Side {
     if (before === undefined && post.author !== this.engine.address)
       this.engine.tellViews(this, "arrival", { hash: post.hash, at: 0 });
     // A proposal takes the place of another text that was announced under its id.
-    if (before === undefined && this.#met.has(post.postId))
+    if (before === undefined && this.#knownPostIds.has(post.postId))
       this.open = new Map(this.open.entries().map(([one, last]) => [one.postId === post.postId ? post : one, last]));
-    this.#met.add(post.postId);
+    this.#knownPostIds.add(post.postId);
     this.open.set(post, progress);
     this.changedAt = this.engine.world.time.now;
     this.#emitPost(post, progress);

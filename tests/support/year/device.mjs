@@ -2,12 +2,12 @@
 // One browser of a user. While it is open, its page shows the conversations that she looks at.
 
 import { Engine } from "./engine.mjs";
-import { identityOf } from "./identity.mjs";
+import { createIdentity } from "./identity.mjs";
 import { Page } from "./page.mjs";
 import { Process } from "./process.mjs";
 
 /** On her devices, a stranger's conversation waits until she accepts it. */
-const CAUTIOUS = "user:ben";
+const CAUTIOUS_USER = "user:ben";
 
 export class Device {
   /** A browser whose storage is cleared never returns, and the Registry does not learn of that. */
@@ -21,7 +21,7 @@ export class Device {
   constructor(world, user, label) {
     [this.#world, this.user, this.label] = [world, user, label];
     this.registeredAt = world.time.now;
-    this.engine = new Engine(world, identityOf(label, user), { admitsAll: user !== CAUTIOUS });
+    this.engine = new Engine(world, createIdentity(label, user), { admitsAll: user !== CAUTIOUS_USER });
     this.address = this.engine.address;
     /** Whether it has ever been retired or suspended. */
     this.wasBarred = world.registry.isBarred(this.address);

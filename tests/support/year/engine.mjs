@@ -11,10 +11,10 @@ import { Topic } from "./conversation.mjs";
 import { MemoryDatabase } from "./database.mjs";
 import { SECOND } from "./scheduler.mjs";
 
-/** How long a first post waits for the deployment: the engine's `ATTACH_WAIT_MS`. */
+/** How long a first post waits for the deployment: the engine's `CONNECT_WAIT_MS`. */
 export const FIRST_POST_MS = 45 * SECOND;
 
-const noAnswer = () => new ConclaveError("network-unavailable", "no answer", { retryable: true });
+const noResponseError = () => new ConclaveError("network-unavailable", "no answer", { retryable: true });
 
 export class Engine {
   database = new MemoryDatabase();
@@ -97,7 +97,7 @@ export class Engine {
     for (const resume of this.#waitingForConnection.splice(0)) resume();
   }
 
-  /** Like `opened_reports.ts`, but without its throttle. */
+  /** Like `activity_reporter.ts`, but without its throttle. */
   reportOpened() {
     this.#isReportDue = !this.reachesDeployment;
     if (!this.#isReportDue) this.world.registry.reportOpened(this.address);
@@ -109,7 +109,7 @@ export class Engine {
   }
 
   emit(event) {
-    const events = this.live.take(event);
+    const events = this.live.apply(event);
     for (const process of this.processes) process.notify(events);
   }
 
@@ -120,14 +120,14 @@ export class Engine {
   }
 
   /** The other members at an address. Like the real engine, it adds itself to a group. */
-  #othersAt(address) {
+  #otherMembers(address) {
     const names = address.slice(address.indexOf(":") + 1).split(",");
     return names.map((name) => `agent:${name}`).filter((agent) => agent !== this.address);
   }
 
   /** The address as it reports it. */
   canonical(address) {
-    const others = this.#othersAt(address);
+    const others = this.#otherMembers(address);
     if (others.length === 1) return others[0];
     return `group:${[this.address, ...others].map((agent) => agent.slice("agent:".length)).sort()}`;
   }
@@ -141,7 +141,7 @@ export class Engine {
   /** Its side of a conversation, which need not have begun. */
   sideAt(address) {
     if (!this.sides.has(this.canonical(address))) {
-      const engines = [this, ...this.#othersAt(address).map((agent) => this.world.engines.get(agent))];
+      const engines = [this, ...this.#otherMembers(address).map((agent) => this.world.engines.get(agent))];
       if (engines.length > 3) throw new TypeError("the simulated engine has no group of more than three");
       for (const side of new Topic(engines).sides) {
         if (side.engine.forgotten.has(side.address)) side.phase = "forgotten";
@@ -161,7 +161,7 @@ export class Engine {
 
   /** Finds the members' cards, as a send or a choice does. A conversation or an invitation has them. */
   async lookUp(address) {
-    const others = this.#othersAt(address);
+    const others = this.#otherMembers(address);
     const side = this.sides.get(this.canonical(address));
     if (side !== undefined && side.phase !== "unknown") for (const agent of others) this.#pinned.add(agent);
     if ((await Promise.all(others.map((agent) => this.pin(agent)))).includes(undefined))
@@ -195,7 +195,7 @@ export class Engine {
     if (this.isOnline) return;
     const { promise, resolve, reject } = Promise.withResolvers();
     this.#waitingForConnection.push(resolve);
-    await promise.finally(this.world.time.after(FIRST_POST_MS, () => reject(noAnswer())));
+    await promise.finally(this.world.time.after(FIRST_POST_MS, () => reject(noResponseError())));
   }
 
   forget(peer, bars) {
@@ -209,7 +209,7 @@ export class Engine {
     this.world.noteVerdict(side);
     for (const [id, delivery] of this.inbox) if (delivery.side === side) this.inbox.delete(id);
     const unloaded = { kind: "unloaded", address: peer };
-    this.live.take(unloaded);
+    this.live.apply(unloaded);
     for (const process of this.processes) process.notify([unloaded, { kind: "contacts" }]);
   }
 
@@ -221,23 +221,23 @@ export class Engine {
   }
 
   /** `RawDelivery` of `owner/messages.ts`. */
-  #raw({ id, post: { postId, hash, author, content }, side }) {
+  #toRawDelivery({ id, post: { postId, hash, author, content }, side }) {
     const place = side.isDirect ? { kind: "direct" } : { kind: "group", members: side.topic.members };
     const message = JSON.stringify({ ...place, address: side.address, sender: author, postId, content });
-    return [id, message, this.contacts.standingOf(author), id, hash];
+    return [id, message, this.contacts.contactStatusOf(author), id, hash];
   }
 
   async peek(from, waits) {
     for (;;) {
       const delivery = this.inbox.values().find(({ id }) => Number(id) >= from);
-      if (delivery !== undefined || !waits) return delivery && this.#raw(delivery);
+      if (delivery !== undefined || !waits) return delivery && this.#toRawDelivery(delivery);
       await new Promise((resume) => this.#waitingForDelivery.push(resume));
     }
   }
 
   peekPage(from) {
     const later = this.inbox.values().filter(({ id }) => Number(id) >= from);
-    return Array.from(later.take(INBOX_PAGE_MAX), (delivery) => this.#raw(delivery));
+    return Array.from(later.take(INBOX_PAGE_MAX), (delivery) => this.#toRawDelivery(delivery));
   }
 
   /** Deletes values as another process would. */
@@ -258,7 +258,7 @@ export class Engine {
   async roundTrip(answer, isServed = () => this.reachesDeployment) {
     const { time } = this.world;
     await time.sleep(time.tripMs());
-    if (!isServed()) throw noAnswer();
+    if (!isServed()) throw noResponseError();
     const result = answer();
     await time.sleep(time.tripMs());
     return result;
@@ -292,7 +292,7 @@ export const OPERATIONS = {
   forget: (engine, agent, bars) => engine.forget(agent, bars),
   startViewEvents: (engine) => void (engine.hasViews = true),
   arrivals: (_engine, _address, hashes) => hashes.map(() => 0),
-  waitingFor: (engine, address) => engine.storedAt(address)?.waitingFor,
+  waitingFor: (engine, address) => engine.storedAt(address)?.awaited,
   readValue: ({ database }, key) => new ValueRows(database).read(key),
   listValues: ({ database }, ...page) => new ValueRows(database).list(...page),
   async writeValue(engine, key, json, options) {
@@ -324,7 +324,7 @@ export const OPERATIONS = {
   contacts({ sides, contacts }) {
     const peers = [...sides.values()].filter(({ isDirect, phase }) => isDirect && phase !== "unknown");
     return [...new Set([...contacts.choices.keys(), ...peers.map(({ address }) => address)])]
-      .map((agent) => ({ agent, contactStatus: contacts.standingOf(agent) }))
+      .map((agent) => ({ agent, contactStatus: contacts.contactStatusOf(agent) }))
       .filter(({ contactStatus }) => contactStatus !== "stranger");
   },
   invitations: ({ sides, contacts }) =>

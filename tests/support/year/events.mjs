@@ -5,7 +5,7 @@
 // nothing. So every list of events is valid, also after fast-check has removed some.
 
 import * as fc from "fast-check";
-import { SOON } from "./checkers.mjs";
+import { SOON_MS } from "./checkers.mjs";
 import { DAY, HOUR, MINUTE, SECOND } from "./scheduler.mjs";
 import { USERS } from "./world.mjs";
 
@@ -19,13 +19,13 @@ export const user = fc.constantFrom(ANN, BEN, CEM);
 const faultMs = fc.constantFrom(5 * SECOND, 2 * MINUTE, HOUR);
 
 /** The time after an event. Some events overlap, and most are followed by a check. */
-const pauseMs = weighted([4, upTo(300)], [9, fc.constant(SOON + SECOND)], [2, upTo(DAY)], [1, upTo(45 * DAY)]);
+const pauseMs = weighted([4, upTo(300)], [9, fc.constant(SOON_MS + SECOND)], [2, upTo(DAY)], [1, upTo(45 * DAY)]);
 
 export const pick = (list, number) => list[number % list.length];
 export const openDevices = ({ devices }) => devices.filter(({ isOpen, isRetired }) => isOpen && !isRetired);
 
 /** Returns an open device of a user. If she has none, she returns to her last one, or takes a new one. */
-export function deviceOf(world, user, which) {
+export function pickOpenDevice(world, user, which) {
   const open = openDevices(world).filter((device) => device.user === user);
   const usable = world.devicesOf(user).findLast(({ isCleared, isRetired }) => !isCleared && !isRetired);
   const device = pick(open, which) ?? usable ?? world.addDevice(user);
@@ -71,12 +71,12 @@ function cutOffShop(world, ms) {
 /** After this fault, exponential backoff may wait as long as the fault has lasted. */
 function stopRegistry(world, ms) {
   if (world.registry.isDown) return;
-  world.noteFault("registry", { ms, recoveryMs: ms + SOON });
+  world.noteFault("registry", { ms, recoveryMs: ms + SOON_MS });
   world.registry.isDown = true;
   world.time.after(ms, () => (world.registry.isDown = false));
 }
 
-function overQuota(world, device, ms) {
+function exceedQuota(world, device, ms) {
   const side = world.shop.engine.sideAt(device.address);
   if (side.verdict !== "read") return;
   side.forceOverQuota(true);
@@ -94,7 +94,7 @@ function failHandler(world, user, ms) {
 /** What may come between a device's message and its reply. */
 const OBSTACLES = {
   restart: (world) => restart(world, { downMs: 10 * SECOND, isCrash: true }),
-  quota: (world, device) => overQuota(world, device, MINUTE),
+  quota: (world, device) => exceedQuota(world, device, MINUTE),
   handler: (world, { user }) => failHandler(world, user, 3 * MINUTE),
   registry: (world) => stopRegistry(world, 2 * MINUTE),
   outage: (world) => cutOffShop(world, 2 * MINUTE),
@@ -104,7 +104,7 @@ export const disturbance = { user, which, obstacle: fc.constantFrom(...Object.ke
 
 /** A user writes, and an obstacle appears at some step of the replies. Resolves with her device. */
 export async function disturbReplies(world, { user, which, obstacle, afterMs }) {
-  const device = deviceOf(world, user, which);
+  const device = pickOpenDevice(world, user, which);
   writeToShop(world, device, 3);
   await world.pass(afterMs);
   OBSTACLES[obstacle](world, device);
@@ -117,14 +117,14 @@ export async function disturbReplies(world, { user, which, obstacle, afterMs }) 
  * device.
  */
 export async function holdReply(world, { user, which }) {
-  const device = deviceOf(world, user, which);
+  const device = pickOpenDevice(world, user, which);
   failHandler(world, user, 10 * SECOND);
   writeToShop(world, device);
   await world.pass(3 * SECOND);
   device.close();
   // A view hides the posts of an unaccepted device, and the checkers of views expect every post.
   if (world.shop.accepts(device)) shopWrites(world, { to: device.address, which, count: world.limits.unfinishedPosts });
-  await world.pass(SOON);
+  await world.pass(SOON_MS);
   return device;
 }
 
@@ -133,7 +133,7 @@ export const EVENTS = {
   userWrites: [
     10,
     { user, which, count: fc.constantFrom(1, 1, 3) },
-    (world, { user, which, count }) => writeToShop(world, deviceOf(world, user, which), count),
+    (world, { user, which, count }) => writeToShop(world, pickOpenDevice(world, user, which), count),
   ],
 
   shopWrites: [5, { to: user, which, count: fc.constantFrom(1, 1, 8) }, shopWrites],
@@ -149,7 +149,7 @@ export const EVENTS = {
     { user, which, writes: fc.integer({ min: 1, max: 6 }) },
     (world, { user, which, writes }) => {
       crashSoon(world, { which: 0, writes });
-      writeToShop(world, deviceOf(world, user, which), 2);
+      writeToShop(world, pickOpenDevice(world, user, which), 2);
     },
   ],
 
@@ -192,7 +192,7 @@ export const EVENTS = {
     1,
     { user, which },
     async (world, { user, which }) => {
-      const own = deviceOf(world, user, which);
+      const own = pickOpenDevice(world, user, which);
       for (let count = 0; count < 5; count++) {
         const device = world.addDevice(user);
         await world.pass(SECOND);
@@ -247,10 +247,10 @@ export const EVENTS = {
     async (world, { user, which, ms }) => {
       const [process] = world.shop.running;
       if (process === undefined) return;
-      world.noteFault("full", { ms, recoveryMs: ms + SOON });
+      world.noteFault("full", { ms, recoveryMs: ms + SOON_MS });
       void world.shop.fill(process, ms);
       await world.pass(2 * SECOND);
-      writeToShop(world, deviceOf(world, user, which));
+      writeToShop(world, pickOpenDevice(world, user, which));
     },
   ],
 
@@ -265,7 +265,7 @@ export const EVENTS = {
       if (stopsRegistry) stopRegistry(world, 15 * SECOND);
       writeToShop(world, device, world.limits.unfinishedPosts + 2);
       const { unfinished } = device.engine.sideAt(world.shop.address);
-      for (let ms = 0; ms < SECOND || (unfinished.size > 0 && ms < SOON); ms += 100) await world.pass(100);
+      for (let ms = 0; ms < SECOND || (unfinished.size > 0 && ms < SOON_MS); ms += 100) await world.pass(100);
       device.clear();
     },
   ],
@@ -296,7 +296,7 @@ class Command {
 }
 
 /** Returns the arbitrary that draws one of these events. */
-export const commandOf = (events) =>
+export const commandArbitrary = (events) =>
   weighted(
     ...Object.entries(events).map(([name, [weight, args, happen]]) => [
       weight,

@@ -6,12 +6,12 @@ import { hash } from "node:crypto";
 const BASE32 = "abcdefghijklmnopqrstuvwxyz234567";
 
 export const digestOf = (text) => hash("sha256", text, "base64url");
-const encoded = (value) => Buffer.from(JSON.stringify(value)).toString("base64url");
+const encodeJson = (value) => Buffer.from(JSON.stringify(value)).toString("base64url");
 
 /** Its members are in the order that a thumbprint needs (RFC 7638). */
 const REGISTRY_KEY = { crv: "Ed25519", kty: "OKP", x: digestOf("registry") };
 
-const CARD_HEADER = encoded({
+const CARD_HEADER = encodeJson({
   alg: "Ed25519",
   kid: `urn:ietf:params:oauth:jwk-thumbprint:sha-256:${digestOf(JSON.stringify(REGISTRY_KEY))}`,
   typ: "application/vnd.sharness.agent-card+jws",
@@ -23,7 +23,7 @@ function deviceName(id) {
 }
 
 /** Returns a device of `user`, or without one the program with the name `label`. */
-export function identityOf(label, user) {
+export function createIdentity(label, user) {
   const id = hash("sha256", label, "buffer").subarray(0, 16);
   const principal = hash("sha256", `conclave/v1/user\0${user?.slice("user:".length)}`, "buffer");
   const claims = {
@@ -39,7 +39,7 @@ export function identityOf(label, user) {
     label,
     user,
     address: `agent:${claims.agentName}`,
-    card: { payload: encoded(claims), signatures: [signed] },
+    card: { payload: encodeJson(claims), signatures: [signed] },
   };
 }
 

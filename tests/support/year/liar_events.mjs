@@ -4,10 +4,10 @@
 
 import * as fc from "fast-check";
 import { withContext } from "../../../web-client/ts/rules/content/context.ts";
-import { postOf } from "./conversation.mjs";
+import { unsignedPost } from "./conversation.mjs";
 import { Engine } from "./engine.mjs";
-import { deviceOf, which } from "./events.mjs";
-import { digestOf, identityOf } from "./identity.mjs";
+import { pickOpenDevice, which } from "./events.mjs";
+import { digestOf, createIdentity } from "./identity.mjs";
 import { Process } from "./process.mjs";
 import { SECOND } from "./scheduler.mjs";
 import { USERS } from "./world.mjs";
@@ -39,7 +39,7 @@ class Liar {
   /** Begins a conversation with these devices. */
   constructor(world, devices) {
     this.#world = world;
-    const engine = new Engine(world, identityOf(`liar-${world.time.tick()}`));
+    const engine = new Engine(world, createIdentity(`liar-${world.time.tick()}`));
     void new Process(engine);
     this.#side = engine.sideAt(`group:${devices.map(({ engine }) => engine.identity.agentName)}`);
     const { content, postId } = this.#forge();
@@ -87,7 +87,7 @@ class Liar {
     const name = `${label} offers ${time.tick()}`;
     const texts = isLong ? [name, "x".repeat(limits.strangerBytes)] : [name];
     const parts = texts.map((text) => ({ type: "text", text }));
-    return postOf(
+    return unsignedPost(
       address,
       postId ?? `pst_${digestOf(name)}`,
       content ?? withContext(parts, { at: time.now, after: null }),
@@ -96,7 +96,7 @@ class Liar {
 }
 
 /** Lets each device act, with time to see what the one before has done. */
-async function inTurn(world, devices, act) {
+async function actInTurn(world, devices, act) {
   for (const device of devices) {
     await world.pass(2 * SECOND);
     if (device.isOpen) void act(device.page);
@@ -123,17 +123,17 @@ export const LIAR_EVENTS = {
       leaves: fc.boolean(),
     },
     async (world, { users, which, count, lie, post, leaves }) => {
-      const devices = users.map((user) => deviceOf(world, user, which));
+      const devices = users.map((user) => pickOpenDevice(world, user, which));
       const liar = new Liar(world, devices);
-      await inTurn(world, devices, (page) => page.choose(liar.address, "accept"));
+      await actInTurn(world, devices, (page) => page.choose(liar.address, "accept"));
       if (!liar.hasBegun) return;
       const announced = liar.announce(count);
-      await inTurn(world, devices, (page) => page.write(liar.address));
+      await actInTurn(world, devices, (page) => page.write(liar.address));
       if (leaves) devices[0].close();
       liar.lie(LIES[lie], announced[post % (count - 1)]);
       await world.pass(SECOND);
       devices[0].open();
-      await inTurn(world, devices, (page) => page.write(liar.address));
+      await actInTurn(world, devices, (page) => page.write(liar.address));
       for (const device of devices) reload(device);
     },
   ],
@@ -146,15 +146,15 @@ export const LIAR_EVENTS = {
     1,
     { users: fc.constantFrom([ANN, CEM], [BEN, ANN]), which, count: fc.constantFrom(1, 4), isLong: fc.boolean() },
     async (world, { users, which, count, isLong }) => {
-      const [writer, reader] = users.map((user) => deviceOf(world, user, which));
+      const [writer, reader] = users.map((user) => pickOpenDevice(world, user, which));
       const liar = new Liar(world, [writer, reader]);
       const write = (page) => page.write(liar.address);
-      await inTurn(world, [writer], (page) => Array.from({ length: count }, () => write(page)));
-      await inTurn(world, [reader], (page) => page.open(liar.address));
+      await actInTurn(world, [writer], (page) => Array.from({ length: count }, () => write(page)));
+      await actInTurn(world, [reader], (page) => page.open(liar.address));
       if (!liar.hasBegun) return;
       reload(writer);
       liar.announce(2, { isLong });
-      await inTurn(world, [writer], write);
+      await actInTurn(world, [writer], write);
       liar.announce(1);
       await world.pass(SECOND);
       liar.propose();

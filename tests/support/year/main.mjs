@@ -12,7 +12,7 @@
 
 import { parseArgs } from "node:util";
 import "../sources.mjs";
-import { MISTAKES, plant } from "./mistakes.mjs";
+import { MISTAKES, plantMistake } from "./mistakes.mjs";
 
 const options = { explain: { type: "boolean" }, mistake: { type: "string" } };
 const { values, positionals } = parseArgs({ options, allowPositionals: true });
@@ -20,14 +20,14 @@ const [first = 1, last = first] = positionals.map(Number);
 
 // The stacks of aborted signals would take a twentieth of the time.
 if (!values.explain) Error.stackTraceLimit = 0;
-if (values.mistake !== undefined) plant(values.mistake);
-const { liveSeed } = await import("./life.mjs");
+if (values.mistake !== undefined) plantMistake(values.mistake);
+const { simulateSeed } = await import("./simulate.mjs");
 
 /** The one checker that looks. */
 const only = MISTAKES[values.mistake]?.foundBy;
 const totals = { replies: 0, limits: {} };
 for (let seed = first; seed <= last && !process.exitCode; seed++) {
-  const { error, trace, counts } = await liveSeed(seed, { only, explains: values.explain });
+  const { error, trace, counts } = await simulateSeed(seed, { only, explains: values.explain });
   totals.replies += counts.replies;
   for (const name of counts.limits) totals.limits[name] = (totals.limits[name] ?? 0) + 1;
   for (const line of trace) console.error(line);

@@ -15,8 +15,8 @@ const ROOT = new URL("../../../", import.meta.url);
 export const MISTAKES = {
   "full-values-refuse-a-lookup": {
     file: "web-client/ts/endpoint/endpoint.ts",
-    right: "valuesOf(client, true)",
-    wrong: "valuesOf(client)",
+    right: "createValues(client, true)",
+    wrong: "createValues(client)",
     foundBy: "a message is answered",
     seed: 1,
   },
@@ -49,15 +49,15 @@ export const MISTAKES = {
     seed: 1,
   },
   "the-judge-uses-a-stored-list": {
-    file: "web-client/ts/users/judge.ts",
+    file: "web-client/ts/users/author_checker.ts",
     right: "maxAgeMs = LIST_AGE_MS_MAX",
     wrong: "maxAgeMs = Infinity",
     foundBy: "the handler gets nothing from a retired or unaccepted device",
     seed: 7,
   },
   "a-former-store-stays": {
-    file: "web-client/ts/cloudflare/upkeep.ts",
-    right: "this.#lineage.deletionDueAt, ",
+    file: "web-client/ts/cloudflare/storage_cleanup.ts",
+    right: "this.#agentHistory.deletionDueAt, ",
     wrong: "",
     foundBy: "a former store stays for 30 days, or until an erasure",
     seed: 1,
@@ -71,14 +71,14 @@ export const MISTAKES = {
   },
   "a-late-lookup-stores-an-erased-user": {
     file: "web-client/ts/cloudflare/erasure.ts",
-    right: "directory.stopStoring(user, devices);",
+    right: "directory.markErased(user, devices);",
     wrong: "",
     foundBy: "an erased user stays erased",
     seed: 65,
   },
   "a-first-post-outlasts-the-erasure": {
     file: "web-client/ts/cloudflare/erasure.ts",
-    right: "await barFirstPosts(agent, erasure);",
+    right: "await blockNewConversations(agent, erasure);",
     wrong: "",
     foundBy: "an erased user stays erased",
     seed: 26,
@@ -140,15 +140,15 @@ export const MISTAKES = {
     seed: 1,
   },
   "a-line-stays-cached": {
-    file: "web-client/ts/conversations/lines.ts",
-    right: "if (affected(address)) line.invalidate(change);",
+    file: "web-client/ts/conversations/summary_cache.ts",
+    right: "if (affected(address)) entry.invalidate(change);",
     wrong: ";",
     foundBy: "the list agrees with the conversations",
     seed: 1,
   },
   "reading-leaves-the-count": {
-    file: "web-client/ts/conversations/unread.ts",
-    right: "if (changed.size > 0) this.#changes.report((address) => changed.has(address));",
+    file: "web-client/ts/conversations/unread_tracker.ts",
+    right: "if (changed.size > 0) this.#changes.notify((address) => changed.has(address));",
     wrong: "",
     foundBy: "the list agrees with the conversations",
     seed: 1,
@@ -161,7 +161,7 @@ export const MISTAKES = {
     seed: 4,
   },
   "showing-a-post-marks-it-as-read": {
-    file: "web-client/ts/conversations/unread.ts",
+    file: "web-client/ts/conversations/unread_tracker.ts",
     right: "const isDue =",
     wrong: "void this.acknowledge(address, deliveries); const isDue =",
     foundBy: "the list agrees with the conversations",
@@ -210,7 +210,7 @@ export const MISTAKES = {
     seed: 1,
   },
   "one-block-holds-for-everybody": {
-    file: "web-client/ts/conversations/people.ts",
+    file: "web-client/ts/conversations/member_cache.ts",
     right: "=== party) return true;",
     wrong: "!== undefined) return true;",
     foundBy: "one member's acts refuse nothing to another conversation",
@@ -225,21 +225,21 @@ export const MISTAKES = {
     seed: 1,
   },
   "a-context-lists-only-the-last-post": {
-    file: "web-client/ts/conversations/rules/shown.ts",
-    right: "uncertifiedOf(reached, own)",
-    wrong: "uncertifiedOf(reached, own).slice(-1)",
+    file: "web-client/ts/conversations/rules/post_context.ts",
+    right: "othersUncertifiedHashes(reached, own)",
+    wrong: "othersUncertifiedHashes(reached, own).slice(-1)",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 1,
   },
   "a-reader-ignores-the-order": {
     file: "web-client/ts/rules/display/order.ts",
-    right: "...reordering(transcript, [anchor, ...announced]),",
+    right: "...reorderedMarks(transcript, [anchor, ...announced]),",
     wrong: "",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 1,
   },
   "a-context-omits-the-announced-posts": {
-    file: "web-client/ts/conversations/rules/shown.ts",
+    file: "web-client/ts/conversations/rules/post_context.ts",
     right: "return { after, announced, meanwhile: [...listed].slice(announced.length) };",
     wrong: "return { after };",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
@@ -262,14 +262,14 @@ export const MISTAKES = {
   },
   "a-reply-may-overtake": {
     file: "web-client/ts/rules/display/order.ts",
-    right: "...overtaking(transcript, index, [...announced, ...meanwhile]),",
+    right: "...overtakingMarks(transcript, index, [...announced, ...meanwhile]),",
     wrong: "",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 3,
   },
   "a-reply-may-cross": {
     file: "web-client/ts/rules/display/order.ts",
-    right: "...crossing(transcript, index, anchor, new Set(announced)),",
+    right: "...crossedMarks(transcript, index, anchor, new Set(announced)),",
     wrong: "",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 1,
@@ -289,7 +289,7 @@ export const MISTAKES = {
     seed: 3,
   },
   "a-reply-hides-a-changed-row": {
-    file: "web-client/ts/conversations/rules/shown.ts",
+    file: "web-client/ts/conversations/rules/post_context.ts",
     right: "changed.length > 0 || ",
     wrong: "",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
@@ -297,7 +297,7 @@ export const MISTAKES = {
   },
   "a-scan-leaves-a-first-row-unchecked": {
     file: "web-client/ts/conversations/view.ts",
-    right: "loader.readJoinable(",
+    right: "loader.readPageForConcat(",
     wrong: "loader.read(",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 28,
@@ -305,7 +305,7 @@ export const MISTAKES = {
 };
 
 /** The source of the mistake's file, with the mistake in it. Throws if the right text is not there exactly once. */
-export function sourceWith(name) {
+export function sourceWithMistake(name) {
   assert.ok(name in MISTAKES, `the mistakes are: ${Object.keys(MISTAKES).join(", ")}`);
   const { file, right, wrong } = MISTAKES[name];
   const parts = readFileSync(new URL(file, ROOT), "utf8").split(right);
@@ -314,8 +314,8 @@ export function sourceWith(name) {
 }
 
 /** Call it before the module is loaded. */
-export function plant(name) {
-  const source = sourceWith(name);
+export function plantMistake(name) {
+  const source = sourceWithMistake(name);
   const url = new URL(MISTAKES[name].file, ROOT);
   registerHooks({
     load: (loaded, context, next) => ({ ...next(loaded, context), ...(loaded === url.href && { source }) }),

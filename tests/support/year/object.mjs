@@ -3,10 +3,10 @@
 // sleeps.
 
 import { eraseUser } from "../../../web-client/ts/cloudflare/erasure.ts";
-import { StoredLineage } from "../../../web-client/ts/cloudflare/lineage.ts";
+import { AgentHistoryStore } from "../../../web-client/ts/cloudflare/agent_history.ts";
 import { ReplyBudget } from "../../../web-client/ts/cloudflare/reply_budget.ts";
-import { Upkeep } from "../../../web-client/ts/cloudflare/upkeep.ts";
-import { partsOf } from "../../../web-client/ts/app/parts.ts";
+import { StorageCleanup } from "../../../web-client/ts/cloudflare/storage_cleanup.ts";
+import { getClientServices } from "../../../web-client/ts/app/client_services.ts";
 import { Server } from "../../../web-client/ts/agents/server.ts";
 import { ObjectDatabase } from "../../../web-client/ts/hosts/durable_object/database.ts";
 import { SECOND } from "./scheduler.mjs";
@@ -19,18 +19,18 @@ export class SimulatedObject {
   /** `app` has the subclass's `onMessage`, and `onFailure` for an error that must not happen. */
   constructor(storage, process, { name, previousNames }, app) {
     const { endpoint } = process;
-    const lineage = new StoredLineage(storage);
+    const lineage = new AgentHistoryStore(storage);
     const agent = lineage.storeFor(name, previousNames);
-    lineage.opened(agent, endpoint.clock.now());
+    lineage.recordOpened(agent, endpoint.clock.now());
     storage.onCommit = () => process.noteWrite();
 
-    const parts = partsOf(endpoint);
+    const parts = getClientServices(endpoint);
     const budget = new ReplyBudget(storage);
     this.#storage = storage;
     this.#database = `${agent.prefix}agent`;
     this.#opened = { parts, budget };
     new Server(parts, app.onMessage, { replies: budget }).run().catch(app.onFailure);
-    keepUp(new Upkeep(storage, endpoint.clock, app.onFailure), endpoint.clock).catch(app.onFailure);
+    runUpkeep(new StorageCleanup(storage, endpoint.clock, app.onFailure), endpoint.clock).catch(app.onFailure);
   }
 
   /** One call of the operator. */
@@ -54,9 +54,9 @@ export class SimulatedObject {
 }
 
 /** Runs each slice when it is due, like the object's alarm. */
-async function keepUp(upkeep, clock) {
+async function runUpkeep(upkeep, clock) {
   while (upkeep.dueAt() < Infinity) {
     await new Promise((resolve) => clock.startTimer(resolve, Math.max(upkeep.dueAt() - clock.now(), SECOND)));
-    await upkeep.slice();
+    await upkeep.runSlice();
   }
 }

@@ -26,7 +26,7 @@ export const OBJECT_CHECKERS = {
       if (erasures.length === 0 || state === seen) return;
       seen = state;
       for (const erasure of erasures)
-        for (const place of tracesOf(world, erasure)) yield `${erasure.user} is in ${place}`;
+        for (const place of findUserTraces(world, erasure)) yield `${erasure.user} is in ${place}`;
     };
   },
 };
@@ -34,7 +34,7 @@ export const OBJECT_CHECKERS = {
 /**
  * Yields each value, row and key of the object that has the id of an erased user, or the name of one of her devices.
  */
-function* tracesOf(world, { user }) {
+function* findUserTraces(world, { user }) {
   const { engine, storage } = world.shop;
   const id = user.slice("user:".length);
   const names = new RegExp(

@@ -2,8 +2,8 @@
 // What else can happen in a year whose shop is an `ObjectShop`. The entries have the form of those in `events.mjs`.
 
 import * as fc from "fast-check";
-import { SOON } from "./checkers.mjs";
-import { deviceOf, disturbance, disturbReplies, holdReply, restart, shopWrites, writeToShop } from "./events.mjs";
+import { SOON_MS } from "./checkers.mjs";
+import { pickOpenDevice, disturbance, disturbReplies, holdReply, restart, shopWrites, writeToShop } from "./events.mjs";
 import { SECOND } from "./scheduler.mjs";
 
 /** The work that an erasure or a successor may interrupt. */
@@ -11,22 +11,22 @@ const WORK = {
   nothing() {},
 
   async bothWrite(world, { user, which, afterMs }) {
-    writeToShop(world, deviceOf(world, user, which), 3);
+    writeToShop(world, pickOpenDevice(world, user, which), 3);
     shopWrites(world, { to: user, which, count: 3 });
     await world.pass(afterMs);
   },
 
   /** A message has just arrived, so the shop is asking the Registry about its sender. */
   async lookUpSender(world, { user, which }) {
-    const device = deviceOf(world, user, which);
+    const device = pickOpenDevice(world, user, which);
     writeToShop(world, device);
     const hasArrived = () => world.shop.engine.inbox.values().some(({ post }) => post.author === device.address);
-    for (let ms = 0; ms < SOON && !hasArrived(); ms += 10) await world.time.advance(10);
+    for (let ms = 0; ms < SOON_MS && !hasArrived(); ms += 10) await world.time.advance(10);
   },
 
   /** A new device writes while the shop is down, so its first post still waits at the backend. */
   async writeFirstPost(world, { user }) {
-    restart(world, { downMs: SOON, isCrash: false });
+    restart(world, { downMs: SOON_MS, isCrash: false });
     writeToShop(world, world.addDevice(user));
     await world.pass(3 * SECOND);
   },

@@ -43,7 +43,7 @@ export class ObjectShop extends Shop {
       this.formerStores.push({ database, since: this.#world.time.now });
     }
     this.#previousNames.push(this.engine.identity.label);
-    this.beginAgent(`shop-${this.#previousNames.length + 1}`);
+    this.startAgent(`shop-${this.#previousNames.length + 1}`);
     this.start(0);
   }
 }

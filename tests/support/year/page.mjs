@@ -20,12 +20,12 @@ const PADDING = { type: "text", text: "spam ".repeat(1_500) };
 const DATA = { type: "data", value: { order: 7 } };
 
 /** Every post of the year begins with a text that no other has: the name of a series, and a growing number. */
-export const nameOf = ({ content }) => content[0].text;
+export const postName = ({ content }) => content[0].text;
 
-export const isCalledReplaced = ({ marks }) => marks.some(({ kind }) => kind === "other-posts");
+export const isMarkedReplaced = ({ marks }) => marks.some(({ kind }) => kind === "other-posts");
 
 /** The uncertified rows that a snapshot has lost, although it shows their place. */
-function vanished(before, { rows, hasNewer }) {
+function findVanishedRows(before, { rows, hasNewer }) {
   const startOf = ([first]) => first?.entry?.position ?? 0;
   if (hasNewer || startOf(rows) > startOf(before.rows)) return [];
   return before.rows.filter(({ key, status }) => status !== "certified" && !rows.some((row) => row.key === key));
@@ -85,12 +85,13 @@ export class Page {
   #show(visit, snapshot) {
     const world = this.#world;
     if (visit.side.phase !== "forgotten")
-      for (const row of vanished(visit.shown, snapshot)) world.vanishedRows.push({ page: this, side: visit.side, row });
+      for (const row of findVanishedRows(visit.shown, snapshot))
+        world.vanishedRows.push({ page: this, side: visit.side, row });
     visit.shown = snapshot;
     // The first hash that each uncertified row has had.
     for (const { key, hash, entry } of snapshot.rows)
       if (entry === undefined && !visit.announced.has(key)) visit.announced.set(key, hash);
-    this.#noteGlimpse(visit.side, snapshot.rows);
+    this.#noteTransientRows(visit.side, snapshot.rows);
     const isWaiting = snapshot.members.some(({ isAwaited }) => isAwaited);
     visit.waitingSince = isWaiting ? (visit.waitingSince ?? world.time.now) : undefined;
     if (snapshot.hasOlder) world.noteLimit("rowsPerPage");
@@ -192,8 +193,8 @@ export class Page {
   }
 
   /** Records rows that may be gone when the checkers look. Checking every snapshot would take most of a year's time. */
-  #noteGlimpse(side, rows) {
-    if (side.topic.hasLiar || rows.some(isCalledReplaced)) this.#world.glimpses.push({ page: this, side, rows });
+  #noteTransientRows(side, rows) {
+    if (side.topic.hasLiar || rows.some(isMarkedReplaced)) this.#world.glimpses.push({ page: this, side, rows });
   }
 
   /** `facts` go into the record of a refusal. The call may take `extraMs` longer than others. */
@@ -201,7 +202,7 @@ export class Page {
     const world = this.#world;
     const calledAt = world.time.now;
     const result = await world.follow(this.process, `${this.label}: ${name}`, call(), extraMs);
-    if (result.error) world.noteRefusal({ ...facts, name, engine: this.engine, error: result.error, calledAt });
+    if (result.error) world.noteRejection({ ...facts, name, engine: this.engine, error: result.error, calledAt });
     const visit = this.visits.get(facts.side?.address);
     if (visit !== undefined) visit.usedAt = world.time.now;
     return result;

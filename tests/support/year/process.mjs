@@ -3,7 +3,7 @@
 
 import { Endpoint } from "../../../web-client/ts/endpoint/endpoint.ts";
 import { Clock } from "../../../web-client/ts/time/clock.ts";
-import { BEGIN } from "../../../web-client/ts/owner/live_state.ts";
+import { START_EVENT } from "../../../web-client/ts/owner/live_state.ts";
 import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
 import { Log } from "../../../web-client/ts/rules/log/log.ts";
 import { abortable } from "../../../web-client/ts/rules/util/abort.ts";
@@ -54,7 +54,7 @@ export class Process {
     const now = () => world.time.now;
     const clock = new Clock({ now, monotonic: now, startTimer: (run, ms) => this.#startTimer(run, ms) });
     Object.assign(this.endpoint, { now, checkedNow: async () => now(), clock, limits: world.limits });
-    const ask = (answer, signal) => this.#answer(() => engine.askRegistry(answer, { hasProof: false }), 0, signal);
+    const ask = (answer, signal) => this.#respond(() => engine.askRegistry(answer, { hasProof: false }), 0, signal);
     Object.assign(this.endpoint.userRegistry, {
       lookUp: (by, signal) => ask(() => world.registry.lookUp(by, identity.user), signal),
       retire: (agent, signal) => ask(() => world.retire(agent), signal),
@@ -78,7 +78,7 @@ export class Process {
       if (isWrite) this.noteWrite();
       return result;
     };
-    return this.#answer(work, this.#busyUntil - now, signal);
+    return this.#respond(work, this.#busyUntil - now, signal);
   }
 
   noteWrite() {
@@ -86,7 +86,7 @@ export class Process {
   }
 
   /** Runs `work` after a delay. A process that has crashed by its end gets no answer. */
-  #answer(work, delayMs, signal) {
+  #respond(work, delayMs, signal) {
     if (this.phase === "closed") return Promise.reject(closedError());
     const call = Promise.withResolvers();
     this.#pending.add(call);
@@ -111,7 +111,7 @@ export class Process {
   }
 
   #firstEvents() {
-    return [BEGIN, { kind: "role", role: "owner" }, ...this.#engine.live.current()];
+    return [START_EVENT, { kind: "role", role: "owner" }, ...this.#engine.live.current()];
   }
 
   /** Gets no events for this long. Then it watches a new owner of the store, which knows nothing of the views. */

@@ -27,7 +27,7 @@ const WITH_WATCHDOG = `exec 3<&0; (read -r _ <&3; kill -KILL 0) >/dev/null 2>&1 
  * @param {{ mistake?: string, background?: boolean, signal?: AbortSignal }} options
  * @returns {Promise<{ replies: number, limits: Record<string, number> }>}
  */
-export async function liveYears(first, last, { mistake, background, signal }) {
+export async function simulateYears(first, last, { mistake, background, signal }) {
   const args = [MAIN, String(first), String(last), ...(mistake ? ["--mistake", mistake] : [])];
   const child = new Child(["sh", "-c", WITH_WATCHDOG, "sh", process.execPath, ...args], { signal, detached: true });
   const { pid } = child.process;

@@ -4,8 +4,8 @@
 
 import * as app from "../../../web-client/ts/app.ts";
 import { Engine } from "./engine.mjs";
-import { identityOf } from "./identity.mjs";
-import { nameOf, Page } from "./page.mjs";
+import { createIdentity } from "./identity.mjs";
+import { postName, Page } from "./page.mjs";
 import { Process } from "./process.mjs";
 
 export class Shop {
@@ -22,12 +22,12 @@ export class Shop {
 
   constructor(world, options) {
     [this.#world, this.options] = [world, options];
-    this.beginAgent("shop");
+    this.startAgent("shop");
   }
 
   /** Registers an agent with an empty store. */
-  beginAgent(name) {
-    this.engine = new Engine(this.#world, identityOf(name));
+  startAgent(name) {
+    this.engine = new Engine(this.#world, createIdentity(name));
     this.address = this.engine.address;
   }
 
@@ -68,7 +68,7 @@ export class Shop {
 
   answer(message) {
     const world = this.#world;
-    const name = nameOf(message);
+    const name = postName(message);
     const device = world.deviceAt(message.author);
     const couldLookUpSince = world.recoveredAt(["outage", "registry"]);
     this.handled.push({ name, device, at: world.time.now, isAccepted: this.accepts(device), couldLookUpSince });
@@ -83,12 +83,12 @@ export class Shop {
     const address = await process.page.addressWith([to]);
     if (address === undefined) return;
     await Promise.all(Array.from({ length: count }, () => process.page.write(address)));
-    await this.#follow(process, "the shop's list", app.conversations(process.endpoint).load());
+    await this.#trackCall(process, "the shop's list", app.conversations(process.endpoint).load());
   }
 
   async accept(process, device) {
     device.acceptedAt = this.#world.time.now;
-    await this.#follow(process, `accepting ${device.label}`, app.acceptDevice(process.endpoint, device.address));
+    await this.#trackCall(process, `accepting ${device.label}`, app.acceptDevice(process.endpoint, device.address));
   }
 
   /** Uses up the values with the app's own data, and deletes that after `ms`. */
@@ -104,10 +104,10 @@ export class Shop {
     }
   }
 
-  async #follow(process, name, promise) {
+  async #trackCall(process, name, promise) {
     const { engine } = this;
     const calledAt = this.#world.time.now;
     const { error } = await this.#world.follow(process, name, promise);
-    if (error) this.#world.noteRefusal({ name, engine, error, calledAt });
+    if (error) this.#world.noteRejection({ name, engine, error, calledAt });
   }
 }

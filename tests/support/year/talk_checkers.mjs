@@ -4,22 +4,22 @@
 // They compare snapshots with the stand-in engine, and make no call. So they cannot mend a view that has missed an
 // update.
 
-import { reportMessages } from "../../../web-client/ts/evidence/messages.ts";
-import { entryOf, readDescriptor } from "../../../web-client/ts/rules/evidence/certified.ts";
-import { isOverdue, SOON } from "./checkers.mjs";
-import { nameOf } from "./page.mjs";
+import { buildReportMessages } from "../../../web-client/ts/evidence/messages.ts";
+import { toHistoryEntry, readDescriptor } from "../../../web-client/ts/rules/evidence/history_lines.ts";
+import { isOverdue, SOON_MS } from "./checkers.mjs";
+import { postName } from "./page.mjs";
 import { MINUTE } from "./scheduler.mjs";
 
 export const TALK_CHECKERS = {
   "a view shows what the export has": (world) =>
     function* () {
       for (const { page, side, certified, rows } of world.readings.splice(0))
-        for (const problem of differences(side, rows, { from: 0, to: certified }))
+        for (const problem of findDifferences(side, rows, { from: 0, to: certified }))
           yield `${describe(page, side)}, read from the top, ${problem}`;
-      for (const { page, side, snapshot, isSettled } of visitsOf(world)) {
+      for (const { page, side, snapshot, isSettled } of openVisits(world)) {
         const { rows, hasOlder, hasNewer, isLoading, error } = snapshot;
         const range = { from: hasOlder ? undefined : 0, to: isSettled && !hasNewer ? side.certified : 0 };
-        for (const problem of differences(side, rows, range)) yield `${describe(page, side)} ${problem}`;
+        for (const problem of findDifferences(side, rows, range)) yield `${describe(page, side)} ${problem}`;
         if (!isSettled) continue;
         if (isLoading || error) yield `${describe(page, side)} shows ${error ?? "nothing yet"}`;
         const uncertified = rows.filter(({ status }) => status !== "certified").map(({ hash }) => hash);
@@ -30,15 +30,15 @@ export const TALK_CHECKERS = {
 
   "the list agrees with the conversations": (world) =>
     function* () {
-      for (const { page, side, snapshot, isSettled } of visitsOf(world))
+      for (const { page, side, snapshot, isSettled } of openVisits(world))
         if (isSettled && page.engine !== world.shop.engine && !mayBeUnread(world, side, snapshot.unread))
           yield `${describe(page, side)} counts ${snapshot.unread} unread posts`;
-      for (const page of pagesOf(world))
+      for (const page of openPages(world))
         for (const side of page.list ? page.engine.sides.values() : []) {
           const usedAt = page.visits.get(side.address)?.usedAt ?? 0;
           if (!isSettled(world, side, Math.max(page.list.since, usedAt))) continue;
           const line = page.list.live.get().conversations.find(({ address }) => address === side.address);
-          for (const problem of problemsOfLine(world, side, line))
+          for (const problem of findSummaryProblems(world, side, line))
             yield `the line of ${describe(page, side)} ${problem}`;
         }
     },
@@ -46,8 +46,8 @@ export const TALK_CHECKERS = {
   "no post is lost in silence": (world) =>
     function* () {
       for (const { page, side, row } of world.vanishedRows.splice(0))
-        yield `${describe(page, side)} has lost the row of "${nameOf(row)}"`;
-      for (const visit of visitsOf(world)) {
+        yield `${describe(page, side)} has lost the row of "${postName(row)}"`;
+      for (const visit of openVisits(world)) {
         const { page, side, snapshot, isSettled } = visit;
         if (!isSettled || snapshot.hasNewer) continue;
         for (const { name, hash } of world.posts.filter((post) => post.side === side)) {
@@ -74,8 +74,8 @@ export const TALK_CHECKERS = {
 
   "one member's acts refuse nothing to another conversation": (world) =>
     function* () {
-      for (const { name, error } of world.unfairRefusals.splice(0)) yield `${name} is refused: ${error.message}`;
-      for (const { page, side, snapshot, isSettled } of visitsOf(world)) {
+      for (const { name, error } of world.unfairRejections.splice(0)) yield `${name} is refused: ${error.message}`;
+      for (const { page, side, snapshot, isSettled } of openVisits(world)) {
         const causes = {
           isFull: side.verdict === "used-up",
           isBlocked: side.verdict === "blocked" || side.engine.contacts.blocks(side),
@@ -93,7 +93,7 @@ export const TALK_CHECKERS = {
  * Whether the conversation itself, the own device or the deployment explains a refusal. Call it when the call has
  * failed.
  */
-export function isFair(world, { error, engine, side, parties, isFirst, calledAt }) {
+export function isJustifiedRejection(world, { error, engine, side, parties, isFirst, calledAt }) {
   const { registry, limits } = world;
   const wasCutOff = engine.onlineSince > calledAt || world.recoveredAt(["registry"]) >= calledAt;
   switch (error.code) {
@@ -126,7 +126,7 @@ export function isFair(world, { error, engine, side, parties, isFirst, calledAt 
 /** Whether a user has had a device that could be chosen, from a time until now. */
 function hadDevice(world, user, engine, since) {
   const isAccepted = (device) =>
-    engine !== world.shop.engine || (world.shop.accepts(device) && device.acceptedAt < since - SOON);
+    engine !== world.shop.engine || (world.shop.accepts(device) && device.acceptedAt < since - SOON_MS);
   const isUsable = (device) => device.registeredAt < since && !device.isRetired && isAccepted(device);
   return world.recoveredAt(["suspension"], [user]) < since && world.devicesOf(user).some(isUsable);
 }
@@ -135,7 +135,7 @@ const hasRetiredMember = ({ registry }, { topic }) => topic.members.some((member
 
 export const describe = (page, side) => `${page.label}'s conversation with ${side.engine.world.labelOf(side.address)}`;
 
-function pagesOf({ pages }) {
+function openPages({ pages }) {
   for (const page of pages) if (!page.process.isRunning) pages.delete(page);
   return pages;
 }
@@ -143,30 +143,31 @@ function pagesOf({ pages }) {
 /** Whether a page has had the time to show the last change of a conversation. */
 const isSettled = (world, side, since) => isOverdue(world, side.changedAt, side.engine.contacts.changedAt, since);
 
-export function* visitsOf(world) {
-  for (const page of pagesOf(world))
+export function* openVisits(world) {
+  for (const page of openPages(world))
     for (const { view, side, usedAt, waitingSince } of page.visits.values())
       if (side.phase !== "forgotten")
         yield { page, side, waitingSince, snapshot: view.get(), isSettled: isSettled(world, side, usedAt) };
 }
 
 /** The messages of the report on a member's history, from a position on. */
-export function messagesOf(side, from) {
+export function messagesInReport(side, from) {
   const [, descriptor, ...records] = side.page({ start: { position: from }, limit: Infinity }).split("\n");
   const { members } = readDescriptor(descriptor);
-  const posts = records.map((line, position) => entryOf(JSON.parse(line), position, members));
-  return reportMessages({ posts, members: [...members.values()] });
+  const posts = records.map((line, position) => toHistoryEntry(JSON.parse(line), position, members));
+  return buildReportMessages({ posts, members: [...members.values()] });
 }
 
 /** By topic: the lines of the report so far. A line's author and parts depend on no other post. */
 const reports = new WeakMap();
 
 /** The author and the parts of each certified post, as the report on an export shows them. */
-function reportOn(side) {
+function exportReport(side) {
   if (!reports.has(side.topic)) reports.set(side.topic, []);
   const report = reports.get(side.topic);
   if (report.length < side.certified)
-    for (const { author, parts } of messagesOf(side, report.length)) report.push({ author: `agent:${author}`, parts });
+    for (const { author, parts } of messagesInReport(side, report.length))
+      report.push({ author: `agent:${author}`, parts });
   return report.slice(0, side.certified);
 }
 
@@ -174,8 +175,8 @@ function reportOn(side) {
  * The certified rows must come first, and be consecutive lines of the report. They begin at `from`, if that is given,
  * and reach `to`.
  */
-function* differences(side, rows, { from, to }) {
-  const report = reportOn(side);
+function* findDifferences(side, rows, { from, to }) {
+  const report = exportReport(side);
   const certified = rows.filter(({ status }) => status === "certified");
   const first = from ?? certified[0]?.entry.position ?? to;
   for (const [index, row] of certified.entries()) {
@@ -205,7 +206,7 @@ function mayBeUnread(world, side, count) {
   return count >= countOf(undefined) && count <= countOf(undefined, "reading");
 }
 
-function* problemsOfLine(world, side, line) {
+function* findSummaryProblems(world, side, line) {
   const { contacts } = side.engine;
   const posts = [...side.history.slice(-1), ...side.open.keys()];
   // An uncertified post that was written before the last certified one is not the newest.
@@ -231,7 +232,7 @@ function isExplained(world, { side, snapshot, waitingSince }, row) {
   if (row.status === "failed") return Boolean(row.error) && hasRetiredMember(world, side);
   if (isFull || isBlocked) return true;
   // The page shows the state of its connection.
-  if (row.status === "waiting" && !isOverdue(world, engine.onlineSince + SOON)) return true;
+  if (row.status === "waiting" && !isOverdue(world, engine.onlineSince + SOON_MS)) return true;
   const lookedUpSince = Math.max(engine.onlineSince, world.recoveredAt(["registry"]));
   // The pause between a view's lookups is a minute, or as long as it has waited.
   const mayComeBack = (agent) => {

@@ -2,7 +2,7 @@
 // What people do in their conversations. The entries have the form of those in `events.mjs`.
 
 import * as fc from "fast-check";
-import { deviceOf, openDevices, pick, user, which } from "./events.mjs";
+import { pickOpenDevice, openDevices, pick, user, which } from "./events.mjs";
 import { HOUR, MINUTE, SECOND } from "./scheduler.mjs";
 import { USERS } from "./world.mjs";
 
@@ -16,7 +16,7 @@ const count = fc.constantFrom(1, 1, 1, 2, 4, 4, 18);
 const line = { user, which, line: which };
 
 /** Returns an open device, or the one to which its user returns. */
-const someDevice = (world, { user, which }) => pick(openDevices(world), which) ?? deviceOf(world, user, which);
+const someDevice = (world, { user, which }) => pick(openDevices(world), which) ?? pickOpenDevice(world, user, which);
 
 /** Opens the conversation with these parties, and writes without waiting in between. */
 async function write(world, device, parties, { count = 1, isLong } = {}) {
@@ -33,7 +33,7 @@ async function write(world, device, parties, { count = 1, isLong } = {}) {
  * Opens a line of a device's list, and goes on with `next` when its rows are there. It prefers the lines that
  * `isWanted` selects.
  */
-async function openLine(world, device, number, isWanted, next) {
+async function openSummary(world, device, number, isWanted, next) {
   const { page } = device;
   const lines = await page.showList();
   const { address } = pick(lines.filter(isWanted), number) ?? pick(lines, number) ?? {};
@@ -44,8 +44,8 @@ async function openLine(world, device, number, isWanted, next) {
 }
 
 /** Returns an event in which somebody opens a line. `next` also gets the event's arguments and the world. */
-const inLine = (isWanted, next) => (world, args) => {
-  void openLine(world, someDevice(world, args), args.line, isWanted, (...opened) => next(...opened, args, world));
+const openSummaryEvent = (isWanted, next) => (world, args) => {
+  void openSummary(world, someDevice(world, args), args.line, isWanted, (...opened) => next(...opened, args, world));
 };
 
 const hasNews = ({ unread, isInvitation }) => unread > 0 || isInvitation;
@@ -66,7 +66,7 @@ export const TALK_EVENTS = {
   read: [
     6,
     { ...line, answers: fc.boolean() },
-    inLine(hasNews, async (page, address, { invitation, isFull }, { answers }) => {
+    openSummaryEvent(hasNews, async (page, address, { invitation, isFull }, { answers }) => {
       if (invitation?.isWaiting || isFull) await page.choose(address, "accept");
       await page.markRead(address);
       if (answers) await page.write(address);
@@ -87,7 +87,7 @@ export const TALK_EVENTS = {
       losesDevice: fc.constantFrom(false, false, true),
     },
     async (world, { users, which, turns, gapMs, losesDevice }) => {
-      const devices = users.map((user) => deviceOf(world, user, which));
+      const devices = users.map((user) => pickOpenDevice(world, user, which));
       // The app keeps one address, and gives it to both.
       const address = `group:${devices.map(({ engine }) => engine.identity.agentName).sort()}`;
       for (let turn = 0; turn < turns; turn++) {
@@ -112,7 +112,7 @@ export const TALK_EVENTS = {
   search: [
     3,
     { ...line, row: which, scrolls: fc.boolean() },
-    inLine(
+    openSummaryEvent(
       ({ last }) => last?.entry?.position > 3,
       async (page, address, _, { row, scrolls }) => {
         const found = pick(await page.scan(address), row);
@@ -126,7 +126,7 @@ export const TALK_EVENTS = {
   block: [
     2,
     { ...line, ms: fc.constantFrom(2 * MINUTE, 2 * MINUTE, HOUR, Infinity) },
-    inLine(
+    openSummaryEvent(
       ({ members }) => members.every((member) => member.startsWith("user:")),
       async (page, address, { invitation }, { ms }, world) => {
         if (address.startsWith("group:") && invitation === undefined) return;
@@ -149,7 +149,7 @@ export const TALK_EVENTS = {
     (world, { line, offlineMs, next, ...who }) => {
       const device = someDevice(world, who);
       if (offlineMs > 0) cutOff(world, device, offlineMs);
-      void openLine(world, device, line, Boolean, async (page, address) => {
+      void openSummary(world, device, line, Boolean, async (page, address) => {
         await page.write(address);
         await world.time.sleep(1);
         // A sign-out then meets a post that could leave, and has not.

@@ -2,17 +2,17 @@
 // Everything in one simulated year: the shop, its users' devices, the deployment, and the record that the checkers
 // read.
 
-import { QUIET_MS, SOON } from "./checkers.mjs";
+import { QUIET_MS, SOON_MS } from "./checkers.mjs";
 import { Device } from "./device.mjs";
 import { seedCrypto } from "./identity.mjs";
 import { SMALL_LIMITS } from "./limits.mjs";
 import { ObjectShop } from "./object_shop.mjs";
 import { Operator } from "./operator.mjs";
-import { nameOf } from "./page.mjs";
+import { postName } from "./page.mjs";
 import { Registry } from "./registry.mjs";
 import { Scheduler } from "./scheduler.mjs";
 import { Shop } from "./shop.mjs";
-import { isFair } from "./talk_checkers.mjs";
+import { isJustifiedRejection } from "./talk_checkers.mjs";
 
 /** The last one floods. */
 export const USERS = ["user:ann", "user:ben", "user:cem", "user:mal"];
@@ -50,7 +50,7 @@ export class World {
   vanishedRows = [];
   glimpses = [];
   signOuts = [];
-  unfairRefusals = [];
+  unfairRejections = [];
   /** By topic: the names of its published messages. */
   messages = new Map();
   #readMarks = new Map();
@@ -76,7 +76,7 @@ export class World {
    */
   async pass(ms) {
     const start = this.time.now;
-    for (const afterMs of [SOON + 1, 5 * SOON, QUIET_MS].filter((early) => 2 * early < ms).concat(ms)) {
+    for (const afterMs of [SOON_MS + 1, 5 * SOON_MS, QUIET_MS].filter((early) => 2 * early < ms).concat(ms)) {
       await this.time.advance(start + afterMs - this.time.now);
       // Node reports an unhandled rejection only between two turns of its loop.
       await new Promise(setImmediate);
@@ -116,8 +116,8 @@ export class World {
     this.#faults.push({ kind, user, until: this.time.now + ms + recoveryMs });
   }
 
-  noteRefusal(refusal) {
-    if (!isFair(this, refusal)) this.unfairRefusals.push(refusal);
+  noteRejection(rejection) {
+    if (!isJustifiedRejection(this, rejection)) this.unfairRejections.push(rejection);
   }
 
   /**
@@ -177,8 +177,8 @@ export class World {
   }
 
   notePublished(post, { address, topic }) {
-    this.trace?.(`${this.labelOf(post.author)} posts to ${this.labelOf(address)}: ${nameOf(post)}`);
-    this.messages.set(topic, [...(this.messages.get(topic) ?? []), nameOf(post)]);
+    this.trace?.(`${this.labelOf(post.author)} posts to ${this.labelOf(address)}: ${postName(post)}`);
+    this.messages.set(topic, [...(this.messages.get(topic) ?? []), postName(post)]);
   }
 
   noteLog(process, { label }, level, message, fields) {

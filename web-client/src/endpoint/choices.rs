@@ -1,8 +1,8 @@
 //! Converts the host application's decision about an address (accept, block and so on) into the engine's
-//! `Choice`, which identifies members by their agent cards.
+//! `ConsentChoice`, which identifies members by their agent cards.
 
 use conclave_conversation::address::Destination;
-use conclave_conversation::engine::Choice;
+use conclave_conversation::engine::ConsentChoice;
 use conclave_crypto::AgentCard;
 use futures_channel::oneshot;
 use wasm_bindgen::prelude::*;
@@ -13,7 +13,7 @@ use crate::codes::Code;
 use crate::failure::Failure;
 
 /// A decision that the host application can make about a conversation, an invitation or an agent. See the
-/// engine's `Choice` for details.
+/// engine's `ConsentChoice` for details.
 #[wasm_bindgen]
 #[derive(Clone, Copy, Debug)]
 pub enum ChoiceKind {
@@ -33,17 +33,17 @@ pub enum ChoiceKind {
 impl Handle {
     /// Applies the host application's decision about the conversation, invitation or agent at `address`, and
     /// resolves once it is persisted. Admitting an invitation that no longer exists does nothing.
-    pub async fn choose(&self, kind: ChoiceKind, address: String) -> Result<(), Failure> {
+    pub async fn apply_choice(&self, kind: ChoiceKind, address: String) -> Result<(), Failure> {
         let choice = match kind {
-            ChoiceKind::Admit => self.admission(address).await?,
+            ChoiceKind::Admit => self.admit_choice(address).await?,
             _ => Some(self.choice_with_cards(kind, &address).await?),
         };
         let Some(choice) = choice else {
             return Ok(());
         };
-        let (answer, stored) = oneshot::channel();
-        self.inbox.send(Message::Choose(Box::new(choice), answer));
-        stored.await.map_err(|_| self.ended())?
+        let (responder, stored) = oneshot::channel();
+        self.inbox.send(Message::Choose(Box::new(choice), responder));
+        stored.await.map_err(|_| self.ended_failure())?
     }
 }
 
@@ -51,31 +51,31 @@ impl Handle {
     /// Builds the choice that admits the invitation at `address`, or returns `None` if there is no such
     /// invitation. Does not pin (remember) the members' agent cards, because an app's admission rule may let
     /// in any number of strangers.
-    async fn admission(&self, address: String) -> Result<Option<Choice>, Failure> {
-        let members = self.at_address(address, |driver, address| {
+    async fn admit_choice(&self, address: String) -> Result<Option<ConsentChoice>, Failure> {
+        let members = self.with_conversation_at(address, |driver, address| {
             Some(driver.invitation_at(address)?.membership.clone())
         });
         Ok(members
             .await?
-            .map(|members| Choice::Admit(*members.conversation_id())))
+            .map(|members| ConsentChoice::Admit(*members.conversation_id())))
     }
 
-    /// Builds the engine's `Choice` for `address`, looking up the members' agent cards as a send would.
-    async fn choice_with_cards(&self, kind: ChoiceKind, address: &str) -> Result<Choice, Failure> {
+    /// Builds the engine's `ConsentChoice` for `address`, looking up the members' agent cards as a send would.
+    async fn choice_with_cards(&self, kind: ChoiceKind, address: &str) -> Result<ConsentChoice, Failure> {
         let destination =
             Destination::parse(address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
-        let membership = self.look_up(&destination).await?;
-        let allowed = self.refuse_forgotten(*membership.conversation_id()).await;
+        let membership = self.resolve_membership(&destination).await?;
+        let allowed = self.ensure_not_forgotten(*membership.conversation_id()).await;
         self.unpin_if_forgotten(&destination, allowed).await?;
         let only_other: Option<AgentCard> = match destination.others() {
             [name] => membership.card_named(name).cloned(),
             _ => None,
         };
         match (kind, only_other) {
-            (ChoiceKind::Accept, _) => Ok(Choice::Accept(membership)),
-            (ChoiceKind::Know, Some(card)) => Ok(Choice::Know(card)),
-            (ChoiceKind::Block, Some(card)) => Ok(Choice::Block(card)),
-            (ChoiceKind::Unblock, Some(card)) => Ok(Choice::Unblock(card)),
+            (ChoiceKind::Accept, _) => Ok(ConsentChoice::Accept(membership)),
+            (ChoiceKind::Know, Some(card)) => Ok(ConsentChoice::MarkKnown(card)),
+            (ChoiceKind::Block, Some(card)) => Ok(ConsentChoice::Block(card)),
+            (ChoiceKind::Unblock, Some(card)) => Ok(ConsentChoice::Unblock(card)),
             _ => Err(Failure::new(
                 Code::InvalidAddress,
                 "an agent's address must be `agent:NAME`",

@@ -1,7 +1,7 @@
 //! Reports *contacts* (known or blocked agents) and exhausted storage quotas to the host application.
 
 use conclave_conversation::address::agent_address;
-use conclave_conversation::engine::Standing;
+use conclave_conversation::engine::ContactStatus;
 use conclave_conversation::values::ConversationId;
 use conclave_crypto::AgentId;
 use serde_json::{Value, json};
@@ -22,10 +22,10 @@ impl Handle {
     pub async fn contacts(&self, address: Option<String>) -> Result<JsValue, Failure> {
         match address {
             Some(address) => {
-                self.at_address(address, |driver, address| driver.contacts(Some(address)))
+                self.with_conversation_at(address, |driver, address| driver.contacts(Some(address)))
                     .await
             }
-            None if self.store.answers_at_once() => self.list_summaries(summaries::contact).await,
+            None if self.store.supports_sync_reads() => self.list_summaries(summaries::contact_item).await,
             None => self.with_driver(|driver| driver.contacts(None)).await,
         }
     }
@@ -36,26 +36,26 @@ impl Driver {
         let contacts = self.engine.contacts().filter_map(|view| {
             let agent = agent_address(view.card.agent_name());
             only.is_none_or(|only| only == agent)
-                .then(|| contact_json(&agent, view.standing, view.used_bytes, view.quota_bytes))
+                .then(|| contact_json(&agent, view.contact_status, view.used_bytes, view.quota_bytes))
         });
         to_js(&contacts.collect::<Value>())
     }
 
     /// Refreshes the shared copy of the contacts' standings (known or blocked), which is used to label each
     /// delivery with its author's standing.
-    pub(super) fn update_standings(&self) {
-        let mut standings = self.engine.standings();
+    pub(super) fn update_contact_statuses(&self) {
+        let mut statuses = self.engine.contact_statuses();
         if self.engine.is_lazy() {
             // Keep the standings of authors with queued deliveries, because the engine may have unloaded them
             // by now.
-            let before = self.shared.standings.take();
+            let before = self.shared.contact_statuses.take();
             let deliveries = self.shared.deliveries.borrow();
             let is_needed = |(agent, _): &(AgentId, _)| {
-                deliveries.has_from(agent) && standings.iter().all(|(known, _)| known != agent)
+                deliveries.has_delivery_from(agent) && statuses.iter().all(|(known, _)| known != agent)
             };
-            standings.extend(before.into_iter().filter(is_needed).collect::<Vec<_>>());
+            statuses.extend(before.into_iter().filter(is_needed).collect::<Vec<_>>());
         }
-        self.shared.standings.replace(standings);
+        self.shared.contact_statuses.replace(statuses);
     }
 
     pub(super) fn report_quota(&self, id: &ConversationId, used_up_by: Option<AgentId>) {
@@ -79,15 +79,20 @@ impl Driver {
 }
 
 /// Builds the JSON for a `Contact`, as declared in `ts/rules/types.ts`.
-pub(super) fn contact_json(agent: &str, standing: Standing, used_bytes: u64, quota_bytes: u64) -> Value {
-    json!({ "agent": agent, "contactStatus": standing_name(standing), "usedBytes": used_bytes, "quotaBytes": quota_bytes })
+pub(super) fn contact_json(
+    agent: &str,
+    contact_status: ContactStatus,
+    used_bytes: u64,
+    quota_bytes: u64,
+) -> Value {
+    json!({ "agent": agent, "contactStatus": contact_status_name(contact_status), "usedBytes": used_bytes, "quotaBytes": quota_bytes })
 }
 
 /// Returns the string form of a `ContactStatus`, as declared in `ts/rules/types.ts`.
-pub(super) fn standing_name(standing: Standing) -> &'static str {
-    match standing {
-        Standing::Known => "known",
-        Standing::Stranger => "stranger",
-        Standing::Blocked => "blocked",
+pub(super) fn contact_status_name(contact_status: ContactStatus) -> &'static str {
+    match contact_status {
+        ContactStatus::Known => "known",
+        ContactStatus::Stranger => "stranger",
+        ContactStatus::Blocked => "blocked",
     }
 }

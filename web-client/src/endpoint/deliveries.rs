@@ -72,7 +72,7 @@ impl Deliveries {
         let Some(reader) = self.reader.as_mut().filter(|reader| reader.id == id) else {
             return Poll::Ready(None);
         };
-        if let Some(delivery) = starting_at(&self.unacknowledged, reader.next).next() {
+        if let Some(delivery) = iter_from(&self.unacknowledged, reader.next).next() {
             reader.next = delivery.delivery_sequence + 1;
             return Poll::Ready(Some(delivery.clone()));
         }
@@ -86,7 +86,7 @@ impl Deliveries {
     /// Returns the oldest queued delivery whose sequence number is at least `from`, without advancing the
     /// subscriber.
     pub(crate) fn peek(&self, from: u64) -> Option<Delivery> {
-        starting_at(&self.unacknowledged, from).next().cloned()
+        iter_from(&self.unacknowledged, from).next().cloned()
     }
 
     /// Queues another member's post and wakes the reader.
@@ -105,14 +105,14 @@ impl Deliveries {
     }
 
     /// Returns whether any queued delivery is a post by `author`.
-    pub(crate) fn has_from(&self, author: &AgentId) -> bool {
+    pub(crate) fn has_delivery_from(&self, author: &AgentId) -> bool {
         self.unacknowledged
             .iter()
             .any(|delivery| delivery.author_agent_id == *author)
     }
 
     /// Removes a delivery that the host has acknowledged.
-    pub(crate) fn acknowledged(&mut self, token: &DeliveryToken) {
+    pub(crate) fn remove_acknowledged(&mut self, token: &DeliveryToken) {
         // Hosts acknowledge oldest first, so this linear search is fast however long the queue is.
         let mut deliveries = self.unacknowledged.iter();
         if let Some(index) = deliveries.position(|delivery| delivery.delivery_token == *token) {
@@ -121,7 +121,7 @@ impl Deliveries {
     }
 
     /// Removes the queued deliveries of a deleted conversation.
-    pub(crate) fn forget(&mut self, id: &ConversationId) {
+    pub(crate) fn remove_conversation(&mut self, id: &ConversationId) {
         self.unacknowledged
             .retain(|delivery| delivery.conversation_id != *id);
     }
@@ -139,7 +139,7 @@ impl Deliveries {
     }
 }
 
-fn starting_at(deliveries: &VecDeque<Delivery>, sequence: u64) -> Iter<'_, Delivery> {
+fn iter_from(deliveries: &VecDeque<Delivery>, sequence: u64) -> Iter<'_, Delivery> {
     deliveries.range(deliveries.partition_point(|delivery| delivery.delivery_sequence < sequence)..)
 }
 

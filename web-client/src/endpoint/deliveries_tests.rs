@@ -44,7 +44,7 @@ fn a_late_subscriber_gets_the_backlog_first_then_what_is_new_and_nothing_twice()
 
 // CONV-M08
 #[test]
-fn a_second_subscriber_is_refused_until_the_first_has_ended() {
+fn a_second_subscriber_is_rejected_until_the_first_has_ended() {
     let mut deliveries = Deliveries::default();
     let first = deliveries.subscribe().expect("the first");
     assert_eq!(deliveries.subscribe(), Err(AlreadyListening));
@@ -62,7 +62,7 @@ fn a_new_subscriber_gets_again_what_was_not_acknowledged() {
     }
     let first = deliveries.subscribe().expect("the first");
     assert_eq!(read(&mut deliveries, first), [0, 1, 2]);
-    deliveries.acknowledged(&token(1));
+    deliveries.remove_acknowledged(&token(1));
     deliveries.cancel(first);
     let second = deliveries.subscribe().expect("the second");
     assert_eq!(read(&mut deliveries, second), [0, 2]);

@@ -11,8 +11,8 @@ use std::ops::ControlFlow;
 use std::rc::Rc;
 
 use conclave_conversation::engine::{
-    Batch, Choice, Context, Delivered, Effect, Engine, Input, ReadId, RequestId, SendError, SendOutcome,
-    SendRequest, Step, TimerId, Transmit,
+    Batch, ConsentChoice, Context, DeliveredEnvelope, Effect, Engine, Input, PublishAttempt, ReadId,
+    RequestId, SendError, SendOutcome, SendRequest, Step, TimerId,
 };
 use conclave_conversation::store::Read;
 use conclave_conversation::values::{ConversationId, DeliveryToken, PostId};
@@ -21,23 +21,23 @@ use futures_channel::{mpsc, oneshot};
 use futures_util::StreamExt as _;
 use gloo_timers::callback::Timeout;
 
-use super::arrivals::RecentTimes;
+use super::arrival_times::RecentTimes;
 use super::deployment_check::DeploymentCheck;
 use super::handle::Shared;
+use super::idle::TrafficTimes;
 use super::invitations::changes_invitations;
-use super::pending::{Pending, PendingSend, fatal, send_failure};
+use super::pending::{PendingCalls, PendingSend, fatal_failure, send_failure};
 use super::progress::ProgressTracker;
 use super::registry::Registry;
-use super::settled::Traffic;
 use super::timers::{Timers, has_slept};
-use super::view_events::changes_of;
+use super::view_events::view_changes;
 use super::waiting_invitations::WaitingInvitations;
 use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
 use crate::observer::Observer;
-use crate::platform::{BrowserRandomness, Scope, now_ms, reply};
+use crate::platform::{BrowserRandomness, TaskScope, now_ms, reply};
 use crate::store::HostStore;
-use crate::transport::{FeedEvent, Feeds, Transport, publish, why_not_accepted};
+use crate::transport::{FeedEvent, Feeds, Transport, failure_reason, publish};
 
 /// The maximum number of messages per batch, which bounds the latency that batching adds to the first
 /// message.
@@ -62,10 +62,10 @@ pub(super) enum Message {
     /// An event from the subscription: envelopes have arrived, or the connection state has changed.
     Feed(FeedEvent),
     /// An envelope received from the subscription.
-    Envelope(Box<Delivered>),
+    Envelope(Box<DeliveredEnvelope>),
     /// The host application's decision about an agent or an invitation. The reply is sent once the decision
     /// is persisted.
-    Choose(Box<Choice>, oneshot::Sender<Result<(), Failure>>),
+    Choose(Box<ConsentChoice>, oneshot::Sender<Result<(), Failure>>),
     /// A request to delete the direct conversation with an agent. The reply is sent once all its rows are
     /// deleted.
     Forget(AgentName, Option<Box<AgentCard>>, oneshot::Sender<()>),
@@ -108,18 +108,18 @@ pub(super) struct Driver {
     pub(super) observer: Observer,
     pub(super) progress: ProgressTracker,
     pub(super) recent_times: RecentTimes,
-    pub(super) scope: Scope,
+    pub(super) scope: TaskScope,
     pub(super) inbox: Inbox,
     pub(super) feeds: Rc<Feeds>,
     /// The invitations that have been reported to the host application as awaiting a decision.
     pub(super) waiting_invitations: WaitingInvitations,
     /// A cache of conversation ids by canonical address, filled as the host application queries stored
     /// conversations.
-    pub(super) located: RefCell<HashMap<String, ConversationId>>,
+    pub(super) ids_by_address: RefCell<HashMap<String, ConversationId>>,
     pub(super) local_id: AgentId,
     pub(super) local_name: AgentName,
-    pub(super) pending: Pending,
-    pub(super) traffic: Traffic,
+    pub(super) pending: PendingCalls,
+    pub(super) traffic: TrafficTimes,
     pub(super) timers: Timers,
     /// The earliest timer deadline, and the browser timeout that is set for it.
     pub(super) alarm: Option<(u64, Timeout)>,
@@ -184,7 +184,7 @@ impl Driver {
             } else {
                 0
             };
-            self.carry_out(step).await?;
+            self.commit_step(step).await?;
             self.evict_overflow().await?;
             if busy_ms >= SLICE_MS {
                 busy_ms = 0;
@@ -205,19 +205,19 @@ impl Driver {
 
     /// Persists all accumulated transitions, then runs their effects.
     pub(super) async fn commit(&mut self) -> Result<(), Failure> {
-        self.batch.hurry();
+        self.batch.force_commit();
         let step = self.end_batch();
-        self.carry_out(step).await
+        self.commit_step(step).await
     }
 
     fn end_batch(&mut self) -> Step {
         self.batch.end(&mut self.engine, context(&mut BrowserRandomness))
     }
 
-    async fn carry_out(&mut self, mut step: Step) -> Result<(), Failure> {
+    async fn commit_step(&mut self, mut step: Step) -> Result<(), Failure> {
         let have_invitations_changed = changes_invitations(&step);
-        let new_posts = self.progress.see_transitions(&step.transitions);
-        let changes = changes_of(&step.transitions);
+        let new_posts = self.progress.track_transitions(&step.transitions);
+        let changes = view_changes(&step.transitions);
         if !step.transitions.is_empty() {
             let stored = step.transitions.len() as u32;
             let times = self.time_rows(&step);
@@ -228,7 +228,7 @@ impl Driver {
         }
         self.report_to_views(&changes, &step);
         for post in &new_posts {
-            self.report_new_members(&post.0);
+            self.report_new_member_keys(&post.0);
             self.report_replaced_notice(post, &step.effects);
             self.report_post(post);
         }
@@ -239,14 +239,14 @@ impl Driver {
             self.report_post(&post);
         }
         if have_invitations_changed {
-            self.update_standings();
+            self.update_contact_statuses();
             self.report_invitations();
             self.observer.topics_changed();
         }
-        for answer in self.pending.choices.drain(..) {
-            reply(answer, Ok(()));
+        for responder in self.pending.choices.drain(..) {
+            reply(responder, Ok(()));
         }
-        self.answer_deletions();
+        self.complete_deletions();
         self.set_alarm();
         Ok(())
     }
@@ -260,7 +260,7 @@ impl Driver {
     pub(super) fn step(&mut self, input: Input) -> Step {
         let step = self
             .engine
-            .handle_before(input, &*self.feeds, context(&mut BrowserRandomness));
+            .handle_with_unread(input, &*self.feeds, context(&mut BrowserRandomness));
         self.report_ignored(&step);
         step
     }
@@ -269,7 +269,7 @@ impl Driver {
         match message {
             Message::Input(input) => {
                 if let Input::SendOutcome { outcome, .. } = &input
-                    && let Some(reason) = why_not_accepted(outcome)
+                    && let Some(reason) = failure_reason(outcome)
                 {
                     self.observer.log_publish_failure(reason);
                 }
@@ -287,24 +287,24 @@ impl Driver {
             }
             Message::Feed(event) => self.on_feed_event(event)?,
             Message::Envelope(envelope) => self.on_envelope(envelope),
-            Message::Choose(choice, answer) => {
-                self.pending.choices.push(answer);
-                self.batch.hurry();
+            Message::Choose(choice, responder) => {
+                self.pending.choices.push(responder);
+                self.batch.force_commit();
                 self.handle(Input::Choice(choice));
             }
-            Message::Forget(name, card, answer) => self.forget(name, card, answer),
+            Message::Forget(name, card, responder) => self.forget(name, card, responder),
             Message::Send(request, send) => {
                 self.pending.sends.insert(request.request_id, send);
                 self.handle(Input::Send(Box::new(request)));
             }
-            Message::Acknowledge(delivery_token, answer) => {
-                self.pending.acknowledgments.push((delivery_token, answer));
+            Message::Acknowledge(delivery_token, responder) => {
+                self.pending.acknowledgments.push((delivery_token, responder));
                 self.handle(Input::Acknowledge { delivery_token });
             }
             Message::Query(query) => {
                 // Do not defer the commit, because the host may read the store next and expects it to match
                 // the engine's state.
-                self.batch.hurry();
+                self.batch.force_commit();
                 query(self);
             }
             Message::Ended(failure) => return Err(failure),
@@ -320,12 +320,12 @@ impl Driver {
                 feed,
                 topic,
                 after,
-                reading,
-            } => self.feeds.watch(feed, &topic, after.unwrap_or(0), reading),
+                reader_id,
+            } => self.feeds.watch(feed, &topic, after.unwrap_or(0), reader_id),
             Effect::Unwatch { feed } => self.feeds.unwatch(feed),
             Effect::SetTimer { id, at_ms } => self.timers.set(id, at_ms),
             Effect::CancelTimer { id } => self.timers.cancel(&id),
-            Effect::Bound {
+            Effect::IntentStored {
                 request_id,
                 conversation_id,
                 post_id,
@@ -334,13 +334,13 @@ impl Driver {
                     .pending
                     .sends
                     .get_mut(&request_id)
-                    .is_some_and(PendingSend::on_bound)
+                    .is_some_and(PendingSend::on_stored)
                 {
-                    self.answer_send(request_id, Ok((conversation_id, post_id)));
+                    self.complete_send(request_id, Ok((conversation_id, post_id)));
                 }
             }
             Effect::Sent { request_id, result } => {
-                self.answer_send(
+                self.complete_send(
                     request_id,
                     result.map(|post| (post.conversation_id, post.post_id)),
                 );
@@ -354,19 +354,22 @@ impl Driver {
                 result,
             } => {
                 if result.is_ok() {
-                    self.shared.deliveries.borrow_mut().acknowledged(&delivery_token);
+                    self.shared
+                        .deliveries
+                        .borrow_mut()
+                        .remove_acknowledged(&delivery_token);
                 }
                 let waiting = &mut self.pending.acknowledgments;
                 if let Some(index) = waiting.iter().position(|(token, _)| *token == delivery_token) {
-                    let (_, answer) = waiting.remove(index);
+                    let (_, responder) = waiting.remove(index);
                     let failure = |error: conclave_conversation::engine::AcknowledgeError| {
                         Failure::new(Code::NotFound, error)
                     };
-                    reply(answer, result.map_err(failure));
+                    reply(responder, result.map_err(failure));
                 }
             }
             Effect::Notice(intent) => {
-                if let Some(post) = self.progress.see_notice(&intent) {
+                if let Some(post) = self.progress.track_notice(&intent) {
                     self.report_post(&post);
                 }
             }
@@ -381,14 +384,14 @@ impl Driver {
                 stage,
             } => {
                 let post = (conversation_id, author_agent_id, post_id);
-                self.progress.see_stage(&post, stage);
+                self.progress.record_stage(&post, stage);
                 self.report_post(&post);
             }
             Effect::ConversationState {
                 conversation_id,
                 status,
             } => self.report_conversation(&conversation_id, status),
-            Effect::Read { read_id, reads } => self.read(read_id, reads),
+            Effect::Read { read_id, reads } => self.spawn_read(read_id, reads),
             Effect::Recovery {
                 conversation_id,
                 recovery,
@@ -399,39 +402,39 @@ impl Driver {
             } => self.report_stall(&conversation_id, stall.as_ref()),
             // Nothing to do here, because `report_invitations` reports both when an invitation starts waiting
             // and when it stops.
-            Effect::InvitationWaits { .. } => {}
+            Effect::InvitationPending { .. } => {}
             Effect::Quota {
                 conversation_id,
-                used_up_by,
-            } => self.report_quota(&conversation_id, used_up_by),
-            Effect::MemberFull {
+                exhausted_by,
+            } => self.report_quota(&conversation_id, exhausted_by),
+            Effect::MemberQuotaFull {
                 conversation_id,
                 agent_id,
             } => self.report_full_member(&conversation_id, agent_id),
             Effect::Cache(event) => self.on_cache_event(event),
-            Effect::Fatal { reason } => return Err(fatal(&reason)),
+            Effect::Fatal { reason } => return Err(fatal_failure(&reason)),
         }
         Ok(())
     }
 
     /// Completes a pending send with its post's id and hash, or with an error. Does nothing if the send
     /// already completed when the post was stored.
-    fn answer_send(&mut self, request_id: RequestId, result: Result<(ConversationId, PostId), SendError>) {
+    fn complete_send(&mut self, request_id: RequestId, result: Result<(ConversationId, PostId), SendError>) {
         let Some(send) = self.pending.sends.remove(&request_id) else {
             return;
         };
-        let answer = result
+        let response = result
             .map_err(|error| send_failure(&error))
             .and_then(|(id, post_id)| {
                 let hash = self.engine.own_post_hash(&id, post_id);
                 Ok((post_id, hash.ok_or_else(|| corrupt("a stored post is missing"))?))
             });
-        reply(send.answer, answer);
+        reply(send.responder, response);
     }
 
     /// Reads the rows that the engine requested in the background, and queues them as an input. A failed read
     /// ends the endpoint.
-    fn read(&self, read_id: ReadId, reads: Vec<Read>) {
+    fn spawn_read(&self, read_id: ReadId, reads: Vec<Read>) {
         let store = self.store.clone();
         let inbox = self.inbox.clone();
         self.scope.spawn(async move {
@@ -445,7 +448,7 @@ impl Driver {
         });
     }
 
-    fn transmit(&self, transmit: Transmit) {
+    fn transmit(&self, transmit: PublishAttempt) {
         let transport = self.transport.clone();
         let inbox = self.inbox.clone();
         let feeds = self.feeds.clone();
@@ -455,13 +458,13 @@ impl Driver {
                 Ok(outcome) => outcome,
                 Err(error) => {
                     let detail = error.to_string();
-                    return inbox.send(Message::Feed(FeedEvent::CredentialRefused { detail }));
+                    return inbox.send(Message::Feed(FeedEvent::CredentialRejected { detail }));
                 }
             };
             if let SendOutcome::RouterRestarted { router_instance_id } = outcome {
                 // The subscription may still be connected to the old Router instance, in which case it must
                 // reconnect.
-                feeds.saw_instance(router_instance_id);
+                feeds.on_router_instance(router_instance_id);
             }
             inbox.send(Message::Input(Input::SendOutcome { attempt, outcome }));
         });
@@ -470,9 +473,9 @@ impl Driver {
     fn fire_due_timers(&mut self) {
         // Force the browser's timer to be set again after the commit, because its clock may have been paused.
         self.alarm = None;
-        for id in self.timers.due(now_ms()) {
+        for id in self.timers.take_due(now_ms()) {
             match id {
-                TimerId::Commit => self.batch.hurry(),
+                TimerId::Commit => self.batch.force_commit(),
                 TimerId::CacheTick => self.tick_cache(),
                 _ => self.handle(Input::Timer(id)),
             }

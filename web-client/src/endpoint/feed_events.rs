@@ -1,6 +1,6 @@
 //! Passes the subscription's events and envelopes to the engine.
 
-use conclave_conversation::engine::{Delivered, Input};
+use conclave_conversation::engine::{DeliveredEnvelope, Input};
 
 use super::driver::{Driver, Message};
 use crate::codes::Code;
@@ -15,28 +15,29 @@ impl Driver {
                 self.handle(Input::RouterInstance { router_instance_id });
             }
             FeedEvent::Offline { detail, retry_in_ms } => self.observer.offline(&detail, retry_in_ms),
-            FeedEvent::Refused { detail } => {
+            FeedEvent::Rejected { detail } => {
                 return Err(Failure::new(Code::Unknown, detail));
             }
-            FeedEvent::CredentialRefused { detail } => {
+            FeedEvent::CredentialRejected { detail } => {
                 return Err(Failure::new(Code::Unauthenticated, detail));
             }
-            FeedEvent::Behind { reading } => self.fetch_newest(reading),
+            FeedEvent::Behind { reader_id } => self.fetch_newest(reader_id),
             // This event only wakes the driver's loop, which then takes the envelopes from the feed.
             FeedEvent::Readable => {}
         }
         Ok(())
     }
 
-    pub(super) fn on_envelope(&mut self, delivered: Box<Delivered>) {
-        self.traffic.on_envelope(self.engine.is_strangers(delivered.feed));
+    pub(super) fn on_envelope(&mut self, delivered: Box<DeliveredEnvelope>) {
+        self.traffic
+            .on_envelope(self.engine.is_stranger_feed(delivered.feed));
         self.handle(Input::Delivered(delivered));
     }
 
     /// Fetches the newest envelopes of a feed that is far behind, if the engine would use them to preview the
     /// latest posts.
-    fn fetch_newest(&self, reading: u64) {
-        let feed = self.feeds.feed_of(reading);
+    fn fetch_newest(&self, reader_id: u64) {
+        let feed = self.feeds.feed_for_reader(reader_id);
         if !feed.is_some_and(|feed| self.engine.may_preview(feed)) {
             return;
         }
@@ -44,7 +45,7 @@ impl Driver {
         let inbox = self.inbox.clone();
         let observer = self.observer.clone();
         self.scope.spawn(async move {
-            match feeds.newest(reading).await {
+            match feeds.fetch_newest(reader_id).await {
                 Ok(envelopes) => inbox.send(Message::Input(Input::Newest(envelopes))),
                 Err(error) => observer.log_js_failure("fetching the newest posts", error),
             }

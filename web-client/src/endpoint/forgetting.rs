@@ -11,7 +11,7 @@ use wasm_bindgen::prelude::*;
 
 use super::driver::{Driver, Message};
 use super::handle::{Handle, address_failure};
-use super::opening::refusal;
+use super::opening::verification_failure;
 use super::pending::send_failure;
 use crate::codes::Code;
 use crate::failure::Failure;
@@ -22,9 +22,9 @@ impl Handle {
     /// Permanently deletes the direct conversation with the agent at `address`, and unpins that agent's card.
     /// Resolves once all the conversation's rows are deleted.
     ///
-    /// If `bars` is set, a conversation that has not started yet is also barred from ever starting, by
+    /// If `writes_tombstone` is set, a conversation that has not started yet is also barred from ever starting, by
     /// writing a tombstone for it. This may require a Registry lookup.
-    pub async fn forget(&self, address: String, bars: bool) -> Result<(), Failure> {
+    pub async fn forget(&self, address: String, writes_tombstone: bool) -> Result<(), Failure> {
         let destination =
             Destination::parse(&address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
         let [name] = destination.others() else {
@@ -33,26 +33,32 @@ impl Handle {
                 "an agent's address must be `agent:NAME`",
             ));
         };
-        let card = if bars {
-            self.look_up(&destination).await?.card_named(name).cloned()
+        let card = if writes_tombstone {
+            self.resolve_membership(&destination)
+                .await?
+                .card_named(name)
+                .cloned()
         } else {
             None
         };
         // Unpin first, because the engine resumes its own deletion after a crash, but nothing would retry the
         // unpinning.
         self.registry.unpin(name).await?;
-        let (answer, deleted) = oneshot::channel();
+        let (responder, deleted) = oneshot::channel();
         self.inbox
-            .send(Message::Forget(name.clone(), card.map(Box::new), answer));
-        deleted.await.map_err(|_| self.ended())
+            .send(Message::Forget(name.clone(), card.map(Box::new), responder));
+        deleted.await.map_err(|_| self.ended_failure())
     }
 }
 
 impl Handle {
     /// Fails with `forgotten` if the conversation has been permanently deleted (has a tombstone).
-    pub(super) async fn refuse_forgotten(&self, id: ConversationId) -> Result<(), Failure> {
+    pub(super) async fn ensure_not_forgotten(&self, id: ConversationId) -> Result<(), Failure> {
         let is_forgotten = self.with_driver(move |driver| driver.engine.is_forgotten(&id));
-        if is_forgotten.await?.map_err(|error| refusal(&error))? {
+        if is_forgotten
+            .await?
+            .map_err(|error| verification_failure(&error))?
+        {
             return Err(send_failure(&SendError::Forgotten));
         }
         Ok(())
@@ -75,37 +81,37 @@ impl Handle {
 }
 
 impl Driver {
-    /// Starts deleting the direct conversation with `name`, and replies on `answer` once its rows are gone.
+    /// Starts deleting the direct conversation with `name`, and replies on `responder` once its rows are gone.
     /// The driver must have no uncommitted engine steps, because their effects may still need the
     /// conversation.
     pub(super) fn forget(
         &mut self,
         name: AgentName,
         card: Option<Box<AgentCard>>,
-        answer: oneshot::Sender<()>,
+        responder: oneshot::Sender<()>,
     ) {
         let address = agent_address(&name);
         let step = self.step(Input::Forget(name, card));
         for transition in &step.transitions {
             if let Transition::ForgetConversation(forget) = transition {
-                self.progress.forget(&forget.conversation_id);
-                self.located.borrow_mut().remove(&address);
+                self.progress.untrack_conversation(&forget.conversation_id);
+                self.ids_by_address.borrow_mut().remove(&address);
                 self.shared
                     .deliveries
                     .borrow_mut()
-                    .forget(&forget.conversation_id);
+                    .remove_conversation(&forget.conversation_id);
                 self.observer.unloaded(&address);
             }
         }
         self.batch.add(step);
-        self.pending.deletions.push(answer);
+        self.pending.deletions.push(responder);
     }
 
     /// Completes the pending `forget` calls if no rows remain to be deleted after the last commit.
-    pub(super) fn answer_deletions(&mut self) {
+    pub(super) fn complete_deletions(&mut self) {
         if !self.engine.is_deleting() {
-            for answer in self.pending.deletions.drain(..) {
-                reply(answer, ());
+            for responder in self.pending.deletions.drain(..) {
+                reply(responder, ());
             }
         }
     }

@@ -5,8 +5,8 @@ use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
 use std::rc::Rc;
 
-use conclave_conversation::address::{AddressError, AddressRefusal, Destination};
-use conclave_conversation::engine::{Delivery, RequestId, SendKey, SendRequest, Standing};
+use conclave_conversation::address::{AddressError, AddressRejection, Destination};
+use conclave_conversation::engine::{ContactStatus, Delivery, RequestId, SendKey, SendRequest};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::{Content, ContentPart, PostId};
 use conclave_crypto::{AgentCard, AgentId, AgentName, WireVersions, base64url, canonical_json};
@@ -16,11 +16,11 @@ use serde_json::Value;
 use wasm_bindgen::prelude::*;
 use web_sys::AbortSignal;
 
-use super::contacts::standing_name;
+use super::contacts::contact_status_name;
 use super::deliveries::{Deliveries, SubscriptionId};
 use super::driver::{Driver, Inbox, Message};
-use super::opening::refusal;
-use super::pending::{PendingSend, Until, interrupted, send_failure};
+use super::opening::verification_failure;
+use super::pending::{PendingSend, SendMilestone, interrupted_failure, send_failure};
 use super::registry::{Registry, RegistryError};
 use super::send_keys::parse_key;
 use super::send_queue::{Position, SendQueue};
@@ -37,7 +37,7 @@ use crate::transport::ErrorKind;
 pub(super) struct Shared {
     pub(super) deliveries: RefCell<Deliveries>,
     /// The known and blocked agents, used to label each delivery with its author's standing.
-    pub(super) standings: RefCell<Vec<(AgentId, Standing)>>,
+    pub(super) contact_statuses: RefCell<Vec<(AgentId, ContactStatus)>>,
     /// The failure that ended the endpoint.
     pub(super) failure: RefCell<Option<Failure>>,
 }
@@ -83,24 +83,24 @@ impl Handle {
         let destination =
             Destination::parse(&to, self.card.agent_name()).map_err(|error| address_failure(&error))?;
         let malformed_id = |_| Failure::new(Code::StoreLocked, "a tab sent a malformed post id");
-        let (answer, outcome) = oneshot::channel();
+        let (responder, outcome) = oneshot::channel();
         let until = if until_stored {
-            Until::Stored
+            SendMilestone::Stored
         } else {
-            Until::Certified
+            SendMilestone::Certified
         };
         let send = QueuedSend {
             content: parse_content(&content)?,
             post_id: post_id.parse().map_err(malformed_id)?,
             key: key.map(parse_key).transpose()?,
             signal,
-            caller: PendingSend::new(answer, until),
+            caller: PendingSend::new(responder, until),
         };
         // Do not await anything before this line, because queueing the send determines the post's order in
         // its conversation.
         let position = self.sends.borrow_mut().push(&destination, send);
         if position.map_err(|error| send_failure(&error))? == Position::First {
-            let membership = self.look_up(&destination).await;
+            let membership = self.resolve_membership(&destination).await;
             let sends = self.sends.borrow_mut().take(&destination);
             if !self.inbox.0.is_closed() {
                 for send in sends {
@@ -108,7 +108,7 @@ impl Handle {
                 }
             }
         }
-        let sent = outcome.await.map_err(|_| self.ended())?;
+        let sent = outcome.await.map_err(|_| self.ended_failure())?;
         let (post_id, hash) = self.unpin_if_forgotten(&destination, sent).await?;
         Ok(to_js(
             &serde_json::json!({ "postId": post_id.to_string(), "hash": hash.to_string() }),
@@ -129,7 +129,7 @@ impl Handle {
         let deliveries = &self.shared.deliveries;
         let id = SubscriptionId(subscription);
         let next = poll_fn(|context| deliveries.borrow_mut().poll_next(id, context.waker())).await;
-        self.raw(next)
+        self.to_raw_delivery(next)
     }
 
     /// Returns the oldest unacknowledged delivery whose sequence number is at least `from`, without consuming
@@ -137,7 +137,7 @@ impl Handle {
     #[wasm_bindgen(unchecked_return_type = "import('./owner/messages.js').RawDelivery | undefined")]
     pub fn peek(&self, from: f64) -> Result<Option<Vec<String>>, Failure> {
         let delivery = self.shared.deliveries.borrow().peek(from as u64);
-        self.raw(delivery)
+        self.to_raw_delivery(delivery)
     }
 
     /// Ends the subscription with this id.
@@ -149,9 +149,9 @@ impl Handle {
     pub async fn acknowledge(&self, token: String) -> Result<(), Failure> {
         let malformed = |_| Failure::new(Code::NotFound, "the token is malformed");
         let token = token.parse().map_err(malformed)?;
-        let (answer, outcome) = oneshot::channel();
-        self.inbox.send(Message::Acknowledge(token, answer));
-        outcome.await.map_err(|_| self.ended())?
+        let (responder, outcome) = oneshot::channel();
+        self.inbox.send(Message::Acknowledge(token, responder));
+        outcome.await.map_err(|_| self.ended_failure())?
     }
 
     /// Returns the local agent's name.
@@ -208,8 +208,8 @@ impl Handle {
     /// Returns which members the conversation at a canonical address is waiting for and what it needs from
     /// them, or `null` if it is not waiting.
     #[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').RawWait | null")]
-    pub async fn awaited(&self, address: String) -> Result<JsValue, Failure> {
-        let awaited = self.at_address(address, |driver, address| driver.awaited_json(address));
+    pub async fn waiting_for(&self, address: String) -> Result<JsValue, Failure> {
+        let awaited = self.with_conversation_at(address, |driver, address| driver.waiting_for_json(address));
         Ok(to_js(&awaited.await?.unwrap_or_default()))
     }
 
@@ -218,9 +218,9 @@ impl Handle {
     pub async fn conversations(&self, address: Option<String>) -> Result<JsValue, Failure> {
         match address {
             Some(address) => {
-                self.at_address(address, |driver, address| {
+                self.with_conversation_at(address, |driver, address| {
                     let view = driver
-                        .locate(address)
+                        .find_membership(address)
                         .and_then(|loaded| driver.engine.conversation(loaded.conversation_id()));
                     to_js(
                         &view
@@ -231,7 +231,9 @@ impl Handle {
                 })
                 .await
             }
-            None if self.store.answers_at_once() => self.list_summaries(summaries::conversation).await,
+            None if self.store.supports_sync_reads() => {
+                self.list_summaries(summaries::conversation_item).await
+            }
             None => {
                 self.with_driver(|driver| {
                     let views = driver.engine.conversations();
@@ -274,25 +276,28 @@ impl Handle {
 
     /// Converts a delivery to a `RawDelivery` (see `ts/owner/messages.ts`). In a Durable Object, this reads
     /// the message from the store.
-    fn raw(&self, delivery: Option<Delivery>) -> Result<Option<Vec<String>>, Failure> {
+    fn to_raw_delivery(&self, delivery: Option<Delivery>) -> Result<Option<Vec<String>>, Failure> {
         let Some(delivery) = delivery else {
             return Ok(None);
         };
         let message = delivery.canonical_message(&*self.store).map_err(|error| {
             if self.inbox.0.is_closed() {
-                self.ended()
+                self.ended_failure()
             } else {
-                refusal(&error)
+                verification_failure(&error)
             }
         })?;
-        let standings = self.shared.standings.borrow();
-        let contact = standings
+        let contact_statuses = self.shared.contact_statuses.borrow();
+        let contact = contact_statuses
             .iter()
             .find(|(agent, _)| *agent == delivery.author_agent_id);
         Ok(Some(vec![
             delivery.delivery_token.to_string(),
             message,
-            standing_name(contact.map_or(Standing::Stranger, |(_, standing)| *standing)).to_owned(),
+            contact_status_name(
+                contact.map_or(ContactStatus::Stranger, |(_, contact_status)| *contact_status),
+            )
+            .to_owned(),
             delivery.delivery_sequence.to_string(),
             delivery.post_intent_hash.to_string(),
         ]))
@@ -303,10 +308,10 @@ impl Handle {
         &self,
         read: impl FnOnce(&mut Driver) -> T + 'static,
     ) -> Result<T, Failure> {
-        let (answer, outcome) = oneshot::channel();
-        let query = move |driver: &mut Driver| drop(answer.send(read(driver)));
+        let (responder, outcome) = oneshot::channel();
+        let query = move |driver: &mut Driver| drop(responder.send(read(driver)));
         self.inbox.send(Message::Query(Box::new(query)));
-        outcome.await.map_err(|_| self.ended())
+        outcome.await.map_err(|_| self.ended_failure())
     }
 
     /// Returns whether any send is still waiting for its members' agent cards to be looked up.
@@ -316,14 +321,14 @@ impl Handle {
 
     /// Resolves `destination` to a membership. For each member, uses the pinned agent card if there is one,
     /// then the card in the existing conversation at this address, and finally a Registry lookup.
-    pub(super) async fn look_up(&self, destination: &Destination) -> Result<Membership, Failure> {
+    pub(super) async fn resolve_membership(&self, destination: &Destination) -> Result<Membership, Failure> {
         let names = destination.others().iter();
         let mut loaded = None;
         if names
             .clone()
             .any(|name| matches!(self.registry.is_pinned(name), Ok(false)))
         {
-            let found = self.at_address(destination.canonical(), |driver, address| {
+            let found = self.with_conversation_at(destination.canonical(), |driver, address| {
                 driver.loaded_membership(address).cloned()
             });
             loaded = found.await?;
@@ -359,12 +364,12 @@ impl Handle {
                 return self.inbox.send(Message::Send(request, send.caller));
             }
         };
-        reply(send.caller.answer, Err(failure));
+        reply(send.caller.responder, Err(failure));
     }
 
     /// Returns the error for a call that the driver never answered because the endpoint has ended.
-    pub(super) fn ended(&self) -> Failure {
-        interrupted(self.shared.failure.borrow().as_ref())
+    pub(super) fn ended_failure(&self) -> Failure {
+        interrupted_failure(self.shared.failure.borrow().as_ref())
     }
 }
 
@@ -376,9 +381,9 @@ fn parse_content(json: &str) -> Result<Content, Failure> {
 }
 
 pub(super) fn address_failure(error: &AddressError) -> Failure {
-    let code = match error.refusal() {
-        AddressRefusal::InvalidAddress | AddressRefusal::MembershipInvalid => Code::InvalidAddress,
-        AddressRefusal::UnknownAgent => Code::UnknownAgent,
+    let code = match error.rejection() {
+        AddressRejection::InvalidAddress | AddressRejection::MembershipInvalid => Code::InvalidAddress,
+        AddressRejection::UnknownAgent => Code::UnknownAgent,
     };
     Failure::new(code, error)
 }
@@ -388,12 +393,12 @@ pub(super) fn registry_failure(error: &RegistryError) -> Failure {
         RegistryError::Call(call) => match call.kind {
             ErrorKind::Retryable => Failure::new(Code::NetworkUnavailable, error).retryable(),
             ErrorKind::CredentialFailed => Failure::new(Code::CredentialFailed, call).retryable(),
-            ErrorKind::CredentialRefused => Failure::new(Code::Unauthenticated, error),
+            ErrorKind::CredentialRejected => Failure::new(Code::Unauthenticated, error),
             _ => Failure::new(Code::CertificationUnavailable, error),
         },
         RegistryError::Untrusted(_) => Failure::new(Code::CertificationUnavailable, error),
         RegistryError::Store(failure) => {
-            Failure::new(Code::PersistenceFailed, error).because(failure.clone().into())
+            Failure::new(Code::PersistenceFailed, error).with_cause(failure.clone().into())
         }
     }
 }

@@ -24,7 +24,7 @@ use crate::failure::{Failure, corrupt};
 /// cursor is a pair: the number of records and the number of re-anchors.
 #[derive(Deserialize)]
 pub(super) struct PageQuery {
-    start: Start,
+    start: PageStart,
     /// The name or address of the post's author, if the page starts at a post id.
     author: Option<String>,
     /// The end cursor reported by an earlier page. Together with `head`, it pins this page to the same
@@ -39,15 +39,15 @@ impl PageQuery {
     /// starts at a record hash or a post id.
     pub(super) fn range(&self) -> Option<(u64, usize)> {
         match self.start {
-            Start::Cursor([records, _]) | Start::Position(records) => Some((records, self.limit)),
-            Start::After(_) | Start::Post(_) => None,
+            PageStart::Cursor([records, _]) | PageStart::Position(records) => Some((records, self.limit)),
+            PageStart::After(_) | PageStart::Post(_) => None,
         }
     }
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "lowercase")]
-enum Start {
+enum PageStart {
     Cursor([u64; 2]),
     /// Start after this many records.
     Position(u64),
@@ -67,8 +67,8 @@ impl Handle {
         let query: PageQuery =
             serde_json::from_str(&query).map_err(|error| Failure::new(Code::InvalidOptions, error))?;
         let author = query.author.as_deref().map(parse_author).transpose()?;
-        let plan = self.at_address(address, move |driver, address| {
-            driver.plan(address, query, author)
+        let plan = self.with_conversation_at(address, move |driver, address| {
+            driver.plan_page(address, query, author)
         });
         let plan = plan.await?.map_err(|error| match error {
             HistoryError::ForeignSnapshot => Failure::new(Code::InvalidOptions, error),
@@ -76,7 +76,7 @@ impl Handle {
                 Failure::new(Code::NotFound, error)
             }
         })?;
-        lines(&self.read_page(plan).await?)
+        encode_page(&self.read_page(plan).await?)
     }
 }
 
@@ -84,7 +84,7 @@ impl Handle {
     /// Reads and verifies the rows of a page.
     pub(super) async fn read_page(&self, plan: HistoryPlan) -> Result<HistoryPage, Failure> {
         let rows = self.read_rows(plan.reads().to_vec()).await?;
-        let page = self.in_conversation(plan.conversation_id(), move |driver| {
+        let page = self.with_conversation(plan.conversation_id(), move |driver| {
             // The conversation may have been deleted since the page was planned.
             if driver.engine.conversation(&plan.conversation_id()).is_none() {
                 return Err(Failure::new(Code::NotFound, HistoryError::UnknownConversation));
@@ -97,24 +97,28 @@ impl Handle {
 
     pub(super) async fn read_rows(&self, reads: Vec<Read>) -> Result<Snapshot, Failure> {
         let rows = self.store.read(reads).await;
-        rows.map_err(|cause| Failure::new(Code::PersistenceFailed, &cause).because(cause.into()))
+        rows.map_err(|cause| Failure::new(Code::PersistenceFailed, &cause).with_cause(cause.into()))
     }
 }
 
 impl Driver {
-    fn plan(
+    fn plan_page(
         &self,
         address: &str,
         query: PageQuery,
         author: Option<AgentName>,
     ) -> Result<HistoryPlan, HistoryError> {
-        let membership = self.locate(address).ok_or(HistoryError::UnknownConversation)?;
+        let membership = self
+            .find_membership(address)
+            .ok_or(HistoryError::UnknownConversation)?;
         let cursor = |[records, reanchors]: [u64; 2]| HistoryCursor { records, reanchors };
         let start = match query.start {
-            Start::Cursor(from) => HistoryStart::Cursor(cursor(from)),
-            Start::Position(records) => HistoryStart::AfterRecords(records),
-            Start::After(hash) => HistoryStart::After(hash.parse().map_err(|_| HistoryError::UnknownRecord)?),
-            Start::Post(post) => {
+            PageStart::Cursor(from) => HistoryStart::Cursor(cursor(from)),
+            PageStart::Position(records) => HistoryStart::AfterRecords(records),
+            PageStart::After(hash) => {
+                HistoryStart::After(hash.parse().map_err(|_| HistoryError::UnknownRecord)?)
+            }
+            PageStart::Post(post) => {
                 let post = post.parse().map_err(|_| HistoryError::UnknownPost)?;
                 let card = author.map(|name| membership.card_named(&name).ok_or(HistoryError::UnknownPost));
                 HistoryStart::Post(post, card.transpose()?.map(|card| card.agent_id()))
@@ -135,7 +139,7 @@ fn parse_author(author: &str) -> Result<AgentName, Failure> {
         .map_err(|error| Failure::new(Code::InvalidAddress, error))
 }
 
-pub(super) fn lines(page: &HistoryPage) -> Result<String, Failure> {
+pub(super) fn encode_page(page: &HistoryPage) -> Result<String, Failure> {
     let pair = |cursor: HistoryCursor| [cursor.records, cursor.reanchors];
     let head = json!({
         "end": pair(page.snapshot.end),

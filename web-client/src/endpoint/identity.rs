@@ -18,7 +18,7 @@ use super::registry::{Registry, RegistryError, open_failure};
 use super::seed_vault::SeedVault;
 use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
-use crate::observer::{Observer, Phase};
+use crate::observer::{Observer, OpenPhase};
 use crate::platform::BrowserRandomness;
 use crate::store::{AGENT, HostStore};
 use crate::transport::{ErrorKind, Transport};
@@ -37,7 +37,7 @@ struct AgentRow {
 }
 
 /// The identity under which the caller wants to open the endpoint.
-pub(crate) struct Claim {
+pub(crate) struct RequestedIdentity {
     /// The agent's name. A device requests the placeholder `u-new`, and the Registry assigns its real name.
     pub(crate) name: AgentName,
     /// The user that the agent belongs to, if it is a device.
@@ -55,7 +55,7 @@ pub(crate) struct Identity {
 
 /// The local agent's key and registration state, before its agent card has been verified. It can be loaded
 /// without the Registry's key.
-pub(crate) struct Applicant {
+pub(crate) struct UnverifiedIdentity {
     row: AgentRow,
     user: Option<PrincipalId>,
     key: AgentKey,
@@ -63,13 +63,13 @@ pub(crate) struct Applicant {
     received: Option<Vec<u8>>,
 }
 
-impl Applicant {
+impl UnverifiedIdentity {
     /// Loads the store's agent. If there is none, creates one and registers it.
     pub(crate) async fn load(
         store: &HostStore,
         vault: &SeedVault,
         transport: &Transport,
-        &Claim { ref name, user }: &Claim,
+        &RequestedIdentity { ref name, user }: &RequestedIdentity,
         admission_token: Option<String>,
         observer: &Observer,
     ) -> Result<Self, Failure> {
@@ -83,10 +83,10 @@ impl Applicant {
             let message = format!("the store belongs to {}, not to {name}", row.agent_name);
             return Err(Failure::new(Code::WrongStore, message));
         }
-        let key = key_of(&vault.unwrap_seed(&row.seed).await?)?;
+        let key = key_from_seed(&vault.unwrap_seed(&row.seed).await?)?;
         let mut received = None;
         if is_new {
-            observer.report_opening(Phase::Registering);
+            observer.report_opening(OpenPhase::Registering);
             received = Some(register(transport, &row, user, &key, admission_token).await?);
         }
         Ok(Self {
@@ -112,11 +112,11 @@ impl Applicant {
             key,
             received,
         } = self;
-        if let Some(card) = store.local(OWN_CARD).await? {
+        if let Some(card) = store.get_local(OWN_CARD).await? {
             let card = registry
                 .verify(&card)
                 .map_err(|_| corrupt("the local agent's card does not verify"))?;
-            let card = require_own(card, &key, &row.agent_name, user)?;
+            let card = require_own_card(card, &key, &row.agent_name, user)?;
             return Ok(Identity {
                 card,
                 key,
@@ -126,19 +126,19 @@ impl Applicant {
         let bytes = match received {
             Some(bytes) => bytes,
             None => {
-                observer.report_opening(Phase::Registering);
+                observer.report_opening(OpenPhase::Registering);
                 // Check the Registry's key first, because registering with a different deployment would take
                 // the name there and return a card that this store cannot use.
                 let jwk = registry.current_signer().await;
-                registry.require_pinned(&jwk.map_err(RegistryError::at_open)?)?;
+                registry.require_pinned(&jwk.map_err(RegistryError::into_open_failure)?)?;
                 register(&registry.transport, &row, user, &key, admission_token).await?
             }
         };
         let card = registry
             .verify_received(&bytes)
             .await
-            .map_err(RegistryError::at_open)?;
-        let card = require_own(card, &key, &row.agent_name, user)?;
+            .map_err(RegistryError::into_open_failure)?;
+        let card = require_own_card(card, &key, &row.agent_name, user)?;
         store.put_local(Key::new([OWN_CARD]), bytes).await?;
         Ok(Identity {
             card,
@@ -162,20 +162,20 @@ async fn generate(store: &HostStore, vault: &SeedVault, name: &AgentName) -> Res
 
 async fn read_row(store: &HostStore) -> Result<Option<AgentRow>, Failure> {
     let row = store
-        .local(AGENT)
+        .get_local(AGENT)
         .await?
         .map(|bytes| canonical_json::read_object(&bytes));
     row.transpose()
         .map_err(|error| corrupt(format!("invalid stored agent: {error}")))
 }
 
-fn key_of(seed: &str) -> Result<AgentKey, Failure> {
+fn key_from_seed(seed: &str) -> Result<AgentKey, Failure> {
     base64url::decode_array(seed)
         .map(AgentKey::from_seed)
         .map_err(|_| corrupt("the stored key is malformed"))
 }
 
-fn require_own(
+fn require_own_card(
     card: AgentCard,
     key: &AgentKey,
     name: &AgentName,
@@ -214,22 +214,22 @@ async fn register(
         proof: request.prove(key).as_bytes().to_vec().into(),
         admission_token,
     };
-    let answer = transport
+    let response = transport
         .unary::<Register>(&request)
         .await
         .map_err(|error| match error.kind {
-            ErrorKind::CredentialRefused => Failure::new(Code::NotAdmitted, error),
+            ErrorKind::CredentialRejected => Failure::new(Code::NotAdmitted, error),
             _ => open_failure(&error),
         })?;
-    match answer.result {
+    match response.result {
         Some(Registered::AgentCard(card)) => Ok(card.to_vec()),
-        Some(Registered::Refusal(refusal)) => Err(refusal_failure(refusal, &row.agent_name)),
+        Some(Registered::Refusal(rejection)) => Err(rejection_failure(rejection, &row.agent_name)),
         None => Err(Failure::new(Code::Unknown, "empty Registry response")),
     }
 }
 
-fn refusal_failure(refusal: i32, name: &AgentName) -> Failure {
-    match Refusal::try_from(refusal) {
+fn rejection_failure(rejection: i32, name: &AgentName) -> Failure {
+    match Refusal::try_from(rejection) {
         Ok(Refusal::NameTaken) => Failure::new(
             Code::NameTaken,
             format!(
@@ -266,7 +266,7 @@ fn refusal_failure(refusal: i32, name: &AgentName) -> Failure {
         ),
         _ => Failure::new(
             Code::Unknown,
-            format!("the Registry refused for an unknown reason ({refusal})"),
+            format!("the Registry refused for an unknown reason ({rejection})"),
         ),
     }
 }

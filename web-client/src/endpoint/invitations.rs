@@ -2,7 +2,7 @@
 //! `ts/endpoint/opening/invitations.ts`.
 
 use conclave_conversation::address::{agent_address, canonical_address};
-use conclave_conversation::engine::{CacheEvent, Effect, PendingInvitation, Standing, Step};
+use conclave_conversation::engine::{CacheEvent, ContactStatus, Effect, PendingInvitation, Step};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_crypto::AgentId;
@@ -27,8 +27,8 @@ impl Handle {
     /// Lists the pending invitations: the conversations started by strangers who are not blocked.
     #[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').RawInvitation[]")]
     pub async fn invitations(&self) -> Result<JsValue, Failure> {
-        if self.store.answers_at_once() {
-            return self.list_summaries(summaries::invitation).await;
+        if self.store.supports_sync_reads() {
+            return self.list_summaries(summaries::invitation_item).await;
         }
         self.with_driver(|driver| {
             // The engine keeps a group that has already started even after its initiator is blocked. Hide
@@ -36,7 +36,7 @@ impl Handle {
             let invitations = driver
                 .engine
                 .pending_invitations()
-                .filter(|view| driver.engine.standing(&view.beginner) != Standing::Blocked);
+                .filter(|view| driver.engine.contact_status(&view.initiator) != ContactStatus::Blocked);
             let events: Vec<Event> = invitations
                 .filter_map(|view| invitation_event(&view, &driver.local_id))
                 .collect();
@@ -49,7 +49,7 @@ impl Handle {
     /// `null` if it is unavailable.
     #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Content | null")]
     pub async fn preview(&self, address: String) -> Result<JsValue, Failure> {
-        let invitation = self.at_address(address, |driver, address| {
+        let invitation = self.with_conversation_at(address, |driver, address| {
             let view = driver.invitation_at(address)?;
             Some((*view.membership.conversation_id(), view.topic?))
         });
@@ -63,10 +63,12 @@ impl Handle {
             PREVIEW_ENVELOPES_MAX,
         )
         .await;
-        self.in_conversation(id, move |driver| {
-            let first = stored
-                .into_iter()
-                .find_map(|stored| driver.engine.preview(&id, &stored.envelope?.group_message?.data));
+        self.with_conversation(id, move |driver| {
+            let first = stored.into_iter().find_map(|stored| {
+                driver
+                    .engine
+                    .preview_invitation(&id, &stored.envelope?.group_message?.data)
+            });
             first.map_or(JsValue::NULL, |post| to_js(&post.content))
         })
         .await
@@ -77,7 +79,7 @@ impl Handle {
     /// invitation triggers no Registry lookup and pins no card.
     #[wasm_bindgen(unchecked_return_type = "[import('./rules/types.js').AgentAddress, string][]")]
     pub async fn principals(&self, address: String) -> Result<JsValue, Failure> {
-        self.at_address(address, |driver, address| {
+        self.with_conversation_at(address, |driver, address| {
             let cards = driver
                 .loaded_membership(address)
                 .map_or(&[][..], Membership::cards);
@@ -99,7 +101,7 @@ impl Driver {
         let waiting = self
             .engine
             .pending_invitations()
-            .filter(|view| !view.is_read && !view.is_signed);
+            .filter(|view| !view.should_read && !view.is_signed);
         let local_id = &self.local_id;
         let described = waiting.map(|view| {
             (*view.membership.conversation_id(), move || {
@@ -112,7 +114,7 @@ impl Driver {
 
     /// Returns the membership of the loaded conversation or invitation at a canonical address.
     pub(super) fn loaded_membership(&self, address: &str) -> Option<&Membership> {
-        self.locate(address)
+        self.find_membership(address)
             .or_else(|| Some(self.invitation_at(address)?.membership))
     }
 
@@ -128,9 +130,9 @@ impl Driver {
 fn invitation_event(view: &PendingInvitation<'_>, local_id: &AgentId) -> Option<Event> {
     Some(Event::Invitation {
         address: canonical_address(view.membership, local_id)?,
-        from: addresses(view.membership, &[view.beginner]).pop()?,
+        from: addresses(view.membership, &[view.initiator]).pop()?,
         members: member_addresses(view.membership),
-        is_waiting: !view.is_read,
+        is_waiting: !view.should_read,
     })
 }
 
@@ -148,7 +150,7 @@ pub(super) fn changes_invitations(step: &Step) -> bool {
     let changes_reading = |effect| {
         matches!(
             effect,
-            &Effect::InvitationWaits { .. }
+            &Effect::InvitationPending { .. }
                 | &Effect::Quota { .. }
                 | &Effect::Watch { .. }
                 | &Effect::Cache(CacheEvent::Loaded(_))

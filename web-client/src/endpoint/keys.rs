@@ -16,7 +16,7 @@ impl Driver {
     /// Reports the key of every agent in the store to the observer. Call this once, when the endpoint opens.
     pub(super) fn report_stored_keys(&self, own: &AgentCard) {
         self.report_key(own);
-        self.registry.each_pinned(&|card| self.report_key(card));
+        self.registry.for_each_pinned(&|card| self.report_key(card));
         for view in self.engine.conversations() {
             for card in view.membership.cards() {
                 self.report_key(card);
@@ -27,27 +27,27 @@ impl Driver {
     /// Reports the members' keys if the conversation has no certified post yet. Call this when a post is
     /// recorded or signed. Every member signs the first post, so a changed key is reported before any post
     /// signed with that key is delivered.
-    pub(super) fn report_new_members(&self, id: &ConversationId) {
+    pub(super) fn report_new_member_keys(&self, id: &ConversationId) {
         if self.engine.conversation(id).is_some_and(|view| view.records == 0) {
-            self.report_members(id);
+            self.report_member_keys(id);
         }
     }
 
     /// Reports each member's pinned key and the key that the member uses in this stored conversation, so that
     /// the observer can detect a mismatch.
-    pub(super) fn report_members(&self, id: &ConversationId) {
+    pub(super) fn report_member_keys(&self, id: &ConversationId) {
         let Some(view) = self.engine.conversation(id) else {
             return;
         };
         for card in view.membership.cards() {
-            self.report_pinned(card.agent_name().as_str());
+            self.report_pinned_key(card.agent_name().as_str());
             self.report_key(card);
         }
     }
 
-    fn report_pinned(&self, name: &str) {
+    fn report_pinned_key(&self, name: &str) {
         // Logging is enough here, because an unreadable pinned card also fails the next send to that agent.
-        match self.registry.pinned(name) {
+        match self.registry.pinned_card(name) {
             Ok(Some(card)) => self.report_key(&card),
             Ok(None) => {}
             Err(error) => self
@@ -77,17 +77,19 @@ impl Handle {
                 format!("there is no agent called {name}"),
             ));
         }
-        self.with_driver(move |driver| driver.report_pinned(&name)).await
+        self.with_driver(move |driver| driver.report_pinned_key(&name))
+            .await
     }
 
-    /// Marks the agent as having moved out of this store, and ends the endpoint with a `moved` failure. `url`
+    /// Marks the agent as having moved out of this store, and ends the endpoint with a `transferred_out` failure. `url`
     /// is the deployment's address, which is saved for use when the agent is imported elsewhere.
     ///
     /// The driver may still commit steps after the mark is written. This is safe because the store is not
     /// read into the transfer file until its lock has been released.
-    pub async fn retire(&self, url: String) -> Result<(), Failure> {
-        self.store.mark_moved(url).await?;
-        self.inbox.send(Message::Ended(StoreFailure::moved().into()));
+    pub async fn mark_transferred_out(&self, url: String) -> Result<(), Failure> {
+        self.store.mark_transferred_out(url).await?;
+        self.inbox
+            .send(Message::Ended(StoreFailure::transferred_out().into()));
         Ok(())
     }
 }

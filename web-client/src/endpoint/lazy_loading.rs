@@ -2,7 +2,7 @@
 //! `ts/endpoint/conversation_cache.ts`.
 //!
 //! In a Durable Object, the engine loads lazily and keeps only conversations with pending work in memory, so
-//! every query about a conversation first loads it through `at_address` or `in_conversation`. JavaScript also
+//! every query about a conversation first loads it through `with_conversation_at` or `with_conversation`. JavaScript also
 //! reports new envelopes, runs the scrub (a periodic integrity check), and unloads everything before the
 //! object sleeps.
 //!
@@ -15,22 +15,22 @@ use wasm_bindgen::prelude::*;
 
 use super::driver::{Driver, context};
 use super::handle::Handle;
-use super::opening::refusal;
-use super::pending::{Pending, fatal};
+use super::opening::verification_failure;
+use super::pending::{PendingCalls, fatal_failure};
 use crate::failure::Failure;
 use crate::platform::BrowserRandomness;
 use crate::transport::Feeds;
 
 /// The driver's feeds and pending calls, which the engine consults to decide whether a conversation can be
 /// evicted.
-struct DriverState<'a>(&'a Feeds, &'a Pending);
+struct DriverState<'a>(&'a Feeds, &'a PendingCalls);
 
 impl ShellState for DriverState<'_> {
-    fn is_read_to_head(&self, reading: u64) -> bool {
-        self.0.is_read_to_head(reading)
+    fn is_caught_up(&self, reader_id: u64) -> bool {
+        self.0.is_caught_up(reader_id)
     }
 
-    fn awaits(&self, request_id: RequestId) -> bool {
+    fn is_send_awaited(&self, request_id: RequestId) -> bool {
         self.1.sends.contains_key(&request_id)
     }
 }
@@ -41,12 +41,14 @@ impl Handle {
     /// `sequence_id`. The change is durable when this resolves.
     pub async fn mark_due(&self, topic: String, sequence_id: u64) -> Result<(), Failure> {
         let position = sequence_id;
-        self.committed(move |driver| driver.handle(Input::Cache(CacheInput::NewEnvelope { topic, position })))
-            .await
+        self.with_driver_committed(move |driver| {
+            driver.handle(Input::Cache(CacheInput::NewEnvelope { topic, position }))
+        })
+        .await
     }
 
     /// Tells the engine that these topics now have push subscriptions.
-    pub async fn subscribed(&self, topics: Vec<String>) -> Result<(), Failure> {
+    pub async fn mark_push_subscribed(&self, topics: Vec<String>) -> Result<(), Failure> {
         self.with_driver(|driver| driver.handle(Input::Cache(CacheInput::Subscribed(topics))))
             .await
     }
@@ -55,7 +57,7 @@ impl Handle {
     /// or at the beginning if `after` is empty. Returns the next cursor, or `None` at the end. Damaged
     /// conversations are reported to the observer.
     pub async fn scrub(&self, after: String) -> Result<Option<String>, Failure> {
-        self.committed(move |driver| {
+        self.with_driver_committed(move |driver| {
             let (step, next) = driver
                 .engine
                 .scrub(after.parse().ok(), context(&mut BrowserRandomness));
@@ -68,7 +70,7 @@ impl Handle {
     /// Unloads every conversation before the endpoint closes. Returns the earliest time at which a
     /// conversation must be loaded again, in milliseconds since the Unix epoch.
     pub async fn unload_all(&self) -> Result<Option<f64>, Failure> {
-        self.committed(|driver| {
+        self.with_driver_committed(|driver| {
             let shell = DriverState(&driver.feeds, &driver.pending);
             driver
                 .batch
@@ -76,14 +78,16 @@ impl Handle {
         })
         .await?;
         let due_ms = self.with_driver(|driver| driver.engine.first_due_ms()).await?;
-        Ok(due_ms.map_err(|error| refusal(&error))?.map(|at_ms| at_ms as f64))
+        Ok(due_ms
+            .map_err(|error| verification_failure(&error))?
+            .map(|at_ms| at_ms as f64))
     }
 }
 
 impl Handle {
     /// Runs `read` in the driver's loop, and returns its result once all steps up to that point have been
     /// committed.
-    pub(super) async fn committed<T: 'static>(
+    pub(super) async fn with_driver_committed<T: 'static>(
         &self,
         read: impl FnOnce(&mut Driver) -> T + 'static,
     ) -> Result<T, Failure> {
@@ -93,13 +97,13 @@ impl Handle {
             read(driver)
         };
         let result = self.with_driver(query).await?;
-        commit.await.map_err(|_| self.ended())??;
+        commit.await.map_err(|_| self.ended_failure())??;
         Ok(result)
     }
 
     /// Like [`with_driver`](Self::with_driver), but first loads the conversation at a canonical address if it
     /// is not in memory.
-    pub(super) async fn at_address<T: 'static>(
+    pub(super) async fn with_conversation_at<T: 'static>(
         &self,
         address: String,
         read: impl FnOnce(&mut Driver, &str) -> T + 'static,
@@ -112,7 +116,7 @@ impl Handle {
     }
 
     /// Like [`with_driver`](Self::with_driver), but first loads the conversation `id` if it is not in memory.
-    pub(super) async fn in_conversation<T: 'static>(
+    pub(super) async fn with_conversation<T: 'static>(
         &self,
         id: ConversationId,
         read: impl FnOnce(&mut Driver) -> T + 'static,
@@ -131,8 +135,10 @@ impl Driver {
         }
         let step = self.step(Input::Cache(wanted));
         let failure = step.effects.iter().find_map(|effect| match effect {
-            Effect::Cache(CacheEvent::Quarantined { damage, .. }) => damage.as_ref().map(refusal),
-            Effect::Fatal { reason } => Some(fatal(reason)),
+            Effect::Cache(CacheEvent::Quarantined { damage, .. }) => {
+                damage.as_ref().map(verification_failure)
+            }
+            Effect::Fatal { reason } => Some(fatal_failure(reason)),
             _ => None,
         });
         self.batch.add(step);
@@ -158,8 +164,8 @@ impl Driver {
     pub(super) fn on_cache_event(&mut self, event: CacheEvent) {
         match event {
             CacheEvent::Loaded(id) => {
-                self.report_members(&id);
-                for post in self.progress.see_stored(&self.engine, &id) {
+                self.report_member_keys(&id);
+                for post in self.progress.track_stored(&self.engine, &id) {
                     self.report_post(&post);
                 }
             }
@@ -167,8 +173,8 @@ impl Driver {
                 conversation_id,
                 address,
             } => {
-                self.progress.forget(&conversation_id);
-                self.located.borrow_mut().remove(&address);
+                self.progress.untrack_conversation(&conversation_id);
+                self.ids_by_address.borrow_mut().remove(&address);
                 self.waiting_invitations.unload(&conversation_id);
                 self.observer.unloaded(&address);
             }

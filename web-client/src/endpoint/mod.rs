@@ -8,21 +8,21 @@
 //!
 //! Start at [`driver`]. Only the driver uses the engine, one message at a time, so no locks are needed.
 
-mod addresses;
-mod arrivals;
+mod arrival_times;
 mod choices;
 mod contacts;
 mod deliveries;
 mod deployment_check;
 mod driver;
-mod early;
-mod ending;
+mod early_reads;
+mod export_signing;
 mod feed_events;
 mod forgetting;
 mod handle;
 mod history;
 mod identity;
-mod ignored;
+mod idle;
+mod ignored_messages;
 mod invitations;
 mod keys;
 mod lazy_loading;
@@ -36,7 +36,7 @@ mod registry;
 mod seed_vault;
 mod send_keys;
 mod send_queue;
-mod settled;
+mod server_addresses;
 mod summaries;
 mod timers;
 mod values;
@@ -45,7 +45,7 @@ mod view_events;
 mod views;
 mod waiting_invitations;
 
-pub use early::EarlyHandle;
+pub use early_reads::EarlyHandle;
 pub use handle::Handle;
 pub use opening::OpenOptions;
 pub(crate) use opening::open;

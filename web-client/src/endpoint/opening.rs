@@ -4,33 +4,33 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use conclave_conversation::engine::{Batch, Local, OpenError};
+use conclave_conversation::engine::{Batch, LocalAgent, OpenError};
 use conclave_crypto::AgentName;
 use futures_channel::mpsc;
 use futures_util::StreamExt as _;
 use futures_util::future::join;
 use wasm_bindgen::prelude::*;
 
-use super::addresses::Addresses;
-use super::arrivals::RecentTimes;
+use super::arrival_times::RecentTimes;
 use super::deployment_check::DeploymentCheck;
 use super::driver::{Driver, Inbox, Message};
 use super::handle::Handle;
-use super::identity::{Applicant, Claim};
-use super::pending::{Pending, key_used_elsewhere};
+use super::identity::{RequestedIdentity, UnverifiedIdentity};
+use super::idle::TrafficTimes;
+use super::pending::{PendingCalls, key_used_elsewhere};
 use super::policy::JsPolicy;
 use super::progress::ProgressTracker;
 use super::proofs::Prover;
 use super::registry::Registry;
 use super::seed_vault::SeedVault;
-use super::settled::Traffic;
+use super::server_addresses::ServerAddresses;
 use super::timers::Timers;
-use super::verification::{Unverified, verify_store};
+use super::verification::{VerifyError, verify_store};
 use super::waiting_invitations::WaitingInvitations;
 use crate::codes::Code;
 use crate::failure::Failure;
-use crate::observer::{Observer, Phase};
-use crate::platform::Scope;
+use crate::observer::{Observer, OpenPhase};
+use crate::platform::TaskScope;
 use crate::store::{HostStore, StoreFailure};
 use crate::transport::{Feeds, Transport};
 
@@ -83,13 +83,13 @@ pub(crate) async fn open(
         .parse()
         .map_err(|error| Failure::new(Code::InvalidOptions, format!("invalid name \"{name}\": {error}")))?;
     let user = options.principal_id().and_then(|text| text.parse().ok());
-    let claim = Claim { name, user };
+    let claim = RequestedIdentity { name, user };
     let (store, mut store_lost) = HostStore::open(&options.store(), &observer).await?;
     let store = Rc::new(store);
     transport.connect_early();
     let vault = options.vault();
     let registry = Registry::open(transport.clone(), Rc::clone(&store), registry_key.as_deref());
-    let agent = Applicant::load(
+    let agent = UnverifiedIdentity::load(
         &store,
         &vault,
         &transport,
@@ -110,14 +110,14 @@ pub(crate) async fn open(
         .await?;
 
     let prover = Prover::start(&transport, &identity.card, &identity.key);
-    let mut local = Local::new(identity.card.clone(), identity.key, registry.keys().clone());
+    let mut local = LocalAgent::new(identity.card.clone(), identity.key, registry.keys().clone());
     local.policy = options.policy().parse();
     local.verify_all = options.verify_all();
     let (engine, step) = verify_store(&store, local, &observer)
         .await
         .map_err(|error| match error {
-            Unverified::Unreadable(failure) => failure.into(),
-            Unverified::Refused(error) => engine_failure(&error, store.unverified_since()),
+            VerifyError::Unreadable(failure) => failure.into(),
+            VerifyError::Rejected(error) => engine_failure(&error, store.unverified_since()),
         })?;
     let (progress, unfinished_posts) = ProgressTracker::open(identity.card.agent_id(), &engine);
 
@@ -137,25 +137,25 @@ pub(crate) async fn open(
         observer,
         progress,
         recent_times: RecentTimes::default(),
-        scope: Scope::new(),
+        scope: TaskScope::new(),
         inbox: inbox.clone(),
         feeds,
         waiting_invitations: WaitingInvitations::default(),
-        located: RefCell::default(),
+        ids_by_address: RefCell::default(),
         local_id: identity.card.agent_id(),
         local_name: identity.card.agent_name().clone(),
-        pending: Pending::default(),
-        traffic: Traffic::new(),
+        pending: PendingCalls::default(),
+        traffic: TrafficTimes::new(),
         timers: Timers::default(),
         alarm: None,
     };
-    driver.keep_proving(prover);
+    driver.spawn_prover(prover);
     driver.report_stored_keys(&identity.card);
     for post in &unfinished_posts {
         driver.report_post(post);
     }
     driver.commit().await?;
-    driver.update_standings();
+    driver.update_contact_statuses();
     driver.report_invitations();
     driver.store.mark_started().await?;
     // Save the server address only after opening has succeeded, so that a store that fails to open keeps its
@@ -163,7 +163,7 @@ pub(crate) async fn open(
     if let Some(addresses) = addresses {
         addresses.write(&driver.store).await?;
     }
-    driver.observer.report_opening(Phase::Connecting);
+    driver.observer.report_opening(OpenPhase::Connecting);
 
     driver.scope.spawn(async move {
         if let Some(failure) = store_lost.next().await {
@@ -181,8 +181,8 @@ async fn admit_address(
     options: &OpenOptions,
     store: &HostStore,
     registry: &Registry,
-) -> Result<Option<Addresses>, Failure> {
-    let known = Addresses::read(store).await?;
+) -> Result<Option<ServerAddresses>, Failure> {
+    let known = ServerAddresses::read(store).await?;
     let admitted = known.admit(&options.address(), options.confirm_address());
     // If the server is clearly a different deployment, report that instead of asking the caller to confirm
     // its address.
@@ -195,7 +195,7 @@ async fn admit_address(
 }
 
 /// Converts the engine's reason for rejecting stored rows to a `Failure`.
-pub(super) fn refusal(error: &OpenError) -> Failure {
+pub(super) fn verification_failure(error: &OpenError) -> Failure {
     match error {
         OpenError::KeyUsedElsewhere => key_used_elsewhere(),
         OpenError::Identity(_) => Failure::new(Code::WrongStore, error),
@@ -207,7 +207,7 @@ pub(super) fn refusal(error: &OpenError) -> Failure {
 /// been migrated. `migrated_from` is the store's previous layout version, if no endpoint has started since
 /// the migration.
 fn engine_failure(error: &OpenError, migrated_from: Option<u32>) -> Failure {
-    let failure = refusal(error);
+    let failure = verification_failure(error);
     match migrated_from.filter(|_| *error != OpenError::KeyUsedElsewhere) {
         None => failure,
         Some(from) => Failure::from(StoreFailure::new(
@@ -217,6 +217,6 @@ fn engine_failure(error: &OpenError, migrated_from: Option<u32>) -> Failure {
                  `Endpoint.rollBackMigration` to restore it for the release that wrote it"
             ),
         ))
-        .because(failure),
+        .with_cause(failure),
     }
 }

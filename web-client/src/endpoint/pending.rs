@@ -3,11 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use conclave_conversation::engine::{Fatal, RequestId, SendError};
+use conclave_conversation::engine::{FatalError, RequestId, SendError};
 use conclave_conversation::values::{DeliveryToken, PostId, PostIntentHash};
 use futures_channel::oneshot;
 
-use super::opening::refusal;
+use super::opening::verification_failure;
 use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
 use crate::platform::reply;
@@ -17,39 +17,39 @@ pub(super) type SendResult = Result<(PostId, PostIntentHash), Failure>;
 /// The stage that a post must reach for its send to resolve. Mirrors `SendOptions.until` in
 /// `ts/rules/types.ts`.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Until {
+pub(super) enum SendMilestone {
     Stored,
     Certified,
 }
 
 /// A send whose caller is still waiting for the result.
 pub(super) struct PendingSend {
-    pub(super) answer: oneshot::Sender<SendResult>,
-    until: Until,
+    pub(super) responder: oneshot::Sender<SendResult>,
+    until: SendMilestone,
     /// Whether the post has been persisted locally.
-    is_bound: bool,
+    is_stored: bool,
 }
 
 impl PendingSend {
-    pub(super) fn new(answer: oneshot::Sender<SendResult>, until: Until) -> Self {
+    pub(super) fn new(responder: oneshot::Sender<SendResult>, until: SendMilestone) -> Self {
         PendingSend {
-            answer,
+            responder,
             until,
-            is_bound: false,
+            is_stored: false,
         }
     }
 
     /// Records that the post has been persisted locally. Returns whether that is all the caller is waiting
     /// for.
-    pub(super) fn on_bound(&mut self) -> bool {
-        self.is_bound = true;
-        self.until == Until::Stored
+    pub(super) fn on_stored(&mut self) -> bool {
+        self.is_stored = true;
+        self.until == SendMilestone::Stored
     }
 }
 
 /// The calls that are waiting for a response from the engine.
 #[derive(Default)]
-pub(super) struct Pending {
+pub(super) struct PendingCalls {
     pub(super) sends: BTreeMap<RequestId, PendingSend>,
     /// The pending acknowledgements in request order, which is also the order in which the engine responds.
     pub(super) acknowledgments: Vec<(DeliveryToken, oneshot::Sender<Result<(), Failure>>)>,
@@ -60,33 +60,33 @@ pub(super) struct Pending {
     pub(super) deletions: Vec<oneshot::Sender<()>>,
 }
 
-impl Pending {
+impl PendingCalls {
     pub(super) fn has_unstored_send(&self) -> bool {
-        self.sends.values().any(|send| !send.is_bound)
+        self.sends.values().any(|send| !send.is_stored)
     }
 
     /// Rejects every pending call because the endpoint has ended. `failure` is the error that ended it, if
     /// any.
     pub(super) fn fail_all(self, failure: Option<&Failure>) {
         for send in self.sends.into_values() {
-            let answer = if send.is_bound {
+            let error = if send.is_stored {
                 let message =
                     "the endpoint ended before the post was certified; sending resumes when it is reopened";
                 with_reason(Failure::new(Code::DeliveryPending, message), failure)
             } else {
-                interrupted(failure)
+                interrupted_failure(failure)
             };
-            reply(send.answer, Err(answer));
+            reply(send.responder, Err(error));
         }
-        for (_, answer) in self.acknowledgments {
-            reply(answer, Err(interrupted(failure)));
+        for (_, responder) in self.acknowledgments {
+            reply(responder, Err(interrupted_failure(failure)));
         }
     }
 }
 
 /// Returns the error for a call that stored nothing because the endpoint ended. `failure` is the error that
 /// ended it, if any.
-pub(super) fn interrupted(failure: Option<&Failure>) -> Failure {
+pub(super) fn interrupted_failure(failure: Option<&Failure>) -> Failure {
     match failure {
         // Reopening the endpoint may help, but retrying a call on this instance never does.
         Some(failure) => Failure {
@@ -99,10 +99,10 @@ pub(super) fn interrupted(failure: Option<&Failure>) -> Failure {
 
 /// Sets `reason` as the cause of `answer`, and also appends it to the message, because most programs display
 /// only the message.
-fn with_reason(mut answer: Failure, reason: Option<&Failure>) -> Failure {
-    let Some(reason) = reason else { return answer };
-    answer.message = format!("{answer}: {reason}");
-    answer.because(reason.clone())
+fn with_reason(mut failure: Failure, reason: Option<&Failure>) -> Failure {
+    let Some(reason) = reason else { return failure };
+    failure.message = format!("{failure}: {reason}");
+    failure.with_cause(reason.clone())
 }
 
 /// Converts the engine's send error to the failure that the host sees.
@@ -114,7 +114,7 @@ pub(super) fn send_failure(error: &SendError) -> Failure {
         SendError::DeliveryPending { .. } => failure(Code::DeliveryPending),
         SendError::TooManyUnfinished => failure(Code::CertificationUnavailable).retryable(),
         SendError::PostDiffers { .. } | SendError::KeyTaken { .. } => failure(Code::IdempotencyConflict),
-        SendError::Unloadable(error) => refusal(error),
+        SendError::Unloadable(error) => verification_failure(error),
         SendError::Blocked { .. } => failure(Code::Blocked),
         SendError::Forgotten => failure(Code::Forgotten),
         SendError::NotAMember
@@ -133,11 +133,11 @@ pub(super) fn key_used_elsewhere() -> Failure {
 }
 
 /// Converts a fatal engine error to the failure that ends the endpoint.
-pub(super) fn fatal(reason: &Fatal) -> Failure {
+pub(super) fn fatal_failure(reason: &FatalError) -> Failure {
     match reason {
-        Fatal::OwnValue(_) => corrupt(reason.to_string()),
-        Fatal::Unloadable(error) => refusal(error),
-        Fatal::KeyUsedElsewhere => key_used_elsewhere(),
-        Fatal::RouterContract { .. } => Failure::new(Code::Internal, reason),
+        FatalError::InvalidOwnValue(_) => corrupt(reason.to_string()),
+        FatalError::Unloadable(error) => verification_failure(error),
+        FatalError::KeyUsedElsewhere => key_used_elsewhere(),
+        FatalError::RouterContract { .. } => Failure::new(Code::Internal, reason),
     }
 }

@@ -1,6 +1,6 @@
 //! Converts an app's admission rules and storage quotas to the engine's `Policy`.
 
-use conclave_conversation::engine::{Accept, Policy};
+use conclave_conversation::engine::{AcceptPolicy, Policy};
 use wasm_bindgen::prelude::*;
 
 #[wasm_bindgen]
@@ -35,18 +35,18 @@ impl JsPolicy {
             .map_or(default.strangers_bytes, |bytes| bytes as u64);
         Policy {
             accept: if self.admits_all() {
-                Accept::WhileRoom
+                AcceptPolicy::WhileRoom
             } else if self.has_rule() {
-                Accept::OnlyChosen
+                AcceptPolicy::OnlyChosen
             } else {
-                Accept::Nobody
+                AcceptPolicy::Nobody
             },
             contact_bytes: self
                 .known_bytes()
                 .map_or(default.contact_bytes, |bytes| bytes as u64),
-            beginner_bytes: self
+            initiator_bytes: self
                 .stranger_bytes()
-                .map_or(default.beginner_bytes, |bytes| bytes as u64),
+                .map_or(default.initiator_bytes, |bytes| bytes as u64),
             strangers_bytes,
             strangers_bytes_per_day: strangers_bytes
                 / (default.strangers_bytes / default.strangers_bytes_per_day),

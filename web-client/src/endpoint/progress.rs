@@ -20,21 +20,21 @@ use crate::events::{Event, PostStage};
 pub(super) type PostKey = (ConversationId, AgentId, PostId);
 
 #[derive(Clone, Debug)]
-struct Tracked {
+struct TrackedPost {
     hash: PostIntentHash,
     content: Content,
     is_genesis: bool,
     stage: PostStage,
     signed_by: Vec<AgentId>,
     stored_by: Vec<AgentId>,
-    /// Whether this post was the [`Engine::signing_post`] (proposed, with its author's signature not yet
+    /// Whether this post was the [`Engine::post_with_unsent_signature`] (proposed, with its author's signature not yet
     /// confirmed by the Router) when its last event was built.
     is_signing: bool,
 }
 
-impl Tracked {
+impl TrackedPost {
     fn new(intent: &PostIntent, hash: PostIntentHash, stage: PostStage) -> Self {
-        Tracked {
+        TrackedPost {
             hash,
             content: intent.content.clone(),
             is_genesis: false,
@@ -50,7 +50,7 @@ impl Tracked {
 #[derive(Debug)]
 pub(crate) struct ProgressTracker {
     local: AgentId,
-    posts: HashMap<PostKey, Tracked>,
+    posts: HashMap<PostKey, TrackedPost>,
 }
 
 impl ProgressTracker {
@@ -63,23 +63,23 @@ impl ProgressTracker {
             posts: HashMap::default(),
         };
         for conversation in engine.conversations() {
-            keys.extend(tracker.see_stored(engine, conversation.membership.conversation_id()));
+            keys.extend(tracker.track_stored(engine, conversation.membership.conversation_id()));
         }
         (tracker, keys)
     }
 
     /// Tracks the uncertified posts of a conversation that was just loaded, and returns their keys.
-    pub(crate) fn see_stored(&mut self, engine: &Engine, id: &ConversationId) -> Vec<PostKey> {
+    pub(crate) fn track_stored(&mut self, engine: &Engine, id: &ConversationId) -> Vec<PostKey> {
         let mut keys = Vec::new();
         for open in engine.open_posts(id) {
-            let (key, post) = self.see(open.intent, false);
+            let (key, post) = self.track(open.intent, false);
             keys.push(key);
             if open.is_sent {
                 post.stage = PostStage::Sent;
             }
         }
         if let Some(locked) = engine.locked_post(id) {
-            let (key, post) = self.see(locked.intent, locked.is_genesis);
+            let (key, post) = self.track(locked.intent, locked.is_genesis);
             keys.push(key);
             post.stage = if locked.is_stored {
                 PostStage::Stored
@@ -93,20 +93,20 @@ impl ProgressTracker {
     }
 
     /// Stops tracking the posts of a conversation that has been unloaded or deleted.
-    pub(crate) fn forget(&mut self, id: &ConversationId) {
+    pub(crate) fn untrack_conversation(&mut self, id: &ConversationId) {
         self.posts.retain(|(of, ..), _| of != id);
     }
 
     /// Starts tracking each post that `transitions` store, either as a new local post or as a locked
     /// proposal, and returns the keys of those posts.
-    pub(crate) fn see_transitions(&mut self, transitions: &[Transition]) -> Vec<PostKey> {
+    pub(crate) fn track_transitions(&mut self, transitions: &[Transition]) -> Vec<PostKey> {
         transitions
             .iter()
             .filter_map(|transition| match transition {
-                Transition::BindPostIntent(bind) => self.see_intent(&bind.intent),
-                Transition::LockProposal(lock) => self.see_lock(&lock.lock),
-                Transition::LockGenesis(lock) => self.see_lock(&lock.lock),
-                Transition::SupersedeLock(supersede) => self.see_lock(&supersede.lock),
+                Transition::BindPostIntent(bind) => self.track_intent(&bind.intent),
+                Transition::LockProposal(lock) => self.track_lock(&lock.lock),
+                Transition::LockGenesis(lock) => self.track_lock(&lock.lock),
+                Transition::SupersedeLock(supersede) => self.track_lock(&supersede.lock),
                 _ => None,
             })
             .collect()
@@ -115,11 +115,11 @@ impl ProgressTracker {
     /// Tracks the post announced by another member's post notice, and returns its key. Returns `None` if the
     /// post is already tracked, as when the same commit also locked it, because a notice must not replace the
     /// content that is being certified.
-    pub(crate) fn see_notice(&mut self, intent: &PostIntent) -> Option<PostKey> {
-        if self.posts.contains_key(&key_of(intent)) {
+    pub(crate) fn track_notice(&mut self, intent: &PostIntent) -> Option<PostKey> {
+        if self.posts.contains_key(&post_key(intent)) {
             return None;
         }
-        let (key, post) = self.see(intent, false);
+        let (key, post) = self.track(intent, false);
         post.stage = PostStage::Sent;
         Some(key)
     }
@@ -128,13 +128,15 @@ impl ProgressTracker {
     pub(crate) fn replaced_notice<'a>(&self, key: &PostKey, effects: &'a [Effect]) -> Option<&'a PostIntent> {
         let content = &self.posts.get(key)?.content;
         effects.iter().find_map(|effect| match effect {
-            Effect::Notice(notice) if key_of(notice) == *key && notice.content != *content => Some(&**notice),
+            Effect::Notice(notice) if post_key(notice) == *key && notice.content != *content => {
+                Some(&**notice)
+            }
             _ => None,
         })
     }
 
     /// Records that a post has reached `stage`. Does nothing if the post is not tracked.
-    pub(crate) fn see_stage(&mut self, key: &PostKey, stage: Stage) {
+    pub(crate) fn record_stage(&mut self, key: &PostKey, stage: Stage) {
         let Some(tracked) = self.posts.get_mut(key) else {
             return;
         };
@@ -152,11 +154,11 @@ impl ProgressTracker {
             tracked.stored_by.clear();
         }
         tracked.stage = tracked.stage.max(reached);
-        add(&mut tracked.signed_by, signer);
-        add(&mut tracked.stored_by, voter);
+        add_agent(&mut tracked.signed_by, signer);
+        add_agent(&mut tracked.stored_by, voter);
     }
 
-    /// Returns the posts that have started or stopped being the [`Engine::signing_post`] since their last
+    /// Returns the posts that have started or stopped being the [`Engine::post_with_unsent_signature`] since their last
     /// event. This must be polled, because no effect reports the change.
     pub(crate) fn signing_changes(&self, engine: &Engine) -> Vec<PostKey> {
         self.posts
@@ -167,11 +169,11 @@ impl ProgressTracker {
     }
 
     fn is_signing(&self, (id, author, post_id): &PostKey, engine: &Engine) -> bool {
-        *author == self.local && engine.signing_post(id) == Some(*post_id)
+        *author == self.local && engine.post_with_unsent_signature(id) == Some(*post_id)
     }
 
     /// Builds a post's progress event, and stops tracking the post if it is certified.
-    pub(crate) fn event(&mut self, key: &PostKey, engine: &Engine) -> Option<Event> {
+    pub(crate) fn take_event(&mut self, key: &PostKey, engine: &Engine) -> Option<Event> {
         let membership = engine.membership(&key.0)?;
         let is_signing = self.is_signing(key, engine);
         let tracked = self.posts.get_mut(key)?;
@@ -180,16 +182,16 @@ impl ProgressTracker {
         if tracked.stage == PostStage::Certified {
             self.posts.remove(key);
         }
-        self.event_of(key, &tracked, membership)
+        self.build_event(key, &tracked, membership)
     }
 
     /// Builds the progress event that a post notice for `intent` would produce, without tracking the post.
     pub(crate) fn preview_event(&self, intent: &PostIntent, membership: &Membership) -> Option<Event> {
-        let post = Tracked::new(intent, intent.hash(), PostStage::Sent);
-        self.event_of(&key_of(intent), &post, membership)
+        let post = TrackedPost::new(intent, intent.hash(), PostStage::Sent);
+        self.build_event(&post_key(intent), &post, membership)
     }
 
-    fn event_of(&self, key: &PostKey, tracked: &Tracked, membership: &Membership) -> Option<Event> {
+    fn build_event(&self, key: &PostKey, tracked: &TrackedPost, membership: &Membership) -> Option<Event> {
         let (_, author, post_id) = key;
         Some(Event::Post {
             address: canonical_address(membership, &self.local)?,
@@ -211,20 +213,20 @@ impl ProgressTracker {
         })
     }
 
-    fn see_intent(&mut self, row: &PostIntentRow) -> Option<PostKey> {
+    fn track_intent(&mut self, row: &PostIntentRow) -> Option<PostKey> {
         let intent = PostIntent::decode(row.canonical_intent.as_bytes()).ok()?;
-        Some(self.see(&intent, false).0)
+        Some(self.track(&intent, false).0)
     }
 
-    fn see_lock(&mut self, row: &ProposalLockRow) -> Option<PostKey> {
+    fn track_lock(&mut self, row: &ProposalLockRow) -> Option<PostKey> {
         let action = ActionCore::decode(row.canonical_action_core.as_bytes()).ok()?;
-        let (key, post) = self.see(action.post_intent(), matches!(action, ActionCore::Genesis(_)));
+        let (key, post) = self.track(action.post_intent(), matches!(action, ActionCore::Genesis(_)));
         post.stage = post.stage.max(PostStage::Proposed);
         Some(key)
     }
 
-    fn see(&mut self, intent: &PostIntent, is_genesis: bool) -> (PostKey, &mut Tracked) {
-        let key = key_of(intent);
+    fn track(&mut self, intent: &PostIntent, is_genesis: bool) -> (PostKey, &mut TrackedPost) {
+        let key = post_key(intent);
         let hash = intent.hash();
         // A dishonest author can announce or propose some content under a post id, and then get different
         // content certified under the same id.
@@ -234,17 +236,17 @@ impl ProgressTracker {
         let post = self
             .posts
             .entry(key)
-            .or_insert_with(|| Tracked::new(intent, hash, PostStage::Recorded));
+            .or_insert_with(|| TrackedPost::new(intent, hash, PostStage::Recorded));
         post.is_genesis |= is_genesis;
         (key, post)
     }
 }
 
-fn key_of(intent: &PostIntent) -> PostKey {
+fn post_key(intent: &PostIntent) -> PostKey {
     (intent.conversation_id, intent.author_agent_id, intent.post_id)
 }
 
-fn add(agents: &mut Vec<AgentId>, agent: Option<AgentId>) {
+fn add_agent(agents: &mut Vec<AgentId>, agent: Option<AgentId>) {
     if let Some(agent) = agent
         && !agents.contains(&agent)
     {
@@ -276,16 +278,19 @@ mod tests {
                 post_id: PostId::from_bytes([4; 32]),
                 content: Content::text(text).expect("a short text"),
             };
-            let (_, post) = tracker.see(&intent, false);
+            let (_, post) = tracker.track(&intent, false);
             assert_eq!((post.hash, &post.content), (intent.hash(), &intent.content));
             let notice = PostIntent {
                 content: Content::text("Anything else").expect("a short text"),
                 ..intent.clone()
             };
-            assert_eq!(tracker.see_notice(&notice), None);
-            assert_eq!(tracker.posts[&key_of(&intent)].content, intent.content);
+            assert_eq!(tracker.track_notice(&notice), None);
+            assert_eq!(tracker.posts[&post_key(&intent)].content, intent.content);
             let effects = [&intent, &notice].map(|post| Effect::Notice(Box::new(post.clone())));
-            assert_eq!(tracker.replaced_notice(&key_of(&intent), &effects), Some(&notice));
+            assert_eq!(
+                tracker.replaced_notice(&post_key(&intent), &effects),
+                Some(&notice)
+            );
         }
     }
 }

@@ -31,14 +31,14 @@ impl Driver {
     /// Keeps `prover` alive while the endpoint runs, and rechecks the Registry's key whenever a proof is
     /// rejected. Such calls are normally retried, but no retry can succeed if another deployment has taken
     /// over the address, so a key mismatch ends the endpoint.
-    pub(super) fn keep_proving(&self, prover: Prover) {
+    pub(super) fn spawn_prover(&self, prover: Prover) {
         let registry = Rc::clone(&self.registry);
         let inbox = self.inbox.clone();
         let observer = self.observer.clone();
         self.scope.spawn(async move {
             let _prover = prover;
             loop {
-                registry.transport.proof_refused().await;
+                registry.transport.proof_rejected().await;
                 if let Some(jwk) = fetch_signer(&registry, &observer).await
                     && let Err(failure) = registry.require_pinned(&jwk)
                 {

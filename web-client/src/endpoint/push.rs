@@ -21,12 +21,19 @@ impl Handle {
         } else {
             PushReceiver::Person { wants_invitations }
         };
-        self.with_driver(move |driver| driver.engine.push_topics(target).iter().map(text).collect())
-            .await
+        self.with_driver(move |driver| {
+            driver
+                .engine
+                .push_topics(target)
+                .iter()
+                .map(format_topic)
+                .collect()
+        })
+        .await
     }
 }
 
-fn text(PushTopic { topic, key }: &PushTopic) -> String {
+fn format_topic(PushTopic { topic, key }: &PushTopic) -> String {
     let topic = base64url::encode(topic);
     match key {
         Some(key) => format!("{topic} {}", base64url::encode(key.as_bytes())),

@@ -48,7 +48,7 @@ pub(crate) enum RegistryError {
 
 impl RegistryError {
     /// Converts the error to a failure of `Endpoint.open`.
-    pub(super) fn at_open(self) -> Failure {
+    pub(super) fn into_open_failure(self) -> Failure {
         match self {
             Self::Call(error) => open_failure(&error),
             Self::Untrusted(_) => Failure::new(Code::RegistryUntrusted, self),
@@ -64,7 +64,7 @@ pub(crate) struct Registry {
     signer: PublicKey,
     keys: RefCell<RegistryKeys>,
     /// When the Registry's keys were last requested, in milliseconds since the Unix epoch.
-    pub(super) keys_asked_ms: Cell<u64>,
+    pub(super) keys_requested_ms: Cell<u64>,
     /// All pinned agent cards, by name. If the store supports synchronous reads, this is only a read-through
     /// cache that avoids verifying a card again.
     cards: RefCell<HashMap<String, AgentCard>>,
@@ -78,28 +78,30 @@ impl Registry {
         store: Rc<HostStore>,
         expected: Option<&str>,
     ) -> Result<Self, Failure> {
-        let pinned = store.local(SIGNER).await?;
+        let pinned = store.get_local(SIGNER).await?;
         let is_pinned = pinned.is_some();
         let (jwk, rotations) = match pinned {
             Some(bytes) => (bytes, Default::default()),
             None => {
-                let answer = ask_for_signer(&transport)
+                let response = request_signer(&transport)
                     .await
                     .map_err(|error| open_failure(&error))?;
-                (answer.public_jwk.to_vec(), answer.rotations)
+                (response.public_jwk.to_vec(), response.rotations)
             }
         };
         let key = PublicJwk::from_canonical_bytes(&jwk)
             .map(PublicJwk::public_key)
             .map_err(|_| Failure::new(Code::Unknown, "the Registry's key is malformed"))?;
-        if expected.is_some_and(|expected| !names_key(expected, &key)) {
-            return Err(untrusted("the Registry's key does not match `registryKey`"));
+        if expected.is_some_and(|expected| !matches_key(expected, &key)) {
+            return Err(untrusted_failure(
+                "the Registry's key does not match `registryKey`",
+            ));
         }
         if !is_pinned {
             store.put_local(Key::new([SIGNER]), jwk).await?;
         }
         let mut keys = RegistryKeys::from(key);
-        keys.learn(&store.local(ROTATIONS).await?.unwrap_or_default())
+        keys.apply_rotations(&store.get_local(ROTATIONS).await?.unwrap_or_default())
             .map_err(|_| corrupt("a stored key rotation does not verify"))?;
         let cards = pinned_cards(&store, &keys).await?;
         let registry = Registry {
@@ -107,10 +109,13 @@ impl Registry {
             store,
             signer: key,
             keys: RefCell::new(keys),
-            keys_asked_ms: Cell::new(if is_pinned { 0 } else { now_ms() }),
+            keys_requested_ms: Cell::new(if is_pinned { 0 } else { now_ms() }),
             cards: RefCell::new(cards),
         };
-        registry.learn(&rotations).await.map_err(RegistryError::at_open)?;
+        registry
+            .apply_rotations(&rotations)
+            .await
+            .map_err(RegistryError::into_open_failure)?;
         Ok(registry)
     }
 
@@ -127,17 +132,17 @@ impl Registry {
     /// Fetches the Registry's keys, and persists any new successors of the pinned key. Returns the Registry's
     /// original key (before any rotation), as canonical JSON.
     pub(crate) async fn current_signer(&self) -> Result<Vec<u8>, RegistryError> {
-        self.keys_asked_ms.set(now_ms());
-        let answer = ask_for_signer(&self.transport).await?;
-        self.learn(&answer.rotations).await?;
-        Ok(answer.public_jwk.to_vec())
+        self.keys_requested_ms.set(now_ms());
+        let response = request_signer(&self.transport).await?;
+        self.apply_rotations(&response.rotations).await?;
+        Ok(response.public_jwk.to_vec())
     }
 
-    async fn learn(&self, rotations: &[u8]) -> Result<(), RegistryError> {
+    async fn apply_rotations(&self, rotations: &[u8]) -> Result<(), RegistryError> {
         let mut keys = self.keys().clone();
         // Ignore rotations that do not verify, such as another deployment's. `require_pinned` reports that
         // case.
-        if keys.learn(rotations) == Ok(true) {
+        if keys.apply_rotations(rotations) == Ok(true) {
             // Persist the rotations before using them, because a store that contains a card signed by an
             // unknown key would fail to open.
             self.store
@@ -148,12 +153,12 @@ impl Registry {
         Ok(())
     }
 
-    /// Fails with `registry-untrusted` unless `jwk` is the canonical JSON of the pinned key.
+    /// Fails with `registry-untrusted_failure` unless `jwk` is the canonical JSON of the pinned key.
     pub(crate) fn require_pinned(&self, jwk: &[u8]) -> Result<(), Failure> {
         if jwk == self.signer.jwk().to_canonical_bytes() {
             return Ok(());
         }
-        Err(untrusted(
+        Err(untrusted_failure(
             "this agent belongs to a deployment with a different Registry key: the one at this address has \
              lost its data or is another deployment. Check the address. To use this deployment, open with \
              another `storageName`, because this store may hold the only copy of the agent's history",
@@ -161,7 +166,7 @@ impl Registry {
     }
 
     /// Calls `visit` with every pinned card that is in memory.
-    pub(crate) fn each_pinned(&self, visit: &dyn Fn(&AgentCard)) {
+    pub(crate) fn for_each_pinned(&self, visit: &dyn Fn(&AgentCard)) {
         self.cards.borrow().values().for_each(visit);
     }
 
@@ -169,19 +174,22 @@ impl Registry {
     /// signature.
     pub(crate) fn is_pinned(&self, name: &AgentName) -> Result<bool, RegistryError> {
         let is_cached = self.cards.borrow().contains_key(name.as_str());
-        if is_cached || !self.store.answers_at_once() {
+        if is_cached || !self.store.supports_sync_reads() {
             return Ok(is_cached);
         }
-        Ok(self.store.local_now(Key::new([CARD, name.as_str()]))?.is_some())
+        Ok(self
+            .store
+            .get_local_sync(Key::new([CARD, name.as_str()]))?
+            .is_some())
     }
 
     /// Returns the agent card pinned for `name`, if any.
-    pub(crate) fn pinned(&self, name: &str) -> Result<Option<AgentCard>, RegistryError> {
+    pub(crate) fn pinned_card(&self, name: &str) -> Result<Option<AgentCard>, RegistryError> {
         let cached = self.cards.borrow().get(name).cloned();
-        if cached.is_some() || !self.store.answers_at_once() {
+        if cached.is_some() || !self.store.supports_sync_reads() {
             return Ok(cached);
         }
-        let Some(bytes) = self.store.local_now(Key::new([CARD, name]))? else {
+        let Some(bytes) = self.store.get_local_sync(Key::new([CARD, name]))? else {
             return Ok(None);
         };
         let card = verify(&bytes, &self.keys()).filter(|card| card.agent_name().as_str() == name);
@@ -206,7 +214,7 @@ impl Registry {
     /// Returns the verified agent card for `name`, fetching and pinning it if necessary, or `None` if the
     /// name is not registered.
     pub(crate) async fn card_named(&self, name: &AgentName) -> Result<Option<AgentCard>, RegistryError> {
-        if let Some(card) = self.pinned(name.as_str())? {
+        if let Some(card) = self.pinned_card(name.as_str())? {
             return Ok(Some(card));
         }
         let card = self.look_up(By::AgentName(name.to_string())).await?;
@@ -233,8 +241,8 @@ impl Registry {
 
     async fn look_up(&self, by: By) -> Result<Option<AgentCard>, RegistryError> {
         let request = LookupRequest { by: Some(by) };
-        let answer = self.transport.unary::<Lookup>(&request).await?;
-        let Some(card) = answer.agent_card else {
+        let response = self.transport.unary::<Lookup>(&request).await?;
+        let Some(card) = response.agent_card else {
             return Ok(None);
         };
         self.verify_received(&card).await.map(Some)
@@ -262,7 +270,7 @@ impl Registry {
 
     fn cache(&self, card: &AgentCard) {
         let mut cards = self.cards.borrow_mut();
-        if self.store.answers_at_once() && cards.len() >= LAZY_CARDS_MAX {
+        if self.store.supports_sync_reads() && cards.len() >= LAZY_CARDS_MAX {
             cards.clear();
         }
         cards.insert(card.agent_name().to_string(), card.clone());
@@ -271,7 +279,7 @@ impl Registry {
 
 /// Returns whether `expected` is the thumbprint URI, the canonical JSON or the fingerprint of `key`. The
 /// fingerprint is the first half of the thumbprint, in lowercase hexadecimal.
-fn names_key(expected: &str, key: &PublicKey) -> bool {
+fn matches_key(expected: &str, key: &PublicKey) -> bool {
     let fingerprint = key.thumbprint().first_chunk().copied().map(u128::from_be_bytes);
     fingerprint.is_some_and(|number| expected == format!("{number:032x}"))
         || expected == key.thumbprint_uri()
@@ -280,10 +288,10 @@ fn names_key(expected: &str, key: &PublicKey) -> bool {
 
 async fn pinned_cards(store: &HostStore, keys: &RegistryKeys) -> Result<HashMap<String, AgentCard>, Failure> {
     let mut cards = HashMap::default();
-    if store.answers_at_once() {
+    if store.supports_sync_reads() {
         return Ok(cards);
     }
-    for bytes in store.local_below(CARD).await? {
+    for bytes in store.list_local(CARD).await? {
         let card = verify(&bytes, keys).ok_or_else(|| corrupt(UNVERIFIED_PIN))?;
         cards.insert(card.agent_name().to_string(), card);
     }
@@ -297,7 +305,7 @@ fn verify(card: &[u8], keys: &RegistryKeys) -> Option<AgentCard> {
         .ok()
 }
 
-async fn ask_for_signer(transport: &Transport) -> Result<GetSignerResponse, CallError> {
+async fn request_signer(transport: &Transport) -> Result<GetSignerResponse, CallError> {
     transport.unary::<GetSigner>(&GetSignerRequest {}).await
 }
 
@@ -307,15 +315,15 @@ pub(super) fn open_failure(error: &CallError) -> Failure {
     match error.kind {
         ErrorKind::Retryable => Failure::new(Code::NetworkUnavailable, message).retryable(),
         ErrorKind::RateLimited => Failure::new(Code::ResourceExhausted, error).retryable(),
-        ErrorKind::CredentialRefused => Failure::new(Code::Unauthenticated, message),
+        ErrorKind::CredentialRejected => Failure::new(Code::Unauthenticated, message),
         ErrorKind::CredentialFailed => Failure::new(Code::CredentialFailed, error).retryable(),
-        ErrorKind::FailedPrecondition | ErrorKind::Refusal | ErrorKind::Fault => {
+        ErrorKind::FailedPrecondition | ErrorKind::Rejection | ErrorKind::Fault => {
             Failure::new(Code::Unknown, message)
         }
     }
 }
 
-fn untrusted(message: &str) -> Failure {
+fn untrusted_failure(message: &str) -> Failure {
     Failure::new(Code::RegistryUntrusted, message)
 }
 
@@ -327,12 +335,12 @@ mod tests {
     fn a_key_is_named_by_its_thumbprint_or_by_itself() {
         let key_of = |byte| conclave_crypto::AgentKey::from_seed([byte; 32]).public_key();
         let key = key_of(1);
-        assert!(names_key(&key.thumbprint_uri(), &key));
-        assert!(names_key(
+        assert!(matches_key(&key.thumbprint_uri(), &key));
+        assert!(matches_key(
             &String::from_utf8_lossy(&key.jwk().to_canonical_bytes()),
             &key
         ));
-        assert!(!names_key(&key_of(2).thumbprint_uri(), &key));
-        assert!(!names_key("", &key));
+        assert!(!matches_key(&key_of(2).thumbprint_uri(), &key));
+        assert!(!matches_key("", &key));
     }
 }

@@ -22,16 +22,16 @@ extern "C" {
 impl SeedVault {
     /// Wraps `seed` into the form in which it may be persisted.
     pub(super) async fn wrap_seed(&self, seed: &str) -> Result<String, StoreFailure> {
-        text(self.start_wrap(seed)).await
+        await_string(self.start_wrap(seed)).await
     }
 
     /// Unwraps a stored seed, and returns it as base64url.
     pub(super) async fn unwrap_seed(&self, stored: &str) -> Result<String, StoreFailure> {
-        text(self.start_unwrap(stored)).await
+        await_string(self.start_unwrap(stored)).await
     }
 }
 
-async fn text(promise: Promise) -> Result<String, StoreFailure> {
+async fn await_string(promise: Promise) -> Result<String, StoreFailure> {
     let value = JsFuture::from(promise).await.map_err(host_failure)?;
     value.as_string().ok_or_else(|| {
         StoreFailure::new(

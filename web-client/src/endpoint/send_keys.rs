@@ -27,8 +27,8 @@ impl Handle {
             Destination::parse(&address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
         let address = destination.canonical();
         let key = parse_key(key)?;
-        let found = self.at_address(address, move |driver, address| {
-            let id = *driver.locate(address)?.conversation_id();
+        let found = self.with_conversation_at(address, move |driver, address| {
+            let id = *driver.find_membership(address)?.conversation_id();
             Some((id, driver.engine.post_with_key(&id, &key)?))
         });
         let Some((conversation_id, post_id)) = found.await? else {
@@ -59,7 +59,7 @@ impl Handle {
         id: ConversationId,
         post_id: PostId,
     ) -> Result<Option<Content>, Failure> {
-        let key = PostIntentRow::key_of(id, self.card.agent_id(), post_id);
+        let key = PostIntentRow::key_for(id, self.card.agent_id(), post_id);
         let rows = self
             .read_rows(vec![Read::Row(PostIntentRow::TABLE, key.clone())])
             .await?;
@@ -78,7 +78,7 @@ impl Handle {
         post_id: PostId,
     ) -> Result<Option<Content>, Failure> {
         let start = HistoryStart::Post(post_id, Some(self.card.agent_id()));
-        let plan = self.in_conversation(id, move |driver| driver.engine.plan_history(&id, None, start, 1));
+        let plan = self.with_conversation(id, move |driver| driver.engine.plan_history(&id, None, start, 1));
         let Ok(plan) = plan.await? else {
             return Ok(None);
         };

@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_queue_refuses_sends_to_its_own_destination_only() {
+    fn a_full_queue_rejects_sends_to_its_own_destination_only() {
         let mut queue = SendQueue::new();
         let bob = to("agent:bob");
         for _ in 0..UNFINISHED_SENDS_MAX {

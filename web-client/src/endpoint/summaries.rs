@@ -2,7 +2,7 @@
 //! loading any conversation (decision 0074).
 
 use conclave_conversation::binding::ConversationTopic;
-use conclave_conversation::engine::Standing;
+use conclave_conversation::engine::ContactStatus;
 use conclave_conversation::store::rows::SummaryRow;
 use conclave_conversation::store::{Key, KeyPart};
 use conclave_crypto::base64url;
@@ -12,7 +12,7 @@ use wasm_bindgen::prelude::*;
 use super::contacts::contact_json;
 use super::driver::Driver;
 use super::handle::Handle;
-use super::opening::refusal;
+use super::opening::verification_failure;
 use crate::failure::Failure;
 use crate::platform::to_js;
 
@@ -20,7 +20,7 @@ use crate::platform::to_js;
 const PAGE_ROWS: u32 = 256;
 
 /// A function that converts a summary row to a list item, or returns `None` to skip the row.
-type Item = fn(&Driver, &SummaryRow) -> Result<Option<Value>, Failure>;
+type ItemBuilder = fn(&Driver, &SummaryRow) -> Result<Option<Value>, Failure>;
 
 #[wasm_bindgen]
 impl Handle {
@@ -32,7 +32,7 @@ impl Handle {
     pub async fn sweep_page(&self, after: String, limit: u32) -> Result<JsValue, Failure> {
         // The tilde sorts after every conversation id, so this key skips all index rows of the topic `after`.
         let (topics, next) = self
-            .summary_page(Key::new(["topic", &after, "~"]), limit, topic)
+            .summary_page(Key::new(["topic", &after, "~"]), limit, topic_item)
             .await?;
         let next = next.and_then(|key| match key.parts().get(1) {
             Some(KeyPart::Text(topic)) => Some(topic.clone()),
@@ -44,10 +44,10 @@ impl Handle {
 
 impl Handle {
     /// Builds a list by converting every conversation's summary row with `item`.
-    pub(super) async fn list_summaries(&self, item: Item) -> Result<JsValue, Failure> {
-        self.committed(|_| ()).await?;
+    pub(super) async fn list_summaries(&self, item: ItemBuilder) -> Result<JsValue, Failure> {
+        self.with_driver_committed(|_| ()).await?;
         let mut items = Vec::new();
-        let mut after = Some(Key::of("address"));
+        let mut after = Some(Key::single("address"));
         while let Some(key) = after {
             let page;
             (page, after) = self.summary_page(key, PAGE_ROWS, item).await?;
@@ -60,13 +60,13 @@ impl Handle {
         &self,
         after: Key,
         rows_max: u32,
-        item: Item,
+        item: ItemBuilder,
     ) -> Result<(Vec<Value>, Option<Key>), Failure> {
         self.with_driver(move |driver| {
             let (summaries, next) = driver
                 .engine
                 .summaries(&after, rows_max)
-                .map_err(|error| refusal(&error))?;
+                .map_err(|error| verification_failure(&error))?;
             let mut items = Vec::new();
             for summary in &summaries {
                 items.extend(item(driver, summary)?);
@@ -77,46 +77,46 @@ impl Handle {
     }
 }
 
-pub(super) fn conversation(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure> {
+pub(super) fn conversation_item(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure> {
     if let Some(view) = driver.engine.conversation(&summary.conversation_id) {
         return Ok(Some(driver.conversation_json(&view)));
     }
     Ok(summary.records.map(|records| {
         json!({
-            "address": summary.address, "members": members(driver, summary), "posts": records,
+            "address": summary.address, "members": member_addresses(driver, summary), "posts": records,
             "unfinished": summary.unfinished, "isFromStranger": summary.payer.is_none(),
             "state": "ready", "detail": null,
         })
     }))
 }
 
-pub(super) fn contact(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure> {
+pub(super) fn contact_item(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure> {
     let Some(peer) = summary.peer else { return Ok(None) };
-    let (standing, used_bytes, quota_bytes) = driver
+    let (contact_status, used_bytes, quota_bytes) = driver
         .engine
         .stored_usage(peer)
-        .map_err(|error| refusal(&error))?;
-    Ok((standing != Standing::Stranger)
-        .then(|| contact_json(&summary.address, standing, used_bytes, quota_bytes)))
+        .map_err(|error| verification_failure(&error))?;
+    Ok((contact_status != ContactStatus::Stranger)
+        .then(|| contact_json(&summary.address, contact_status, used_bytes, quota_bytes)))
 }
 
-pub(super) fn invitation(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure> {
+pub(super) fn invitation_item(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure> {
     if summary.payer.is_some() {
         return Ok(None);
     }
-    let (standing, ..) = driver
+    let (contact_status, ..) = driver
         .engine
         .stored_usage(summary.beginner_party)
-        .map_err(|error| refusal(&error))?;
-    Ok((standing != Standing::Blocked).then(|| {
+        .map_err(|error| verification_failure(&error))?;
+    Ok((contact_status != ContactStatus::Blocked).then(|| {
         json!({
             "kind": "invitation", "address": summary.address, "from": summary.beginner,
-            "members": members(driver, summary), "isWaiting": !summary.is_read,
+            "members": member_addresses(driver, summary), "isWaiting": !summary.is_read,
         })
     }))
 }
 
-fn topic(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure> {
+fn topic_item(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure> {
     let topic = summary.topic.as_deref().and_then(|text| {
         base64url::decode_array(text)
             .ok()
@@ -134,7 +134,7 @@ fn topic(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure
 }
 
 /// Returns the addresses of all members, in canonical order.
-fn members(driver: &Driver, summary: &SummaryRow) -> Vec<String> {
+fn member_addresses(driver: &Driver, summary: &SummaryRow) -> Vec<String> {
     let names = summary.address.split_once(':').map_or("", |(_, names)| names);
     let mut members = vec![format!("agent:{}", driver.local_name)];
     for member in names.split(',').map(|name| format!("agent:{name}")) {

@@ -16,35 +16,35 @@ const SLEEP_MS: u64 = 90_000;
 #[derive(Debug, Default)]
 pub(super) struct Timers {
     /// Deadlines in wall-clock milliseconds.
-    set: HashMap<TimerId, u64>,
+    deadlines: HashMap<TimerId, u64>,
     /// The last clock reading, used to detect that the clock has been set back.
-    seen_ms: u64,
+    last_clock_ms: u64,
 }
 
 impl Timers {
     /// Sets a timer, replacing any timer with the same id.
     pub(super) fn set(&mut self, id: TimerId, at_ms: u64) {
-        self.set.insert(id, at_ms);
+        self.deadlines.insert(id, at_ms);
     }
 
     pub(super) fn cancel(&mut self, id: &TimerId) {
-        self.set.remove(id);
+        self.deadlines.remove(id);
     }
 
     /// Returns the earliest deadline, or `None` if no timer is set.
     pub(super) fn next_ms(&self) -> Option<u64> {
-        self.set.values().copied().min()
+        self.deadlines.values().copied().min()
     }
 
     /// Removes and returns the due timers, earliest first.
-    pub(super) fn due(&mut self, now_ms: u64) -> Vec<TimerId> {
+    pub(super) fn take_due(&mut self, now_ms: u64) -> Vec<TimerId> {
         // If the clock was set back, move the deadlines too, so that the remaining delays stay the same.
-        let back_ms = self.seen_ms.saturating_sub(now_ms);
-        self.seen_ms = now_ms;
-        for at_ms in self.set.values_mut() {
+        let back_ms = self.last_clock_ms.saturating_sub(now_ms);
+        self.last_clock_ms = now_ms;
+        for at_ms in self.deadlines.values_mut() {
             *at_ms = at_ms.saturating_sub(back_ms);
         }
-        let mut due: Vec<_> = self.set.extract_if(|_, at_ms| *at_ms <= now_ms).collect();
+        let mut due: Vec<_> = self.deadlines.extract_if(|_, at_ms| *at_ms <= now_ms).collect();
         conclave_crypto::sort::by_key(&mut due, |&(id, at_ms)| (at_ms, id));
         due.into_iter().map(|(id, _)| id).collect()
     }
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     fn id(number: u64) -> TimerId {
-        TimerId::Attach(RequestId(number))
+        TimerId::SendWait(RequestId(number))
     }
 
     fn set(deadlines: &[u64]) -> Timers {
@@ -78,13 +78,13 @@ mod tests {
     fn however_late_it_is_looked_at_a_timer_goes_off_once_and_in_order() {
         let mut timers = set(&[3_000, 1_000, 2_000]);
         assert_eq!(timers.next_ms(), Some(1_000));
-        assert_eq!(timers.due(999), []);
-        assert_eq!(timers.due(3_600_000), [id(1), id(2), id(0)]);
-        assert_eq!(timers.due(3_600_000), []);
+        assert_eq!(timers.take_due(999), []);
+        assert_eq!(timers.take_due(3_600_000), [id(1), id(2), id(0)]);
+        assert_eq!(timers.take_due(3_600_000), []);
         // A timer that is set after the overdue ones have fired still fires at its own deadline.
         timers.set(id(1), 3_602_000);
-        assert_eq!(timers.due(3_601_999), []);
-        assert_eq!(timers.due(3_602_000), [id(1)]);
+        assert_eq!(timers.take_due(3_601_999), []);
+        assert_eq!(timers.take_due(3_602_000), [id(1)]);
         assert_eq!(timers.next_ms(), None);
     }
 
@@ -93,9 +93,9 @@ mod tests {
     fn looking_early_or_often_makes_nothing_go_off_sooner() {
         let mut timers = set(&[1_000]);
         for now_ms in (0..1_000).step_by(10) {
-            assert_eq!(timers.due(now_ms), []);
+            assert_eq!(timers.take_due(now_ms), []);
         }
-        assert_eq!(timers.due(1_000), [id(0)]);
+        assert_eq!(timers.take_due(1_000), [id(0)]);
     }
 
     #[test]
@@ -104,19 +104,19 @@ mod tests {
         timers.set(id(0), 2_000);
         timers.cancel(&id(1));
         assert_eq!(timers.next_ms(), Some(2_000));
-        assert_eq!(timers.due(1_999), []);
-        assert_eq!(timers.due(2_000), [id(0)]);
+        assert_eq!(timers.take_due(1_999), []);
+        assert_eq!(timers.take_due(2_000), [id(0)]);
     }
 
     // CONV-N02
     #[test]
     fn a_clock_that_is_put_back_keeps_nobody_waiting_longer() {
         let mut timers = Timers::default();
-        assert_eq!(timers.due(10_000_000), []);
+        assert_eq!(timers.take_due(10_000_000), []);
         timers.set(id(0), 10_001_000);
-        assert_eq!(timers.due(4_000_000), []);
+        assert_eq!(timers.take_due(4_000_000), []);
         assert_eq!(timers.next_ms(), Some(4_001_000));
-        assert_eq!(timers.due(4_001_000), [id(0)]);
+        assert_eq!(timers.take_due(4_001_000), [id(0)]);
     }
 
     #[test]

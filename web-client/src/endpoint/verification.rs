@@ -5,13 +5,13 @@
 
 use std::rc::Rc;
 
-use conclave_conversation::engine::{EarlyStart, Engine, Local, OpenError, Startup, Step};
+use conclave_conversation::engine::{EarlyReaderBuilder, Engine, LocalAgent, OpenError, Startup, Step};
 use conclave_conversation::store::{Key, Snapshot};
 use futures_util::future::join;
 
 use super::driver::context;
-use super::early::EarlyReads;
-use crate::observer::{Observer, Phase};
+use super::early_reads::EarlyReads;
+use crate::observer::{Observer, OpenPhase};
 use crate::platform::{BrowserRandomness, now_ms};
 use crate::store::{HostStore, StoreFailure};
 
@@ -20,21 +20,21 @@ const SLICE_MS: u64 = 6;
 
 /// The reason why an engine could not be started from a store.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Unverified {
+pub(super) enum VerifyError {
     #[error(transparent)]
     Unreadable(#[from] StoreFailure),
     #[error(transparent)]
-    Refused(#[from] OpenError),
+    Rejected(#[from] OpenError),
 }
 
 /// Verifies every row of the store, and returns the engine with its first step. If the database supports
 /// synchronous reads, returns a lazy engine instead, which verifies each conversation when it loads it.
 pub(super) async fn verify_store(
     store: &Rc<HostStore>,
-    mut local: Local,
+    mut local: LocalAgent,
     observer: &Observer,
-) -> Result<(Engine, Step), Unverified> {
-    if store.answers_at_once() {
+) -> Result<(Engine, Step), VerifyError> {
+    if store.supports_sync_reads() {
         let source = Box::new(store.source()?);
         return Ok(Engine::open_lazy(local, source, context(&mut BrowserRandomness))?);
     }
@@ -42,7 +42,7 @@ pub(super) async fn verify_store(
     let _early = offer_early_reads(store, &rows, &local, observer).await;
     loop {
         let error = match Verification::run(store, &rows, local.clone(), observer).await {
-            Err(Unverified::Refused(error)) => error,
+            Err(VerifyError::Rejected(error)) => error,
             outcome => return outcome,
         };
         local = Startup::fallback(local, &error).ok_or_else(|| error.clone())?;
@@ -55,35 +55,35 @@ pub(super) async fn verify_store(
 async fn offer_early_reads(
     store: &Rc<HostStore>,
     rows: &Snapshot,
-    local: &Local,
+    local: &LocalAgent,
     observer: &Observer,
 ) -> Option<Rc<EarlyReads>> {
     if local.verify_all || !observer.wants_early_reads() {
         return None;
     }
-    Startup::begin(local.clone(), rows).ok()?;
-    let mut start = EarlyStart::begin(local.clone(), rows).ok()?;
-    let mut slices = Slices::new(observer);
+    Startup::start(local.clone(), rows).ok()?;
+    let mut start = EarlyReaderBuilder::start(local.clone(), rows).ok()?;
+    let mut slicer = TimeSlicer::new(observer);
     while !start.advance().ok()? {
-        slices.pause_if_due(|| ()).await;
+        slicer.yield_if_due(|| ()).await;
     }
     EarlyReads::offer(start.finish().ok()?, store, &local.card, observer)
 }
 
 /// Splits long-running work into time slices, so that a web page keeps rendering while it opens a long
 /// history.
-struct Slices<'a> {
+struct TimeSlicer<'a> {
     observer: &'a Observer,
     ends_ms: u64,
 }
 
-impl<'a> Slices<'a> {
+impl<'a> TimeSlicer<'a> {
     fn new(observer: &'a Observer) -> Self {
-        Slices { observer, ends_ms: 0 }
+        TimeSlicer { observer, ends_ms: 0 }
     }
 
     /// Calls `report` and yields to the event loop if the current time slice has expired.
-    async fn pause_if_due(&mut self, report: impl FnOnce()) {
+    async fn yield_if_due(&mut self, report: impl FnOnce()) {
         if now_ms() >= self.ends_ms {
             report();
             self.observer.give_way().await;
@@ -96,7 +96,7 @@ impl<'a> Slices<'a> {
 struct Verification<'a> {
     startup: Startup<'a>,
     observer: &'a Observer,
-    slices: Slices<'a>,
+    slicer: TimeSlicer<'a>,
 }
 
 impl<'a> Verification<'a> {
@@ -105,28 +105,28 @@ impl<'a> Verification<'a> {
     async fn run(
         store: &HostStore,
         rows: &'a Snapshot,
-        local: Local,
+        local: LocalAgent,
         observer: &'a Observer,
-    ) -> Result<(Engine, Step), Unverified> {
+    ) -> Result<(Engine, Step), VerifyError> {
         let mut verification = Verification {
-            startup: Startup::begin(local, rows)?,
+            startup: Startup::start(local, rows)?,
             observer,
-            slices: Slices::new(observer),
+            slicer: TimeSlicer::new(observer),
         };
         let mut page = store.records_after(None).await?;
         while let Some((last, _)) = page.last() {
             // Prefetch the next page while this one is being verified.
             let next = store.records_after(Some(last.clone()));
-            let (next, taken) = join(next, verification.take_page(&page)).await;
+            let (next, taken) = join(next, verification.verify_page(&page)).await;
             taken?;
             page = next?;
         }
         Ok(verification.finish().await?)
     }
 
-    async fn take_page(&mut self, page: &[(Key, Vec<u8>)]) -> Result<(), OpenError> {
+    async fn verify_page(&mut self, page: &[(Key, Vec<u8>)]) -> Result<(), OpenError> {
         for (key, bytes) in page {
-            self.pause_if_due().await;
+            self.yield_if_due().await;
             self.startup.verify_record(key, bytes)?;
         }
         Ok(())
@@ -134,16 +134,16 @@ impl<'a> Verification<'a> {
 
     async fn finish(mut self) -> Result<(Engine, Step), OpenError> {
         loop {
-            self.pause_if_due().await;
+            self.yield_if_due().await;
             if self.startup.advance()? {
                 return self.startup.finish(context(&mut BrowserRandomness));
             }
         }
     }
 
-    async fn pause_if_due(&mut self) {
+    async fn yield_if_due(&mut self) {
         let (done, total) = self.startup.progress();
-        let report = || self.observer.report_opening(Phase::Verifying { done, total });
-        self.slices.pause_if_due(report).await;
+        let report = || self.observer.report_opening(OpenPhase::Verifying { done, total });
+        self.slicer.yield_if_due(report).await;
     }
 }

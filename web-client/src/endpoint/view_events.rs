@@ -14,7 +14,7 @@ use super::driver::Driver;
 /// A change that conversation views must be notified of. It is extracted from a step's transitions before the
 /// commit consumes them.
 #[derive(PartialEq)]
-pub(super) enum Change {
+pub(super) enum ViewChange {
     /// The record at this position is new, or has gained a signature or a vote.
     Record(ConversationId, u64),
     /// The engine has started watching this conversation, which may be a new invitation.
@@ -22,13 +22,13 @@ pub(super) enum Change {
 }
 
 /// Returns the changes in `transitions` that views must be notified of, without duplicates.
-pub(super) fn changes_of(transitions: &[Transition]) -> Vec<Change> {
+pub(super) fn view_changes(transitions: &[Transition]) -> Vec<ViewChange> {
     let mut changes = Vec::new();
     for transition in transitions {
         let change = match transition {
-            Transition::CertifyRecord(new) => Change::Record(new.record.conversation_id, new.ordinal),
-            Transition::AddLateEvidence(late) => Change::Record(late.conversation_id, late.ordinal),
-            Transition::WatchConversation(watch) => Change::Watched(watch.watched.conversation_id),
+            Transition::CertifyRecord(new) => ViewChange::Record(new.record.conversation_id, new.ordinal),
+            Transition::AddLateEvidence(late) => ViewChange::Record(late.conversation_id, late.ordinal),
+            Transition::WatchConversation(watch) => ViewChange::Watched(watch.watched.conversation_id),
             _ => continue,
         };
         if !changes.contains(&change) {
@@ -42,7 +42,7 @@ impl Driver {
     /// Notifies conversation views of what a step has committed. Call this before emitting the step's other
     /// events, because a view must have a certified post's record by the time the post is removed from
     /// `Endpoint.state`.
-    pub(super) fn report_to_views(&self, changes: &[Change], step: &Step) {
+    pub(super) fn report_to_views(&self, changes: &[ViewChange], step: &Step) {
         if !self.observer.has_views() {
             return;
         }
@@ -70,13 +70,13 @@ impl Driver {
         }
     }
 
-    fn report_change(&self, change: &Change) {
-        let (Change::Record(id, _) | Change::Watched(id)) = change;
+    fn report_change(&self, change: &ViewChange) {
+        let (ViewChange::Record(id, _) | ViewChange::Watched(id)) = change;
         let Some((address, membership)) = self.address_and_members(id) else {
             return;
         };
         match *change {
-            Change::Record(_, position) => {
+            ViewChange::Record(_, position) => {
                 let lines = self.engine.recent_record(id, position).and_then(|record| {
                     let mut lines = membership.descriptor().encode();
                     lines.push(b'\n');
@@ -85,7 +85,7 @@ impl Driver {
                 });
                 self.observer.record(&address, position as f64, lines.as_deref());
             }
-            Change::Watched(_) => {
+            ViewChange::Watched(_) => {
                 let mut invitations = self.engine.pending_invitations();
                 if invitations.any(|invitation| invitation.membership.conversation_id() == id) {
                     self.observer.invited(&address);

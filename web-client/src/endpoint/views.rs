@@ -15,7 +15,7 @@ use crate::events::{self, ConversationState, Event, RecoveryWait, StallWait};
 
 impl Driver {
     pub(super) fn report_post(&mut self, key: &PostKey) {
-        if let Some(event) = self.progress.event(key, &self.engine) {
+        if let Some(event) = self.progress.take_event(key, &self.engine) {
             self.observer.emit(&event);
         }
     }
@@ -43,7 +43,7 @@ impl Driver {
 
     pub(super) fn report_conversation(&self, id: &ConversationId, status: ConversationStatus) {
         if let Some((address, _)) = self.address_and_members(id) {
-            let (state, detail) = state(status);
+            let (state, detail) = to_public_state(status);
             self.observer.emit(&Event::Conversation {
                 address,
                 state,
@@ -72,14 +72,14 @@ impl Driver {
 
     /// Builds the JSON for a `Conversation`, as declared in `ts/rules/types.ts`.
     pub(super) fn conversation_json(&self, view: &ConversationView<'_>) -> serde_json::Value {
-        let (state, detail) = state(view.status);
+        let (state, detail) = to_public_state(view.status);
         let feed = Feed::Conversation(*view.membership.conversation_id());
         json!({
             "address": canonical_address(view.membership, &self.local_id),
             "members": member_addresses(view.membership),
             "posts": view.records,
             "unfinished": view.unfinished,
-            "isFromStranger": self.engine.is_strangers(feed),
+            "isFromStranger": self.engine.is_stranger_feed(feed),
             "state": state,
             "detail": detail,
         })
@@ -87,12 +87,12 @@ impl Driver {
 
     /// Describes what the conversation at a canonical address is waiting for, as a `RawWait` (see
     /// `ts/wasm/results.ts`).
-    pub(super) fn awaited_json(&self, address: &str) -> Option<serde_json::Value> {
-        let membership = self.locate(address)?;
-        let awaited = self.engine.awaited(membership.conversation_id())?;
+    pub(super) fn waiting_for_json(&self, address: &str) -> Option<serde_json::Value> {
+        let membership = self.find_membership(address)?;
+        let awaited = self.engine.pending_members(membership.conversation_id())?;
         Some(json!({
             "members": addresses(membership, &awaited.members),
-            "for": public_name(awaited.waiting_for),
+            "for": to_public_waiting_for(awaited.waiting_for),
             "posts": Vec::from_iter(awaited.posts.iter().map(ToString::to_string)),
         }))
     }
@@ -105,8 +105,8 @@ impl Driver {
     }
 
     /// Returns the membership of the stored conversation at a canonical address.
-    pub(super) fn locate(&self, address: &str) -> Option<&Membership> {
-        let mut located = self.located.borrow_mut();
+    pub(super) fn find_membership(&self, address: &str) -> Option<&Membership> {
+        let mut located = self.ids_by_address.borrow_mut();
         if let Some(id) = located.get(address) {
             return self.engine.membership(id);
         }
@@ -129,7 +129,7 @@ pub(super) fn member_addresses(membership: &Membership) -> Vec<String> {
 }
 
 /// Returns a conversation's public state, and the reason if it is unavailable.
-fn state(status: ConversationStatus) -> (ConversationState, Option<String>) {
+fn to_public_state(status: ConversationStatus) -> (ConversationState, Option<String>) {
     match status {
         ConversationStatus::Recovered => (ConversationState::Ready, None),
         ConversationStatus::Recovering { reason } => {
@@ -138,11 +138,11 @@ fn state(status: ConversationStatus) -> (ConversationState, Option<String>) {
     }
 }
 
-fn public_name(waiting_for: WaitingFor) -> events::WaitingFor {
+fn to_public_waiting_for(waiting_for: WaitingFor) -> events::WaitingFor {
     match waiting_for {
         WaitingFor::Signatures => events::WaitingFor::Signatures,
         WaitingFor::Votes => events::WaitingFor::Votes,
-        WaitingFor::Answers => events::WaitingFor::Answers,
+        WaitingFor::Responses => events::WaitingFor::Answers,
         WaitingFor::ReanchorVotes => events::WaitingFor::ReanchorVotes,
         WaitingFor::Proposal => events::WaitingFor::Proposal,
     }
@@ -150,7 +150,7 @@ fn public_name(waiting_for: WaitingFor) -> events::WaitingFor {
 
 fn stall_wait(membership: &Membership, stall: &Stall) -> StallWait {
     StallWait {
-        waiting_for: public_name(stall.waiting_for),
+        waiting_for: to_public_waiting_for(stall.waiting_for),
         missing: addresses(membership, &stall.members),
         behind_another: stall.behind_another,
     }
@@ -164,7 +164,7 @@ fn recovery_wait(membership: &Membership, state: &RecoveryState) -> RecoveryWait
             RecoveryPhase::Reanchor => events::RecoveryPhase::Reanchor,
             RecoveryPhase::StagedSuccessor => events::RecoveryPhase::StagedSuccessor,
         },
-        responded: state.heard,
+        responded: state.responded,
         needed: state.needed,
         missing: addresses(membership, &state.missing),
         retries_left: state.retries_left,

@@ -79,12 +79,12 @@ pub(super) struct Connection {
 }
 
 /// A connection, and a receiver that is notified once if the browser or another page closes the database.
-pub(super) type Watched = (Connection, mpsc::UnboundedReceiver<StoreFailure>);
+pub(super) type WatchedConnection = (Connection, mpsc::UnboundedReceiver<StoreFailure>);
 
 impl Connection {
     /// Opens an existing database. Returns `None`, and creates nothing, if there is none.
-    pub(super) async fn existing(name: &str) -> Result<Option<Watched>, StoreFailure> {
-        opened(databases()?.existing(name)).await
+    pub(super) async fn open_existing(name: &str) -> Result<Option<WatchedConnection>, StoreFailure> {
+        wait_until_open(databases()?.existing(name)).await
     }
 
     /// Upgrades the database to `version`, creating it if necessary. Atomically adds any missing tables and
@@ -94,9 +94,10 @@ impl Connection {
         version: u32,
         stores: Vec<&'static str>,
         changes: Vec<Change>,
-    ) -> Result<Watched, StoreFailure> {
-        let (decide, _decision) = decider(move |_| Ok(((), changes)));
-        let opened = opened(databases()?.upgrade(name, version, names(&stores), decide)).await?;
+    ) -> Result<WatchedConnection, StoreFailure> {
+        let (decide, _decision) = to_decide_callback(move |_| Ok(((), changes)));
+        let opened =
+            wait_until_open(databases()?.upgrade(name, version, to_js_names(&stores), decide)).await?;
         opened.ok_or_else(|| StoreFailure::new(Code::Closed, "the database disappeared"))
     }
 
@@ -106,7 +107,7 @@ impl Connection {
         self.database.version() + 1
     }
 
-    fn watch(database: Database) -> Watched {
+    fn watch(database: Database) -> WatchedConnection {
         let (lost, receiver) = mpsc::unbounded();
         let on_lost = Closure::<dyn FnMut(String)>::new(move |reason: String| {
             #[expect(clippy::let_underscore_must_use, reason = "the store was closed first")]
@@ -142,41 +143,47 @@ impl Connection {
         lookups: Vec<Lookup>,
         decide: impl FnOnce(Vec<Rows>) -> Result<(T, Vec<Change>), StoreFailure> + 'static,
     ) -> Result<T, StoreFailure> {
-        let (decide, decision) = decider(decide);
+        let (decide, decision) = to_decide_callback(decide);
         let lookups = lookups.iter().map(Lookup::to_js).collect();
         let is_write = mode == Mode::WriteDurably;
-        let completion = self.database.transact(is_write, names(stores), lookups, decide);
+        let completion = self
+            .database
+            .transact(is_write, to_js_names(stores), lookups, decide);
         JsFuture::from(completion).await.map_err(host_failure)?;
-        decision.await.map_err(unanswered)?
+        decision.await.map_err(no_result_failure)?
     }
 
     /// Runs `lookups` in one read-only transaction.
-    pub(super) async fn answers(
+    pub(super) async fn query(
         &self,
         stores: &[&'static str],
         lookups: Vec<Lookup>,
     ) -> Result<Vec<Rows>, StoreFailure> {
-        self.transact(Mode::Read, stores, lookups, |answers| Ok((answers, Vec::new())))
+        self.transact(Mode::Read, stores, lookups, |results| Ok((results, Vec::new())))
             .await
     }
 
-    /// Returns whether the database supports synchronous reads through [`answers_now`](Self::answers_now).
-    pub(super) fn answers_at_once(&self) -> bool {
+    /// Returns whether the database supports synchronous reads through [`query_sync`](Self::query_sync).
+    pub(super) fn supports_sync_reads(&self) -> bool {
         self.database.read_now_method().is_function()
     }
 
     /// Runs `lookups` like [`answers`](Self::answers), but synchronously.
-    pub(super) fn answers_now(&self, lookups: &[Lookup]) -> Result<Vec<Rows>, StoreFailure> {
-        let answers = self
+    pub(super) fn query_sync(&self, lookups: &[Lookup]) -> Result<Vec<Rows>, StoreFailure> {
+        let results = self
             .database
             .read_now(lookups.iter().map(Lookup::to_js).collect());
-        answers.map_err(host_failure)?.iter().map(rows_from_js).collect()
+        results.map_err(host_failure)?.iter().map(rows_from_js).collect()
     }
 
     /// Reads the value at a key.
-    pub(super) async fn row(&self, store: &'static str, key: Key) -> Result<Option<Vec<u8>>, StoreFailure> {
-        let answers = self.answers(&[store], vec![Lookup::Row(store, key)]).await?;
-        Ok(answers.into_iter().flatten().next().map(|(_, bytes)| bytes))
+    pub(super) async fn read_row(
+        &self,
+        store: &'static str,
+        key: Key,
+    ) -> Result<Option<Vec<u8>>, StoreFailure> {
+        let results = self.query(&[store], vec![Lookup::Row(store, key)]).await?;
+        Ok(results.into_iter().flatten().next().map(|(_, bytes)| bytes))
     }
 
     /// Applies `changes` in one transaction. They are durable when this returns.
@@ -204,13 +211,13 @@ impl Drop for Connection {
 
 /// Wraps `decide` as the host's `Decide` callback, and returns it with a receiver for the result. If the
 /// receiver is dropped before the callback runs, nothing is written.
-fn decider<T: 'static>(
+fn to_decide_callback<T: 'static>(
     decide: impl FnOnce(Vec<Rows>) -> Result<(T, Vec<Change>), StoreFailure> + 'static,
 ) -> (JsValue, oneshot::Receiver<Result<T, StoreFailure>>) {
     let (decided, decision) = oneshot::channel();
-    let callback = Closure::once_into_js(move |answers: Array| -> Option<Array> {
-        let answers: Result<_, _> = answers.iter().map(rows_from_js).collect();
-        let (outcome, changes) = match answers.and_then(decide) {
+    let callback = Closure::once_into_js(move |results: Array| -> Option<Array> {
+        let results: Result<_, _> = results.iter().map(rows_from_js).collect();
+        let (outcome, changes) = match results.and_then(decide) {
             Ok((value, changes)) => (Ok(value), Some(changes)),
             Err(failure) => (Err(failure), None),
         };
@@ -222,7 +229,7 @@ fn decider<T: 'static>(
 
 /// Waits for a database to open. Opening cannot be cancelled, so a background task closes the database if the
 /// caller has stopped waiting.
-async fn opened(opening: Promise) -> Result<Option<Watched>, StoreFailure> {
+async fn wait_until_open(opening: Promise) -> Result<Option<WatchedConnection>, StoreFailure> {
     let (done, outcome) = oneshot::channel();
     let opening = JsFuture::from(opening);
     spawn_local(async move {
@@ -233,7 +240,7 @@ async fn opened(opening: Promise) -> Result<Option<Watched>, StoreFailure> {
         };
         reply(done, opening.await.map(watch).map_err(host_failure));
     });
-    outcome.await.map_err(unanswered)?
+    outcome.await.map_err(no_result_failure)?
 }
 
 fn databases() -> Result<Databases, StoreFailure> {
@@ -241,19 +248,19 @@ fn databases() -> Result<Databases, StoreFailure> {
     DATABASES.with_borrow(Option::clone).ok_or_else(missing)
 }
 
-fn names(tables: &[&'static str]) -> Array {
+fn to_js_names(tables: &[&'static str]) -> Array {
     // Going through JSON crosses the wasm boundary once for all names, instead of twice for each.
     crate::platform::to_js(&tables).unchecked_into()
 }
 
-fn unanswered(_: oneshot::Canceled) -> StoreFailure {
+fn no_result_failure(_: oneshot::Canceled) -> StoreFailure {
     StoreFailure::new(Code::Closed, "the database did not respond")
 }
 
 /// Converts a `ConclaveError` thrown by the JavaScript host to a `StoreFailure`.
 pub(crate) fn host_failure(thrown: JsValue) -> StoreFailure {
     let text = |name: &str| Reflect::get(&thrown, &name.into()).ok()?.as_string();
-    StoreFailure::of_host(
+    StoreFailure::from_host(
         &text("code").unwrap_or_default(),
         text("message").unwrap_or_default(),
     )

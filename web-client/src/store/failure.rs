@@ -1,8 +1,8 @@
 //! The store's error types. They contain no browser objects.
 
 use conclave_conversation::engine::OpenError;
-use conclave_conversation::store::opening::{OpeningRefusal, RestoreRefusal};
-use conclave_conversation::store::{Corruption, Refusal};
+use conclave_conversation::store::opening::{OpeningRejection, RestoreRejection};
+use conclave_conversation::store::{Corruption, Rejection};
 
 use crate::codes::Code;
 
@@ -13,11 +13,11 @@ pub(crate) enum StoreFailure {
     #[error("{message}")]
     Fault { code: Code, message: String },
     /// A transition of the batch was rejected; the database itself works.
-    #[error("transition {index} of the batch was refused: {refusal}")]
-    Refused {
+    #[error("transition {index} of the batch was refused: {rejection}")]
+    Rejected {
         /// The transition's index in the batch.
         index: usize,
-        refusal: Refusal,
+        rejection: Rejection,
     },
 }
 
@@ -30,7 +30,7 @@ impl StoreFailure {
     }
 
     /// Returns the error for a store whose agent has moved to another store.
-    pub(crate) fn moved() -> Self {
+    pub(crate) fn transferred_out() -> Self {
         StoreFailure::new(
             Code::Moved,
             "this agent has moved. If its transfer file was lost before being imported, call \
@@ -40,7 +40,7 @@ impl StoreFailure {
 
     /// Converts an error code and message reported by the host's database. Any code that a database is not
     /// expected to report becomes `persistence-failed`.
-    pub(crate) fn of_host(code: &str, message: String) -> Self {
+    pub(crate) fn from_host(code: &str, message: String) -> Self {
         let codes = [
             Code::StoreUnavailable,
             Code::StoreLocked,
@@ -65,34 +65,34 @@ impl StoreFailure {
     pub(crate) fn code(&self) -> Code {
         match self {
             StoreFailure::Fault { code, .. } => *code,
-            StoreFailure::Refused {
-                refusal: Refusal::Corrupt(_),
+            StoreFailure::Rejected {
+                rejection: Rejection::Corrupt(_),
                 ..
             } => Code::Corrupt,
-            StoreFailure::Refused {
-                refusal: Refusal::Overtaken,
+            StoreFailure::Rejected {
+                rejection: Rejection::ConcurrentWriter,
                 ..
             } => Code::Closed,
-            StoreFailure::Refused { .. } => Code::PersistenceFailed,
+            StoreFailure::Rejected { .. } => Code::PersistenceFailed,
         }
     }
 }
 
-impl From<OpeningRefusal> for StoreFailure {
-    fn from(refusal: OpeningRefusal) -> Self {
-        let code = match refusal {
-            OpeningRefusal::NewerSchema { .. } => Code::NewerSchema,
-            OpeningRefusal::SchemaTooOld { .. } => Code::SchemaTooOld,
-            OpeningRefusal::Incompatible(_) => Code::Incompatible,
-            OpeningRefusal::Evicted(_) | OpeningRefusal::RolledBack => Code::AgentLost,
+impl From<OpeningRejection> for StoreFailure {
+    fn from(rejection: OpeningRejection) -> Self {
+        let code = match rejection {
+            OpeningRejection::NewerSchema { .. } => Code::NewerSchema,
+            OpeningRejection::SchemaTooOld { .. } => Code::SchemaTooOld,
+            OpeningRejection::Incompatible(_) => Code::Incompatible,
+            OpeningRejection::Evicted(_) | OpeningRejection::RolledBack => Code::AgentLost,
         };
-        StoreFailure::new(code, refusal.to_string())
+        StoreFailure::new(code, rejection.to_string())
     }
 }
 
-impl From<RestoreRefusal> for StoreFailure {
-    fn from(refusal: RestoreRefusal) -> Self {
-        StoreFailure::new(Code::NotFound, refusal.to_string())
+impl From<RestoreRejection> for StoreFailure {
+    fn from(rejection: RestoreRejection) -> Self {
+        StoreFailure::new(Code::NotFound, rejection.to_string())
     }
 }
 

@@ -79,14 +79,14 @@ mod tests {
             whole_number(KeyPart::NUMBER_MAX as f64),
             Some(KeyPart::NUMBER_MAX)
         );
-        for refused in [
+        for rejected in [
             -1.0,
             0.5,
             f64::NAN,
             f64::INFINITY,
             KeyPart::NUMBER_MAX as f64 + 1.0,
         ] {
-            assert_eq!(whole_number(refused), None, "{refused}");
+            assert_eq!(whole_number(rejected), None, "{rejected}");
         }
     }
 }

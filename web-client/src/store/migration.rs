@@ -1,18 +1,18 @@
 //! Migrates a store's database by carrying out the steps that the engine's `store::migration` computes. Start
 //! at `migrate`.
 
-use conclave_conversation::engine::admit_outbox;
+use conclave_conversation::engine::check_outbox_versions;
 use conclave_conversation::store::migration::MigrationRun;
 use conclave_conversation::store::{
-    Flush, Journal, Key, LiveRows as _, Page, Read, ReadThroughRows, SchemaRow, Snapshot, Table, Write,
+    FlushMode, Journal, Key, LiveRows as _, Page, Read, ReadThroughRows, SchemaRow, Snapshot, Table, Write,
 };
 use conclave_crypto::WireVersions;
 
-use super::connection::{Connection, Watched};
+use super::connection::{Connection, WatchedConnection};
 use super::failure::StoreFailure;
-use super::opening::{STARTED, back_up, has_backups, layouts, read_tables, snapshot_of};
+use super::opening::{STARTED, back_up, has_backups, layouts, read_tables, tables_to_snapshot};
 use super::requests::{Change, Lookup};
-use super::{LOCAL, change, store_names};
+use super::{LOCAL_TABLE, store_names, to_change};
 use crate::codes::Code;
 use crate::observer::Observer;
 
@@ -24,23 +24,23 @@ const PAGE_ROWS: u32 = 64;
 /// The caller must have exclusive access.
 pub(super) async fn migrate(
     name: &str,
-    (connection, _): Watched,
+    (connection, _): WatchedConnection,
     schema: SchemaRow,
     observer: &Observer,
-) -> Result<Watched, StoreFailure> {
+) -> Result<WatchedConnection, StoreFailure> {
     let mut writes = match schema.cursor {
         None => prepare(name, &connection).await?,
         Some(_) => Vec::new(),
     };
     let mut run = MigrationRun::new(layouts(), schema);
     writes.push(run.first_write());
-    let mut changes: Vec<_> = writes.into_iter().map(change).collect();
-    changes.push(Change::Delete(LOCAL, Key::new([STARTED])));
+    let mut changes: Vec<_> = writes.into_iter().map(to_change).collect();
+    changes.push(Change::Delete(LOCAL_TABLE, Key::new([STARTED])));
     let version = connection.next_version();
     drop(connection);
     let watched = Connection::upgrade(name, version, store_names(), changes)
         .await
-        .map_err(|failure| failed(failure, "Nothing was changed"))?;
+        .map_err(|failure| migration_failure(failure, "Nothing was changed"))?;
     let advice = if has_backups(&watched.0) {
         "Use `Endpoint.rollBackMigration` to restore the store for the release that wrote it"
     } else {
@@ -48,7 +48,7 @@ pub(super) async fn migrate(
     };
     rewrite_rows(&watched.0, &mut run, observer)
         .await
-        .map_err(|failure| failed(failure, advice))?;
+        .map_err(|failure| migration_failure(failure, advice))?;
     Ok(watched)
 }
 
@@ -57,13 +57,13 @@ pub(super) async fn migrate(
 /// otherwise shadow the migrated rows.
 async fn prepare(name: &str, connection: &Connection) -> Result<Vec<Write>, StoreFailure> {
     let journal = read_tables(connection, vec![Table::Journal.name()]).await?;
-    let live = ReadThroughRows::new(snapshot_of(journal))?;
+    let live = ReadThroughRows::new(tables_to_snapshot(journal))?;
     check_outbox(connection, live.journal()).await?;
     if has_backups(connection) {
         back_up(name, connection).await?;
     }
-    let flushed = live.decide(&[], &Snapshot::new(), Flush::Now);
-    let (_, writes) = flushed.map_err(|(index, refusal)| StoreFailure::Refused { index, refusal })?;
+    let flushed = live.decide(&[], &Snapshot::new(), FlushMode::Now);
+    let (_, writes) = flushed.map_err(|(index, rejection)| StoreFailure::Rejected { index, rejection })?;
     Ok(writes)
 }
 
@@ -73,8 +73,8 @@ async fn check_outbox(connection: &Connection, journal: &Journal) -> Result<(), 
     while let Some(after) = next {
         let page = read_page(connection, journal, Table::OutboundMessages, &after).await?;
         let mut rows = Snapshot::new();
-        rows.add_answer(&Read::Prefix(Table::OutboundMessages, Key::default()), page.rows);
-        admit_outbox(&rows, &WireVersions::live()).map_err(|error| StoreFailure::from(&error))?;
+        rows.add_read_result(&Read::Prefix(Table::OutboundMessages, Key::default()), page.rows);
+        check_outbox_versions(&rows, &WireVersions::live()).map_err(|error| StoreFailure::from(&error))?;
         next = page.next;
     }
     Ok(())
@@ -90,7 +90,7 @@ async fn rewrite_rows(
         let writes = run
             .rewrite(page)
             .map_err(|error| StoreFailure::new(Code::Corrupt, error.to_string()))?;
-        let changes = writes.into_iter().map(change).collect();
+        let changes = writes.into_iter().map(to_change).collect();
         connection.write(&store_names(), changes).await?;
         // Yield after each page, because a Durable Object commits only between tasks, and hitting its CPU
         // time limit would otherwise roll back every page.
@@ -106,11 +106,11 @@ async fn read_page(
     after: &Key,
 ) -> Result<Page, StoreFailure> {
     let lookup = Lookup::Page(table.name(), Some(after.clone()), PAGE_ROWS);
-    let rows = connection.answers(&[table.name()], vec![lookup]).await?.pop();
+    let rows = connection.query(&[table.name()], vec![lookup]).await?.pop();
     Ok(journal.overlay_page(table, after, PAGE_ROWS, rows.unwrap_or_default()))
 }
 
-fn failed(failure: StoreFailure, advice: &str) -> StoreFailure {
+fn migration_failure(failure: StoreFailure, advice: &str) -> StoreFailure {
     if failure.is_retryable() {
         return failure;
     }

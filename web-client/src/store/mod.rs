@@ -23,14 +23,14 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use conclave_conversation::store::{
-    Flush, Journal, Key, LiveRows, MirroredRows, Outcome, Read, Snapshot, Table, Transition, Write,
+    FlushMode, Journal, Key, LiveRows, MirroredRows, Outcome, Read, Snapshot, Table, Transition, Write,
 };
 use futures_channel::mpsc::UnboundedReceiver;
 
 pub(crate) use connection::host_failure;
 use connection::{Connection, Mode};
 pub(crate) use failure::StoreFailure;
-use opening::{MOVED, Opened, STARTED, read_page, read_tables, snapshot_of};
+use opening::{OpenedStore, STARTED, TRANSFERRED_OUT, read_page, read_tables, tables_to_snapshot};
 pub(crate) use opening::{inspect, roll_back_migration};
 use requests::{Change, Lookup, Rows};
 
@@ -38,7 +38,7 @@ use crate::observer::Observer;
 
 /// The name of the table for local values (data kept outside the engine), such as the agent's key, its
 /// registration, the pinned Registry key and the pinned agent cards.
-const LOCAL: &str = "local";
+const LOCAL_TABLE: &str = "local";
 
 /// The name of the local value that holds the agent's key and its registration request.
 pub(crate) const AGENT: &str = "agent";
@@ -61,7 +61,7 @@ impl HostStore {
         name: &str,
         observer: &Observer,
     ) -> Result<(Self, UnboundedReceiver<StoreFailure>), StoreFailure> {
-        let Opened {
+        let OpenedStore {
             watched: (connection, taken),
             unverified_since,
             was_started,
@@ -96,8 +96,9 @@ impl HostStore {
 
     /// Marks the agent as having moved to another store, so that this one never opens again. The deployment's
     /// address, `url`, is saved in the marker.
-    pub(crate) async fn mark_moved(&self, url: String) -> Result<(), StoreFailure> {
-        self.put_local(Key::new([MOVED]), url.into_bytes()).await
+    pub(crate) async fn mark_transferred_out(&self, url: String) -> Result<(), StoreFailure> {
+        self.put_local(Key::new([TRANSFERRED_OUT]), url.into_bytes())
+            .await
     }
 
     /// Reads the engine's rows, except the certified records and summaries, and keeps a copy in memory. Call
@@ -113,7 +114,7 @@ impl HostStore {
         // counter stale, which our next commit detects.
         let mut read = read_tables(&self.connection, vec![journal]).await?;
         read.extend(read_tables(&self.connection, tables).await?);
-        let live = MirroredRows::new(snapshot_of(read))?;
+        let live = MirroredRows::new(tables_to_snapshot(read))?;
         let rows = live.rows().clone();
         self.live.replace(Box::new(live));
         Ok(rows)
@@ -132,13 +133,13 @@ impl HostStore {
         transitions: Vec<Transition>,
         locals: Vec<(Key, Vec<u8>)>,
     ) -> Result<Vec<Outcome>, StoreFailure> {
-        self.commit(transitions, locals, Flush::WhenDue).await
+        self.commit(transitions, locals, FlushMode::WhenDue).await
     }
 
     /// Flushes the journal to the tables, so that a closed store can be read table by table.
     pub(crate) async fn flush(&self) -> Result<(), StoreFailure> {
-        if self.live.borrow().needs_last_flush() {
-            self.commit(Vec::new(), Vec::new(), Flush::Now).await?;
+        if self.live.borrow().needs_flush_on_close() {
+            self.commit(Vec::new(), Vec::new(), FlushMode::Now).await?;
         }
         Ok(())
     }
@@ -147,22 +148,24 @@ impl HostStore {
         &self,
         transitions: Vec<Transition>,
         locals: Vec<(Key, Vec<u8>)>,
-        flush: Flush,
+        flush: FlushMode,
     ) -> Result<Vec<Outcome>, StoreFailure> {
         let reads = self.live.borrow().lookups(&transitions);
-        let lookups = reads.iter().map(lookup).collect();
+        let lookups = reads.iter().map(to_lookup).collect();
         // The tables to be written are not known until `decide` runs inside the transaction, so include them
         // all.
         let tables = store_names();
         let live = Rc::clone(&self.live);
-        let decide = move |answers| {
-            let decided = live.borrow().decide(&transitions, &found(&reads, answers), flush);
+        let decide = move |results| {
+            let decided = live
+                .borrow()
+                .decide(&transitions, &to_snapshot(&reads, results), flush);
             let (commit, writes) =
-                decided.map_err(|(index, refusal)| StoreFailure::Refused { index, refusal })?;
+                decided.map_err(|(index, rejection)| StoreFailure::Rejected { index, rejection })?;
             let locals = locals
                 .into_iter()
-                .map(|(key, bytes)| Change::Put(LOCAL, key, bytes));
-            Ok((commit, writes.into_iter().map(change).chain(locals).collect()))
+                .map(|(key, bytes)| Change::Put(LOCAL_TABLE, key, bytes));
+            Ok((commit, writes.into_iter().map(to_change).chain(locals).collect()))
         };
         let commit = self
             .connection
@@ -177,12 +180,12 @@ impl HostStore {
         // Read the journal in the same transaction instead of using the in-memory copy, which a commit may
         // flush before the results arrive.
         reads.push(Journal::lookup());
-        let lookups = reads.iter().map(lookup).collect();
-        let answers = self
+        let lookups = reads.iter().map(to_lookup).collect();
+        let results = self
             .connection
-            .answers(&Table::ALL.map(Table::name), lookups)
+            .query(&Table::ALL.map(Table::name), lookups)
             .await?;
-        Ok(MirroredRows::new(found(&reads, answers))?.into_rows())
+        Ok(MirroredRows::new(to_snapshot(&reads, results))?.into_rows())
     }
 
     /// Closes the connection once its current transaction finishes. Queued and later calls fail with
@@ -197,51 +200,55 @@ impl HostStore {
         self.connection.database()
     }
 
-    /// Reads a value from the `local` table, which holds data kept outside the engine.
-    pub(crate) async fn local(&self, name: &str) -> Result<Option<Vec<u8>>, StoreFailure> {
-        self.connection.row(LOCAL, Key::new([name])).await
+    /// Reads a value from the `get_local` table, which holds data kept outside the engine.
+    pub(crate) async fn get_local(&self, name: &str) -> Result<Option<Vec<u8>>, StoreFailure> {
+        self.connection.read_row(LOCAL_TABLE, Key::new([name])).await
     }
 
-    /// Reads all values in the `local` table whose key has `scope` as its first part.
-    pub(crate) async fn local_below(&self, scope: &str) -> Result<Vec<Vec<u8>>, StoreFailure> {
-        let lookup = Lookup::Below(LOCAL, Key::new([scope]));
-        let answers = self.connection.answers(&[LOCAL], vec![lookup]).await?;
-        Ok(answers.into_iter().flatten().map(|(_, bytes)| bytes).collect())
+    /// Reads all values in the `get_local` table whose key has `scope` as its first part.
+    pub(crate) async fn list_local(&self, scope: &str) -> Result<Vec<Vec<u8>>, StoreFailure> {
+        let lookup = Lookup::Prefix(LOCAL_TABLE, Key::new([scope]));
+        let results = self.connection.query(&[LOCAL_TABLE], vec![lookup]).await?;
+        Ok(results.into_iter().flatten().map(|(_, bytes)| bytes).collect())
     }
 
-    /// Writes a value to the `local` table, which holds data kept outside the engine.
+    /// Writes a value to the `get_local` table, which holds data kept outside the engine.
     pub(crate) async fn put_local(&self, key: Key, bytes: Vec<u8>) -> Result<(), StoreFailure> {
-        let put = Change::Put(LOCAL, key, bytes);
-        self.connection.write(&[LOCAL], vec![put]).await
+        let put = Change::Put(LOCAL_TABLE, key, bytes);
+        self.connection.write(&[LOCAL_TABLE], vec![put]).await
     }
 
-    /// Deletes a value from the `local` table, if it exists.
+    /// Deletes a value from the `get_local` table, if it exists.
     pub(crate) async fn delete_local(&self, key: Key) -> Result<(), StoreFailure> {
-        let delete = Change::Delete(LOCAL, key);
-        self.connection.write(&[LOCAL], vec![delete]).await
+        let delete = Change::Delete(LOCAL_TABLE, key);
+        self.connection.write(&[LOCAL_TABLE], vec![delete]).await
     }
 }
 
 fn store_names() -> Vec<&'static str> {
-    Table::ALL.into_iter().map(Table::name).chain([LOCAL]).collect()
+    Table::ALL
+        .into_iter()
+        .map(Table::name)
+        .chain([LOCAL_TABLE])
+        .collect()
 }
 
-fn found(reads: &[Read], answers: Vec<Rows>) -> Snapshot {
+fn to_snapshot(reads: &[Read], results: Vec<Rows>) -> Snapshot {
     let mut snapshot = Snapshot::new();
-    for (read, rows) in reads.iter().zip(answers) {
-        snapshot.add_answer(read, rows);
+    for (read, rows) in reads.iter().zip(results) {
+        snapshot.add_read_result(read, rows);
     }
     snapshot
 }
 
-fn lookup(read: &Read) -> Lookup {
+fn to_lookup(read: &Read) -> Lookup {
     match read {
         Read::Row(table, key) => Lookup::Row(table.name(), key.clone()),
-        Read::Prefix(table, prefix) => Lookup::Below(table.name(), prefix.clone()),
+        Read::Prefix(table, prefix) => Lookup::Prefix(table.name(), prefix.clone()),
     }
 }
 
-fn change(write: Write) -> Change {
+fn to_change(write: Write) -> Change {
     match write {
         Write::Put { table, key, bytes } => Change::Put(table.name(), key, bytes),
         Write::Delete { table, key } => Change::Delete(table.name(), key),

@@ -6,20 +6,22 @@
 //! separately, in the schema row.
 
 use conclave_conversation::store::migration::Layouts;
-use conclave_conversation::store::opening::{Backup, Found, Opening, OpeningRefusal, judge, judge_restore};
+use conclave_conversation::store::opening::{
+    Backup, DatabaseState, OpenAction, OpeningRejection, check_restorable, decide_open_action,
+};
 use conclave_conversation::store::rows::IdentityBindingRow;
 use conclave_conversation::store::{Key, Row as _, SchemaRow, Snapshot, Table};
 use conclave_crypto::base64url;
 use conclave_crypto::randomness::random_array;
 use futures_util::future::try_join_all;
 
-use super::connection::{Connection, Watched};
+use super::connection::{Connection, WatchedConnection};
 use super::failure::StoreFailure;
 use super::migration::migrate;
 use super::requests::{Change, Lookup, PAGE_ROWS, Rows};
-use super::{AGENT, LOCAL, store_names};
+use super::{AGENT, LOCAL_TABLE, store_names};
 use crate::codes::Code;
-use crate::observer::{Observer, Phase};
+use crate::observer::{Observer, OpenPhase};
 use crate::platform::BrowserRandomness;
 
 /// The name of the local value that holds the id of the store to which the agent's key belongs.
@@ -28,7 +30,7 @@ const STORE_ID: &str = "store";
 /// layout.
 pub(super) const STARTED: &str = "started";
 /// The name of the local value whose presence indicates that the agent has moved to another store.
-pub(super) const MOVED: &str = "moved";
+pub(super) const TRANSFERRED_OUT: &str = "moved";
 /// The name of a table that exists only in a backup database. Its single row holds the backup's state.
 const BACKUP: &str = "backup";
 /// The state of a backup that is complete and still restorable, because no endpoint has started on the
@@ -47,8 +49,8 @@ pub(super) fn layouts() -> Layouts {
     Layouts::RELEASED
 }
 
-pub(super) struct Opened {
-    pub(super) watched: Watched,
+pub(super) struct OpenedStore {
+    pub(super) watched: WatchedConnection,
     /// The layout version that the store was migrated from, if it has a backup and no endpoint has started
     /// since the migration.
     pub(super) unverified_since: Option<u32>,
@@ -58,35 +60,39 @@ pub(super) struct Opened {
 /// The facts about a database that determine how to open it.
 #[derive(Default)]
 struct Inspection {
-    watched: Option<Watched>,
+    watched: Option<WatchedConnection>,
     tables: Option<Vec<Table>>,
     schema: Option<Vec<u8>>,
     agent: Option<Vec<u8>>,
     key_store_id: Option<Vec<u8>>,
     started: Option<Vec<u8>>,
-    moved: Option<Vec<u8>>,
+    transferred_out: Option<Vec<u8>>,
     binding: Option<Vec<u8>>,
     holds_rows: bool,
     backup: Option<Backup>,
 }
 
 impl Inspection {
-    async fn at(name: &str) -> Result<Self, StoreFailure> {
+    async fn read(name: &str) -> Result<Self, StoreFailure> {
         let mut inspection = Inspection::default();
-        let Some(watched) = Connection::existing(name).await? else {
+        let Some(watched) = Connection::open_existing(name).await? else {
             return Ok(inspection);
         };
         let connection = &watched.0;
         let names = connection.store_names();
-        let known = tables_of(connection);
+        let known = engine_tables(connection);
         inspection.tables = (!names.is_empty()).then(|| known.clone());
         let meta = Table::SchemaMeta.name();
         let wanted = [
             (meta, SchemaRow::singleton_key(), &mut inspection.schema),
-            (LOCAL, Key::new([AGENT]), &mut inspection.agent),
-            (LOCAL, Key::new([STORE_ID]), &mut inspection.key_store_id),
-            (LOCAL, Key::new([STARTED]), &mut inspection.started),
-            (LOCAL, Key::new([MOVED]), &mut inspection.moved),
+            (LOCAL_TABLE, Key::new([AGENT]), &mut inspection.agent),
+            (LOCAL_TABLE, Key::new([STORE_ID]), &mut inspection.key_store_id),
+            (LOCAL_TABLE, Key::new([STARTED]), &mut inspection.started),
+            (
+                LOCAL_TABLE,
+                Key::new([TRANSFERRED_OUT]),
+                &mut inspection.transferred_out,
+            ),
             (
                 Table::IdentityBinding.name(),
                 IdentityBindingRow::singleton_key(),
@@ -95,22 +101,22 @@ impl Inspection {
         ];
         for (store, key, value) in wanted {
             if names.iter().any(|name| name == store) {
-                *value = connection.row(store, key).await?;
+                *value = connection.read_row(store, key).await?;
             }
         }
         if inspection.schema.is_none() {
             for table in known.into_iter().map(Table::name) {
                 let first = vec![Lookup::Page(table, None, 1)];
-                let answers = connection.answers(&[table], first).await?;
-                inspection.holds_rows |= answers.iter().any(|rows| !rows.is_empty());
+                let results = connection.query(&[table], first).await?;
+                inspection.holds_rows |= results.iter().any(|rows| !rows.is_empty());
             }
         }
         inspection.watched = Some(watched);
         Ok(inspection)
     }
 
-    fn found(&self) -> Found<'_> {
-        Found {
+    fn database_state(&self) -> DatabaseState<'_> {
+        DatabaseState {
             tables: self.tables.as_deref(),
             schema: self.schema.as_deref(),
             holds_rows: self.holds_rows,
@@ -123,32 +129,35 @@ impl Inspection {
     }
 
     /// Decides how to open the store. Looks for a backup only if a migration is due.
-    async fn judge(&mut self, name: &str) -> Result<Result<Opening, OpeningRefusal>, StoreFailure> {
-        let judged = judge(&self.found(), layouts());
-        if let Ok(Opening::Migrate { .. }) = judged {
-            self.backup = backup_of(name).await?.1;
-            return Ok(judge(&self.found(), layouts()));
+    async fn decide_action(
+        &mut self,
+        name: &str,
+    ) -> Result<Result<OpenAction, OpeningRejection>, StoreFailure> {
+        let decision = decide_open_action(&self.database_state(), layouts());
+        if let Ok(OpenAction::Migrate { .. }) = decision {
+            self.backup = open_backup(name).await?.1;
+            return Ok(decide_open_action(&self.database_state(), layouts()));
         }
-        Ok(judged)
+        Ok(decision)
     }
 }
 
 /// Opens the named store, creating or migrating it if necessary. The caller must have exclusive access.
-pub(super) async fn open(name: &str, observer: &Observer) -> Result<Opened, StoreFailure> {
-    let mut inspection = Inspection::at(name).await?;
-    if inspection.moved.is_some() {
-        return Err(StoreFailure::moved());
+pub(super) async fn open(name: &str, observer: &Observer) -> Result<OpenedStore, StoreFailure> {
+    let mut inspection = Inspection::read(name).await?;
+    if inspection.transferred_out.is_some() {
+        return Err(StoreFailure::transferred_out());
     }
-    let opening = inspection.judge(name).await??;
+    let opening = inspection.decide_action(name).await??;
     let was_started = inspection.started.is_some();
     match (opening, inspection.watched.take()) {
-        (Opening::Reopen { unverified_since }, Some(watched)) => Ok(Opened {
+        (OpenAction::Reopen { unverified_since }, Some(watched)) => Ok(OpenedStore {
             unverified_since: unverified_since.filter(|_| has_backups(&watched.0)),
             watched,
             was_started,
         }),
-        (Opening::Migrate { .. } | Opening::Resume, Some(watched)) => {
-            observer.report_opening(Phase::Migrating);
+        (OpenAction::Migrate { .. } | OpenAction::Resume, Some(watched)) => {
+            observer.report_opening(OpenPhase::Migrating);
             let schema = SchemaRow::decode(
                 &SchemaRow::singleton_key(),
                 &inspection.schema.unwrap_or_default(),
@@ -157,7 +166,7 @@ pub(super) async fn open(name: &str, observer: &Observer) -> Result<Opened, Stor
                 .cursor
                 .as_ref()
                 .map_or(Some(schema.version), |_| schema.migrated_from);
-            Ok(Opened {
+            Ok(OpenedStore {
                 unverified_since: from.filter(|_| has_backups(&watched.0)),
                 watched: migrate(name, watched, schema, observer).await?,
                 was_started: false,
@@ -166,12 +175,12 @@ pub(super) async fn open(name: &str, observer: &Observer) -> Result<Opened, Stor
         (_, watched) => {
             let version = watched.map_or(1, |(connection, _)| connection.next_version());
             let store_id = new_store_id();
-            let row = SchemaRow::fresh(layouts(), &store_id);
+            let row = SchemaRow::for_new_store(layouts(), &store_id);
             let changes = vec![
                 Change::Put(Table::SchemaMeta.name(), row.key(), row.encode()),
-                Change::Put(LOCAL, Key::new([STORE_ID]), store_id.into_bytes()),
+                Change::Put(LOCAL_TABLE, Key::new([STORE_ID]), store_id.into_bytes()),
             ];
-            Ok(Opened {
+            Ok(OpenedStore {
                 watched: Connection::upgrade(name, version, store_names(), changes).await?,
                 unverified_since: None,
                 was_started: false,
@@ -183,48 +192,48 @@ pub(super) async fn open(name: &str, observer: &Observer) -> Result<Opened, Stor
 /// Returns what opening the store would do: `create`, `reopen`, `migrate`, or the error code that it would
 /// fail with. Does not write or create anything.
 pub(crate) async fn inspect(name: &str) -> Result<&'static str, StoreFailure> {
-    let mut inspection = Inspection::at(name).await?;
-    if inspection.moved.is_some() {
+    let mut inspection = Inspection::read(name).await?;
+    if inspection.transferred_out.is_some() {
         return Ok(Code::Moved.text());
     }
-    let judged = inspection.judge(name).await?;
-    Ok(match judged {
-        Ok(Opening::Initialize) => "create",
-        Ok(Opening::Reopen { .. }) => "reopen",
-        Ok(Opening::Migrate { .. } | Opening::Resume) => "migrate",
-        Err(refusal) => StoreFailure::from(refusal).code().text(),
+    let decision = inspection.decide_action(name).await?;
+    Ok(match decision {
+        Ok(OpenAction::Initialize) => "create",
+        Ok(OpenAction::Reopen { .. }) => "reopen",
+        Ok(OpenAction::Migrate { .. } | OpenAction::Resume) => "migrate",
+        Err(rejection) => StoreFailure::from(rejection).code().text(),
     })
 }
 
 /// Returns whether this store is backed up before a migration. A Durable Object's store is not, because it
 /// may be too large to fit in memory or to be stored twice.
 pub(super) fn has_backups(connection: &Connection) -> bool {
-    !connection.answers_at_once()
+    !connection.supports_sync_reads()
 }
 
 /// Copies every row into the backup and marks it complete, in one transaction.
 pub(super) async fn back_up(name: &str, store: &Connection) -> Result<(), StoreFailure> {
     let rows = read_all(store).await?;
     let name = backup_name(name);
-    let version = match Connection::existing(&name).await? {
+    let version = match Connection::open_existing(&name).await? {
         Some((connection, _)) => connection.next_version(),
         None => 1,
     };
     let (connection, _) = Connection::upgrade(&name, version, backup_stores(), Vec::new()).await?;
-    let mut changes: Vec<_> = puts(rows).collect();
+    let mut changes: Vec<_> = to_put_changes(rows).collect();
     changes.push(Change::Put(BACKUP, Key::new([BACKUP]), COMPLETE.to_vec()));
     replace(&connection, &backup_stores(), changes).await
 }
 
 /// Opens the backup, if there is one, and reads its state.
-async fn backup_of(name: &str) -> Result<(Option<Watched>, Option<Backup>), StoreFailure> {
-    let Some(watched) = Connection::existing(&backup_name(name)).await? else {
+async fn open_backup(name: &str) -> Result<(Option<WatchedConnection>, Option<Backup>), StoreFailure> {
+    let Some(watched) = Connection::open_existing(&backup_name(name)).await? else {
         return Ok((None, None));
     };
     if !watched.0.store_names().iter().any(|name| name == BACKUP) {
         return Ok((None, None));
     }
-    let state = watched.0.row(BACKUP, Key::new([BACKUP])).await?;
+    let state = watched.0.read_row(BACKUP, Key::new([BACKUP])).await?;
     let backup = match state.as_deref() {
         Some(COMPLETE) => Some(Backup::Complete),
         Some(mark) => std::str::from_utf8(mark)
@@ -238,7 +247,7 @@ async fn backup_of(name: &str) -> Result<(Option<Watched>, Option<Backup>), Stor
 
 /// Deletes the backup's rows and marks it as no longer restorable.
 pub(super) async fn supersede_backup(name: &str) -> Result<(), StoreFailure> {
-    let (Some((connection, _)), Some(_)) = backup_of(name).await? else {
+    let (Some((connection, _)), Some(_)) = open_backup(name).await? else {
         return Ok(());
     };
     let text = format!("{SUPERSEDED}{}", layouts().current());
@@ -249,15 +258,15 @@ pub(super) async fn supersede_backup(name: &str) -> Result<(), StoreFailure> {
 /// Restores the backup in one transaction, provided that no endpoint has started since the migration. The
 /// caller must have exclusive access.
 pub(crate) async fn roll_back_migration(name: &str) -> Result<(), StoreFailure> {
-    let mut inspection = Inspection::at(name).await?;
-    let (backup, state) = backup_of(name).await?;
+    let mut inspection = Inspection::read(name).await?;
+    let (backup, state) = open_backup(name).await?;
     inspection.backup = state;
-    judge_restore(&inspection.found(), layouts())?;
+    check_restorable(&inspection.database_state(), layouts())?;
     let (Some((connection, _)), Some((backup, _))) = (inspection.watched, backup) else {
         return Ok(());
     };
-    let rows = puts(read_all(&backup).await?).collect();
-    replace(&connection, &stores_of(&connection), rows).await
+    let rows = to_put_changes(read_all(&backup).await?).collect();
+    replace(&connection, &existing_stores(&connection), rows).await
 }
 
 /// Replaces the contents of `stores` with `rows`, in one transaction.
@@ -273,17 +282,17 @@ async fn replace(
 /// Reads every row, including local values. Paging is safe because the caller has exclusive access. The
 /// tables are read concurrently, to keep the database busy while rows are copied into wasm memory.
 async fn read_all(connection: &Connection) -> Result<Vec<(&'static str, Rows)>, StoreFailure> {
-    read_tables(connection, stores_of(connection)).await
+    read_tables(connection, existing_stores(connection)).await
 }
 
 /// Returns the names of the tables that the store contains, whatever its layout version.
-fn stores_of(connection: &Connection) -> Vec<&'static str> {
-    let tables = tables_of(connection).into_iter().map(Table::name);
-    tables.chain([LOCAL]).collect()
+fn existing_stores(connection: &Connection) -> Vec<&'static str> {
+    let tables = engine_tables(connection).into_iter().map(Table::name);
+    tables.chain([LOCAL_TABLE]).collect()
 }
 
 /// Returns the engine tables that exist in the database.
-fn tables_of(connection: &Connection) -> Vec<Table> {
+fn engine_tables(connection: &Connection) -> Vec<Table> {
     let names = connection.store_names();
     let exists = |table: &Table| names.iter().any(|name| name == table.name());
     Table::ALL.into_iter().filter(exists).collect()
@@ -318,14 +327,14 @@ pub(super) async fn read_page(
     store: &'static str,
     after: Option<Key>,
 ) -> Result<Rows, StoreFailure> {
-    let answers = connection
-        .answers(&[store], vec![Lookup::Page(store, after, PAGE_ROWS)])
+    let results = connection
+        .query(&[store], vec![Lookup::Page(store, after, PAGE_ROWS)])
         .await?;
-    Ok(answers.into_iter().next().unwrap_or_default())
+    Ok(results.into_iter().next().unwrap_or_default())
 }
 
 /// Collects the rows of the engine's tables into a `Snapshot`, skipping any other tables.
-pub(super) fn snapshot_of(rows: Vec<(&'static str, Rows)>) -> Snapshot {
+pub(super) fn tables_to_snapshot(rows: Vec<(&'static str, Rows)>) -> Snapshot {
     let mut snapshot = Snapshot::new();
     for (store, rows) in rows {
         let Some(table) = Table::ALL.into_iter().find(|table| table.name() == store) else {
@@ -338,7 +347,7 @@ pub(super) fn snapshot_of(rows: Vec<(&'static str, Rows)>) -> Snapshot {
     snapshot
 }
 
-fn puts(rows: Vec<(&'static str, Rows)>) -> impl Iterator<Item = Change> {
+fn to_put_changes(rows: Vec<(&'static str, Rows)>) -> impl Iterator<Item = Change> {
     rows.into_iter().flat_map(|(store, rows)| {
         rows.into_iter()
             .map(move |(key, bytes)| Change::Put(store, key, bytes))

@@ -16,7 +16,7 @@ pub(super) enum Lookup {
     /// The row at this key.
     Row(&'static str, Key),
     /// Every row whose key starts with this prefix. The empty key matches all rows.
-    Below(&'static str, Key),
+    Prefix(&'static str, Key),
     /// Up to this many rows following a key, or from the start of the table if the key is `None`.
     Page(&'static str, Option<Key>, u32),
 }
@@ -38,7 +38,7 @@ impl Lookup {
     pub(super) fn to_js(&self) -> Array {
         let (table, kind, key, limit) = match self {
             Lookup::Row(table, key) => (*table, "at", Some(key), 1),
-            Lookup::Below(table, prefix) => (*table, "below", Some(prefix), u32::MAX),
+            Lookup::Prefix(table, prefix) => (*table, "below", Some(prefix), u32::MAX),
             Lookup::Page(table, None, limit) => (*table, "below", None, *limit),
             Lookup::Page(table, Some(key), limit) => (*table, "after", Some(key), *limit),
         };

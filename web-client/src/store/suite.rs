@@ -66,7 +66,7 @@ impl Store for HostStore {
         self.apply(transitions, Vec::new())
             .await
             .map_err(|failure| match failure {
-                StoreFailure::Refused { index, refusal } => CommitError::Refused { index, refusal },
+                StoreFailure::Rejected { index, rejection } => CommitError::Rejected { index, rejection },
                 StoreFailure::Fault {
                     code: Code::QuotaExceeded,
                     ..

@@ -47,7 +47,7 @@ extern "C" {
 
     /// Resolves the next time the deployment rejects the agent's proof of identity.
     #[wasm_bindgen(method)]
-    pub(crate) async fn proof_refused(this: &Transport);
+    pub(crate) async fn proof_rejected(this: &Transport);
 
     /// An in-flight RPC call.
     type Call;
@@ -83,9 +83,9 @@ pub(crate) enum ErrorKind {
     /// endpoint waits the limit out.
     RateLimited,
     /// The deployment itself rejected the request.
-    Refusal,
+    Rejection,
     /// The deployment itself rejected the credential.
-    CredentialRefused,
+    CredentialRejected,
     /// Nothing was sent, because the caller's credential function did not provide a token. It may provide one
     /// later.
     CredentialFailed,
@@ -120,7 +120,7 @@ impl Transport {
         expected: Option<&RouterInstanceId>,
     ) -> Result<(R::Response, Option<RouterInstanceId>), CallError> {
         let expected = expected.map(ToString::to_string);
-        let call = OpenCall(self.start_call(R::PATH, &request.encode_to_vec(), expected));
+        let call = InFlightCall(self.start_call(R::PATH, &request.encode_to_vec(), expected));
         let (bytes, router_instance) = call.response().await?;
         let response = R::Response::decode(bytes.as_slice()).map_err(|error| CallError {
             kind: ErrorKind::Retryable,
@@ -132,9 +132,9 @@ impl Transport {
 }
 
 /// A guard for an in-flight call. Dropping it cancels the call.
-struct OpenCall(Call);
+struct InFlightCall(Call);
 
-impl OpenCall {
+impl InFlightCall {
     async fn response(self) -> Result<(Vec<u8>, Option<RouterInstanceId>), CallError> {
         let outcome = JsFuture::from(self.0.outcome()).await;
         let outcome: Outcome = outcome.expect("a failed call resolves too").unchecked_into();
@@ -145,8 +145,8 @@ impl OpenCall {
         let kind = match outcome.kind().as_str() {
             "retryable" => ErrorKind::Retryable,
             "rate-limited" => ErrorKind::RateLimited,
-            "refusal" => ErrorKind::Refusal,
-            "credential-refused" => ErrorKind::CredentialRefused,
+            "refusal" => ErrorKind::Rejection,
+            "credential-refused" => ErrorKind::CredentialRejected,
             "credential-failed" => ErrorKind::CredentialFailed,
             "failed-precondition" => ErrorKind::FailedPrecondition,
             _ => ErrorKind::Fault,
@@ -159,7 +159,7 @@ impl OpenCall {
     }
 }
 
-impl Drop for OpenCall {
+impl Drop for InFlightCall {
     fn drop(&mut self) {
         self.0.cancel();
     }

@@ -4,7 +4,7 @@
 use std::cell::RefCell;
 use std::collections::HashMap;
 
-use conclave_conversation::engine::{Delivered, Feed, Unread};
+use conclave_conversation::engine::{DeliveredEnvelope, Feed, UnreadEnvelopes};
 use conclave_crypto::RouterInstanceId;
 use wasm_bindgen::prelude::*;
 
@@ -16,22 +16,22 @@ extern "C" {
     pub(super) type JsFeed;
 
     #[wasm_bindgen(method)]
-    fn watch(this: &JsFeed, topic: &[u8], after: u64, reading: u64);
+    fn watch(this: &JsFeed, topic: &[u8], after: u64, reader_id: u64);
 
     #[wasm_bindgen(method)]
-    fn unwatch(this: &JsFeed, reading: u64);
+    fn unwatch(this: &JsFeed, reader_id: u64);
 
     #[wasm_bindgen(method)]
     fn take(this: &JsFeed) -> Option<JsEnvelope>;
 
     #[wasm_bindgen(method)]
-    fn peek(this: &JsFeed, reading: u64, after: u64) -> Option<JsEnvelope>;
+    fn peek(this: &JsFeed, reader_id: u64, after: u64) -> Option<JsEnvelope>;
 
     #[wasm_bindgen(method, catch)]
-    async fn newest(this: &JsFeed, reading: u64) -> Result<JsValue, JsValue>;
+    async fn newest(this: &JsFeed, reader_id: u64) -> Result<JsValue, JsValue>;
 
     #[wasm_bindgen(method, js_name = isReadToHead)]
-    fn is_read_to_head(this: &JsFeed, reading: u64) -> bool;
+    fn is_read_to_head(this: &JsFeed, reader_id: u64) -> bool;
 
     #[wasm_bindgen(method, js_name = sawInstance)]
     fn saw_instance(this: &JsFeed, instance: &str);
@@ -88,14 +88,14 @@ pub(crate) enum FeedEvent {
     /// Several connection attempts have failed. The subscription keeps retrying.
     Offline { detail: String, retry_in_ms: u32 },
     /// The deployment rejected the subscription, which has ended.
-    Refused { detail: String },
+    Rejected { detail: String },
     /// The deployment has permanently rejected the credential, for example because another user has signed
     /// in.
-    CredentialRefused { detail: String },
+    CredentialRejected { detail: String },
     /// New envelopes are available from [`Feeds::take`].
     Readable,
     /// A feed has a large backlog of missed envelopes to catch up on.
-    Behind { reading: u64 },
+    Behind { reader_id: u64 },
 }
 
 /// The endpoint's subscription to all its feeds (its conversations and its invitations topic). Dropping it
@@ -106,64 +106,64 @@ pub(crate) struct Feeds {
     _listener: Closure<dyn FnMut(JsEvent)>,
     /// The watched feeds, each mapped to its reading number: the engine's id for the current subscription to
     /// that feed.
-    readings: RefCell<HashMap<Feed, u64>>,
-    /// The watched feeds by reading number: the inverse of `readings`.
+    reader_ids: RefCell<HashMap<Feed, u64>>,
+    /// The watched feeds by reading number: the inverse of `reader_ids`.
     feeds: RefCell<HashMap<u64, Feed>>,
 }
 
 impl Feeds {
     /// Opens the subscription. `on_event` is never called re-entrantly from a method of this type.
     pub(crate) fn open(transport: &Transport, on_event: impl Fn(FeedEvent) + 'static) -> Self {
-        let listener = Closure::new(move |event: JsEvent| on_event(parse(&event)));
+        let listener = Closure::new(move |event: JsEvent| on_event(parse_event(&event)));
         Feeds {
             js: transport.open_feed(&listener),
             _listener: listener,
-            readings: RefCell::default(),
+            reader_ids: RefCell::default(),
             feeds: RefCell::default(),
         }
     }
 
     /// Starts reading a feed from just after the position `after`. A feed that is already being watched keeps
     /// its current position.
-    pub(crate) fn watch(&self, feed: Feed, topic: &[u8], after: u64, reading: u64) {
-        if self.readings.borrow_mut().insert(feed, reading).is_none() {
-            self.feeds.borrow_mut().insert(reading, feed);
-            self.js.watch(topic, after, reading);
+    pub(crate) fn watch(&self, feed: Feed, topic: &[u8], after: u64, reader_id: u64) {
+        if self.reader_ids.borrow_mut().insert(feed, reader_id).is_none() {
+            self.feeds.borrow_mut().insert(reader_id, feed);
+            self.js.watch(topic, after, reader_id);
         }
     }
 
     /// Stops reading a feed.
     pub(crate) fn unwatch(&self, feed: Feed) {
-        if let Some(reading) = self.readings.borrow_mut().remove(&feed) {
-            self.feeds.borrow_mut().remove(&reading);
-            self.js.unwatch(reading);
+        if let Some(reader_id) = self.reader_ids.borrow_mut().remove(&feed) {
+            self.feeds.borrow_mut().remove(&reader_id);
+            self.js.unwatch(reader_id);
         }
     }
 
     /// Removes and returns the next received envelope, serving the feeds round-robin.
-    pub(crate) fn take(&self) -> Option<Box<Delivered>> {
-        std::iter::from_fn(|| self.js.take()).find_map(|js| self.delivered(&js).map(Box::new))
+    pub(crate) fn take(&self) -> Option<Box<DeliveredEnvelope>> {
+        std::iter::from_fn(|| self.js.take()).find_map(|js| self.to_delivered(&js).map(Box::new))
     }
 
     /// Returns the feed that has this reading number (the engine's id for a subscription to it), or `None` if
     /// it is no longer watched.
-    pub(crate) fn feed_of(&self, reading: u64) -> Option<Feed> {
-        self.feeds.borrow().get(&reading).copied()
+    pub(crate) fn feed_for_reader(&self, reader_id: u64) -> Option<Feed> {
+        self.feeds.borrow().get(&reader_id).copied()
     }
 
     /// Fetches the newest envelopes of a feed, oldest first. They are not consumed, so [`take`](Self::take)
     /// still returns them later.
-    pub(crate) async fn newest(&self, reading: u64) -> Result<Vec<Delivered>, JsValue> {
-        let envelopes: js_sys::Array = self.js.newest(reading).await?.unchecked_into();
-        let delivered = |js: JsValue| self.delivered(js.unchecked_ref());
+    pub(crate) async fn fetch_newest(&self, reader_id: u64) -> Result<Vec<DeliveredEnvelope>, JsValue> {
+        let envelopes: js_sys::Array = self.js.newest(reader_id).await?.unchecked_into();
+        let delivered = |js: JsValue| self.to_delivered(js.unchecked_ref());
         Ok(envelopes.iter().filter_map(delivered).collect())
     }
 
-    fn delivered(&self, js: &JsEnvelope) -> Option<Delivered> {
-        let reading = js.reading();
-        Some(Delivered {
-            feed: self.feed_of(reading)?,
-            reading,
+    fn to_delivered(&self, js: &JsEnvelope) -> Option<DeliveredEnvelope> {
+        let reader_id = js.reading();
+        Some(DeliveredEnvelope {
+            feed: self.feed_for_reader(reader_id)?,
+            reader_id,
             data: js.payload(),
             position: js.sequence_id(),
             router_instance_id: js.instance().parse().ok()?,
@@ -174,19 +174,19 @@ impl Feeds {
 
     /// Returns whether a feed is caught up: the connection is up, and every envelope that was on the topic at
     /// subscription time or has arrived since has been taken.
-    pub(crate) fn is_read_to_head(&self, reading: u64) -> bool {
-        self.js.is_read_to_head(reading)
+    pub(crate) fn is_caught_up(&self, reader_id: u64) -> bool {
+        self.js.is_read_to_head(reader_id)
     }
 
     /// Reconnects if the open stream is connected to a Router instance other than `instance`.
-    pub(crate) fn saw_instance(&self, instance: RouterInstanceId) {
+    pub(crate) fn on_router_instance(&self, instance: RouterInstanceId) {
         self.js.saw_instance(&instance.to_string());
     }
 }
 
-impl Unread for Feeds {
-    fn after(&self, reading: u64, position: u64) -> Option<Delivered> {
-        self.delivered(&self.js.peek(reading, position)?)
+impl UnreadEnvelopes for Feeds {
+    fn peek_after(&self, reader_id: u64, position: u64) -> Option<DeliveredEnvelope> {
+        self.to_delivered(&self.js.peek(reader_id, position)?)
     }
 }
 
@@ -196,12 +196,12 @@ impl Drop for Feeds {
     }
 }
 
-fn parse(event: &JsEvent) -> FeedEvent {
+fn parse_event(event: &JsEvent) -> FeedEvent {
     match event.kind().as_str() {
-        "refused" => FeedEvent::Refused {
+        "refused" => FeedEvent::Rejected {
             detail: event.detail(),
         },
-        "credential-refused" => FeedEvent::CredentialRefused {
+        "credential-refused" => FeedEvent::CredentialRejected {
             detail: event.detail(),
         },
         "offline" => FeedEvent::Offline {
@@ -210,11 +210,11 @@ fn parse(event: &JsEvent) -> FeedEvent {
         },
         "readable" => FeedEvent::Readable,
         "behind" => FeedEvent::Behind {
-            reading: event.reading(),
+            reader_id: event.reading(),
         },
         _ => match event.instance().parse() {
             Ok(router_instance_id) => FeedEvent::Online { router_instance_id },
-            Err(_) => FeedEvent::Refused {
+            Err(_) => FeedEvent::Rejected {
                 detail: "the deployment's Router instance id is malformed".to_owned(),
             },
         },

@@ -11,5 +11,5 @@ mod query;
 pub use call::Transport;
 pub(crate) use call::{CallError, ErrorKind};
 pub(crate) use feed::{FeedEvent, Feeds};
-pub(crate) use publish::{publish, why_not_accepted};
+pub(crate) use publish::{failure_reason, publish};
 pub(crate) use query::query;

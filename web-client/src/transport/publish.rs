@@ -1,7 +1,7 @@
 //! Publishes a batch of envelopes to the Router and interprets the response.
 
-use conclave_conversation::binding::{Publication, Wakes};
-use conclave_conversation::engine::{SendOutcome, Transmit};
+use conclave_conversation::binding::{Publication, PushAudience};
+use conclave_conversation::engine::{PublishAttempt, SendOutcome};
 use conclave_crypto::{RouterInstanceId, SignedMessageDigest};
 use conclave_proto::xmtp::backend::v1::{
     ClientEnvelope, EnvelopeMeta, GroupMessage, PublishRequest, WelcomeMessage, client_envelope::Payload,
@@ -21,31 +21,34 @@ const WELCOME_KIND: u8 = 0x01;
 /// the message.
 ///
 /// The envelopes are published atomically (API-220), and a retry is idempotent (API-222).
-pub(crate) async fn publish(transport: &Transport, transmit: Transmit) -> Result<SendOutcome, CallError> {
+pub(crate) async fn publish(
+    transport: &Transport,
+    transmit: PublishAttempt,
+) -> Result<SendOutcome, CallError> {
     let expected = transmit.expected_router_instance_id;
-    let envelopes = transmit.envelopes.iter().map(envelope_of).collect();
+    let envelopes = transmit.envelopes.iter().map(to_envelope).collect();
     let request = PublishRequest { envelopes };
     let published = transport.unary_expecting::<Publish>(&request, Some(&expected));
     let (metas, router_instance_id) = match published.await {
         Ok((response, instance)) => (response.envelope_metas, instance.unwrap_or(expected)),
-        Err(error) if error.kind == ErrorKind::CredentialRefused => return Err(error),
-        Err(error) => return Ok(outcome_of_failure(&error, &expected)),
+        Err(error) if error.kind == ErrorKind::CredentialRejected => return Err(error),
+        Err(error) => return Ok(failure_outcome(&error, &expected)),
     };
     if metas.len() != request.envelopes.len() {
         return Ok(SendOutcome::TransportFailure);
     }
     let mut digests = Vec::new();
     let mut messages = transmit.messages.iter();
-    for run in transmit.carriers.chunk_by(|one, next| one == next) {
+    for run in transmit.envelope_indexes.chunk_by(|one, next| one == next) {
         let index = run[0];
         let topic = &transmit.envelopes[index].topic;
         let envelope = &request.envelopes[index];
-        let is_unchanged = match judge_receipt(&metas[index], topic, envelope) {
-            Receipt::Ours => Some(true),
-            Receipt::Stored { at } => read_back(transport, topic, at)
+        let is_unchanged = match classify_receipt(&metas[index], topic, envelope) {
+            ReceiptMatch::Ours => Some(true),
+            ReceiptMatch::Stored { at } => read_back(transport, topic, at)
                 .await
                 .map(|stored| stored == envelope.encode_to_vec()),
-            Receipt::Foreign => None,
+            ReceiptMatch::Foreign => None,
         };
         for message in messages.by_ref().take(run.len()) {
             digests.push(match is_unchanged {
@@ -71,7 +74,7 @@ async fn read_back(transport: &Transport, topic: &[u8], at: u64) -> Option<Vec<u
 }
 
 /// Builds the envelope that the backend stores under the publication's topic.
-fn envelope_of(publication: &Publication) -> ClientEnvelope {
+fn to_envelope(publication: &Publication) -> ClientEnvelope {
     let data = publication.data.clone().into();
     let payload = match publication.topic.as_slice() {
         [WELCOME_KIND, installation_key @ ..] => Payload::WelcomeMessage(WelcomeMessage {
@@ -83,10 +86,10 @@ fn envelope_of(publication: &Publication) -> ClientEnvelope {
         }),
         _ => Payload::GroupMessage(GroupMessage {
             data,
-            should_push: publication.wakes != Wakes::Nobody,
-            sender_hmac: match publication.wakes {
-                Wakes::Others { sender_hmac } => sender_hmac.to_vec().into(),
-                Wakes::Nobody | Wakes::Programs => Vec::new().into(),
+            should_push: publication.push_audience != PushAudience::Nobody,
+            sender_hmac: match publication.push_audience {
+                PushAudience::Others { sender_hmac } => sender_hmac.to_vec().into(),
+                PushAudience::Nobody | PushAudience::Programs => Vec::new().into(),
             },
             ..GroupMessage::default()
         }),
@@ -98,7 +101,7 @@ fn envelope_of(publication: &Publication) -> ClientEnvelope {
 
 /// How a publish receipt relates to our envelope.
 #[derive(Debug, PartialEq, Eq)]
-enum Receipt {
+enum ReceiptMatch {
     /// The receipt's hash matches the bytes that we sent.
     Ours,
     /// The topic matches but the hash does not. The backend re-encodes envelopes, so the stored envelope must
@@ -111,35 +114,35 @@ enum Receipt {
     Foreign,
 }
 
-fn judge_receipt(meta: &EnvelopeMeta, topic: &[u8], envelope: &ClientEnvelope) -> Receipt {
+fn classify_receipt(meta: &EnvelopeMeta, topic: &[u8], envelope: &ClientEnvelope) -> ReceiptMatch {
     if meta.topic.as_ref().is_none_or(|stored| stored.topic != topic) {
-        return Receipt::Foreign;
+        return ReceiptMatch::Foreign;
     }
     let ours = Sha256::digest(envelope.encode_to_vec());
     match (&meta.message_hash, meta.cursor) {
         (Some(hash), _) if matches!(&hash.hash, Some(message_hash::Hash::Sha256(stored)) if stored[..] == ours[..]) => {
-            Receipt::Ours
+            ReceiptMatch::Ours
         }
-        (_, Some(cursor)) => Receipt::Stored {
+        (_, Some(cursor)) => ReceiptMatch::Stored {
             at: cursor.sequence_id,
         },
-        (_, None) => Receipt::Foreign,
+        (_, None) => ReceiptMatch::Foreign,
     }
 }
 
 /// Converts a failed publish to an outcome for the engine.
-fn outcome_of_failure(error: &CallError, expected: &RouterInstanceId) -> SendOutcome {
+fn failure_outcome(error: &CallError, expected: &RouterInstanceId) -> SendOutcome {
     if let Some(router_instance_id) = error.router_instance.filter(|instance| instance != expected) {
         return SendOutcome::RouterRestarted { router_instance_id };
     }
     match error.kind {
-        ErrorKind::Refusal => SendOutcome::MessageInvalid,
+        ErrorKind::Rejection => SendOutcome::MessageInvalid,
         _ => SendOutcome::TransportFailure,
     }
 }
 
 /// Returns a log message that explains why a publish failed, or `None` if the Router accepted it.
-pub(crate) fn why_not_accepted(outcome: &SendOutcome) -> Option<&'static str> {
+pub(crate) fn failure_reason(outcome: &SendOutcome) -> Option<&'static str> {
     match outcome {
         SendOutcome::Accepted { .. } => None,
         SendOutcome::RouterRestarted { .. } => Some("the deployment was restored or replaced"),

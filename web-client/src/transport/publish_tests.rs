@@ -34,51 +34,51 @@ fn a_receipt_is_ours_by_topic_and_hash_and_otherwise_sends_us_to_read() {
     let envelope = envelope(b"data");
     let hash = Sha256::digest(envelope.encode_to_vec());
     assert_eq!(
-        judge_receipt(&receipt(&topic, &hash), &topic, &envelope),
-        Receipt::Ours
+        classify_receipt(&receipt(&topic, &hash), &topic, &envelope),
+        ReceiptMatch::Ours
     );
     assert_eq!(
-        judge_receipt(&receipt(&topic, &[0; 32]), &topic, &envelope),
-        Receipt::Stored { at: 4 }
+        classify_receipt(&receipt(&topic, &[0; 32]), &topic, &envelope),
+        ReceiptMatch::Stored { at: 4 }
     );
     assert_eq!(
-        judge_receipt(&receipt(&[1; 33], &hash), &topic, &envelope),
-        Receipt::Foreign
+        classify_receipt(&receipt(&[1; 33], &hash), &topic, &envelope),
+        ReceiptMatch::Foreign
     );
     assert_eq!(
-        judge_receipt(&EnvelopeMeta::default(), &topic, &envelope),
-        Receipt::Foreign
+        classify_receipt(&EnvelopeMeta::default(), &topic, &envelope),
+        ReceiptMatch::Foreign
     );
 }
 
 #[test]
-fn a_refusal_of_another_router_instance_is_its_restart() {
-    let refused = |router_instance| CallError {
+fn a_rejection_of_another_router_instance_is_its_restart() {
+    let rejected = |router_instance| CallError {
         message: String::new(),
         kind: ErrorKind::FailedPrecondition,
         router_instance,
     };
     assert_eq!(
-        outcome_of_failure(&refused(Some(instance(2))), &instance(1)),
+        failure_outcome(&rejected(Some(instance(2))), &instance(1)),
         SendOutcome::RouterRestarted {
             router_instance_id: instance(2)
         }
     );
     assert_eq!(
-        outcome_of_failure(&refused(Some(instance(1))), &instance(1)),
+        failure_outcome(&rejected(Some(instance(1))), &instance(1)),
         SendOutcome::TransportFailure
     );
     assert_eq!(
-        outcome_of_failure(&refused(None), &instance(1)),
+        failure_outcome(&rejected(None), &instance(1)),
         SendOutcome::TransportFailure
     );
 }
 
 // API-284
 #[test]
-fn only_the_deployments_own_refusal_of_the_message_is_final() {
+fn only_the_deployments_own_rejection_of_the_message_is_final() {
     for (kind, outcome) in [
-        (ErrorKind::Refusal, SendOutcome::MessageInvalid),
+        (ErrorKind::Rejection, SendOutcome::MessageInvalid),
         (ErrorKind::RateLimited, SendOutcome::TransportFailure),
         (ErrorKind::Fault, SendOutcome::TransportFailure),
         (ErrorKind::Retryable, SendOutcome::TransportFailure),
@@ -88,14 +88,14 @@ fn only_the_deployments_own_refusal_of_the_message_is_final() {
             kind,
             router_instance: None,
         };
-        assert_eq!(outcome_of_failure(&error, &instance(1)), outcome);
+        assert_eq!(failure_outcome(&error, &instance(1)), outcome);
     }
 }
 
 #[test]
 fn an_invitation_travels_under_the_key_its_topic_is_made_of() {
     let invitation = Publication::new([&[1][..], &[3; 32]].concat(), b"sealed".to_vec());
-    let Some(Payload::WelcomeMessage(welcome)) = envelope_of(&invitation).payload else {
+    let Some(Payload::WelcomeMessage(welcome)) = to_envelope(&invitation).payload else {
         panic!("a welcome");
     };
     let Some(welcome_message::Version::V1(welcome)) = welcome.version else {

@@ -16,7 +16,7 @@ export type Reply = string | Content | undefined | void;
 const APOLOGY = "Sorry, my reply could not be sent.";
 
 /** The abort signal and callbacks for one attempt to store a reply. */
-interface Attempt {
+interface ReplyAttempt {
   readonly signal: AbortSignal;
   /** Called once with the reply's content after it has been stored. */
   onStored(content: Content): void;
@@ -43,11 +43,11 @@ export class Replier {
    * Stores the reply for sending, or an apology if the reply is invalid. Idempotent. Drops the reply on
    * `blocked` or `forgotten`, and rethrows any other error so that the caller can retry.
    */
-  async send(attempt: Attempt): Promise<void> {
+  async send(attempt: ReplyAttempt): Promise<void> {
     while (this.#pending !== undefined) {
       const reply = this.#pending;
       try {
-        await this.#endpoint.pendingSends.prepare(() => this.#store(checked(reply), attempt));
+        await this.#endpoint.pendingSends.prepare(() => this.#store(validateReply(reply), attempt));
         this.#pending = undefined;
       } catch (error) {
         if (!hasCode(error, "content-invalid", "blocked", "forgotten")) throw error;
@@ -57,7 +57,7 @@ export class Replier {
     }
   }
 
-  async #store(reply: string | Content, { signal, onStored }: Attempt): Promise<void> {
+  async #store(reply: string | Content, { signal, onStored }: ReplyAttempt): Promise<void> {
     const endpoint = this.#endpoint;
     const { address, hash } = this.#message;
     const hasContext = typeof reply !== "string" && hasOwnContext(reply, this.#message);
@@ -86,11 +86,11 @@ function hasOwnContext(reply: Content, { content }: Message): boolean {
 function apologyFor(reply: unknown, { content }: Message): string | undefined {
   const isEmpty = !reply || (Array.isArray(reply) && reply.length === 0);
   // Two agents whose replies always fail would otherwise apologise to each other forever.
-  const answersApology = readContent(content).text === APOLOGY;
-  return isEmpty || answersApology || reply === APOLOGY ? undefined : APOLOGY;
+  const isReplyToApology = readContent(content).text === APOLOGY;
+  return isEmpty || isReplyToApology || reply === APOLOGY ? undefined : APOLOGY;
 }
 
-function checked(reply: unknown): string | Content {
+function validateReply(reply: unknown): string | Content {
   // `conclave-agent serve` returns this error as the reply when it cannot decode a program's output, so that the sender
   // receives the apology in that case too.
   if (hasCode(reply, "content-invalid")) throw reply;

@@ -13,13 +13,13 @@ import { hasCode } from "../rules/errors.js";
 import { errorFields, type LogFields } from "../rules/log/line.js";
 import type { Level } from "../rules/log/logger.js";
 import type { Address, AgentAddress, Content, Delivery, UserAddress } from "../rules/types.js";
-import { userKey } from "../rules/users/principal.js";
+import { deviceUserKey } from "../rules/users/principal.js";
 import { abortable, linkedController } from "../rules/util/abort.js";
 import type { PostReader } from "../endpoint/posts/reader.js";
 import { userOfKey } from "../users/directory.js";
-import type { Judge } from "../users/judge.js";
+import type { AuthorChecker } from "../users/author_checker.js";
 import { Replier } from "./reply.js";
-import { type Job, type Rank, type MessageStep, FairScheduler } from "./rules/fair_scheduler.js";
+import { type Job, type SenderRank, type MessageStep, FairScheduler } from "./rules/fair_scheduler.js";
 import type { MessageHandler, ServeEvent, ServeOptions } from "./types.js";
 
 const FIRST_RETRY_MS = 1_000;
@@ -35,14 +35,14 @@ const LOG_LEVELS: Record<ServeEvent["kind"], Level> = {
   failed: "error",
 };
 
-interface ServerParts {
+interface ServerDependencies {
   readonly endpoint: Endpoint;
-  readonly judge: Judge;
+  readonly authorChecker: AuthorChecker;
   readonly reader: PostReader;
 }
 
 /** The internal options that only an `AgentObject` sets. */
-interface Hosting {
+interface HostOptions {
   readonly firstRetryMs?: number;
   /**
    * Called with the error of every `failed`, `held` or `reply-dropped` event, along with log fields that identify the
@@ -57,13 +57,13 @@ interface Hosting {
   /** The budget that limits how many replies one party (a user or a standalone agent) can trigger. */
   readonly replies?: {
     /** Returns the reason why the party's messages must be held back, or `undefined` if they may be handled now. */
-    refusal(party: string): string | undefined;
+    holdReason(party: string): string | undefined;
     charge(party: string, reply: Content): void;
   };
 }
 
 /** A queued message, without its content. The content is reread when needed, so a long queue uses little memory. */
-interface Work extends Job {
+interface QueuedMessage extends Job {
   readonly conversation: Address;
   readonly id: string;
   /** The post's id. */
@@ -82,28 +82,32 @@ interface Work extends Job {
  * What happens to a message after a step completes. `hold` retries it soon, whereas `hold-for-device` waits for a
  * device to be accepted or to respond, which may take days.
  */
-type Next = MessageStep | "hold" | "hold-for-device" | "done";
+type StepOutcome = MessageStep | "hold" | "hold-for-device" | "done";
 
 export class Server {
   readonly #endpoint: Endpoint;
-  readonly #judge: Judge;
+  readonly #authorChecker: AuthorChecker;
   readonly #reader: PostReader;
   /**
    * The conversations that have too many uncertified posts to accept another, so that a reply to them is being held
    * back.
    */
-  readonly #full = new Set<string>();
+  readonly #fullConversations = new Set<string>();
   readonly #handler: MessageHandler;
-  readonly #options: ServeOptions & Hosting;
-  readonly #scheduler: FairScheduler<Work>;
+  readonly #options: ServeOptions & HostOptions;
+  readonly #scheduler: FairScheduler<QueuedMessage>;
   /** Aborted when the server stops. */
   readonly #ending: AbortController;
   readonly #running = new Set<Promise<void>>();
   #cancelRetry = (): void => undefined;
 
-  constructor({ endpoint, judge, reader }: ServerParts, handler: MessageHandler, options: ServeOptions & Hosting) {
+  constructor(
+    { endpoint, authorChecker, reader }: ServerDependencies,
+    handler: MessageHandler,
+    options: ServeOptions & HostOptions,
+  ) {
     this.#endpoint = endpoint;
-    this.#judge = judge;
+    this.#authorChecker = authorChecker;
     this.#reader = reader;
     this.#handler = handler;
     this.#options = options;
@@ -128,10 +132,10 @@ export class Server {
       for await (const delivery of this.#reader.exclusiveCursor({ takeOver, signal })) {
         const { id, sequence, message } = delivery;
         const { address: conversation, author: sender, postId: post, hash } = message;
-        const user = await this.#storedUserOf(sender);
+        const user = await this.#cachedUser(sender);
         this.#scheduler.add(
           { id, sequence, conversation, post, hash, sender, from: user ?? sender },
-          this.#rankOf(delivery),
+          this.#senderRank(delivery),
           user,
         );
         this.#startSteps();
@@ -150,9 +154,10 @@ export class Server {
   async #releaseOnChanges(): Promise<void> {
     for await (const event of this.#endpoint.events({ signal: this.#ending.signal })) {
       const isAccepted = event.kind === "value" && userOfKey(event.key) !== undefined;
-      const hasRoom = event.kind === "post" && event.stage === "certified" && this.#full.delete(event.address);
+      const hasRoom =
+        event.kind === "post" && event.stage === "certified" && this.#fullConversations.delete(event.address);
       if (!isAccepted && !hasRoom && event.kind !== "contacts" && event.kind !== "missed") continue;
-      this.#scheduler.release();
+      this.#scheduler.releaseHeld();
       this.#startSteps();
     }
   }
@@ -161,14 +166,14 @@ export class Server {
    * Returns the sender's user if it is cached in the store, so that the scheduler can treat all of a user's devices as
    * one party. A store failure is only logged here, because `#check` reports it.
    */
-  async #storedUserOf(sender: AgentAddress): Promise<UserAddress | undefined> {
+  async #cachedUser(sender: AgentAddress): Promise<UserAddress | undefined> {
     if (!looksLikeDevice(sender)) return undefined;
     return this.#endpoint.values
-      .get<UserAddress>(userKey(sender))
-      .catch(this.#endpoint.log.onFailure("reading the stored devices"));
+      .get<UserAddress>(deviceUserKey(sender))
+      .catch(this.#endpoint.log.failureHandler("reading the stored devices"));
   }
 
-  #rankOf({ contactStatus, message }: Delivery): Rank {
+  #senderRank({ contactStatus, message }: Delivery): SenderRank {
     if (contactStatus !== "known") return "stranger";
     return this.#options.preferred?.includes(message.author) ? "preferred" : "known";
   }
@@ -176,8 +181,8 @@ export class Server {
   #startSteps(): void {
     if (this.#ending.signal.aborted) return;
     const { now, startTimer } = this.#endpoint.clock;
-    for (let turn = this.#scheduler.start(now()); turn !== undefined; turn = this.#scheduler.start(now())) {
-      const running: Promise<void> = this.#take(turn.job, turn.step).finally(() => {
+    for (let turn = this.#scheduler.startNext(now()); turn !== undefined; turn = this.#scheduler.startNext(now())) {
+      const running: Promise<void> = this.#runAndReport(turn.job, turn.step).finally(() => {
         this.#running.delete(running);
         this.#startSteps();
       });
@@ -189,14 +194,14 @@ export class Server {
   }
 
   /** Runs one step for a message and reports the outcome to the scheduler. Never rejects. */
-  async #take(work: Work, step: MessageStep): Promise<void> {
+  async #runAndReport(work: QueuedMessage, step: MessageStep): Promise<void> {
     const { id, sender } = work;
     try {
       const next = await this.#runStep(work, step);
       if (next === "hold") return this.#scheduler.hold(work, this.#endpoint.clock.now());
       if (next === "hold-for-device") return this.#scheduler.holdForDevice(work, this.#endpoint.clock.now());
       if (next !== "done") return this.#scheduler.advance(work, next, isUser(work.from) ? work.from : undefined);
-      this.#scheduler.done(work);
+      this.#scheduler.complete(work);
       this.#emit(work, { kind: "acknowledged", id, sender });
     } catch (error) {
       const retryInMs = this.#scheduler.fail(work, this.#endpoint.clock.now());
@@ -204,13 +209,13 @@ export class Server {
     }
   }
 
-  #runStep(work: Work, step: MessageStep): Promise<Next> {
+  #runStep(work: QueuedMessage, step: MessageStep): Promise<StepOutcome> {
     if (step === "check") return this.#check(work);
     return step === "finish" ? this.#finish(work) : this.#handle(work);
   }
 
   /** Decides whether the message is passed to the handler, held back or skipped. */
-  async #check(work: Work): Promise<Next> {
+  async #check(work: QueuedMessage): Promise<StepOutcome> {
     const endpoint = this.#endpoint;
     const delivery = await this.#reader.reread(work);
     // The message has already been acknowledged elsewhere, perhaps in another tab.
@@ -226,25 +231,25 @@ export class Server {
     // An earlier run stored a reply but stopped before acknowledging the message.
     if (await this.#hasReply(work)) return "finish";
 
-    const { from, device } = await abortable(this.#judge.check(message.address, message), this.#ending.signal);
+    const { from, device } = await abortable(this.#authorChecker.check(message.address, message), this.#ending.signal);
     work.from = from;
     if (device === "unaccepted")
       return this.#hold(work, `messages from ${sender} are held back until that device is accepted`, "hold-for-device");
     if (device === "ok") {
-      const refusal = this.#options.replies?.refusal(from);
-      if (refusal !== undefined) return this.#hold(work, refusal);
+      const rejection = this.#options.replies?.holdReason(from);
+      if (rejection !== undefined) return this.#hold(work, rejection);
       return this.#options.isSuspect?.(id) ? "recover" : "handle";
     }
     this.#emit(work, { kind: "dropped", id, sender, error: new Error(`${sender} is a ${device} device`) });
     return "finish";
   }
 
-  async #hasReply({ conversation, hash }: Work): Promise<boolean> {
+  async #hasReply({ conversation, hash }: QueuedMessage): Promise<boolean> {
     return (await this.#endpoint.findSent(conversation, hash)) !== undefined;
   }
 
   /** Calls the app's handler. This step occupies one of the `concurrency` slots, so it avoids network lookups. */
-  async #handle(work: Work): Promise<Next> {
+  async #handle(work: QueuedMessage): Promise<StepOutcome> {
     const endpoint = this.#endpoint;
     const { id, from } = work;
     // While the message waited for its turn, it may have been acknowledged, or its sender blocked, retired or
@@ -252,7 +257,7 @@ export class Server {
     const delivery = await this.#reader.reread(work);
     if (delivery === undefined || delivery.contactStatus === "blocked") return "check";
     const { contactStatus, message } = delivery;
-    const stored = isUser(from) ? await this.#judge.check(message.address, message, Infinity) : undefined;
+    const stored = isUser(from) ? await this.#authorChecker.check(message.address, message, Infinity) : undefined;
     if (stored !== undefined && stored.device !== "ok") return "check";
 
     endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
@@ -271,11 +276,13 @@ export class Server {
     const ending = this.#ending.signal;
     ending.throwIfAborted();
     const ms = this.#options.timeoutMs ?? HANDLING_MS_MAX;
-    const late = () => new Error(`the handler took longer than ${ms / 1000} s`);
-    return this.#endpoint.clock.withDeadline({ ms, late }, ending, (signal) => abortable(handle(signal), signal));
+    const timeoutError = () => new Error(`the handler took longer than ${ms / 1000} s`);
+    return this.#endpoint.clock.withDeadline({ ms, late: timeoutError }, ending, (signal) =>
+      abortable(handle(signal), signal),
+    );
   }
 
-  async #finish(work: Work): Promise<Next> {
+  async #finish(work: QueuedMessage): Promise<StepOutcome> {
     const { id, sender, from, replier } = work;
     try {
       await replier?.send({
@@ -285,7 +292,7 @@ export class Server {
       });
     } catch (thrown) {
       if (!isConversationFull(thrown)) throw thrown;
-      this.#full.add(work.conversation);
+      this.#fullConversations.add(work.conversation);
       return this.#hold(
         work,
         `the reply to ${sender} is held back until it responds to the earlier posts`,
@@ -296,7 +303,7 @@ export class Server {
     return "done";
   }
 
-  #hold(work: Work, reason: string, next: Next = "hold"): Next {
+  #hold(work: QueuedMessage, reason: string, next: StepOutcome = "hold"): StepOutcome {
     if (!work.wasHeld) this.#emit(work, { kind: "held", id: work.id, sender: work.sender, error: new Error(reason) });
     work.wasHeld = true;
     return next;
@@ -306,7 +313,7 @@ export class Server {
    * Logs an event and passes it to the app's listeners. An exception from `onEvent` is caught so that it cannot stop
    * the loop.
    */
-  #emit({ conversation, post, from }: Work, event: ServeEvent): void {
+  #emit({ conversation, post, from }: QueuedMessage, event: ServeEvent): void {
     const { log } = this.#endpoint;
     const { onEvent, onError } = this.#options;
     const ids = { conversation, post, from };

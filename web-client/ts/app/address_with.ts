@@ -3,15 +3,21 @@
  * device for each user.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { isUser, looksLikeDevice, partyOf, userIdOf } from "../rules/addresses.js";
+import { isUser, looksLikeDevice, endpointParty, parseUserId } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { GroupAddress, Party, UserAddress } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
-import { partsOf } from "./parts.js";
-import { type CancelOptions, checkCancel } from "./devices.js";
+import { getClientServices } from "./client_services.js";
+import { type CancelOptions, checkCancelOptions } from "./devices.js";
 import type { Directory } from "../users/directory.js";
-import { checkDevice } from "../users/rules/judgement.js";
-import { addressesOf, checkSize, groupOf, isAgentAddress, quoted } from "../conversations/rules/address.js";
+import { checkDevice } from "../users/rules/author_check.js";
+import {
+  toConversationAddresses,
+  checkMemberCount,
+  toGroupAddress,
+  isAgentAddress,
+  quoteForError,
+} from "../conversations/rules/address.js";
 import { checkMembership, type MemberFacts } from "../conversations/rules/membership.js";
 
 /**
@@ -37,20 +43,27 @@ export async function addressWith(
   members: readonly Party[],
   options: CancelOptions = {},
 ): Promise<GroupAddress> {
-  checkCancel(options);
-  const { directory } = partsOf(endpoint);
-  const others = parseParties(members).filter((party) => party !== partyOf(endpoint) && party !== endpoint.address);
-  checkSize(others.length + 1);
+  checkCancelOptions(options);
+  const { directory } = getClientServices(endpoint);
+  const others = parseParties(members).filter(
+    (party) => party !== endpointParty(endpoint) && party !== endpoint.address,
+  );
+  checkMemberCount(others.length + 1);
   options.signal?.throwIfAborted();
   const find = async (party: Party): Promise<MemberFacts> =>
-    isUser(party) ? lastUsed(directory, party) : { agent: party, user: await directory.userOf(party), device: "ok" };
+    isUser(party)
+      ? findLastUsedDevice(directory, party)
+      : { agent: party, user: await directory.userOf(party), device: "ok" };
   const found = await abortable(Promise.all(others.map(find)), options.signal);
-  const { address, sharedAddress } = addressesOf(groupOf(found.map(({ agent }) => agent)), endpoint.address);
+  const { address, sharedAddress } = toConversationAddresses(
+    toGroupAddress(found.map(({ agent }) => agent)),
+    endpoint.address,
+  );
   checkMembership(sharedAddress, found, endpoint);
   // The users' devices have just been looked up, so let the conversation's view skip its own initial lookup. This does
   // not apply if the caller passed a device address, which may have been resolved from the store without querying the
   // Registry.
-  if (others.every((party) => isUser(party) || !looksLikeDevice(party))) directory.noteLookedUp(address);
+  if (others.every((party) => isUser(party) || !looksLikeDevice(party))) directory.markLookedUp(address);
   return sharedAddress;
 }
 
@@ -59,13 +72,13 @@ function parseParties(members: unknown): Party[] {
   if (!Array.isArray(members))
     throw new ConclaveError("invalid-address", 'the members must be an array, such as `["user:ann"]`');
   for (const member of members)
-    if (!isAgentAddress(member) && userIdOf(member) === undefined)
-      throw new ConclaveError("invalid-address", `${quoted(member)} is neither \`user:ID\` nor \`agent:NAME\``);
+    if (!isAgentAddress(member) && parseUserId(member) === undefined)
+      throw new ConclaveError("invalid-address", `${quoteForError(member)} is neither \`user:ID\` nor \`agent:NAME\``);
   return [...new Set<Party>(members)];
 }
 
-async function lastUsed(directory: Directory, user: UserAddress): Promise<MemberFacts> {
-  const devices = await directory.byLastUse(user);
+async function findLastUsedDevice(directory: Directory, user: UserAddress): Promise<MemberFacts> {
+  const devices = await directory.fetchDevicesByLastUse(user);
   const device = devices.find((one) => checkDevice(one) === "ok");
   if (device === undefined) {
     const states = [...new Set(devices.map(checkDevice))].join(" or ");

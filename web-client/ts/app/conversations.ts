@@ -6,14 +6,14 @@
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";
 import type { Address } from "../rules/types.js";
-import { optionCheck } from "../rules/util/options.js";
+import { createOptionCheck } from "../rules/util/options.js";
 import type { Live } from "../conversations/live.js";
-import { partsOf } from "./parts.js";
+import { getClientServices } from "./client_services.js";
 import { parseAddress } from "../conversations/rules/address.js";
 import type { ConversationsSnapshot } from "../conversations/rules/types.js";
 import type { ConversationsOptions, ConversationView } from "../conversations/types.js";
 
-const checkOptions = /* @__PURE__ */ optionCheck<ConversationsOptions>({ limit: true });
+const checkOptions = /* @__PURE__ */ createOptionCheck<ConversationsOptions>({ limit: true });
 
 /**
  * Returns a live list of an endpoint's conversations, newest first. Conversations from strangers come after all others,
@@ -33,7 +33,7 @@ export function conversations(endpoint: Endpoint, options: ConversationsOptions 
   checkOptions(options);
   const { limit = Infinity } = options;
   if (typeof limit !== "number" || !(limit >= 1)) throw invalidOptions("`limit` must be a number of at least 1");
-  return partsOf(endpoint).views.list(limit);
+  return getClientServices(endpoint).views.list(limit);
 }
 
 /**
@@ -57,5 +57,5 @@ export function conversations(endpoint: Endpoint, options: ConversationsOptions 
  * @throws {@link client!ConclaveError ConclaveError} `invalid-address`
  */
 export function conversation(endpoint: Endpoint, address: Address): ConversationView {
-  return partsOf(endpoint).views.view(parseAddress(address, endpoint.address));
+  return getClientServices(endpoint).views.view(parseAddress(address, endpoint.address));
 }

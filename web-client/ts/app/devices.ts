@@ -5,15 +5,15 @@
  * Every function can throw {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.values`.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { checkAgent, userIdOf } from "../rules/addresses.js";
+import { checkAgent, parseUserId } from "../rules/addresses.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
 import { type Device, LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
 import { abortable } from "../rules/util/abort.js";
-import { optionCheck } from "../rules/util/options.js";
-import { partsOf } from "./parts.js";
-import type { AuthoredPost, AuthorCheck } from "../users/rules/judgement.js";
-import { watchLists } from "../users/watch_lists.js";
+import { createOptionCheck } from "../rules/util/options.js";
+import { getClientServices } from "./client_services.js";
+import type { AuthoredPost, AuthorCheck } from "../users/rules/author_check.js";
+import { watchDeviceLists } from "../users/watch_device_lists.js";
 
 /** Options for a call that can be cancelled. */
 export interface CancelOptions {
@@ -31,11 +31,11 @@ export interface LookupOptions extends CancelOptions {
 }
 
 /** @internal */
-export const checkCancel = optionCheck<CancelOptions>({ signal: true });
-const checkLookup = optionCheck<LookupOptions>({ maxAgeMs: true, signal: true });
+export const checkCancelOptions = createOptionCheck<CancelOptions>({ signal: true });
+const checkLookupOptions = createOptionCheck<LookupOptions>({ maxAgeMs: true, signal: true });
 
-function maxAgeOf(options: LookupOptions): number {
-  checkLookup(options);
+function parseMaxAgeMs(options: LookupOptions): number {
+  checkLookupOptions(options);
   const { maxAgeMs = LIST_AGE_MS_MAX, signal } = options;
   if (typeof maxAgeMs !== "number" || !(maxAgeMs >= 0))
     throw invalidOptions("`maxAgeMs` must be a non-negative number");
@@ -46,7 +46,7 @@ function maxAgeOf(options: LookupOptions): number {
 /** @internal */
 export function checkUser(user: UserAddress | undefined): asserts user is UserAddress {
   if (user === undefined) throw new ConclaveError("no-user", "this endpoint was opened with a `name`, and has no user");
-  if (userIdOf(user) === undefined)
+  if (parseUserId(user) === undefined)
     throw new ConclaveError("invalid-address", "a user's address must be `user:ID`, with an id of 1 to 256 bytes");
 }
 
@@ -67,10 +67,10 @@ export async function listDevices(
   user?: UserAddress,
   options: LookupOptions = {},
 ): Promise<readonly Device[]> {
-  const maxAgeMs = maxAgeOf(options);
+  const maxAgeMs = parseMaxAgeMs(options);
   user ??= endpoint.user;
   checkUser(user);
-  return (await abortable(partsOf(endpoint).directory.devices(user, maxAgeMs), options.signal)).devices;
+  return (await abortable(getClientServices(endpoint).directory.devices(user, maxAgeMs), options.signal)).devices;
 }
 
 /**
@@ -82,9 +82,9 @@ export async function userOf(
   agent: AgentAddress,
   options: CancelOptions = {},
 ): Promise<UserAddress | undefined> {
-  checkCancel(options);
+  checkCancelOptions(options);
   checkAgent(agent);
-  return abortable(partsOf(endpoint).directory.userOf(agent), options.signal);
+  return abortable(getClientServices(endpoint).directory.userOf(agent), options.signal);
 }
 
 /**
@@ -96,9 +96,9 @@ export async function deviceOf(
   agent: AgentAddress,
   options: LookupOptions = {},
 ): Promise<Device | undefined> {
-  const maxAgeMs = maxAgeOf(options);
+  const maxAgeMs = parseMaxAgeMs(options);
   checkAgent(agent);
-  return abortable(partsOf(endpoint).directory.deviceOf(agent, maxAgeMs), options.signal);
+  return abortable(getClientServices(endpoint).directory.deviceOf(agent, maxAgeMs), options.signal);
 }
 
 /**
@@ -106,7 +106,7 @@ export async function deviceOf(
  * endpoint opened with `newDevices: "ask"`. The choice is persisted.
  */
 export async function acceptDevice(endpoint: Endpoint, agent: AgentAddress): Promise<void> {
-  await partsOf(endpoint).directory.accept(agent);
+  await getClientServices(endpoint).directory.accept(agent);
 }
 
 /**
@@ -114,7 +114,7 @@ export async function acceptDevice(endpoint: Endpoint, agent: AgentAddress): Pro
  * lookup. Returns a function that unsubscribes.
  */
 export function watchDevices(endpoint: Endpoint, listener: (user: UserAddress) => void): () => void {
-  return watchLists(endpoint, partsOf(endpoint).directory, listener);
+  return watchDeviceLists(endpoint, getClientServices(endpoint).directory, listener);
 }
 
 /**
@@ -140,7 +140,7 @@ export async function checkAuthor(
   post: AuthoredPost,
   options: LookupOptions = {},
 ): Promise<AuthorCheck> {
-  const maxAgeMs = maxAgeOf(options);
+  const maxAgeMs = parseMaxAgeMs(options);
   checkAgent(post?.author);
-  return abortable(partsOf(endpoint).judge.check(conversation, post, maxAgeMs), options.signal);
+  return abortable(getClientServices(endpoint).authorChecker.check(conversation, post, maxAgeMs), options.signal);
 }

@@ -3,11 +3,11 @@
  * closed.
  */
 import type { OpenOptions } from "../endpoint/endpoint.js";
-import { partsOf } from "./parts.js";
-import { scope } from "../notifications/scope.js";
+import { getClientServices } from "./client_services.js";
+import { scope } from "../notifications/service_worker_scope.js";
 import { Tray } from "../notifications/tray.js";
 import type { DescribePost, NotificationClickEvent, PushMessageEvent } from "../notifications/types.js";
-import { resubscribe, visit } from "../notifications/visit.js";
+import { resubscribe, processPush } from "../notifications/process_push.js";
 
 /**
  * Registers {@link handlePush}, {@link handleSubscriptionChange} and {@link handleNotificationClick} as the service
@@ -59,7 +59,7 @@ export function handlePush(
   options: OpenOptions | Promise<OpenOptions>,
   describe?: DescribePost,
 ): Promise<void> {
-  const handled = visit(event, options, partsOf, describe);
+  const handled = processPush(event, options, getClientServices, describe);
   event.waitUntil(handled);
   return handled;
 }
@@ -73,7 +73,7 @@ export function handlePush(
  * listener. An endpoint opened inside your own worker does not receive them.
  */
 export function handleNotificationClick(event: NotificationClickEvent): void {
-  event.waitUntil(Tray.follow(event.notification));
+  event.waitUntil(Tray.handleClick(event.notification));
 }
 
 /**

@@ -4,8 +4,8 @@ import { checkAgent, looksLikeDevice } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { AgentAddress } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
-import { partsOf } from "./parts.js";
-import { type CancelOptions, checkCancel, checkUser } from "./devices.js";
+import { getClientServices } from "./client_services.js";
+import { type CancelOptions, checkCancelOptions, checkUser } from "./devices.js";
 import { SignOut } from "./sign_out.js";
 
 /**
@@ -33,13 +33,13 @@ export async function retireDevice(
   agent?: AgentAddress,
   options: CancelOptions = {},
 ): Promise<void> {
-  checkCancel(options);
+  checkCancelOptions(options);
   if (agent === undefined) agent = endpoint.address;
   checkAgent(agent);
   const { user } = endpoint;
   checkUser(user);
   if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is not a device`);
-  const { directory } = partsOf(endpoint);
+  const { directory } = getClientServices(endpoint);
   await abortable(endpoint.opened, options.signal);
   // The deployment rejects all calls from a retired device, so this device must publish its posts and disable push
   // before it retires itself.

@@ -4,12 +4,12 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";
-import { optionCheck } from "../rules/util/options.js";
-import { partsOf } from "./parts.js";
+import { createOptionCheck } from "../rules/util/options.js";
+import { getClientServices } from "./client_services.js";
 import { Server } from "../agents/server.js";
 import type { MessageHandler, ServeOptions } from "../agents/types.js";
 
-const checkOptions = /* @__PURE__ */ optionCheck<ServeOptions>({
+const checkOptions = /* @__PURE__ */ createOptionCheck<ServeOptions>({
   concurrency: true,
   timeoutMs: true,
   preferred: true,
@@ -53,5 +53,5 @@ export async function serve(endpoint: Endpoint, handler: MessageHandler, options
   if (![concurrency, timeoutMs].every((one) => Number.isSafeInteger(one) && one > 0))
     throw invalidOptions("`concurrency` and `timeoutMs` must be positive integers");
   if (!Array.isArray(preferred)) throw invalidOptions("`preferred` must be an array of addresses");
-  return new Server(partsOf(endpoint), handler, options).run();
+  return new Server(getClientServices(endpoint), handler, options).run();
 }

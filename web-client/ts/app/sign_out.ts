@@ -5,8 +5,14 @@
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { Address, AgentAddress } from "../rules/types.js";
-import { cannotLeave, newestUnsent, notLeft, REPORTED_BY_SIGN_OUT, withUnsentPosts } from "../rules/unsent.js";
-import { findEnding } from "../conversations/roster.js";
+import {
+  cannotSendError,
+  newestUnsentPostIds,
+  stillSendingError,
+  REPORTED_BY_SIGN_OUT,
+  conversationsWithUnsent,
+} from "../rules/unsent.js";
+import { findEndReason } from "../conversations/roster.js";
 import { membersOf } from "../conversations/rules/address.js";
 import type { MemberFacts } from "../conversations/rules/membership.js";
 import type { Directory } from "../users/directory.js";
@@ -22,7 +28,7 @@ export class SignOut {
    * The ids of the unsent posts that an earlier sign-out attempt has already warned about. Loaded lazily, only if there
    * is an unsent post.
    */
-  #reported: readonly string[] | undefined;
+  #reportedPostIds: readonly string[] | undefined;
 
   constructor(endpoint: Endpoint, directory: Directory) {
     this.#endpoint = endpoint;
@@ -43,10 +49,10 @@ export class SignOut {
     const { pendingSends } = this.#endpoint;
     const earlierFailure = pendingSends.lastFailure;
     // The first wait does not block new sends, so a sign-out that fails here leaves the app undisturbed.
-    await this.#untilLeft((late) => pendingSends.untilEmpty(late), signal);
+    await this.#waitUntilPublished((late) => pendingSends.waitUntilEmpty(late), signal);
     const hold = new AbortController();
     try {
-      await this.#untilLeft((late) => pendingSends.stopInAllTabs(hold.signal, late), signal);
+      await this.#waitUntilPublished((late) => pendingSends.stopInAllTabs(hold.signal, late), signal);
       // A retired device cannot retry a failed send, so tell the user about the failure before retiring.
       const cause = pendingSends.lastFailure;
       if (cause !== undefined && cause !== earlierFailure)
@@ -65,26 +71,31 @@ export class SignOut {
    * Waits for `stored` to resolve, and then for all stored posts to be published. Throws `delivery-pending` after
    * `WAIT_MS`.
    */
-  async #untilLeft(stored: (signal: AbortSignal) => Promise<void>, outer: AbortSignal | undefined): Promise<void> {
+  async #waitUntilPublished(
+    stored: (signal: AbortSignal) => Promise<void>,
+    outer: AbortSignal | undefined,
+  ): Promise<void> {
     const endpoint = this.#endpoint;
     const ended = new Set<Address>();
     const unsent = () =>
-      withUnsentPosts(endpoint.state, endpoint.address, this.#reported).filter((address) => !ended.has(address));
-    const late = () => notLeft(unsent());
+      conversationsWithUnsent(endpoint.state, endpoint.address, this.#reportedPostIds).filter(
+        (address) => !ended.has(address),
+      );
+    const late = () => stillSendingError(unsent());
     await endpoint.clock.withDeadline({ ms: WAIT_MS, late }, outer, async (signal) => {
       await stored(signal);
       try {
         for (let [address] = unsent(); address !== undefined; [address] = unsent()) {
           if (await this.#hasEnded(address)) ended.add(address);
-          else if (this.#reported === undefined)
-            this.#reported = (await endpoint.exemptValues.get<string[]>(REPORTED_BY_SIGN_OUT)) ?? [];
+          else if (this.#reportedPostIds === undefined)
+            this.#reportedPostIds = (await endpoint.exemptValues.get<string[]>(REPORTED_BY_SIGN_OUT)) ?? [];
           else await endpoint.clock.sleepOrThrow(POLL_MS, signal);
         }
       } catch (thrown) {
         // Give up on the unsent posts only while online. An offline device cannot be retired anyway, and its posts may
         // be published as soon as it reconnects.
         if (!hasCode(thrown, "delivery-pending") || endpoint.state.connection.state !== "online") throw thrown;
-        if (unsent().length > 0) throw await this.#warnAbout(unsent());
+        if (unsent().length > 0) throw await this.#warnAboutUnsent(unsent());
       }
     });
   }
@@ -93,10 +104,10 @@ export class SignOut {
    * Persists the ids of the unsent posts so that the next sign-out attempt ignores them, and returns the error that
    * warns the user about this.
    */
-  async #warnAbout(addresses: readonly Address[]): Promise<ConclaveError> {
+  async #warnAboutUnsent(addresses: readonly Address[]): Promise<ConclaveError> {
     const { address, exemptValues, state } = this.#endpoint;
-    await exemptValues.put(REPORTED_BY_SIGN_OUT, [...newestUnsent(state, address).values()]);
-    return cannotLeave(addresses, "will never be sent if you sign out now; sign out again to confirm");
+    await exemptValues.put(REPORTED_BY_SIGN_OUT, [...newestUnsentPostIds(state, address).values()]);
+    return cannotSendError(addresses, "will never be sent if you sign out now; sign out again to confirm");
   }
 
   /**
@@ -109,6 +120,6 @@ export class SignOut {
       return { agent, user: retired?.user, device: retired ? "retired" : "ok" };
     };
     const members = await Promise.all(membersOf(address, this.#endpoint.address).map(memberOf));
-    return (await findEnding(this.#endpoint, address, members)) !== undefined;
+    return (await findEndReason(this.#endpoint, address, members)) !== undefined;
   }
 }

@@ -4,7 +4,7 @@
  * *topics*.
  */
 import { ConclaveError, PublishError } from "../rules/errors.js";
-import { baseAddress } from "./transport/address.js";
+import { normalizeBaseUrl } from "./transport/address.js";
 import { Connection, CONNECTION } from "./transport/connection.js";
 import {
   ClientEnvelopeSchema,
@@ -14,12 +14,12 @@ import {
   IdentifierKind,
   VerifySmartContractWalletSignaturesRequest_SignatureSchema as WalletSignatureSchema,
 } from "./transport/protobuf.js";
-import { type Statistics, summary } from "./transport/statistics.js";
+import { type Statistics, formatStatistics } from "./transport/statistics.js";
 import { CallFailure } from "./transport/status.js";
 import { describeError } from "../rules/util/foreign_error.js";
 import { bindMembers } from "../rules/util/proxy.js";
-import { call, groups, type Rpc, TOPIC_BYTES_MAX } from "./calls.js";
-import { configurationOf } from "./configuration.js";
+import { call, splitIntoBatches, type Rpc, TOPIC_BYTES_MAX } from "./calls.js";
+import { completeConfiguration } from "./configuration.js";
 import { cursorToWire, envelopeToWire, topicToWire } from "./envelopes.js";
 import { backendError, publishError } from "./failure.js";
 import { type CallOptions, checkBackendOptions, type ConnectOptions } from "./options.js";
@@ -40,7 +40,7 @@ import type {
   WalletSignature,
   WalletVerdict,
 } from "./types.js";
-import { numberOf, type Sized, sized } from "./transport/wire.js";
+import { enumNumber, type SizedMessage, toSizedMessage } from "./transport/wire.js";
 
 /** The default timeout for one attempt of a call. */
 const TIMEOUT_MS = 30_000;
@@ -94,14 +94,14 @@ export class Backend {
     }
     let connection: Connection;
     try {
-      connection = new Connection(baseAddress(url), credential, options);
+      connection = new Connection(normalizeBaseUrl(url), credential, options);
     } catch (cause) {
       throw new ConclaveError("invalid-argument", describeError(cause), { cause });
     }
-    const answer = await call(connection, GET_CONFIGURATION, {}, { isPublic: true, timeoutMs, signal }).catch(
-      typed("GetConfiguration"),
+    const published = await call(connection, GET_CONFIGURATION, {}, { isPublic: true, timeoutMs, signal }).catch(
+      rethrowAsBackendError("GetConfiguration"),
     );
-    return new Backend(connection, configurationOf(answer), timeoutMs);
+    return new Backend(connection, completeConfiguration(published), timeoutMs);
   }
 
   /**
@@ -115,7 +115,7 @@ export class Backend {
    */
   async publish(envelopes: readonly Envelope[], options: CallOptions = {}): Promise<readonly EnvelopeMeta[]> {
     checkBackendOptions.publish(options);
-    const request = publishRequest(envelopes, this.configuration);
+    const request = buildPublishRequest(envelopes, this.configuration);
     try {
       const metas = await this.#call(PUBLISH, request, options);
       if (metas.length === envelopes.length) return metas;
@@ -141,7 +141,7 @@ export class Backend {
   ): Promise<readonly Settlement[]> {
     checkBackendOptions.settle(options);
     const { after = 0n, ...calling } = options;
-    return settle(arrayOf("envelopes", envelopes, invalid), {
+    return settle(requireArray("envelopes", envelopes, invalidArgumentError), {
       query: (topics) =>
         this.query(
           topics.map((topic) => ({ topic, after })),
@@ -154,7 +154,7 @@ export class Backend {
   /**
    * Reads the envelopes stored on the given topics. Iterate over the returned {@link Query}, or over its `pages()`.
    *
-   * @throws {@link ConclaveError} `invalid-argument`; iterating throws {@link ConclaveError} or the signal's reason.
+   * @throws {@link ConclaveError} `invalidArgumentError-argument`; iterating throws {@link ConclaveError} or the signal's reason.
    */
   query(topics: Topics, options: QueryOptions = {}): Query {
     checkBackendOptions.query(options);
@@ -164,7 +164,7 @@ export class Backend {
       }
     }
     return new Query(parseTopics(topics), this.configuration.limits, options, async (queries, limit) =>
-      this.#call(QUERY, { queries: queries.map(cursorToWire), limit }, options).catch(typed("Query")),
+      this.#call(QUERY, { queries: queries.map(cursorToWire), limit }, options).catch(rethrowAsBackendError("Query")),
     );
   }
 
@@ -186,20 +186,21 @@ export class Backend {
     const count = includeFullEnvelope ? maxNewestFullTopics : maxNewestMetadataTopics;
     const asked = parseTopics(topics);
     const newest = new Map<Topic, StoredEnvelope>();
-    const ask = async (group: readonly Topic[]): Promise<void> => {
+    const fetchGroup = async (group: readonly Topic[]): Promise<void> => {
       const request = { topics: group.map(topicToWire), includeFullEnvelope };
       try {
-        const results = await this.#call(QUERY_NEWEST, request, options).catch(typed("QueryNewest"));
+        const results = await this.#call(QUERY_NEWEST, request, options).catch(rethrowAsBackendError("QueryNewest"));
         // Match results by topic, not by index (API-245).
         for (const { topic, meta, envelope } of results) if (asked.has(topic)) newest.set(topic, { meta, envelope });
       } catch (thrown) {
         if (!(thrown instanceof ConclaveError) || thrown.code !== "out-of-range" || group.length === 1) throw thrown;
         const half = Math.ceil(group.length / 2);
-        await ask(group.slice(0, half));
-        await ask(group.slice(half));
+        await fetchGroup(group.slice(0, half));
+        await fetchGroup(group.slice(half));
       }
     };
-    for (const group of groups(asked.keys(), count, maxRequestBytes, () => TOPIC_BYTES_MAX)) await ask(group);
+    for (const group of splitIntoBatches(asked.keys(), count, maxRequestBytes, () => TOPIC_BYTES_MAX))
+      await fetchGroup(group);
     return newest;
   }
 
@@ -207,7 +208,7 @@ export class Backend {
    * Subscribes to topics, yielding their stored envelopes first and then new ones as they arrive. See
    * {@link Subscription}.
    *
-   * @throws {@link ConclaveError} `invalid-argument`
+   * @throws {@link ConclaveError} `invalidArgumentError-argument`
    */
   subscribe(topics: Topics = [], options: SubscribeOptions = {}): Subscription {
     checkBackendOptions.subscribe(options);
@@ -233,10 +234,10 @@ export class Backend {
   ): Promise<readonly (string | undefined)[]> {
     checkBackendOptions.call(options);
     const { maxLookupIdentifiers } = this.configuration.limits;
-    const write = ({ identifier, kind }: Identifier) =>
-      sized(IdentifierSchema, { identifier, identifierKind: numberOf(IdentifierKind, kind) });
-    const entries = encodeAll("identifiers", write, ["identifier", "kind"], identifiers, invalid);
-    return this.#inGroups(GET_INBOX_IDS, entries, maxLookupIdentifiers, options, (requests) => ({ requests }));
+    const toWire = ({ identifier, kind }: Identifier) =>
+      toSizedMessage(IdentifierSchema, { identifier, identifierKind: enumNumber(IdentifierKind, kind) });
+    const entries = encodeAll("identifiers", toWire, ["identifier", "kind"], identifiers, invalidArgumentError);
+    return this.#callInBatches(GET_INBOX_IDS, entries, maxLookupIdentifiers, options, (requests) => ({ requests }));
   }
 
   /**
@@ -251,9 +252,15 @@ export class Backend {
   ): Promise<readonly WalletVerdict[]> {
     checkBackendOptions.call(options);
     const { maxScwSignatures } = this.configuration.limits;
-    const write = (signature: WalletSignature) => sized(WalletSignatureSchema, signature);
-    const entries = encodeAll("signatures", write, ["accountId", "hash", "signature"], signatures, invalid);
-    return this.#inGroups(VERIFY, entries, maxScwSignatures, options, (group) => ({ signatures: group }));
+    const toWire = (signature: WalletSignature) => toSizedMessage(WalletSignatureSchema, signature);
+    const entries = encodeAll(
+      "signatures",
+      toWire,
+      ["accountId", "hash", "signature"],
+      signatures,
+      invalidArgumentError,
+    );
+    return this.#callInBatches(VERIFY, entries, maxScwSignatures, options, (group) => ({ signatures: group }));
   }
 
   /** Returns the number of calls made to each RPC by all clients that share this connection. */
@@ -263,7 +270,7 @@ export class Backend {
 
   /** Returns the {@link statistics} as human-readable text. The format may change. */
   statisticsSummary(): string {
-    return summary(this.statistics());
+    return formatStatistics(this.statistics());
   }
 
   /** Resets the {@link statistics} to zero for all clients that share this connection. */
@@ -293,37 +300,37 @@ export class Backend {
    * Calls an RPC in batches of at most `count` entries and concatenates the results. The RPC must return one result per
    * request entry, in the same order.
    */
-  async #inGroups<Schema extends DescMessage, Request, Answer>(
-    rpc: Rpc<Request, Answer[]>,
-    entries: readonly Sized<Schema>[],
+  async #callInBatches<Schema extends DescMessage, Request, Result>(
+    rpc: Rpc<Request, Result[]>,
+    entries: readonly SizedMessage<Schema>[],
     count: number,
     options: CallOptions,
     requestOf: (group: MessageInitShape<Schema>[]) => NoInfer<Request>,
-  ): Promise<Answer[]> {
+  ): Promise<Result[]> {
     const method = rpc.path.slice(rpc.path.lastIndexOf("/") + 1);
-    const responses: Answer[] = [];
-    const bytesOf = ({ length }: Sized<Schema>) => length + PREFIX_BYTES_MAX;
-    for (const group of groups(entries, count, this.configuration.limits.maxRequestBytes, bytesOf)) {
+    const responses: Result[] = [];
+    const encodedSize = ({ length }: SizedMessage<Schema>) => length + PREFIX_BYTES_MAX;
+    for (const group of splitIntoBatches(entries, count, this.configuration.limits.maxRequestBytes, encodedSize)) {
       const request = requestOf(group.map(({ message }) => message));
-      const answered = await this.#call(rpc, request, options).catch(typed(method));
-      if (answered.length !== group.length) {
+      const batchResults = await this.#call(rpc, request, options).catch(rethrowAsBackendError(method));
+      if (batchResults.length !== group.length) {
         throw new ConclaveError("internal", `${method} failed: expected one response entry per request entry.`);
       }
-      responses.push(...answered);
+      responses.push(...batchResults);
     }
     return responses;
   }
 }
 
 /** Builds a publish request. Throws if an envelope is malformed or the request exceeds the deployment's limits. */
-function publishRequest(envelopes: readonly Envelope[], { limits }: Configuration) {
+function buildPublishRequest(envelopes: readonly Envelope[], { limits }: Configuration) {
   const { maxEnvelopeBytes, maxRequestBytes, maxPublishTopics } = limits;
-  const refuse = (what: string, index?: number) => {
+  const reject = (what: string, index?: number) => {
     const message = `Publish failed: ${what}. Nothing was sent. A publish is never split, so send fewer envelopes per call.`;
     throw new PublishError("invalid-argument", message, { isRejected: true, reason: "too-large", index });
   };
-  const write = (envelope: Envelope) => sized(ClientEnvelopeSchema, envelopeToWire(envelope));
-  const encoded = encodeAll("envelopes", write, ["kind"], envelopes, (what, cause, index) => {
+  const toWire = (envelope: Envelope) => toSizedMessage(ClientEnvelopeSchema, envelopeToWire(envelope));
+  const encoded = encodeAll("envelopes", toWire, ["kind"], envelopes, (what, cause, index) => {
     const reason = "malformed-payload";
     return new PublishError("invalid-argument", `Publish failed: ${what}. Nothing was sent.`, {
       isRejected: true,
@@ -335,24 +342,25 @@ function publishRequest(envelopes: readonly Envelope[], { limits }: Configuratio
   let bytes = 0;
   for (const [index, { length }] of encoded.entries()) {
     if (length > maxEnvelopeBytes)
-      refuse(`envelope ${index} is ${length} bytes (the limit is ${maxEnvelopeBytes})`, index);
+      reject(`envelope ${index} is ${length} bytes (the limit is ${maxEnvelopeBytes})`, index);
     bytes += length + prefixBytes(length);
   }
   const named = new Set(envelopes.flatMap((envelope) => topics.of(envelope) ?? []));
-  if (bytes > maxRequestBytes) refuse(`the request is ${bytes} bytes (the limit is ${maxRequestBytes})`);
-  if (named.size > maxPublishTopics) refuse(`the request has ${named.size} topics (the limit is ${maxPublishTopics})`);
+  if (bytes > maxRequestBytes) reject(`the request is ${bytes} bytes (the limit is ${maxRequestBytes})`);
+  if (named.size > maxPublishTopics) reject(`the request has ${named.size} topics (the limit is ${maxPublishTopics})`);
   return { envelopes: encoded.map(({ message }) => message) };
 }
 
 /** Creates the error for an invalid argument from a description, a cause and the entry's index. */
-type Refuse = (what: string, cause?: unknown, index?: number) => ConclaveError;
+type ArgumentErrorFactory = (what: string, cause?: unknown, index?: number) => ConclaveError;
 
-const invalid: Refuse = (what, cause) => new ConclaveError("invalid-argument", `${what}. Nothing was sent.`, { cause });
+const invalidArgumentError: ArgumentErrorFactory = (what, cause) =>
+  new ConclaveError("invalid-argument", `${what}. Nothing was sent.`, { cause });
 
 /** Checks that an argument is an array, because untyped callers can pass anything. */
-function arrayOf<T>(name: string, entries: readonly T[], refuse: Refuse): readonly T[] {
+function requireArray<T>(name: string, entries: readonly T[], reject: ArgumentErrorFactory): readonly T[] {
   if (Array.isArray(entries)) return entries;
-  throw refuse(`\`${name}\` is not an array`);
+  throw reject(`\`${name}\` is not an array`);
 }
 
 /**
@@ -361,19 +369,19 @@ function arrayOf<T>(name: string, entries: readonly T[], refuse: Refuse): readon
  */
 function encodeAll<Entry, Schema extends DescMessage>(
   name: string,
-  write: (entry: Entry) => Sized<Schema>,
+  toWire: (entry: Entry) => SizedMessage<Schema>,
   needed: readonly string[],
   entries: readonly Entry[],
-  refuse: Refuse,
-): Sized<Schema>[] {
-  return arrayOf(name, entries, refuse).map((entry, index) => {
+  reject: ArgumentErrorFactory,
+): SizedMessage<Schema>[] {
+  return requireArray(name, entries, reject).map((entry, index) => {
     try {
       const fields = entry as Record<string, unknown> | null | undefined;
       const missing = needed.find((property) => (fields?.[property] ?? undefined) === undefined);
       if (missing !== undefined) throw new TypeError(`\`${missing}\` is missing`);
-      return write(entry);
+      return toWire(entry);
     } catch (cause) {
-      throw refuse(`\`${name}[${index}]\` is invalid: ${describeError(cause)}`, cause, index);
+      throw reject(`\`${name}[${index}]\` is invalid: ${describeError(cause)}`, cause, index);
     }
   });
 }
@@ -386,7 +394,7 @@ function prefixBytes(length: number): number {
 }
 
 /** Returns a `catch` handler that converts a failed call to a typed error. */
-function typed(method: string): (thrown: unknown) => never {
+function rethrowAsBackendError(method: string): (thrown: unknown) => never {
   return (thrown) => {
     throw thrown instanceof CallFailure ? backendError(method, thrown) : thrown;
   };

@@ -3,11 +3,11 @@
  * deployment's limits.
  */
 import type { UnaryOptions, Connection } from "./transport/connection.js";
-import { limitDelayOf } from "./transport/details.js";
+import { rateLimitDelayMs } from "./transport/status_details.js";
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "./transport/protobuf.js";
-import { delayAfter, isRetryable } from "./transport/retry.js";
-import { CallFailure, localEnd } from "./transport/status.js";
-import { decode, encode, pathOf, WireError } from "./transport/wire.js";
+import { backoffDelayMs, isRetryable } from "./transport/retry.js";
+import { CallFailure, localStatus } from "./transport/status.js";
+import { decode, encode, rpcPath, WireError } from "./transport/wire.js";
 
 const ATTEMPTS_MAX = 5;
 
@@ -30,12 +30,12 @@ export interface Rpc<Request, Response> {
  * Creates an `Rpc` for a method of a generated service. `read` converts the decoded response, and may throw a
  * {@link WireError} to reject it.
  */
-export function rpcOf<Input extends DescMessage, Output extends DescMessage, Response>(
+export function defineRpc<Input extends DescMessage, Output extends DescMessage, Response>(
   method: Omit<DescMethod, "input" | "output"> & { input: Input; output: Output },
   read: (response: MessageShape<Output>) => Response,
 ): Rpc<MessageInitShape<Input>, Response> {
   return {
-    path: pathOf(method),
+    path: rpcPath(method),
     encode: (request) => encode(method.input, request),
     decode: (bytes) => read(decode(method.output, bytes)),
   };
@@ -54,14 +54,14 @@ export async function call<Request, Response>(
 ): Promise<Response> {
   const request = rpc.encode(value);
   for (let attempt = 1; ; attempt += 1) {
-    const pause = connection.nextPause();
+    const pause = connection.createRetryDelay();
     try {
       return await send(connection, rpc, request, options);
     } catch (thrown) {
-      if (!(thrown instanceof CallFailure) || attempt === ATTEMPTS_MAX || !isRetryable(thrown.end)) throw thrown;
+      if (!(thrown instanceof CallFailure) || attempt === ATTEMPTS_MAX || !isRetryable(thrown.status)) throw thrown;
       // `Connection.unary` has already used up its retries for this rate limit.
-      if (limitDelayOf(thrown.end) !== undefined) throw thrown;
-      await pause(delayAfter(attempt), options.signal);
+      if (rateLimitDelayMs(thrown.status) !== undefined) throw thrown;
+      await pause(backoffDelayMs(attempt), options.signal);
     }
   }
 }
@@ -87,7 +87,7 @@ async function send<Response>(
     return rpc.decode(message);
   } catch (cause) {
     if (!(cause instanceof WireError)) throw cause;
-    throw new CallFailure(localEnd("internal", `failed to decode the response: ${cause.message}`, cause));
+    throw new CallFailure(localStatus("internal", `failed to decode the response: ${cause.message}`, cause));
   }
 }
 
@@ -95,16 +95,16 @@ async function send<Response>(
  * Splits values, in order, into groups of at most `count` values and `bytes` encoded bytes. A value larger than `bytes`
  * gets a group of its own.
  */
-export function* groups<T>(
+export function* splitIntoBatches<T>(
   values: Iterable<T>,
   count: number,
   bytes: number,
-  bytesOf: (value: T) => number,
+  encodedSize: (value: T) => number,
 ): Generator<readonly T[], undefined> {
   let group: T[] = [];
   let used = 0;
   for (const value of values) {
-    const length = bytesOf(value);
+    const length = encodedSize(value);
     if (group.length > 0 && (group.length >= count || used + length > bytes)) {
       yield group;
       group = [];

@@ -2,7 +2,7 @@
  * Fills in defaults for the limits that a deployment omits from its configuration or reports as 0 (CONF-025, CONF-071).
  */
 import { ConclaveError } from "../rules/errors.js";
-import { fieldsOf, safeNumber } from "./transport/wire.js";
+import { definedFields, safeNumber } from "./transport/wire.js";
 import type { Configuration, Limits } from "./types.js";
 
 const MIB = 1024 * 1024;
@@ -42,41 +42,42 @@ const AUTH = { enabled: false, keys: [], audiences: [], issuers: [], requiredSco
 const HANDLES = { minNameLength: 3 };
 
 /** A deployment's configuration as received, before defaults are filled in. */
-export type Published = Partial<Configuration> & Pick<Configuration, "identifier">;
+export type PublishedConfiguration = Partial<Configuration> & Pick<Configuration, "identifier">;
 
 /**
  * Converts a `GetConfigurationResponse` to a plain object. The field names already match the public API's, but bigints
  * must be converted to numbers.
  */
-export const publishedOf = (response: object): Published => plain(response) as Published;
+export const toPublishedConfiguration = (response: object): PublishedConfiguration =>
+  toPlainObject(response) as PublishedConfiguration;
 
-function plain(value: unknown): unknown {
+function toPlainObject(value: unknown): unknown {
   if (typeof value === "bigint") return safeNumber(value);
-  if (Array.isArray(value)) return value.map(plain);
+  if (Array.isArray(value)) return value.map(toPlainObject);
   if (typeof value !== "object" || value === null) return value;
-  return Object.fromEntries(Object.entries(fieldsOf(value)).map(([name, field]) => [name, plain(field)]));
+  return Object.fromEntries(Object.entries(definedFields(value)).map(([name, field]) => [name, toPlainObject(field)]));
 }
 
 /**
  * Completes a received configuration with defaults for its missing values. Throws if it has no deployment identifier.
  */
-export function configurationOf(received: Published): Configuration {
+export function completeConfiguration(received: PublishedConfiguration): Configuration {
   if (received.identifier === "") {
     throw new ConclaveError("internal", "The server returned no deployment identifier, so it is not a backend.");
   }
   return {
     ...(received as Configuration),
     auth: received.auth ?? AUTH,
-    retention: filled(received.retention, RETENTION),
-    limits: filled(received.limits, LIMITS),
-    mls: filled(received.mls, MLS),
+    retention: withDefaults(received.retention, RETENTION),
+    limits: withDefaults(received.limits, LIMITS),
+    mls: withDefaults(received.mls, MLS),
     attachments: received.attachments,
-    handles: filled(received.handles, HANDLES),
+    handles: withDefaults(received.handles, HANDLES),
   };
 }
 
 /** Replaces missing and zero values with their defaults. */
-function filled<T extends object>(received: T | undefined, defaults: T): T {
+function withDefaults<T extends object>(received: T | undefined, defaults: T): T {
   const given = Object.entries(received ?? {}).filter(([, value]) => value !== 0 && value !== undefined);
   return { ...defaults, ...(Object.fromEntries(given) as Partial<T>) };
 }

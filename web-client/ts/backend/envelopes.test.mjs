@@ -5,10 +5,10 @@ import { test } from "node:test";
 import { chooseSeed, seededRandom } from "../../../tests/support/random.mjs";
 import { ClientEnvelopeSchema, QueryService, ScalarType } from "./transport/protobuf.ts";
 import { decode, encode, WireError } from "./transport/wire.ts";
-import { encodeEnvelope, envelopeOf } from "./envelopes.ts";
+import { encodeEnvelope, envelopeFromWire } from "./envelopes.ts";
 import { QUERY } from "./rpcs.ts";
 
-const read = (bytes) => envelopeOf(decode(ClientEnvelopeSchema, bytes));
+const read = (bytes) => envelopeFromWire(decode(ClientEnvelopeSchema, bytes));
 
 /** Generates a random message for `schema`, with one case of each `oneof` and most other fields set. */
 function arbitrary(schema, draw) {

@@ -2,7 +2,7 @@
  * Converts between the generated protobuf messages and the public envelope and topic types in `types.ts`, which exist
  * so that apps do not depend on generated code.
  */
-import { bytesOfHex, hexOf } from "../rules/util/hex.js";
+import { fromHex, toHex } from "../rules/util/hex.js";
 import {
   ClientEnvelopeSchema,
   type MessageInitShape,
@@ -10,8 +10,8 @@ import {
   WelcomeWrapperAlgorithm,
 } from "./transport/protobuf.js";
 import type * as wire from "./transport/protobuf.js";
-import { encode, fieldsOf, nameOf, numberOf, WireError } from "./transport/wire.js";
-import { actionOf, actionToWire, noSuchKind } from "./identity_actions.js";
+import { encode, definedFields, enumName, enumNumber, WireError } from "./transport/wire.js";
+import { actionFromWire, actionToWire, unknownKindError } from "./identity_actions.js";
 import type { Envelope, EnvelopeMeta, StoredEnvelope, Topic } from "./types.js";
 
 /** Encodes an envelope as a protobuf `ClientEnvelope`. Throws if the value is not a valid envelope. */
@@ -28,14 +28,14 @@ export function envelopeToWire(envelope: Envelope): MessageInitShape<typeof Clie
       return { payload: { case: "groupMessage", value: envelope } };
     case "welcome": {
       const { installationKey, data, hpkePublicKey, welcomeMetadata } = envelope;
-      const wrapperAlgorithm = numberOf(WelcomeWrapperAlgorithm, envelope.wrapperAlgorithm);
-      const value = fieldsOf({ installationKey, data, hpkePublicKey, wrapperAlgorithm, welcomeMetadata });
+      const wrapperAlgorithm = enumNumber(WelcomeWrapperAlgorithm, envelope.wrapperAlgorithm);
+      const value = definedFields({ installationKey, data, hpkePublicKey, wrapperAlgorithm, welcomeMetadata });
       return { payload: { case: "welcomeMessage", value: { version: { case: "v1", value } } } };
     }
     case "welcome-pointer": {
       const { installationKey, welcomePointer, hpkePublicKey } = envelope;
-      const wrapperAlgorithm = numberOf(WelcomePointerWrapperAlgorithm, envelope.wrapperAlgorithm);
-      const value = fieldsOf({ installationKey, welcomePointer, hpkePublicKey, wrapperAlgorithm });
+      const wrapperAlgorithm = enumNumber(WelcomePointerWrapperAlgorithm, envelope.wrapperAlgorithm);
+      const value = definedFields({ installationKey, welcomePointer, hpkePublicKey, wrapperAlgorithm });
       return { payload: { case: "welcomeMessage", value: { version: { case: "welcomePointer", value } } } };
     }
     case "key-package":
@@ -52,7 +52,7 @@ export function envelopeToWire(envelope: Envelope): MessageInitShape<typeof Clie
     case "sealed-commit-log-entry":
       return { payload: { case: "sealedCommitLogEntry", value: envelope } };
     default:
-      throw noSuchKind(envelope);
+      throw unknownKindError(envelope);
   }
 }
 
@@ -60,43 +60,43 @@ export function envelopeToWire(envelope: Envelope): MessageInitShape<typeof Clie
  * Converts a protobuf `ClientEnvelope` to the public type. Returns `undefined` if this release does not recognise the
  * envelope's kind.
  */
-export function envelopeOf({ payload: { case: kind, value } }: wire.ClientEnvelope): Envelope | undefined {
+export function envelopeFromWire({ payload: { case: kind, value } }: wire.ClientEnvelope): Envelope | undefined {
   switch (kind) {
     case "groupMessage": {
       const signature = value.signature.length > 0 ? value.signature : undefined;
-      return { kind: "group-message", ...fieldsOf({ ...value, signature }) };
+      return { kind: "group-message", ...definedFields({ ...value, signature }) };
     }
     case "welcomeMessage": {
       const { case: version, value: welcome } = value.version;
       if (version === undefined) return undefined;
       if (version === "v1") {
-        const wrapperAlgorithm = nameOf(WelcomeWrapperAlgorithm, welcome.wrapperAlgorithm);
-        return { kind: "welcome", ...fieldsOf(welcome), wrapperAlgorithm };
+        const wrapperAlgorithm = enumName(WelcomeWrapperAlgorithm, welcome.wrapperAlgorithm);
+        return { kind: "welcome", ...definedFields(welcome), wrapperAlgorithm };
       }
-      const wrapperAlgorithm = nameOf(WelcomePointerWrapperAlgorithm, welcome.wrapperAlgorithm);
-      return { kind: "welcome-pointer", ...fieldsOf(welcome), wrapperAlgorithm };
+      const wrapperAlgorithm = enumName(WelcomePointerWrapperAlgorithm, welcome.wrapperAlgorithm);
+      return { kind: "welcome-pointer", ...definedFields(welcome), wrapperAlgorithm };
     }
     case "keyPackage":
       return { kind: "key-package", keyPackage: new Uint8Array(value.keyPackageTlsSerialized) };
     case "identityUpdate":
-      return { kind: "identity-update", ...fieldsOf(value), actions: value.actions.map(actionOf) };
+      return { kind: "identity-update", ...definedFields(value), actions: value.actions.map(actionFromWire) };
     case "commitLogEntry": {
-      const signature = value.signature && fieldsOf(value.signature);
-      return { kind: "commit-log-entry", ...fieldsOf({ entry: value.serializedCommitLogEntry, signature }) };
+      const signature = value.signature && definedFields(value.signature);
+      return { kind: "commit-log-entry", ...definedFields({ entry: value.serializedCommitLogEntry, signature }) };
     }
     case "sealedCommitLogEntry":
-      return { kind: "sealed-commit-log-entry", ...fieldsOf(value) };
+      return { kind: "sealed-commit-log-entry", ...definedFields(value) };
     case undefined:
       return undefined;
   }
 }
 
-export function metaOf(meta: wire.EnvelopeMeta): EnvelopeMeta {
+export function metaFromWire(meta: wire.EnvelopeMeta): EnvelopeMeta {
   return {
     sequenceId: meta.cursor?.sequenceId ?? 0n,
     serverNs: meta.serverNs,
-    messageHash: hexOf(meta.messageHash?.hash.value ?? new Uint8Array()),
-    topic: topicOf(meta.topic),
+    messageHash: toHex(meta.messageHash?.hash.value ?? new Uint8Array()),
+    topic: topicFromWire(meta.topic),
     expiryNs: meta.expiryNs,
     isCommitOrProposal: meta.isCommitOrProposal,
   };
@@ -107,7 +107,7 @@ export function metaOf(meta: wire.EnvelopeMeta): EnvelopeMeta {
  *
  * @throws {@link WireError} if the metadata is missing.
  */
-export function storedOf({
+export function storedEnvelopeFromWire({
   meta,
   envelope,
 }: {
@@ -115,12 +115,13 @@ export function storedOf({
   envelope?: wire.ClientEnvelope | undefined;
 }): StoredEnvelope {
   if (meta === undefined) throw new WireError("an envelope has no metadata");
-  return { meta: metaOf(meta), envelope: envelope && envelopeOf(envelope) };
+  return { meta: metaFromWire(meta), envelope: envelope && envelopeFromWire(envelope) };
 }
 
-export const topicOf = (message: { topic: Uint8Array } | undefined): Topic => (message ? hexOf(message.topic) : "");
+export const topicFromWire = (message: { topic: Uint8Array } | undefined): Topic =>
+  message ? toHex(message.topic) : "";
 
-export const topicToWire = (topic: Topic) => ({ topic: bytesOfHex(topic) });
+export const topicToWire = (topic: Topic) => ({ topic: fromHex(topic) });
 
 /** Converts a topic and its cursor to the fields of a protobuf `TopicQuery`. */
 export const cursorToWire = ({ topic, after }: { topic: Topic; after: bigint }) => ({

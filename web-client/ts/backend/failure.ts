@@ -3,14 +3,14 @@
  * caller what to do (API-224, API-284).
  */
 import { ConclaveError, type ErrorCode, PublishError, type PublishErrorReason } from "../rules/errors.js";
-import { detailOf } from "./transport/details.js";
+import { findStatusDetail } from "./transport/status_details.js";
 import { PublishError_Reason, PublishErrorSchema } from "./transport/protobuf.js";
 import { isRetryable } from "./transport/retry.js";
-import { type CallFailure, type Code, describe, type End } from "./transport/status.js";
-import { nameOf } from "./transport/wire.js";
+import { type CallFailure, type Code, formatStatus, type CallStatus } from "./transport/status.js";
+import { enumName } from "./transport/wire.js";
 
 /** The advice added to an error message when the status did not come from the deployment, regardless of its code. */
-const NO_ANSWER_ADVICE =
+const NO_RESPONSE_ADVICE =
   "Try again later. If this persists, check the address and any proxy or login in front of the deployment.";
 
 /** The advice added to an error message, by status code. Not every code has any. */
@@ -37,41 +37,47 @@ const PUBLISH_ADVICE: Partial<Record<Code, string>> = {
 
 /** Converts a failed call to a `ConclaveError` whose message includes advice for the caller. */
 export function backendError(method: string, failure: CallFailure): ConclaveError {
-  const { end } = failure;
-  const advice = end.isFromServer ? ADVICE[end.code] : end.awaitsCredential ? "Nothing was sent." : NO_ANSWER_ADVICE;
-  return new ConclaveError(codeOf(end), messageOf(method, end, advice), {
-    retryable: isRetryable(end),
-    cause: end.cause,
+  const { status } = failure;
+  const advice = status.isFromServer
+    ? ADVICE[status.code]
+    : status.awaitsCredential
+      ? "Nothing was sent."
+      : NO_RESPONSE_ADVICE;
+  return new ConclaveError(toErrorCode(status), formatErrorMessage(method, status, advice), {
+    retryable: isRetryable(status),
+    cause: status.cause,
   });
 }
 
 /** Converts a failed publish to a `PublishError` whose message includes advice for the caller. */
 export function publishError(failure: CallFailure): PublishError {
-  const { end } = failure;
-  const refusal = end.code === "invalid-argument" ? refusalOf(end) : undefined;
-  const advice = end.isFromServer ? (PUBLISH_ADVICE[end.code] ?? ADVICE[end.code]) : PUBLISH_ADVICE.unavailable;
-  return new PublishError(codeOf(end), messageOf("Publish", end, advice), {
+  const { status } = failure;
+  const rejection = status.code === "invalid-argument" ? parsePublishRejection(status) : undefined;
+  const advice = status.isFromServer
+    ? (PUBLISH_ADVICE[status.code] ?? ADVICE[status.code])
+    : PUBLISH_ADVICE.unavailable;
+  return new PublishError(toErrorCode(status), formatErrorMessage("Publish", status, advice), {
     // Only these two statuses, when sent by the deployment itself, prove that nothing was stored (API-224).
-    isRejected: end.isFromServer && (end.code === "invalid-argument" || end.code === "aborted"),
-    reason: refusal?.reason,
-    index: refusal?.index,
-    retryable: isRetryable(end),
-    cause: end.cause,
+    isRejected: status.isFromServer && (status.code === "invalid-argument" || status.code === "aborted"),
+    reason: rejection?.reason,
+    index: rejection?.index,
+    retryable: isRetryable(status),
+    cause: status.cause,
   });
 }
 
-function codeOf({ code }: End): ErrorCode {
+function toErrorCode({ code }: CallStatus): ErrorCode {
   if (code === "cancelled") return "unavailable";
   // The Backend API does not use these statuses, so report them as `unknown`. The error message still shows the
   // original status.
   return code === "ok" || code === "data-loss" || code === "failed-precondition" ? "unknown" : code;
 }
 
-function messageOf(method: string, end: End, advice: string | undefined): string {
-  return `${method} failed (${describe(end).replace(/\.$/, "")})${advice === undefined ? "" : `. ${advice}`}`;
+function formatErrorMessage(method: string, status: CallStatus, advice: string | undefined): string {
+  return `${method} failed (${formatStatus(status).replace(/\.$/, "")})${advice === undefined ? "" : `. ${advice}`}`;
 }
 
-interface Refusal {
+interface PublishRejection {
   readonly reason: PublishErrorReason;
   readonly index: number | undefined;
 }
@@ -80,9 +86,9 @@ interface Refusal {
  * Returns the reason and envelope index from the `PublishError` in a status's details, or `undefined` if that detail is
  * missing or malformed.
  */
-function refusalOf(end: End): Refusal | undefined {
-  const detail = detailOf(end, PublishErrorSchema);
+function parsePublishRejection(status: CallStatus): PublishRejection | undefined {
+  const detail = findStatusDetail(status, PublishErrorSchema);
   if (detail === undefined) return undefined;
-  const reason = nameOf(PublishError_Reason, detail.reason);
+  const reason = enumName(PublishError_Reason, detail.reason);
   return { reason: typeof reason === "number" ? "unspecified" : reason, index: detail.index };
 }

@@ -4,17 +4,18 @@
  */
 import { IdentifierKind, type MessageInitShape } from "./transport/protobuf.js";
 import type * as wire from "./transport/protobuf.js";
-import { fieldsOf, nameOf, numberOf } from "./transport/wire.js";
+import { definedFields, enumName, enumNumber } from "./transport/wire.js";
 import type { IdentityAction, MemberIdentifier, Signature } from "./types.js";
 
 /** Creates the error for an unknown `kind`, which an untyped caller may pass. */
-export const noSuchKind = ({ kind }: { kind?: unknown }): TypeError => new TypeError(`unknown kind "${String(kind)}"`);
+export const unknownKindError = ({ kind }: { kind?: unknown }): TypeError =>
+  new TypeError(`unknown kind "${String(kind)}"`);
 
 /**
  * Applies `convert` to an optional field if it is present. `null` also counts as absent, because untyped callers use it
  * for omitted fields.
  */
-const ifGiven = <T, Result>(part: T | undefined, convert: (part: T) => Result): Result | undefined =>
+const mapOptional = <T, Result>(part: T | undefined, convert: (part: T) => Result): Result | undefined =>
   part === undefined || part === null ? undefined : convert(part);
 
 export function actionToWire(action: IdentityAction): MessageInitShape<typeof wire.IdentityActionSchema> {
@@ -23,78 +24,82 @@ export function actionToWire(action: IdentityAction): MessageInitShape<typeof wi
       const value = {
         initialIdentifier: action.initialIdentifier,
         nonce: action.nonce,
-        initialIdentifierSignature: ifGiven(action.initialIdentifierSignature, signatureToWire),
-        initialIdentifierKind: numberOf(IdentifierKind, action.initialIdentifierKind),
+        initialIdentifierSignature: mapOptional(action.initialIdentifierSignature, signatureToWire),
+        initialIdentifierKind: enumNumber(IdentifierKind, action.initialIdentifierKind),
         relyingParty: action.relyingParty,
       };
       return { kind: { case: "createInbox", value } };
     }
     case "add-association": {
       const value = {
-        newMemberIdentifier: ifGiven(action.newMemberIdentifier, memberToWire),
-        existingMemberSignature: ifGiven(action.existingMemberSignature, signatureToWire),
-        newMemberSignature: ifGiven(action.newMemberSignature, signatureToWire),
+        newMemberIdentifier: mapOptional(action.newMemberIdentifier, memberToWire),
+        existingMemberSignature: mapOptional(action.existingMemberSignature, signatureToWire),
+        newMemberSignature: mapOptional(action.newMemberSignature, signatureToWire),
         relyingParty: action.relyingParty,
       };
       return { kind: { case: "add", value } };
     }
     case "revoke-association": {
       const value = {
-        memberToRevoke: ifGiven(action.memberToRevoke, memberToWire),
-        recoveryIdentifierSignature: ifGiven(action.recoveryIdentifierSignature, signatureToWire),
+        memberToRevoke: mapOptional(action.memberToRevoke, memberToWire),
+        recoveryIdentifierSignature: mapOptional(action.recoveryIdentifierSignature, signatureToWire),
       };
       return { kind: { case: "revoke", value } };
     }
     case "change-recovery-address": {
       const value = {
         newRecoveryIdentifier: action.newRecoveryIdentifier,
-        existingRecoveryIdentifierSignature: ifGiven(action.existingRecoveryIdentifierSignature, signatureToWire),
-        newRecoveryIdentifierKind: numberOf(IdentifierKind, action.newRecoveryIdentifierKind),
+        existingRecoveryIdentifierSignature: mapOptional(action.existingRecoveryIdentifierSignature, signatureToWire),
+        newRecoveryIdentifierKind: enumNumber(IdentifierKind, action.newRecoveryIdentifierKind),
         relyingParty: action.relyingParty,
       };
       return { kind: { case: "changeRecoveryAddress", value } };
     }
     case "claim-handle": {
-      const value = { handle: action.handle, signature: ifGiven(action.signature, signatureToWire) };
+      const value = { handle: action.handle, signature: mapOptional(action.signature, signatureToWire) };
       return { kind: { case: "claimHandle", value } };
     }
     default:
-      throw noSuchKind(action);
+      throw unknownKindError(action);
   }
 }
 
-export function actionOf({ kind: { case: kind, value } }: wire.IdentityAction): IdentityAction {
+export function actionFromWire({ kind: { case: kind, value } }: wire.IdentityAction): IdentityAction {
   switch (kind) {
     case "createInbox":
-      return fieldsOf({
+      return definedFields({
         ...value,
         kind: "create-inbox" as const,
-        initialIdentifierSignature: ifGiven(value.initialIdentifierSignature, signatureOf),
-        initialIdentifierKind: nameOf(IdentifierKind, value.initialIdentifierKind),
+        initialIdentifierSignature: mapOptional(value.initialIdentifierSignature, signatureFromWire),
+        initialIdentifierKind: enumName(IdentifierKind, value.initialIdentifierKind),
       });
     case "add":
-      return fieldsOf({
+      return definedFields({
         ...value,
         kind: "add-association" as const,
-        newMemberIdentifier: ifGiven(value.newMemberIdentifier, memberOf),
-        existingMemberSignature: ifGiven(value.existingMemberSignature, signatureOf),
-        newMemberSignature: ifGiven(value.newMemberSignature, signatureOf),
+        newMemberIdentifier: mapOptional(value.newMemberIdentifier, memberFromWire),
+        existingMemberSignature: mapOptional(value.existingMemberSignature, signatureFromWire),
+        newMemberSignature: mapOptional(value.newMemberSignature, signatureFromWire),
       });
     case "revoke":
-      return fieldsOf({
+      return definedFields({
         kind: "revoke-association" as const,
-        memberToRevoke: ifGiven(value.memberToRevoke, memberOf),
-        recoveryIdentifierSignature: ifGiven(value.recoveryIdentifierSignature, signatureOf),
+        memberToRevoke: mapOptional(value.memberToRevoke, memberFromWire),
+        recoveryIdentifierSignature: mapOptional(value.recoveryIdentifierSignature, signatureFromWire),
       });
     case "changeRecoveryAddress":
-      return fieldsOf({
+      return definedFields({
         ...value,
         kind: "change-recovery-address" as const,
-        existingRecoveryIdentifierSignature: ifGiven(value.existingRecoveryIdentifierSignature, signatureOf),
-        newRecoveryIdentifierKind: nameOf(IdentifierKind, value.newRecoveryIdentifierKind),
+        existingRecoveryIdentifierSignature: mapOptional(value.existingRecoveryIdentifierSignature, signatureFromWire),
+        newRecoveryIdentifierKind: enumName(IdentifierKind, value.newRecoveryIdentifierKind),
       });
     case "claimHandle":
-      return fieldsOf({ ...value, kind: "claim-handle" as const, signature: ifGiven(value.signature, signatureOf) });
+      return definedFields({
+        ...value,
+        kind: "claim-handle" as const,
+        signature: mapOptional(value.signature, signatureFromWire),
+      });
     case undefined:
       return { kind: "unknown" };
   }
@@ -111,20 +116,20 @@ function signatureToWire(value: Signature): MessageInitShape<typeof wire.Signatu
     case "passkey":
       return { signature: { case: "passkey", value } };
     default:
-      throw noSuchKind(value);
+      throw unknownKindError(value);
   }
 }
 
-function signatureOf({ signature: { case: kind, value } }: wire.Signature): Signature | undefined {
+function signatureFromWire({ signature: { case: kind, value } }: wire.Signature): Signature | undefined {
   switch (kind) {
     case "erc191":
-      return { kind: "erc-191", ...fieldsOf(value) };
+      return { kind: "erc-191", ...definedFields(value) };
     case "erc6492":
-      return { kind: "erc-6492", ...fieldsOf(value) };
+      return { kind: "erc-6492", ...definedFields(value) };
     case "installationKey":
-      return { kind: "installation-key", ...fieldsOf(value) };
+      return { kind: "installation-key", ...definedFields(value) };
     case "passkey":
-      return { kind: "passkey", ...fieldsOf(value) };
+      return { kind: "passkey", ...definedFields(value) };
     case undefined:
       return undefined;
   }
@@ -139,18 +144,18 @@ function memberToWire(member: MemberIdentifier): MessageInitShape<typeof wire.Me
     case "passkey":
       return { kind: { case: "passkey", value: member } };
     default:
-      throw noSuchKind(member);
+      throw unknownKindError(member);
   }
 }
 
-function memberOf({ kind: { case: kind, value } }: wire.MemberIdentifier): MemberIdentifier | undefined {
+function memberFromWire({ kind: { case: kind, value } }: wire.MemberIdentifier): MemberIdentifier | undefined {
   switch (kind) {
     case "ethereumAddress":
       return { kind: "ethereum", address: value };
     case "installationPublicKey":
       return { kind: "installation", publicKey: new Uint8Array(value) };
     case "passkey":
-      return { kind: "passkey", ...fieldsOf(value) };
+      return { kind: "passkey", ...definedFields(value) };
     case undefined:
       return undefined;
   }

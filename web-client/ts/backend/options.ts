@@ -3,7 +3,7 @@
  * the names listed here.
  */
 import { ConclaveError, PublishError } from "../rules/errors.js";
-import { optionCheck } from "../rules/util/options.js";
+import { createOptionCheck } from "../rules/util/options.js";
 import type { QueryOptions } from "./query.js";
 import type { SubscribeOptions } from "./subscription.js";
 import type { Credential } from "./transport/credential.js";
@@ -36,17 +36,20 @@ const invalidArgument = (message: string) => new ConclaveError("invalid-argument
 
 /** @internal */
 export const checkBackendOptions = {
-  connect: optionCheck<ConnectOptions>(
+  connect: createOptionCheck<ConnectOptions>(
     { url: true, credential: true, credentials: true, headers: true, fetch: true, timeoutMs: true, signal: true },
     invalidArgument,
   ),
-  publish: optionCheck<CallOptions>(
+  publish: createOptionCheck<CallOptions>(
     { signal: true },
     (message) => new PublishError("invalid-argument", message, { isRejected: true }),
   ),
-  call: optionCheck<CallOptions>({ signal: true }, invalidArgument),
-  settle: optionCheck<CallOptions & { after?: bigint }>({ after: true, signal: true }, invalidArgument),
-  newest: optionCheck<CallOptions & { metadataOnly?: boolean }>({ metadataOnly: true, signal: true }, invalidArgument),
-  query: optionCheck<QueryOptions>({ limit: true, pageSize: true, signal: true }, invalidArgument),
-  subscribe: optionCheck<SubscribeOptions>({ onRetry: true, signal: true }, invalidArgument),
+  call: createOptionCheck<CallOptions>({ signal: true }, invalidArgument),
+  settle: createOptionCheck<CallOptions & { after?: bigint }>({ after: true, signal: true }, invalidArgument),
+  newest: createOptionCheck<CallOptions & { metadataOnly?: boolean }>(
+    { metadataOnly: true, signal: true },
+    invalidArgument,
+  ),
+  query: createOptionCheck<QueryOptions>({ limit: true, pageSize: true, signal: true }, invalidArgument),
+  subscribe: createOptionCheck<SubscribeOptions>({ onRetry: true, signal: true }, invalidArgument),
 };

@@ -2,9 +2,9 @@
  * Reads topics by polling. This is `TopicReader`'s last resort on networks that block all streams, for example because
  * a proxy buffers whole responses.
  */
-import { delayAfter } from "./transport/retry.js";
-import type { Attempt } from "./attempt.js";
-import { groups, type Rpc } from "./calls.js";
+import { backoffDelayMs } from "./transport/retry.js";
+import type { ReadAttempt } from "./read_attempt.js";
+import { splitIntoBatches, type Rpc } from "./calls.js";
 import { cursorToWire, topicToWire } from "./envelopes.js";
 import { type FetchPage, Query } from "./query.js";
 import { QUERY, QUERY_NEWEST } from "./rpcs.js";
@@ -25,9 +25,9 @@ const QUERY_TIMEOUT_MS = 60_000;
 /** An upper bound on the encoded size of a topic in a request, or of an envelope's metadata in a response. */
 const ENTRY_BYTES_MAX = 256;
 
-/** Reads the subscribed topics with repeated queries, for the duration of one `Attempt`. */
+/** Reads the subscribed topics with repeated queries, for the duration of one `ReadAttempt`. */
 export class Poller {
-  readonly #attempt: Attempt;
+  readonly #attempt: ReadAttempt;
   /**
    * The Router instance reported in the last response. It identifies the backend's current message ordering, and
    * changes when the backend is restored.
@@ -36,24 +36,24 @@ export class Poller {
   /** The size of the last response, in bytes. */
   #bytes = 0;
 
-  constructor(attempt: Attempt) {
+  constructor(attempt: ReadAttempt) {
     this.#attempt = attempt;
   }
 
   /** Polls for {@link ATTEMPT_MS}, or until there are no topics. */
   async run(): Promise<void> {
-    const { connection, interest, signal } = this.#attempt;
+    const { connection, subscribedTopics, signal } = this.#attempt;
     let wake = new AbortController();
     this.#attempt.onChange = () => wake.abort();
     signal.addEventListener("abort", () => wake.abort());
     const endAt = Date.now() + ATTEMPT_MS;
     let idleRounds = 0;
-    while (!signal.aborted && interest.size > 0 && Date.now() < endAt) {
+    while (!signal.aborted && subscribedTopics.size > 0 && Date.now() < endAt) {
       const hasChanged = wake.signal.aborted;
       wake = new AbortController();
-      const pause = connection.nextPause();
-      idleRounds = (await this.#round()) || hasChanged ? 0 : idleRounds + 1;
-      await pause(delayAfter(idleRounds + 1, IDLE_DELAY_MS_MAX), wake.signal);
+      const pause = connection.createRetryDelay();
+      idleRounds = (await this.#pollOnce()) || hasChanged ? 0 : idleRounds + 1;
+      await pause(backoffDelayMs(idleRounds + 1, IDLE_DELAY_MS_MAX), wake.signal);
     }
   }
 
@@ -61,28 +61,28 @@ export class Poller {
    * Reads every subscribed topic up to its newest envelope. Returns whether any new envelopes were found, not counting
    * key packages.
    */
-  async #round(): Promise<boolean> {
+  async #pollOnce(): Promise<boolean> {
     const attempt = this.#attempt;
-    const { interest, limits } = attempt;
-    const all = interest.registerAll();
+    const { subscribedTopics, limits } = attempt;
+    const all = subscribedTopics.registerAll();
     const cursors = new Map(
       all.filter(({ topic }) => !isKeyPackageTopic(topic)).map(({ topic, after }) => [topic, after]),
     );
-    const ask: FetchPage = (queries, limit) => this.#call(QUERY, { queries: queries.map(cursorToWire), limit });
+    const fetchPage: FetchPage = (queries, limit) => this.#call(QUERY, { queries: queries.map(cursorToWire), limit });
     let hasNewEnvelopes = false;
-    for await (const page of new Query(cursors, limits, {}, ask).pages()) {
+    for await (const page of new Query(cursors, limits, {}, fetchPage).pages()) {
       hasNewEnvelopes = true;
       attempt.deliver(page, this.#bytes);
       // End the round early if a topic has been removed, because it could have any number of pages left. The next round
       // omits it.
-      if (page.some(({ meta }) => !interest.isLive(meta.topic))) return true;
+      if (page.some(({ meta }) => !subscribedTopics.isLive(meta.topic))) return true;
     }
 
     // The Query RPC rejects key package topics (API-243), so polling sees only the newest key package on each.
     const keyPackages = all.map(({ topic }) => topic).filter(isKeyPackageTopic);
     const fitting = Math.floor(limits.maxResponseBytes / (limits.maxEnvelopeBytes + ENTRY_BYTES_MAX));
     const count = Math.min(limits.maxNewestFullTopics, fitting);
-    for (const topics of groups(keyPackages, count, limits.maxRequestBytes, () => ENTRY_BYTES_MAX)) {
+    for (const topics of splitIntoBatches(keyPackages, count, limits.maxRequestBytes, () => ENTRY_BYTES_MAX)) {
       const results = await this.#call(QUERY_NEWEST, { topics: topics.map(topicToWire), includeFullEnvelope: true });
       attempt.deliver(
         results.map(({ meta, envelope }) => ({ meta, envelope })),
@@ -90,20 +90,20 @@ export class Poller {
       );
     }
 
-    interest.setTargets(interest.positions().map(({ topic, after }) => ({ topic, through: after })));
+    subscribedTopics.setTargets(subscribedTopics.positions().map(({ topic, after }) => ({ topic, through: after })));
     attempt.deliver([], 0);
     return hasNewEnvelopes;
   }
 
   async #call<Request, Response>(rpc: Rpc<Request, Response>, request: NoInfer<Request>): Promise<Response> {
     const { connection, signal } = this.#attempt;
-    await this.#attempt.room();
+    await this.#attempt.waitForCapacity();
     const options = { signal, timeoutMs: QUERY_TIMEOUT_MS };
     const { message, routerInstance } = await connection.unary(rpc.path, rpc.encode(request), options);
     const result = rpc.decode(message);
     // Restoring the backend breaks a stream, but polling can detect a restore only from the Router instance header.
     // Confirm again if the header has changed or a proxy has stripped it.
-    if (routerInstance === undefined || routerInstance !== this.#instance) await this.#attempt.confirm();
+    if (routerInstance === undefined || routerInstance !== this.#instance) await this.#attempt.confirmConnected();
     this.#instance = routerInstance;
     this.#bytes = message.length;
     return result;

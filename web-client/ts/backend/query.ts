@@ -4,7 +4,7 @@
 import { ConclaveError } from "../rules/errors.js";
 import { CallFailure } from "./transport/status.js";
 import { bindMembers } from "../rules/util/proxy.js";
-import { groups } from "./calls.js";
+import { splitIntoBatches } from "./calls.js";
 import type { Limits, StoredEnvelope, Topic } from "./types.js";
 
 /** An upper bound on the encoded size of a topic and its cursor in a request. */
@@ -38,7 +38,7 @@ export class Query implements AsyncIterable<StoredEnvelope> {
   readonly #cursors: ReadonlyMap<Topic, bigint>;
   readonly #limits: Limits;
   readonly #options: QueryOptions;
-  readonly #ask: FetchPage;
+  readonly #fetchPage: FetchPage;
 
   /** @hidden */
   constructor(cursors: ReadonlyMap<Topic, bigint>, limits: Limits, options: QueryOptions, ask: FetchPage) {
@@ -46,7 +46,7 @@ export class Query implements AsyncIterable<StoredEnvelope> {
     this.#cursors = cursors;
     this.#limits = limits;
     this.#options = { ...options };
-    this.#ask = ask;
+    this.#fetchPage = ask;
   }
 
   /** Yields the envelopes one by one, and fetches each page when it is needed. */
@@ -59,7 +59,7 @@ export class Query implements AsyncIterable<StoredEnvelope> {
     const { maxQueryTopics, maxQueryLimit, maxRequestBytes } = this.#limits;
     let left = this.#options.limit ?? Infinity;
     let pageSize = Math.min(this.#options.pageSize ?? maxQueryLimit, maxQueryLimit);
-    for (const group of groups(
+    for (const group of splitIntoBatches(
       this.#cursors,
       maxQueryTopics,
       maxRequestBytes - QUERY_BYTES_MAX,
@@ -71,19 +71,20 @@ export class Query implements AsyncIterable<StoredEnvelope> {
         if (limit < 1) return;
         let page: Awaited<ReturnType<FetchPage>>;
         try {
-          page = await this.#ask(
+          page = await this.#fetchPage(
             Array.from(cursors, ([topic, after]) => ({ topic, after })),
             limit,
           );
         } catch (thrown) {
           // `out-of-range` means that the response was too large. Retrying with a smaller page is allowed, because that
           // is a different request.
-          const code = thrown instanceof CallFailure ? thrown.end.code : thrown instanceof ConclaveError && thrown.code;
+          const code =
+            thrown instanceof CallFailure ? thrown.status.code : thrown instanceof ConclaveError && thrown.code;
           if (code !== "out-of-range" || limit === 1) throw thrown;
           pageSize = Math.floor(limit / 2);
           continue;
         }
-        const fresh = page.envelopes.filter(({ meta }) => advance(cursors, meta.topic, meta.sequenceId));
+        const fresh = page.envelopes.filter(({ meta }) => advanceCursor(cursors, meta.topic, meta.sequenceId));
         ({ hasMore } = page);
         if (fresh.length > 0) {
           left -= fresh.length;
@@ -100,7 +101,7 @@ export class Query implements AsyncIterable<StoredEnvelope> {
 }
 
 /** Advances a topic's cursor. Returns false if the envelope is not new, or its topic was not requested. */
-function advance(cursors: Map<Topic, bigint>, topic: Topic, sequenceId: bigint): boolean {
+function advanceCursor(cursors: Map<Topic, bigint>, topic: Topic, sequenceId: bigint): boolean {
   const at = cursors.get(topic);
   if (at === undefined || sequenceId <= at) return false;
   cursors.set(topic, sequenceId);

@@ -3,28 +3,28 @@
  * parts of the client call them.
  */
 import { ConfigurationService, IdentityService, PublishService, QueryService } from "./transport/protobuf.js";
-import { fieldsOf } from "./transport/wire.js";
-import { rpcOf } from "./calls.js";
-import { publishedOf } from "./configuration.js";
-import { metaOf, storedOf, topicOf } from "./envelopes.js";
+import { definedFields } from "./transport/wire.js";
+import { defineRpc } from "./calls.js";
+import { toPublishedConfiguration } from "./configuration.js";
+import { metaFromWire, storedEnvelopeFromWire, topicFromWire } from "./envelopes.js";
 
-export const GET_CONFIGURATION = rpcOf(ConfigurationService.method.getConfiguration, publishedOf);
+export const GET_CONFIGURATION = defineRpc(ConfigurationService.method.getConfiguration, toPublishedConfiguration);
 
-export const PUBLISH = rpcOf(PublishService.method.publish, ({ envelopeMetas }) => envelopeMetas.map(metaOf));
+export const PUBLISH = defineRpc(PublishService.method.publish, ({ envelopeMetas }) => envelopeMetas.map(metaFromWire));
 
-export const QUERY = rpcOf(QueryService.method.query, ({ envelopes, continuation }) => ({
-  envelopes: envelopes.map(storedOf),
+export const QUERY = defineRpc(QueryService.method.query, ({ envelopes, continuation }) => ({
+  envelopes: envelopes.map(storedEnvelopeFromWire),
   hasMore: continuation?.hasMore ?? false,
 }));
 
-export const QUERY_NEWEST = rpcOf(QueryService.method.queryNewest, ({ results }) =>
-  results.map((result) => ({ topic: topicOf(result.topic), ...storedOf(result) })),
+export const QUERY_NEWEST = defineRpc(QueryService.method.queryNewest, ({ results }) =>
+  results.map((result) => ({ topic: topicFromWire(result.topic), ...storedEnvelopeFromWire(result) })),
 );
 
-export const GET_INBOX_IDS = rpcOf(IdentityService.method.getInboxIds, ({ responses }) =>
+export const GET_INBOX_IDS = defineRpc(IdentityService.method.getInboxIds, ({ responses }) =>
   responses.map(({ inboxId }) => inboxId),
 );
 
-export const VERIFY = rpcOf(IdentityService.method.verifySmartContractWalletSignatures, ({ responses }) =>
-  responses.map(fieldsOf),
+export const VERIFY = defineRpc(IdentityService.method.verifySmartContractWalletSignatures, ({ responses }) =>
+  responses.map(definedFields),
 );

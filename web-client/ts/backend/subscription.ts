@@ -8,21 +8,21 @@ import { CallFailure } from "./transport/status.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { backendError } from "./failure.js";
-import { Interest } from "./interest.js";
-import { type Consumer, type Received, TopicReader } from "./topic_reader.js";
+import { SubscribedTopics } from "./subscribed_topics.js";
+import { type Consumer, type ReceivedEnvelope, TopicReader } from "./topic_reader.js";
 import { parseTopics } from "./topics.js";
 import type { Limits, StoredEnvelope, Topic, TopicInput, Topics } from "./types.js";
 
 /**
- * The maximum number of queued envelopes. When this limit or `WAITING_BYTES_MAX` is reached, network reads pause until
+ * The maximum number of queued envelopes. When this limit or `QUEUED_BYTES_MAX` is reached, network reads pause until
  * the caller consumes some envelopes.
  */
-const WAITING_MAX = 4_096;
+const QUEUED_MAX = 4_096;
 /**
  * The maximum total wire size of the queued response messages. The last message received may push the total over this
  * limit.
  */
-const WAITING_BYTES_MAX = 16 * 1024 * 1024;
+const QUEUED_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Options for `Backend.subscribe`. */
 export interface SubscribeOptions {
@@ -36,7 +36,7 @@ export interface SubscribeOptions {
 }
 
 /** A queued envelope that the caller has not consumed yet. */
-interface Waiting extends Received {
+interface Waiting extends ReceivedEnvelope {
   /**
    * The size of the response message that carried this envelope, if the envelope was the last in that message, and
    * otherwise 0.
@@ -63,15 +63,15 @@ interface Waiting extends Received {
 export class Subscription implements AsyncReader<StoredEnvelope> {
   readonly #topicReader: TopicReader;
   readonly #limits: Limits;
-  readonly #interest = new Interest();
-  readonly #waiting: Waiting[] = [];
-  #waitingBytes = 0;
+  readonly #subscribedTopics = new SubscribedTopics();
+  readonly #queue: Waiting[] = [];
+  #queuedBytes = 0;
   readonly #ended = new AbortController();
   #failure: ConclaveError | undefined;
   /** Callbacks that wake the waiting `next` calls. */
   #readers: (() => void)[] = [];
   /** Wakes the `TopicReader` when it is waiting for space in the queue. */
-  #onRoom: (() => void) | undefined;
+  #onCapacity: (() => void) | undefined;
   #caughtUp: (() => void)[] = [];
 
   /** @internal */
@@ -91,17 +91,17 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
     }
     const consumer: Consumer = {
       prepare: () => limits,
-      room: () => this.#room(),
+      waitForCapacity: () => this.#waitForCapacity(),
       receive: (envelopes, bytes) => this.#enqueue(envelopes, bytes),
       // Call `onRetry` in a microtask, so that an exception from it cannot stop the retries.
-      retrying: (end, _, delayMs) =>
+      onRetry: (end, _, delayMs) =>
         queueMicrotask(() => onRetry?.(backendError("Subscribe", new CallFailure(end)), delayMs)),
-      refused: (end) => {
+      onRejected: (end) => {
         this.#failure = backendError("Subscribe", new CallFailure(end));
         this.#end();
       },
     };
-    this.#topicReader = new TopicReader(connection, this.#interest, consumer, this.#ended.signal);
+    this.#topicReader = new TopicReader(connection, this.#subscribedTopics, consumer, this.#ended.signal);
   }
 
   /**
@@ -111,19 +111,19 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
    */
   add(topics: Topics): void {
     this.#add(topics);
-    this.#topicReader.topicsChanged();
+    this.#topicReader.onTopicsChanged();
   }
 
   /** Removes topics. No more of their envelopes are delivered. */
   remove(topics: TopicInput | Iterable<TopicInput>): void {
-    for (const topic of parseTopics(topics).keys()) this.#interest.remove(topic);
-    this.#topicReader.topicsChanged();
+    for (const topic of parseTopics(topics).keys()) this.#subscribedTopics.remove(topic);
+    this.#topicReader.onTopicsChanged();
     this.#settleCaughtUp();
   }
 
   /** Returns the last consumed sequence id of each topic. Use these to resume in another subscription. */
   cursors(): Map<Topic, bigint> {
-    return this.#interest.cursors();
+    return this.#subscribedTopics.cursors();
   }
 
   /**
@@ -140,14 +140,14 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
   /** Waits for the next envelope. Rejects with the error that ended the subscription, if there is one. */
   async next(): Promise<IteratorResult<StoredEnvelope, undefined>> {
     for (;;) {
-      const first = this.#waiting.shift();
+      const first = this.#queue.shift();
       if (first !== undefined) {
         const { stored, registration, bytes } = first;
-        this.#waitingBytes -= bytes;
-        this.#onRoom?.();
+        this.#queuedBytes -= bytes;
+        this.#onCapacity?.();
         // Skip queued envelopes of a topic that has been removed.
-        if (!this.#interest.holds(registration)) continue;
-        this.#interest.markTaken(registration, stored.meta.sequenceId);
+        if (!this.#subscribedTopics.isCurrent(registration)) continue;
+        this.#subscribedTopics.markConsumed(registration, stored.meta.sequenceId);
         this.#settleCaughtUp();
         return { done: false, value: stored };
       }
@@ -161,8 +161,8 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
 
   /** Ends the subscription. */
   return(): Promise<IteratorResult<StoredEnvelope, undefined>> {
-    this.#waiting.length = 0;
-    this.#waitingBytes = 0;
+    this.#queue.length = 0;
+    this.#queuedBytes = 0;
     this.#end();
     return Promise.resolve({ done: true, value: undefined });
   }
@@ -175,42 +175,39 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
   #add(input: Topics): void {
     const cursors = parseTopics(input);
     const { maxStreamTopics } = this.#limits;
-    if (this.#interest.size + cursors.size > maxStreamTopics) {
+    if (this.#subscribedTopics.size + cursors.size > maxStreamTopics) {
       throw new ConclaveError(
         "invalid-argument",
         `A subscription can have at most ${maxStreamTopics} topics: open another one.`,
       );
     }
-    for (const [topic, after] of cursors) this.#interest.add(topic, after);
+    for (const [topic, after] of cursors) this.#subscribedTopics.add(topic, after);
   }
 
-  async #room(): Promise<void> {
-    while (
-      (this.#waiting.length >= WAITING_MAX || this.#waitingBytes >= WAITING_BYTES_MAX) &&
-      !this.#ended.signal.aborted
-    ) {
+  async #waitForCapacity(): Promise<void> {
+    while ((this.#queue.length >= QUEUED_MAX || this.#queuedBytes >= QUEUED_BYTES_MAX) && !this.#ended.signal.aborted) {
       await new Promise<void>((resolve) => {
-        this.#onRoom = resolve;
+        this.#onCapacity = resolve;
       });
     }
   }
 
-  #enqueue(envelopes: readonly Received[], bytes: number): void {
+  #enqueue(envelopes: readonly ReceivedEnvelope[], bytes: number): void {
     for (const received of envelopes)
-      this.#waiting.push({ ...received, bytes: received === envelopes.at(-1) ? bytes : 0 });
-    if (envelopes.length > 0) this.#waitingBytes += bytes;
+      this.#queue.push({ ...received, bytes: received === envelopes.at(-1) ? bytes : 0 });
+    if (envelopes.length > 0) this.#queuedBytes += bytes;
     this.#wakeReaders();
     this.#settleCaughtUp();
   }
 
   #settleCaughtUp(): void {
-    if (this.#caughtUp.length === 0 || (!this.#ended.signal.aborted && !this.#interest.isCaughtUp)) return;
+    if (this.#caughtUp.length === 0 || (!this.#ended.signal.aborted && !this.#subscribedTopics.isCaughtUp)) return;
     for (const resolve of this.#caughtUp.splice(0)) resolve();
   }
 
   #end(): void {
     this.#ended.abort();
-    this.#onRoom?.();
+    this.#onCapacity?.();
     this.#wakeReaders();
     this.#settleCaughtUp();
   }

@@ -7,12 +7,12 @@
  */
 import { sleep } from "../time/timer.js";
 import type { Connection } from "./transport/connection.js";
-import { limitDelayOf } from "./transport/details.js";
-import { delayAfter, isRefusal, LONGEST_DELAY_MS } from "./transport/retry.js";
-import { type End, unexpectedEnd } from "./transport/status.js";
+import { rateLimitDelayMs } from "./transport/status_details.js";
+import { backoffDelayMs, isRejection, LONGEST_DELAY_MS } from "./transport/retry.js";
+import { type CallStatus, statusFromThrown } from "./transport/status.js";
 import { whenAborted } from "../rules/util/abort.js";
-import type { Attempt } from "./attempt.js";
-import type { Interest, Registration } from "./interest.js";
+import type { ReadAttempt } from "./read_attempt.js";
+import type { SubscribedTopics, Registration } from "./subscribed_topics.js";
 import { Poller } from "./polling.js";
 import { canStream, readStream, usableStreams } from "./streaming.js";
 import type { Limits, StoredEnvelope } from "./types.js";
@@ -21,12 +21,12 @@ import type { Limits, StoredEnvelope } from "./types.js";
  * The number of consecutive WebSockets that may connect and then fail without acknowledging any client message before
  * WebSockets are avoided.
  */
-const MUTE_SOCKETS_MAX = 2;
+const SILENT_SOCKETS_MAX = 2;
 
 /**
  * A newly received envelope, with the `Registration` (per-topic subscription state) that its topic had when it arrived.
  */
-export interface Received {
+export interface ReceivedEnvelope {
   readonly stored: StoredEnvelope;
   readonly registration: Registration;
 }
@@ -45,47 +45,47 @@ export interface Consumer {
    */
   verify?(signal: AbortSignal, routerInstance: string | undefined): Promise<void>;
   /** Called when an attempt has reached the deployment. */
-  connected?(): void;
+  onConnected?(): void;
   /** Applies backpressure: resolves when the consumer can accept more envelopes. */
-  room?(): Promise<void>;
+  waitForCapacity?(): Promise<void>;
   /**
    * Called with the new envelopes from one response message, whose size is `bytes`. The list is empty if only the
    * catch-up targets have changed.
    */
-  receive(envelopes: readonly Received[], bytes: number): void;
+  receive(envelopes: readonly ReceivedEnvelope[], bytes: number): void;
   /** Called after a failed attempt, with the number of consecutive failures and the delay until the next attempt. */
-  retrying(end: End, failures: number, delayMs: number): void;
+  onRetry(status: CallStatus, failures: number, delayMs: number): void;
   /** Called when the deployment has rejected the subscription and the reader has stopped. */
-  refused(end: End): void;
+  onRejected(status: CallStatus): void;
 }
 
 /** The progress made by one attempt to read the topics. */
-interface Progress {
+interface AttemptProgress {
   connectedAt: number | undefined;
   hasNewEnvelopes: boolean;
   /**
    * Whether the deployment has responded to a client message, which proves that the socket works in both directions.
    */
-  wasAnswered: boolean;
+  hasResponse: boolean;
 }
 
 /**
- * Reads the topics in an {@link Interest}, reconnecting as needed, until the signal aborts or the deployment rejects
+ * Reads the topics in an {@link SubscribedTopics}, reconnecting as needed, until the signal aborts or the deployment rejects
  * the subscription.
  */
 export class TopicReader {
   readonly #connection: Connection;
-  readonly #interest: Interest;
+  readonly #subscribedTopics: SubscribedTopics;
   readonly #consumer: Consumer;
   #abortAttempt = new AbortController();
-  #attempt: Attempt | undefined;
+  #attempt: ReadAttempt | undefined;
   #shouldPoll = false;
   /** The number of consecutive WebSockets that connected but failed without acknowledging any client message. */
-  #muteSockets = 0;
+  #silentSockets = 0;
 
-  constructor(connection: Connection, interest: Interest, consumer: Consumer, signal: AbortSignal) {
+  constructor(connection: Connection, subscribedTopics: SubscribedTopics, consumer: Consumer, signal: AbortSignal) {
     this.#connection = connection;
-    this.#interest = interest;
+    this.#subscribedTopics = subscribedTopics;
     this.#consumer = consumer;
     signal.addEventListener("abort", () => this.#abortAttempt.abort());
     void this.#run(signal);
@@ -93,9 +93,9 @@ export class TopicReader {
 
   /**
    * Applies topic changes to the current attempt. Call it after adding topics to or removing topics from the
-   * `Interest`.
+   * `SubscribedTopics`.
    */
-  topicsChanged(): void {
+  onTopicsChanged(): void {
     this.#attempt?.onChange?.();
   }
 
@@ -110,19 +110,21 @@ export class TopicReader {
     // stream and end it immediately.
     let briefAttempts = 0;
     while (!signal.aborted) {
-      const progress: Progress = { connectedAt: undefined, hasNewEnvelopes: false, wasAnswered: false };
-      const pause = this.#connection.nextPause();
-      const end = await this.#attemptOnce(progress);
+      const progress: AttemptProgress = { connectedAt: undefined, hasNewEnvelopes: false, hasResponse: false };
+      const pause = this.#connection.createRetryDelay();
+      const status = await this.#attemptOnce(progress);
       const { connectedAt, hasNewEnvelopes } = progress;
       if (hasNewEnvelopes || Date.now() - (connectedAt ?? Infinity) >= LONGEST_DELAY_MS) failures = briefAttempts = 0;
-      if (end === undefined || signal.aborted) continue;
+      if (status === undefined || signal.aborted) continue;
       // A token that was accepted at connection time may have expired since, so retry. The next attempt either renews
       // the token or is rejected.
-      const hasExpired = connectedAt !== undefined && end.code === "unauthenticated";
-      if (isRefusal(end) && !hasExpired) return this.#consumer.refused(end);
+      const hasExpired = connectedAt !== undefined && status.code === "unauthenticated";
+      if (isRejection(status) && !hasExpired) return this.#consumer.onRejected(status);
       failures = connectedAt === undefined ? failures + 1 : (briefAttempts += 1);
-      const limitMs = limitDelayOf(end) ?? 0;
-      await pause(delayAfter(failures), signal, (pauseMs) => this.#consumer.retrying(end, failures, pauseMs + limitMs));
+      const limitMs = rateLimitDelayMs(status) ?? 0;
+      await pause(backoffDelayMs(failures), signal, (pauseMs) =>
+        this.#consumer.onRetry(status, failures, pauseMs + limitMs),
+      );
       if (limitMs > 0) await sleep(limitMs, signal);
     }
   }
@@ -131,7 +133,7 @@ export class TopicReader {
    * Runs one attempt. Returns the status that it failed with, or `undefined` if the next attempt should start
    * immediately.
    */
-  async #attemptOnce(progress: Progress): Promise<End | undefined> {
+  async #attemptOnce(progress: AttemptProgress): Promise<CallStatus | undefined> {
     const abort = (this.#abortAttempt = new AbortController());
     try {
       const limits = await this.#consumer.prepare(abort.signal);
@@ -141,7 +143,7 @@ export class TopicReader {
       return undefined;
     } catch (thrown) {
       if (abort.signal.aborted) return undefined;
-      return unexpectedEnd(thrown);
+      return statusFromThrown(thrown);
     } finally {
       this.#attempt = undefined;
       abort.abort();
@@ -152,8 +154,8 @@ export class TopicReader {
    * Reads the topics using the best transport still available. If that transport fails to connect, the next attempt
    * uses a different one.
    */
-  async #read(attempt: Attempt, progress: Progress): Promise<void> {
-    if (this.#interest.size === 0) {
+  async #read(attempt: ReadAttempt, progress: AttemptProgress): Promise<void> {
+    if (this.#subscribedTopics.size === 0) {
       attempt.onChange = attempt.restart;
       await whenAborted(attempt.signal);
       return;
@@ -163,13 +165,13 @@ export class TopicReader {
     try {
       await (kind === undefined ? new Poller(attempt).run() : readStream(attempt, kind));
     } catch (thrown) {
-      const { isFromServer, code } = unexpectedEnd(thrown);
+      const { isFromServer, code } = statusFromThrown(thrown);
       if (attempt.signal.aborted || (isFromServer && code !== "internal" && code !== "deadline-exceeded")) throw thrown;
       if (progress.connectedAt === undefined) {
         // Fall back to polling once the last kind of stream has failed. If polling fails too, the deployment is
         // unreachable, so start again with streams.
         this.#shouldPoll = kind !== undefined && fallback === undefined;
-      } else if (kind === "socket" && !progress.wasAnswered && (this.#muteSockets += 1) >= MUTE_SOCKETS_MAX) {
+      } else if (kind === "socket" && !progress.hasResponse && (this.#silentSockets += 1) >= SILENT_SOCKETS_MAX) {
         this.#connection.avoidSockets();
       }
       throw thrown;
@@ -180,37 +182,37 @@ export class TopicReader {
    * Switches from polling back to streaming if a stream can be opened. Called once polling has reached the deployment,
    * because streams may have failed only because the deployment was down.
    */
-  async #stopPollingIfPossible(attempt: Attempt): Promise<void> {
+  async #stopPollingIfPossible(attempt: ReadAttempt): Promise<void> {
     if (!(await canStream(attempt)) || attempt.signal.aborted) return;
     this.#shouldPoll = false;
     attempt.restart();
   }
 
-  #newAttempt(limits: Limits, abort: AbortController, progress: Progress): Attempt {
+  #newAttempt(limits: Limits, abort: AbortController, progress: AttemptProgress): ReadAttempt {
     const { signal } = abort;
-    const attempt: Attempt = {
+    const attempt: ReadAttempt = {
       connection: this.#connection,
-      interest: this.#interest,
+      subscribedTopics: this.#subscribedTopics,
       limits,
       signal,
       restart: () => abort.abort(),
-      answered: () => {
-        progress.wasAnswered = true;
-        this.#muteSockets = 0;
+      onResponse: () => {
+        progress.hasResponse = true;
+        this.#silentSockets = 0;
       },
-      room: () => this.#consumer.room?.(),
-      confirm: async (routerInstance) => {
+      waitForCapacity: () => this.#consumer.waitForCapacity?.(),
+      confirmConnected: async (routerInstance) => {
         await this.#consumer.verify?.(signal, routerInstance);
         signal.throwIfAborted();
         if (progress.connectedAt !== undefined) return;
         progress.connectedAt = Date.now();
-        this.#consumer.connected?.();
+        this.#consumer.onConnected?.();
         if (this.#shouldPoll) void this.#stopPollingIfPossible(attempt);
       },
       deliver: (envelopes, bytes) => {
         signal.throwIfAborted();
         const received = envelopes.flatMap((stored) => {
-          const registration = this.#interest.take(stored.meta.topic, stored.meta.sequenceId);
+          const registration = this.#subscribedTopics.advance(stored.meta.topic, stored.meta.sequenceId);
           return registration === undefined ? [] : { stored, registration };
         });
         progress.hasNewEnvelopes ||= received.length > 0;

@@ -3,8 +3,8 @@
  * byte followed by an identifier, such as a group id (TOPIC-001).
  */
 import { ConclaveError } from "../rules/errors.js";
-import { bytesOfHex, hexOf } from "../rules/util/hex.js";
-import { isBytes } from "../rules/util/kinds.js";
+import { fromHex, toHex } from "../rules/util/hex.js";
+import { isBytes } from "../rules/util/type_guards.js";
 import { PlaintextCommitLogEntrySchema } from "./transport/protobuf.js";
 import { decode } from "./transport/wire.js";
 import type { Envelope, Topic, TopicInput, Topics } from "./types.js";
@@ -24,26 +24,26 @@ const SEQUENCE_ID_MAX = 2n ** 63n - 1n;
 /** Builds topics from identifiers, given as bytes or as hexadecimal text. */
 export const topics = {
   /** Returns the topic for a group's messages, given the group's 16-byte or 32-byte id. */
-  groupMessages: (groupId: TopicInput): Topic => topicOf(0, groupId),
+  groupMessages: (groupId: TopicInput): Topic => buildTopic(0, groupId),
   /** Returns the topic for the Welcome messages sent to an installation, given its 32-byte key. */
-  welcomes: (installationKey: TopicInput): Topic => topicOf(1, installationKey),
+  welcomes: (installationKey: TopicInput): Topic => buildTopic(1, installationKey),
   /** Returns the topic for an inbox's identity updates, given the inbox's 32-byte id. */
-  identityUpdates: (inboxId: TopicInput): Topic => topicOf(2, inboxId),
+  identityUpdates: (inboxId: TopicInput): Topic => buildTopic(2, inboxId),
   /** Returns the topic for an installation's key packages, given its 32-byte key. */
-  keyPackages: (installationKey: TopicInput): Topic => topicOf(3, installationKey),
+  keyPackages: (installationKey: TopicInput): Topic => buildTopic(3, installationKey),
   /** Returns the topic for a group's commit log, given the group's 16-byte id or the 32-byte id of its sealed log. */
-  commitLog: (id: TopicInput): Topic => topicOf(4, id),
+  commitLog: (id: TopicInput): Topic => buildTopic(4, id),
   /** Returns the binary form of a topic. */
-  bytes: (topic: Topic): Uint8Array => bytesOfHex(parseTopic(topic)),
+  bytes: (topic: Topic): Uint8Array => fromHex(parseTopic(topic)),
   /**
    * Returns the topic that an envelope will be stored on, or `undefined` if the envelope is malformed and would be
    * rejected.
    */
-  of: (envelope: Envelope): Topic | undefined => topicOfEnvelope(envelope),
+  of: (envelope: Envelope): Topic | undefined => deriveTopic(envelope),
 } as const;
 
-function topicOf(kind: number, identifier: TopicInput): Topic {
-  return parseTopic(`0${kind}${isBytes(identifier) ? hexOf(identifier) : identifier}`);
+function buildTopic(kind: number, identifier: TopicInput): Topic {
+  return parseTopic(`0${kind}${isBytes(identifier) ? toHex(identifier) : identifier}`);
 }
 
 /**
@@ -52,7 +52,7 @@ function topicOf(kind: number, identifier: TopicInput): Topic {
  * @throws {@link ConclaveError} `invalid-argument` if the input is not a topic.
  */
 export function parseTopic(input: TopicInput): Topic {
-  const topic = isBytes(input) ? hexOf(input) : typeof input === "string" ? input.toLowerCase() : typeof input;
+  const topic = isBytes(input) ? toHex(input) : typeof input === "string" ? input.toLowerCase() : typeof input;
   const lengths = IDENTIFIER_BYTES[Number.parseInt(topic.slice(0, 2), 16)];
   if (lengths?.includes(topic.length / 2 - 1) && /^[0-9a-f]+$/.test(topic)) return topic;
   throw new ConclaveError("invalid-argument", `"${topic}" is not a topic: create one with the \`topics\` helpers`);
@@ -102,16 +102,16 @@ export function isSignedGroupTopic(topic: Topic): boolean {
   return topic.startsWith("00") && topic.length === 2 + 2 * SIGNING_KEY_BYTES;
 }
 
-function topicOfEnvelope(envelope: Envelope): Topic | undefined {
+function deriveTopic(envelope: Envelope): Topic | undefined {
   try {
     switch (envelope.kind) {
       case "group-message":
-        return topics.groupMessages(groupOfMessage(envelope.data));
+        return topics.groupMessages(readGroupId(envelope.data));
       case "welcome":
       case "welcome-pointer":
         return topics.welcomes(envelope.installationKey);
       case "key-package":
-        return topics.keyPackages(signatureKeyOf(envelope.keyPackage));
+        return topics.keyPackages(readSignatureKey(envelope.keyPackage));
       case "identity-update":
         return topics.identityUpdates(envelope.inboxId);
       case "commit-log-entry": {
@@ -128,27 +128,27 @@ function topicOfEnvelope(envelope: Envelope): Topic | undefined {
 }
 
 /** Reads an MLSMessage's group id: the first field of a PublicMessage or PrivateMessage (RFC 9420, section 6). */
-function groupOfMessage(message: Uint8Array): Uint8Array {
+function readGroupId(message: Uint8Array): Uint8Array {
   const versionAndFormat = 4;
-  return vectorAt(message, versionAndFormat).content;
+  return readVector(message, versionAndFormat).content;
 }
 
 /** Reads the signature key from a KeyPackage's leaf node (RFC 9420, sections 7.2 and 10). */
-function signatureKeyOf(keyPackage: Uint8Array): Uint8Array {
+function readSignatureKey(keyPackage: Uint8Array): Uint8Array {
   const versionAndSuite = 4;
-  const initKey = vectorAt(keyPackage, versionAndSuite);
-  const encryptionKey = vectorAt(keyPackage, initKey.end);
-  return vectorAt(keyPackage, encryptionKey.end).content;
+  const initKey = readVector(keyPackage, versionAndSuite);
+  const encryptionKey = readVector(keyPackage, initKey.end);
+  return readVector(keyPackage, encryptionKey.end).content;
 }
 
 /**
  * Reads the variable-length vector at offset `at`, and returns its content and end offset (RFC 9420, section 2.1.2).
  */
-function vectorAt(bytes: Uint8Array, at: number): { content: Uint8Array; end: number } {
+function readVector(bytes: Uint8Array, at: number): { content: Uint8Array; end: number } {
   const first = bytes[at] ?? 0;
   const lengthBytes = 1 << (first >> 6);
   let length = first & 0x3f;
   for (const byte of bytes.subarray(at + 1, at + lengthBytes)) length = length * 256 + byte;
-  const begin = at + lengthBytes;
-  return { content: bytes.subarray(begin, begin + length), end: begin + length };
+  const start = at + lengthBytes;
+  return { content: bytes.subarray(start, start + length), end: start + length };
 }

@@ -1,6 +1,6 @@
 /**
  * `AgentObject` is the public base class for running an agent in a Cloudflare Durable Object, so that it costs nothing
- * while it waits for posts. Start at `#answerWebhook` and `alarm`.
+ * while it waits for posts. Start at `#handleWebhook` and `alarm`.
  *
  * The agent is normally asleep, meaning that its endpoint is closed. When a post arrives, the deployment calls a
  * webhook, which records the topic and sets the object's alarm. The alarm, or a call from the app, creates an
@@ -13,32 +13,32 @@ import { errorFields, type LogFields } from "../rules/log/line.js";
 import wasm from "../conclave_web_client_bg.wasm";
 import type { Endpoint, EndpointOptions, OpenOptions } from "../endpoint/endpoint.js";
 import { createLog } from "../endpoint/log.js";
-import { openInObject } from "../endpoint/open_in.js";
+import { openInDurableObject } from "../endpoint/open_variants.js";
 import type { DeploymentOptions } from "../endpoint/opening/open_options.js";
 import { sleepOrThrow, withDeadline } from "../time/timer.js";
 import type { AgentAddress, Message, UserAddress } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
-import { isUrl } from "../rules/util/kinds.js";
-import { partsOf } from "../app/parts.js";
+import { isUrl } from "../rules/util/type_guards.js";
+import { getClientServices } from "../app/client_services.js";
 import type { Reply } from "../agents/reply.js";
 import type { MessageContext } from "../agents/types.js";
-import { AwakeAgent, type Opened } from "./awake_agent.js";
+import { AwakeAgent, type AgentComponents } from "./awake_agent.js";
 import { awakeAgents } from "./awake_agents.js";
 import { eraseUser } from "./erasure.js";
-import { problemOf, requireListed } from "./health.js";
-import { StoredLineage } from "./lineage.js";
+import { toHealthProblem, requireKeyInRegistry } from "./health.js";
+import { AgentHistoryStore } from "./agent_history.js";
 import { restartMaintenance } from "./maintenance.js";
-import { ownBackend } from "./own_backend.js";
+import { ownBackendOptions } from "./own_backend.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import { ReplyBudget } from "./reply_budget.js";
-import { type JsonResponse, answerWith } from "./rules/answer.js";
-import type { Erased, Erasure } from "./rules/erasure.js";
-import { nameTaken, parseFormerly } from "./rules/succession.js";
-import { Schedule } from "./schedule.js";
+import { type JsonResponse, respondWith } from "./rules/json_response.js";
+import type { EraseProgress, EraseRequest } from "./rules/erasure.js";
+import { nameTakenError, parseFormerNames } from "./rules/agent_history.js";
+import { AlarmSchedule } from "./alarm_schedule.js";
 import type { TimerContext } from "./timer_call.js";
 import { Timers } from "./timers.js";
-import { Upkeep } from "./upkeep.js";
-import { parsePushed, signedBody } from "./webhook.js";
+import { StorageCleanup } from "./storage_cleanup.js";
+import { parseWebhookPayload, readVerifiedBody } from "./webhook.js";
 
 const IDENTITY_KEY = "conclave.identity";
 const SIGNING_KEY_BYTES = 32;
@@ -130,8 +130,8 @@ export type AgentOptions = Omit<
  */
 export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   /** Which agent this object runs, and which agents it has run before. */
-  readonly #lineage = new StoredLineage(this.ctx.storage);
-  readonly #schedule = new Schedule(this.ctx.storage);
+  readonly #agentHistory = new AgentHistoryStore(this.ctx.storage);
+  readonly #schedule = new AlarmSchedule(this.ctx.storage);
   readonly #timers = new Timers(this.ctx.storage);
   /** The running agent, or `undefined` while it is asleep. */
   #awake: AwakeAgent | undefined;
@@ -227,10 +227,10 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   protected async setTimer(name: string, at: number | Date): Promise<void> {
     if (this.onTimer === undefined) throw noTimerHandler();
     this.#timers.set(name, at);
-    if (this.#awake?.isClosing === false) return this.#awake.timerSet();
+    if (this.#awake?.isClosing === false) return this.#awake.onTimerSet();
     // The alarm handler does not open the agent unless an identity is stored.
     if (this.#identity() === undefined) this.#createIdentity();
-    await this.#schedule.timerSet(Number(at));
+    await this.#schedule.onTimerSet(Number(at));
   }
 
   /**
@@ -263,8 +263,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * @throws the errors of `Endpoint.open` and `Endpoint.enablePush`.
    */
   start(): Promise<AgentAddress> {
-    this.#schedule.endRest();
-    return this.#useOpened(({ endpoint, webhook }) => endpoint.enablePush(webhook).then(() => endpoint.address));
+    this.#schedule.resume();
+    return this.#withOpenAgent(({ endpoint, webhook }) => endpoint.enablePush(webhook).then(() => endpoint.address));
   }
 
   /**
@@ -278,7 +278,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    */
   async pause(): Promise<void> {
     const agent = awakeAgents().get(this.ctx.id);
-    this.#schedule.rest(agent !== undefined);
+    this.#schedule.pause(agent !== undefined);
     agent?.giveWay();
     await agent?.closed;
   }
@@ -290,34 +290,36 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * @throws the errors of `Endpoint.open` and of `action`.
    */
   protected withEndpoint<T>(action: (endpoint: Endpoint) => T | Promise<T>): Promise<T> {
-    return this.#useOpened(({ endpoint }) => action(endpoint));
+    return this.#withOpenAgent(({ endpoint }) => action(endpoint));
   }
 
   /** Handles the deployment's webhook. Any other request has no effect, and receives status 401 or 404. */
   fetch(request: Request): Promise<Response> {
-    return this.#answerWebhook(request);
+    return this.#handleWebhook(request);
   }
 
   /** @internal Handles a webhook from a backend in the same Worker, and resolves with the HTTP status. */
   async conclaveWebhook(request: Request): Promise<number> {
-    return (await this.#answerWebhook(request)).status;
+    return (await this.#handleWebhook(request)).status;
   }
 
   /** @internal Handles an erase request that `routeOperator` has authenticated. */
-  conclaveErase(erasure: Erasure): Promise<JsonResponse> {
-    return answerWith(() => this.#whenAwake((agent) => agent.use((opened) => this.#erase(agent, opened, erasure))));
+  conclaveErase(erasure: EraseRequest): Promise<JsonResponse> {
+    return respondWith(() =>
+      this.#withAwakeAgent((agent) => agent.use((opened) => this.#erase(agent, opened, erasure))),
+    );
   }
 
   /**
    * Runs one step of erasing a user. The app's own data is deleted last, once no message from the user can recreate it.
    */
-  async #erase(agent: AwakeAgent, opened: Opened, erasure: Erasure): Promise<Erased> {
+  async #erase(agent: AwakeAgent, opened: AgentComponents, erasure: EraseRequest): Promise<EraseProgress> {
     const { user } = erasure;
     const erased = await eraseUser(this.ctx.storage, opened, erasure);
     if (!erased.isDone || this.onErase === undefined) return erased;
     if (!(await agent.waitForMessagesOf(user, ERASE_WAIT_MS))) return { ...erased, isDone: false };
-    const late = () => new Error(`\`onErase\` took longer than ${ON_ERASE_MS_MAX / 1000} s`);
-    await withDeadline({ ms: ON_ERASE_MS_MAX, late }, undefined, (signal) =>
+    const timeoutError = () => new Error(`\`onErase\` took longer than ${ON_ERASE_MS_MAX / 1000} s`);
+    await withDeadline({ ms: ON_ERASE_MS_MAX, late: timeoutError }, undefined, (signal) =>
       abortable(Promise.resolve(this.onErase?.(user)), signal),
     );
     return erased;
@@ -328,23 +330,23 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    *   response rather than thrown.
    */
   async conclaveHealth(): Promise<JsonResponse> {
-    const problems = await this.#useOpened(({ endpoint }) => requireListed(endpoint)).then(
+    const problems = await this.#withOpenAgent(({ endpoint }) => requireKeyInRegistry(endpoint)).then(
       () => [],
-      (thrown: unknown) => [problemOf(thrown)],
+      (thrown: unknown) => [toHealthProblem(thrown)],
     );
-    const name = this.#lineage.currentName ?? this.#triedName;
+    const name = this.#agentHistory.currentName ?? this.#triedName;
     return { status: 200, body: { name, problems } };
   }
 
-  async #answerWebhook(request: Request): Promise<Response> {
+  async #handleWebhook(request: Request): Promise<Response> {
     const identity = this.#identity();
     if (identity === undefined) return new Response(null, { status: 404 });
-    const body = await signedBody(identity.signingKey, request);
+    const body = await readVerifiedBody(identity.signingKey, request);
     if (body === undefined) return new Response(null, { status: 401 });
-    const pushed = parsePushed(body);
+    const pushed = parseWebhookPayload(body);
     if (pushed !== undefined) new PendingWebhooks(this.ctx.storage).add(pushed);
-    if (this.#awake?.isClosing === false) this.#awake.webhookArrived();
-    else this.#schedule.webhookArrived();
+    if (this.#awake?.isClosing === false) this.#awake.onWebhook();
+    else this.#schedule.onWebhook();
     return new Response(null, { status: 204 });
   }
 
@@ -357,30 +359,30 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     if (this.#identity() === undefined) return;
     // An alarm that fired while `pause` was closing the agent must not reopen it.
     if (this.#awake?.isClosing) await this.#awake.closed;
-    if (this.#schedule.hasComeToRest) return;
+    if (this.#schedule.isFullyPaused) return;
     const over = new AbortController();
     const before = this.#awake;
-    await this.#whenAwake(async (agent) => {
+    await this.#withAwakeAgent(async (agent) => {
       // A newly opened agent has already set the next alarm, and each `setAlarm` is billed as a row write.
-      if (agent === before) this.#schedule.stillOpen();
+      if (agent === before) this.#schedule.rearmWatchdog();
       for (let polls = 0; polls < ALARM_MS_MAX / POLL_MS; polls += 1) {
-        if (await agent.runMaintenance()) return this.#schedule.again();
+        if (await agent.runMaintenance()) return this.#schedule.wakeNow();
         await Promise.race([agent.closed, sleepOrThrow(POLL_MS, over.signal)]);
         if (agent.isClosing) return agent.closed;
       }
-      this.#schedule.provedStable();
+      this.#schedule.resetCrashBackoff();
     }).finally(() => over.abort());
   }
 
-  #useOpened<T>(action: (opened: Opened) => T | Promise<T>): Promise<T> {
-    return this.#whenAwake((agent) => agent.use(action));
+  #withOpenAgent<T>(action: (opened: AgentComponents) => T | Promise<T>): Promise<T> {
+    return this.#withAwakeAgent((agent) => agent.use(action));
   }
 
   /**
    * Calls `work` with an agent that is opening or open, waking one if necessary. If the current agent is closing or
    * belongs to an earlier instance of this object, waits for it to close first.
    */
-  async #whenAwake<T>(work: (agent: AwakeAgent) => Promise<T>): Promise<T> {
+  async #withAwakeAgent<T>(work: (agent: AwakeAgent) => Promise<T>): Promise<T> {
     while (this.#awake?.isClosing !== false) {
       const other = awakeAgents().get(this.ctx.id);
       if (other === undefined) return work(this.#wake());
@@ -413,7 +415,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /** Opens the endpoint and creates the other components that the agent needs while it is awake. */
-  async #open(): Promise<Opened> {
+  async #open(): Promise<AgentComponents> {
     const { storage } = this.ctx;
     const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
     const { previousNames, concurrency = 1, ...given } = await this.options(objectName);
@@ -423,23 +425,26 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     if (!Number.isSafeInteger(concurrency) || concurrency < 1)
       throw invalidOptions(`\`concurrency\` must be a positive integer, got ${String(concurrency)}`);
     const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
-    const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, name)) };
+    const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackendOptions(this.ctx, name)) };
     if (typeof url !== "string" && !isUrl(url)) throw invalidOptions("`webhook` is not a URL");
-    const agent = this.#lineage.storeFor(name, parseFormerly(name, previousNames));
-    const endpoint = await openInObject(storage, { ...options, wasm } as OpenOptions, this.#report, agent.prefix).catch(
-      (thrown: unknown) => {
-        throw hasCode(thrown, "name-taken") ? nameTaken(name, thrown) : thrown;
-      },
-    );
+    const agent = this.#agentHistory.storeFor(name, parseFormerNames(name, previousNames));
+    const endpoint = await openInDurableObject(
+      storage,
+      { ...options, wasm } as OpenOptions,
+      this.#report,
+      agent.prefix,
+    ).catch((thrown: unknown) => {
+      throw hasCode(thrown, "name-taken") ? nameTakenError(name, thrown) : thrown;
+    });
     try {
       // An agent with a new name (see `previousNames`) replaces the old one only after it has opened successfully, so a
       // mistyped name destroys nothing.
-      if (this.#lineage.opened(agent, Date.now())) restartMaintenance(storage);
+      if (this.#agentHistory.recordOpened(agent, Date.now())) restartMaintenance(storage);
       const budget = new ReplyBudget(storage);
-      const upkeep = new Upkeep(storage, endpoint.clock, this.#report);
+      const storageCleanup = new StorageCleanup(storage, endpoint.clock, this.#report);
       const admitsAll = (given.accept ?? "all") === "all";
       const webhook = { url, signingKey };
-      return { endpoint, parts: partsOf(endpoint), webhook, budget, upkeep, admitsAll, concurrency };
+      return { endpoint, parts: getClientServices(endpoint), webhook, budget, storageCleanup, admitsAll, concurrency };
     } catch (thrown) {
       await endpoint.close();
       throw thrown;

@@ -4,7 +4,7 @@
  * Start at `#run`.
  *
  * A `Server` handles the messages, and `#fireTimers` handles the app's timers. After an idle timeout, the agent closes
- * the endpoint and tells the `Schedule` when to reopen it. Each opening uses a new instance.
+ * the endpoint and tells the `AlarmSchedule` when to reopen it. Each opening uses a new instance.
  */
 import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
@@ -17,8 +17,8 @@ import type { UserAddress } from "../rules/types.js";
 import { abortable, linkedController } from "../rules/util/abort.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { Deferred } from "../rules/util/deferred.js";
-import { settlementOf } from "../rules/util/settlement.js";
-import type { ClientParts } from "../app/parts.js";
+import { whenSettled } from "../rules/util/when_settled.js";
+import type { ClientServices } from "../app/client_services.js";
 import { Server } from "../agents/server.js";
 import type { MessageHandler } from "../agents/types.js";
 import { CrashLoopGuard } from "./crash_loop_guard.js";
@@ -26,17 +26,17 @@ import { HandlerSlots } from "./handler_slots.js";
 import { MaintenanceRunner } from "./maintenance.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import type { ReplyBudget } from "./reply_budget.js";
-import { LimitReports } from "./rules/limits.js";
-import type { Schedule } from "./schedule.js";
+import { LimitDeduplicator } from "./rules/limits.js";
+import type { AlarmSchedule } from "./alarm_schedule.js";
 import { callWithContext, type TimerContext } from "./timer_call.js";
 import type { Timers } from "./timers.js";
-import type { Upkeep } from "./upkeep.js";
+import type { StorageCleanup } from "./storage_cleanup.js";
 
 /**
  * The idle timeout, measured from the last envelope. Other members assume that the agent stays awake for half of this
  * time.
  */
-const QUIET_MS = 10_000;
+const IDLE_TIMEOUT_MS = 10_000;
 
 /**
  * How long the agent stays open while the deployment is unreachable or is rejecting its requests. Staying open costs
@@ -54,12 +54,12 @@ const FIRST_RETRY_MS = 60_000;
 const GAVE_WAY = /* @__PURE__ */ new Error("the Worker's code was reloaded, or the agent was paused");
 
 /** The endpoint and the other components that exist while the agent is awake. */
-export interface Opened {
+export interface AgentComponents {
   readonly endpoint: Endpoint;
-  readonly parts: ClientParts;
+  readonly parts: ClientServices;
   readonly webhook: WebhookTarget;
   readonly budget: ReplyBudget;
-  readonly upkeep: Upkeep;
+  readonly storageCleanup: StorageCleanup;
   /** Whether the agent accepts every invitation, that is, whether its `accept` option is `"all"`. */
   readonly admitsAll: boolean;
   /** The maximum number of concurrent calls to the app's `onMessage` and `onTimer`. */
@@ -70,10 +70,10 @@ export interface Opened {
  * Returns the endpoint's conversation cache. An endpoint in a Durable Object always has one, because it loads
  * conversations on demand.
  */
-const cacheOf = (endpoint: Endpoint): ConversationCache => endpoint.conversationCache as ConversationCache;
+const getConversationCache = (endpoint: Endpoint): ConversationCache => endpoint.conversationCache as ConversationCache;
 
 /** The handlers that the app defines in its `AgentObject` subclass. */
-export interface App {
+export interface AppHandlers {
   readonly onMessage: MessageHandler;
   readonly onTimer: (name: string, context: TimerContext) => Promise<void>;
   /** Reports an error. `ids` identifies what failed, for the log. */
@@ -81,24 +81,24 @@ export interface App {
 }
 
 /** Reports each limit that the endpoint hits to the app's `onError`, until the endpoint closes. */
-async function reportLimits({ endpoint, admitsAll }: Opened, app: App): Promise<void> {
-  const reports = new LimitReports(admitsAll);
+async function reportLimits({ endpoint, admitsAll }: AgentComponents, app: AppHandlers): Promise<void> {
+  const reports = new LimitDeduplicator(admitsAll);
   for await (const event of endpoint.events()) {
-    const error = reports.take(event, Date.now());
+    const error = reports.errorToReport(event, Date.now());
     if (error !== undefined) app.onError(error);
   }
 }
 
 export class AwakeAgent {
-  readonly #opening = new Deferred<Opened>();
+  readonly #opening = new Deferred<AgentComponents>();
   readonly #opened = this.#opening.promise;
   readonly #ending = new Deferred();
   /** Resolves when the endpoint is closed and the next alarm is set. */
   readonly closed = this.#ending.promise;
-  readonly #schedule: Schedule;
+  readonly #schedule: AlarmSchedule;
   readonly #storage: ObjectStorage;
   readonly #timers: Timers;
-  readonly #app: App;
+  readonly #app: AppHandlers;
   /** Aborted when the agent stops accepting work. If it failed, the error is the abort reason. */
   readonly #closing = new AbortController();
   readonly #webhookFlush = new CoalescingTask(() => this.#flushWebhooks());
@@ -115,7 +115,7 @@ export class AwakeAgent {
   /** The sleep until the earliest timer is due, interrupted whenever the app sets a timer. */
   readonly #timerWait = new InterruptibleSleep();
 
-  constructor(schedule: Schedule, storage: ObjectStorage, timers: Timers, app: App) {
+  constructor(schedule: AlarmSchedule, storage: ObjectStorage, timers: Timers, app: AppHandlers) {
     this.#schedule = schedule;
     this.#storage = storage;
     this.#timers = timers;
@@ -123,21 +123,21 @@ export class AwakeAgent {
   }
 
   /** Opens the agent with `open`, and runs it in the background until it closes. Must be called only once. */
-  start(open: () => Promise<Opened>): void {
+  start(open: () => Promise<AgentComponents>): void {
     const schedule = this.#schedule;
-    schedule.opening();
+    schedule.recordOpening();
     open().then(this.#opening.resolve, this.#opening.reject);
     this.#run()
       .then(
-        (dueAt) => schedule.closed(Math.min(dueAt, this.#timers.dueAt)),
+        (dueAt) => schedule.recordClose(Math.min(dueAt, this.#timers.dueAt)),
         (error: unknown) => {
-          if (error === GAVE_WAY) return schedule.closed(Date.now());
-          schedule.failed(this.#timers.dueAt);
+          if (error === GAVE_WAY) return schedule.recordClose(Date.now());
+          schedule.recordFailure(this.#timers.dueAt);
           this.#app.onError(error);
         },
       )
       .then(this.#ending.resolve, this.#ending.reject);
-    this.webhookArrived();
+    this.onWebhook();
   }
 
   /** Whether the agent has started to close, and so accepts no more work. */
@@ -161,38 +161,38 @@ export class AwakeAgent {
    */
   async waitForMessagesOf(user: UserAddress, ms: number): Promise<boolean> {
     const over = new AbortController();
-    const ended = Promise.resolve(this.#slots?.untilFinishedFor(user)).then(() => true);
+    const ended = Promise.resolve(this.#slots?.waitForSender(user)).then(() => true);
     return Promise.race([ended, sleepOrThrow(ms, over.signal).then(() => false)]).finally(() => over.abort());
   }
 
   /** Notifies the agent that the app has set a timer, which may now be the earliest. */
-  timerSet(): void {
+  onTimerSet(): void {
     this.#timerWait.interrupt();
   }
 
   /** Flushes the stored webhooks to the endpoint in the background. */
-  webhookArrived(): void {
-    this.#keptOpen(() => this.#webhookFlush.run()).catch((error: unknown) => this.#closing.abort(error));
+  onWebhook(): void {
+    this.#keepOpenDuring(() => this.#webhookFlush.run()).catch((error: unknown) => this.#closing.abort(error));
   }
 
   /** Runs `action` once the agent has opened, and keeps the agent open until it finishes. */
-  use<T>(action: (opened: Opened) => T | Promise<T>): Promise<T> {
-    return this.#keptOpen(async () => {
+  use<T>(action: (opened: AgentComponents) => T | Promise<T>): Promise<T> {
+    return this.#keepOpenDuring(async () => {
       const result = await action(await this.#opened);
-      this.#schedule.provedStable();
+      this.#schedule.resetCrashBackoff();
       return result;
     });
   }
 
   /**
-   * Runs one time slice of a background job (`maintenance.ts`, `upkeep.ts`), if one is due. Resolves with whether it
+   * Runs one time slice of a background job (`maintenance.ts`, `storage_cleanup.ts`), if one is due. Resolves with whether it
    * did. Never rejects.
    */
   async runMaintenance(): Promise<boolean> {
     // Expected: opening the agent or reading the store failed, which `#run` reports.
     const maintenance = await this.#dueMaintenance().catch(() => undefined);
     if (maintenance === undefined || this.isClosing) return false;
-    await this.#keptOpen(() => maintenance.slice()).catch((error: unknown) => {
+    await this.#keepOpenDuring(() => maintenance.runSlice()).catch((error: unknown) => {
       // Expected: `giveWay` closed the endpoint during this slice, which is repeated the next time the agent opens.
       if (this.#closing.signal.reason !== GAVE_WAY) this.#app.onError(error);
     });
@@ -203,21 +203,21 @@ export class AwakeAgent {
    * Returns the background job that is due, if any, after waiting for pending webhooks to be flushed. Failures to open
    * or subscribe are reported by `#run`.
    */
-  async #dueMaintenance(): Promise<MaintenanceRunner | Upkeep | undefined> {
-    const { endpoint, webhook, upkeep } = await this.#opened;
+  async #dueMaintenance(): Promise<MaintenanceRunner | StorageCleanup | undefined> {
+    const { endpoint, webhook, storageCleanup } = await this.#opened;
     // Expected: `enablePush` failed, which `#run` also encounters and reports.
     await Promise.allSettled([this.#webhookFlush.idle(), endpoint.enablePush(webhook)]);
-    const maintenance = new MaintenanceRunner(this.#storage, cacheOf(endpoint));
+    const maintenance = new MaintenanceRunner(this.#storage, getConversationCache(endpoint));
     const isDue = endpoint.state.connection.state !== "offline" && (await maintenance.dueAt()) <= Date.now();
     if (isDue) return maintenance;
-    return upkeep.dueAt() <= Date.now() ? upkeep : undefined;
+    return storageCleanup.dueAt() <= Date.now() ? storageCleanup : undefined;
   }
 
   async #flushWebhooks(): Promise<void> {
-    await new PendingWebhooks(this.#storage).flush(cacheOf((await this.#opened).endpoint));
+    await new PendingWebhooks(this.#storage).flush(getConversationCache((await this.#opened).endpoint));
   }
 
-  async #keptOpen<T>(work: () => Promise<T>): Promise<T> {
+  async #keepOpenDuring<T>(work: () => Promise<T>): Promise<T> {
     this.#activeCalls += 1;
     try {
       return await work();
@@ -233,41 +233,41 @@ export class AwakeAgent {
    */
   async #run(): Promise<number> {
     const closing = this.#closing;
-    let opened: Opened | undefined;
+    let opened: AgentComponents | undefined;
     let serving: Promise<void> | undefined;
     let firing: Promise<void> | undefined;
     try {
       opened = await this.#opened;
-      const { endpoint, webhook, upkeep } = opened;
-      // Subscribe in the background. `#quiet` repeats the call before closing, and reports any failure.
+      const { endpoint, webhook, storageCleanup } = opened;
+      // Subscribe in the background. `#waitForIdle` repeats the call before closing, and reports any failure.
       endpoint
         .enablePush(webhook)
         .catch((error: unknown) => endpoint.log.debug("webhook not registered", errorFields(error)));
       void reportLimits(opened, this.#app);
       const slots = (this.#slots = new HandlerSlots(opened.concurrency));
-      const server = (this.#server = this.#serverFor(opened, slots));
+      const server = (this.#server = this.#createServer(opened, slots));
       serving = server.run().then(() => {
         if (!closing.signal.aborted) throw new Error("the app has closed the agent's endpoint");
       });
       serving.catch((error: unknown) => closing.abort(error));
       firing = this.#fireTimers(endpoint, slots).catch((error: unknown) => closing.abort(error));
       let isQuiet: boolean;
-      do isQuiet = await this.#waitForQuiet(opened);
+      do isQuiet = await this.#waitForIdleOrTimeout(opened);
       while (!isQuiet || !this.#isIdle());
       closing.signal.throwIfAborted();
       closing.abort();
       await serving;
-      const maintenanceAt = await new MaintenanceRunner(this.#storage, cacheOf(endpoint)).dueAt();
-      return Math.min(maintenanceAt, upkeep.dueAt(), await cacheOf(endpoint).unloadAll());
+      const maintenanceAt = await new MaintenanceRunner(this.#storage, getConversationCache(endpoint)).dueAt();
+      return Math.min(maintenanceAt, storageCleanup.dueAt(), await getConversationCache(endpoint).unloadAll());
     } finally {
       closing.abort();
-      if (serving !== undefined) await settlementOf(serving);
+      if (serving !== undefined) await whenSettled(serving);
       await firing;
       await opened?.endpoint.close();
     }
   }
 
-  #serverFor({ parts, budget, concurrency }: Opened, slots: HandlerSlots): Server {
+  #createServer({ parts, budget, concurrency }: AgentComponents, slots: HandlerSlots): Server {
     const guard = new CrashLoopGuard(this.#storage);
     const handler: MessageHandler = (message, context) => {
       const { id, from, signal } = context;
@@ -283,7 +283,7 @@ export class AwakeAgent {
       onError: this.#app.onError,
       onEvent: ({ kind }) => {
         if (kind !== "acknowledged") return;
-        this.#schedule.provedStable();
+        this.#schedule.resetCrashBackoff();
         this.#lastActiveAt = Date.now();
       },
     });
@@ -294,28 +294,28 @@ export class AwakeAgent {
     const closing = this.#closing.signal;
     const handle = async (name: string): Promise<void> => {
       await callWithContext(endpoint, closing, (context) => this.#app.onTimer(name, context));
-      this.#schedule.provedStable();
+      this.#schedule.resetCrashBackoff();
     };
     const fire = () => this.#timers.fireNext(handle, this.#app.onError);
     while (!closing.aborted) {
       const { dueAt } = this.#timers;
       await this.#timerWait.sleep(dueAt - Date.now(), closing);
-      if (dueAt <= Date.now()) await this.#keptOpen(() => slots.run(closing, fire));
+      if (dueAt <= Date.now()) await this.#keepOpenDuring(() => slots.run(closing, fire));
     }
   }
 
   /**
-   * Waits for the agent to become idle, like `#quiet`, but resolves with `false` after `OFFLINE_WAIT_MS_MAX`. Throws if
+   * Waits for the agent to become idle, like `#waitForIdle`, but resolves with `false` after `OFFLINE_WAIT_MS_MAX`. Throws if
    * the agent is closing, or if by that deadline it is only waiting for a deployment that is unreachable or is
    * throttling it.
    */
-  async #waitForQuiet(opened: Opened): Promise<boolean> {
+  async #waitForIdleOrTimeout(opened: AgentComponents): Promise<boolean> {
     const closing = this.#closing.signal;
     const waiting = linkedController(closing);
     const { signal } = waiting;
     const cancel = startTimer(() => waiting.abort(), OFFLINE_WAIT_MS_MAX);
     try {
-      return await abortable(this.#quiet(opened, signal), signal);
+      return await abortable(this.#waitForIdle(opened, signal), signal);
     } catch (error) {
       if (!signal.aborted || closing.aborted) throw error;
       const { connection, limits } = opened.endpoint.state;
@@ -332,10 +332,10 @@ export class AwakeAgent {
    * Waits for the idle timeout. Resolves with `true` if no work arrived in the meantime and the webhook is subscribed
    * to every topic.
    */
-  async #quiet({ endpoint, webhook }: Opened, signal: AbortSignal): Promise<boolean> {
-    await sleepOrThrow(this.#isWorking() ? QUIET_MS : this.#lastActiveAt + QUIET_MS - Date.now(), signal);
+  async #waitForIdle({ endpoint, webhook }: AgentComponents, signal: AbortSignal): Promise<boolean> {
+    await sleepOrThrow(this.#isWorking() ? IDLE_TIMEOUT_MS : this.#lastActiveAt + IDLE_TIMEOUT_MS - Date.now(), signal);
     if (!this.#isIdle()) return false;
-    await endpoint.untilQuiet({ quietMs: QUIET_MS, signal });
+    await endpoint.waitUntilIdle({ quietMs: IDLE_TIMEOUT_MS, signal });
     if (!this.#isIdle()) return false;
     // Wait until every topic that the agent reads has a push subscription.
     await endpoint.enablePush(webhook).catch((thrown: unknown) => {
@@ -352,6 +352,6 @@ export class AwakeAgent {
   }
 
   #isIdle(): boolean {
-    return !this.#isWorking() && Date.now() >= this.#lastActiveAt + QUIET_MS;
+    return !this.#isWorking() && Date.now() >= this.#lastActiveAt + IDLE_TIMEOUT_MS;
   }
 }

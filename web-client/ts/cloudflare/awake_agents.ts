@@ -10,7 +10,7 @@ import type { AwakeAgent } from "./awake_agent.js";
 /**
  * The part of `AwakeAgent` that is shared between copies of this package, and whose shape must therefore never change.
  */
-type Shared = Pick<AwakeAgent, "closed" | "giveWay">;
+type AwakeAgentHandle = Pick<AwakeAgent, "closed" | "giveWay">;
 
 const KEY = Symbol.for("conclave.awake-agents");
 
@@ -18,5 +18,5 @@ const KEY = Symbol.for("conclave.awake-agents");
  * Returns the isolate-wide map of open agents. It is keyed by `ctx.id` rather than `ctx`, because wrappers such as
  * Sentry's give each instance its own `ctx`.
  */
-export const awakeAgents = (): WeakMap<object, Shared> =>
-  ((globalThis as { [KEY]?: WeakMap<object, Shared> })[KEY] ??= new WeakMap());
+export const awakeAgents = (): WeakMap<object, AwakeAgentHandle> =>
+  ((globalThis as { [KEY]?: WeakMap<object, AwakeAgentHandle> })[KEY] ??= new WeakMap());

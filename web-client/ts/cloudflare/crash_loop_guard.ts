@@ -24,7 +24,7 @@ const CRASHES_TOLERATED = 2;
 const CRASHES_UNTIL_SUSPECT = 2;
 const WAIT_MS = { first: 600_000, longest: DAY_MS };
 
-interface Crashes {
+interface CrashCounter {
   readonly count: number;
   /** When the latest attempt started, in milliseconds since the epoch. */
   readonly at: number;
@@ -39,12 +39,12 @@ export class CrashLoopGuard {
 
   /** Returns whether message `id` has been interrupted often enough that it may be a poison message. */
   isSuspect(id: string): boolean {
-    return (this.#kv.get<Crashes>(PREFIX + id)?.count ?? 0) >= CRASHES_UNTIL_SUSPECT;
+    return (this.#kv.get<CrashCounter>(PREFIX + id)?.count ?? 0) >= CRASHES_UNTIL_SUSPECT;
   }
 
   /** Calls `handle` for message `id`, or throws if that message is still in backoff after repeated crashes. */
   async run<T>(id: string, handle: () => T | Promise<T>): Promise<T> {
-    const { count, at } = this.#kv.get<Crashes>(PREFIX + id) ?? { count: 0, at: 0 };
+    const { count, at } = this.#kv.get<CrashCounter>(PREFIX + id) ?? { count: 0, at: 0 };
     if (count > CRASHES_TOLERATED && Date.now() < at + backoffMs(WAIT_MS, count - CRASHES_TOLERATED))
       throw new Error(
         `message ${id} is postponed because \`onMessage\` hung or was reset ${count} times while handling it`,

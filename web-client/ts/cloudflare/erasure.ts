@@ -1,7 +1,7 @@
 /**
  * Erases a user's data from an `AgentObject`: their conversations, their device list and their daily reply quota. More
  * data may remain in the store of a *former agent*, one that ran in this object until the app replaced it
- * (`lineage.ts`).
+ * (`agent_history.ts`).
  *
  * `conclave operate erase-user` retires the user's devices, and then calls `eraseUser` repeatedly until it reports
  * completion. Each call has limited CPU time, so it erases only one batch. Every step is idempotent.
@@ -9,33 +9,37 @@
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { hasCode } from "../rules/errors.js";
 import type { AgentAddress } from "../rules/types.js";
-import type { ClientParts } from "../app/parts.js";
-import { forgetCounted } from "../users/judge.js";
-import { StoredLineage } from "./lineage.js";
+import type { ClientServices } from "../app/client_services.js";
+import { deleteHighWaterMarks } from "../users/author_checker.js";
+import { AgentHistoryStore } from "./agent_history.js";
 import type { ReplyBudget } from "./reply_budget.js";
-import type { Erased, Erasure } from "./rules/erasure.js";
+import type { EraseProgress, EraseRequest } from "./rules/erasure.js";
 
 /** The maximum number of conversations deleted per call. */
-const AT_ONCE = 32;
+const BATCH_SIZE = 32;
 
 interface OpenAgent {
-  readonly parts: ClientParts;
+  readonly parts: ClientServices;
   readonly budget: ReplyBudget;
 }
 
-export async function eraseUser(storage: ObjectStorage, agent: OpenAgent, erasure: Erasure): Promise<Erased> {
-  const forgotten = await forgetConversations(agent, erasure);
+export async function eraseUser(
+  storage: ObjectStorage,
+  agent: OpenAgent,
+  erasure: EraseRequest,
+): Promise<EraseProgress> {
+  const forgotten = await deleteConversations(agent, erasure);
   if (!forgotten.isDone) return forgotten;
   // The store of an agent that previously ran in this object is never reopened, so the user can be erased from it only
   // by deleting all of it. Do that only if the user has at least one device, so that a mistyped user id cannot destroy
   // the store.
-  const lineage = new StoredLineage(storage);
+  const lineage = new AgentHistoryStore(storage);
   if (erasure.devices.length > 0 && lineage.deletionDueAt < Infinity) {
-    lineage.deleteSome();
+    lineage.deleteNextBatch();
     return { ...forgotten, isDone: false };
   }
-  await barFirstPosts(agent, erasure);
-  agent.budget.forget(erasure.user);
+  await blockNewConversations(agent, erasure);
+  agent.budget.deleteUsage(erasure.user);
   return forgotten;
 }
 
@@ -43,21 +47,21 @@ export async function eraseUser(storage: ObjectStorage, agent: OpenAgent, erasur
  * Deletes one batch of conversations with the user's devices, without using the network. The final call also deletes
  * the user's device list.
  */
-async function forgetConversations(agent: OpenAgent, { user, devices: listed }: Erasure): Promise<Erased> {
+async function deleteConversations(agent: OpenAgent, { user, devices: listed }: EraseRequest): Promise<EraseProgress> {
   const { endpoint, directory } = agent.parts;
-  const stored = (await directory.stored(user))?.map((device) => device.agent) ?? [];
+  const stored = (await directory.storedDevices(user))?.map((device) => device.agent) ?? [];
   // Combine every source of devices: a restored Registry omits those registered after its backup, and so does any list
   // cached since the restore.
-  const devices = [...new Set([...listed, ...stored, ...(await directory.storedDevicesOf(user))])];
-  directory.stopStoring(user, devices);
+  const devices = [...new Set([...listed, ...stored, ...(await directory.verifiedDeviceAddresses(user))])];
+  directory.markErased(user, devices);
   let conversations = 0;
   for (const device of devices) {
     // An incorrect device list must not cause another user's conversation to be deleted.
     const owner = await directory.storedUserOf(device);
     if (owner !== undefined && owner !== user) continue;
-    if (conversations === AT_ONCE) return { isDone: false, conversations };
+    if (conversations === BATCH_SIZE) return { isDone: false, conversations };
     await endpoint.forget(device);
-    await forgetValues(agent, device);
+    await deleteDeviceData(agent, device);
     if (owner !== undefined) conversations += 1;
   }
   await directory.forgetUser(user);
@@ -68,7 +72,7 @@ async function forgetConversations(agent: OpenAgent, { user, devices: listed }: 
  * Blocks the listed devices from starting a conversation, since a first post may still be waiting at the backend. This
  * takes one Registry lookup per device.
  */
-async function barFirstPosts(agent: OpenAgent, { user, devices }: Erasure): Promise<void> {
+async function blockNewConversations(agent: OpenAgent, { user, devices }: EraseRequest): Promise<void> {
   const { endpoint, directory } = agent.parts;
   for (const device of devices) {
     const isHers = await directory.isDeviceOf(user, device).catch((thrown: unknown) => {
@@ -79,14 +83,14 @@ async function barFirstPosts(agent: OpenAgent, { user, devices }: Erasure): Prom
     });
     if (!isHers) continue;
     await endpoint.forgetAndBar(device);
-    await forgetValues(agent, device);
+    await deleteDeviceData(agent, device);
   }
 }
 
 /** Deletes the data that the agent keeps about a device outside the conversation with it. */
-async function forgetValues({ parts, budget }: OpenAgent, device: AgentAddress): Promise<void> {
-  await forgetCounted(parts.endpoint, device);
+async function deleteDeviceData({ parts, budget }: OpenAgent, device: AgentAddress): Promise<void> {
+  await deleteHighWaterMarks(parts.endpoint, device);
   // Replies are charged to the device itself when the Registry has not identified its user.
-  budget.forget(device);
+  budget.deleteUsage(device);
   await parts.directory.forgetDevice(device);
 }

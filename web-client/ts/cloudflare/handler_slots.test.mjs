@@ -57,7 +57,7 @@ test("an erasure waits for its user's call, even one without a slot yet, and for
   driver.call("timer");
   driver.call("ben", "user:ben");
   driver.call("ann", "user:ann");
-  void driver.slots.untilFinishedFor("user:ann").then(() => driver.log.push("erased"));
+  void driver.slots.waitForSender("user:ann").then(() => driver.log.push("erased"));
   await driver.end("timer");
   assert.deepEqual(driver.log, ["timer", "ben", "ann"]);
   await driver.end("ann");

@@ -5,7 +5,7 @@
 import type { Party } from "../rules/types.js";
 import { whenAborted } from "../rules/util/abort.js";
 import { Semaphore } from "../rules/util/semaphore.js";
-import { settlementOf } from "../rules/util/settlement.js";
+import { whenSettled } from "../rules/util/when_settled.js";
 
 export class HandlerSlots {
   readonly #semaphore: Semaphore;
@@ -30,14 +30,14 @@ export class HandlerSlots {
   }
 
   /** Resolves once all running and queued calls for messages from `sender` have finished. */
-  async untilFinishedFor(sender: Party): Promise<void> {
-    await Promise.all([...this.#calls].flatMap(([call, party]) => (party === sender ? [settlementOf(call)] : [])));
+  async waitForSender(sender: Party): Promise<void> {
+    await Promise.all([...this.#calls].flatMap(([call, party]) => (party === sender ? [whenSettled(call)] : [])));
   }
 
   /** Stops starting new handlers, and resolves once the running ones have finished. */
   async drain(): Promise<void> {
     this.#isDraining = true;
-    await Promise.all(Array.from(this.#running, settlementOf));
+    await Promise.all(Array.from(this.#running, whenSettled));
   }
 
   async #start<T>(signal: AbortSignal, handler: () => Promise<T>): Promise<T> {

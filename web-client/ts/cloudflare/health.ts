@@ -11,7 +11,7 @@ const LOOKUP_LIMIT = {
 };
 
 /** A reason why an agent is not working. */
-export interface Problem {
+export interface HealthProblem {
   readonly code: ErrorCode;
   readonly message: string;
 }
@@ -22,7 +22,7 @@ export interface Problem {
  *
  * @throws `unknown-agent`, or any error from the lookup.
  */
-export async function requireListed({ address, clock, userRegistry }: Endpoint): Promise<void> {
+export async function requireKeyInRegistry({ address, clock, userRegistry }: Endpoint): Promise<void> {
   if (await clock.withDeadline(LOOKUP_LIMIT, undefined, (signal) => userRegistry.hasOwnCard(signal))) return;
   throw new ConclaveError(
     "unknown-agent",
@@ -32,10 +32,10 @@ export async function requireListed({ address, clock, userRegistry }: Endpoint):
 }
 
 /**
- * Converts a thrown value to a `Problem`. Only a `ConclaveError`'s message is exposed; any other may come from the app,
+ * Converts a thrown value to a `HealthProblem`. Only a `ConclaveError`'s message is exposed; any other may come from the app,
  * so it appears only in the log.
  */
-export const problemOf = (thrown: unknown): Problem =>
+export const toHealthProblem = (thrown: unknown): HealthProblem =>
   thrown instanceof ConclaveError
     ? { code: thrown.code, message: thrown.message }
     : { code: "unknown", message: "the agent failed to open: see the Worker's log" };

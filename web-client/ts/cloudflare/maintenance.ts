@@ -8,8 +8,8 @@
 import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import {
-  afterSlice,
-  beforeSlice,
+  stateAfterSlice,
+  stateBeforeSlice,
   NEVER_MAINTAINED,
   nextSlice,
   type MaintenanceState,
@@ -42,23 +42,23 @@ export class MaintenanceRunner {
 
   /** Returns when the next time slice is due, in milliseconds since the epoch. */
   async dueAt(): Promise<number> {
-    return maintenanceDueAt(this.#stored(), await this.#cache.round());
+    return maintenanceDueAt(this.#readState(), await this.#cache.pushRound());
   }
 
   /** Runs one time slice of the sweep or the scrub, if one is due. */
-  async slice(): Promise<void> {
-    const round = await this.#cache.round();
-    const state = this.#stored();
+  async runSlice(): Promise<void> {
+    const round = await this.#cache.pushRound();
+    const state = this.#readState();
     const slice = nextSlice(state, round, Date.now());
     if (slice === undefined) return;
-    this.#kv.put(KEY, beforeSlice(state, Date.now()));
+    this.#kv.put(KEY, stateBeforeSlice(state, Date.now()));
     let next: string | undefined = slice.after;
     for (let step = 0; step < STEPS[slice.job] && next !== undefined; step++)
-      next = await this.#cache.step(slice.job, next);
-    this.#kv.put(KEY, afterSlice(state, slice, next, round, Date.now()));
+      next = await this.#cache.runMaintenanceStep(slice.job, next);
+    this.#kv.put(KEY, stateAfterSlice(state, slice, next, round, Date.now()));
   }
 
-  #stored(): MaintenanceState {
+  #readState(): MaintenanceState {
     return this.#kv.get<MaintenanceState>(KEY) ?? NEVER_MAINTAINED;
   }
 }

@@ -37,7 +37,7 @@ async function call({
   return { status: response.status, ...(await response.json()) };
 }
 
-async function assertRefused(status, code, options) {
+async function assertRejected(status, code, options) {
   assert.partialDeepStrictEqual(await call(options), { status, code, retryable: false });
 }
 
@@ -57,27 +57,27 @@ test("other paths are left to the app, with their bodies unread", async () => {
 test("a wrong secret is refused, and so is every caller if the app's secret is missing or short", async () => {
   for (const authorization of ["", "Bearer desk", `Bearer ${SECRET}x`, SECRET])
     for (const target of [{}, HEALTH])
-      await assertRefused(401, "unauthenticated", { ...target, headers: { authorization } });
+      await assertRejected(401, "unauthenticated", { ...target, headers: { authorization } });
   for (const secret of [undefined, "", "x".repeat(31)]) {
     const headers = { authorization: `Bearer ${secret}` };
-    await assertRefused(401, "unauthenticated", { headers, authenticateOperator: agentWithSecret("desk", secret) });
+    await assertRejected(401, "unauthenticated", { headers, authenticateOperator: agentWithSecret("desk", secret) });
   }
 });
 
 test("a page, a cookie and a user are refused, even if the app would let them in", async () => {
-  await assertRefused(403, "permission-denied", { headers: { origin: "https://app.example" } });
+  await assertRejected(403, "permission-denied", { headers: { origin: "https://app.example" } });
   const byCookie = ({ headers }) => (headers.has("cookie") ? { agent: "desk" } : null);
-  await assertRefused(401, "unauthenticated", { headers: { cookie: "session=1" }, authenticateOperator: byCookie });
-  await assertRefused(403, "permission-denied", { authenticateOperator: () => ({ user: "ann" }) });
+  await assertRejected(401, "unauthenticated", { headers: { cookie: "session=1" }, authenticateOperator: byCookie });
+  await assertRejected(403, "permission-denied", { authenticateOperator: () => ({ user: "ann" }) });
 });
 
 test("a wrong method, parameter, type or length is refused", async () => {
-  await assertRefused(405, "unimplemented", { path: "health" });
-  await assertRefused(405, "unimplemented", { method: "GET", body: null });
-  await assertRefused(400, "invalid-options", { path: "erase?dry-run" });
-  await assertRefused(400, "invalid-options", { headers: { "content-type": "text/plain" } });
+  await assertRejected(405, "unimplemented", { path: "health" });
+  await assertRejected(405, "unimplemented", { method: "GET", body: null });
+  await assertRejected(400, "invalid-options", { path: "erase?dry-run" });
+  await assertRejected(400, "invalid-options", { headers: { "content-type": "text/plain" } });
   const endless = new ReadableStream({ pull: (stream) => stream.enqueue(new Uint8Array(10_000)) });
-  await assertRefused(413, "too-large", { body: endless, duplex: "half" });
+  await assertRejected(413, "too-large", { body: endless, duplex: "half" });
 });
 
 test("a body that does not name exactly one user and her devices is refused", async () => {
@@ -90,13 +90,13 @@ test("a body that does not name exactly one user and her devices is refused", as
     '{"user":"user:ann","user":"user:ben"}',
     '{"user":"user:ann","agent":"till"}',
   ])
-    await assertRefused(400, "invalid-options", { body });
+    await assertRejected(400, "invalid-options", { body });
   for (const user of [undefined, 7, "ann", "agent:ann", "user:", "user:\ud800"])
-    await assertRefused(400, "invalid-address", { body: JSON.stringify({ user }) });
+    await assertRejected(400, "invalid-address", { body: JSON.stringify({ user }) });
   const tooMany = { ...ERASURE, devices: Array(33).fill(ERASURE.devices[0]) };
-  await assertRefused(400, "invalid-options", { body: JSON.stringify(tooMany) });
+  await assertRejected(400, "invalid-options", { body: JSON.stringify(tooMany) });
   for (const devices of ['"all"', '["agent:till"]', "[".repeat(60_000) + "]".repeat(60_000)])
-    await assertRefused(400, "invalid-address", { body: `{"user":"user:ann","devices":${devices}}` });
+    await assertRejected(400, "invalid-address", { body: `{"user":"user:ann","devices":${devices}}` });
 });
 
 test("an error of the app or of the object is worth another call, and only the log gets its text", async (t) => {

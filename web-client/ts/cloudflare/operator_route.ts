@@ -9,8 +9,8 @@ import { createLog } from "../endpoint/log.js";
 import { ConclaveError, type ErrorCode } from "../rules/errors.js";
 import { errorFields } from "../rules/log/line.js";
 import { readBody } from "../rules/util/read_body.js";
-import { type JsonResponse, failure } from "./rules/answer.js";
-import { type Erasure, parseErasure } from "./rules/erasure.js";
+import { type JsonResponse, failureResponse } from "./rules/json_response.js";
+import { type EraseRequest, parseEraseRequest } from "./rules/erasure.js";
 
 const PATH = /^\/conclave\/agent-operator\/(erase|health)\/?$/;
 const BODY_BYTES_MAX = 131_072;
@@ -37,7 +37,7 @@ export interface RouteOperatorOptions {
 
 /** The methods of an `AgentObject` that this route calls. */
 interface AgentStub {
-  conclaveErase(erasure: Erasure): Promise<JsonResponse>;
+  conclaveErase(erasure: EraseRequest): Promise<JsonResponse>;
   conclaveHealth(): Promise<JsonResponse>;
 }
 
@@ -59,7 +59,7 @@ export async function routeOperator(
 ): Promise<Response | null> {
   const call = PATH.exec(new URL(request.url).pathname)?.[1];
   if (call === undefined) return null;
-  const { status, body } = await answerCall(call, request, agents, options).catch((thrown: unknown) =>
+  const { status, body } = await handleOperatorCall(call, request, agents, options).catch((thrown: unknown) =>
     workerFailure("authenticate failed", thrown),
   );
   const headers = { "cache-control": "no-store", ...(status === 401 && { "www-authenticate": "Bearer" }) };
@@ -70,23 +70,25 @@ export async function routeOperator(
  * Authenticates the operator and forwards the call to their agent, or returns an error response. Rejects only if the
  * app's `authenticateOperator` does.
  */
-async function answerCall(
+async function handleOperatorCall(
   call: string,
   request: Request,
   agents: { getByName(name: string): object },
   { authenticateOperator }: RouteOperatorOptions,
 ): Promise<JsonResponse> {
   const headers = new Headers(request.headers);
-  if (headers.has("origin")) return refusal(403, "permission-denied", "this route cannot be called from a web page");
+  if (headers.has("origin"))
+    return errorResponse(403, "permission-denied", "this route cannot be called from a web page");
   // Strip cookies instead of refusing the request, because some non-browser clients send back cookies set by a proxy.
   headers.delete("cookie");
   const caller = await authenticateOperator(new Request(request.url, { method: request.method, headers }));
-  if (caller && "user" in caller) return refusal(403, "permission-denied", "this route is for operators, not users");
+  if (caller && "user" in caller)
+    return errorResponse(403, "permission-denied", "this route is for operators, not users");
   if (typeof caller?.agent !== "string")
-    return refusal(401, "unauthenticated", "send the operator's token as `Authorization: Bearer TOKEN`");
+    return errorResponse(401, "unauthenticated", "send the operator's token as `Authorization: Bearer TOKEN`");
   try {
     const agent = agents.getByName(caller.agent) as AgentStub;
-    return await (call === "health" ? answerHealth(request, agent) : answerErase(request, agent));
+    return await (call === "health" ? handleHealth(request, agent) : handleErase(request, agent));
   } catch (thrown) {
     // An exception here usually means that the Durable Object was reset. It is safe to log, because only authenticated
     // callers get this far, so strangers cannot exhaust the log's rate limit.
@@ -94,29 +96,29 @@ async function answerCall(
   }
 }
 
-async function answerHealth({ method }: Request, agent: AgentStub): Promise<JsonResponse> {
-  return method === "GET" ? agent.conclaveHealth() : refusal(405, "unimplemented", "this call requires GET");
+async function handleHealth({ method }: Request, agent: AgentStub): Promise<JsonResponse> {
+  return method === "GET" ? agent.conclaveHealth() : errorResponse(405, "unimplemented", "this call requires GET");
 }
 
-async function answerErase({ method, url, headers, body }: Request, agent: AgentStub): Promise<JsonResponse> {
-  if (method !== "POST") return refusal(405, "unimplemented", "this call requires POST");
-  if (new URL(url).search !== "") return refusal(400, "invalid-options", "this call takes no query parameters");
+async function handleErase({ method, url, headers, body }: Request, agent: AgentStub): Promise<JsonResponse> {
+  if (method !== "POST") return errorResponse(405, "unimplemented", "this call requires POST");
+  if (new URL(url).search !== "") return errorResponse(400, "invalid-options", "this call takes no query parameters");
   if (!/^application\/json\s*(;\s*charset="?utf-8"?)?$/i.test(headers.get("content-type") ?? ""))
-    return refusal(400, "invalid-options", "send `Content-Type: application/json`");
+    return errorResponse(400, "invalid-options", "send `Content-Type: application/json`");
   const json = await readBody(body, BODY_BYTES_MAX);
-  if (json === undefined) return refusal(413, "too-large", `the body exceeds ${BODY_BYTES_MAX} bytes`);
-  let erasure: Erasure;
+  if (json === undefined) return errorResponse(413, "too-large", `the body exceeds ${BODY_BYTES_MAX} bytes`);
+  let erasure: EraseRequest;
   try {
-    erasure = parseErasure(await json.arrayBuffer());
+    erasure = parseEraseRequest(await json.arrayBuffer());
   } catch (thrown) {
-    if (thrown instanceof ConclaveError) return failure(thrown, 400);
+    if (thrown instanceof ConclaveError) return failureResponse(thrown, 400);
     throw thrown;
   }
   return agent.conclaveErase(erasure);
 }
 
-const refusal = (status: number, code: ErrorCode, message: string): JsonResponse =>
-  failure(new ConclaveError(code, message), status);
+const errorResponse = (status: number, code: ErrorCode, message: string): JsonResponse =>
+  failureResponse(new ConclaveError(code, message), status);
 
 /**
  * Logs an unexpected error and returns a generic failure response. The error's text may come from the app, so it is not
@@ -124,7 +126,7 @@ const refusal = (status: number, code: ErrorCode, message: string): JsonResponse
  */
 function workerFailure(message: string, thrown: unknown): JsonResponse {
   log.error(message, errorFields(thrown));
-  return failure(new ConclaveError("unavailable", "the Worker failed: see its log", { retryable: true }));
+  return failureResponse(new ConclaveError("unavailable", "the Worker failed: see its log", { retryable: true }));
 }
 
 /**

@@ -26,7 +26,7 @@ interface Exports {
  *
  * @throws ConclaveError `invalid-options` if the Worker does not export the entrypoint.
  */
-export function ownBackend({ id, exports }: ObjectContext, name: string) {
+export function ownBackendOptions({ id, exports }: ObjectContext, name: string) {
   const entrypoint = (exports as Exports | undefined)?.ConclaveEntrypoint;
   if (entrypoint === undefined) {
     const advice = 'export `ConclaveEntrypoint` from "conclave/worker", or return `url` and `webhook` from `options`';

@@ -6,7 +6,7 @@
 import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { hasCode } from "../rules/errors.js";
-import type { Pushed } from "./webhook.js";
+import type { WebhookPayload } from "./webhook.js";
 
 /**
  * The key prefix of the pending webhooks, which are persisted under the name "news". Each topic has one row, holding
@@ -15,7 +15,7 @@ import type { Pushed } from "./webhook.js";
 const PREFIX = "conclave.news.";
 
 /** The number of rows that `flush` processes per batch. */
-const AT_ONCE = 64;
+const BATCH_SIZE = 64;
 
 export class PendingWebhooks {
   readonly #kv: ObjectStorage["kv"];
@@ -24,7 +24,7 @@ export class PendingWebhooks {
     this.#kv = kv;
   }
 
-  add({ topic, sequenceId }: Pushed): void {
+  add({ topic, sequenceId }: WebhookPayload): void {
     if (BigInt(sequenceId) > BigInt(this.#kv.get<string>(PREFIX + topic) ?? -1))
       this.#kv.put(PREFIX + topic, sequenceId);
   }
@@ -43,7 +43,7 @@ export class PendingWebhooks {
       if (this.#kv.get(key) === sequenceId) this.#kv.delete(key);
     };
     for (;;) {
-      const rows = [...this.#kv.list<string>({ prefix: PREFIX, limit: AT_ONCE })];
+      const rows = [...this.#kv.list<string>({ prefix: PREFIX, limit: BATCH_SIZE })];
       if (rows.length === 0) return;
       await Promise.all(rows.map(forward));
     }

@@ -12,9 +12,9 @@ test("parties that stay within their own budgets are held back once all together
   // A reply is charged three times its size, so each party uses just over `reserve`.
   const reply = [{ type: "text", text: "x".repeat(REPLY_BYTES.reserve / 3) }];
   budget.charge("user:first", reply);
-  assert.equal(budget.refusal("user:first"), undefined);
+  assert.equal(budget.holdReason("user:first"), undefined);
 
   for (let party = 0; party < REPLY_BYTES.all / REPLY_BYTES.reserve; party++) budget.charge(`user:${party}`, reply);
-  assert.match(budget.refusal("user:first"), /the shared reply budget/);
-  assert.equal(budget.refusal("user:newcomer"), undefined);
+  assert.match(budget.holdReason("user:first"), /the shared reply budget/);
+  assert.equal(budget.holdReason("user:newcomer"), undefined);
 });

@@ -8,10 +8,10 @@
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import type { Content } from "../rules/types.js";
-import { charged, type DailyUsage, usedUpBudget } from "./rules/reply_budget.js";
+import { addUsage, type DailyUsage, exhaustedBudget } from "./rules/reply_budget.js";
 
 const ALL = "conclave.replies";
-const keyOf = (party: string): string => `${ALL}.${party}`;
+const usageKey = (party: string): string => `${ALL}.${party}`;
 
 export class ReplyBudget {
   readonly #kv: ObjectStorage["kv"];
@@ -21,8 +21,8 @@ export class ReplyBudget {
   }
 
   /** Returns the reason why the party's messages must be held back, or `undefined` if a reply is within budget. */
-  refusal(party: string): string | undefined {
-    const usedUp = usedUpBudget(this.#kv.get(keyOf(party)), this.#kv.get(ALL), Date.now());
+  holdReason(party: string): string | undefined {
+    const usedUp = exhaustedBudget(this.#kv.get(usageKey(party)), this.#kv.get(ALL), Date.now());
     const whose = usedUp === "all" ? "the shared" : "its";
     return usedUp && `messages from ${party} are held back until the next day because ${whose} reply budget is used up`;
   }
@@ -30,11 +30,12 @@ export class ReplyBudget {
   /** Charges a reply to the party's daily quota and to the combined quota. */
   charge(party: string, reply: Content): void {
     const bytes = new TextEncoder().encode(JSON.stringify(reply)).length;
-    for (const key of [keyOf(party), ALL]) this.#kv.put(key, charged(this.#kv.get<DailyUsage>(key), bytes, Date.now()));
+    for (const key of [usageKey(party), ALL])
+      this.#kv.put(key, addUsage(this.#kv.get<DailyUsage>(key), bytes, Date.now()));
   }
 
   /** Deletes the party's usage record. */
-  forget(party: string): void {
-    this.#kv.delete(keyOf(party));
+  deleteUsage(party: string): void {
+    this.#kv.delete(usageKey(party));
   }
 }

@@ -42,8 +42,8 @@ export function callWithContext(
   closing: AbortSignal,
   handle: (context: TimerContext) => Promise<void>,
 ): Promise<void> {
-  const late = () => new Error(`\`onTimer\` took longer than ${CALL_MS_MAX / 1000} s`);
-  return withDeadline({ ms: CALL_MS_MAX, late }, closing, (signal) =>
+  const timeoutError = () => new Error(`\`onTimer\` took longer than ${CALL_MS_MAX / 1000} s`);
+  return withDeadline({ ms: CALL_MS_MAX, late: timeoutError }, closing, (signal) =>
     abortable(handle({ endpoint, signal, catchUp: (address) => catchUp(endpoint, address, signal) }), signal),
   );
 }
@@ -52,8 +52,8 @@ async function catchUp(endpoint: Endpoint, given: Address, outer: AbortSignal): 
   checkAddress(given);
   const address = canonicalAddress(given, endpoint.address);
   const cache = endpoint.conversationCache as ConversationCache;
-  const late = () => new Error(`the agent has not caught up with ${address} in ${CATCH_UP_MS_MAX / 1000} s`);
-  await withDeadline({ ms: CATCH_UP_MS_MAX, late }, outer, (signal) => cache.catchUp(address, signal));
+  const timeoutError = () => new Error(`the agent has not caught up with ${address} in ${CATCH_UP_MS_MAX / 1000} s`);
+  await withDeadline({ ms: CATCH_UP_MS_MAX, late: timeoutError }, outer, (signal) => cache.catchUp(address, signal));
   const { quotas, posts } = endpoint.state;
   if (quotas.some((event) => event.kind === "quota" && event.address === address))
     throw new ConclaveError("resource-exhausted", `stopped reading ${address} because a quota is used up`);

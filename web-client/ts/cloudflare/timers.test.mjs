@@ -77,9 +77,9 @@ test("an invalid timer or one too many is refused, and a full object can still m
 test("a name that ends in half an emoji is refused, and one with the whole emoji fires once", async (t) => {
   const { timers, fire } = object(t);
   const name = "remind 😀";
-  const refusal = { code: "invalid-options", message: /a timer's name is not well-formed Unicode.* index 7/ };
-  assert.throws(() => timers.set(name.slice(0, -1), 1), refusal);
-  assert.throws(() => timers.delete(name.slice(0, -1)), refusal);
+  const rejection = { code: "invalid-options", message: /a timer's name is not well-formed Unicode.* index 7/ };
+  assert.throws(() => timers.set(name.slice(0, -1), 1), rejection);
+  assert.throws(() => timers.delete(name.slice(0, -1)), rejection);
   timers.set(name, 1);
   const fired = [];
   await fire((given) => fired.push(given));

@@ -5,7 +5,7 @@
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
-import { isDate } from "../rules/util/kinds.js";
+import { isDate } from "../rules/util/type_guards.js";
 import type { LogFields } from "../rules/log/line.js";
 import { backoffMs, HOUR_MS } from "../rules/util/time.js";
 import { checkWellFormed } from "../rules/util/unicode.js";

@@ -19,13 +19,13 @@ const TOLERANCE_MS = 300_000;
 const SIGNATURE = /(?:^| )v1,([A-Za-z0-9+/]{43}=)(?: |$)/;
 
 /** A webhook's payload: the topic (base64url) that has a new envelope, and that envelope's sequence id (in decimal). */
-export interface Pushed {
+export interface WebhookPayload {
   readonly topic: string;
   readonly sequenceId: string;
 }
 
 /** Verifies that the deployment signed a request and returns its body, or `undefined` if verification fails. */
-export async function signedBody(signingKey: Bytes, request: Request): Promise<string | undefined> {
+export async function readVerifiedBody(signingKey: Bytes, request: Request): Promise<string | undefined> {
   const [id, seconds, signatures] = ["id", "timestamp", "signature"].map((name) =>
     request.headers.get(`webhook-${name}`),
   );
@@ -42,7 +42,7 @@ export async function signedBody(signingKey: Bytes, request: Request): Promise<s
 }
 
 /** Parses a webhook body. Returns `undefined` for an unrecognised format, which a later release may send. */
-export function parsePushed(body: string): Pushed | undefined {
+export function parseWebhookPayload(body: string): WebhookPayload | undefined {
   try {
     const { topic, sequence_id: sequenceId } = JSON.parse(body);
     const isId = typeof sequenceId === "string" && /^\d{1,19}$/.test(sequenceId);

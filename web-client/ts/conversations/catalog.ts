@@ -5,13 +5,13 @@
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { ViewEvent } from "../owner/messages.js";
 import type { EndpointEvent } from "../rules/events.js";
-import { fromStrangers } from "../rules/strangers.js";
+import { strangerConversations } from "../rules/strangers.js";
 import type { Address, AgentAddress, Invitation } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
-import type { Changes } from "./changes.js";
+import type { ChangeNotifier } from "./change_notifier.js";
 import { isGroup } from "./rules/address.js";
 
-export interface Listing {
+export interface CatalogSnapshot {
   /** Every conversation that has started, mapped to a lower bound on its number of posts. */
   readonly posts: ReadonlyMap<Address, number>;
   readonly invitations: ReadonlyMap<Address, Invitation>;
@@ -20,7 +20,7 @@ export interface Listing {
   readonly blocked: readonly AgentAddress[];
 }
 
-function differs(before: Listing, after: Listing, address: Address): boolean {
+function hasConversationChanged(before: CatalogSnapshot, after: CatalogSnapshot, address: Address): boolean {
   return (
     before.posts.get(address) !== after.posts.get(address) ||
     before.invitations.get(address)?.isWaiting !== after.invitations.get(address)?.isWaiting ||
@@ -30,7 +30,7 @@ function differs(before: Listing, after: Listing, address: Address): boolean {
   );
 }
 
-async function listingOf(endpoint: Endpoint): Promise<Listing> {
+async function loadCatalog(endpoint: Endpoint): Promise<CatalogSnapshot> {
   const [, conversations, invitations, contacts] = await Promise.all([
     // Subscribe to view events here, because every view waits for this listing before it reads anything else, including
     // after missed events. Whatever a view reads afterwards is therefore kept up to date.
@@ -42,16 +42,16 @@ async function listingOf(endpoint: Endpoint): Promise<Listing> {
   return {
     posts: new Map(conversations.map(({ address, posts }) => [address, posts])),
     invitations: new Map(invitations.map((invitation) => [invitation.address, invitation])),
-    fromStrangers: fromStrangers(conversations, invitations),
+    fromStrangers: strangerConversations(conversations, invitations),
     blocked: contacts.flatMap(({ agent, contactStatus }) => (contactStatus === "blocked" ? [agent] : [])),
   };
 }
 
 export class Catalog {
   readonly #endpoint: Endpoint;
-  readonly #changes: Changes;
+  readonly #changes: ChangeNotifier;
   readonly #reads = new CoalescingTask(() => this.#read());
-  #listing: Listing | undefined;
+  #listing: CatalogSnapshot | undefined;
   /**
    * The state of the cached listing:
    *
@@ -60,13 +60,13 @@ export class Catalog {
    */
   #phase: "unused" | "stale" | "current" = "unused";
 
-  constructor(endpoint: Endpoint, changes: Changes) {
+  constructor(endpoint: Endpoint, changes: ChangeNotifier) {
     this.#endpoint = endpoint;
     this.#changes = changes;
   }
 
   /** Returns the cached listing, after waiting for any pending refresh. */
-  async get(): Promise<Listing> {
+  async get(): Promise<CatalogSnapshot> {
     await this.#reads.idle();
     const listing = this.#phase === "current" ? this.#listing : undefined;
     return listing ?? this.#reads.run();
@@ -77,11 +77,11 @@ export class Catalog {
    * retries it.
    */
   async refresh(): Promise<void> {
-    await this.#reads.run().catch(this.#endpoint.log.onFailure("listing the conversations"));
+    await this.#reads.run().catch(this.#endpoint.log.failureHandler("listing the conversations"));
   }
 
   /** Refreshes the listing if the given endpoint event has made it stale. */
-  take(event: EndpointEvent | ViewEvent): void {
+  handleEvent(event: EndpointEvent | ViewEvent): void {
     if (this.#phase !== "unused" && this.#isOutdatedBy(event)) void this.refresh();
   }
 
@@ -95,13 +95,14 @@ export class Catalog {
     return isOwn && this.#listing.fromStrangers.has(event.address);
   }
 
-  async #read(): Promise<Listing> {
+  async #read(): Promise<CatalogSnapshot> {
     const before = this.#listing;
     this.#phase = "stale";
-    const after = await listingOf(this.#endpoint);
+    const after = await loadCatalog(this.#endpoint);
     this.#listing = after;
     this.#phase = "current";
-    if (before !== undefined) this.#changes.report((address) => differs(before, after, address), "unknown");
+    if (before !== undefined)
+      this.#changes.notify((address) => hasConversationChanged(before, after, address), "unknown");
     return after;
   }
 }

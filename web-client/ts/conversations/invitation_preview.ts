@@ -16,7 +16,7 @@ type State =
   | { readonly phase: "fetching" }
   | { readonly phase: "found"; readonly text: string };
 
-const UNASKED: State = { phase: "missing", failures: 0, dueAt: -Infinity };
+const INITIAL_STATE: State = { phase: "missing", failures: 0, dueAt: -Infinity };
 
 interface Listeners {
   /** Called with the preview text, which is shown only after the returned promise resolves. Must not reject. */
@@ -28,7 +28,7 @@ interface Listeners {
 export class InvitationPreview {
   readonly #endpoint: Endpoint;
   readonly #listeners: Listeners;
-  #state = UNASKED;
+  #state = INITIAL_STATE;
 
   constructor(endpoint: Endpoint, listeners: Listeners) {
     this.#endpoint = endpoint;
@@ -54,7 +54,7 @@ export class InvitationPreview {
    * comes back online.
    */
   resetBackoff(): void {
-    if (this.#state.phase === "missing") this.#state = UNASKED;
+    if (this.#state.phase === "missing") this.#state = INITIAL_STATE;
   }
 
   async #fetch(invitation: Invitation, attempt: number): Promise<void> {
@@ -62,7 +62,7 @@ export class InvitationPreview {
     this.#state = { phase: "fetching" };
     const content = await invitation
       .preview()
-      .catch(log.onFailure("previewing an invitation", { conversation: invitation.address }));
+      .catch(log.failureHandler("previewing an invitation", { conversation: invitation.address }));
     if (content) {
       const text = excerptText(content);
       await this.#listeners.beforeShowing(text);

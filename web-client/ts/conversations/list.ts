@@ -1,5 +1,5 @@
 /**
- * The live list of conversations. Start at `List.#read`.
+ * The live list of conversations. Start at `LiveConversationList.#read`.
  *
  * Strangers can start any number of conversations, and each may cost a read and a Registry lookup. Neither their number
  * nor that work must crowd out the people whom the user knows, so the list has two *sections*, each with its own limit.
@@ -7,34 +7,34 @@
  * wait for it.
  */
 import { bindMembers } from "../rules/util/proxy.js";
-import type { Lines } from "./lines.js";
+import type { SummaryCache } from "./summary_cache.js";
 import { type Live, LiveValue } from "./live.js";
-import { joinSections, sectionsOf } from "./rules/list.js";
+import { joinSections, splitIntoSections } from "./rules/list.js";
 import { LOADING_LIST } from "./rules/loading.js";
 import type { BlockedConversation, ConversationsSnapshot, ConversationSummary } from "./rules/types.js";
 import type { Services } from "./services.js";
 
 /** The number of conversations in a long section's first snapshot, which is published while the rest are loading. */
-const FIRST_LINES = 25;
+const FIRST_BATCH_SIZE = 25;
 
 /** The dependencies shared by all of an endpoint's conversation lists. */
-interface Shared extends Pick<Services, "endpoint" | "changes" | "sources"> {
-  readonly lines: Lines;
+interface ListDependencies extends Pick<Services, "endpoint" | "changes" | "sources"> {
+  readonly summaryCache: SummaryCache;
   readonly readBlocked: () => Promise<readonly BlockedConversation[]>;
 }
 
-const snapshotOf = (lines: readonly ConversationSummary[]): ConversationsSnapshot => ({
+const toSnapshot = (summaries: readonly ConversationSummary[]): ConversationsSnapshot => ({
   ...LOADING_LIST,
   isLoading: false,
-  conversations: [...lines],
+  conversations: [...summaries],
 });
 
-function showFirst(live: LiveValue<ConversationsSnapshot>, lines: readonly ConversationSummary[]): void {
-  if (lines.length === FIRST_LINES && live.get().isLoading) live.set(snapshotOf(lines));
+function publishFirstBatch(live: LiveValue<ConversationsSnapshot>, summaries: readonly ConversationSummary[]): void {
+  if (summaries.length === FIRST_BATCH_SIZE && live.get().isLoading) live.set(toSnapshot(summaries));
 }
 
-export class List implements Live<ConversationsSnapshot> {
-  readonly #shared: Shared;
+export class LiveConversationList implements Live<ConversationsSnapshot> {
+  readonly #dependencies: ListDependencies;
   readonly #limit: number;
   readonly #whole: LiveValue<ConversationsSnapshot>;
   readonly #strangers: LiveValue<ConversationsSnapshot>;
@@ -43,11 +43,11 @@ export class List implements Live<ConversationsSnapshot> {
    * Creates a list that starts from `last`, the previous list's snapshot, so that the page does not flicker when it
    * raises the limit.
    */
-  constructor(shared: Shared, limit: number, last = LOADING_LIST) {
+  constructor(dependencies: ListDependencies, limit: number, last = LOADING_LIST) {
     bindMembers(this);
-    const { endpoint, changes } = shared;
-    const { known, strangers } = sectionsOf(last.conversations, limit);
-    this.#shared = shared;
+    const { endpoint, changes } = dependencies;
+    const { known, strangers } = splitIntoSections(last.conversations, limit);
+    this.#dependencies = dependencies;
     this.#limit = limit;
     this.#strangers = new LiveValue(endpoint, {
       initial: { ...last, conversations: strangers },
@@ -79,7 +79,7 @@ export class List implements Live<ConversationsSnapshot> {
   }
 
   async load(): Promise<ConversationsSnapshot> {
-    await this.#shared.sources.current().refresh();
+    await this.#dependencies.sources.current().refresh();
     await this.#whole.load();
     // Reload the whole list so that it picks up the strangers' section, or that section's error.
     await this.#strangers.load().finally(() => this.#whole.load());
@@ -87,22 +87,24 @@ export class List implements Live<ConversationsSnapshot> {
   }
 
   async #read(): Promise<ConversationsSnapshot> {
-    const { lines, sources, readBlocked } = this.#shared;
+    const { summaryCache, sources, readBlocked } = this.#dependencies;
     // Read the strangers first, so that a conversation accepted in between is found twice rather than missed.
     const strangers = this.#strangers.get();
-    const known = await lines.read("known", this.#limit, (first) => showFirst(this.#whole, first));
+    const known = await summaryCache.read("known", this.#limit, (first) => publishFirstBatch(this.#whole, first));
     return {
       isLoading: known.length === 0 && strangers.isLoading && this.get().isLoading,
       error: strangers.error,
       conversations: joinSections(known, strangers.conversations),
-      invitations: (await sources.current().listing()).invitations.size,
+      invitations: (await sources.current().catalogSnapshot()).invitations.size,
       blocked: await readBlocked(),
     };
   }
 
   async #readStrangers(): Promise<ConversationsSnapshot> {
     await this.#whole.idle();
-    const { lines } = this.#shared;
-    return snapshotOf(await lines.read("strangers", this.#limit, (first) => showFirst(this.#strangers, first)));
+    const { summaryCache } = this.#dependencies;
+    return toSnapshot(
+      await summaryCache.read("strangers", this.#limit, (first) => publishFirstBatch(this.#strangers, first)),
+    );
   }
 }

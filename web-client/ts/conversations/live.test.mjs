@@ -7,7 +7,7 @@ import { until } from "../../../tests/support/until.mjs";
 import { ConclaveError } from "../rules/errors.ts";
 import { Log } from "../rules/log/log.ts";
 import { Broadcast } from "../rules/util/broadcast.ts";
-import { keepUnchanged, LiveValue } from "./live.ts";
+import { reuseUnchanged, LiveValue } from "./live.ts";
 
 test("a snapshot keeps every object that has not changed, also one that has moved", () => {
   const before = {
@@ -17,9 +17,9 @@ test("a snapshot keeps every object that has not changed, also one that has move
     ],
     unread: 1,
   };
-  assert.equal(keepUnchanged(before, structuredClone(before)), before);
+  assert.equal(reuseUnchanged(before, structuredClone(before)), before);
   const next = { rows: [{ key: "new" }, { key: "a", files: [] }, { key: "b", files: [], text: "" }], unread: 1 };
-  const kept = keepUnchanged(before, next);
+  const kept = reuseUnchanged(before, next);
   assert.deepEqual(kept, next);
   assert.equal(kept.rows[1], before.rows[0]);
   assert.equal(kept.rows[2].files, before.rows[1].files);

@@ -2,17 +2,17 @@
  * Observable values with immutable snapshots, which let a page in any framework re-render when a conversation or list
  * changes. They fit React's `useSyncExternalStore` and Svelte's store contract.
  *
- * Snapshots use structural sharing (`keepUnchanged`), so a view can skip an unchanged part by comparing references.
+ * Snapshots use structural sharing (`reuseUnchanged`), so a view can skip an unchanged part by comparing references.
  *
  * A failure must never look like loading, so every snapshot has `isLoading` and `error`, and `LiveValue` updates both
  * on each failure.
  */
-import { closingOf } from "../endpoint/closing.js";
+import { waitForCloseError } from "../endpoint/close_error.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { ConclaveError, hasCode, storageFull } from "../rules/errors.js";
+import { ConclaveError, hasCode, storageFullError } from "../rules/errors.js";
 import type { EndpointEvent } from "../rules/events.js";
 import { describeError } from "../rules/util/foreign_error.js";
-import { tagOf } from "../rules/util/kinds.js";
+import { typeTag } from "../rules/util/type_guards.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import type { LoadState } from "./rules/load_state.js";
@@ -36,51 +36,51 @@ export interface Live<T extends LoadState> {
 type Fields = Record<string, unknown>;
 
 /**
- * Maps an object to the equal one that `keepUnchanged` returned in its place. When a later read yields the same object,
+ * Maps an object to the equal one that `reuseUnchanged` returned in its place. When a later read yields the same object,
  * such as a cached row, the comparison is skipped.
  */
-const results = /* @__PURE__ */ new WeakMap<object, object>();
+const reusedObjects = /* @__PURE__ */ new WeakMap<object, object>();
 
 /** Returns the key used to match a list item with its previous version after it has moved. */
-function identityOf(item: unknown): unknown {
+function itemKey(item: unknown): unknown {
   const { key, address } = Object(item) as Fields;
   return key ?? address;
 }
 
 /** Returns a value equal to `next` that reuses every unchanged array and plain object from `previous`. */
-export function keepUnchanged<T>(previous: unknown, next: T): T {
+export function reuseUnchanged<T>(previous: unknown, next: T): T {
   if (previous === next || typeof next !== "object" || next === null) return next;
-  if (Array.isArray(previous) && Array.isArray(next)) return keepItems(previous, next) as T;
-  if (previous !== undefined && results.get(next) === previous) return previous as T;
-  if (tagOf(previous) !== "Object" || tagOf(next) !== "Object") return next;
-  const kept = keepFields(previous as Fields, next as Fields);
-  if (kept !== next) results.set(next, kept);
+  if (Array.isArray(previous) && Array.isArray(next)) return reuseUnchangedItems(previous, next) as T;
+  if (previous !== undefined && reusedObjects.get(next) === previous) return previous as T;
+  if (typeTag(previous) !== "Object" || typeTag(next) !== "Object") return next;
+  const kept = reuseUnchangedFields(previous as Fields, next as Fields);
+  if (kept !== next) reusedObjects.set(next, kept);
   return kept as T;
 }
 
-function keepItems(previous: readonly unknown[], next: readonly unknown[]): readonly unknown[] {
+function reuseUnchangedItems(previous: readonly unknown[], next: readonly unknown[]): readonly unknown[] {
   // Build the index lazily, because most items of a long list do not move.
   let earlier: Map<unknown, unknown> | undefined;
   const kept = next.map((item, at) => {
     if (item === previous[at]) return item;
-    const identity = identityOf(item);
-    if (identity === undefined || identity === identityOf(previous[at])) return keepUnchanged(previous[at], item);
-    earlier ??= new Map(previous.slice(at).map((moved) => [identityOf(moved), moved]));
-    return keepUnchanged(earlier.get(identity), item);
+    const identity = itemKey(item);
+    if (identity === undefined || identity === itemKey(previous[at])) return reuseUnchanged(previous[at], item);
+    earlier ??= new Map(previous.slice(at).map((moved) => [itemKey(moved), moved]));
+    return reuseUnchanged(earlier.get(identity), item);
   });
   const equals = (other: readonly unknown[]): boolean =>
     other.length === kept.length && kept.every((item, at) => other[at] === item);
   return [previous, next].find(equals) ?? kept;
 }
 
-function keepFields(previous: Fields, next: Fields): Fields {
+function reuseUnchangedFields(previous: Fields, next: Fields): Fields {
   const earlierNames = Object.keys(previous);
   const names = Object.keys(next);
   let isSame = names.length === earlierNames.length;
   let kept = next;
   for (const [at, name] of names.entries()) {
     const earlier = earlierNames[at] === name || Object.hasOwn(previous, name) ? previous[name] : undefined;
-    const value = keepUnchanged(earlier, next[name]);
+    const value = reuseUnchanged(earlier, next[name]);
     isSame &&= earlierNames[at] === name && value === earlier;
     if (value === next[name]) continue;
     // Copy `next` on the first change. The copy has every key as an own property, so even a key named `__proto__` is
@@ -118,7 +118,7 @@ export function watchEvents(
     const follow = async (): Promise<void> => {
       for await (const event of endpoint.events({ signal: stopping.signal })) if (isRelevant(event)) refresh();
     };
-    follow().catch(endpoint.log.onFailure("listening for snapshot events"));
+    follow().catch(endpoint.log.failureHandler("listening for snapshot events"));
     return () => stopping.abort();
   };
 }
@@ -175,7 +175,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
         following.abort();
         stop();
       };
-      void this.#follow(following.signal);
+      void this.#watchEndpointStatus(following.signal);
       this.refresh();
     }
     return () => {
@@ -203,7 +203,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
   /** Publishes a snapshot without reading the store. */
   set(next: T): T {
     const previous = this.#value;
-    this.#value = keepUnchanged(previous, next);
+    this.#value = reuseUnchanged(previous, next);
     if (this.#value !== previous) {
       // Call each listener in its own microtask, so that an exception is reported without affecting the other
       // listeners.
@@ -216,7 +216,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     try {
       const next = await this.#options.read();
       // A read served entirely from caches can succeed even though the endpoint is paused or has failed.
-      if (this.#endpoint.state.connection.isStorageFull) throw storageFull();
+      if (this.#endpoint.state.connection.isStorageFull) throw storageFullError();
       if (this.#failure !== undefined) throw this.#failure;
       return this.set(next);
     } catch (thrown) {
@@ -226,7 +226,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
   }
 
   /** Updates the snapshot when the endpoint pauses because storage is full, when it resumes, and when it closes. */
-  async #follow(signal: AbortSignal): Promise<void> {
+  async #watchEndpointStatus(signal: AbortSignal): Promise<void> {
     let wasFull = false;
     for await (const event of this.#endpoint.events({ signal })) {
       if (event.kind !== "connection") continue;
@@ -235,20 +235,20 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     }
     if (signal.aborted) return;
     this.#failure = await this.#endpoint.closed;
-    this.#fail(await closingOf(this.#endpoint));
+    this.#fail(await waitForCloseError(this.#endpoint));
   }
 
   #fail(thrown: unknown): void {
-    const isRefused = this.#endpoint.early?.phase === "refused";
+    const isRejected = this.#endpoint.early?.phase === "refused";
     // If the app itself closed the endpoint, that is not an error for a value that has already loaded.
-    if (this.#failure === undefined && hasCode(thrown, "closed") && !this.#value.isLoading && !isRefused) return;
+    if (this.#failure === undefined && hasCode(thrown, "closed") && !this.#value.isLoading && !isRejected) return;
     const before = this.#value.error;
     const { initial, empty = initial } = this.#options;
-    const kept = isRefused ? { ...empty, error: before } : this.#value;
+    const kept = isRejected ? { ...empty, error: before } : this.#value;
     const { error } = this.set(withError(kept, this.#failure ?? thrown));
     // Log these errors because the page might not display them. Other errors are caused by the app or have already been
     // logged.
     if (error !== before && error !== this.#failure && hasCode(error, "internal", "corrupt", "persistence-failed"))
-      this.#endpoint.log.failed("refreshing a snapshot", error);
+      this.#endpoint.log.logFailure("refreshing a snapshot", error);
   }
 }

@@ -1,35 +1,35 @@
 /**
  * Loads the state of a conversation: its posts, its members and what is unread. An open conversation and its entry in
- * the conversation list both use this class, so that they follow the same rules. `rowOf` turns the result into *rows*,
+ * the conversation list both use this class, so that they follow the same rules. `buildRow` turns the result into *rows*,
  * the posts as a page displays them.
  */
 import type { PostEvent } from "../rules/events.js";
 import type { Address, HistoryEntry } from "../rules/types.js";
 import { commonPrefixLength } from "../rules/util/common_prefix.js";
-import { inSlices } from "../time/yield.js";
-import type { HistoryChange } from "./changes.js";
+import { forEachYielding } from "../time/yield.js";
+import type { HistoryChange } from "./change_notifier.js";
 import { PageCache } from "./page_cache.js";
-import { buriedOf } from "./rules/gap.js";
-import { endingOf, type MemberFacts } from "./rules/membership.js";
+import { findUnloadedUnread } from "./rules/gap.js";
+import { conversationEndError, type MemberFacts } from "./rules/membership.js";
 import { RowCache } from "./rules/row_cache.js";
 import {
-  headerOf,
-  inOrder,
+  buildRowHeader,
+  appendPending,
   isUncertifiedIn,
   needsEarlierPosts,
   type RowFacts,
   type ShownPost,
-  uncertifiedIn,
+  uncertifiedPosts,
 } from "./rules/rows.js";
 import type { Row, RowHeader } from "./rules/types.js";
-import { readable, unreadOf } from "./rules/unread.js";
-import type { Move } from "./rules/window.js";
+import { withoutUnacceptedAuthors, unreadHashes } from "./rules/unread.js";
+import type { WindowMove } from "./rules/window.js";
 import type { Services } from "./services.js";
-import type { Source } from "./source.js";
-import type { Unacknowledged } from "./unread.js";
+import type { ViewSource } from "./view_source.js";
+import type { UnackedDelivery } from "./unread_tracker.js";
 
 /** How many arrival times are cached in addition to those of the loaded posts. */
-const SPARE_ARRIVALS = 64;
+const EXTRA_ARRIVAL_TIMES = 64;
 
 /** The loaded part of a conversation at one point in time. */
 export interface LoadedPage<R> {
@@ -49,22 +49,22 @@ export interface LoadedPage<R> {
   readonly pending: readonly PostEvent[];
   /** A preview of the newest posts that the endpoint has not read yet, if it is far behind. */
   readonly preview: readonly PostEvent[];
-  readonly source: Source;
+  readonly source: ViewSource;
   readonly members: readonly MemberFacts[];
   /** Whether retired devices prevent this agent from ever seeing another post certified. */
   readonly isEnded: boolean;
   /** The hashes of the unread posts. */
   readonly unread: ReadonlySet<string>;
   /** The same inbox entries as `deliveries`, plus those from devices that have not been accepted yet. */
-  readonly allDeliveries: readonly Unacknowledged[];
+  readonly allDeliveries: readonly UnackedDelivery[];
   /** The inbox entries that `markRead` may acknowledge, oldest first. None is newer than the loaded history. */
-  readonly deliveries: readonly Unacknowledged[];
+  readonly deliveries: readonly UnackedDelivery[];
 }
 
 /** The loaded state of a conversation that is open in a view. */
 export interface LoadedConversation extends LoadedPage<Row> {
   /** The first post that is unread or from an unaccepted device, if it is older than the loaded rows. */
-  readonly buried: Unacknowledged | undefined;
+  readonly unloadedUnread: UnackedDelivery | undefined;
 }
 
 export class ConversationLoader {
@@ -78,7 +78,7 @@ export class ConversationLoader {
    */
   #arrivals = new Map<string, number>();
   /** The source of the last read, and the posts whose arrival times that read looked up. */
-  #last: { readonly source: Source; readonly posts: readonly ShownPost[] } | undefined;
+  #last: { readonly source: ViewSource; readonly posts: readonly ShownPost[] } | undefined;
   /** The number of certified posts as of the last read. */
   #total = 0;
 
@@ -96,9 +96,9 @@ export class ConversationLoader {
    * Applies a history change to the cached posts. Call it with every change to this conversation, or with `unknown` if
    * any may have been missed.
    */
-  take(change: HistoryChange | undefined): void {
+  applyChange(change: HistoryChange | undefined): void {
     if (change === "unknown") this.#pages.invalidate();
-    else if (change?.stored === "arrival") this.#takeArrival(change.hash, change.at);
+    else if (change?.stored === "arrival") this.#cacheArrivalTime(change.hash, change.at);
     else if (change?.stored === "record") {
       if (change.entry === undefined) this.#pages.invalidate();
       else this.#pages.update(change.entry);
@@ -106,42 +106,44 @@ export class ConversationLoader {
   }
 
   /** Moves the window of loaded posts as `move` specifies, and loads the conversation. Calls must not overlap. */
-  async read(source: Source, move: Move): Promise<LoadedConversation> {
-    const page = await this.#read(source, move, (posts, facts) => this.#rowsOf(source, posts, facts));
-    return { ...page, buried: buriedOf(page) };
+  async read(source: ViewSource, move: WindowMove): Promise<LoadedConversation> {
+    const page = await this.#read(source, move, (posts, facts) => this.#buildRows(source, posts, facts));
+    return { ...page, unloadedUnread: findUnloadedUnread(page) };
   }
 
   /**
    * Loads a page like `read`, but for a caller that concatenates pages. Also loads the preceding posts, back to one by
    * a different author, so that the page's first rows can be checked against the posts that will appear above them.
    */
-  readJoinable(source: Source, move: Move): Promise<LoadedPage<Row>> {
+  readPageForConcat(source: ViewSource, move: WindowMove): Promise<LoadedPage<Row>> {
     return this.#read(source, move, async (posts, facts) => {
-      while (this.#pages.canReadEarlier && this.#pages.earlier.every(({ author }) => author === posts[0]?.author))
+      while (this.#pages.canReadEarlier && this.#pages.earlierPosts.every(({ author }) => author === posts[0]?.author))
         await this.#pages.readEarlier(source);
-      return this.#rowsOf(source, posts, facts);
+      return this.#buildRows(source, posts, facts);
     });
   }
 
   /** Loads the newest posts like `read`, but returns only row headers and does not process the posts' text. */
-  readHeaders(source: Source): Promise<LoadedPage<RowHeader>> {
-    return this.#read(source, "newest", async (posts, facts) => posts.flatMap((post) => headerOf(post, facts) ?? []));
+  readHeaders(source: ViewSource): Promise<LoadedPage<RowHeader>> {
+    return this.#read(source, "newest", async (posts, facts) =>
+      posts.flatMap((post) => buildRowHeader(post, facts) ?? []),
+    );
   }
 
   async #read<R>(
-    source: Source,
-    move: Move,
-    rowsOf: (posts: readonly ShownPost[], facts: RowFacts) => Promise<readonly R[]>,
+    source: ViewSource,
+    move: WindowMove,
+    buildRows: (posts: readonly ShownPost[], facts: RowFacts) => Promise<readonly R[]>,
   ): Promise<LoadedPage<R>> {
-    const { endpoint, people } = this.#services;
+    const { endpoint, memberCache } = this.#services;
     const address = this.#address;
-    const listed = (await source.listing()).posts.get(address) ?? 0;
+    const listed = (await source.catalogSnapshot()).posts.get(address) ?? 0;
     if (source !== this.#last?.source) this.#pages.invalidate();
     // Read the uncertified posts before the history, so that a post certified in between is found twice rather than
     // missed.
-    const { pending, preview } = uncertifiedIn(endpoint.state, address);
+    const { pending, preview } = uncertifiedPosts(endpoint.state, address);
     const uncertified = [...pending, ...preview];
-    const marks = await source.marksOf(address, uncertified.length > 0);
+    const marks = await source.getReadState(address, uncertified.length > 0);
     const { entries, total, window } = await this.#pages.read(source, move, listed);
     const hasJumped = window.start > this.#total;
     this.#total = total;
@@ -151,30 +153,30 @@ export class ConversationLoader {
       // Invalidate the cached posts, because a view without a subscriber receives no events, so the newly certified
       // post may be missing from the cache.
       this.#pages.invalidate();
-      return this.#read(source, "stay", rowsOf);
+      return this.#read(source, "stay", buildRows);
     }
     const hasNewer = window.end < total;
-    const members = await people.membersOf(address);
-    const all = inOrder(entries, hasNewer ? [] : uncertified);
+    const members = await memberCache.membersOf(address);
+    const all = appendPending(entries, hasNewer ? [] : uncertified);
     // Filter out unaccepted devices' posts using the same `members` as the unread count below. A device may be accepted
     // during this read, and its rows and their unread count must appear in the same snapshot.
-    const posts = readable(all, members);
-    const checks = await source.check(address, posts);
+    const posts = withoutUnacceptedAuthors(all, members);
+    const checks = await source.checkAuthors(address, posts);
     // Previewed posts are not stored yet, so they have no arrival time to look up.
     const stored = preview.length === 0 ? posts : posts.filter((post) => !preview.some((unread) => unread === post));
-    await this.#readArrivals(stored);
+    await this.#readArrivalTimes(stored);
     this.#last = { source, posts: stored };
     // `Endpoint.forget` deletes deliveries without emitting an event for each, so ignore cached ones if the history is
     // empty.
-    const deliveries = total === 0 ? [] : readable(marks.deliveries, members);
-    const unread = unreadOf({ ...marks, deliveries }, uncertified, members, endpoint);
-    const ending = endingOf(members, endpoint.address, total)?.message;
+    const deliveries = total === 0 ? [] : withoutUnacceptedAuthors(marks.deliveries, members);
+    const unread = unreadHashes({ ...marks, deliveries }, uncertified, members, endpoint);
+    const endReason = conversationEndError(members, endpoint.address, total)?.message;
     const bounds = { start: window.start, belowGap: preview.find((post) => all.includes(post)) };
-    const facts = { viewer: endpoint, members, ending, checks, unread, arrivals: this.#arrivals, ...bounds };
+    const facts = { viewer: endpoint, members, endReason, checks, unread, arrivals: this.#arrivals, ...bounds };
     return {
-      rows: await rowsOf(all, facts),
+      rows: await buildRows(all, facts),
       entries,
-      earlier: this.#pages.earlier,
+      earlier: this.#pages.earlierPosts,
       hasOlder: window.start > 0,
       hasNewer,
       total,
@@ -182,7 +184,7 @@ export class ConversationLoader {
       preview,
       source,
       members,
-      isEnded: ending !== undefined,
+      isEnded: endReason !== undefined,
       unread,
       allDeliveries: marks.deliveries,
       deliveries,
@@ -193,14 +195,14 @@ export class ConversationLoader {
    * Builds the rows, reading further back in the history until the posts that they refer to are loaded or the limit is
    * reached.
    */
-  async #rowsOf(source: Source, posts: readonly ShownPost[], facts: RowFacts): Promise<readonly Row[]> {
+  async #buildRows(source: ViewSource, posts: readonly ShownPost[], facts: RowFacts): Promise<readonly Row[]> {
     const { monotonic } = this.#services.endpoint.clock;
     for (;;) {
-      const loaded = [...this.#pages.earlier, ...posts];
+      const loaded = [...this.#pages.earlierPosts, ...posts];
       const rows: Row[] = [];
       // Yield periodically: the work per row is bounded, but a stranger can send many texts and quotations that are
       // slow to process.
-      await inSlices(this.#rows.rowsOf(loaded, facts), monotonic, (row) => rows.push(row));
+      await forEachYielding(this.#rows.buildRows(loaded, facts), monotonic, (row) => rows.push(row));
       if (!this.#pages.canReadEarlier) return rows;
       const hasGap = facts.belowGap !== undefined;
       if (!needsEarlierPosts(rows, hasGap)) return rows;
@@ -212,8 +214,8 @@ export class ConversationLoader {
    * Caches a post's arrival time from an event. If the cache is full, the time is read from the store when it is
    * needed.
    */
-  #takeArrival(hash: string, at: number): void {
-    const hasRoom = this.#arrivals.size < (this.#last?.posts.length ?? 0) + SPARE_ARRIVALS;
+  #cacheArrivalTime(hash: string, at: number): void {
+    const hasRoom = this.#arrivals.size < (this.#last?.posts.length ?? 0) + EXTRA_ARRIVAL_TIMES;
     if (hasRoom && !this.#arrivals.has(hash)) this.#arrivals.set(hash, at);
   }
 
@@ -221,7 +223,7 @@ export class ConversationLoader {
    * Reads the arrival times that events have not supplied, and occasionally evicts those of posts that are no longer
    * loaded.
    */
-  async #readArrivals(posts: readonly ShownPost[]): Promise<void> {
+  async #readArrivalTimes(posts: readonly ShownPost[]): Promise<void> {
     const { endpoint } = this.#services;
     const added = posts.slice(commonPrefixLength(this.#last?.posts ?? [], posts));
     const missing = added.flatMap(({ author, hash }) =>
@@ -229,7 +231,7 @@ export class ConversationLoader {
     );
     const times = missing.length > 0 ? await endpoint.receivedAt(this.#address, missing) : [];
     for (const [index, hash] of missing.entries()) this.#arrivals.set(hash, times[index] ?? 0);
-    if (this.#arrivals.size > posts.length + SPARE_ARRIVALS / 2)
+    if (this.#arrivals.size > posts.length + EXTRA_ARRIVAL_TIMES / 2)
       this.#arrivals = new Map(posts.map(({ hash }) => [hash, this.#arrivals.get(hash) ?? 0]));
   }
 }

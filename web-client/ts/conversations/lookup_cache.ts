@@ -56,7 +56,7 @@ export class LookupCache {
   }
 
   /** Invalidates the entries whose keys start with `prefix`. */
-  forget(prefix: string): void {
+  invalidatePrefix(prefix: string): void {
     for (const key of this.#results.keys()) if (key.startsWith(prefix)) this.#results.delete(key);
   }
 
@@ -90,7 +90,7 @@ export class LookupCache {
     lookup.then(
       (result) => (isLate ? replace(lookup) : resolve(result)),
       (error: unknown) => {
-        this.#log.failed("looking up a user", error);
+        this.#log.logFailure("looking up a user", error);
         resolve(undefined);
         const retry = (): void => replace(undefined);
         this.#startCooldown(() => (this.#isOffline() ? this.#postponed.push(retry) : retry()));

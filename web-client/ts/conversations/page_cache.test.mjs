@@ -16,7 +16,7 @@ async function loaded(t) {
   }));
   const cache = new PageCache("group:a,b,c,d", 50);
   const signers = async () =>
-    (await cache.read({ history, end: history }, "stay", 0)).entries.map((entry) => entry.signers).join("");
+    (await cache.read({ history, historyTail: history }, "stay", 0)).entries.map((entry) => entry.signers).join("");
   await signers();
   history.mock.resetCalls();
   const store = (position, count) => (stored[position] = { position, signers: count });
@@ -43,22 +43,22 @@ test("the event after a gap brings the missed post and the missed signature, als
 test("the posts above the window are read in growing steps up to a limit, and kept while they are right above it", async () => {
   const stored = Array.from({ length: 100 }, (_, position) => ({ position, content: [] }));
   const history = async (_, after, limit) => ({ entries: stored.slice(after, after + limit), total: stored.length });
-  const source = { history, end: history };
+  const source = { history, historyTail: history };
   const cache = new PageCache("agent:bob", 10, 20);
   await cache.read(source, "stay", stored.length);
   for (const start of [82, 74, 70]) {
     assert.ok(cache.canReadEarlier);
     await cache.readEarlier(source);
     await cache.read(source, "stay", 0);
-    assert.deepEqual(cache.earlier, stored.slice(start, 90));
+    assert.deepEqual(cache.earlierPosts, stored.slice(start, 90));
   }
   assert.ok(!cache.canReadEarlier);
   await cache.read(source, "older", 0);
-  assert.deepEqual(cache.earlier, stored.slice(70, 80));
+  assert.deepEqual(cache.earlierPosts, stored.slice(70, 80));
   await cache.readEarlier(source);
-  assert.deepEqual(cache.earlier, stored.slice(60, 80));
+  assert.deepEqual(cache.earlierPosts, stored.slice(60, 80));
   await cache.read(source, "newest", 0);
-  assert.deepEqual(cache.earlier, []);
+  assert.deepEqual(cache.earlierPosts, []);
 });
 
 test("few long posts are read above the window, also behind many short ones", async () => {
@@ -67,9 +67,9 @@ test("few long posts are read above the window, also behind many short ones", as
     content: [{ type: "text", text: "a".repeat(position < 334 ? 30_000 : 1) }],
   }));
   const history = async (_, after, limit) => ({ entries: stored.slice(after, after + limit), total: stored.length });
-  const source = { history, end: history };
+  const source = { history, historyTail: history };
   const cache = new PageCache("agent:bob", 10, 512);
   await cache.read(source, "stay", stored.length);
   while (cache.canReadEarlier) await cache.readEarlier(source);
-  assert.equal(cache.earlier.length, 256 + 64);
+  assert.equal(cache.earlierPosts.length, 256 + 64);
 });

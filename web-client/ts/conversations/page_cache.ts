@@ -9,8 +9,8 @@ import type { Address, HistoryEntry } from "../rules/types.js";
 import { memoized } from "../rules/util/memoized.js";
 import { agentsIn } from "./rules/address.js";
 import { signersNeeded } from "./rules/membership.js";
-import { type Move, moved, type Window } from "./rules/window.js";
-import type { Excerpt, Source } from "./source.js";
+import { type WindowMove, moveWindow, type HistoryWindow } from "./rules/window.js";
+import type { HistorySlice, ViewSource } from "./view_source.js";
 
 /** A position beyond the end of any history. Reading from it returns the history's length without any posts. */
 const PAST_THE_END = 2 ** 32 - 1;
@@ -37,17 +37,17 @@ const EARLIER_STEP = { min: 8, max: 64 };
 const EARLIER_LENGTH_MAX = 1_500_000;
 
 /** The loaded part of a history. */
-export interface Page extends Excerpt {
-  readonly window: Window;
+export interface Page extends HistorySlice {
+  readonly window: HistoryWindow;
 }
 
 /** Returns the number of certified posts in a conversation. */
-export async function lengthOf(endpoint: Endpoint, address: Address): Promise<number> {
+export async function readHistoryLength(endpoint: Endpoint, address: Address): Promise<number> {
   return (await endpoint.history(address, { after: PAST_THE_END })).total;
 }
 
 /** Appends the posts in `added` that follow `entries`, unless that would leave a gap. */
-function joined(entries: readonly HistoryEntry[], added: readonly HistoryEntry[]): readonly HistoryEntry[] {
+function appendContiguous(entries: readonly HistoryEntry[], added: readonly HistoryEntry[]): readonly HistoryEntry[] {
   const last = entries.at(-1);
   if (last === undefined) return added;
   const next = added.findIndex(({ position }) => position === last.position + 1);
@@ -58,7 +58,7 @@ function joined(entries: readonly HistoryEntry[], added: readonly HistoryEntry[]
  * Returns a copy of `before` with `updates` applied: new posts are appended, and posts that have gained a signature are
  * replaced. Returns `undefined` if the updates skip a position, which means that a post was missed.
  */
-function updated(before: Excerpt, updates: Iterable<HistoryEntry>): Excerpt | undefined {
+function applyUpdates(before: HistorySlice, updates: Iterable<HistoryEntry>): HistorySlice | undefined {
   const entries = before.entries.slice();
   let { total } = before;
   for (const entry of updates) {
@@ -92,7 +92,7 @@ export class PageCache {
   }
 
   /** The posts immediately before the window that `readEarlier` has loaded so far. */
-  get earlier(): readonly HistoryEntry[] {
+  get earlierPosts(): readonly HistoryEntry[] {
     return this.#earlier.entries;
   }
 
@@ -103,7 +103,7 @@ export class PageCache {
   }
 
   /** Loads another batch of the posts that precede the window. */
-  async readEarlier(source: Source): Promise<void> {
+  async readEarlier(source: ViewSource): Promise<void> {
     const start = this.#page?.window.start ?? 0;
     const before = this.#earlier;
     const step = Math.min(Math.max(before.asked, EARLIER_STEP.min), EARLIER_STEP.max);
@@ -126,12 +126,12 @@ export class PageCache {
   /**
    * Moves the window, and returns its posts. `listed` is a lower bound on the history's length. Calls must not overlap.
    */
-  async read(source: Source, move: Move, listed: number): Promise<Page> {
-    const known = this.#page && this.#updates && updated(this.#page, this.#updates.values());
+  async read(source: ViewSource, move: WindowMove, listed: number): Promise<Page> {
+    const known = this.#page && this.#updates && applyUpdates(this.#page, this.#updates.values());
     this.#updates = new Map();
     try {
-      const page = await this.#move(source, move, known ?? (await this.#readEnd(source, move, listed)));
-      if (page.window.start !== this.#page?.window.start) this.#keepEarlierAbove(page.window.start);
+      const page = await this.#moveWindow(source, move, known ?? (await this.#readTail(source, move, listed)));
+      if (page.window.start !== this.#page?.window.start) this.#trimEarlierPosts(page.window.start);
       this.#page = page;
       return page;
     } catch (thrown) {
@@ -144,16 +144,16 @@ export class PageCache {
    * Keeps the loaded earlier posts that still precede the window when it moves back to `start`. Otherwise, one reply to
    * a very old post would cause them all to be reread for each older page.
    */
-  #keepEarlierAbove(start: number): void {
+  #trimEarlierPosts(start: number): void {
     const hasMovedUp = start < (this.#page?.window.start ?? 0);
     const entries = hasMovedUp ? this.#earlier.entries.filter(({ position }) => position < start) : [];
     this.#earlier = { entries, asked: entries.length };
   }
 
   /** Fetches the history's length and, usually, all the posts missing from the window, in a single call. */
-  async #readEnd(source: Source, move: Move, listed: number): Promise<Excerpt> {
+  async #readTail(source: ViewSource, move: WindowMove, listed: number): Promise<HistorySlice> {
     const page = this.#page;
-    const readAfter = (after: number) => source.end(this.#address, after, this.#pageSize);
+    const readAfter = (after: number) => source.historyTail(this.#address, after, this.#pageSize);
     if (page === undefined)
       return readAfter(typeof move === "string" ? Math.max(listed - this.#pageSize, 0) : PAST_THE_END);
     // If every member must sign, no signature can arrive late.
@@ -163,14 +163,15 @@ export class PageCache {
     const added = await readAfter(page.window.end === Infinity ? page.window.start + settled.length : PAST_THE_END);
     const isFarBehind = page.window.end === Infinity && added.total - page.total > PAGES_BEHIND_MAX * this.#pageSize;
     // Only `Endpoint.forget` makes a history shorter.
-    if (!isFarBehind && added.total >= page.total) return { ...added, entries: joined(settled, added.entries) };
+    if (!isFarBehind && added.total >= page.total)
+      return { ...added, entries: appendContiguous(settled, added.entries) };
     this.#page = undefined;
     return added;
   }
 
   /** Moves the window, and reads any of its posts that are not already in `entries`. */
-  async #move(source: Source, move: Move, { entries, total }: Excerpt): Promise<Page> {
-    const window = moved(this.#page?.window, move, total, this.#pageSize);
+  async #moveWindow(source: ViewSource, move: WindowMove, { entries, total }: HistorySlice): Promise<Page> {
+    const window = moveWindow(this.#page?.window, move, total, this.#pageSize);
     const end = Math.min(window.end, total);
     const indexOf = (position: number): number => Math.max(position - (entries[0]?.position ?? 0), 0);
     const kept = entries.slice(indexOf(window.start), indexOf(end));
@@ -180,7 +181,7 @@ export class PageCache {
     return { entries: older.concat(kept, newer), total, window };
   }
 
-  async #readRange(source: Source, start: number, end: number): Promise<HistoryEntry[]> {
+  async #readRange(source: ViewSource, start: number, end: number): Promise<HistoryEntry[]> {
     const entries: HistoryEntry[] = [];
     for (let after = start; after < end; after += HISTORY_PAGE_MAX) {
       const page = await source.history(this.#address, after, Math.min(end - after, HISTORY_PAGE_MAX));

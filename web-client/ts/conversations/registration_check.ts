@@ -64,7 +64,7 @@ export class RegistrationCheck {
     this.#dueAt = Infinity;
     const ask = (agent: AgentAddress): Promise<unknown> =>
       endpoint.isRegistered(agent).then(
-        (answer) => this.#isRegistered.set(agent, answer),
+        (isRegistered) => this.#isRegistered.set(agent, isRegistered),
         (error: unknown) => endpoint.log.debug("member lookup failed", errorFields(error)),
       );
     await Promise.all(agents.map(ask));

@@ -11,17 +11,17 @@ import { looksLikeDevice } from "../rules/addresses.js";
 import type { ConclaveError } from "../rules/errors.js";
 import type { Address, AgentAddress } from "../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
-import { lengthOf } from "./page_cache.js";
+import { readHistoryLength } from "./page_cache.js";
 import { agentsIn } from "./rules/address.js";
 import { LookupSchedule } from "./rules/lookup_schedule.js";
-import { checkMembership, endingOf, type MemberFacts, omitsDevice } from "./rules/membership.js";
+import { checkMembership, conversationEndError, type MemberFacts, groupOmitsViewer } from "./rules/membership.js";
 import type { Services } from "./services.js";
 
 /** The maximum age at which a refresh reuses a device list fetched by another view or tab. */
 const REUSED_LIST_AGE_MS_MAX = LIST_AGE_MS_MAX / 2;
 
 /** The state of a view's Registry lookups since it opened. */
-interface Lookups {
+interface LookupState {
   readonly schedule: LookupSchedule;
   /** Resolves when the first lookup has succeeded, failed or timed out. */
   readonly first: Promise<void>;
@@ -35,29 +35,29 @@ interface Lookups {
 }
 
 /** Returns whether a member is a device whose user the Registry has not identified. */
-const isUnknown = ({ agent, user, device }: MemberFacts): boolean =>
+const isUnidentifiedDevice = ({ agent, user, device }: MemberFacts): boolean =>
   looksLikeDevice(agent) && user === undefined && device !== "retired";
 
 export class Roster {
   readonly #services: Services;
-  readonly #written: Address;
-  /** The lookup state. `undefined` until the view has been online, and again after `expire`. */
-  #lookups: Lookups | undefined;
+  readonly #rawAddress: Address;
+  /** The lookup state. `undefined` until the view has been online, and again after `resetLookups`. */
+  #lookups: LookupState | undefined;
 
   /** `written` is the conversation's address exactly as the app supplied it. */
   constructor(services: Services, written: Address) {
     this.#services = services;
-    this.#written = written;
+    this.#rawAddress = written;
   }
 
   /** Treats the view as newly opened: its next lookup ignores the stored lists, and a send waits for it. */
-  expire(): void {
+  resetLookups(): void {
     this.#lookups = undefined;
   }
 
   /** Makes the next `poll` look the members up, even if that is not due yet. */
-  expedite(): void {
-    this.#lookups?.schedule.expedite();
+  requestLookup(): void {
+    this.#lookups?.schedule.markDue();
   }
 
   /**
@@ -72,7 +72,7 @@ export class Roster {
     if (this.#lookups === undefined) return LIST_AGE_MS_MAX;
     const awaitsDevice = devices.some(({ agent }) => awaited.includes(agent));
     const wait = posts === 0 ? "first-post" : "post";
-    return this.#lookups.schedule.plan(awaitsDevice ? wait : "none", clock.monotonic());
+    return this.#lookups.schedule.scheduleNext(awaitsDevice ? wait : "none", clock.monotonic());
   }
 
   /**
@@ -92,14 +92,17 @@ export class Roster {
    * @throws the errors of `checkMembership` in `rules/membership.ts`, or of any lookup needed for the check.
    */
   async checkMembership(): Promise<readonly MemberFacts[]> {
-    const { endpoint, people } = this.#services;
-    const written = this.#written;
+    const { endpoint, memberCache } = this.#services;
+    const written = this.#rawAddress;
     await endpoint.opened;
-    let members = await people.membersOf(written);
+    let members = await memberCache.membersOf(written);
     // Fetch agent cards (the Registry's signed records of devices) only when necessary, so that a conversation that has
     // already started works offline.
-    if (members.some(isUnknown) && (omitsDevice(written, endpoint) || (await lengthOf(endpoint, written)) === 0))
-      members = await Promise.all(members.map((member) => this.#byItsCard(member)));
+    if (
+      members.some(isUnidentifiedDevice) &&
+      (groupOmitsViewer(written, endpoint) || (await readHistoryLength(endpoint, written)) === 0)
+    )
+      members = await Promise.all(members.map((member) => this.#resolveUserFromCard(member)));
     checkMembership(written, members, endpoint);
     return members;
   }
@@ -107,13 +110,13 @@ export class Roster {
   /**
    * Checks that this device can post: it must be a member, and the conversation must not have ended.
    *
-   * @throws the errors of `checkMembership` and of `endingOf`.
+   * @throws the errors of `checkMembership` and of `conversationEndError`.
    */
-  async checkPosting(): Promise<void> {
+  async checkCanPost(): Promise<void> {
     const { endpoint } = this.#services;
     await this.#startLookupIf(({ startedAt }) => Math.abs(endpoint.clock.now() - startedAt) >= LIST_AGE_MS_MAX);
     await this.#lookups?.first;
-    const ending = await findEnding(endpoint, this.#written, await this.checkMembership());
+    const ending = await findEndReason(endpoint, this.#rawAddress, await this.checkMembership());
     if (ending !== undefined) throw ending;
   }
 
@@ -121,8 +124,8 @@ export class Roster {
    * Starts the first lookup of the members, or a later one if `isNeeded` returns true. Does nothing while the endpoint
    * is offline.
    */
-  async #startLookupIf(isNeeded: (lookups: Lookups) => boolean): Promise<void> {
-    const { endpoint, people } = this.#services;
+  async #startLookupIf(isNeeded: (lookups: LookupState) => boolean): Promise<void> {
+    const { endpoint, memberCache } = this.#services;
     // The Registry's response cannot be stored until the endpoint is open.
     await endpoint.opened;
     const { state, since } = endpoint.state.connection;
@@ -134,18 +137,18 @@ export class Roster {
     } else if (isNeeded(lookups)) {
       lookups.startedAt = endpoint.clock.now();
       if (state === "online") lookups.failedOnConnection = undefined;
-      lookups.schedule.noteLookup(endpoint.clock.monotonic());
-      void people.lookUp(agentsIn(this.#written), REUSED_LIST_AGE_MS_MAX);
+      lookups.schedule.recordLookup(endpoint.clock.monotonic());
+      void memberCache.lookUp(agentsIn(this.#rawAddress), REUSED_LIST_AGE_MS_MAX);
     }
   }
 
-  #startFirstLookup(connectedAt: number): Lookups {
-    const { endpoint, directory, people } = this.#services;
-    const maxAgeMs = directory.takeLookedUp(this.#written) ? REUSED_LIST_AGE_MS_MAX : 0;
-    const first = people.lookUp(agentsIn(this.#written), maxAgeMs).then((hasSucceeded) => {
+  #startFirstLookup(connectedAt: number): LookupState {
+    const { endpoint, directory, memberCache } = this.#services;
+    const maxAgeMs = directory.takeLookedUp(this.#rawAddress) ? REUSED_LIST_AGE_MS_MAX : 0;
+    const first = memberCache.lookUp(agentsIn(this.#rawAddress), maxAgeMs).then((hasSucceeded) => {
       if (!hasSucceeded) lookups.failedOnConnection = connectedAt;
     });
-    const lookups: Lookups = {
+    const lookups: LookupState = {
       schedule: new LookupSchedule(endpoint.clock.monotonic()),
       first,
       failedOnConnection: undefined,
@@ -155,10 +158,11 @@ export class Roster {
   }
 
   /** Fills in the user of an unidentified device if its agent card shows that it belongs to the local user. */
-  async #byItsCard(member: MemberFacts): Promise<MemberFacts> {
+  async #resolveUserFromCard(member: MemberFacts): Promise<MemberFacts> {
     const { endpoint, directory } = this.#services;
     const { user } = endpoint;
-    const isOwn = isUnknown(member) && user !== undefined && (await directory.isDeviceOf(user, member.agent));
+    const isOwn =
+      isUnidentifiedDevice(member) && user !== undefined && (await directory.isDeviceOf(user, member.agent));
     return isOwn ? { ...member, user } : member;
   }
 }
@@ -167,11 +171,11 @@ export class Roster {
  * Returns the reason why a conversation has ended, or `undefined` if it has not. Reads the history only if a member is
  * retired.
  */
-export async function findEnding(
+export async function findEndReason(
   endpoint: Endpoint,
   address: Address,
   members: readonly MemberFacts[],
 ): Promise<ConclaveError | undefined> {
   if (members.every(({ device }) => device !== "retired")) return undefined;
-  return endingOf(members, endpoint.address, await lengthOf(endpoint, address));
+  return conversationEndError(members, endpoint.address, await readHistoryLength(endpoint, address));
 }

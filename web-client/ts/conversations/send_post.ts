@@ -11,14 +11,14 @@ import { withoutContext } from "../rules/content/read.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import type { Address, Content, ContentPart, HistoryEntry, SentPost } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
-import { isBlob } from "../rules/util/kinds.js";
-import { optionCheck } from "../rules/util/options.js";
-import type { Discrepancies } from "./rules/recollection.js";
-import { contextOf, type Shown } from "./rules/shown.js";
+import { isBlob } from "../rules/util/type_guards.js";
+import { createOptionCheck } from "../rules/util/options.js";
+import type { Discrepancies } from "./rules/shown_post_log.js";
+import { buildPostContext, type ContextInputs } from "./rules/post_context.js";
 import type { Row } from "./rules/types.js";
 import type { ConversationSendOptions } from "./types.js";
 
-const checkOptions = /* @__PURE__ */ optionCheck<ConversationSendOptions>({
+const checkOptions = /* @__PURE__ */ createOptionCheck<ConversationSendOptions>({
   files: true,
   replyTo: true,
   shown: true,
@@ -29,7 +29,7 @@ const checkOptions = /* @__PURE__ */ optionCheck<ConversationSendOptions>({
 });
 
 /** Returns the content parts that the app passed, minus any context part, because the view writes its own. */
-function bodyOf(content: string | Content, hasFiles: boolean): Content {
+function parseBody(content: string | Content, hasFiles: boolean): Content {
   const parts = content === "" && hasFiles ? [] : parseContent(content);
   const body = withoutContext(parts);
   if (body.length > 0 || hasFiles) return body;
@@ -58,14 +58,14 @@ function attachAll(endpoint: Endpoint, files: readonly Blob[], options: AttachOp
  * The information that a view needs, in addition to its rows, to write a post's context (the record of which posts its
  * author had been shown).
  */
-export type Recalled = Pick<Shown, "changed" | "absent" | "awaitsFirstPost" | "lastRead">;
+export type ShownPostState = Pick<ContextInputs, "changed" | "absent" | "awaitsFirstPost" | "lastRead">;
 
 /** The state and callbacks that `sendPost` needs from the view. */
-interface Sender {
+interface SendDependencies {
   readonly endpoint: Endpoint;
   readonly address: Address;
   /** Rejects if the view cannot post now. */
-  readonly checkPosting: () => Promise<void>;
+  readonly checkCanPost: () => Promise<void>;
   /** The rows that count as shown to the author, unless the `shown` option overrides them. */
   readonly lastShown: readonly Row[];
   /**
@@ -73,17 +73,17 @@ interface Sender {
    * `LoadedConversation.earlier`.
    */
   readonly earlier: readonly HistoryEntry[];
-  readonly recall: (shown: readonly Row[]) => Promise<Recalled>;
+  readonly loadShownState: (shown: readonly Row[]) => Promise<ShownPostState>;
   /**
    * Called after a post has been stored whose context reports discrepancies (previously shown posts that have changed
    * or disappeared). Must not reject.
    */
-  readonly onReported: (discrepancies: Discrepancies) => Promise<void>;
+  readonly onDiscrepanciesReported: (discrepancies: Discrepancies) => Promise<void>;
 }
 
 /** Uploads a post's files, adds its context and stores it for sending. Implements `ConversationActions.send`. */
 export function sendPost(
-  { endpoint, address, checkPosting, lastShown, earlier, recall, onReported }: Sender,
+  { endpoint, address, checkCanPost, lastShown, earlier, loadShownState, onDiscrepanciesReported }: SendDependencies,
   content: string | Content,
   options: ConversationSendOptions,
 ): Promise<SentPost> {
@@ -94,30 +94,30 @@ export function sendPost(
     if (!Array.isArray(shown)) throw invalidOptions("`shown` must be an array of rows");
     if (replyTo && replyTo.hash === undefined) throw invalidOptions("`replyTo` must be a row, not its hash");
     const files = Array.from(options.files ?? []);
-    const body = [...bodyOf(content, files.length > 0)];
+    const body = [...parseBody(content, files.length > 0)];
     const rows = { own: endpoint.address, reached: [...shown], reachedUpTo, present: lastShown, earlier };
     // Before uploading, look up which previously shown posts have changed or disappeared. A change that happens during
     // a slow upload must be reported by the next post, not by this one.
-    const recalling = recall(lastShown);
+    const recalling = loadShownState(lastShown);
     // Expected: the same error is thrown below, where `recalling` is awaited.
     recalling.catch(() => undefined);
     // Upload before joining the conversation's send queue, so that only this post waits for its files. Without files,
     // nothing is awaited here, so posts stay in call order.
     if (files.length > 0) {
-      await abortable(checkPosting(), signal);
+      await abortable(checkCanPost(), signal);
       body.push(...(await attachAll(endpoint, files, { signal, onProgress })));
     }
     await waitForTurn(address, signal);
-    await abortable(checkPosting(), signal);
+    await abortable(checkCanPost(), signal);
     if (storeAfter) await abortable(storeAfter, signal);
     const recalled = await abortable(recalling, signal);
-    const context = contextOf({ ...rows, ...recalled });
+    const context = buildPostContext({ ...rows, ...recalled });
     const at = await endpoint.checkedNow();
     signal?.throwIfAborted();
     const post = withContext(body, { at, ...context, ...(replyTo && { replyTo: replyTo.hash }) });
     // Do not pass the signal: if the call rejected although the post had been stored, the user would send it twice.
     const sent = await endpoint.send(address, post, { until: "stored" });
-    if (recalled.changed.length > 0 || recalled.absent.length > 0) await onReported(recalled);
+    if (recalled.changed.length > 0 || recalled.absent.length > 0) await onDiscrepanciesReported(recalled);
     return sent;
   });
 }

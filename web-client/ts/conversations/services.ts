@@ -6,32 +6,32 @@ import type { Endpoint } from "../endpoint/endpoint.js";
 import type { Directory } from "../users/directory.js";
 import type { ValueCache } from "../users/value_cache.js";
 import type { Catalog } from "./catalog.js";
-import type { Changes } from "./changes.js";
-import type { People } from "./people.js";
-import type { Sources } from "./source.js";
-import type { Unread } from "./unread.js";
+import type { ChangeNotifier } from "./change_notifier.js";
+import type { MemberCache } from "./member_cache.js";
+import type { ViewSources } from "./view_source.js";
+import type { UnreadTracker } from "./unread_tracker.js";
 
 export interface Services {
   readonly endpoint: Endpoint;
   /** The directory of each user's devices. */
   readonly directory: Directory;
   /** Notifies views of which conversations need to be read again. */
-  readonly changes: Changes;
+  readonly changes: ChangeNotifier;
   /**
    * Notifies views when a conversation's recollection (its record of the uncertified posts shown) has been written.
    * Separate from `changes` because recollections do not affect conversation lists.
    */
-  readonly recollectionChanges: Changes;
+  readonly shownLogChanges: ChangeNotifier;
   /** The endpoint's conversations, invitations and blocks. */
   readonly catalog: Catalog;
   /**
    * The sources from which rows are read: a limited one while the store is being verified at start-up, and a complete
    * one afterwards.
    */
-  readonly sources: Sources;
+  readonly sources: ViewSources;
   /** Resolves each member's user and device status. */
-  readonly people: People;
-  readonly unread: Unread;
+  readonly memberCache: MemberCache;
+  readonly unread: UnreadTracker;
   /** The cache through which `sources` reads stored values. */
   readonly values: ValueCache;
   /** Aborts when the endpoint has ended. */

@@ -6,7 +6,7 @@ import type { AttachOptions } from "../endpoint/files/files.js";
 import type { ExportedHistory, ExportOptions } from "../endpoint/history/ending.js";
 import type { AgentAddress, Content, SentPost } from "../rules/types.js";
 import type { Live } from "./live.js";
-import type { Anchor } from "./rules/shown.js";
+import type { PostRef } from "./rules/post_context.js";
 import type { ConversationAddresses, ConversationSnapshot, Row } from "./rules/types.js";
 
 /**
@@ -25,9 +25,9 @@ export interface ConversationSendOptions extends Omit<AttachOptions, "name"> {
   readonly shown?: readonly Row[] | undefined;
   /**
    * @internal For a restored draft, the last certified post that the author had been shown when they started typing.
-   *   Later rows in `shown` are ignored. See `Shown.reachedUpTo`.
+   *   Later rows in `shown` are ignored. See `ContextInputs.reachedUpTo`.
    */
-  readonly reachedUpTo?: Anchor | undefined;
+  readonly reachedUpTo?: PostRef | undefined;
   /** @internal A promise that must resolve before the post is stored. If it rejects, so does the send. */
   readonly storeAfter?: Promise<void> | undefined;
 }

@@ -11,22 +11,22 @@ import { Deferred } from "../rules/util/deferred.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { InvitationPreview } from "./invitation_preview.js";
 import { LiveValue } from "./live.js";
-import { RecollectionStore } from "./recollection_store.js";
+import { ShownPostLogStore } from "./shown_post_log_store.js";
 import { RegistrationCheck } from "./registration_check.js";
-import { type Recalled, sendPost } from "./send_post.js";
+import { type ShownPostState, sendPost } from "./send_post.js";
 import { Roster } from "./roster.js";
-import { addressesOf, isGroup } from "./rules/address.js";
-import { GracePeriod, shownAsAwaited } from "./rules/awaited.js";
-import { gapOf } from "./rules/gap.js";
+import { toConversationAddresses, isGroup } from "./rules/address.js";
+import { GracePeriod, pendingMembersToShow } from "./rules/pending_members.js";
+import { gapReason } from "./rules/gap.js";
 import { LOADING } from "./rules/loading.js";
 import { checkMembership } from "./rules/membership.js";
-import { showsMoves, withMoves } from "./rules/moves.js";
-import type { Discrepancies } from "./rules/recollection.js";
-import { keyOf, parseKey, uncertifiedIn } from "./rules/rows.js";
-import { type Anchor, START } from "./rules/shown.js";
+import { shouldShowDeviceSwitch, withDeviceSwitches } from "./rules/device_switches.js";
+import type { Discrepancies } from "./rules/shown_post_log.js";
+import { rowKey, parseRowKey, uncertifiedPosts } from "./rules/rows.js";
+import { type PostRef, START } from "./rules/post_context.js";
 import type { ConversationMember, ConversationSnapshot, Row } from "./rules/types.js";
-import { marksFor } from "./rules/unread.js";
-import type { Move } from "./rules/window.js";
+import { planMarkRead } from "./rules/unread.js";
+import type { WindowMove } from "./rules/window.js";
 import type { Services } from "./services.js";
 import { ConversationLoader, type LoadedConversation } from "./loader.js";
 import type { ConversationSendOptions, ConversationView } from "./types.js";
@@ -56,21 +56,21 @@ const RESUME_INTERVAL_MS = 60_000;
 export class View implements ConversationView {
   readonly address: Address;
   readonly sharedAddress: GroupAddress;
-  readonly #written: Address;
+  readonly #rawAddress: Address;
   readonly #services: Services;
   readonly #loader: ConversationLoader;
-  readonly #recollection: RecollectionStore;
+  readonly #shownLog: ShownPostLogStore;
   readonly #roster: Roster;
   readonly #registrations: RegistrationCheck;
   readonly #live: LiveValue<ConversationSnapshot>;
   /** How the next read moves the window, which is the loaded range of the history. */
-  #move: Move = "stay";
+  #move: WindowMove = "stay";
   /** The result of the last successful read. */
   #loaded: LoadedConversation | undefined;
   /** The rows of the snapshot that the app received last. `send` and `markRead` assume that the user has seen them. */
   #shown: readonly Row[] = [];
   /** The pending writes of all in-flight calls to `markRead`. */
-  readonly #markings = new Set<Promise<unknown>>();
+  readonly #pendingMarkReads = new Set<Promise<unknown>>();
   readonly #preview: InvitationPreview;
   /**
    * Whether the snapshot left behind when the last subscriber unsubscribed is still current. Reset to `undefined` by
@@ -90,16 +90,16 @@ export class View implements ConversationView {
   constructor(services: Services, written: Address) {
     bindMembers(this);
     const { endpoint } = services;
-    const { address, sharedAddress } = addressesOf(written, endpoint.address);
+    const { address, sharedAddress } = toConversationAddresses(written, endpoint.address);
     this.address = address;
     this.sharedAddress = sharedAddress;
-    this.#written = written;
+    this.#rawAddress = written;
     this.#services = services;
     this.#loader = new ConversationLoader(services, address, endpoint.limits.rowsPerPage, EARLIER_POSTS_MAX);
-    this.#recollection = new RecollectionStore(services, address);
+    this.#shownLog = new ShownPostLogStore(services, address);
     this.#roster = new Roster(services, written);
     this.#preview = new InvitationPreview(endpoint, {
-      beforeShowing: (text) => this.#recollection.trySave((current) => current.showInvitation(text)),
+      beforeShowing: (text) => this.#shownLog.trySave((current) => current.recordInvitation(text)),
       onChange: () => this.#live.refresh(),
     });
     this.#registrations = new RegistrationCheck(endpoint, () => this.#live.refresh());
@@ -119,7 +119,7 @@ export class View implements ConversationView {
    * changes to its members, so they are looked up again.
    */
   reopen(): void {
-    if (!this.isWatched) this.#roster.expire();
+    if (!this.isWatched) this.#roster.resetLookups();
     // Discard stale rows, or the page would briefly render them and base its scroll position on them.
     if (this.#leftSnapshot === "stale") this.#live.set(LOADING);
   }
@@ -144,7 +144,7 @@ export class View implements ConversationView {
     this.#resumedAt = now;
     this.#preview.resetBackoff();
     this.#registrations.resetBackoff();
-    this.#roster.expedite();
+    this.#roster.requestLookup();
     this.#live.refresh();
   }
 
@@ -168,11 +168,11 @@ export class View implements ConversationView {
     const sender = {
       endpoint,
       address: this.address,
-      checkPosting: () => this.#checkPosting(),
+      checkCanPost: () => this.#checkCanPost(),
       lastShown: this.#shown,
       earlier: this.#loaded?.earlier ?? [],
-      recall: (shown: readonly Row[]) => this.#recall(shown),
-      onReported: (discrepancies: Discrepancies) => this.#onReported(discrepancies),
+      loadShownState: (shown: readonly Row[]) => this.#loadShownState(shown),
+      onDiscrepanciesReported: (discrepancies: Discrepancies) => this.#onDiscrepanciesReported(discrepancies),
     };
     const post = await sendPost(sender, content, options);
     if (this.#loaded?.hasNewer) await this.#load("newest");
@@ -186,16 +186,16 @@ export class View implements ConversationView {
     // Rows that were loaded while the store was still being verified carry no unread state, so reload them first.
     await this.#replaceEarlyRows();
     const loaded = this.#loaded;
-    const { see, acknowledge } = marksFor(read, loaded);
+    const { see, acknowledge } = planMarkRead(read, loaded);
     const { unread } = this.#services;
     const marking = Promise.all([
-      unread.see(this.address, see),
+      unread.markSeen(this.address, see),
       unread.acknowledge(this.address, acknowledge),
-      this.#recollection.idle(),
+      this.#shownLog.idle(),
     ]);
     // Also wait for earlier calls to `markRead`. Their rows appear read before their writes have finished, so this call
     // has skipped those rows.
-    await Promise.all(this.#markings.add(marking)).finally(() => this.#markings.delete(marking));
+    await Promise.all(this.#pendingMarkReads.add(marking)).finally(() => this.#pendingMarkReads.delete(marking));
   }
 
   async loadOlder(): Promise<void> {
@@ -207,7 +207,7 @@ export class View implements ConversationView {
   }
 
   async openAt(key?: string): Promise<void> {
-    const { error } = await this.#load(key === undefined ? "newest" : await this.#moveTo(key));
+    const { error } = await this.#load(key === undefined ? "newest" : await this.#windowMoveForRow(key));
     if (error !== undefined) throw error;
   }
 
@@ -220,19 +220,19 @@ export class View implements ConversationView {
       EARLIER_POSTS_MAX,
     );
     const source = await this.#services.sources.complete();
-    for (let move: Move = "newest"; ; move = "previous") {
-      const { rows, hasOlder } = await loader.readJoinable(source, move);
+    for (let move: WindowMove = "newest"; ; move = "previous") {
+      const { rows, hasOlder } = await loader.readPageForConcat(source, move);
       yield* rows.toReversed();
       if (!hasOlder) return;
     }
   }
 
   async export(options: ExportOptions = {}): Promise<ExportedHistory> {
-    const { endpoint, catalog, people } = this.#services;
+    const { endpoint, catalog, memberCache } = this.#services;
     await this.#roster.checkMembership();
     const canAsk = options.ending ?? !endpoint.state.connection.isReadOnly;
     // Do not ask a blocked member to confirm, because its response would never be read.
-    const confirm = canAsk && !(await people.isBlocked(this.address, (await catalog.get()).blocked));
+    const confirm = canAsk && !(await memberCache.isBlocked(this.address, (await catalog.get()).blocked));
     return endpoint.export(this.address, { confirm, ...options });
   }
 
@@ -259,9 +259,9 @@ export class View implements ConversationView {
    * Checks that the roster allows posting, and that no invitation is waiting. An invitation's preview is not a row, so
    * a reply's context could not list it, and the stranger could replace it without causing a warning.
    */
-  async #checkPosting(): Promise<void> {
+  async #checkCanPost(): Promise<void> {
     const { endpoint } = this.#services;
-    await this.#roster.checkPosting();
+    await this.#roster.checkCanPost();
     const isWaiting = (invitation: Pick<Invitation, "address" | "isWaiting">): boolean =>
       invitation.isWaiting && invitation.address === this.address;
     // The snapshot and the state cost no read, but can lag behind a call to `accept`, so confirm with the store.
@@ -281,13 +281,13 @@ export class View implements ConversationView {
    * Returns the information, other than the rows, that is needed to write a new post's context (the record of which
    * posts its author had been shown).
    */
-  async #recall(shown: readonly Row[]): Promise<Recalled> {
+  async #loadShownState(shown: readonly Row[]): Promise<ShownPostState> {
     // The user may be replying to rows that were loaded while the store was still being verified. Reload those, because
     // they have not yet been compared with the record of posts shown earlier.
     if (this.#loaded) await this.#replaceEarlyRows();
-    if (this.#recollection.current.awaitsFirstPost) await this.#waitForFirstPost();
+    if (this.#shownLog.current.awaitsFirstPost) await this.#waitForFirstPost();
     const loaded = this.#loaded;
-    const { current } = this.#recollection;
+    const { current } = this.#shownLog;
     const rows = loaded?.rows ?? [];
     // The user may have read the other members' first post in an invitation's preview. If it has not been shown as a
     // row yet, it counts as absent, so that the context still lists it.
@@ -296,7 +296,7 @@ export class View implements ConversationView {
     return {
       ...current.discrepanciesWith(isFirstShown ? rows : rows.filter((row) => row !== first)),
       awaitsFirstPost: current.awaitsFirstPost,
-      lastRead: loaded && (await this.#lastReadAbove(loaded)),
+      lastRead: loaded && (await this.#lastReadBeforeWindow(loaded)),
     };
   }
 
@@ -305,7 +305,7 @@ export class View implements ConversationView {
     const ended = new Deferred<void>();
     const cancelTimer = this.#services.endpoint.clock.startTimer(() => ended.resolve(), FIRST_POST_WAIT_MS);
     const unsubscribe = this.#live.subscribe(() => {
-      if (!this.#recollection.current.awaitsFirstPost) ended.resolve();
+      if (!this.#shownLog.current.awaitsFirstPost) ended.resolve();
     });
     await ended.promise;
     cancelTimer();
@@ -313,32 +313,32 @@ export class View implements ConversationView {
   }
 
   /** Returns the post immediately before the first unread post, if that unread post precedes the loaded rows. */
-  async #lastReadAbove({ buried, source }: LoadedConversation): Promise<Anchor | undefined> {
-    const position = buried && (await this.#services.unread.positionOf(buried));
+  async #lastReadBeforeWindow({ unloadedUnread, source }: LoadedConversation): Promise<PostRef | undefined> {
+    const position = unloadedUnread && (await this.#services.unread.findPosition(unloadedUnread));
     if (position === undefined) return undefined;
     if (position === 0) return START;
     return (await source.history(this.address, position - 1, 1)).entries[0];
   }
 
-  async #onReported(discrepancies: Discrepancies): Promise<void> {
-    await this.#recollection.trySave((current) => current.answer(discrepancies));
+  async #onDiscrepanciesReported(discrepancies: Discrepancies): Promise<void> {
+    await this.#shownLog.trySave((current) => current.clearReported(discrepancies));
     // Expected: the error is reported in the snapshot.
     await this.#live.load().catch(() => undefined);
   }
 
   /** Returns the window move that brings the row with this key into view. */
-  async #moveTo(key: string): Promise<Move> {
+  async #windowMoveForRow(key: string): Promise<WindowMove> {
     const { endpoint } = this.#services;
     await endpoint.opened;
-    const { pending, preview } = uncertifiedIn(endpoint.state, this.address);
-    if ([...pending, ...preview].some((post) => keyOf(post) === key)) return "newest";
-    const named = parseKey(key);
+    const { pending, preview } = uncertifiedPosts(endpoint.state, this.address);
+    if ([...pending, ...preview].some((post) => rowKey(post) === key)) return "newest";
+    const named = parseRowKey(key);
     if (named === undefined) throw new ConclaveError("not-found", "this is not the `key` of a row");
     const { position } = await endpoint.proof(this.address, named.postId, { author: named.author });
     return { at: position };
   }
 
-  async #load(move?: Move): Promise<ConversationSnapshot> {
+  async #load(move?: WindowMove): Promise<ConversationSnapshot> {
     this.#leftSnapshot = undefined;
     const isScroll = move === "older" || move === "newer";
     // Loading an older or newer page must not override a jump (`openAt`) whose rows have not been loaded yet.
@@ -349,9 +349,9 @@ export class View implements ConversationView {
   }
 
   #watch(refresh: () => void): () => void {
-    const { changes, recollectionChanges, closed } = this.#services;
+    const { changes, shownLogChanges, closed } = this.#services;
     const cancelTimer = (): void => this.#cancelTimer?.();
-    this.#loader.take("unknown");
+    this.#loader.applyChange("unknown");
     this.#grace.reset();
     this.#preview.resetBackoff();
     this.#leftSnapshot = undefined;
@@ -359,49 +359,51 @@ export class View implements ConversationView {
     this.#resumedAt = this.#services.endpoint.clock.now();
     const stop = changes.watch((affected, change) => {
       if (!affected(this.address)) return;
-      this.#loader.take(change);
+      this.#loader.applyChange(change);
       refresh();
     });
-    const stopRecollection = recollectionChanges.watch((affected) => affected(this.address) && refresh());
+    const stopRecollection = shownLogChanges.watch((affected) => affected(this.address) && refresh());
     closed.addEventListener("abort", cancelTimer);
     return () => {
       stop();
       stopRecollection();
       this.#leftSnapshot = "current";
-      this.#loader.take("unknown");
+      this.#loader.applyChange("unknown");
       closed.removeEventListener("abort", cancelTimer);
       cancelTimer();
-      this.#roster.expire();
+      this.#roster.resetLookups();
     };
   }
 
   async #read(): Promise<ConversationSnapshot> {
-    const { endpoint, sources, people } = this.#services;
+    const { endpoint, sources, memberCache } = this.#services;
     const { address } = this;
     const move = this.#move;
     this.#move = "stay";
     const source = (await sources.current().canShow(address)) ? sources.current() : await sources.complete();
-    const { invitations, blocked } = await source.listing();
+    const { invitations, blocked } = await source.catalogSnapshot();
     // Poll the members' devices in the background, so that the rows are not delayed. Any change triggers another read.
     // Expected: a failure to open the endpoint, which the snapshot also reports.
     this.#roster.poll().catch(() => undefined);
     // Without a subscriber, the view receives no events, so anything may have changed.
-    if (!this.isWatched) this.#loader.take("unknown");
+    if (!this.isWatched) this.#loader.applyChange("unknown");
     // Prefetch the recollection (the record of posts shown earlier) into the cache, so that the first rows do not wait
     // for two sequential reads.
-    // Expected: any error from this read, which `show` receives again below.
-    source.recollectionOf(address).catch(() => undefined);
+    // Expected: any error from this read, which `recordShown` receives again below.
+    source.loadShownLog(address).catch(() => undefined);
     const loaded = await this.#loader.read(source, move);
-    checkMembership(this.#written, loaded.members, endpoint);
-    await this.#recollection.show(loaded);
+    checkMembership(this.#rawAddress, loaded.members, endpoint);
+    await this.#shownLog.recordShown(loaded);
     if (!this.isWatched || source !== this.#loaded?.source) this.#grace.reset();
     this.#loaded = loaded;
     const { rows, hasOlder, hasNewer, unread, members, isEnded } = loaded;
-    const { wait, changesInMs } = await this.#waitIn(loaded);
-    const awaited = wait ? shownAsAwaited(wait, members) : [];
+    const { wait, changesInMs } = await this.#getPendingWait(loaded);
+    const awaited = wait ? pendingMembersToShow(wait, members) : [];
     const invitation = invitations.get(address);
-    const hasBegun = loaded.total > 0 || rows.length > 0 || invitation !== undefined;
-    const { unregistered, nextInMs } = this.#registrations.poll(this.isWatched && !hasBegun && !isEnded ? members : []);
+    const hasStarted = loaded.total > 0 || rows.length > 0 || invitation !== undefined;
+    const { unregistered, nextInMs } = this.#registrations.poll(
+      this.isWatched && !hasStarted && !isEnded ? members : [],
+    );
     const preview = this.#preview.poll(invitation);
     this.#refreshIn(
       isEnded
@@ -413,7 +415,7 @@ export class View implements ConversationView {
             this.#roster.nextLookupInMs(members, awaited, loaded.total),
           ),
     );
-    const belowGap = loaded.buried && rows[0];
+    const belowGap = loaded.unloadedUnread && rows[0];
     return {
       isLoading: false,
       error: undefined,
@@ -429,10 +431,10 @@ export class View implements ConversationView {
         isWaiting: invitation.isWaiting,
         preview: preview.text,
       },
-      gap: gapOf(loaded),
-      changedRows: this.#recollection.current.changed,
+      gap: gapReason(loaded),
+      changedRows: this.#shownLog.current.changedRowKeys,
       isFull: endpoint.state.quotas.some((event) => event.kind === "quota" && event.address === address),
-      isBlocked: await people.isBlocked(address, blocked),
+      isBlocked: await memberCache.isBlocked(address, blocked),
       isEnded,
     };
   }
@@ -442,7 +444,7 @@ export class View implements ConversationView {
    * answer changes even if nothing else happens. A wait is reported only after a grace period, so a post that is
    * certified within it costs no call to `Endpoint.waitingFor`.
    */
-  async #waitIn({
+  async #getPendingWait({
     pending,
     total,
     isEnded,
@@ -453,7 +455,7 @@ export class View implements ConversationView {
       this.#grace.end();
       return { changesInMs: Infinity };
     }
-    const found = this.#grace.needsStart ? await endpoint.waitingFor(this.address) : undefined;
+    const found = this.#grace.needsStartTime ? await endpoint.waitingFor(this.address) : undefined;
     // Estimate: `now()` can be briefly wrong after the local clock jumps, which is acceptable because it only affects
     // what is displayed.
     const remainingMs = this.#grace.remainingMs(total, endpoint.now(), found && (found.since ?? -Infinity));
@@ -466,13 +468,13 @@ export class View implements ConversationView {
     awaited: readonly AgentAddress[],
     since: number | undefined,
   ): Promise<ConversationMember[]> {
-    const { endpoint, people } = this.#services;
+    const { endpoint, memberCache } = this.#services;
     // Estimate: `now()` can be briefly wrong after the local clock jumps, which is acceptable because it only affects
     // what is displayed.
-    const isLong = awaited.length > 0 && showsMoves(total, since, endpoint.now());
-    const later = isLong ? await people.laterDevicesOf(members) : undefined;
+    const isLong = awaited.length > 0 && shouldShowDeviceSwitch(total, since, endpoint.now());
+    const later = isLong ? await memberCache.findNewerDevices(members) : undefined;
     const shown = members.map((member) => ({ ...member, isAwaited: awaited.includes(member.agent) }));
-    return later ? withMoves(shown, later, total) : shown;
+    return later ? withDeviceSwitches(shown, later, total) : shown;
   }
 
   #refreshIn(delayMs: number): void {

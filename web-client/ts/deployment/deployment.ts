@@ -5,24 +5,24 @@
  * that deployment. Start at `chooseStore`; see `docs/decisions/0016-store-openings.md`.
  */
 import { errorFields } from "../rules/log/line.js";
-import { settlementOf } from "../rules/util/settlement.js";
-import { callOnce, rpcOf } from "../backend/calls.js";
+import { whenSettled } from "../rules/util/when_settled.js";
+import { callOnce, defineRpc } from "../backend/calls.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { PlatformHost } from "../hosts/host.js";
 import { withDeadline } from "../time/timer.js";
-import { baseAddress } from "../backend/transport/address.js";
+import { normalizeBaseUrl } from "../backend/transport/address.js";
 import { type UnaryOptions, Connection } from "../backend/transport/connection.js";
 import type { Credential } from "../backend/transport/credential.js";
 import type { HttpOptions } from "../backend/transport/http_options.js";
 import { ConfigurationService, RegistryService } from "../backend/transport/protobuf.js";
-import { credentialCodeOf, isRetryable } from "../backend/transport/retry.js";
-import { CallFailure, explain, unexpectedEnd } from "../backend/transport/status.js";
-import { textOf } from "../backend/transport/wire.js";
+import { credentialErrorCode, isRetryable } from "../backend/transport/retry.js";
+import { CallFailure, formatStatusWithAdvice, statusFromThrown } from "../backend/transport/status.js";
+import { decodeUtf8 } from "../backend/transport/wire.js";
 import { abortable } from "../rules/util/abort.js";
 import { describeError } from "../rules/util/foreign_error.js";
 
-const GET_SIGNER = rpcOf(RegistryService.method.getSigner, ({ publicJwk }) => textOf(publicJwk));
-const GET_IDENTIFIER = rpcOf(ConfigurationService.method.getConfiguration, ({ identifier }) => identifier);
+const GET_SIGNER = defineRpc(RegistryService.method.getSigner, ({ publicJwk }) => decodeUtf8(publicJwk));
+const GET_IDENTIFIER = defineRpc(ConfigurationService.method.getConfiguration, ({ identifier }) => identifier);
 
 /** How long opening waits for an optional response before it continues offline. */
 export const OFFLINE_AFTER_MS = 2_000;
@@ -39,7 +39,7 @@ const IDENTIFIER = /^\P{White_Space}{1,256}$/u;
  */
 export function connectTo(url: string | URL, credential: Credential | undefined, http: HttpOptions): Connection {
   try {
-    return new Connection(baseAddress(url), credential, http);
+    return new Connection(normalizeBaseUrl(url), credential, http);
   } catch (cause) {
     throw new ConclaveError("invalid-options", describeError(cause), { cause });
   }
@@ -50,8 +50,12 @@ export function connectTo(url: string | URL, credential: Credential | undefined,
  *
  * @throws {@link ConclaveError}, or the signal's reason.
  */
-export async function identify(host: PlatformHost, connection: Connection, signal?: AbortSignal): Promise<string> {
-  const known = await abortable(host.recallIdentifier(connection.url), signal);
+export async function resolveIdentifier(
+  host: PlatformHost,
+  connection: Connection,
+  signal?: AbortSignal,
+): Promise<string> {
+  const known = await abortable(host.loadIdentifier(connection.url), signal);
   if (known === undefined) return fetchIdentifier(connection, { signal });
   return fetchIdentifier(connection, { signal, timeoutMs: OFFLINE_AFTER_MS }).catch((error: unknown) => {
     signal?.throwIfAborted();
@@ -70,7 +74,7 @@ export const storedAddress = (url: string): string =>
 /** The store that `Endpoint.open` has selected. */
 export interface StoreChoice {
   readonly store: string;
-  /** The result of {@link askForRegistryKey}, if that request has already been started. */
+  /** The result of {@link fetchRegistryKey}, if that request has already been started. */
   readonly registryKey?: Promise<string | undefined>;
   /** Records which deployment the store belongs to. Call it once the store has opened. */
   remember?(): Promise<unknown>;
@@ -85,24 +89,27 @@ export async function chooseStore(
 ): Promise<StoreChoice> {
   const { url, log } = connection;
   const remember = async (key: string, identifier: string) => {
-    const onFailure = log.onFailure("preparing for offline use");
-    if ((await host.recallIdentifier(key).catch(onFailure)) !== identifier)
-      await host.rememberIdentifier(key, identifier).catch(onFailure);
+    const onFailure = log.failureHandler("preparing for offline use");
+    if ((await host.loadIdentifier(key).catch(onFailure)) !== identifier)
+      await host.saveIdentifier(key, identifier).catch(onFailure);
     return identifier;
   };
   const first = await host.firstStore?.(url, name);
   if (first !== undefined) {
     // Fetch the identifier in the background. If that fails, the next `open` finds the store by the deployment's
     // address.
-    const answer = fetchIdentifier(connection, { signal })
+    const pendingIdentifier = fetchIdentifier(connection, { signal })
       .then((identifier) => remember(url, identifier))
-      .catch(log.onFailure("identifying the deployment"));
-    return { store: first, remember: () => answer.then((identifier) => identifier && remember(first, identifier)) };
+      .catch(log.failureHandler("identifying the deployment"));
+    return {
+      store: first,
+      remember: () => pendingIdentifier.then((identifier) => identifier && remember(first, identifier)),
+    };
   }
-  const registryKey = askForRegistryKey(connection);
+  const registryKey = fetchRegistryKey(connection);
   // Prevent an unhandled rejection, because opening may fail before `registryKey` is awaited.
-  void settlementOf(registryKey);
-  const identifier = await identify(host, connection, signal);
+  void whenSettled(registryKey);
+  const identifier = await resolveIdentifier(host, connection, signal);
   const store = await host.defaultStore(identifier, url, name);
   return {
     store,
@@ -112,12 +119,12 @@ export async function chooseStore(
 }
 
 /**
- * Fetches and validates the deployment's identifier. Unlike {@link identify}, does not fall back to the last known
+ * Fetches and validates the deployment's identifier. Unlike {@link resolveIdentifier}, does not fall back to the last known
  * identifier.
  */
 export async function fetchIdentifier(connection: Connection, options: UnaryOptions = {}): Promise<string> {
   try {
-    const identifier = await askForIdentifier(connection, options);
+    const identifier = await fetchRawIdentifier(connection, options);
     if (!IDENTIFIER.test(identifier)) throw new TypeError("the response has no valid identifier");
     return identifier;
   } catch (thrown) {
@@ -132,7 +139,7 @@ export async function fetchIdentifier(connection: Connection, options: UnaryOpti
  *
  * @throws {@link ConclaveError} `unauthenticated`.
  */
-export async function askForRegistryKey(connection: Connection): Promise<string | undefined> {
+export async function fetchRegistryKey(connection: Connection): Promise<string | undefined> {
   // Use a signal instead of `timeoutMs`, because a signal also limits the wait for a credential.
   try {
     return await withDeadline({ ms: OFFLINE_AFTER_MS }, undefined, (signal) =>
@@ -149,15 +156,15 @@ export async function askForRegistryKey(connection: Connection): Promise<string 
  * Requests the identifier that the deployment publishes, without validating it. Rejects with a {@link CallFailure} if
  * the call fails.
  */
-export function askForIdentifier(connection: Connection, options: UnaryOptions = {}): Promise<string> {
+export function fetchRawIdentifier(connection: Connection, options: UnaryOptions = {}): Promise<string> {
   return callOnce(connection, GET_IDENTIFIER, {}, { isPublic: true, ...options });
 }
 
 /** Converts the failure of a call made while opening an endpoint into a `ConclaveError`. */
 export function openError({ url }: Connection, cause: unknown): ConclaveError {
-  const end = unexpectedEnd(cause);
-  const code = credentialCodeOf(end);
-  const reason = explain(end);
+  const end = statusFromThrown(cause);
+  const code = credentialErrorCode(end);
+  const reason = formatStatusWithAdvice(end);
   const retryable = cause instanceof CallFailure && isRetryable(end);
   if (code !== undefined) return new ConclaveError(code, `a call to ${url} failed: ${reason}`, { cause, retryable });
   return retryable

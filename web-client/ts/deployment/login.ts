@@ -2,17 +2,17 @@
  * Determines which user is logged in, for an endpoint that is opened without a name (decision 0065). Several users can
  * share one browser, and each needs a separate store.
  */
-import { callOnce, rpcOf } from "../backend/calls.js";
+import { callOnce, defineRpc } from "../backend/calls.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import { withDeadline } from "../time/timer.js";
 import type { Connection } from "../backend/transport/connection.js";
 import { RegistryService } from "../backend/transport/protobuf.js";
 import type { UserAddress } from "../rules/types.js";
 import { OFFLINE_AFTER_MS, openError } from "./deployment.js";
-import { principalOf } from "../rules/users/principal.js";
-import { userIdOf } from "../rules/addresses.js";
+import { computePrincipalId } from "../rules/users/principal.js";
+import { parseUserId } from "../rules/addresses.js";
 
-const GET_CALLER = rpcOf(RegistryService.method.getCaller, (caller) => caller);
+const GET_CALLER = defineRpc(RegistryService.method.getCaller, (caller) => caller);
 
 /** The logged-in user. Each of the user's browsers has its own agent, called a *device*. */
 export interface Login {
@@ -29,10 +29,10 @@ export interface Login {
  *
  * @throws {@link ConclaveError} `invalid-options`
  */
-export async function loginOf(user: unknown): Promise<Login> {
-  const userId = userIdOf(user);
+export async function parseLogin(user: unknown): Promise<Login> {
+  const userId = parseUserId(user);
   if (userId === undefined) throw invalidOptions("`user` must be `user:ID`, with an id of 1 to 256 bytes");
-  return { user: `user:${userId}`, principalId: await principalOf(userId) };
+  return { user: `user:${userId}`, principalId: await computePrincipalId(userId) };
 }
 
 /**
@@ -43,9 +43,9 @@ export async function loginOf(user: unknown): Promise<Login> {
  */
 export async function findLogin(connection: Connection, user: unknown, signal?: AbortSignal): Promise<Login> {
   connection.treatAsLogin();
-  if (user === undefined) return askForLogin(connection, signal);
-  const expected = await loginOf(user);
-  const asking = withDeadline({ ms: OFFLINE_AFTER_MS }, signal, (deadline) => askForLogin(connection, deadline));
+  if (user === undefined) return fetchLogin(connection, signal);
+  const expected = await parseLogin(user);
+  const asking = withDeadline({ ms: OFFLINE_AFTER_MS }, signal, (deadline) => fetchLogin(connection, deadline));
   const found = await asking.catch((thrown: unknown) => {
     signal?.throwIfAborted();
     if (thrown instanceof ConclaveError && (thrown.code === "unauthenticated" || thrown.code === "no-user"))
@@ -57,12 +57,12 @@ export async function findLogin(connection: Connection, user: unknown, signal?: 
   return expected;
 }
 
-async function askForLogin(connection: Connection, signal: AbortSignal | undefined): Promise<Login> {
+async function fetchLogin(connection: Connection, signal: AbortSignal | undefined): Promise<Login> {
   const { userId, hasUsers } = await callOnce(connection, GET_CALLER, {}, { signal }).catch((thrown: unknown) => {
     signal?.throwIfAborted();
     throw openError(connection, thrown);
   });
-  if (userId !== undefined) return loginOf(`user:${userId}`);
+  if (userId !== undefined) return parseLogin(`user:${userId}`);
   const reason = hasUsers ? "the caller is not logged in as a user" : "this deployment has no users";
   throw new ConclaveError("no-user", `no \`name\` was given, and ${reason}`);
 }

@@ -2,7 +2,7 @@
  * Detects when the user is present at this device, so that new conversations go to the device that is actually in use.
  * A running endpoint is not enough evidence, because a push or a hidden tab also runs one. Each tab therefore watches
  * for user activity and reports it to the store owner (the tab or worker that runs the engine), which informs the
- * Registry (`owner/opened_reports.ts`).
+ * Registry (`owner/activity_reporter.ts`).
  */
 import type { Activity } from "../rules/users/report_throttle.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
@@ -29,30 +29,30 @@ export class ActivityWatch {
   constructor(client: EndpointClient) {
     this.#client = client;
     const page = this.#page;
-    this.#note(page === undefined ? "start" : "look");
+    this.#reportIfVisible(page === undefined ? "start" : "look");
     if (page === undefined) return;
-    this.#listen(page, "visibilitychange", () => this.#tellOwner(page.hidden ? "leave" : "look"));
-    this.#listen(page.defaultView, "focus", () => this.#note("look"));
+    this.#listen(page, "visibilitychange", () => this.#notifyOwner(page.hidden ? "leave" : "look"));
+    this.#listen(page.defaultView, "focus", () => this.#reportIfVisible("look"));
     // Listen in the capture phase, because the app may stop an event's propagation.
     for (const type of INPUTS) this.#listen(page, type, () => this.#onInput(), { capture: true, passive: true });
   }
 
   onSend(): void {
-    this.#note("write");
+    this.#reportIfVisible("write");
   }
 
   #onInput(): void {
     if (Math.abs(Date.now() - this.#inputAt) < INPUT_INTERVAL_MS) return;
     this.#inputAt = Date.now();
-    this.#note("look");
+    this.#reportIfVisible("look");
   }
 
-  #note(activity: Activity): void {
+  #reportIfVisible(activity: Activity): void {
     const isUnattended = this.#page?.hidden ?? "ServiceWorkerGlobalScope" in globalThis;
-    if (!isUnattended) this.#tellOwner(activity);
+    if (!isUnattended) this.#notifyOwner(activity);
   }
 
-  #tellOwner(activity: Activity): void {
+  #notifyOwner(activity: Activity): void {
     // Expected: the call rejects if the endpoint has ended or is paused. The endpoint reports those states itself.
     this.#client.call("noteActivity", [activity]).catch(() => undefined);
   }

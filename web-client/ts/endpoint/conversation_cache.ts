@@ -36,9 +36,9 @@ export class ConversationCache {
 
   /**
    * Returns the current push round, a number that changes whenever all push subscriptions must be recreated. Only a
-   * sweep recreates them; see `step`.
+   * sweep recreates them; see `runMaintenanceStep`.
    */
-  round(): Promise<number> {
+  pushRound(): Promise<number> {
     return this.#client.call("pushRound", []);
   }
 
@@ -47,7 +47,7 @@ export class ConversationCache {
    * *scrub*, which verifies the store. `after` is the cursor from the previous step, or an empty string for the first
    * step. Returns the next cursor, or `undefined` when the job is complete.
    */
-  step(job: "sweep" | "scrub", after: string): Promise<string | undefined> {
+  runMaintenanceStep(job: "sweep" | "scrub", after: string): Promise<string | undefined> {
     return this.#client.call(job, [after]);
   }
 

@@ -7,10 +7,10 @@
  * The file is long because its comments are the API reference. Logic belongs in the neighbouring modules.
  */
 import type { Connection } from "../backend/transport/connection.js";
-import { type Statistics, summary } from "../backend/transport/statistics.js";
+import { type Statistics, formatStatistics } from "../backend/transport/statistics.js";
 import { browser } from "../hosts/browser/browser.js";
 import type { Host } from "../hosts/host.js";
-import { isPlatform } from "../hosts/select.js";
+import { isPlatformHost } from "../hosts/select.js";
 import type { AgentPage } from "../owner/directory.js";
 import type { ViewEvent } from "../owner/messages.js";
 import type { EndpointSettings } from "../owner/settings.js";
@@ -37,7 +37,7 @@ import type {
 } from "../rules/types.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { bindMembers } from "../rules/util/proxy.js";
-import { allKeysOf } from "../rules/conversation_keys.js";
+import { conversationValueKeys } from "../rules/conversation_keys.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { Clock } from "../time/clock.js";
 import { ConversationCache } from "./conversation_cache.js";
@@ -49,14 +49,14 @@ import { History, type HistoryOptions, Snapshots } from "./history/history.js";
 import { type PostProof, type ProofOptions, readProof } from "./history/proof.js";
 import { EarlyClient, type EarlyStore } from "./opening/early_client.js";
 import { DeviceStates } from "./opening/device_states.js";
-import { invitationOf } from "./opening/invitations.js";
-import { moveAgent, unpackAgent } from "./opening/moving.js";
+import { toInvitation } from "./opening/invitations.js";
+import { transferAgentOut, transferAgentIn } from "./opening/transfer.js";
 import { checkOpenOptions, type DeploymentOptions, type SetupOptions } from "./opening/open_options.js";
 import { openEndpoint } from "./opening/opening.js";
 import type { KeyedPost, StoreInspection } from "../wasm/results.js";
 import { SelectedStore, type StoreOptions } from "./opening/store.js";
 import { ActivityWatch } from "./activity_watch.js";
-import { watchForWaking } from "./opening/waking.js";
+import { watchReconnectTriggers } from "./opening/reconnect_triggers.js";
 import { checkOptions } from "./options.js";
 import { PendingSends } from "./posts/pending_sends.js";
 import { UnloadPrompt } from "./posts/unload_prompt.js";
@@ -64,12 +64,12 @@ import { deploymentClock } from "./posts/clock.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
 import { Messages, type MessagesOptions } from "./posts/messages.js";
 import { findSent, send, sendOnce } from "./posts/sending.js";
-import { type SettledOptions, reportUnsentOnce, untilQuiet } from "./posts/settled.js";
+import { type SettledOptions, reportUnsentOnce, waitUntilIdle } from "./posts/settled.js";
 import { BrowserSubscription, withPushLock } from "./push/browser_subscription.js";
 import { servePushInPage } from "./push/in_page.js";
 import { type BrowserTarget, enablePush, type PushOptions, type WebhookTarget } from "./push/targets.js";
 import { UserRegistry } from "./user_registry.js";
-import { type Values, valuesOf } from "./values.js";
+import { type Values, createValues } from "./values.js";
 
 /** How long `close` waits for outgoing messages to be sent. */
 const DRAIN_MS = 3_000;
@@ -183,13 +183,13 @@ export class Endpoint {
     this.name = settings.name;
     this.address = `agent:${settings.name}`;
     this.user = settings.user;
-    this.values = valuesOf(client);
-    this.exemptValues = valuesOf(client, true);
+    this.values = createValues(client);
+    this.exemptValues = createValues(client, true);
     this.early = client instanceof EarlyClient ? client : undefined;
     this.opened = this.early?.opened ?? Promise.resolve();
     this.#host = host;
     this.#settings = settings;
-    this.storeFile = host.pathOf?.(settings.store);
+    this.storeFile = host.storePath?.(settings.store);
     this.closed = client.closed;
     this.log = client.log;
     this.#events = new Events(client, this.address, host.lazy !== undefined);
@@ -204,7 +204,7 @@ export class Endpoint {
     this.#client = client;
     this.#files = new Files(host, settings.store, client, connection);
     this.#activity = this.user === undefined || client.isReadOnly ? undefined : new ActivityWatch(client);
-    if (isPlatform(host)) watchForWaking(client);
+    if (isPlatformHost(host)) watchReconnectTriggers(client);
   }
 
   /**
@@ -222,7 +222,7 @@ export class Endpoint {
     const endpoint = await openEndpoint(options, (...parts) => new Endpoint(...parts));
     // This can fail, for example because a sandboxed frame is not allowed to use service workers.
     if (endpoint.#host === browser)
-      servePushInPage(endpoint).catch(endpoint.log.onFailure("watching the push subscription"));
+      servePushInPage(endpoint).catch(endpoint.log.failureHandler("watching the push subscription"));
     return endpoint;
   }
 
@@ -243,7 +243,7 @@ export class Endpoint {
     options: TransferInOptions = {},
   ): Promise<Endpoint> {
     checkOpenOptions(options);
-    return Endpoint.open(await unpackAgent(file, passphrase, options));
+    return Endpoint.open(await transferAgentIn(file, passphrase, options));
   }
 
   /**
@@ -285,7 +285,7 @@ export class Endpoint {
    * @throws {@link ConclaveError} if the store is selected by `url` and the deployment does not respond.
    */
   static async deleteStore(options: StoreOptions): Promise<void> {
-    return new SelectedStore(options).reset();
+    return new SelectedStore(options).deleteStore();
   }
 
   /**
@@ -592,7 +592,7 @@ export class Endpoint {
    */
   async invitations(): Promise<readonly Invitation[]> {
     const invitations = await this.#client.call("invitations", []);
-    return invitations.map((one) => invitationOf(this.#client, new DeviceStates(this.userRegistry), one));
+    return invitations.map((one) => toInvitation(this.#client, new DeviceStates(this.userRegistry), one));
   }
 
   /**
@@ -657,7 +657,7 @@ export class Endpoint {
 
   async #forget(agent: AgentAddress, { bars }: { readonly bars: boolean }): Promise<void> {
     await this.#client.call("forget", [String(agent), bars]);
-    for (const key of allKeysOf(agent)) await this.values.delete(key);
+    for (const key of conversationValueKeys(agent)) await this.values.delete(key);
   }
 
   /**
@@ -711,9 +711,9 @@ export class Endpoint {
    *
    * @internal
    */
-  async followSubscription(registration: ServiceWorkerRegistration, isServed: boolean): Promise<void> {
+  async syncPushSubscription(registration: ServiceWorkerRegistration, isServed: boolean): Promise<void> {
     const isRetired = this.state.connection.isRetired === true;
-    return new BrowserSubscription(this.#client, registration).follow({ isRetired, isServed });
+    return new BrowserSubscription(this.#client, registration).sync({ isRetired, isServed });
   }
 
   /**
@@ -790,7 +790,7 @@ export class Endpoint {
    */
   async settled(options: SettledOptions = {}): Promise<void> {
     checkOptions.settled(options);
-    await this.untilQuiet(options);
+    await this.waitUntilIdle(options);
     await reportUnsentOnce(this.state, this.address, this.exemptValues);
   }
 
@@ -798,8 +798,8 @@ export class Endpoint {
    * @internal Waits like `settled`, but does not fail if a stored post remains unsent. For callers that will be woken
    *   again later.
    */
-  untilQuiet(options: SettledOptions): Promise<void> {
-    return untilQuiet(this.#client, this.pendingSends, options);
+  waitUntilIdle(options: SettledOptions): Promise<void> {
+    return waitUntilIdle(this.#client, this.pendingSends, options);
   }
 
   /**
@@ -823,7 +823,7 @@ export class Endpoint {
 
   /** Returns the {@link statistics} as human-readable text. The format may change. */
   async statisticsSummary(): Promise<string> {
-    return summary(await this.statistics());
+    return formatStatistics(await this.statistics());
   }
 
   /** Resets all {@link statistics} counters to 0, for everything that shares the connection. */
@@ -845,7 +845,7 @@ export class Endpoint {
    * @throws {@link ConclaveError}, including if the endpoint is closed.
    */
   async transferOut(passphrase: string): Promise<Blob> {
-    return moveAgent(this.#host, this.#settings, this.#client, passphrase);
+    return transferAgentOut(this.#host, this.#settings, this.#client, passphrase);
   }
 
   /**
@@ -860,13 +860,13 @@ export class Endpoint {
     // other members yet.
     const publishes = this.#host !== browser && !this.#client.isReadOnly;
     const drain = async (signal: AbortSignal): Promise<void> => {
-      await this.pendingSends.untilEmpty(signal);
+      await this.pendingSends.waitUntilEmpty(signal);
       // Drain only as the store owner. If another process runs the engine, it continues sending after this one has
       // closed.
       if (publishes && this.state.role === "owner") await this.#client.call("drain", [true], signal);
     };
     if (publishes || !this.pendingSends.isEmpty)
-      await drain(AbortSignal.timeout(DRAIN_MS)).catch(this.log.onFailure("sending before closing"));
+      await drain(AbortSignal.timeout(DRAIN_MS)).catch(this.log.failureHandler("sending before closing"));
     await this.#client.close();
   }
 

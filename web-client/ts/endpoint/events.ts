@@ -4,20 +4,20 @@
  */
 import { withLazyContent } from "../rules/content/lazy.js";
 import type { EndpointEvent, EndpointState, PostEvent } from "../rules/events.js";
-import { type CertifiedRecord, entryOf, readDescriptor } from "../rules/evidence/certified.js";
+import { type CertifiedRecord, toHistoryEntry, readDescriptor } from "../rules/evidence/history_lines.js";
 import { logEvent } from "../rules/log/events.js";
 import { errorFields } from "../rules/log/line.js";
 import type { AgentAddress } from "../rules/types.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { Broadcast } from "../rules/util/broadcast.js";
-import { LiveState, MISSED } from "../owner/live_state.js";
+import { LiveState, MISSED_EVENT } from "../owner/live_state.js";
 import type { RawPostEvent, RawViewEvent, ViewEvent, Watcher } from "../owner/messages.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 /** @internal */
 export class Events {
   readonly #live = new LiveState();
-  readonly #readers = new Broadcast<EndpointEvent>(MISSED);
+  readonly #readers = new Broadcast<EndpointEvent>(MISSED_EVENT);
   readonly #listeners: ((event: EndpointEvent) => void)[] = [];
   #viewListener: ((event: ViewEvent) => void) | undefined;
 
@@ -33,14 +33,14 @@ export class Events {
           this.#viewListener?.(toViewEvent(raw));
           continue;
         }
-        const event = copyOf(raw, isLazy);
+        const event = copyEvent(raw, isLazy);
         if (event.kind === "log") {
           log.forward(event);
           continue;
         }
         if (event.kind !== "begin" && event.kind !== "unloaded")
-          logEvent(log, own, event, this.#live.latestLike(event));
-        for (const change of this.#live.take(event)) {
+          logEvent(log, own, event, this.#live.latestForSubject(event));
+        for (const change of this.#live.apply(event)) {
           for (const listener of this.#listeners) listener(change);
           this.#readers.publish(change);
         }
@@ -83,11 +83,11 @@ function toViewEvent(raw: RawViewEvent): ViewEvent {
   const [descriptor = "", record] = raw.entry?.split("\n") ?? [];
   if (record === undefined) return { ...raw, entry: undefined };
   const { members } = readDescriptor(descriptor);
-  return { ...raw, entry: entryOf(JSON.parse(record) as CertifiedRecord, raw.position, members) };
+  return { ...raw, entry: toHistoryEntry(JSON.parse(record) as CertifiedRecord, raw.position, members) };
 }
 
 /** Copies an event, so that a reader that mutates it cannot affect what other tabs receive. */
-function copyOf(raw: Exclude<Parameters<Watcher>[0][number], RawViewEvent>, isLazy: boolean) {
+function copyEvent(raw: Exclude<Parameters<Watcher>[0][number], RawViewEvent>, isLazy: boolean) {
   if (raw.kind === "post") return toPostEvent(raw, isLazy);
   if (raw.kind === "preview") return { ...raw, posts: raw.posts.map((post) => toPostEvent(post, isLazy)) };
   return structuredClone(raw);

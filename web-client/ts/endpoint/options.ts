@@ -7,7 +7,7 @@
  */
 import type { AttachOptions, DownloadOptions } from "./files/files.js";
 import type { SendOptions } from "../rules/types.js";
-import { optionCheck } from "../rules/util/options.js";
+import { createOptionCheck } from "../rules/util/options.js";
 import type { ExportOptions } from "./history/ending.js";
 import type { ExcerptOptions } from "./history/excerpt.js";
 import type { HistoryOptions } from "./history/history.js";
@@ -19,16 +19,28 @@ import type { MessagesOptions } from "./posts/messages.js";
 
 /** @internal */
 export const checkOptions = {
-  onlySignal: optionCheck<{ signal?: AbortSignal }>({ signal: true }),
-  send: optionCheck<SendOptions>({ until: true, signal: true }),
-  attach: optionCheck<AttachOptions>({ name: true, signal: true, onProgress: true }),
-  download: optionCheck<DownloadOptions>({ signal: true, onProgress: true }),
-  messages: optionCheck<MessagesOptions>({ takeOver: true, signal: true }),
-  settled: optionCheck<SettledOptions>({ quietMs: true, signal: true }),
-  inbox: optionCheck<InboxOptions>({ from: true, follow: true, inPages: true, signal: true }),
-  history: optionCheck<HistoryOptions>({ after: true, continuation: true, last: true, limit: true, signal: true }),
-  enablePush: optionCheck<PushOptions>({ invitations: true }),
-  proof: optionCheck<ProofOptions>({ author: true, signal: true }),
-  excerpt: optionCheck<ExcerptOptions>({ from: true, to: true, signal: true }),
-  export: optionCheck<ExportOptions>({ confirm: true, timestamp: true, ending: true, timeoutMs: true, signal: true }),
+  onlySignal: createOptionCheck<{ signal?: AbortSignal }>({ signal: true }),
+  send: createOptionCheck<SendOptions>({ until: true, signal: true }),
+  attach: createOptionCheck<AttachOptions>({ name: true, signal: true, onProgress: true }),
+  download: createOptionCheck<DownloadOptions>({ signal: true, onProgress: true }),
+  messages: createOptionCheck<MessagesOptions>({ takeOver: true, signal: true }),
+  settled: createOptionCheck<SettledOptions>({ quietMs: true, signal: true }),
+  inbox: createOptionCheck<InboxOptions>({ from: true, follow: true, inPages: true, signal: true }),
+  history: createOptionCheck<HistoryOptions>({
+    after: true,
+    continuation: true,
+    last: true,
+    limit: true,
+    signal: true,
+  }),
+  enablePush: createOptionCheck<PushOptions>({ invitations: true }),
+  proof: createOptionCheck<ProofOptions>({ author: true, signal: true }),
+  excerpt: createOptionCheck<ExcerptOptions>({ from: true, to: true, signal: true }),
+  export: createOptionCheck<ExportOptions>({
+    confirm: true,
+    timestamp: true,
+    ending: true,
+    timeoutMs: true,
+    signal: true,
+  }),
 };

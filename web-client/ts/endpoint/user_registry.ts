@@ -5,21 +5,21 @@
  * The lists are not signed, so `users/` checks them against each device's *agent card*: the Registry's signed record of
  * its name and key.
  */
-import { idOf, isUser, looksLikeDevice } from "../rules/addresses.js";
-import { callOnce, rpcOf } from "../backend/calls.js";
+import { toUserId, isUser, looksLikeDevice } from "../rules/addresses.js";
+import { callOnce, defineRpc } from "../backend/calls.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Connection } from "../backend/transport/connection.js";
 import { Device_State, RegistryService, type User } from "../backend/transport/protobuf.js";
-import { credentialCodeOf } from "../backend/transport/retry.js";
-import { explain, unexpectedEnd } from "../backend/transport/status.js";
-import { nameOf, safeNumber, textOf } from "../backend/transport/wire.js";
+import { credentialErrorCode } from "../backend/transport/retry.js";
+import { formatStatusWithAdvice, statusFromThrown } from "../backend/transport/status.js";
+import { enumName, safeNumber, decodeUtf8 } from "../backend/transport/wire.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../rules/types.js";
 import type { ListedDevice } from "../rules/users/device_list.js";
 
-function devicesIn({ devices }: User): ListedDevice[] {
+function toListedDevices({ devices }: User): ListedDevice[] {
   return devices.map(({ agentName, state, registeredMs, openedMs, retiredMs }) => {
-    const name = nameOf(Device_State, state);
+    const name = enumName(Device_State, state);
     return {
       agent: `agent:${agentName}` as const,
       // Treat a state from a later release as idle, so that the device is not shown as active but its posts are not
@@ -32,14 +32,14 @@ function devicesIn({ devices }: User): ListedDevice[] {
   });
 }
 
-const LOOKUP_USER = rpcOf(RegistryService.method.lookupUser, (user) => ({
+const LOOKUP_USER = defineRpc(RegistryService.method.lookupUser, (user) => ({
   userId: user.userId,
-  listed: devicesIn(user),
+  listed: toListedDevices(user),
 }));
 
-const LOOKUP = rpcOf(RegistryService.method.lookup, ({ agentCard }) => agentCard && textOf(agentCard));
+const LOOKUP = defineRpc(RegistryService.method.lookup, ({ agentCard }) => agentCard && decodeUtf8(agentCard));
 
-const RETIRE_DEVICE = rpcOf(RegistryService.method.retireDevice, () => undefined);
+const RETIRE_DEVICE = defineRpc(RegistryService.method.retireDevice, () => undefined);
 
 /**
  * The maximum length of a user's device list. The Registry returns at most 100 retired devices, 100 others, and the
@@ -48,7 +48,7 @@ const RETIRE_DEVICE = rpcOf(RegistryService.method.retireDevice, () => undefined
 const DEVICES_MAX = 201;
 
 /** The Registry's response to a user lookup. */
-export interface UserAnswer {
+export interface UserLookupResponse {
   /**
    * The user's id, or `undefined` if the user has no devices or was erased, or if the queried agent is not a device.
    */
@@ -56,8 +56,8 @@ export interface UserAnswer {
   readonly devices: readonly ListedDevice[];
 }
 
-const agentNameOf = (agent: string): string => agent.slice("agent:".length);
-const byName = (agent: string) => ({ case: "agentName", value: agentNameOf(agent) }) as const;
+const toAgentName = (agent: string): string => agent.slice("agent:".length);
+const byName = (agent: string) => ({ case: "agentName", value: toAgentName(agent) }) as const;
 
 /** A client for the Registry's calls about users and their devices. Its methods throw {@link ConclaveError}. */
 export class UserRegistry {
@@ -82,7 +82,7 @@ export class UserRegistry {
    * Returns the principal (the hash of the user's id) from an agent's verified agent card, or an empty string if the
    * agent is not a device.
    */
-  async principalOf(agent: AgentAddress): Promise<string> {
+  async getPrincipal(agent: AgentAddress): Promise<string> {
     const principal = await this.#client.call("principal", [agent]).catch((cause: unknown) => {
       if (!hasCode(cause, "certification-unavailable")) throw cause;
       throw new ConclaveError("registry-untrusted", cause.message, { cause });
@@ -92,11 +92,11 @@ export class UserRegistry {
   }
 
   /** Looks up the devices of a user, given the user's address or that of one of their devices. */
-  async lookUp(by: UserAddress | AgentAddress, signal: AbortSignal): Promise<UserAnswer> {
-    const key = isUser(by) ? ({ case: "userId", value: idOf(by) } as const) : byName(by);
+  async lookUp(by: UserAddress | AgentAddress, signal: AbortSignal): Promise<UserLookupResponse> {
+    const key = isUser(by) ? ({ case: "userId", value: toUserId(by) } as const) : byName(by);
     const { userId, listed } = await callOnce(this.#connection, LOOKUP_USER, { by: key }, { signal }).catch(
       (thrown: unknown) => {
-        throw failureOf("failed to look up the user", thrown);
+        throw registryError("failed to look up the user", thrown);
       },
     );
     const agents = new Set(listed.map(({ agent }) => agent).filter(looksLikeDevice));
@@ -117,7 +117,7 @@ export class UserRegistry {
   async hasOwnCard(signal: AbortSignal): Promise<boolean> {
     const listed = await callOnce(this.#connection, LOOKUP, { by: byName(this.#own) }, { signal }).catch(
       (thrown: unknown) => {
-        throw failureOf(`failed to look up ${this.#own}`, thrown);
+        throw registryError(`failed to look up ${this.#own}`, thrown);
       },
     );
     return listed === (await this.#client.call("card", []));
@@ -125,20 +125,23 @@ export class UserRegistry {
 
   /** Retires one of the devices of this endpoint's user. Rejects with the signal's reason if aborted. */
   async retire(agent: AgentAddress, signal: AbortSignal | undefined): Promise<void> {
-    await callOnce(this.#connection, RETIRE_DEVICE, { agentName: agentNameOf(agent) }, { signal }).catch(
+    await callOnce(this.#connection, RETIRE_DEVICE, { agentName: toAgentName(agent) }, { signal }).catch(
       (thrown: unknown) => {
         signal?.throwIfAborted();
-        const { code, isFromServer } = unexpectedEnd(thrown);
+        const { code, isFromServer } = statusFromThrown(thrown);
         if (isFromServer && code === "not-found")
           throw new ConclaveError("not-found", `${agent} is not one of this user's devices`);
-        throw failureOf("failed to retire the device", thrown);
+        throw registryError("failed to retire the device", thrown);
       },
     );
   }
 }
 
-function failureOf(what: string, cause: unknown): ConclaveError {
-  const end = unexpectedEnd(cause);
-  const code = credentialCodeOf(end) ?? "network-unavailable";
-  return new ConclaveError(code, `${what}: ${explain(end)}`, { cause, retryable: code !== "unauthenticated" });
+function registryError(what: string, cause: unknown): ConclaveError {
+  const end = statusFromThrown(cause);
+  const code = credentialErrorCode(end) ?? "network-unavailable";
+  return new ConclaveError(code, `${what}: ${formatStatusWithAdvice(end)}`, {
+    cause,
+    retryable: code !== "unauthenticated",
+  });
 }

@@ -72,7 +72,7 @@ export interface Values {
 
 const parse = <T>(json: ValueJson): T => (json ? JSON.parse(json) : undefined) as T;
 
-function keyOf(key: unknown): string {
+function validateKey(key: unknown): string {
   // U+0000 is not allowed, because a zero byte terminates each part of a key in SQLite.
   if (typeof key !== "string" || !/^[^\0]{1,1024}$/u.test(key))
     throw invalidOptions("a value's key must be a string of 1 to 1,024 characters, without U+0000");
@@ -80,13 +80,13 @@ function keyOf(key: unknown): string {
   return key;
 }
 
-function jsonOf(value: unknown): string {
+function serializeValue(value: unknown): string {
   const json: string | undefined = JSON.stringify(value);
   if (json !== undefined && json.length <= VALUE_LENGTH_MAX) return json;
   throw invalidOptions(`a value must serialise to at most ${VALUE_LENGTH_MAX} characters of JSON`);
 }
 
-const jsonOrNull = (value: unknown): ValueJson => (value === undefined ? null : jsonOf(value));
+const jsonOrNull = (value: unknown): ValueJson => (value === undefined ? null : serializeValue(value));
 
 const ALWAYS: WriteCondition = { kind: "always" };
 const ifEquals = (json: ValueJson): WriteCondition => ({ kind: "equals", json });
@@ -96,11 +96,11 @@ type Entries = ReadonlyMap<string, string>;
 const NO_ENTRIES: Entries = /* @__PURE__ */ new Map();
 
 /** Returns the writes that turn the index entries `before` into `after`. */
-function writesBetween(before: Entries, after: Entries): ValueEntry[] {
+function diffIndexEntries(before: Entries, after: Entries): ValueEntry[] {
   const keys = [...new Set([...before.keys(), ...after.keys()])];
   return keys
     .filter((key) => before.get(key) !== after.get(key))
-    .map((key) => ({ key: keyOf(key), json: jsonOrNull(after.get(key)) }));
+    .map((key) => ({ key: validateKey(key), json: jsonOrNull(after.get(key)) }));
 }
 
 /**
@@ -108,25 +108,25 @@ function writesBetween(before: Entries, after: Entries): ValueEntry[] {
  *
  * @internal
  */
-export function valuesOf(client: EndpointClient, isExempt = false): Values {
-  const read = async (key: string) => client.call("readValue", [keyOf(key)]);
+export function createValues(client: EndpointClient, isExempt = false): Values {
+  const read = async (key: string) => client.call("readValue", [validateKey(key)]);
   const write = async (key: string, json: ValueJson, condition: WriteCondition, indexEntries: ValueEntry[] = []) =>
-    client.call("writeValue", [keyOf(key), json, { condition, indexEntries, isExempt }]);
+    client.call("writeValue", [validateKey(key), json, { condition, indexEntries, isExempt }]);
   async function update<T>(
     key: string,
     current: ValueJson,
     change: (current?: T) => T | undefined,
     entriesOf: (value: T) => Entries = () => NO_ENTRIES,
   ) {
-    const entriesIn = (value: T | undefined): Entries => (value === undefined ? NO_ENTRIES : entriesOf(value));
+    const indexEntries = (value: T | undefined): Entries => (value === undefined ? NO_ENTRIES : entriesOf(value));
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const stored = parse<T | undefined>(current);
       // Compute the old entries first, because `change` may modify its argument.
-      const entries = entriesIn(stored);
+      const entries = indexEntries(stored);
       const value = change(stored);
       const wanted = jsonOrNull(value);
       if (wanted === current) return value;
-      const { before } = await write(key, wanted, ifEquals(current), writesBetween(entries, entriesIn(value)));
+      const { before } = await write(key, wanted, ifEquals(current), diffIndexEntries(entries, indexEntries(value)));
       if (before === current) return value;
       current = before;
     }
@@ -135,19 +135,22 @@ export function valuesOf(client: EndpointClient, isExempt = false): Values {
   const values: Values = {
     get: async (key) => parse(await read(key)),
     put: async (key, value) => {
-      await write(key, jsonOf(value), ALWAYS);
+      await write(key, serializeValue(value), ALWAYS);
     },
     delete: async (key) => {
       await write(key, null, ALWAYS);
     },
-    putIfAbsent: async (key, value) => parse((await write(key, jsonOf(value), ifEquals(null))).after),
+    putIfAbsent: async (key, value) => parse((await write(key, serializeValue(value), ifEquals(null))).after),
     update: async (key, change) => update(key, await read(key), change),
     updateFrom: (key, known, change) => update(key, jsonOrNull(known), change),
     updateIndexed: async (key, change, entriesOf) => update(key, await read(key), change, entriesOf),
 
     async *scan<T>(prefix: string) {
       for (let after: string | null = null; ; ) {
-        const page: ValueEntry<string>[] = await client.call("listValues", [prefix === "" ? "" : keyOf(prefix), after]);
+        const page: ValueEntry<string>[] = await client.call("listValues", [
+          prefix === "" ? "" : validateKey(prefix),
+          after,
+        ]);
         for (const { key, json } of page) yield [(after = key), parse<T>(json)];
         if (page.length < PAGE_ROWS_MAX) return;
       }

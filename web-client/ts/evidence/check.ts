@@ -3,15 +3,15 @@
  * signatures alone. The command-line tools and the `/verify/` page share this wording. A program that needs only the
  * facts should use `verify`.
  */
-import { checkReportOptions, type CheckOptions, type Report, verdictOf } from "./report.js";
+import { checkReportOptions, type CheckOptions, type Report, computeVerdict } from "./report.js";
 import { prepareDisplay } from "../rules/display/display.js";
-import { inSlices } from "../time/yield.js";
+import { forEachYielding } from "../time/yield.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
-import { isBlob } from "../rules/util/kinds.js";
+import { isBlob } from "../rules/util/type_guards.js";
 import { matchFiles } from "./files.js";
-import { fingerprintOf, keyInFile, parseExpectedKey } from "../rules/evidence/fingerprint.js";
-import { restore } from "./restore.js";
-import { explainExport, explainMissingKey, explainProblem } from "./wording.js";
+import { fingerprintOf, readHeaderKey, parseExpectedKey } from "../rules/evidence/fingerprint.js";
+import { repairFile } from "./repair.js";
+import { explainExport, explainMissingKey, explainProblem } from "./explain.js";
 import { verify } from "./verify.js";
 
 /**
@@ -50,8 +50,8 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
   if (!isBlob(file)) throw invalidOptions("the export is not a Blob: wrap its text or bytes in `new Blob([…])`");
   const { key: _, files = [], ...verifying } = options;
   const expected = options.key === undefined ? undefined : await parseExpectedKey(options.key);
-  const { start, read, repairs } = await restore(file);
-  const named = keyInFile(start);
+  const { start, read, repairs } = await repairFile(file);
+  const named = readHeaderKey(start);
   const failed = { verdict: "failed", needsKey: false, fingerprint: undefined, result: undefined } as const;
   if (typeof named === "string") return { ...failed, ...explainProblem(named) };
   const key = expected?.key ?? named;
@@ -63,12 +63,12 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
     const result = await verify(read(), key, { ...verifying, excerpt: true });
     const matching = result.signaturesValid ? await matchFiles(result.posts, files, options.signal) : undefined;
     // Work in time slices. Otherwise a member could freeze the reader's page with text that is slow to analyse.
-    await inSlices(result.posts, monotonic, ({ content }) => {
+    await forEachYielding(result.posts, monotonic, ({ content }) => {
       options.signal?.throwIfAborted();
       prepareDisplay(content);
     });
     const explanation = explainExport(result, expected !== undefined, repairs, matching);
-    const verdict = matching === undefined ? "failed" : verdictOf(explanation.findings);
+    const verdict = matching === undefined ? "failed" : computeVerdict(explanation.findings);
     return { verdict, needsKey: false, fingerprint, result, ...explanation };
   } catch (error) {
     // If the unusable Registry key came from the file rather than from the caller, report a malformed file instead of

@@ -1,6 +1,6 @@
 /**
  * Finds the posts in an export whose dates are contradicted. A post's date is only its author's claim, but the file can
- * sometimes show that it is false. Start at `dateMarks`.
+ * sometimes show that it is false. Start at `dateWarnings`.
  *
  * A single post is blamed only if the server's clock or its own author contradicts its date. When two members' dates
  * conflict, either could be false, so both posts receive the same warning. Otherwise a member could postdate a question
@@ -34,7 +34,7 @@ const isLater = (one: number, other: number): boolean => one - other > TIME_GAP_
  * Returns a warning if a post's date is contradicted by the server or by the post's own author. Other members' dates
  * are not considered. `previous` is the author's preceding dated post.
  */
-function ownFault(
+function ownDateWarning(
   { post, context }: DatedPost,
   previous: DatedPost | undefined,
   result: ExportVerification,
@@ -54,7 +54,7 @@ function ownFault(
 }
 
 /** Returns a warning for each post whose date contradicts another date, keyed by the post's position. */
-export function dateMarks(posts: readonly DatedPost[], result: ExportVerification): Map<number, string> {
+export function dateWarnings(posts: readonly DatedPost[], result: ExportVerification): Map<number, string> {
   const marks = new Map<number, string>();
   /** The dates that neither the server nor their own author contradicts, keyed by post position. */
   const credible = new Map<number, number>();
@@ -62,7 +62,7 @@ export function dateMarks(posts: readonly DatedPost[], result: ExportVerificatio
   for (const dated of posts) {
     const { post, context, follows } = dated;
     if (context === undefined) continue;
-    const fault = ownFault(dated, lastOf.get(post.author), result);
+    const fault = ownDateWarning(dated, lastOf.get(post.author), result);
     lastOf.set(post.author, dated);
     if (fault !== undefined) {
       marks.set(post.position, fault);

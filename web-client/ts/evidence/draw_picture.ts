@@ -3,7 +3,7 @@
  * as to the reader of a report. An `<img>` cannot guarantee that, because it plays animations and lets the page's
  * background show through.
  */
-import { bytesOf } from "../rules/content/file_label.js";
+import { readBlobBytes } from "../rules/content/file_metadata.js";
 import { checkPicture, type PictureCheck } from "../rules/content/picture.js";
 import { Semaphore } from "../rules/util/semaphore.js";
 
@@ -94,7 +94,7 @@ function draw(
   signal: AbortSignal,
 ): Promise<PictureCheck> {
   return decoding.run(signal, async () => {
-    const bytes = await bytesOf(file);
+    const bytes = await readBlobBytes(file);
     const check = checkPicture(bytes);
     if (check !== "picture") return check;
     // The new blob has no MIME type, so the author cannot choose the decoder.

@@ -5,10 +5,10 @@ import { test } from "node:test";
 import * as fc from "fast-check";
 import { scaled } from "../../../tests/support/scale.mjs";
 import { withContext } from "../rules/content/context.ts";
-import { reportMessages } from "./messages.ts";
-import { verdictOf } from "./report.ts";
+import { buildReportMessages } from "./messages.ts";
+import { computeVerdict } from "./report.ts";
 import { formatTime } from "../rules/content/text.ts";
-import { explainExport } from "./wording.ts";
+import { explainExport } from "./explain.ts";
 
 const TIME = "2026-10-21T12:00:00Z";
 const LEFT_OUT = "Earlier and later messages are left out, and can change what these mean.";
@@ -58,7 +58,7 @@ const wholeExportOf = (history) => ({ ...excerptOf(history, 0), isExcerpt: false
 function report(result) {
   const explanation = explainExport(result, true);
   const kinds = explanation.messages.map(({ marks }) => marks.map(({ kind }) => kind));
-  return { ...explanation, kinds, verdict: verdictOf(explanation.findings) };
+  return { ...explanation, kinds, verdict: computeVerdict(explanation.findings) };
 }
 
 const REQUEST = [ANN, {}];
@@ -186,7 +186,7 @@ const arbitraryPosts = fc
   .chain((length) => fc.tuple(...Array.from({ length }, (_, position) => arbitraryPost(position, length))));
 
 const orderWarningsOf = (result) =>
-  reportMessages(result).map(({ marks }) =>
+  buildReportMessages(result).map(({ marks }) =>
     marks.filter(({ topic, isWarning }) => topic === "order" && isWarning).map(({ kind }) => kind),
   );
 

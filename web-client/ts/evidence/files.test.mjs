@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { createCipheriv, createHash, randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { filesFinding, matchFiles } from "./files.ts";
-import { reportMessages } from "./messages.ts";
+import { buildReportMessages } from "./messages.ts";
 import { contentText, readContent, readFiles, safeFileName } from "../index.ts";
 
 const sha256 = (bytes) => createHash("sha256").update(bytes).digest("hex");
@@ -33,7 +33,7 @@ const postsOf = (...contents) =>
     durabilitySigners: [],
   }));
 const marksOf = (...content) =>
-  reportMessages({ posts: postsOf(content), members: [] })[0].marks.map(({ text }) => text);
+  buildReportMessages({ posts: postsOf(content), members: [] })[0].marks.map(({ text }) => text);
 
 test("a part is a file only in its exact form; otherwise it stays visible as data, and is marked", () => {
   const part = partOf("pay 5");

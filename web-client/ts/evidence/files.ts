@@ -6,7 +6,7 @@
  * quote them.
  */
 import { safeFileName } from "../rules/content/file_name.js";
-import { markHiddenInJson } from "../rules/content/hidden.js";
+import { markHiddenInJson } from "../rules/content/hidden_text.js";
 import { FILE_BYTES_MAX } from "../rules/content/fields.js";
 import { type FilePart, readFiles } from "../rules/content/read.js";
 import { encrypt, sha256 } from "../rules/content/cipher.js";
@@ -48,7 +48,7 @@ export interface ReportedFile {
 export interface FileMatching {
   readonly files: readonly ReportedFile[];
   /** The labels of the supplied files that no message refers to. */
-  readonly strays: readonly string[];
+  readonly unmatchedLabels: readonly string[];
 }
 
 /**
@@ -65,7 +65,7 @@ const LISTED_MAX = 20;
 /**
  * A supplied file that may match an attachment. Its contents are in memory only while it is being hashed or encrypted.
  */
-class Candidate {
+class CandidateFile {
   readonly index: number;
   readonly #file: SuppliedFile;
   /** The digests of the file's ciphertext, keyed by encryption key. */
@@ -113,7 +113,7 @@ class Candidate {
 }
 
 /** Yields every file attached to `posts`, with the initial status `not-supplied`. */
-function* namedFiles(posts: readonly HistoryEntry[]): Generator<readonly [ReportedFile, FilePart]> {
+function* attachedFiles(posts: readonly HistoryEntry[]): Generator<readonly [ReportedFile, FilePart]> {
   for (const [position, { content }] of posts.entries()) {
     for (const [index, part] of readFiles(content).entries()) {
       const { sha256 } = part;
@@ -127,9 +127,9 @@ function* namedFiles(posts: readonly HistoryEntry[]): Generator<readonly [Report
 }
 
 /** Returns the result of file matching for a reader who has supplied no files. */
-export const withoutFiles = (posts: readonly HistoryEntry[]): FileMatching => ({
-  files: Array.from(namedFiles(posts), ([reported]) => reported),
-  strays: [],
+export const emptyFileMatching = (posts: readonly HistoryEntry[]): FileMatching => ({
+  files: Array.from(attachedFiles(posts), ([reported]) => reported),
+  unmatchedLabels: [],
 });
 
 /**
@@ -142,14 +142,14 @@ export async function matchFiles(
   supplied: readonly SuppliedFile[],
   signal: AbortSignal | undefined,
 ): Promise<FileMatching> {
-  const named = [...namedFiles(posts)];
+  const named = [...attachedFiles(posts)];
   const wanted = new Set<string | undefined>(named.map(([{ sha256 }]) => sha256));
-  const byHash = new Map<string | undefined, Candidate>();
-  const strays = [] as string[];
-  for (const candidate of supplied.map((file, index) => new Candidate(file, index))) {
+  const byHash = new Map<string | undefined, CandidateFile>();
+  const unmatchedLabels = [] as string[];
+  for (const candidate of supplied.map((file, index) => new CandidateFile(file, index))) {
     signal?.throwIfAborted();
     const hash = await candidate.hash();
-    if (!wanted.has(hash)) strays.push(candidate.label);
+    if (!wanted.has(hash)) unmatchedLabels.push(candidate.label);
     else if (!byHash.has(hash)) byHash.set(hash, candidate);
   }
   const files: ReportedFile[] = [];
@@ -158,23 +158,23 @@ export async function matchFiles(
     const candidate = byHash.get(part.sha256);
     files.push({ ...reported, ...(await candidate?.compare(part)), supplied: candidate?.index });
   }
-  return { files, strays };
+  return { files, unmatchedLabels };
 }
 
 /**
  * Returns the report's finding on attached files. It points out the files that were not compared, so that the reader
  * does not assume they were verified.
  */
-export function filesFinding({ files, strays }: FileMatching): Finding[] {
-  if (files.length + strays.length === 0) return [];
-  const having = (status: ReportedFile["status"]) => files.filter((file) => file.status === status);
-  const conflicts = having("conflicts");
-  const matches = having("matches");
+export function filesFinding({ files, unmatchedLabels }: FileMatching): Finding[] {
+  if (files.length + unmatchedLabels.length === 0) return [];
+  const withStatus = (status: ReportedFile["status"]) => files.filter((file) => file.status === status);
+  const conflicts = withStatus("conflicts");
+  const matches = withStatus("matches");
   const details = [
-    ...strays.map(
+    ...unmatchedLabels.map(
       (label) => `This supplied file matches no attachment, so it is a different file or has been changed: ${label}.`,
     ),
-    ...[conflicts, having("unchecked"), having("not-supplied"), matches].flatMap((group) => [
+    ...[conflicts, withStatus("unchecked"), withStatus("not-supplied"), matches].flatMap((group) => [
       ...group.slice(0, LISTED_MAX).map(({ message, number, text }) => `Message ${message}, file ${number}: ${text}`),
       ...(group.length > LISTED_MAX ? [`The same applies to ${group.length - LISTED_MAX} more.`] : []),
     ]),
@@ -182,11 +182,11 @@ export function filesFinding({ files, strays }: FileMatching): Finding[] {
   ];
   const asked = { topic: "files", question: "Are these the attached files?", details } as const;
   const concerns: Concern[] = [];
-  if (strays.length > 0) concerns.push("wrong-file");
+  if (unmatchedLabels.length > 0) concerns.push("wrong-file");
   if (conflicts.length > 0) concerns.push("unsent-file");
   if (conflicts.length + matches.length < files.length) concerns.push("unchecked-file");
-  if (strays.length > 0) {
-    const which = strays.length === 1 ? "a supplied file does" : `${strays.length} supplied files do`;
+  if (unmatchedLabels.length > 0) {
+    const which = unmatchedLabels.length === 1 ? "a supplied file does" : `${unmatchedLabels.length} supplied files do`;
     return [{ ...asked, support: "none", concerns, answer: `No, ${which} not match any attachment` }];
   }
   if (conflicts.length > 0)

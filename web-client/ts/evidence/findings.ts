@@ -1,40 +1,45 @@
 /**
  * Builds the findings in the report on a valid export, because valid signatures alone do not tell a reader how far to
  * trust it. A *finding* answers one question, such as "Is it the whole conversation?", and rates how well the
- * signatures support the answer. Start at `findingsOf`.
+ * signatures support the answer. Start at `buildFindings`.
  */
 import { formatTime } from "../rules/content/text.js";
 import type { CompletenessStatement, VerifiedExport } from "./verify.js";
 import { devicesFinding } from "./devices.js";
-import { rankFindings, shortlist } from "./doubts.js";
+import { rankFindings, selectListedMessages } from "./concerns.js";
 import { type FileMatching, filesFinding } from "./files.js";
 import type { Mark, ReportedMessage } from "./messages.js";
-import { lookalikes, formatNames } from "./names.js";
-import { confirmedAt, hasMore, misdatedOf, reachOf } from "./reach.js";
-import { statesFinding } from "./states.js";
+import { findLookalikes, formatNames } from "./names.js";
+import {
+  earliestConfirmationMs,
+  hasPendingPosts,
+  misdatedConfirmations,
+  countCoveredPosts,
+} from "./signature_coverage.js";
+import { signerStatesFinding } from "./states.js";
 import type { Concern, Finding } from "./finding.js";
 
 /**
  * Returns the findings for a valid export, most serious first. Those about devices, states, order, dates, wording and
  * files are omitted if there is nothing to report.
  */
-export function findingsOf(
+export function buildFindings(
   result: VerifiedExport,
   messages: readonly ReportedMessage[],
   matching: FileMatching,
   isKeyTrusted: boolean,
 ): Finding[] {
   return rankFindings([
-    content(result),
+    contentFinding(result),
     ...devicesFinding(result.members),
-    ...statesFinding(result),
-    completeness(result),
-    ...order(messages),
-    ...dates(messages),
-    ...wording(result, messages),
+    ...signerStatesFinding(result),
+    completenessFinding(result),
+    ...orderFindings(messages),
+    ...dateFindings(messages),
+    ...wordingFindings(result, messages),
     ...filesFinding(matching),
-    time(result),
-    server(isKeyTrusted),
+    timestampFinding(result),
+    serverKeyFinding(isKeyTrusted),
   ]);
 }
 
@@ -42,10 +47,10 @@ export function findingsOf(
  * Returns the finding on whether the messages are unchanged. One person can register enough agents to form a quorum, so
  * a member is protected from tampering only up to the last message that its own signatures cover.
  */
-function content(result: VerifiedExport): Finding {
+function contentFinding(result: VerifiedExport): Finding {
   const asked = { topic: "content", question: "Are the messages unchanged?" } as const;
   const signed = "Each message is exactly as its author signed it.";
-  const reaches = result.members.map(({ agent }) => ({ agent, reach: reachOf(agent, result) }));
+  const reaches = result.members.map(({ agent }) => ({ agent, reach: countCoveredPosts(agent, result) }));
   const short = reaches.filter(({ reach }) => reach < result.posts.length);
   if (short.length === 0) {
     const details = [
@@ -75,7 +80,7 @@ function confirmationText(word: CompletenessStatement, members: VerifiedExport["
   const { pending, posts } = word;
   const who = `${formatNames([word], members)}${word.isExporter ? ", who exported the file," : ""}`;
   const when = `on ${formatTime(word.time)}`;
-  if (!hasMore(word)) return `${who} reported having nothing after message ${posts} ${when}.`;
+  if (!hasPendingPosts(word)) return `${who} reported having nothing after message ${posts} ${when}.`;
   const { unfinished, staged } = pending;
   const more = [
     unfinished > 0 &&
@@ -85,7 +90,7 @@ function confirmationText(word: CompletenessStatement, members: VerifiedExport["
   return `${who} had ${posts} finished ${posts === 1 ? "message" : "messages"} ${when}. They reported that they ${more.filter(Boolean).join(", and ")}.`;
 }
 
-function completeness(result: VerifiedExport): Finding {
+function completenessFinding(result: VerifiedExport): Finding {
   const { completeness, members, posts, isExcerpt, fromFirstPost } = result;
   const asked = { topic: "completeness", question: "Is it the whole conversation?" } as const;
   if (!fromFirstPost)
@@ -116,7 +121,7 @@ function completeness(result: VerifiedExport): Finding {
   }
   const current = completeness.filter((word) => word.posts === posts.length);
   const absent = members.filter(({ agent }) => !completeness.some((word) => word.agent === agent));
-  const { postdated, stale } = misdatedOf(result);
+  const { postdated, stale } = misdatedConfirmations(result);
   const details = completeness.map((word) => confirmationText(word, members));
   details.push("These times come from each member's own clock.");
   if (postdated.length > 0)
@@ -131,7 +136,7 @@ function completeness(result: VerifiedExport): Finding {
     details.push(
       `There is no confirmation from ${formatNames(absent, members)}. They may have been offline, may not have been asked, or may have been left out because they have more messages.`,
     );
-  const waiting = completeness.filter(hasMore);
+  const waiting = completeness.filter(hasPendingPosts);
   if (waiting.length > 0) {
     const answer = `Not proven: ${formatNames(waiting, members)} had unfinished messages, which this file may leave out`;
     return { ...asked, support: "none", concerns: ["open-end"], answer, details };
@@ -139,7 +144,7 @@ function completeness(result: VerifiedExport): Finding {
   const isEveryone = current.length === members.length;
   const whose = isEveryone ? "all members" : `${formatNames(current, members)} only`;
   const misfit = postdated.length + stale.length > 0 ? ", but the dates do not match" : "";
-  const answer = `Complete up to message ${posts.length} as of ${formatTime(confirmedAt(result))}, according to ${whose}${misfit}`;
+  const answer = `Complete up to message ${posts.length} as of ${formatTime(earliestConfirmationMs(result))}, according to ${whose}${misfit}`;
   if (isEveryone && misfit === "") return { ...asked, support: "full", answer, details };
   return { ...asked, support: "partial", concerns: ["open-end"], answer, details };
 }
@@ -148,11 +153,11 @@ function completeness(result: VerifiedExport): Finding {
  * Summarises the messages that have a mark selected by `isWanted`. Returns a phrase that lists their numbers, and the
  * texts and kinds of the most serious marks.
  */
-function marked(
+function summarizeMarks(
   messages: readonly ReportedMessage[],
   isWanted: (mark: Mark) => boolean,
 ): { which: string; details: string[]; concerns: Concern[] } {
-  const { listed, omitted } = shortlist(
+  const { listed, omitted } = selectListedMessages(
     messages.map((message) => ({ ...message, marks: message.marks.filter(isWanted) })),
   );
   const numbers = listed
@@ -166,14 +171,14 @@ function marked(
   };
 }
 
-function order(messages: readonly ReportedMessage[]): Finding[] {
+function orderFindings(messages: readonly ReportedMessage[]): Finding[] {
   const asked = { topic: "order", question: "Does each reply follow the message it answers?" } as const;
-  const { which, details, concerns } = marked(messages, ({ topic }) => topic === "order");
+  const { which, details, concerns } = summarizeMarks(messages, ({ topic }) => topic === "order");
   if (details.length > 0) {
     const why = concerns.every((doubt) => doubt === "left-out")
       ? "This is normal in an excerpt. To see the earlier messages, ask for the full export."
       : "Messages often cross by chance. But a member can also slip one in ahead of a reply, or replace one that the others have read but not yet signed.";
-    const warned = marked(messages, ({ topic, isWarning }) => topic === "order" && isWarning);
+    const warned = summarizeMarks(messages, ({ topic, isWarning }) => topic === "order" && isWarning);
     const answer = warned.concerns.length > 0 ? `In doubt for ${warned.which}` : `Check the note on ${which}`;
     return [{ ...asked, support: "partial", concerns, answer, details: [...details, why] }];
   }
@@ -183,8 +188,8 @@ function order(messages: readonly ReportedMessage[]): Finding[] {
   return [{ ...asked, support: "full", answer: "Yes, according to each author", details: [how] }];
 }
 
-function dates(messages: readonly ReportedMessage[]): Finding[] {
-  const { which, details, concerns } = marked(messages, ({ topic }) => topic === "dates");
+function dateFindings(messages: readonly ReportedMessage[]): Finding[] {
+  const { which, details, concerns } = summarizeMarks(messages, ({ topic }) => topic === "dates");
   if (details.length === 0) return [];
   const why =
     "Authors set the dates on their own messages, and a clock can also be wrong by accident. The order of the messages does not depend on these dates.";
@@ -192,9 +197,9 @@ function dates(messages: readonly ReportedMessage[]): Finding[] {
   return [{ ...asked, support: "partial", concerns, answer: `No, see ${which}`, details: [...details, why] }];
 }
 
-function wording({ members }: VerifiedExport, messages: readonly ReportedMessage[]): Finding[] {
-  const { which, details, concerns } = marked(messages, ({ topic }) => topic === "wording");
-  const alike = formatNames(lookalikes(members), members);
+function wordingFindings({ members }: VerifiedExport, messages: readonly ReportedMessage[]): Finding[] {
+  const { which, details, concerns } = summarizeMarks(messages, ({ topic }) => topic === "wording");
+  const alike = formatNames(findLookalikes(members), members);
   if (details.length === 0 && alike === "") return [];
   const answer = [details.length > 0 && `see ${which}`, alike && `the names ${alike} look alike`].filter(Boolean);
   return [
@@ -210,7 +215,7 @@ function wording({ members }: VerifiedExport, messages: readonly ReportedMessage
 }
 
 /** Returns the finding on when the file existed, which is proven only if the server has timestamped it. */
-function time({ existedBefore }: VerifiedExport): Finding {
+function timestampFinding({ existedBefore }: VerifiedExport): Finding {
   const asked = { topic: "time", question: "When was this file created?" } as const;
   return existedBefore === undefined
     ? {
@@ -234,7 +239,7 @@ function time({ existedBefore }: VerifiedExport): Finding {
 }
 
 /** Returns the finding on whether the file comes from the server whose key the reader supplied. */
-function server(isKeyTrusted: boolean): Finding {
+function serverKeyFinding(isKeyTrusted: boolean): Finding {
   const asked = { topic: "server", question: "Is it from the right server?" } as const;
   return isKeyTrusted
     ? {

@@ -9,7 +9,13 @@ import { formatTime } from "../rules/content/text.js";
 import type { Concern } from "./finding.js";
 import type { ReportedMessage } from "./messages.js";
 import { formatNames } from "./names.js";
-import { confirmedAt, hasMore, misdatedOf, reachOf, silentOf } from "./reach.js";
+import {
+  earliestConfirmationMs,
+  hasPendingPosts,
+  misdatedConfirmations,
+  countCoveredPosts,
+  unconfirmedMembers,
+} from "./signature_coverage.js";
 
 /**
  * The maximum number of members that the headline lists by name. Above that, it gives only a count, and leaves the
@@ -17,7 +23,7 @@ import { confirmedAt, hasMore, misdatedOf, reachOf, silentOf } from "./reach.js"
  */
 const NAMES_MAX = 4;
 
-function whoText(some: readonly { readonly agent: AgentAddress }[], { members }: VerifiedExport): string {
+function memberNamesText(some: readonly { readonly agent: AgentAddress }[], { members }: VerifiedExport): string {
   if (some.length <= NAMES_MAX) return formatNames(some, members);
   return `${some.length === members.length ? "all" : `${some.length} of the`} ${members.length} members`;
 }
@@ -27,11 +33,11 @@ function whoText(some: readonly { readonly agent: AgentAddress }[], { members }:
  * cover every message. Unless the server's key is trusted, it says "in the name of", because a name then proves
  * nothing.
  */
-export function provenText(result: VerifiedExport, isKeyTrusted: boolean): string {
+export function signedByText(result: VerifiedExport, isKeyTrusted: boolean): string {
   const { length } = result.posts;
   if (length === 0) return "This file has no messages";
-  const signers = whoText(
-    result.members.filter(({ agent }) => reachOf(agent, result) >= length),
+  const signers = memberNamesText(
+    result.members.filter(({ agent }) => countCoveredPosts(agent, result) >= length),
     result,
   );
   const what = length === 1 ? "This message is" : `These ${length} messages, in this order, are`;
@@ -46,13 +52,13 @@ export function openEndText(result: VerifiedExport): string {
   const { completeness, isExcerpt } = result;
   if (isExcerpt) return "the file is only an excerpt";
   if (completeness.length === 0) return "no one has confirmed that there are no later messages";
-  const waiting = completeness.filter(hasMore);
-  const silent = silentOf(result);
-  const { postdated, stale } = misdatedOf(result);
+  const waiting = completeness.filter(hasPendingPosts);
+  const silent = unconfirmedMembers(result);
+  const { postdated, stale } = misdatedConfirmations(result);
   const reasons = [
     silent.length > 0 &&
-      `${whoText(silent, result)} ${silent.length === 1 ? "has" : "have"} not confirmed that there are no later messages`,
-    waiting.length > 0 && `${whoText(waiting, result)} had unfinished messages`,
+      `${memberNamesText(silent, result)} ${silent.length === 1 ? "has" : "have"} not confirmed that there are no later messages`,
+    waiting.length > 0 && `${memberNamesText(waiting, result)} had unfinished messages`,
     postdated.length + stale.length > 0 &&
       "the confirmations that there are no later messages do not match the file's date",
   ];
@@ -64,15 +70,15 @@ export function openEndText(result: VerifiedExport): string {
  * needs every member's signature, so a file without that post does not prove that a member who signed nothing ever took
  * part.
  */
-function excerptText(result: VerifiedExport): string {
+function excerptCaveatText(result: VerifiedExport): string {
   const { fromFirstPost, existedBefore } = result;
-  const nonSigners = result.members.filter(({ agent }) => reachOf(agent, result) === 0);
+  const nonSigners = result.members.filter(({ agent }) => countCoveredPosts(agent, result) === 0);
   const sentences = ["Earlier and later messages are left out, and can change what these mean."];
   if (existedBefore)
     sentences.push(`The messages shown were signed no later than ${formatTime(existedBefore)}, by the server's clock.`);
   if (!fromFirstPost && nonSigners.length > 0)
     sentences.push(
-      `No message here is signed by ${whoText(nonSigners, result)}, who may never have joined the conversation.`,
+      `No message here is signed by ${memberNamesText(nonSigners, result)}, who may never have joined the conversation.`,
     );
   return sentences.join(" ");
 }
@@ -82,12 +88,13 @@ function excerptText(result: VerifiedExport): string {
  * missing.
  */
 export function completenessText(result: VerifiedExport): string {
-  if (result.isExcerpt) return excerptText(result);
-  if (openEndText(result) === "") return `Complete as of ${formatTime(confirmedAt(result))}.`;
-  const silent = silentOf(result);
-  const request = silent.length > 0 ? `Ask ${whoText(silent, result)} for their export.` : "Ask for a newer export.";
+  if (result.isExcerpt) return excerptCaveatText(result);
+  if (openEndText(result) === "") return `Complete as of ${formatTime(earliestConfirmationMs(result))}.`;
+  const silent = unconfirmedMembers(result);
+  const request =
+    silent.length > 0 ? `Ask ${memberNamesText(silent, result)} for their export.` : "Ask for a newer export.";
   // The other members could have replaced anything that a member wrote after the last post that it signed.
-  const isUnsigned = silent.some(({ agent }) => reachOf(agent, result) < result.posts.length);
+  const isUnsigned = silent.some(({ agent }) => countCoveredPosts(agent, result) < result.posts.length);
   return `${isUnsigned ? "Some" : "Later"} messages may be missing. ${request}`;
 }
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { reportMessages } from "./messages.ts";
+import { buildReportMessages } from "./messages.ts";
 import { contentText } from "../index.ts";
 import { PASTED, SMUGGLED } from "../../../tests/support/pasted_texts.mjs";
 
@@ -17,7 +17,7 @@ const context = (after, more) => data({ conclave: "context", at: NOW, after: aft
  * `hash(N)`.
  */
 function report(...posts) {
-  return reportMessages({
+  return buildReportMessages({
     signaturesValid: true,
     fromFirstPost: true,
     states: [],

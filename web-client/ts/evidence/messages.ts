@@ -1,20 +1,20 @@
 /**
- * Converts the posts of an exported history into the messages of its report. `displayOf` decides what each post shows,
- * and adds a *mark* for each way in which the post could be misread. Start at `reportMessages`.
+ * Converts the posts of an exported history into the messages of its report. `buildPostDisplay` decides what each post shows,
+ * and adds a *mark* for each way in which the post could be misread. Start at `buildReportMessages`.
  *
  * What an author was shown is only that author's claim, so a mark never blames one member on the word of another, and
  * never states as fact that an author saw a post.
  */
 import { type DisplayPart, formatTime } from "../rules/content/text.js";
-import { type AuthorState, displayOf, readingOf } from "../rules/display/display.js";
+import { type AuthorState, buildPostDisplay, readContentCached } from "../rules/display/display.js";
 import { isNote } from "../rules/display/notes.js";
-import { followedBy } from "../rules/display/order.js";
+import { referencedIndexes } from "../rules/display/order.js";
 import { Transcript } from "../rules/display/transcript.js";
-import type { SpoofingKind } from "../rules/content/disguised_text.js";
+import type { SpoofingKind } from "../rules/content/spoofed_text.js";
 import type { MarkReason, PostMark, Quotation } from "../rules/display/types.js";
 import type { AgentAddress, HistoryEntry, Post } from "../rules/types.js";
 import type { ExportVerification } from "./verify.js";
-import { type DatedPost, dateMarks } from "./dates.js";
+import { type DatedPost, dateWarnings } from "./dates.js";
 import type { ReportedFile } from "./files.js";
 import { formatNames } from "./names.js";
 
@@ -74,7 +74,7 @@ export interface ReportedMessage {
  * The explanation of each way in which a post's content can mislead. Each text completes a sentence that starts with
  * "Contains".
  */
-const DISGUISE_TEXTS: Readonly<Record<SpoofingKind, string>> = {
+const SPOOFING_TEXTS: Readonly<Record<SpoofingKind, string>> = {
   "hidden-text":
     "hidden characters, shown here between ⟨ and ⟩. Other apps may have displayed the message differently.",
   "file-name":
@@ -113,42 +113,47 @@ function markText(mark: MarkReason, author: string, number: number): string {
     case "stray-reply":
       return "Replies to a message that does not appear above it in this file.";
     case "spoofing":
-      return `Contains ${DISGUISE_TEXTS[mark.spoofing]}`;
+      return `Contains ${SPOOFING_TEXTS[mark.spoofing]}`;
   }
 }
 
-function markOf(kind: Mark["kind"], topic: Mark["topic"], text: string): Mark {
+function createMark(kind: Mark["kind"], topic: Mark["topic"], text: string): Mark {
   return { kind, isWarning: !isNote(kind), topic, text };
 }
 
 function fileMark({ number, status, text }: ReportedFile): Mark {
-  return markOf(status === "conflicts" ? "unsent-file" : "unchecked-file", "files", `File ${number}: ${text}`);
+  return createMark(status === "conflicts" ? "unsent-file" : "unchecked-file", "files", `File ${number}: ${text}`);
 }
 
-function quote({ number, text, isShortened }: Quotation, author: string): ReportedMessage["repliesTo"] {
+function formatQuotation({ number, text, isShortened }: Quotation, author: string): ReportedMessage["repliesTo"] {
   const warning = isShortened ? " (shortened here, so read the full message)" : "";
   return { title: `In reply to message ${number}, from ${author}${warning}`, text };
 }
 
-function datedOf(post: HistoryEntry, transcript: Transcript): DatedPost {
-  const { context } = readingOf(post.content);
-  return { post, context, follows: context ? followedBy(transcript, post.position, context) : [] };
+function toDatedPost(post: HistoryEntry, transcript: Transcript): DatedPost {
+  const { context } = readContentCached(post.content);
+  return { post, context, follows: context ? referencedIndexes(transcript, post.position, context) : [] };
 }
 
 /**
  * Returns whether a post replies to its own `after` post, and that post precedes the excerpt. Any other absent
  * `replyTo` remains a warning, because it could be an uncertified post that was later replaced.
  */
-function repliesAcrossCut(post: HistoryEntry, transcript: Transcript): boolean {
-  const { after, replyTo } = readingOf(post.content).context ?? {};
-  return transcript.isCut && replyTo !== undefined && replyTo === after && transcript.indexOf(replyTo) === undefined;
+function repliesBeforeExcerpt(post: HistoryEntry, transcript: Transcript): boolean {
+  const { after, replyTo } = readContentCached(post.content).context ?? {};
+  return (
+    transcript.isExcerpt && replyTo !== undefined && replyTo === after && transcript.indexOf(replyTo) === undefined
+  );
 }
 
 /**
  * Returns the verified posts of an export as report messages, with their marks. Positions count from 0 at the file's
  * first post, even in an excerpt.
  */
-export function reportMessages(result: ExportVerification, files: readonly ReportedFile[] = []): ReportedMessage[] {
+export function buildReportMessages(
+  result: ExportVerification,
+  files: readonly ReportedFile[] = [],
+): ReportedMessage[] {
   const { posts, members } = result;
   // Only the first record decides this. If the header did, relabelling a whole export would erase its warnings.
   const isCut = result.signaturesValid && !result.fromFirstPost;
@@ -159,8 +164,8 @@ export function reportMessages(result: ExportVerification, files: readonly Repor
   );
   const stateOf = ({ author }: Post): AuthorState =>
     retired.some(({ agent }) => agent === author) ? "retired" : "active";
-  const dates = dateMarks(
-    posts.map((post) => datedOf(post, transcript)),
+  const dates = dateWarnings(
+    posts.map((post) => toDatedPost(post, transcript)),
     result,
   );
   const fileMarks = new Map<number, Mark[]>();
@@ -168,11 +173,11 @@ export function reportMessages(result: ExportVerification, files: readonly Repor
     fileMarks.set(file.message, [...(fileMarks.get(file.message) ?? []), fileMark(file)]);
   const firstReply = posts.findIndex(({ author }) => author !== posts[0]?.author);
   return posts.map((post, index) => {
-    const { parts, at, quotation, isRetired, ...display } = displayOf(transcript, index, stateOf);
+    const { parts, at, quotation, isRetired, ...display } = buildPostDisplay(transcript, index, stateOf);
     const number = post.position + 1;
     const author = nameOf(post.author);
     const isBeforeFirstReply = firstReply < 0 || index < firstReply;
-    const isReplyAcrossCut = repliesAcrossCut(post, transcript);
+    const isReplyAcrossCut = repliesBeforeExcerpt(post, transcript);
     const found: MarkReason[] = display.marks.filter(({ kind }) => !(isReplyAcrossCut && kind === "stray-reply"));
     // The `no-context` mark means that a reply does not record which posts its author was shown. A conversation view
     // adds it only where the order of posts suggests that one was slipped in before the reply. A report adds it to
@@ -181,18 +186,18 @@ export function reportMessages(result: ExportVerification, files: readonly Repor
     if (lacksContext && !found.some(({ kind }) => kind === "no-context"))
       found.unshift({ kind: "no-context", meant: undefined });
     const marks = found.map((mark) =>
-      markOf(mark.kind, mark.kind === "spoofing" ? "wording" : "order", markText(mark, author, number)),
+      createMark(mark.kind, mark.kind === "spoofing" ? "wording" : "order", markText(mark, author, number)),
     );
-    if (isReplyAcrossCut || (isCut && isBeforeFirstReply)) marks.push(markOf("left-out", "order", LEFT_OUT));
+    if (isReplyAcrossCut || (isCut && isBeforeFirstReply)) marks.push(createMark("left-out", "order", LEFT_OUT));
     const date = dates.get(post.position);
-    if (date !== undefined) marks.push(markOf("date", "dates", date));
+    if (date !== undefined) marks.push(createMark("date", "dates", date));
     marks.push(...(fileMarks.get(number) ?? []));
     return {
       number,
       author,
       isRetired,
       written: at === undefined ? undefined : `Dated ${formatTime(at)} by its author (not proven).`,
-      repliesTo: typeof quotation === "object" ? quote(quotation, nameOf(quotation.author)) : undefined,
+      repliesTo: typeof quotation === "object" ? formatQuotation(quotation, nameOf(quotation.author)) : undefined,
       parts,
       marks,
       signers: `Signed by ${formatNames(post.actionSigners, members)}. Stored by ${formatNames(post.durabilitySigners, members)}.`,

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { devicesFinding } from "./devices.ts";
-import { lookalikes, formatNames } from "./names.ts";
+import { findLookalikes, formatNames } from "./names.ts";
 
 // These values are taken from `crates/crypto/src/user.rs`.
 const DANA = {
@@ -22,7 +22,7 @@ test("a report shows no user id as a program's name, and warns of one that is mi
     names({ ...DANA, user: "user:a@b" }, { ...OTHER, user: "user:a@b" }),
     "a@b on u-77777777777777777777777774 and a@b on u-aaaqeayeaudaocajbifqydiob4",
   );
-  assert.equal(lookalikes([{ ...DANA, user: "user:bill@x" }, { ...OTHER, user: "user:BiII@x" }, shop]).length, 2);
+  assert.equal(findLookalikes([{ ...DANA, user: "user:bill@x" }, { ...OTHER, user: "user:BiII@x" }, shop]).length, 2);
   const support = (user) => devicesFinding([{ ...DANA, user }, shop]).map((finding) => finding.support);
   assert.deepEqual(["user:dana@example.org", "user:dаna@example.org", undefined].flatMap(support), [
     "full",
@@ -46,5 +46,5 @@ test("a user id cannot hide a character, close its quotes or pass for an agent's
 
 test("names that look alike are found", () => {
   const members = ["alice", "a1ice", "bob", "agent-1", "agent-2"].map((name) => ({ agent: `agent:${name}` }));
-  assert.deepEqual(lookalikes(members), members.slice(0, 2));
+  assert.deepEqual(findLookalikes(members), members.slice(0, 2));
 });

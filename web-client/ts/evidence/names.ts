@@ -2,25 +2,25 @@
  * Formats members' names for a report, and detects names that look alike. Members choose their own names, and could
  * pick one that passes for another member's.
  */
-import type { Member } from "../rules/evidence/certified.js";
-import { idOf } from "../rules/addresses.js";
+import type { Member } from "../rules/evidence/history_lines.js";
+import { toUserId } from "../rules/addresses.js";
 import type { AgentAddress } from "../rules/types.js";
-import { userText } from "../rules/users/user_text.js";
+import { formatUserId } from "../rules/users/user_text.js";
 
 /**
  * Returns the name under which a report shows `agent`. A device is shown as its user, and the device's own name is
  * added only if another member has the same user.
  */
-function nameIn(members: readonly Member[], agent: AgentAddress): string {
+function memberDisplayName(members: readonly Member[], agent: AgentAddress): string {
   const name = agent.slice("agent:".length);
   const user = members.find((member) => member.agent === agent)?.user;
   if (user === undefined) return name;
   const isShared = members.some((other) => other.user === user && other.agent !== agent);
-  return userText(idOf(user)) + (isShared ? ` on ${name}` : "");
+  return formatUserId(toUserId(user)) + (isShared ? ` on ${name}` : "");
 }
 
 /** Joins words into a list such as "ann, bob and eve". */
-export const listText = (words: readonly string[]): string =>
+export const formatList = (words: readonly string[]): string =>
   [words.slice(0, -1).join(", "), words.at(-1)].filter(Boolean).join(" and ");
 
 /**
@@ -31,7 +31,7 @@ export function formatNames(
   agents: readonly { readonly agent: AgentAddress }[],
   members: readonly Member[] = [],
 ): string {
-  return listText(agents.map(({ agent }) => nameIn(members, agent)).sort());
+  return formatList(agents.map(({ agent }) => memberDisplayName(members, agent)).sort());
 }
 
 /**
@@ -39,7 +39,7 @@ export function formatNames(
  * hyphens, but a user id can also contain capitals and punctuation. Characters outside ASCII need no handling, because
  * a report shows them as escapes and warns about them.
  */
-function shapeOf(name: string): string {
+function normalizeConfusables(name: string): string {
   return name
     .toLowerCase()
     .replace(/[\s._-]/g, "")
@@ -57,11 +57,11 @@ function shapeOf(name: string): string {
  * @beta
  */
 export function looksAlike(one: string, other: string): boolean {
-  return shapeOf(one) === shapeOf(other);
+  return normalizeConfusables(one) === normalizeConfusables(other);
 }
 
 /** Returns the members whose name looks like another member's, such as "alice" and "a1ice". */
-export function lookalikes(members: readonly Member[]): Member[] {
-  const shapes = members.map(({ agent }) => shapeOf(nameIn(members, agent)));
+export function findLookalikes(members: readonly Member[]): Member[] {
+  const shapes = members.map(({ agent }) => normalizeConfusables(memberDisplayName(members, agent)));
   return members.filter((_, index) => shapes.some((shape, other) => other !== index && shape === shapes[index]));
 }

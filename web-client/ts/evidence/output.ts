@@ -4,7 +4,7 @@
  * Any member can make a report longer than the longest string that a runtime allows, so the output is never joined into
  * one.
  */
-import { markHiddenInJson, markHidden } from "../rules/content/hidden.js";
+import { markHiddenInJson, markHidden } from "../rules/content/hidden_text.js";
 import type { Report } from "./report.js";
 import { reportSections, shownMessages } from "./text.js";
 
@@ -12,7 +12,7 @@ import { reportSections, shownMessages } from "./text.js";
  * Returns the fields that `--json` prints. It omits `result`, which contains the attachments' secret keys, and whose
  * `signaturesValid` is `true` even for a file that anyone could have forged.
  */
-function factsOf(report: Report) {
+function toJsonReport(report: Report) {
   const { verdict, headline, advice, caveat, summary, technical, fingerprint, remarks, findings, files, result } =
     report;
   return {
@@ -78,5 +78,5 @@ function* textChunks(report: Report): Generator<string> {
  * @beta
  */
 export function formatReportChunks(report: Report, format: "text" | "json"): Iterable<string> {
-  return format === "json" ? jsonChunks(factsOf(report)) : textChunks(report);
+  return format === "json" ? jsonChunks(toJsonReport(report)) : textChunks(report);
 }

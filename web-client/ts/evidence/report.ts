@@ -5,13 +5,13 @@
 import type { ExportVerification, VerifyOptions } from "./verify.js";
 import { invalidOptions } from "../rules/errors.js";
 import type { Ed25519Jwk } from "../rules/types.js";
-import { isBlob } from "../rules/util/kinds.js";
-import { optionCheck } from "../rules/util/options.js";
-import { doubtsOf } from "./doubts.js";
+import { isBlob } from "../rules/util/type_guards.js";
+import { createOptionCheck } from "../rules/util/options.js";
+import { findingConcerns } from "./concerns.js";
 import type { SuppliedFile } from "./files.js";
 import type { Finding } from "./finding.js";
 import { type Severity, severityOf } from "./severity.js";
-import type { Explanation } from "./wording.js";
+import type { Explanation } from "./explain.js";
 
 /**
  * Options for `checkExport`. Only `key` and `files` affect the report, so the verification page and the command-line
@@ -31,7 +31,7 @@ export interface CheckOptions extends Omit<VerifyOptions, "excerpt"> {
   readonly files?: readonly SuppliedFile[] | undefined;
 }
 
-const checkNames = /* @__PURE__ */ optionCheck<CheckOptions>({
+const checkNames = /* @__PURE__ */ createOptionCheck<CheckOptions>({
   key: true,
   files: true,
   signal: true,
@@ -84,8 +84,8 @@ const VERDICTS: Readonly<Record<Severity, Report["verdict"]>> = {
 };
 
 /** Returns the verdict on a valid file. */
-export function verdictOf(findings: readonly Finding[]): Report["verdict"] {
-  const concerns = findings.flatMap(doubtsOf);
+export function computeVerdict(findings: readonly Finding[]): Report["verdict"] {
+  const concerns = findings.flatMap(findingConcerns);
   if (concerns.includes("wrong-file")) return "wrong-file";
   return concerns.includes("unchecked-server") ? "key-unchecked" : VERDICTS[severityOf(concerns)];
 }

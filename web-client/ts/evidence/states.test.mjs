@@ -4,14 +4,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { signerStates } from "../rules/evidence/signer_states.ts";
-import { statesFinding } from "./states.ts";
+import { signerStatesFinding } from "./states.ts";
 
 const TIME = "2027-01-02T03:04:05Z";
 const ACTIVE = { state: "active", since: null };
 const members = ["ann", "bob"].map((name) => ({ agent: `agent:${name}`, agentId: name }));
 
 const findingFor = (states) =>
-  statesFinding({ members, existedBefore: TIME, states: signerStates(members, { states, time: TIME }) })[0];
+  signerStatesFinding({ members, existedBefore: TIME, states: signerStates(members, { states, time: TIME }) })[0];
 
 test("active signers have full support, whatever the state of an agent that has not signed", () => {
   assert.equal(findingFor({ ann: ACTIVE, bob: ACTIVE, eve: { state: "retired", since: TIME } }).support, "full");

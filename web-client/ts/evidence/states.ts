@@ -7,13 +7,13 @@ import { formatTime } from "../rules/content/text.js";
 import type { SignerState } from "../rules/evidence/signer_states.js";
 import type { AgentAddress } from "../rules/types.js";
 import type { Finding } from "./finding.js";
-import { listText, formatNames } from "./names.js";
+import { formatList, formatNames } from "./names.js";
 
 /**
  * Returns an explanation of why the file does not prove that a signer was still active, or `undefined` if it does prove
  * that.
  */
-function doubtText({ state, since = "" }: SignerState, who: string): string | undefined {
+function concernText({ state, since = "" }: SignerState, who: string): string | undefined {
   switch (state) {
     case "active":
       return undefined;
@@ -32,7 +32,7 @@ function doubtText({ state, since = "" }: SignerState, who: string): string | un
  * Returns the finding on whether the signers were still active. Returns an empty list for a file without a timestamp,
  * whose verdict cannot be green anyway.
  */
-export function statesFinding({ states, existedBefore, members }: VerifiedExport): Finding[] {
+export function signerStatesFinding({ states, existedBefore, members }: VerifiedExport): Finding[] {
   if (existedBefore === undefined) return [];
   const nameOf = (agent: AgentAddress): string => formatNames([{ agent }], members);
   const asked = { topic: "states", question: "Were all the signers still active?" } as const;
@@ -49,10 +49,10 @@ export function statesFinding({ states, existedBefore, members }: VerifiedExport
   const names = doubted.map(({ agent, state, since = "" }) =>
     state === "retired" ? `${nameOf(agent)} (device retired on ${formatTime(since)})` : nameOf(agent),
   );
-  const answer = `Not proven for ${listText(names)}`;
+  const answer = `Not proven for ${formatList(names)}`;
   const details = [
     `The server timestamped this file on ${formatTime(existedBefore)}.`,
-    ...states.flatMap((signer) => doubtText(signer, nameOf(signer.agent)) ?? []),
+    ...states.flatMap((signer) => concernText(signer, nameOf(signer.agent)) ?? []),
   ];
   return [{ ...asked, support: "none", concerns: ["inactive-signer"], answer, details }];
 }

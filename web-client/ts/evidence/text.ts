@@ -3,13 +3,13 @@ import type { ReportedMessage } from "./messages.js";
 import type { Report } from "./report.js";
 
 /** Splits a member's text into lines and prefixes each with a bar, so that it cannot pose as a line of the report. */
-const framed = (text: string): string[] => text.split(/\r?\n/).map((line) => `| ${withoutPadding(line)}`);
+const quoteLines = (text: string): string[] => text.split(/\r?\n/).map((line) => `| ${collapseWhitespace(line)}`);
 
 /**
  * Replaces each long run of whitespace with a count. A terminal would otherwise wrap the padded text onto a new line,
  * without the bar that marks it as quoted.
  */
-function withoutPadding(line: string): string {
+function collapseWhitespace(line: string): string {
   return line.replaceAll("\t", "    ").replace(/\s{13,}/g, ({ length }) => `⟨${length} spaces⟩`);
 }
 
@@ -25,8 +25,8 @@ function messageText({
 }: ReportedMessage): string {
   return [
     `Message ${number}, from ${author}:`,
-    ...parts.flatMap(({ text }) => framed(text)),
-    ...(repliesTo === undefined ? [] : [`${repliesTo.title}:`, ...framed(repliesTo.text)]),
+    ...parts.flatMap(({ text }) => quoteLines(text)),
+    ...(repliesTo === undefined ? [] : [`${repliesTo.title}:`, ...quoteLines(repliesTo.text)]),
     ...marks.map(({ isWarning, text }) => `${isWarning ? "Warning" : "Note"}: ${text}`),
     ...(isRetired
       ? ["Warning: The author's device was retired, or their name suspended, before the server timestamped this file."]

@@ -6,29 +6,29 @@
 import { invalidOptions } from "../rules/errors.js";
 import type { WasmSource } from "../wasm/source.js";
 import {
-  addressOf,
+  memberAddress,
   type AnchorEntry,
-  anchorOf,
+  toAnchorEntry,
   type CertifiedRecord,
   type CompletedReanchor,
-  entryOf,
-  firstAnchorOf,
+  toHistoryEntry,
+  genesisAnchorEntry,
   HEADER_VERSIONS,
   type HeadLine,
   type Member,
   type Members,
   readDescriptor,
   type TimestampLine,
-} from "../rules/evidence/certified.js";
+} from "../rules/evidence/history_lines.js";
 import { isDeviceOf } from "../rules/users/principal.js";
 import { keyJson } from "../rules/evidence/registry_key.js";
 import { type SignerState, signerStates } from "../rules/evidence/signer_states.js";
 import { loadCore } from "../wasm/core.js";
 import type { AgentAddress, Ed25519Jwk, HistoryEntry } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
-import { streamOf } from "../rules/util/blob.js";
-import { isArrayBuffer, isBlob, isBytes } from "../rules/util/kinds.js";
-import { optionCheck } from "../rules/util/options.js";
+import { blobToStream } from "../rules/util/blob.js";
+import { isArrayBuffer, isBlob, isBytes } from "../rules/util/type_guards.js";
+import { createOptionCheck } from "../rules/util/options.js";
 import { yieldToPage } from "../time/yield.js";
 
 /** The accepted forms of an export. Streams and iterables may yield chunks of any length. */
@@ -174,7 +174,7 @@ export interface FailedExport extends VerifiedContents {
 /** The result of `verify`. */
 export type ExportVerification = VerifiedExport | FailedExport;
 
-const checkOptions = /* @__PURE__ */ optionCheck<VerifyOptions>({
+const checkOptions = /* @__PURE__ */ createOptionCheck<VerifyOptions>({
   excerpt: true,
   signal: true,
   onProgress: true,
@@ -216,19 +216,19 @@ export async function verify(
   checkOptions(options);
   const { excerpt = false, signal, onProgress, wasm } = options;
   signal?.throwIfAborted();
-  const key = keyText(registryKey);
-  const chunks = chunksOf(file);
+  const key = toCanonicalKey(registryKey);
+  const chunks = toChunks(file);
   const { Verifier } = await abortable(loadCore(wasm), signal);
   const verifier = Verifier.create(key, String(registryKey.rotations ?? ""), excerpt);
   if (verifier === undefined) throw invalidOptions("`registryKey` is not an Ed25519 public key with valid rotations");
   const lineBytesMax = Verifier.line_bytes_max();
-  const found = new Collector();
+  const found = new ExportCollector();
   const progress = { lines: 0, posts: 0, bytes: 0 };
   let since = performance.now();
   try {
-    const refuse = (refusal: string): FailedExport => ({
+    const reject = (rejection: string): FailedExport => ({
       signaturesValid: false,
-      ...(JSON.parse(refusal) as Pick<FailedExport, "line" | "problem" | "reason">),
+      ...(JSON.parse(rejection) as Pick<FailedExport, "line" | "problem" | "reason">),
       ...found.result(),
     });
     const buffer = new LineBuffer(lineBytesMax);
@@ -240,11 +240,11 @@ export async function verify(
       for (let end = value.indexOf(LINE_FEED); end >= 0; end = value.indexOf(LINE_FEED, start)) {
         const line = buffer.end(value.subarray(start, end));
         start = end + 1;
-        const refusal = verifier.line(line);
-        if (refusal !== undefined) return refuse(refusal);
-        found.take(line);
+        const rejection = verifier.line(line);
+        if (rejection !== undefined) return reject(rejection);
+        found.addLine(line);
         // In a file with a header, the second line lists the members, so their users can now be resolved.
-        if (progress.lines === 1) await found.nameUsers();
+        if (progress.lines === 1) await found.resolveUsers();
         progress.lines += 1;
         progress.bytes += line.length + 1;
         progress.posts = found.posts.length;
@@ -257,11 +257,11 @@ export async function verify(
       }
       buffer.add(value.subarray(start));
       // If the unfinished line is already too long, let the verifier reject it now.
-      const refusal = buffer.length > lineBytesMax ? verifier.line(buffer.end()) : undefined;
-      if (refusal !== undefined) return refuse(refusal);
+      const rejection = buffer.length > lineBytesMax ? verifier.line(buffer.end()) : undefined;
+      if (rejection !== undefined) return reject(rejection);
     }
-    const refusal = verifier.end(buffer.end());
-    if (refusal !== undefined) return refuse(refusal);
+    const rejection = verifier.end(buffer.end());
+    if (rejection !== undefined) return reject(rejection);
     onProgress?.({ ...progress });
     return { signaturesValid: true, ...found.toResult() };
   } finally {
@@ -276,7 +276,7 @@ export async function verify(
 const LINE_FEED = 0x0a;
 
 /** Collects the members, posts and anchors of the verified lines. */
-class Collector {
+class ExportCollector {
   #conversationId: string | undefined;
   #members: Members = new Map();
   #userIds: readonly string[] = [];
@@ -287,7 +287,7 @@ class Collector {
   #timestamp: TimestampLine | undefined;
   readonly #utf8 = new TextDecoder();
 
-  take(bytes: Uint8Array): void {
+  addLine(bytes: Uint8Array): void {
     const line = this.#utf8.decode(bytes);
     const item = JSON.parse(line) as
       | CertifiedRecord
@@ -312,7 +312,7 @@ class Collector {
     }
     if ("member" in item) {
       const { kind, member, records: posts, recordHash, time, unfinished, staged } = item;
-      const agent = addressOf(this.#members, member);
+      const agent = memberAddress(this.#members, member);
       this.#complete.unshift({
         agent,
         isExporter: kind === "export_ending",
@@ -324,19 +324,19 @@ class Collector {
       return;
     }
     if (item.kind === "completed_reanchor") {
-      this.#anchors.push(anchorOf(item, this.posts.length, this.#members));
+      this.#anchors.push(toAnchorEntry(item, this.posts.length, this.#members));
       return;
     }
-    const first = firstAnchorOf(item);
+    const first = genesisAnchorEntry(item);
     if (first !== undefined) this.#anchors.push(first);
-    this.posts.push(entryOf(item, this.posts.length, this.#members));
+    this.posts.push(toHistoryEntry(item, this.posts.length, this.#members));
   }
 
   /**
    * Sets the `user` of each device, by matching the user ids in the export's header against the hash in the device's
    * agent card.
    */
-  async nameUsers(): Promise<void> {
+  async resolveUsers(): Promise<void> {
     const named = new Map(this.#members);
     for (const userId of new Set(this.#userIds)) {
       for (const [id, member] of this.#members)
@@ -371,7 +371,7 @@ class Collector {
 }
 
 /** Returns the Registry's key as canonical JSON. Throws `invalid-options` if `key` is not a JWK. */
-function keyText(key: Ed25519Jwk): string {
+function toCanonicalKey(key: Ed25519Jwk): string {
   if (typeof key === "string") {
     throw invalidOptions("a thumbprint cannot verify signatures: pass the Registry's key itself, as a JWK");
   }
@@ -382,26 +382,26 @@ function keyText(key: Ed25519Jwk): string {
 
 type Chunks = AsyncIterator<Uint8Array, unknown, undefined>;
 
-function chunksOf(file: ExportFile): Chunks {
-  if (typeof file === "string") return once(new TextEncoder().encode(file));
-  if (isBytes(file)) return once(file);
-  if (isArrayBuffer(file)) return once(new Uint8Array(file));
-  if (isBlob(file)) return streamed(streamOf(file));
+function toChunks(file: ExportFile): Chunks {
+  if (typeof file === "string") return singleChunk(new TextEncoder().encode(file));
+  if (isBytes(file)) return singleChunk(file);
+  if (isArrayBuffer(file)) return singleChunk(new Uint8Array(file));
+  if (isBlob(file)) return streamChunks(blobToStream(file));
   if (typeof file === "object" && file !== null) {
     // Prefer the reader: a stream's own iterator cannot be cancelled during a read.
-    if ("getReader" in file) return streamed(file);
+    if ("getReader" in file) return streamChunks(file);
     if (Symbol.asyncIterator in file) return file[Symbol.asyncIterator]();
   }
   throw invalidOptions("the file must be a Blob, a string, bytes, or a stream or iterable of bytes");
 }
 
-async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array, undefined, undefined> {
+async function* singleChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array, undefined, undefined> {
   yield bytes;
   return undefined;
 }
 
 /** Iterates over a stream's chunks. Can be cancelled during a read. */
-function streamed(stream: ReadableStream<Uint8Array>): Chunks {
+function streamChunks(stream: ReadableStream<Uint8Array>): Chunks {
   const reader = stream.getReader();
   return {
     next: () => reader.read(),
@@ -416,21 +416,21 @@ function streamed(stream: ReadableStream<Uint8Array>): Chunks {
 class LineBuffer {
   length = 0;
   #chunks: Uint8Array[] = [];
-  readonly #most: number;
+  readonly #bytesMax: number;
 
   constructor(lineBytesMax: number) {
-    this.#most = lineBytesMax + 1;
+    this.#bytesMax = lineBytesMax + 1;
   }
 
   add(chunk: Uint8Array): void {
-    const kept = chunk.subarray(0, this.#most - this.length);
+    const kept = chunk.subarray(0, this.#bytesMax - this.length);
     this.#chunks.push(kept);
     this.length += kept.length;
   }
 
   /** Returns the buffered chunks joined with `last`, and empties the buffer. */
   end(last: Uint8Array = new Uint8Array()): Uint8Array {
-    if (this.length === 0) return last.subarray(0, this.#most);
+    if (this.length === 0) return last.subarray(0, this.#bytesMax);
     this.add(last);
     const line = new Uint8Array(this.length);
     let at = 0;

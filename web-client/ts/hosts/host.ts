@@ -36,7 +36,7 @@ export type Change = readonly [table: string, key?: Key, value?: unknown];
  * A transaction callback that receives the rows found by each lookup and returns the changes to write, or `undefined`
  * to abort the transaction.
  */
-export type Decide = (answers: readonly (readonly TableRow[])[]) => readonly Change[] | undefined;
+export type TransactionCallback = (results: readonly (readonly TableRow[])[]) => readonly Change[] | undefined;
 
 /**
  * An open database of ordered key-value tables, as used by `src/store/connection.rs`. Every failure is a
@@ -55,7 +55,12 @@ export interface Database {
    * Runs `lookups`, passes the results to `decide` and writes the changes that it returns, all in one transaction.
    * Resolves once the changes are on disk.
    */
-  transact(isWrite: boolean, tables: readonly string[], lookups: readonly Lookup[], decide: Decide): Promise<void>;
+  transact(
+    isWrite: boolean,
+    tables: readonly string[],
+    lookups: readonly Lookup[],
+    decide: TransactionCallback,
+  ): Promise<void>;
   /** Runs `lookups` synchronously. If a database supports this, its endpoint loads conversations on demand. */
   readNow?(lookups: readonly Lookup[]): readonly (readonly TableRow[])[];
   /** Closes the database. A running transaction is allowed to finish, but queued transactions fail with `closed`. */
@@ -69,7 +74,12 @@ export interface Databases {
    * Creates or upgrades a database, adds any missing tables and writes the changes that `decide` returns, all in one
    * transaction.
    */
-  upgrade(name: string, version: number, tables: readonly string[], decide: Decide): Promise<Database | undefined>;
+  upgrade(
+    name: string,
+    version: number,
+    tables: readonly string[],
+    decide: TransactionCallback,
+  ): Promise<Database | undefined>;
 }
 
 /**
@@ -95,7 +105,7 @@ export interface Peers {
    * Waits for the store's lock and resolves with a function that releases it. Calls `onCutOff` whenever messages may
    * have been lost during the wait.
    */
-  own(signal: AbortSignal, onCutOff: () => void): Promise<() => void>;
+  acquireOwnership(signal: AbortSignal, onCutOff: () => void): Promise<() => void>;
   /**
    * Calls `callback` whenever one of this page's or worker's connections to the store's databases fails in a way that
    * reconnecting might fix, until `signal` aborts. The callback runs before the failure is reported. If it returns
@@ -103,7 +113,7 @@ export interface Peers {
    */
   onFault?(signal: AbortSignal, callback: (reason: string) => boolean): void;
   /** Marks this tab as alive until the returned function is called, or until the tab dies. */
-  enter(tab: string, signal: AbortSignal): Promise<() => void>;
+  markAlive(tab: string, signal: AbortSignal): Promise<() => void>;
   /** Calls `callback` when `tab` has left or died, unless `signal` aborts first. Used by the store owner. */
   onLeft(tab: string, signal: AbortSignal, callback: () => void): void;
   /** Resolves once every tab that died before this call has been detected as dead. */
@@ -128,7 +138,7 @@ export interface Host extends Databases {
   /** Describes a store's location, for use in an error message. */
   describe?(store: string): string;
   /** Returns the absolute path of a file-backed store. */
-  pathOf?(store: string): string;
+  storePath?(store: string): string;
   /**
    * The maximum size of a file transfer, set only on hosts with little memory. Such hosts also transfer only one file
    * at a time.
@@ -157,7 +167,7 @@ export interface PlatformHost extends Host {
    *
    * @throws {@link ConclaveError} if a feature is missing.
    */
-  require(): void;
+  checkSupport(): void;
   /** Returns the store selected by the `storageName` option. */
   namedStore(storageName: string): string;
   /** Returns the default store of the agent `name` on the deployment identified by `identifier`. */
@@ -171,12 +181,12 @@ export interface PlatformHost extends Host {
   /**
    * Returns the identifier of the deployment that last responded at `url`, so that a store can be found while offline.
    */
-  recallIdentifier(url: string): Promise<string | undefined>;
+  loadIdentifier(url: string): Promise<string | undefined>;
   /**
-   * Persists the identifier of the deployment at `url` for `recallIdentifier`. If this fails, the agent cannot be
+   * Persists the identifier of the deployment at `url` for `loadIdentifier`. If this fails, the agent cannot be
    * opened offline next time.
    */
-  rememberIdentifier(url: string, identifier: string): Promise<void>;
+  saveIdentifier(url: string, identifier: string): Promise<void>;
 }
 
 /** A host whose stores are files. */

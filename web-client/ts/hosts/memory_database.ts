@@ -2,7 +2,7 @@
  * An in-memory database backed by sorted arrays. A read-only endpoint must not modify its store, but its engine still
  * writes, so it runs on an in-memory copy.
  */
-import type { Change, Database, Decide, Key, Lookup, TableRow } from "./host.js";
+import type { Change, Database, TransactionCallback, Key, Lookup, TableRow } from "./host.js";
 import { rowsWithPrefix } from "./lookups.js";
 
 /** The largest row limit that IndexedDB accepts. */
@@ -71,23 +71,28 @@ export class MemoryDatabase implements Database {
   /** Sets the version, adds any missing tables and applies `changes`. See `Databases.upgrade`. */
   upgrade(version: number, tables: readonly string[], changes: readonly Change[]): this {
     this.#version = version;
-    for (const table of tables) this.#tables.set(table, this.#rowsOf(table));
+    for (const table of tables) this.#tables.set(table, this.#tableRows(table));
     for (const change of changes) this.#write(change);
     return this;
   }
 
-  async transact(_isWrite: boolean, _tables: unknown, lookups: readonly Lookup[], decide: Decide): Promise<void> {
+  async transact(
+    _isWrite: boolean,
+    _tables: unknown,
+    lookups: readonly Lookup[],
+    decide: TransactionCallback,
+  ): Promise<void> {
     for (const change of decide(lookups.map((lookup) => this.#read(lookup))) ?? []) this.#write(change);
   }
 
   close(): void {}
 
-  #rowsOf(table: string): TableRow[] {
+  #tableRows(table: string): TableRow[] {
     return this.#tables.get(table) ?? [];
   }
 
   #read([table, kind, key, limit, end]: Lookup): TableRow[] {
-    const rows = this.#rowsOf(table);
+    const rows = this.#tableRows(table);
     const [index, isFound] = search(rows, key);
     if (kind === "at") return rows.slice(index, isFound ? index + 1 : index);
     const isInRange = ([other]: TableRow): boolean =>
@@ -99,7 +104,7 @@ export class MemoryDatabase implements Database {
   }
 
   #write([table, key, value]: Change): void {
-    const rows = this.#rowsOf(table);
+    const rows = this.#tableRows(table);
     if (key === undefined) return void rows.splice(0);
     const [index, isFound] = search(rows, key);
     // Copy the bytes, because they may be a view into wasm memory that the module reuses.

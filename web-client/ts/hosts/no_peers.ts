@@ -4,13 +4,13 @@
  */
 import type { Peers } from "./host.js";
 
-const nothing = (): void => undefined;
+const noop = (): void => undefined;
 
 /** The `Peers` implementation for a store that only one endpoint can access. Its lock is always available. */
 export const NO_PEERS: Peers = {
-  channel: () => ({ postMessage: nothing, close: nothing }),
-  own: async () => nothing,
-  enter: async () => nothing,
-  onLeft: nothing,
+  channel: () => ({ postMessage: noop, close: noop }),
+  acquireOwnership: async () => noop,
+  markAlive: async () => noop,
+  onLeft: noop,
   flush: async () => undefined,
 };

@@ -2,7 +2,7 @@
  * Helpers that read and write database rows directly, for rows that are needed before the wasm module has loaded or
  * that only TypeScript code uses.
  */
-import type { Database, Databases, Decide, Key, Lookup, TableRow } from "./host.js";
+import type { Database, Databases, TransactionCallback, Key, Lookup, TableRow } from "./host.js";
 import { rowAt } from "./lookups.js";
 
 export async function readRows(database: Database, lookup: Lookup): Promise<readonly TableRow[]> {
@@ -25,7 +25,7 @@ export async function withDatabase<T>(
 
 /** Returns accessors for one row of a single-table database. The first write creates the database. */
 export function singleRow(databases: Databases, name: string, table: string, key: Key) {
-  const change = (lookups: readonly Lookup[], decide: Decide) =>
+  const change = (lookups: readonly Lookup[], decide: TransactionCallback) =>
     withDatabase(
       databases.upgrade(name, 1, [table], () => []),
       (database) => database.transact(true, [table], lookups, decide),

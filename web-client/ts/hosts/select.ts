@@ -4,7 +4,7 @@
  */
 import { checkWellFormed } from "../rules/util/unicode.js";
 import { invalidOptions } from "../rules/errors.js";
-import { isUrl } from "../rules/util/kinds.js";
+import { isUrl } from "../rules/util/type_guards.js";
 import { browser } from "./browser/browser.js";
 import type { Databases, FileHost, Host, PlatformHost } from "./host.js";
 
@@ -29,10 +29,10 @@ export function enableFiles(host: FileHost): void {
 }
 
 /** Returns whether `host` is the page's or process's built-in host, rather than one supplied by the caller. */
-export const isPlatform = (host: Host): host is PlatformHost => "defaultStore" in host;
+export const isPlatformHost = (host: Host): host is PlatformHost => "defaultStore" in host;
 
 /** Returns the built-in host responsible for the store or database called `name`. */
-export const hostOf = (name: string): Host =>
+export const hostForStore = (name: string): Host =>
   files?.isFile(name) === true ? files : files?.isInMemory(name) === true ? files.memory : browser;
 
 /**
@@ -40,11 +40,11 @@ export const hostOf = (name: string): Host =>
  * hosts share.
  */
 export const databases: Databases = {
-  existing: (name) => hostOf(name).existing(name),
-  upgrade: (name, ...rest) => hostOf(name).upgrade(name, ...rest),
+  existing: (name) => hostForStore(name).existing(name),
+  upgrade: (name, ...rest) => hostForStore(name).upgrade(name, ...rest),
 };
 
-const namedOn = (host: PlatformHost, storageName: unknown): [Host, string] | [PlatformHost, undefined] =>
+const selectNamedStore = (host: PlatformHost, storageName: unknown): [Host, string] | [PlatformHost, undefined] =>
   typeof storageName === "string" ? [host, host.namedStore(storageName)] : [host, undefined];
 
 /**
@@ -75,8 +75,8 @@ export function selectHost({
   if (store === undefined) {
     // An Electron window has both files and IndexedDB. Pages keep using IndexedDB there.
     const host = files === undefined || ("document" in globalThis && "indexedDB" in globalThis) ? browser : files;
-    host.require();
-    return namedOn(host, storageName);
+    host.checkSupport();
+    return selectNamedStore(host, storageName);
   }
   if (files === undefined)
     throw invalidOptions("`store` is a file path, which requires Node, Bun or Deno: use `storageName` in a browser");
@@ -84,6 +84,8 @@ export function selectHost({
     throw invalidOptions("pass either a file as `store` or a `storageName`, not both");
   const isPath = isUrl(store) ? store.protocol === "file:" : typeof store === "string" && store !== "";
   if (!isPath) throw invalidOptions("`store` is neither a path nor a `file:` URL");
-  files.require();
-  return store === ":memory:" ? namedOn(files.memory, storageName) : [files, files.storeAt(store as string | URL)];
+  files.checkSupport();
+  return store === ":memory:"
+    ? selectNamedStore(files.memory, storageName)
+    : [files, files.storeAt(store as string | URL)];
 }

@@ -7,7 +7,7 @@
  * them before it.
  */
 import { ConclaveError } from "../rules/errors.js";
-import { isBytes } from "../rules/util/kinds.js";
+import { isBytes } from "../rules/util/type_guards.js";
 import { isWellFormed } from "../rules/util/unicode.js";
 import type { Key } from "./host.js";
 
@@ -26,9 +26,9 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function encodeKey(key: Key): Uint8Array {
-  const room = (part: string | number) =>
+  const maxEncodedBytes = (part: string | number) =>
     typeof part === "string" ? 2 + UNIT_BYTES_MAX * part.length : 1 + NUMBER_BYTES;
-  const bytes = new Uint8Array(key.reduce<number>((sum, part) => sum + room(part), 0));
+  const bytes = new Uint8Array(key.reduce<number>((sum, part) => sum + maxEncodedBytes(part), 0));
   let end = 0;
   for (const part of key) {
     if (typeof part === "string") {
@@ -48,7 +48,7 @@ export function encodeKey(key: Key): Uint8Array {
 }
 
 /** Returns an upper bound for the encodings of all keys that start with `prefix`. */
-export const beyond = (prefix: Key): Uint8Array => Uint8Array.of(...encodeKey(prefix), BEYOND);
+export const prefixUpperBound = (prefix: Key): Uint8Array => Uint8Array.of(...encodeKey(prefix), BEYOND);
 
 /**
  * Decodes a key produced by `encodeKey`.

@@ -3,7 +3,7 @@
  * use SQLite. Each table has a `key` and a `value` column.
  */
 import type { Change, Lookup, TableRow } from "./host.js";
-import { beyond, decodeKey, encodeKey } from "./sql_keys.js";
+import { prefixUpperBound, decodeKey, encodeKey } from "./sql_keys.js";
 
 /** A function that runs one SQL statement and returns its rows, with blobs as `Uint8Array`s. */
 export type RunSql = (statement: string, ...values: (Uint8Array | number)[]) => readonly Record<string, unknown>[];
@@ -12,28 +12,31 @@ export type RunSql = (statement: string, ...values: (Uint8Array | number)[]) => 
  * Quotes a table name for use in SQL. Table names are untrusted, because they come from a file when an agent is moved
  * here from another device.
  */
-export const sqlName = (table: string): string => `"${table.replaceAll('"', '""')}"`;
+export const quoteTableName = (table: string): string => `"${table.replaceAll('"', '""')}"`;
 
 /** Returns the SQL statement that creates `table` if it does not exist. */
 export const createTable = (table: string): string =>
-  `CREATE TABLE IF NOT EXISTS ${sqlName(table)} (key BLOB PRIMARY KEY NOT NULL, value BLOB NOT NULL)`;
+  `CREATE TABLE IF NOT EXISTS ${quoteTableName(table)} (key BLOB PRIMARY KEY NOT NULL, value BLOB NOT NULL)`;
 
 export function readTable(run: RunSql, [table, kind, key, limit, before]: Lookup): TableRow[] {
   if (kind === "at")
-    return run(`SELECT value FROM ${sqlName(table)} WHERE key = ?`, encodeKey(key)).map(({ value }) => [key, value]);
+    return run(`SELECT value FROM ${quoteTableName(table)} WHERE key = ?`, encodeKey(key)).map(({ value }) => [
+      key,
+      value,
+    ]);
   const comparison = kind === "below" ? ">=" : ">";
-  const end = kind === "below" ? beyond(key) : before ? encodeKey(before) : beyond([]);
+  const end = kind === "below" ? prefixUpperBound(key) : before ? encodeKey(before) : prefixUpperBound([]);
   // `ifnull` is needed because some runtimes bind an empty blob as NULL.
-  const range = `SELECT key, value FROM ${sqlName(table)} WHERE key ${comparison} ifnull(?, x'') AND key < ? ORDER BY key LIMIT ?`;
+  const range = `SELECT key, value FROM ${quoteTableName(table)} WHERE key ${comparison} ifnull(?, x'') AND key < ? ORDER BY key LIMIT ?`;
   return run(range, encodeKey(key), end, limit).map((row) => [decodeKey(row["key"]), row["value"]]);
 }
 
 export function writeTable(run: RunSql, [table, key, value]: Change): void {
-  if (key === undefined) run(`DELETE FROM ${sqlName(table)}`);
-  else if (value === undefined) run(`DELETE FROM ${sqlName(table)} WHERE key = ?`, encodeKey(key));
+  if (key === undefined) run(`DELETE FROM ${quoteTableName(table)}`);
+  else if (value === undefined) run(`DELETE FROM ${quoteTableName(table)} WHERE key = ?`, encodeKey(key));
   else
     run(
-      `INSERT INTO ${sqlName(table)} VALUES (?, ifnull(?, x'')) ON CONFLICT (key) DO UPDATE SET value = excluded.value`,
+      `INSERT INTO ${quoteTableName(table)} VALUES (?, ifnull(?, x'')) ON CONFLICT (key) DO UPDATE SET value = excluded.value`,
       encodeKey(key),
       value as Uint8Array,
     );

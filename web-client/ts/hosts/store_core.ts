@@ -5,7 +5,7 @@
 import { type Core, loadCore, startCore } from "../wasm/core.js";
 import type { WasmSource } from "../wasm/source.js";
 import type { Host } from "./host.js";
-import { databases, isPlatform } from "./select.js";
+import { databases, isPlatformHost } from "./select.js";
 
 /**
  * Loads the wasm module and connects it to the databases of `host`, ready to open a store.
@@ -14,7 +14,7 @@ import { databases, isPlatform } from "./select.js";
  * middle of a call, which would leave a shared instance hanging for all the other objects that use it.
  */
 export async function loadStoreCore(host: Host, wasm: WasmSource | undefined): Promise<Core> {
-  const isShared = isPlatform(host);
+  const isShared = isPlatformHost(host);
   const core = await (isShared ? loadCore(wasm) : startCore(wasm));
   core.use_databases(isShared ? databases : host);
   return core;

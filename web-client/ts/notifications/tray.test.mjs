@@ -33,7 +33,7 @@ test("a click opens only a page of the app, whatever address the deployment has 
   const foreign = ["https://evil.example/", "https://app.example.org/", "https://app.example@evil.example/", "//a/", 7];
   for (const navigate of ["https://app.example/inbox", ...foreign]) {
     await (await push(navigate)).update(unseen([post("a", "hello")]), careless);
-    await Tray.follow(showing.get("conclave a"));
+    await Tray.handleClick(showing.get("conclave a"));
   }
   assert.deepEqual(
     opened,
@@ -51,7 +51,7 @@ test("the app can choose a post's page, but none of another site, and its own fr
   const byText = ({ content }) => ({ title: "Alice", body: "", navigate: content[0].text });
   const posts = [post("a", "deals/7"), post("b", "//evil.example/"), post("c", undefined)];
   await (await push(`${HOME}#/inbox`)).update(unseen(posts), byText);
-  for (const notification of [...showing.values()]) await Tray.follow(notification);
+  for (const notification of [...showing.values()]) await Tray.handleClick(notification);
   assert.deepEqual([opened, reported], [[`${HOME}deals/7`, `${HOME}#/inbox`], ["TypeError"]]);
 });
 
@@ -79,7 +79,7 @@ test("a click focuses the app at any address, and no other page of its origin", 
   ]) {
     const focused = withWindows(...windows);
     await push(HOME);
-    await Tray.follow(showing.get("conclave"));
+    await Tray.handleClick(showing.get("conclave"));
     assert.deepEqual({ focused, opened }, expected);
   }
 });
@@ -95,7 +95,7 @@ test("a visible page hides a notification only if it is the app", async () => {
 
 test("a click on the app's own notification is left to the app, also if its tag begins like ours", async () => {
   await registration.showNotification("Update", { tag: "conclave-update", data: null });
-  await Tray.follow(showing.get("conclave-update"));
+  await Tray.handleClick(showing.get("conclave-update"));
   assert.deepEqual([titles(), opened], [["Update"], []]);
 });
 
@@ -105,7 +105,7 @@ test("a post that the app cannot word keeps the plain notification, and hides no
 
   const tray = await push(HOME);
   await tray.update(unseen([post("c", undefined)]), careless);
-  await tray.tidy();
+  await tray.closeRedundantPlaceholder();
   assert.deepEqual(titles(), ["hello", "News"]);
 });
 
@@ -128,7 +128,7 @@ test("one push does not list the notifications while another shows one, because 
   };
   const adding = first.update(unseen([post("a", "hello")]), careless);
   await begun.promise;
-  const tidying = second.tidy();
+  const tidying = second.closeRedundantPlaceholder();
   drawn.resolve();
   await Promise.all([adding, tidying]);
   assert.deepEqual([calls, titles()], [["shown", "listed", "listed"], ["hello"]]);

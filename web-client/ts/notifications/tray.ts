@@ -5,14 +5,14 @@
  * Browsers require a notification for every push, so a generic placeholder, the *plain* notification, is shown
  * immediately. It is closed once the posts have notifications of their own.
  */
-import { GO_TO } from "../rules/push.js";
-import { addressesOf } from "../conversations/rules/address.js";
+import { NAVIGATE_PREFIX } from "../rules/push.js";
+import { toConversationAddresses } from "../conversations/rules/address.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import type { Address, AgentAddress } from "../rules/types.js";
 import { KeyedQueue } from "../rules/util/keyed_queue.js";
 import type { DescribePost, PostDescription, PushMessageEvent } from "./types.js";
-import { firstWithApp, scope, windows } from "./scope.js";
-import type { Unseen } from "./unseen.js";
+import { findWindowWithApp, scope, listWindows } from "./service_worker_scope.js";
+import type { UnseenPosts } from "./unseen_posts.js";
 
 /** The tag of the plain (placeholder) notification, and the prefix of every post notification's tag. */
 const TAG = "conclave";
@@ -27,29 +27,30 @@ const BODY_LENGTH_MAX = 500;
  * How long to wait for a window to confirm that it is running the app, after a push and after a click. Firefox only
  * allows a window to be focused for one second after a click.
  */
-const ANSWER_MS = { push: 2_000, click: 600 };
+const RESPONSE_TIMEOUT_MS = { push: 2_000, click: 600 };
 
-const isOfPost = ({ tag }: Notification): boolean => tag.startsWith(`${TAG} `);
+const isPostNotification = ({ tag }: Notification): boolean => tag.startsWith(`${TAG} `);
 
 /**
  * Serialises calls to the notification API, because two pushes can overlap. If notifications are listed while one is
  * being shown, Chromium loses track of it, so it stays on screen and can never be closed.
  */
-const turns = /* @__PURE__ */ new KeyedQueue<ServiceWorkerRegistration>();
+const apiQueue = /* @__PURE__ */ new KeyedQueue<ServiceWorkerRegistration>();
 
-const inTurn = <T>(call: (registration: ServiceWorkerRegistration) => Promise<T>): Promise<T> =>
-  turns.run(scope.registration, () => call(scope.registration));
+const runSerialized = <T>(call: (registration: ServiceWorkerRegistration) => Promise<T>): Promise<T> =>
+  apiQueue.run(scope.registration, () => call(scope.registration));
 
-const listShowing = (): Promise<Notification[]> => inTurn((registration) => registration.getNotifications());
+const listNotifications = (): Promise<Notification[]> =>
+  runSerialized((registration) => registration.getNotifications());
 
 /** The plain (placeholder) notification, as declared in the push payload. */
-interface Plain {
+interface Placeholder {
   readonly title: string;
   readonly navigate: string;
 }
 
 export class Tray {
-  readonly #plain: Plain;
+  readonly #placeholder: Placeholder;
   /**
    * The state of the plain (placeholder) notification:
    *
@@ -60,8 +61,8 @@ export class Tray {
    */
   #state: "hidden" | "plain" | "wanted" | "replaced";
 
-  private constructor(plain: Plain, isHidden: boolean) {
-    this.#plain = plain;
+  private constructor(plain: Placeholder, isHidden: boolean) {
+    this.#placeholder = plain;
     this.#state = isHidden ? "hidden" : "plain";
   }
 
@@ -76,9 +77,11 @@ export class Tray {
     // Safari revokes a subscription after three pushes that show no notification, even if a page is visible.
     const isSafari =
       Boolean(event.notification) || /^https:\/\/[^/]*\.push\.apple\.com\//.test(subscription?.endpoint ?? "");
-    const visible = isSafari ? [] : (await windows()).filter(({ visibilityState }) => visibilityState === "visible");
-    const isHidden = (await firstWithApp(visible, ANSWER_MS.push)) !== undefined;
-    const plain = plainOf(event);
+    const visible = isSafari
+      ? []
+      : (await listWindows()).filter(({ visibilityState }) => visibilityState === "visible");
+    const isHidden = (await findWindowWithApp(visible, RESPONSE_TIMEOUT_MS.push)) !== undefined;
+    const plain = parsePlaceholder(event);
     const tray = new Tray(plain, isHidden);
     if (!isHidden && !event.notification) await tray.#show(plain.title, plain.navigate, { tag: TAG, renotify: true });
     return tray;
@@ -88,15 +91,16 @@ export class Tray {
    * Handles a click on a notification by focusing the app's window and navigating it to the post's page, or by opening
    * a new window.
    */
-  static async follow(notification: Notification): Promise<void> {
-    if (notification.tag !== TAG && !isOfPost(notification)) return;
+  static async handleClick(notification: Notification): Promise<void> {
+    if (notification.tag !== TAG && !isPostNotification(notification)) return;
     notification.close();
-    const { navigate } = notification.data as Plain;
-    const all = await windows();
+    const { navigate } = notification.data as Placeholder;
+    const all = await listWindows();
     // A frozen page cannot respond, so fall back to a window that is already at the target URL, which must be the app.
     const open =
-      (await firstWithApp(all, ANSWER_MS.click)) ?? all.find(({ url }) => url.split("#")[0] === navigate.split("#")[0]);
-    if (isOfPost(notification) && open?.url !== navigate) open?.postMessage(GO_TO + navigate, []);
+      (await findWindowWithApp(all, RESPONSE_TIMEOUT_MS.click)) ??
+      all.find(({ url }) => url.split("#")[0] === navigate.split("#")[0]);
+    if (isPostNotification(notification) && open?.url !== navigate) open?.postMessage(NAVIGATE_PREFIX + navigate, []);
     await (open?.focus() ?? scope.clients.openWindow(navigate));
   }
 
@@ -104,20 +108,24 @@ export class Tray {
    * Replaces the plain (placeholder) notification with one notification per post. The placeholder stays if something
    * new has arrived but no post could be shown.
    */
-  async update({ posts, hasOthers }: Unseen, describe: DescribePost, own: AgentAddress): Promise<void> {
+  async update({ posts, hasOthers }: UnseenPosts, describe: DescribePost, own: AgentAddress): Promise<void> {
     if (this.#state === "hidden") return;
     let shown = 0;
     for (const [post, from] of posts) {
-      const described = checked(() => describe(post, from));
+      const described = tryDescribePost(() => describe(post, from));
       if (described === undefined) continue;
-      const { title, body, navigate = linkTo(linkedAddress(post.address, own), this.#plain.navigate) } = described;
+      const {
+        title,
+        body,
+        navigate = conversationLink(linkedAddress(post.address, own), this.#placeholder.navigate),
+      } = described;
       const data = { address: post.address };
       await this.#show(title, navigate, { tag: `${TAG} ${post.hash}`, body, silent: true, data });
       shown += 1;
     }
     if (shown > 0) {
       this.#state = "replaced";
-      await this.tidy();
+      await this.closeRedundantPlaceholder();
     } else if ((hasOthers || posts.size > 0) && this.#state === "plain") this.#state = "wanted";
   }
 
@@ -125,10 +133,10 @@ export class Tray {
    * Closes the plain (placeholder) notification if a post's notification is showing. This covers a push for a post that
    * was already shown while handling the previous push.
    */
-  async tidy(): Promise<void> {
+  async closeRedundantPlaceholder(): Promise<void> {
     if (this.#state === "hidden" || this.#state === "wanted") return;
-    const showing = await listShowing();
-    if (showing.some(isOfPost)) showing.find(({ tag }) => tag === TAG)?.close();
+    const showing = await listNotifications();
+    if (showing.some(isPostNotification)) showing.find(({ tag }) => tag === TAG)?.close();
   }
 
   /** Cancels the browser's push subscription. The backend drops the recipient the next time it tries to push to it. */
@@ -140,7 +148,7 @@ export class Tray {
     // Always pass `navigate`: Safari opens it automatically, and refuses to replace its own notification with one that
     // lacks it.
     const details = { ...options, navigate, data: { navigate, ...(options.data as object) } };
-    return inTurn((registration) => registration.showNotification(title, details));
+    return runSerialized((registration) => registration.showNotification(title, details));
   }
 }
 
@@ -152,13 +160,13 @@ const isOwnPage = (url: string): boolean => url.startsWith(`${new URL(scope.regi
  * conversation of its own.
  */
 const linkedAddress = (conversation: Address, own: AgentAddress): Address =>
-  looksLikeDevice(own) ? addressesOf(conversation, own).sharedAddress : conversation;
+  looksLikeDevice(own) ? toConversationAddresses(conversation, own).sharedAddress : conversation;
 
 /**
  * Returns a link to a conversation on `page`. The address goes in the fragment, so that it stays out of server logs and
  * does not reload an open page. If `page` already has a fragment, it is returned unchanged.
  */
-const linkTo = (conversation: Address, page: string): string =>
+const conversationLink = (conversation: Address, page: string): string =>
   page.includes("#") ? page : `${page}#conversation=${encodeURIComponent(conversation)}`;
 
 /**
@@ -166,7 +174,9 @@ const linkTo = (conversation: Address, page: string): string =>
  * members control the content of their posts, and a post that the function cannot handle must not suppress all later
  * ones.
  */
-function checked(describe: () => PostDescription): (PostDescription & { navigate: string | undefined }) | undefined {
+function tryDescribePost(
+  describe: () => PostDescription,
+): (PostDescription & { navigate: string | undefined }) | undefined {
   try {
     const { title, body, navigate: given } = describe();
     const navigate = given === undefined ? given : new URL(given, scope.registration.scope).href;
@@ -180,8 +190,8 @@ function checked(describe: () => PostDescription): (PostDescription & { navigate
 }
 
 /** Parses the placeholder out of the push's payload, with defaults for anything that is missing or invalid. */
-function plainOf({ notification, data }: PushMessageEvent): Plain {
-  let declared: Partial<Record<keyof Plain, unknown>> | undefined;
+function parsePlaceholder({ notification, data }: PushMessageEvent): Placeholder {
+  let declared: Partial<Record<keyof Placeholder, unknown>> | undefined;
   try {
     declared = notification ?? JSON.parse(data?.text() ?? "").notification;
   } catch {

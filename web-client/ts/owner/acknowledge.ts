@@ -4,14 +4,14 @@
  */
 import type { Handle } from "../conclave_web_client.js";
 import { hasCode } from "../rules/errors.js";
-import { fromCore } from "../wasm/core_errors.js";
+import { deserializeError } from "../wasm/core_errors.js";
 import type { EventHub } from "./event_hub.js";
 
 /**
  * The number of acknowledgements sent to the engine concurrently. They share one commit, but delay the engine's other
  * work.
  */
-const AT_ONCE = 64;
+const CONCURRENT_ACKS_MAX = 64;
 
 /**
  * Acknowledges the deliveries in `wanted` and returns the ids that were acknowledged. Ids that the engine does not
@@ -28,11 +28,11 @@ export async function acknowledge(
       await handle.acknowledge(id);
       ids.push(id);
     } catch (thrown) {
-      if (!hasCode(fromCore(thrown), "not-found")) failures.push(thrown);
+      if (!hasCode(deserializeError(thrown), "not-found")) failures.push(thrown);
     }
   };
-  for (let start = 0; start < wanted.length && failures.length === 0; start += AT_ONCE)
-    await Promise.all(wanted.slice(start, start + AT_ONCE).map(acknowledgeOne));
+  for (let start = 0; start < wanted.length && failures.length === 0; start += CONCURRENT_ACKS_MAX)
+    await Promise.all(wanted.slice(start, start + CONCURRENT_ACKS_MAX).map(acknowledgeOne));
   if (ids.length > 0) events.changed({ kind: "acknowledgment", ids });
   if (failures.length > 0) throw failures[0];
   return ids;

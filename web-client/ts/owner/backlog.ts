@@ -34,7 +34,7 @@ export interface FeedEnvelope {
   readonly payload: Uint8Array;
 }
 
-const bytesOf = ({ payload }: FeedEnvelope): number => payload.length + OVERHEAD_BYTES;
+const envelopeBytes = ({ payload }: FeedEnvelope): number => payload.length + OVERHEAD_BYTES;
 
 export class Backlog {
   /** The non-empty queues in round-robin order, keyed by *reading* (the number that identifies a watched topic). */
@@ -67,12 +67,12 @@ export class Backlog {
    * Returns the size of the envelopes queued for the topic identified by `reading`, including the per-envelope
    * overhead.
    */
-  bytesOf(reading: bigint): number {
+  queuedBytes(reading: bigint): number {
     return this.#queues.get(reading)?.bytes ?? 0;
   }
 
   /** Returns the envelopes queued for the topic identified by `reading`, oldest first, without removing them. */
-  queued(reading: bigint): FeedEnvelope[] {
+  queuedEnvelopes(reading: bigint): FeedEnvelope[] {
     return [...(this.#queues.get(reading)?.envelopes ?? [])];
   }
 
@@ -81,8 +81,8 @@ export class Backlog {
     const queue = this.#queues.get(envelope.reading) ?? { envelopes: [], bytes: 0 };
     this.#queues.set(envelope.reading, queue);
     queue.envelopes.push(envelope);
-    queue.bytes += bytesOf(envelope);
-    this.#bytes += bytesOf(envelope);
+    queue.bytes += envelopeBytes(envelope);
+    this.#bytes += envelopeBytes(envelope);
     return queue.bytes < this.#capacityBytes / TOPICS_TO_FILL && this.#bytes < this.#capacityBytes;
   }
 
@@ -95,8 +95,8 @@ export class Backlog {
     const queue = skipped !== undefined && first === this.#queues.get(skipped) ? second : first;
     const envelope = queue?.envelopes.shift();
     if (queue === undefined || envelope === undefined) return undefined;
-    queue.bytes -= bytesOf(envelope);
-    this.#bytes -= bytesOf(envelope);
+    queue.bytes -= envelopeBytes(envelope);
+    this.#bytes -= envelopeBytes(envelope);
     this.#queues.delete(envelope.reading);
     if (queue.envelopes.length > 0) this.#queues.set(envelope.reading, queue);
     return envelope;
@@ -120,7 +120,7 @@ export class Backlog {
 
   /** Discards the envelopes queued for the topic identified by `reading`. */
   drop(reading: bigint): void {
-    this.#bytes -= this.bytesOf(reading);
+    this.#bytes -= this.queuedBytes(reading);
     this.#queues.delete(reading);
   }
 }

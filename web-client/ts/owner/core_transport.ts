@@ -3,27 +3,27 @@
  * `src/transport/call.rs` is the Rust side. Calls never throw, but report failure as a plain object. Bytes from the
  * module are copied before a method returns, because wasm memory can move.
  */
-import { askForIdentifier } from "../deployment/deployment.js";
+import { fetchRawIdentifier } from "../deployment/deployment.js";
 import { callOnce, type Rpc } from "../backend/calls.js";
-import type { Published } from "../backend/configuration.js";
+import type { PublishedConfiguration } from "../backend/configuration.js";
 import { GET_CONFIGURATION } from "../backend/rpcs.js";
 import { SUBSCRIBE } from "../backend/streaming.js";
 import type { LimitEvent } from "../rules/events.js";
-import { ProofSource, type Sign } from "../backend/transport/agent_proof.js";
+import { ProofSource, type ProofSigner } from "../backend/transport/agent_proof.js";
 import type { Connection } from "../backend/transport/connection.js";
-import type { Answer } from "../backend/transport/unary.js";
-import { limitDelayOf } from "../backend/transport/details.js";
-import { isCredentialRefused, isRefusal, isRetryable } from "../backend/transport/retry.js";
-import { CallFailure, type End, localEnd } from "../backend/transport/status.js";
+import type { UnaryResponse } from "../backend/transport/unary.js";
+import { rateLimitDelayMs } from "../backend/transport/status_details.js";
+import { isCredentialRejected, isRejection, isRetryable } from "../backend/transport/retry.js";
+import { CallFailure, type CallStatus, localStatus } from "../backend/transport/status.js";
 import { describeError } from "../rules/util/foreign_error.js";
-import { type EarlyAnswers, Feed, type FeedEvent, GET_INSTANCE } from "./feed.js";
-import { LimitWaits } from "./limit_waits.js";
+import { type PrefetchedResponses, Feed, type FeedEvent, GET_INSTANCE } from "./feed.js";
+import { RateLimitWaits } from "./rate_limit_waits.js";
 
 /** How long a post waits for the server's clock to be read again after the local clock has jumped. */
 const TIME_WAIT_MS = 2_000;
 
 /** The outcome of a failed call to the deployment. */
-export interface Failed {
+export interface FailedCall {
   /** The category of the failure. Mirrors `ErrorKind` in `src/transport/call.rs`. */
   readonly kind:
     | "retryable"
@@ -39,7 +39,7 @@ export interface Failed {
 
 /** An in-flight call to the deployment. */
 export interface Call {
-  readonly outcome: Promise<Answer | Failed>;
+  readonly outcome: Promise<UnaryResponse | FailedCall>;
   cancel(): void;
 }
 
@@ -57,11 +57,11 @@ export class CoreTransport {
    * The calls that `connect_early` started ahead of time, whose responses the `Feed` (the reader of the endpoint's
    * topics) uses when it starts.
    */
-  readonly #early: EarlyAnswers = new Map();
-  #earlyConfiguration: Promise<Published | undefined> | undefined;
+  readonly #prefetched: PrefetchedResponses = new Map();
+  #earlyConfiguration: Promise<PublishedConfiguration | undefined> | undefined;
   #feed: Feed | undefined;
   readonly #closed = new AbortController();
-  readonly #limitWaits: LimitWaits;
+  readonly #limitWaits: RateLimitWaits;
   #routerInstance: string | undefined;
   readonly #backlogBytes: number | undefined;
   /**
@@ -72,7 +72,7 @@ export class CoreTransport {
 
   constructor(connection: Connection, onLimit: (event: LimitEvent) => void = () => undefined, backlogBytes?: number) {
     this.#backlogBytes = backlogBytes;
-    this.#limitWaits = new LimitWaits(onLimit);
+    this.#limitWaits = new RateLimitWaits(onLimit);
     this.connection = connection.forAgent(this.#proofs);
   }
 
@@ -88,30 +88,30 @@ export class CoreTransport {
   connect_early(): void {
     const { signal } = this.#closed;
     // Expected: a `CallFailure`, which the connection has already logged. The feed retries the request.
-    const ask = <Response>(rpc: Rpc<object, Response>, isPublic: boolean) =>
+    const prefetch = <Response>(rpc: Rpc<object, Response>, isPublic: boolean) =>
       callOnce(this.connection, rpc, {}, { isPublic, signal }).catch(() => undefined);
-    this.#earlyConfiguration = ask(GET_CONFIGURATION, true);
-    this.#early.set(GET_CONFIGURATION, this.#earlyConfiguration).set(GET_INSTANCE, ask(GET_INSTANCE, false));
+    this.#earlyConfiguration = prefetch(GET_CONFIGURATION, true);
+    this.#prefetched.set(GET_CONFIGURATION, this.#earlyConfiguration).set(GET_INSTANCE, prefetch(GET_INSTANCE, false));
     this.connection.prepareDuplex(SUBSCRIBE, signal);
   }
 
   /** Cancels the work started by {@link connect_early}. */
   readonly close = (): void => this.#closed.abort();
 
-  prove_with(sign: Sign): void {
+  prove_with(sign: ProofSigner): void {
     this.#proofs.sign = sign;
   }
 
-  proof_refused(): Promise<void> {
-    return this.#proofs.nextRefusal();
+  proof_rejected(): Promise<void> {
+    return this.#proofs.nextRejection();
   }
 
   start_call(path: string, message: Uint8Array, expectedRouterInstance: string | undefined): Call {
     const abort = new AbortController();
-    const onLimit = (category: string, delayMs: number) => this.#limitWaits.begin(abort, category, delayMs);
+    const onLimit = (category: string, delayMs: number) => this.#limitWaits.start(abort, category, delayMs);
     const outcome = this.connection
       .unary(path, message, { expectedRouterInstance, onLimit, signal: abort.signal })
-      .catch(failed);
+      .catch(toFailedCall);
     let isRunning = true;
     void outcome.then(() => {
       isRunning = false;
@@ -126,14 +126,14 @@ export class CoreTransport {
   }
 
   open_feed(listener: (event: FeedEvent) => void): Feed {
-    const noting = (event: FeedEvent): void => {
+    const trackInstance = (event: FeedEvent): void => {
       if (event.kind === "online") {
         if (event.instance !== (this.#routerInstance ?? event.instance)) this.onNewInstance();
         this.#routerInstance = event.instance;
       }
       listener(event);
     };
-    this.#feed = new Feed(this.connection, noting, this.#early, this.#backlogBytes);
+    this.#feed = new Feed(this.connection, trackInstance, this.#prefetched, this.#backlogBytes);
     return this.#feed;
   }
 
@@ -162,21 +162,21 @@ export class CoreTransport {
   async #identifier(): Promise<string> {
     const early = this.#earlyConfiguration;
     this.#earlyConfiguration = undefined;
-    return (await early)?.identifier ?? askForIdentifier(this.connection, { signal: this.#closed.signal });
+    return (await early)?.identifier ?? fetchRawIdentifier(this.connection, { signal: this.#closed.signal });
   }
 }
 
-function failed(thrown: unknown): Failed {
-  const { end, message, routerInstance } =
-    thrown instanceof CallFailure ? thrown : new CallFailure(localEnd("cancelled", describeError(thrown)));
-  return { kind: kindOf(end), text: message, routerInstance };
+function toFailedCall(thrown: unknown): FailedCall {
+  const { status, message, routerInstance } =
+    thrown instanceof CallFailure ? thrown : new CallFailure(localStatus("cancelled", describeError(thrown)));
+  return { kind: failureKind(status), text: message, routerInstance };
 }
 
-function kindOf(end: End): Failed["kind"] {
-  if (end.awaitsCredential) return "credential-failed";
-  if (limitDelayOf(end) !== undefined) return "rate-limited";
-  if (isRetryable(end)) return "retryable";
-  if (isCredentialRefused(end)) return "credential-refused";
-  if (isRefusal(end)) return "refusal";
-  return end.code === "failed-precondition" ? end.code : "fault";
+function failureKind(status: CallStatus): FailedCall["kind"] {
+  if (status.awaitsCredential) return "credential-failed";
+  if (rateLimitDelayMs(status) !== undefined) return "rate-limited";
+  if (isRetryable(status)) return "retryable";
+  if (isCredentialRejected(status)) return "credential-refused";
+  if (isRejection(status)) return "refusal";
+  return status.code === "failed-precondition" ? status.code : "fault";
 }

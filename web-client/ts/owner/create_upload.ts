@@ -2,15 +2,15 @@
  * Requests the deployment's permission for a file upload. The request must be signed by the agent, so it is made from
  * the tab that runs the engine. `endpoint/files/files.ts` then uploads the file from the calling tab.
  */
-import { callOnce, rpcOf } from "../backend/calls.js";
+import { callOnce, defineRpc } from "../backend/calls.js";
 import { ConclaveError } from "../rules/errors.js";
-import { bytesOfHex } from "../rules/util/hex.js";
+import { fromHex } from "../rules/util/hex.js";
 import type { Connection } from "../backend/transport/connection.js";
 import { AttachmentService } from "../backend/transport/protobuf.js";
-import { credentialCodeOf } from "../backend/transport/retry.js";
-import { explain, unexpectedEnd } from "../backend/transport/status.js";
+import { credentialErrorCode } from "../backend/transport/retry.js";
+import { formatStatusWithAdvice, statusFromThrown } from "../backend/transport/status.js";
 
-const CREATE_UPLOAD = rpcOf(AttachmentService.method.createUpload, ({ headers }) =>
+const CREATE_UPLOAD = defineRpc(AttachmentService.method.createUpload, ({ headers }) =>
   Object.fromEntries(headers.map(({ name, value }) => [name, value])),
 );
 
@@ -24,7 +24,7 @@ const LIMIT_WAIT_MS_MAX = 10_000;
  * Throws `resource-exhausted` if an upload has hit a file storage limit or would wait too long on a rate limit. In a
  * running endpoint, the connection would otherwise wait indefinitely.
  */
-function refuseLongWait(category: string, delayMs: number, waitedMs: number): void {
+function rejectLongWait(category: string, delayMs: number, waitedMs: number): void {
   const retry = `retry in ${Math.ceil(delayMs / 1000)} s`;
   const options = { retryable: true };
   if (category === "file_storage")
@@ -47,21 +47,21 @@ export async function createUpload(
   contentLength: number,
   signal: AbortSignal | undefined,
 ): Promise<Record<string, string>> {
-  const request = { contentDigest: bytesOfHex(digest), contentLength: BigInt(contentLength) };
+  const request = { contentDigest: fromHex(digest), contentLength: BigInt(contentLength) };
   try {
-    const beganMs = performance.now();
+    const startedMs = performance.now();
     const onLimit = (category: string, delayMs: number) =>
-      refuseLongWait(category, delayMs, performance.now() - beganMs);
+      rejectLongWait(category, delayMs, performance.now() - startedMs);
     return await callOnce(connection, CREATE_UPLOAD, request, { signal, onLimit });
   } catch (cause) {
     if (cause instanceof ConclaveError) throw cause;
-    const end = unexpectedEnd(cause);
+    const end = statusFromThrown(cause);
     const final = { unimplemented: "unimplemented", "invalid-argument": "too-large" } as const;
     const code =
-      credentialCodeOf(end) ??
+      credentialErrorCode(end) ??
       (end.isFromServer ? final[end.code as keyof typeof final] : undefined) ??
       "network-unavailable";
     const retryable = code === "network-unavailable" || code === "credential-failed";
-    throw new ConclaveError(code, `the upload was not allowed: ${explain(end)}`, { cause, retryable });
+    throw new ConclaveError(code, `the upload was not allowed: ${formatStatusWithAdvice(end)}`, { cause, retryable });
   }
 }

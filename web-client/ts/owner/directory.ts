@@ -3,24 +3,24 @@
  * (for exports). The responses are not verified here, because sending a post looks the name up again and verifies and
  * pins its key.
  */
-import { type GeneralJws, payloadOf } from "../rules/evidence/certified.js";
-import { callOnce, rpcOf } from "../backend/calls.js";
+import { type GeneralJws, parseJwsPayload } from "../rules/evidence/history_lines.js";
+import { callOnce, defineRpc } from "../backend/calls.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { Connection } from "../backend/transport/connection.js";
 import { RegistryService } from "../backend/transport/protobuf.js";
-import { credentialCodeOf } from "../backend/transport/retry.js";
-import { explain, unexpectedEnd } from "../backend/transport/status.js";
-import { textOf } from "../backend/transport/wire.js";
+import { credentialErrorCode } from "../backend/transport/retry.js";
+import { formatStatusWithAdvice, statusFromThrown } from "../backend/transport/status.js";
+import { decodeUtf8 } from "../backend/transport/wire.js";
 import type { AgentAddress } from "../rules/types.js";
 
-const LIST = rpcOf(RegistryService.method.list, ({ agentCards, hasMore }) => ({
-  cards: agentCards.map(textOf),
+const LIST = defineRpc(RegistryService.method.list, ({ agentCards, hasMore }) => ({
+  cards: agentCards.map(decodeUtf8),
   hasMore,
 }));
-const LOOKUP_USER = rpcOf(RegistryService.method.lookupUser, ({ userId }) => userId ?? "");
+const LOOKUP_USER = defineRpc(RegistryService.method.lookupUser, ({ userId }) => userId ?? "");
 
 /** Returns the unverified id of a device's user, or an empty string if `agent` is not a device. */
-export async function askForUserId(
+export async function fetchUserId(
   connection: Connection,
   agent: string,
   signal: AbortSignal | undefined,
@@ -47,16 +47,16 @@ export async function listAgents(
   try {
     const page = await callOnce(connection, LIST, after === "" ? {} : { afterAgentId: after }, { signal });
     const cards = page.cards.map(
-      (card) => payloadOf(JSON.parse(card) as GeneralJws) as { agentId: string; agentName: string },
+      (card) => parseJwsPayload(JSON.parse(card) as GeneralJws) as { agentId: string; agentName: string },
     );
     return {
       agents: cards.map(({ agentName }) => `agent:${agentName}` as const),
       next: page.hasMore ? cards.at(-1)?.agentId : undefined,
     };
   } catch (cause) {
-    const end = unexpectedEnd(cause);
-    const code = credentialCodeOf(end) ?? "network-unavailable";
-    throw new ConclaveError(code, `failed to list the agents: ${explain(end)}`, {
+    const end = statusFromThrown(cause);
+    const code = credentialErrorCode(end) ?? "network-unavailable";
+    throw new ConclaveError(code, `failed to list the agents: ${formatStatusWithAdvice(end)}`, {
       cause,
       retryable: code !== "unauthenticated",
     });

@@ -8,14 +8,14 @@ import type { Address, OpeningProgress } from "../rules/types.js";
 import type { Database } from "../hosts/host.js";
 import { sleep } from "../time/timer.js";
 import { nextTask } from "../time/yield.js";
-import { readArrivals } from "./arrivals.js";
+import { readArrivalTimes } from "./arrival_times.js";
 import { ValueRows } from "./value_rows.js";
 
 /**
  * How long store verification yields to early reads: until the page has made no read for `quiet` ms, but no later than
  * `longest` ms after the store was reported readable.
  */
-const GIVE_WAY_MS = { quiet: 30, longest: 1_000 };
+const YIELD_MS = { quiet: 30, longest: 1_000 };
 
 /**
  * A call to one of the `OPERATIONS` that can be served while the store is still being verified. An early `history`
@@ -28,7 +28,7 @@ export type EarlyCall =
   | readonly ["listValues", [prefix: string, after: string | null]];
 
 /** A notification that the store can already be read, although its verification has not finished. */
-export interface EarlyOffer {
+export interface EarlyReadAccess {
   readonly phase: "readable";
   /** The agent's name. */
   readonly name: string;
@@ -42,16 +42,16 @@ export interface EarlyOffer {
 }
 
 /**
- * A callback that receives progress while an endpoint opens. It receives an `EarlyOffer` only if the `readsEarly`
+ * A callback that receives progress while an endpoint opens. It receives an `EarlyReadAccess` only if the `readsEarly`
  * setting is enabled.
  */
-export type OpeningListener = (progress: OpeningProgress | EarlyOffer) => void;
+export type OpeningListener = (progress: OpeningProgress | EarlyReadAccess) => void;
 
 export class EarlyReads {
   readonly #database: Database;
   readonly #handle: EarlyHandle;
   readonly #offeredAt = performance.now();
-  #answeredAt = this.#offeredAt;
+  #respondedAt = this.#offeredAt;
   #running = 0;
 
   constructor(database: Database, handle: EarlyHandle) {
@@ -62,10 +62,10 @@ export class EarlyReads {
   async read(call: EarlyCall): Promise<unknown> {
     this.#running += 1;
     // Expected: a store failure, which will be reported by the verification or when the engine serves the read.
-    const answer = await this.#answer(call).catch(() => undefined);
+    const response = await this.#respond(call).catch(() => undefined);
     this.#running -= 1;
-    this.#answeredAt = performance.now();
-    return answer;
+    this.#respondedAt = performance.now();
+    return response;
   }
 
   /**
@@ -74,17 +74,17 @@ export class EarlyReads {
    */
   async giveWay(): Promise<void> {
     const isBusy = (now: number): boolean =>
-      now < this.#offeredAt + GIVE_WAY_MS.longest && (this.#running > 0 || now < this.#answeredAt + GIVE_WAY_MS.quiet);
-    while (isBusy(performance.now())) await sleep(GIVE_WAY_MS.quiet / 2);
+      now < this.#offeredAt + YIELD_MS.longest && (this.#running > 0 || now < this.#respondedAt + YIELD_MS.quiet);
+    while (isBusy(performance.now())) await sleep(YIELD_MS.quiet / 2);
     await nextTask();
   }
 
-  async #answer([operation, args]: EarlyCall): Promise<unknown> {
+  async #respond([operation, args]: EarlyCall): Promise<unknown> {
     switch (operation) {
       case "history":
         return this.#handle.history(...args);
       case "arrivals":
-        return readArrivals(this.#database, ...args);
+        return readArrivalTimes(this.#database, ...args);
       case "readValue":
         return new ValueRows(this.#database).read(...args);
       case "listValues":

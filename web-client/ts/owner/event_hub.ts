@@ -3,9 +3,9 @@
  * engine runs in only one tab, but every tab and the log need to know what it is doing.
  */
 import type { ConnectionEvent, StoreChange } from "../rules/events.js";
-import { withoutQuotation } from "../rules/log/line.js";
+import { stripQuotedInput } from "../rules/log/line.js";
 import type { Log } from "../rules/log/log.js";
-import { fromCore } from "../wasm/core_errors.js";
+import { deserializeError } from "../wasm/core_errors.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { Database, Host } from "../hosts/host.js";
 import { KnownKeys } from "../hosts/keys/known_keys.js";
@@ -16,7 +16,7 @@ import type { Address, AgentAddress } from "../rules/types.js";
 import { Broadcast } from "../rules/util/broadcast.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { nextTask } from "../time/yield.js";
-import { type EarlyOffer, EarlyReads, type OpeningListener } from "./early_reads.js";
+import { type EarlyReadAccess, EarlyReads, type OpeningListener } from "./early_reads.js";
 import { StorageUse } from "./storage_use.js";
 
 /**
@@ -62,7 +62,7 @@ export class EventHub {
     void this.storage.refresh();
   }
 
-  readable(name: string, posts: EarlyOffer["posts"], database: Database, handle: EarlyHandle): void {
+  readable(name: string, posts: EarlyReadAccess["posts"], database: Database, handle: EarlyHandle): void {
     const reads = (this.#earlyReads = new EarlyReads(database, handle));
     this.opening({ phase: "readable", name, posts, read: (call) => reads.read(call) });
   }
@@ -97,19 +97,19 @@ export class EventHub {
   }
 
   arrival(address: Address, hash: string, at: number): void {
-    this.#tellViews({ kind: "view", address, stored: "arrival", hash, at });
+    this.#notifyViews({ kind: "view", address, stored: "arrival", hash, at });
   }
 
   record(address: Address, position: number, entry: string | undefined): void {
-    this.#tellViews({ kind: "view", address, stored: "record", position, entry });
+    this.#notifyViews({ kind: "view", address, stored: "record", position, entry });
   }
 
   delivery(address: Address, id: string, sequence: number, author: AgentAddress, hash: string): void {
-    this.#tellViews({ kind: "view", address, stored: "delivery", id, sequence, author, hash });
+    this.#notifyViews({ kind: "view", address, stored: "delivery", id, sequence, author, hash });
   }
 
   invited(address: Address): void {
-    this.#tellViews({ kind: "view", address, stored: "invitation" });
+    this.#notifyViews({ kind: "view", address, stored: "invitation" });
   }
 
   changed(change: StoreChange): void {
@@ -117,7 +117,7 @@ export class EventHub {
   }
 
   stored(transitions: number): void {
-    this.storage.stored(transitions);
+    this.storage.countTransitions(transitions);
   }
 
   key(address: AgentAddress, thumbprint: string): void {
@@ -127,7 +127,7 @@ export class EventHub {
 
   unloaded(address: string): void {
     const event = { kind: "unloaded", address } as const;
-    this.live.take(event);
+    this.live.apply(event);
     for (const watcher of this.watchers) watcher([event]);
   }
 
@@ -143,7 +143,7 @@ export class EventHub {
 
   logIgnored(conversation: string | undefined, sequence: string, reason: string): void {
     const message = conversation === undefined ? "invitation ignored" : "message ignored";
-    this.log.debug(message, { conversation, sequence, reason: withoutQuotation(reason) });
+    this.log.debug(message, { conversation, sequence, reason: stripQuotedInput(reason) });
   }
 
   logPublishFailure(reason: string): void {
@@ -151,16 +151,16 @@ export class EventHub {
   }
 
   logFullCheck(reason: string): void {
-    this.log.info("verifying every stored signature", { reason: withoutQuotation(reason) });
+    this.log.info("verifying every stored signature", { reason: stripQuotedInput(reason) });
   }
 
   logFailure(work: string, failure: unknown): void {
-    this.log.failed(work, fromCore(failure));
+    this.log.logFailure(work, deserializeError(failure));
   }
 
   closed(failure: unknown): void {
-    this.failure = fromCore(failure) as ConclaveError | undefined;
-    if (this.failure !== undefined) this.storage.failed(this.failure);
+    this.failure = deserializeError(failure) as ConclaveError | undefined;
+    if (this.failure !== undefined) this.storage.onFailure(this.failure);
     this.ended.resolve(this.failure);
     this.deliveries.end();
   }
@@ -180,12 +180,12 @@ export class EventHub {
     this.#emit(this.#connection);
   }
 
-  #tellViews(event: RawViewEvent): void {
+  #notifyViews(event: RawViewEvent): void {
     for (const watcher of this.watchers) watcher([event]);
   }
 
   #emit(event: RawEvent): void {
-    const events = this.live.take(event);
+    const events = this.live.apply(event);
     for (const watcher of this.watchers) watcher(events);
   }
 }

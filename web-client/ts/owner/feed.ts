@@ -7,24 +7,24 @@
  * topic is then re-read from the start. Second, for backpressure, a topic whose queue is full is unsubscribed until the
  * engine has drained that queue, so that a flood stays on the server.
  */
-import { callOnce, type Rpc, rpcOf } from "../backend/calls.js";
-import { configurationOf } from "../backend/configuration.js";
+import { callOnce, type Rpc, defineRpc } from "../backend/calls.js";
+import { completeConfiguration } from "../backend/configuration.js";
 import { cursorToWire } from "../backend/envelopes.js";
-import { Interest } from "../backend/interest.js";
+import { SubscribedTopics } from "../backend/subscribed_topics.js";
 import { GET_CONFIGURATION, QUERY } from "../backend/rpcs.js";
-import { type Consumer, type Received, TopicReader } from "../backend/topic_reader.js";
+import { type Consumer, type ReceivedEnvelope, TopicReader } from "../backend/topic_reader.js";
 import type { Limits, StoredEnvelope, Topic } from "../backend/types.js";
 import type { UnaryOptions, Connection } from "../backend/transport/connection.js";
 import { RouterService } from "../backend/transport/protobuf.js";
-import { isCredentialRefused, isRetryable } from "../backend/transport/retry.js";
-import { CallFailure, explain } from "../backend/transport/status.js";
+import { isCredentialRejected, isRetryable } from "../backend/transport/retry.js";
+import { CallFailure, formatStatusWithAdvice } from "../backend/transport/status.js";
 import { abortable } from "../rules/util/abort.js";
-import { hexOf } from "../rules/util/hex.js";
+import { toHex } from "../rules/util/hex.js";
 import { KeyedQueue } from "../rules/util/keyed_queue.js";
 import { startTimer } from "../time/timer.js";
 import { nextTask } from "../time/yield.js";
 import { Backlog, type FeedEnvelope } from "./backlog.js";
-import { findNewest, NEWEST_PAGE_MAX } from "./newest.js";
+import { findNewest, NEWEST_PAGE_MAX } from "./newest_envelopes.js";
 
 /** The number of consecutive retryable failures tolerated before the feed reports that it is offline (CONV-H15). */
 const QUIET_FAILURES_MAX = 3;
@@ -47,12 +47,12 @@ const BEHIND_BYTES = 64 * 1024;
  */
 const HOLD_MS = 500;
 
-export const GET_INSTANCE = rpcOf(RouterService.method.getInstance, ({ routerInstanceId }) => routerInstanceId);
+export const GET_INSTANCE = defineRpc(RouterService.method.getInstance, ({ routerInstanceId }) => routerInstanceId);
 
 /** The responses to calls that were started ahead of time, keyed by RPC. A failed call resolves with `undefined`. */
-export type EarlyAnswers = Map<Rpc<never, unknown>, Promise<unknown>>;
+export type PrefetchedResponses = Map<Rpc<never, unknown>, Promise<unknown>>;
 
-/** An event that a `Feed` reports to its listener. No events follow `refused` or `credential-refused`. */
+/** An event that a `Feed` reports to its listener. No events follow `onRejected` or `credential-onRejected`. */
 export type FeedEvent =
   | { readonly kind: "online"; readonly instance: string }
   | { readonly kind: "offline"; readonly detail: string; readonly retryInMs: number }
@@ -69,9 +69,9 @@ export type FeedEvent =
 export class Feed {
   readonly #connection: Connection;
   readonly #listener: (event: FeedEvent) => void;
-  readonly #early: EarlyAnswers;
+  readonly #prefetched: PrefetchedResponses;
   /** The currently subscribed topics and the position in each. */
-  readonly #interest = new Interest();
+  readonly #subscribedTopics = new SubscribedTopics();
   /**
    * Maps each watched topic to its *reading*, the number that the wasm module assigned to it in `watch`. `#topics` is
    * the reverse map.
@@ -95,9 +95,9 @@ export class Feed {
    * The reading (topic number) that `take` skips while the topic's newest envelopes are being searched for. Processing
    * its older posts would delay the newest ones.
    */
-  #held: bigint | undefined;
+  #pausedReading: bigint | undefined;
   /** Wakes the topic reader when it is waiting for space in the backlog. */
-  #onRoom: (() => void) | undefined;
+  #onCapacity: (() => void) | undefined;
   #envelopesSinceYield = 0;
   readonly #closed = new AbortController();
   readonly #reader: TopicReader;
@@ -108,32 +108,35 @@ export class Feed {
   constructor(
     connection: Connection,
     listener: (event: FeedEvent) => void,
-    early: EarlyAnswers = new Map(),
+    prefetched: PrefetchedResponses = new Map(),
     backlogBytes?: number,
   ) {
     this.#backlog = new Backlog(backlogBytes);
-    this.#early = early;
+    this.#prefetched = prefetched;
     this.#connection = connection;
     this.#listener = listener;
     const consumer: Consumer = {
       prepare: (signal) => this.#prepare(signal),
       verify: (signal, named) => this.#verifyInstance(signal, named),
-      connected: () => this.#report({ kind: "online", instance: this.#instance }),
-      room: () => this.#room(),
+      onConnected: () => this.#report({ kind: "online", instance: this.#instance }),
+      waitForCapacity: () => this.#waitForCapacity(),
       receive: (received) => this.#receive(received),
-      retrying: (end, failures, retryInMs) => {
+      onRetry: (end, failures, retryInMs) => {
         // The deployment may come back with different limits.
         this.#limits = undefined;
-        this.#interest.forgetHeads();
+        this.#subscribedTopics.clearHeads();
         this.#behind.clear();
         this.#searched.clear();
         if (failures > QUIET_FAILURES_MAX || !isRetryable(end))
-          this.#report({ kind: "offline", detail: explain(end), retryInMs });
+          this.#report({ kind: "offline", detail: formatStatusWithAdvice(end), retryInMs });
       },
-      refused: (end) =>
-        this.#report({ kind: isCredentialRefused(end) ? "credential-refused" : "refused", detail: explain(end) }),
+      onRejected: (end) =>
+        this.#report({
+          kind: isCredentialRejected(end) ? "credential-refused" : "refused",
+          detail: formatStatusWithAdvice(end),
+        }),
     };
-    this.#reader = new TopicReader(connection, this.#interest, consumer, this.#closed.signal);
+    this.#reader = new TopicReader(connection, this.#subscribedTopics, consumer, this.#closed.signal);
   }
 
   /**
@@ -141,11 +144,11 @@ export class Feed {
    * must not already be watched.
    */
   watch(topicBytes: Uint8Array, after: bigint, reading: bigint): void {
-    const topic = hexOf(topicBytes);
+    const topic = toHex(topicBytes);
     this.#readings.set(topic, reading);
     this.#topics.set(reading, topic);
-    this.#interest.add(topic, after);
-    this.#reader.topicsChanged();
+    this.#subscribedTopics.add(topic, after);
+    this.#reader.onTopicsChanged();
   }
 
   /** Stops reading a topic, and discards its queued envelopes. */
@@ -156,8 +159,8 @@ export class Feed {
     this.#readings.delete(topic);
     this.#behind.delete(reading);
     this.#backlog.drop(reading);
-    this.#onRoom?.();
-    this.#leave(topic);
+    this.#onCapacity?.();
+    this.#unsubscribe(topic);
   }
 
   /**
@@ -165,14 +168,14 @@ export class Feed {
    * order.
    */
   take(): FeedEnvelope | undefined {
-    const envelope = this.#backlog.take(this.#held);
+    const envelope = this.#backlog.take(this.#pausedReading);
     if (envelope === undefined) return undefined;
     const topic = this.#topics.get(envelope.reading);
-    if (topic !== undefined && !this.#interest.has(topic) && !this.#backlog.has(envelope.reading)) {
-      this.#interest.add(topic, envelope.sequenceId);
-      this.#reader.topicsChanged();
+    if (topic !== undefined && !this.#subscribedTopics.has(topic) && !this.#backlog.has(envelope.reading)) {
+      this.#subscribedTopics.add(topic, envelope.sequenceId);
+      this.#reader.onTopicsChanged();
     }
-    this.#onRoom?.();
+    this.#onCapacity?.();
     return envelope;
   }
 
@@ -186,13 +189,13 @@ export class Feed {
    * `take` still returns these envelopes later.
    */
   newest(reading: bigint): Promise<readonly FeedEnvelope[]> {
-    return this.#searches.run("all", () => this.#search(reading));
+    return this.#searches.run("all", () => this.#searchNewest(reading));
   }
 
   /** Returns whether the connection is up and every known envelope on the topic has been consumed with `take`. */
   isReadToHead(reading: bigint): boolean {
     const topic = this.#topics.get(reading);
-    return topic !== undefined && this.#interest.isAtHead(topic) && !this.#backlog.has(reading);
+    return topic !== undefined && this.#subscribedTopics.isAtHead(topic) && !this.#backlog.has(reading);
   }
 
   /**
@@ -200,11 +203,11 @@ export class Feed {
    * read. An open stream may be lagging or may have died unnoticed.
    */
   refreshHeads(): void {
-    for (const { topic, after } of this.#interest.positions()) {
-      this.#interest.remove(topic);
-      this.#interest.add(topic, after);
+    for (const { topic, after } of this.#subscribedTopics.positions()) {
+      this.#subscribedTopics.remove(topic);
+      this.#subscribedTopics.add(topic, after);
     }
-    this.#reader.topicsChanged();
+    this.#reader.onTopicsChanged();
   }
 
   /**
@@ -226,7 +229,9 @@ export class Feed {
   }
 
   async #readLimits(signal: AbortSignal): Promise<Limits> {
-    this.#limits ??= configurationOf(await this.#ask(GET_CONFIGURATION, { isPublic: true, signal })).limits;
+    this.#limits ??= completeConfiguration(
+      await this.#callOrUsePrefetched(GET_CONFIGURATION, { isPublic: true, signal }),
+    ).limits;
     return this.#limits;
   }
 
@@ -243,7 +248,7 @@ export class Feed {
    * it changed.
    */
   async #readInstance(signal: AbortSignal, named?: string): Promise<boolean> {
-    const instance = named ?? (await this.#ask(GET_INSTANCE, { signal }));
+    const instance = named ?? (await this.#callOrUsePrefetched(GET_INSTANCE, { signal }));
     signal.throwIfAborted();
     if (instance === "") throw new Error("the deployment returned no Router instance id");
     if (instance === this.#instance) return false;
@@ -253,46 +258,49 @@ export class Feed {
     return true;
   }
 
-  async #ask<Response>(rpc: Rpc<object, Response>, options: UnaryOptions): Promise<Response> {
-    const early = this.#early.get(rpc) as Promise<Response | undefined> | undefined;
-    this.#early.delete(rpc);
-    return (early && (await abortable(early, options.signal))) ?? callOnce(this.#connection, rpc, {}, options);
+  async #callOrUsePrefetched<Response>(rpc: Rpc<object, Response>, options: UnaryOptions): Promise<Response> {
+    const prefetched = this.#prefetched.get(rpc) as Promise<Response | undefined> | undefined;
+    this.#prefetched.delete(rpc);
+    return (
+      (prefetched && (await abortable(prefetched, options.signal))) ?? callOnce(this.#connection, rpc, {}, options)
+    );
   }
 
-  async #search(reading: bigint): Promise<readonly FeedEnvelope[]> {
+  async #searchNewest(reading: bigint): Promise<readonly FeedEnvelope[]> {
     const topic = this.#topics.get(reading);
     const head = this.#behind.get(reading);
     if (topic === undefined || head === undefined || this.#searched.has(topic) || this.isReadToHead(reading)) return [];
     this.#searched.add(topic);
     const instance = this.#instance;
     const { signal } = this.#closed;
-    this.#held = reading;
-    const cancelTimer = startTimer(() => this.#release(reading), HOLD_MS);
+    this.#pausedReading = reading;
+    const cancelTimer = startTimer(() => this.#resumeReading(reading), HOLD_MS);
     try {
-      const newest = await findNewest(this.#backlog.queued(reading), head, async (after) => {
+      const newest = await findNewest(this.#backlog.queuedEnvelopes(reading), head, async (after) => {
         // The topic may have been unwatched in the meantime, because the engine stops reading a topic whose writer has
         // exceeded its download budget (the bytes that it may make this endpoint download).
         if (!this.#topics.has(reading)) return { envelopes: [], hasMore: false };
         const limit = Math.min(NEWEST_PAGE_MAX, (await this.#readLimits(signal)).maxQueryLimit);
         const queries = [cursorToWire({ topic, after })];
         const { envelopes, hasMore } = await callOnce(this.#connection, QUERY, { queries, limit }, { signal });
-        return { envelopes: envelopes.map((stored) => this.#envelopeOf(stored, reading)), hasMore };
+        return { envelopes: envelopes.map((stored) => this.#toFeedEnvelope(stored, reading)), hasMore };
       });
       return instance === this.#instance ? newest : [];
     } catch (thrown) {
       // Expected: a lost connection, a rate limit, or an oversized response. The stream delivers the same envelopes
       // anyway.
-      if (thrown instanceof CallFailure && (isRetryable(thrown.end) || thrown.end.code === "out-of-range")) return [];
+      if (thrown instanceof CallFailure && (isRetryable(thrown.status) || thrown.status.code === "out-of-range"))
+        return [];
       throw thrown;
     } finally {
       cancelTimer();
       // Release the topic in a later task, so that the engine receives the search result before the older envelopes.
-      void nextTask().then(() => this.#release(reading));
+      void nextTask().then(() => this.#resumeReading(reading));
     }
   }
 
-  #release(reading: bigint): void {
-    if (this.#held === reading) this.#held = undefined;
+  #resumeReading(reading: bigint): void {
+    if (this.#pausedReading === reading) this.#pausedReading = undefined;
     if (this.#backlog.has(reading)) this.#report({ kind: "readable" });
   }
 
@@ -300,38 +308,38 @@ export class Feed {
     this.#behind.clear();
     for (const [topic, reading] of this.#readings) {
       this.#backlog.drop(reading);
-      this.#interest.remove(topic);
-      this.#interest.add(topic, 0n);
+      this.#subscribedTopics.remove(topic);
+      this.#subscribedTopics.add(topic, 0n);
     }
   }
 
-  #leave(topic: Topic): void {
-    this.#interest.remove(topic);
-    this.#reader.topicsChanged();
+  #unsubscribe(topic: Topic): void {
+    this.#subscribedTopics.remove(topic);
+    this.#reader.onTopicsChanged();
   }
 
-  async #room(): Promise<void> {
+  async #waitForCapacity(): Promise<void> {
     if (this.#envelopesSinceYield >= ENVELOPES_PER_TASK) {
       this.#envelopesSinceYield = 0;
       await nextTask();
     }
     while (this.#backlog.isFull) {
       await new Promise<void>((resolve) => {
-        this.#onRoom = resolve;
+        this.#onCapacity = resolve;
       });
     }
   }
 
-  #receive(received: readonly Received[]): void {
+  #receive(received: readonly ReceivedEnvelope[]): void {
     this.#envelopesSinceYield += received.length;
-    const mayBeIdle = this.#backlog.isEmpty || this.#held !== undefined;
+    const mayBeIdle = this.#backlog.isEmpty || this.#pausedReading !== undefined;
     const behind: bigint[] = [];
     for (const { stored, registration } of received) {
       const { topic, head = 0n } = registration;
       const reading = this.#readings.get(topic);
-      if (reading === undefined || !this.#interest.has(topic)) continue;
-      if (!this.#backlog.push(this.#envelopeOf(stored, reading))) this.#leave(topic);
-      const isBehind = stored.meta.sequenceId <= head && this.#backlog.bytesOf(reading) >= BEHIND_BYTES;
+      if (reading === undefined || !this.#subscribedTopics.has(topic)) continue;
+      if (!this.#backlog.push(this.#toFeedEnvelope(stored, reading))) this.#unsubscribe(topic);
+      const isBehind = stored.meta.sequenceId <= head && this.#backlog.queuedBytes(reading) >= BEHIND_BYTES;
       if (!isBehind || this.#behind.has(reading)) continue;
       this.#behind.set(reading, head);
       behind.push(reading);
@@ -340,7 +348,7 @@ export class Feed {
     if (mayBeIdle && !this.#backlog.isEmpty) this.#report({ kind: "readable" });
   }
 
-  #envelopeOf({ meta: { sequenceId, serverNs }, envelope }: StoredEnvelope, reading: bigint): FeedEnvelope {
+  #toFeedEnvelope({ meta: { sequenceId, serverNs }, envelope }: StoredEnvelope, reading: bigint): FeedEnvelope {
     const payload =
       envelope?.kind === "group-message" || envelope?.kind === "welcome" ? envelope.data : new Uint8Array();
     const storedMs = Number(serverNs / 1_000_000n) - this.#connection.clockOffsetMs;

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { BEGIN, LiveState } from "./live_state.ts";
+import { START_EVENT, LiveState } from "./live_state.ts";
 import { Events } from "../endpoint/events.ts";
 import { StorageUse } from "./storage_use.ts";
 import { ConclaveError } from "../rules/errors.ts";
@@ -18,7 +18,7 @@ describe("the present of an endpoint", () => {
   test("is the latest event of each subject, and nothing of what is at rest", () => {
     const live = new LiveState();
     for (const event of [online, unavailable, recovery, stall, post("recorded"), post("stored")]) {
-      assert.deepEqual(live.take(event), [event]);
+      assert.deepEqual(live.apply(event), [event]);
     }
     assert.deepEqual(live.current(), [online, unavailable, recovery, stall, post("stored")]);
     assert.deepEqual(live.state(), {
@@ -36,10 +36,10 @@ describe("the present of an endpoint", () => {
       posts: [post("stored")],
       previews: [],
     });
-    live.take(post("certified"));
-    live.take({ ...unavailable, state: "ready", detail: null });
-    live.take({ ...recovery, waitingFor: null });
-    live.take({ ...stall, waitingFor: null });
+    live.apply(post("certified"));
+    live.apply({ ...unavailable, state: "ready", detail: null });
+    live.apply({ ...recovery, waitingFor: null });
+    live.apply({ ...stall, waitingFor: null });
     assert.deepEqual(live.current(), [online]);
   });
 
@@ -53,25 +53,25 @@ describe("the present of an endpoint", () => {
       member,
       isFull: true,
     }));
-    for (const event of [invitation, quota, ...full]) live.take(event);
+    for (const event of [invitation, quota, ...full]) live.apply(event);
     const ends = [
       { ...invitation, isWaiting: false },
       { ...quota, usedUpBy: null },
       ...full.map((event) => ({ ...event, isFull: false })),
     ];
-    assert.deepEqual(live.take(BEGIN), [...ends, { kind: "missed" }]);
+    assert.deepEqual(live.apply(START_EVENT), [...ends, { kind: "missed" }]);
   });
 
   test("passes a write to the store on, and keeps nothing of it", () => {
     const live = new LiveState();
     for (const change of [{ kind: "value", key: "k" }, { kind: "acknowledgment", ids: ["1"] }, { kind: "contacts" }])
-      assert.deepEqual([live.take(change), live.current()], [[change], []]);
+      assert.deepEqual([live.apply(change), live.current()], [[change], []]);
   });
 
   test("begins anew with the endpoint of another tab, and what the one before waited for has ended", () => {
     const live = new LiveState();
-    for (const event of [online, unavailable, recovery, stall, post("stored")]) live.take(event);
-    assert.deepEqual(live.take(BEGIN), [
+    for (const event of [online, unavailable, recovery, stall, post("stored")]) live.apply(event);
+    assert.deepEqual(live.apply(START_EVENT), [
       { ...recovery, waitingFor: null },
       { ...stall, waitingFor: null },
       { kind: "missed" },
@@ -85,10 +85,10 @@ describe("the use of the storage", () => {
   test("is full when a write was refused, or one behind another failure was", () => {
     const pressures = [];
     const use = new StorageUse({}, "a store", ({ pressure }) => pressures.push(pressure));
-    const refused = new ConclaveError("quota-exceeded", "no room");
-    use.failed(new ConclaveError("closed", "gone"));
-    use.failed(refused);
-    use.failed(new ConclaveError("persistence-failed", "not stored", { cause: refused }));
+    const rejected = new ConclaveError("quota-exceeded", "no room");
+    use.onFailure(new ConclaveError("closed", "gone"));
+    use.onFailure(rejected);
+    use.onFailure(new ConclaveError("persistence-failed", "not stored", { cause: rejected }));
     assert.deepEqual(pressures, ["full", "full"]);
   });
 });

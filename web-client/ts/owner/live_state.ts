@@ -21,19 +21,19 @@ export type EventWith<P> = OtherEvent | P | PreviewWith<P>;
 const CONNECTING = { kind: "connection", state: "connecting", since: 0, detail: null, nextAttemptAt: null } as const;
 
 /** Returns a key that identifies what the event is about. An event replaces the previous event with the same key. */
-function subject(event: EventWith<AnyPostEvent>): string {
+function subjectKey(event: EventWith<AnyPostEvent>): string {
   if (event.kind === "limit") return `limit ${event.category}`;
   const { kind, address, author, postId } = event as Partial<PostEvent>;
   return [kind, address, author, postId, event.kind === "member-full" ? event.member : ""].join(" ");
 }
 
 /** The kinds of event that report a one-off occurrence rather than a state. */
-const PASSING: readonly EndpointEvent["kind"][] = ["rejection", "value", "acknowledgment", "contacts", "missed"];
+const ONE_OFF_KINDS: readonly EndpointEvent["kind"][] = ["rejection", "value", "acknowledgment", "contacts", "missed"];
 
 /** Returns whether the event's subject is finished, and so can be dropped from the state. */
-function isAtRest(event: EventWith<AnyPostEvent>): boolean {
+function isSubjectFinished(event: EventWith<AnyPostEvent>): boolean {
   return (
-    PASSING.includes(event.kind) ||
+    ONE_OFF_KINDS.includes(event.kind) ||
     (event.kind === "conversation" && event.state === "ready") ||
     (event.kind === "limit" && event.retryAt === null) ||
     (event.kind === "push" && event.state === "off") ||
@@ -50,7 +50,7 @@ function isAtRest(event: EventWith<AnyPostEvent>): boolean {
  * If `event` reports an ongoing condition, such as a stall or a rate limit, returns the event that clears it. Otherwise
  * returns an empty array.
  */
-function endOf(event: EventWith<AnyPostEvent>): EventWith<never>[] {
+function clearingEvents(event: EventWith<AnyPostEvent>): EventWith<never>[] {
   if (event.kind === "preview") return [{ ...event, posts: [] }];
   if (event.kind === "recovery" || event.kind === "stall") return [{ ...event, waitingFor: null }];
   if (event.kind === "limit") return [{ ...event, retryAt: null }];
@@ -63,21 +63,24 @@ function endOf(event: EventWith<AnyPostEvent>): EventWith<never>[] {
  * The first event that an endpoint sends to a new watcher. Any earlier events came from a tab that previously owned the
  * store.
  */
-export const BEGIN = { kind: "begin" } as const;
+export const START_EVENT = { kind: "begin" } as const;
 
 /**
  * Reports that a conversation has been forgotten, or evicted from the memory of an endpoint that loads conversations on
  * demand. Its state is reported again when it is next loaded.
  */
-export interface Unloaded {
+export interface UnloadedEvent {
   readonly kind: "unloaded";
   readonly address: string;
 }
 
 /** The event that tells a reader that it may have missed events. */
-export const MISSED = Object.freeze({ kind: "missed" } as const);
+export const MISSED_EVENT = Object.freeze({ kind: "missed" } as const);
 
-function ofKind<K extends OtherEvent["kind"]>(events: readonly EventWith<AnyPostEvent>[], ...kinds: readonly K[]) {
+function filterByKind<K extends OtherEvent["kind"]>(
+  events: readonly EventWith<AnyPostEvent>[],
+  ...kinds: readonly K[]
+) {
   return events.filter((event): event is Extract<OtherEvent, { readonly kind: K }> =>
     (kinds as readonly string[]).includes(event.kind),
   );
@@ -87,7 +90,7 @@ export class LiveState<P extends AnyPostEvent = PostEvent> {
   readonly #latest = new Map<string, EventWith<P>>();
 
   /** Applies an event to the state, and returns the events to forward to readers. */
-  take(event: EventWith<P> | typeof BEGIN | Unloaded): readonly EventWith<P>[] {
+  apply(event: EventWith<P> | typeof START_EVENT | UnloadedEvent): readonly EventWith<P>[] {
     if (event.kind === "unloaded") {
       // Keep key change warnings, because they concern the agent rather than the conversation.
       for (const [name, kept] of this.#latest)
@@ -97,21 +100,21 @@ export class LiveState<P extends AnyPostEvent = PostEvent> {
     }
     if (event.kind === "begin") {
       // The tab that owned the store has gone, so clear its state. The new owning tab reports its own.
-      const ended = this.current().flatMap(endOf);
-      const role = ofKind(this.current(), "role");
+      const ended = this.current().flatMap(clearingEvents);
+      const role = filterByKind(this.current(), "role");
       this.#latest.clear();
       // Keep the role (whether this tab owns the store), because it describes this tab rather than the previous owner.
-      for (const event of role) this.#latest.set(subject(event), event);
-      return [...ended, MISSED];
+      for (const event of role) this.#latest.set(subjectKey(event), event);
+      return [...ended, MISSED_EVENT];
     }
-    if (isAtRest(event)) this.#latest.delete(subject(event));
-    else this.#latest.set(subject(event), event);
+    if (isSubjectFinished(event)) this.#latest.delete(subjectKey(event));
+    else this.#latest.set(subjectKey(event), event);
     return [event];
   }
 
   /** Returns the latest event with the same subject as `event`, if any. */
-  latestLike(event: EventWith<P>): EventWith<P> | undefined {
-    return this.#latest.get(subject(event));
+  latestForSubject(event: EventWith<P>): EventWith<P> | undefined {
+    return this.#latest.get(subjectKey(event));
   }
 
   /** Returns the events that describe the current state, which a new reader receives first. */
@@ -128,17 +131,17 @@ export class LiveState<P extends AnyPostEvent = PostEvent> {
     // Filter out the posts once: hundreds may be pending, and a view reads the state several times per change.
     const others = current.filter(({ kind }) => kind !== "post");
     return {
-      connection: ofKind(others, "connection")[0] ?? CONNECTING,
-      role: ofKind(others, "role")[0]?.role ?? "waiting",
-      storage: ofKind(others, "storage")[0],
-      push: ofKind(others, "push")[0],
-      keyChanges: ofKind(others, "key-change"),
-      limits: ofKind(others, "limit"),
-      conversations: ofKind(others, "conversation"),
-      recoveries: ofKind(others, "recovery"),
-      invitations: ofKind(others, "invitation"),
-      quotas: ofKind(others, "quota", "member-full"),
-      stalls: ofKind(others, "stall"),
+      connection: filterByKind(others, "connection")[0] ?? CONNECTING,
+      role: filterByKind(others, "role")[0]?.role ?? "waiting",
+      storage: filterByKind(others, "storage")[0],
+      push: filterByKind(others, "push")[0],
+      keyChanges: filterByKind(others, "key-change"),
+      limits: filterByKind(others, "limit"),
+      conversations: filterByKind(others, "conversation"),
+      recoveries: filterByKind(others, "recovery"),
+      invitations: filterByKind(others, "invitation"),
+      quotas: filterByKind(others, "quota", "member-full"),
+      stalls: filterByKind(others, "stall"),
       posts: current.filter((event): event is P => event.kind === "post"),
       previews: others.filter((event): event is PreviewWith<P> => event.kind === "preview"),
     };

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EventHub } from "./event_hub.ts";
 import { LocalEndpoint } from "./local_endpoint.ts";
-import { valuesOf } from "../endpoint/values.ts";
+import { createValues } from "../endpoint/values.ts";
 import { ConclaveError } from "../rules/errors.ts";
 
 test("a call that finds the store closed names the failure that has ended the endpoint, if there is one", async () => {
@@ -25,8 +25,8 @@ test("a full store refuses a value, unless that is exempt from the quota", async
     handle: { database: () => ({ transact }) },
     host: { valuesQuota: { bytesMax: 100, storeBytes: () => 100 } },
   });
-  await assert.rejects(valuesOf(endpoint).put("a key", 1), { code: "quota-exceeded" });
-  await valuesOf(endpoint, true).put("a key", 1);
+  await assert.rejects(createValues(endpoint).put("a key", 1), { code: "quota-exceeded" });
+  await createValues(endpoint, true).put("a key", 1);
   assert.equal(written.length, 1);
 });
 

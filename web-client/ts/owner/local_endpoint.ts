@@ -3,9 +3,9 @@
  * and dispatches the calls of all tabs to it. Start reading at `OPERATIONS`.
  */
 import { remoteLogger } from "../rules/log/logger.js";
-import { settlementOf } from "../rules/util/settlement.js";
+import { whenSettled } from "../rules/util/when_settled.js";
 import type { Handle } from "../conclave_web_client.js";
-import { fromCore } from "../wasm/core_errors.js";
+import { deserializeError } from "../wasm/core_errors.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { SentPost } from "../rules/types.js";
 import type { Activity } from "../rules/users/report_throttle.js";
@@ -13,25 +13,25 @@ import type { Host } from "../hosts/host.js";
 import { loadStoreCore } from "../hosts/store_core.js";
 import { sleep } from "../time/timer.js";
 import { INBOX_PAGE_MAX, OWNER_ENDED, type RawDelivery, type Watcher } from "./messages.js";
-import { BEGIN } from "./live_state.js";
+import { START_EVENT } from "./live_state.js";
 import type { Connection } from "../backend/transport/connection.js";
 import { abortable, linkedController, whenAborted } from "../rules/util/abort.js";
-import { dateWait, deleteArrivals, readArrivals } from "./arrivals.js";
+import { addWaitStartTime, deleteArrivalTimes, readArrivalTimes } from "./arrival_times.js";
 import { acknowledge } from "./acknowledge.js";
 import { CoreTransport } from "./core_transport.js";
 import { createUpload } from "./create_upload.js";
-import { askForUserId, listAgents } from "./directory.js";
+import { fetchUserId, listAgents } from "./directory.js";
 import { OBJECT_BACKLOG_BYTES } from "./backlog.js";
 import type { OpeningListener } from "./early_reads.js";
 import { EventHub } from "./event_hub.js";
-import { withStoreNamed } from "./name_taken.js";
+import { addStoreLocation } from "./name_taken.js";
 import { ValueRows, type WriteOptions } from "./value_rows.js";
-import { isCurrent, migrateValues, readValuesVersion, refusalOf } from "./values_version.js";
-import { OpenedReports } from "./opened_reports.js";
+import { isCurrent, migrateValues, readValuesVersion, findVersionRejection } from "./values_version.js";
+import { ActivityReporter } from "./activity_reporter.js";
 import { PushReconciler } from "./push/reconciler.js";
 import type { Target } from "./push/rules/recipient_state.js";
 import { SendGate } from "./send_gate.js";
-import { untilSettled } from "./settled.js";
+import { waitUntilSettled } from "./settled.js";
 import { sweep } from "./sweep.js";
 import { fetchTimestamp } from "./timestamp.js";
 import type { EndpointSettings } from "./settings.js";
@@ -54,7 +54,7 @@ interface Context {
   readonly push: PushReconciler;
   readonly gate: SendGate;
   /** Reports to the Registry when this device is in use. `undefined` unless the agent is a user's device. */
-  readonly reports: OpenedReports | undefined;
+  readonly reports: ActivityReporter | undefined;
   readonly host: Host;
   readonly store: string;
   /** Aborts when the agent turns out to be a retired device. */
@@ -76,16 +76,16 @@ function operation<Args extends unknown[], Result>(
   return (context, args) => run(context, ...(checks.map((check, index) => check(args[index])) as Args));
 }
 
-const flag = (value: unknown): boolean => value === true;
-const strings = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
+const toFlag = (value: unknown): boolean => value === true;
+const toStrings = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
 const stringOrNull = (value: unknown): string | null => (typeof value === "string" ? value : null);
-const activity = (value: unknown): Activity =>
+const toActivity = (value: unknown): Activity =>
   value === "look" || value === "write" || value === "start" ? value : "leave";
 /**
- * Coerces an argument to a decision about a contact; see `Choice` in the engine for the values. The wasm module rejects
- * any other string.
+ * Coerces an argument to a decision about a contact; see `ConsentChoice` in the engine for the values. The wasm module
+ * rejects any other string.
  */
-const choice = String as (value: unknown) => Parameters<Handle["choose"]>[0];
+const toChoice = String as (value: unknown) => Parameters<Handle["apply_choice"]>[0];
 /** Coerces an argument to an object. Its fields are not checked, because they never reach the wasm module. */
 const writeOptions = Object as (value: unknown) => WriteOptions;
 
@@ -97,37 +97,37 @@ const valueRowsOf = ({ handle, host }: Pick<Context, "handle" | "host">): ValueR
  * `Handle` in Rust. After changing any name, argument or result, increment `PROTOCOL` in `tabs/protocol.ts`.
  */
 export const OPERATIONS = {
-  send: operation([String, String, String, flag], (context, ...post) => send(context, ...post, undefined)),
-  sendOnce: operation([String, String, String, flag, String], (context, ...post) => send(context, ...post)),
+  send: operation([String, String, String, toFlag], (context, ...post) => send(context, ...post, undefined)),
+  sendOnce: operation([String, String, String, toFlag, String], (context, ...post) => send(context, ...post)),
   holdSends: operation([], (context) => keepOpen(context, (end) => context.gate.closeUntil(end))),
   announceSends: operation([], (context) => keepOpen(context, (end) => context.gate.delayClosingUntil(end))),
   findSent: operation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
   // Reads an unacknowledged message for `Endpoint.inbox`, without taking it away from an `Endpoint.messages` loop.
-  peek: operation([Number, flag], (context, from, waits) =>
+  peek: operation([Number, toFlag], (context, from, waits) =>
     waits ? awaitDelivery(context, from) : context.handle.peek(from),
   ),
   peekPage: operation([Number], peekPage),
   agents: operation([String], ({ connection, signal }, after) => listAgents(connection, after, signal)),
-  userId: operation([String], ({ connection, signal }, agent) => askForUserId(connection, agent, signal)),
+  userId: operation([String], ({ connection, signal }, agent) => fetchUserId(connection, agent, signal)),
   createUpload: operation([String, Number], ({ connection, signal }, digest, length) =>
     createUpload(connection, digest, length, signal),
   ),
-  drain: operation([flag], drain),
+  drain: operation([toFlag], drain),
   settled: operation([Number], async ({ handle, push, retired, signal }, quietMs) => {
     // A retired device has nothing to wait for.
-    const quietFor = async (withStrangers: boolean) => (retired.aborted ? Infinity : handle.quiet_ms(withStrangers));
-    const quiet = () => untilSettled(quietFor, quietMs, signal);
-    await quiet();
+    const idleMs = async (withStrangers: boolean) => (retired.aborted ? Infinity : handle.idle_ms(withStrangers));
+    const waitUntilIdle = () => waitUntilSettled(idleMs, quietMs, signal);
+    await waitUntilIdle();
     if (retired.aborted) return;
     // An envelope that arrives before its topic has a push subscription triggers no push, so wait for the endpoint to
     // go quiet again after updating the subscriptions.
-    if (await push.flush()) await quiet();
+    if (await push.flush()) await waitUntilIdle();
   }),
   nudge: operation([], ({ handle }) => handle.nudge()),
   subscribe: operation([], ({ handle }) => handle.subscribe()),
   next: operation([Number], ({ handle }, subscription) => handle.next_delivery(subscription)),
   unsubscribe: operation([Number], ({ handle }, subscription) => handle.unsubscribe(subscription)),
-  acknowledge: operation([strings], acknowledge),
+  acknowledge: operation([toStrings], acknowledge),
   readValue: operation([String], (context, key) => valueRowsOf(context).read(key)),
   listValues: operation([String, stringOrNull], (context, prefix, after) => valueRowsOf(context).list(prefix, after)),
   writeValue: operation([String, stringOrNull, writeOptions], async (context, key, json, options) => {
@@ -137,29 +137,29 @@ export const OPERATIONS = {
   }),
   history: operation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
   startViewEvents: operation([], ({ events }) => void (events.hasViews = true)),
-  arrivals: operation([String, strings], ({ handle }, ...posts) => readArrivals(handle.database(), ...posts)),
+  arrivals: operation([String, toStrings], ({ handle }, ...posts) => readArrivalTimes(handle.database(), ...posts)),
   waitingFor: operation([String], async ({ handle }, address) => {
-    const wait = await handle.awaited(address);
-    return wait === null ? undefined : dateWait(handle.database(), address, wait);
+    const wait = await handle.waiting_for(address);
+    return wait === null ? undefined : addWaitStartTime(handle.database(), address, wait);
   }),
   signHead: operation([String, Number, Number], ({ handle }, conversationId, memberMask, sinceMs) =>
     handle.sign_head(conversationId, memberMask, sinceMs),
   ),
-  timestamp: operation([String, strings], ({ handle, connection, signal }, sha256, agentIds) =>
+  timestamp: operation([String, toStrings], ({ handle, connection, signal }, sha256, agentIds) =>
     fetchTimestamp(connection, sha256, agentIds, (line) => handle.is_timestamp(line), signal),
   ),
   invitations: operation([], ({ handle }) => handle.invitations()),
   contacts: operation([], ({ handle }) => handle.contacts()),
   principals: operation([String], ({ handle }, address) => handle.principals(address)),
   preview: operation([String], ({ handle }, address) => handle.preview(address)),
-  choose: operation([choice, String], async ({ handle, events }, chosen, address) => {
-    await handle.choose(chosen, address);
+  choose: operation([toChoice, String], async ({ handle, events }, chosen, address) => {
+    await handle.apply_choice(chosen, address);
     events.changed({ kind: "contacts" });
   }),
-  forget: operation([String, flag], async ({ handle, events }, address, bars) => {
+  forget: operation([String, toFlag], async ({ handle, events }, address, bars) => {
     await handle.forget(address, bars);
     events.changed({ kind: "contacts" });
-    await deleteArrivals(handle.database(), address);
+    await deleteArrivalTimes(handle.database(), address);
   }),
   conversations: operation([], ({ handle }) => handle.conversations()),
   name: operation([], ({ handle }) => handle.name()),
@@ -169,7 +169,7 @@ export const OPERATIONS = {
   registryKey: operation([], ({ handle }) => handle.registry_key()),
   checkRegistryKey: operation([String], ({ handle }, keyJson) => handle.check_registry_key(keyJson)),
   // Fails unless the agent has been opened at this deployment URL before, or the app has confirmed the URL.
-  admitAddress: operation([String, flag], async ({ handle, push }, address, isConfirmed) => {
+  admitAddress: operation([String, toFlag], async ({ handle, push }, address, isConfirmed) => {
     await handle.admit_address(address, isConfirmed);
     // Wait for the stored push state, because this is the last call that `Endpoint.open` makes and `state` must be
     // complete afterwards.
@@ -177,17 +177,17 @@ export const OPERATIONS = {
   }),
   pushServerKey: operation([], ({ push }) => push.serverKey()),
   pushTarget: operation([], ({ push }) => push.target()),
-  choosePush: operation([String], ({ push }, targetJson) => push.choose(JSON.parse(targetJson) as Target | null)),
+  choosePush: operation([String], ({ push }, targetJson) => push.setTarget(JSON.parse(targetJson) as Target | null)),
   safetyNumber: operation([String, String], ({ handle, events }, own, other) =>
     handle.pin_key(other).then(() => events.keys.safetyNumber(own, other)),
   ),
   // Marks the store as moved and stops its agent, for `Endpoint.transferOut`. This is unrelated to retiring a user's device.
-  retire: operation([String], ({ handle }, url) => handle.retire(url)),
+  retire: operation([String], ({ handle }, url) => handle.mark_transferred_out(url)),
   clockOffset: operation([], ({ transport }) => transport.clockOffsetMs()),
   statistics: operation([], ({ connection }) => connection.counters.get()),
   clearStatistics: operation([], ({ connection }) => connection.counters.clear()),
   wake: operation([], ({ handle }) => handle.wake()),
-  noteActivity: operation([activity], ({ reports }, noted) => reports?.note(noted)),
+  noteActivity: operation([toActivity], ({ reports }, noted) => reports?.recordActivity(noted)),
   markDue: operation([String, String], ({ handle }, topic, sequenceId) => handle.mark_due(topic, BigInt(sequenceId))),
   load: operation([String], async ({ handle }, address) => {
     await handle.conversations(address);
@@ -216,8 +216,8 @@ export async function openLocalEndpoint(
     Promise.all([loadStoreCore(host, wasm), readValuesVersion(host, store)]),
     signal,
   );
-  const refusal = refusalOf(values);
-  if (refusal !== undefined) throw new ConclaveError(refusal.code, refusal.message);
+  const rejection = findVersionRejection(values);
+  if (rejection !== undefined) throw new ConclaveError(rejection.code, rejection.message);
   const log = connection.log.child(settings.user ?? name);
   const events = new EventHub(host, store, onOpening, log, settings.readsEarly && isCurrent(values));
   const backlogBytes = host.lazy && OBJECT_BACKLOG_BYTES;
@@ -227,7 +227,7 @@ export async function openLocalEndpoint(
   const opening = core.open({ ...settings, vault: host.vault(store) }, transport, events, whenAborted(signal));
   opening.then(() => events.ended.promise).then(transport.close, transport.close);
   const handle = await opening.catch((thrown: unknown) =>
-    Promise.reject(withStoreNamed(fromCore(thrown), name, host, store)),
+    Promise.reject(addStoreLocation(deserializeError(thrown), name, host, store)),
   );
   const push = new PushReconciler(handle, transport, events, host.lazy);
   const { retired } = transport;
@@ -238,8 +238,8 @@ export async function openLocalEndpoint(
   const reports =
     principalId === undefined
       ? undefined
-      : new OpenedReports(transport.connection, linkedController(retired, ended).signal);
-  transport.onNewInstance = () => reports?.note("restore");
+      : new ActivityReporter(transport.connection, linkedController(retired, ended).signal);
+  transport.onNewInstance = () => reports?.recordActivity("restore");
   const endpoint = new LocalEndpoint({
     handle,
     events,
@@ -275,9 +275,9 @@ export class LocalEndpoint {
   /** Runs an operation on behalf of any tab. Rejects with a typed error, or with the signal's abort reason. */
   call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     const result = abortable(this.#dispatch(operation, args, signal), signal).catch((thrown: unknown) => {
-      const error = fromCore(thrown);
+      const error = deserializeError(thrown);
       const { storage, failure } = this.#parts.events;
-      if (error instanceof ConclaveError) storage.failed(error);
+      if (error instanceof ConclaveError) storage.onFailure(error);
       // Unwrap the quota error, which the wasm module wraps when it fails to store a member's agent card.
       if (hasCode(error, "persistence-failed") && hasCode(error.cause, "quota-exceeded")) throw error.cause;
       if (failure === undefined || !hasCode(error, "closed")) throw error;
@@ -286,13 +286,13 @@ export class LocalEndpoint {
       throw new ConclaveError(failure.code, failure.message, { retryable: false, cause: failure });
     });
     this.#pending.add(result);
-    void settlementOf(result).then(() => this.#pending.delete(result));
+    void whenSettled(result).then(() => this.#pending.delete(result));
     return result;
   }
 
   /** Resolves once every pending call has settled. All calls settle when the endpoint ends. */
-  answered(): Promise<unknown> {
-    return Promise.all([...this.#pending].map(settlementOf));
+  waitForPendingCalls(): Promise<unknown> {
+    return Promise.all([...this.#pending].map(whenSettled));
   }
 
   /**
@@ -301,7 +301,7 @@ export class LocalEndpoint {
    */
   watch(watcher: Watcher, logLevels: readonly unknown[]): () => void {
     const { live, watchers, log } = this.#parts.events;
-    watcher([BEGIN, ...live.current()]);
+    watcher([START_EVENT, ...live.current()]);
     watchers.add(watcher);
     const stopLogging =
       logLevels.length > 0 ? log.subscribe(remoteLogger(logLevels, (record) => watcher([record]))) : undefined;
@@ -365,9 +365,9 @@ function catchUp({ handle, transport, signal }: Context, address: string): Promi
     // Querying the conversation loads it, even if it has been evicted. If it does not exist, its invitation may not
     // have been read yet.
     const [conversation] = await handle.conversations(address);
-    return handle.quiet_ms(conversation?.isFromStranger ?? true);
+    return handle.idle_ms(conversation?.isFromStranger ?? true);
   };
-  return untilSettled(poll, 0, signal);
+  return waitUntilSettled(poll, 0, signal);
 }
 
 /** Returns a page of the oldest unacknowledged deliveries, starting at the sequence number `from`. */
@@ -407,7 +407,7 @@ async function awaitDelivery(
  */
 async function drain({ handle, events, push, gate, retired, signal }: Context, isClosing: boolean): Promise<void> {
   const isOffline = () => events.live.state().connection.state === "offline";
-  const givesUp = () => signal?.aborted || retired.aborted || (isClosing && isOffline());
+  const shouldGiveUp = () => signal?.aborted || retired.aborted || (isClosing && isOffline());
   const limitDeadline = performance.now() + LIMIT_WAIT_MS;
   const hasWork = async (): Promise<boolean> => {
     if (isClosing) return handle.has_unsent(true);
@@ -415,6 +415,6 @@ async function drain({ handle, events, push, gate, retired, signal }: Context, i
     const isHeldUp = events.live.state().limits.length > 0 && performance.now() > limitDeadline;
     return isHeldUp ? handle.has_unstored_send() : handle.has_unsent(false);
   };
-  while (!givesUp() && (await hasWork())) await sleep(DRAIN_POLL_MS);
-  if (isClosing && !givesUp()) await push.flush();
+  while (!shouldGiveUp() && (await hasWork())) await sleep(DRAIN_POLL_MS);
+  if (isClosing && !shouldGiveUp()) await push.flush();
 }

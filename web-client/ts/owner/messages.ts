@@ -7,7 +7,7 @@ import type { PostEvent } from "../rules/events.js";
 import type { LogRecord } from "../rules/log/logger.js";
 import type { ContactStatus } from "../rules/types.js";
 import type { Address, AgentAddress, HistoryEntry } from "../rules/types.js";
-import type { BEGIN, EventWith, Unloaded } from "./live_state.js";
+import type { START_EVENT, EventWith, UnloadedEvent } from "./live_state.js";
 
 /**
  * A `Delivery` in its stored form. `token` is its id, which is used to acknowledge it. The message stays as JSON until
@@ -66,7 +66,9 @@ export type RawViewEvent = ViewEvent<string>;
 export const OWNER_ENDED = Symbol("the owner's endpoint has ended");
 
 /**
- * A callback that receives `BEGIN` and the current state, followed by every event and by the log records that it
+ * A callback that receives `START_EVENT` and the current state, followed by every event and by the log records that it
  * subscribed to.
  */
-export type Watcher = (events: readonly (RawEvent | RawViewEvent | typeof BEGIN | Unloaded | LogRecord)[]) => void;
+export type Watcher = (
+  events: readonly (RawEvent | RawViewEvent | typeof START_EVENT | UnloadedEvent | LogRecord)[],
+) => void;

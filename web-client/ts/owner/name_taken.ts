@@ -9,7 +9,7 @@ import type { Host } from "../hosts/host.js";
  * Adds the store's location to a `name-taken` error, and returns any other error unchanged. The usual cause is that the
  * agent was previously opened with a different store.
  */
-export function withStoreNamed(error: unknown, name: string, host: Host, store: string): unknown {
+export function addStoreLocation(error: unknown, name: string, host: Host, store: string): unknown {
   if (!(error instanceof ConclaveError && error.code === "name-taken")) return error;
   const place = host.describe?.(store);
   return new ConclaveError(

@@ -1,6 +1,6 @@
 /**
  * Waits until an endpoint has nothing left to do, so that a short-lived program knows when it can exit without leaving
- * work undone. `src/endpoint/settled.rs` is the Rust side.
+ * work undone. `src/endpoint/idle.rs` is the Rust side.
  */
 import { backoffMs } from "../rules/util/time.js";
 import { sleepOrThrow } from "../time/timer.js";
@@ -18,7 +18,7 @@ const POLL_MS = { first: 10, longest: 250 };
  * Resolves once the endpoint has been idle for `quietMs`. `poll` returns the milliseconds since the last envelope, or
  * `undefined` while the endpoint is busy. Rejects with the signal's abort reason or with any error from `poll`.
  */
-export async function untilSettled(
+export async function waitUntilSettled(
   poll: (withStrangers: boolean) => Promise<number | undefined>,
   quietMs: number,
   signal: AbortSignal | undefined,

@@ -33,7 +33,7 @@ export class StorageUse {
    * Counts newly stored transitions. Refreshes the usage estimate if a check is due, or if storage was reported as
    * full, which the successful write disproves.
    */
-  stored(transitions: number): void {
+  countTransitions(transitions: number): void {
     this.#transitions += transitions;
     if (this.#transitions >= TRANSITIONS_BETWEEN || this.#latest.pressure === "full") void this.refresh();
   }
@@ -56,7 +56,7 @@ export class StorageUse {
   }
 
   /** Reports the storage as full if the error or its cause is `quota-exceeded`. */
-  failed(error: ConclaveError): void {
+  onFailure(error: ConclaveError): void {
     const codes = [error, error.cause].map((failure) => (failure as { readonly code?: unknown } | undefined)?.code);
     if (codes.includes("quota-exceeded")) this.#update({ ...this.#latest, pressure: "full" });
   }

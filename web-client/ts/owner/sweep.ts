@@ -6,9 +6,9 @@
  * conversations with unread envelopes for loading.
  */
 import type { Handle } from "../conclave_web_client.js";
-import { unreadUpTo } from "../rules/object/sweep.js";
+import { sequenceIdToReadTo } from "../rules/object/sweep.js";
 import { fromBase64url } from "../rules/util/base64url.js";
-import { hexOf } from "../rules/util/hex.js";
+import { toHex } from "../rules/util/hex.js";
 import { callOnce } from "../backend/calls.js";
 import { topicToWire } from "../backend/envelopes.js";
 import { QUERY_NEWEST } from "../backend/rpcs.js";
@@ -36,14 +36,14 @@ interface Parts {
 export async function sweep({ handle, push, connection }: Parts, after: string): Promise<string | undefined> {
   // Renew the subscriptions before querying, so that every envelope is either found by the query or triggers a webhook.
   const { topics, next } = await push.renew(after, () => handle.sweep_page(after, TOPICS));
-  const byHex = new Map(topics.map((read) => [hexOf(fromBase64url(read.topic)), read]));
+  const byHex = new Map(topics.map((read) => [toHex(fromBase64url(read.topic)), read]));
   const request = { topics: [...byHex.keys()].map(topicToWire), includeFullEnvelope: false };
   const newest = byHex.size > 0 ? await callOnce(connection, QUERY_NEWEST, request, { timeoutMs: QUERY_MS_MAX }) : [];
   const metas = new Map(newest.map(({ meta }) => [meta.topic, meta]));
   const marking = [...byHex].flatMap(([hex, read]) => {
     const meta = metas.get(hex);
     const storedMs = Number((meta?.serverNs ?? 0n) / 1_000_000n) - connection.clockOffsetMs;
-    const unreadId = unreadUpTo(read, meta && { sequenceId: meta.sequenceId, storedMs });
+    const unreadId = sequenceIdToReadTo(read, meta && { sequenceId: meta.sequenceId, storedMs });
     return unreadId === undefined ? [] : [handle.mark_due(read.topic, unreadId)];
   });
   await Promise.all(marking);

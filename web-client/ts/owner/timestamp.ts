@@ -1,14 +1,14 @@
 /**
  * Requests the Registry's timestamp for an export. An exporter could put any date in its file, so the Registry signs
- * the file's hash together with the Registry's own time and the state of each signer. `endpoint/history/cover_lines.ts`
+ * the file's hash together with the Registry's own time and the state of each signer. `endpoint/history/header_and_timestamp.ts`
  * computes that hash.
  */
-import { callOnce, rpcOf } from "../backend/calls.js";
+import { callOnce, defineRpc } from "../backend/calls.js";
 import type { Connection } from "../backend/transport/connection.js";
 import { RegistryService } from "../backend/transport/protobuf.js";
 import { fromBase64url, toBase64url } from "../rules/util/base64url.js";
 
-const TIMESTAMP = rpcOf(RegistryService.method.timestamp, (stamp) => stamp);
+const TIMESTAMP = defineRpc(RegistryService.method.timestamp, (stamp) => stamp);
 
 /**
  * Asks the Registry to timestamp the hash `sha256` (in base64url) together with the states of `agentIds`. Returns the

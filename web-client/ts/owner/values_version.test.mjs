@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { currentValuesVersion, VALUE_MIGRATIONS, VALUES_BASELINE } from "../rules/value_migrations.ts";
 import { MemoryDatabase } from "../hosts/memory_database.ts";
 import { TABLE, ValueRows } from "./value_rows.ts";
-import { isCurrent, migrateValues, readValuesVersion, refusalOf } from "./values_version.ts";
+import { isCurrent, migrateValues, readValuesVersion, findVersionRejection } from "./values_version.ts";
 
 const ALWAYS = { condition: { kind: "always" } };
 const RELEASED = currentValuesVersion();
@@ -52,7 +52,11 @@ test("only the versions from the baseline to the current one open, and only the 
     [{ version: RELEASED + 2 }, undefined, true],
     [{ version: RELEASED + 3, after: "a" }, "newer-schema", false],
   ])
-    assert.deepEqual([refusalOf(stored)?.code, isCurrent(stored)], [code, isReadable], JSON.stringify(stored));
+    assert.deepEqual(
+      [findVersionRejection(stored)?.code, isCurrent(stored)],
+      [code, isReadable],
+      JSON.stringify(stored),
+    );
 });
 
 test("a new store gets the current version in one commit, and its next opening writes nothing", async () => {

@@ -57,12 +57,12 @@ export const isCurrent = (stored: ValuesVersion | undefined): boolean =>
   stored?.version === currentValuesVersion() && stored.after === undefined;
 
 /** Why this release cannot open a store. */
-interface Refusal {
+interface VersionRejection {
   readonly code: "newer-schema" | "schema-too-old";
   readonly message: string;
 }
 
-export function refusalOf(stored: ValuesVersion | undefined): Refusal | undefined {
+export function findVersionRejection(stored: ValuesVersion | undefined): VersionRejection | undefined {
   if (stored === undefined) return undefined;
   if (stored.version > currentValuesVersion()) {
     const message = `a newer release wrote this store (values version ${stored.version}): update the package`;
@@ -77,7 +77,7 @@ export function refusalOf(stored: ValuesVersion | undefined): Refusal | undefine
 }
 
 /**
- * Records the current version in a new store, or runs the pending migrations of an existing one. Check `refusalOf`
+ * Records the current version in a new store, or runs the pending migrations of an existing one. Check `findVersionRejection`
  * first.
  *
  * @throws {@link ConclaveError} `migration-failed` or a database error; or the signal's abort reason.

@@ -6,7 +6,7 @@ import { invalidOptions } from "../rules/errors.js";
 import { createContext, type ReactNode, useContext, useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import type { Endpoint, OpenOptions } from "../endpoint/endpoint.js";
 import type { AgentAddress, UserAddress } from "../rules/types.js";
-import { openerOf } from "./opener.js";
+import { createEndpointOpener } from "./endpoint_opener.js";
 import { OPENING, Session, type SessionState } from "./session.js";
 
 /**
@@ -68,7 +68,9 @@ export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
   // oxlint-disable react/exhaustive-deps, react/use-memo, react/refs -- Only the props that select the agent open another endpoint.
   const session = useMemo(
     () =>
-      new Session(endpoint ? { open: async () => endpoint } : openerOf(options, () => latest.current as OpenOptions)),
+      new Session(
+        endpoint ? { open: async () => endpoint } : createEndpointOpener(options, () => latest.current as OpenOptions),
+      ),
     [endpoint, String(url), backend, name, user, String(store), storageName, readOnly, credential === undefined],
   );
   // oxlint-enable react/exhaustive-deps, react/use-memo, react/refs
@@ -106,7 +108,7 @@ export function useEndpoint(): Endpoint | undefined {
 }
 
 /** Returns the provider's endpoint, even while its store is still being checked. @internal */
-export function useReadable(): Endpoint | undefined {
+export function useReadableEndpoint(): Endpoint | undefined {
   return useSession((state) => (state.status === "opening" ? state.early : state.endpoint))[0];
 }
 

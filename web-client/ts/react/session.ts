@@ -3,14 +3,14 @@
  * unmounts at will, whereas an endpoint opens slowly and can fail. A session opens the endpoint, reports its connection
  * status, and reopens it with exponential backoff after a retryable failure. Start at `#run`.
  */
-import { closingOf } from "../endpoint/closing.js";
+import { waitForCloseError } from "../endpoint/close_error.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { startTimer } from "../time/timer.js";
-import { ConclaveError, invalidOptions, storageFull } from "../rules/errors.js";
+import { ConclaveError, invalidOptions, storageFullError } from "../rules/errors.js";
 import type { ConnectionEvent } from "../rules/events.js";
 import type { AgentAddress } from "../rules/types.js";
 import { describeError } from "../rules/util/foreign_error.js";
-import { isError } from "../rules/util/kinds.js";
+import { isError } from "../rules/util/type_guards.js";
 import { backoffMs } from "../rules/util/time.js";
 
 /** The exponential backoff after a failure to open. */
@@ -29,7 +29,7 @@ export type SessionState =
 export const OPENING: SessionState = { status: "opening" };
 
 /** The functions with which a session opens its endpoint and deletes its store. */
-export interface Opener {
+export interface EndpointOpener {
   open(signal: AbortSignal, onReadable: (endpoint: Endpoint) => void): Promise<Endpoint>;
   /**
    * Deletes the store of `closed` or, if that is `undefined`, the store that failed to open. Absent if the app owns the
@@ -39,7 +39,7 @@ export interface Opener {
 }
 
 export class Session {
-  readonly #opener: Opener;
+  readonly #opener: EndpointOpener;
   readonly #listeners = new Set<() => void>();
   #state = OPENING;
   /**
@@ -56,7 +56,7 @@ export class Session {
   #lastAddress: AgentAddress | undefined;
   #deletion: Promise<void> | undefined;
 
-  constructor(opener: Opener) {
+  constructor(opener: EndpointOpener) {
     this.#opener = opener;
   }
 
@@ -147,7 +147,7 @@ export class Session {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const failure = await this.#use(signal).catch((thrown: unknown) => thrown);
+    const failure = await this.#openAndTrack(signal).catch((thrown: unknown) => thrown);
     if (signal.aborted) return;
     this.#set({ status: "failed", error: isError(failure) ? failure : new Error(describeError(failure)) });
     if (!(this.#opener.deleteStore && failure instanceof ConclaveError && failure.retryable)) return;
@@ -158,7 +158,7 @@ export class Session {
    * Opens the endpoint and tracks its connection status until the signal aborts or the endpoint ends. Returns the
    * reason why it ended.
    */
-  async #use(signal: AbortSignal): Promise<unknown> {
+  async #openAndTrack(signal: AbortSignal): Promise<unknown> {
     this.#opened = undefined;
     const endpoint = await this.#opener.open(signal, (early) => {
       if (signal.aborted) return;
@@ -178,11 +178,11 @@ export class Session {
       this.#set(
         error
           ? { status: "retired", endpoint, error }
-          : { status: state, endpoint, error: isStorageFull && storageFull() },
+          : { status: state, endpoint, error: isStorageFull && storageFullError() },
       );
     }
     if (signal.aborted) return this.#opener.deleteStore && endpoint.close();
-    return closingOf(endpoint);
+    return waitForCloseError(endpoint);
   }
 
   #set(state: SessionState): void {

@@ -5,12 +5,12 @@
 import { useEffect, useMemo } from "react";
 import { ConclaveError } from "../rules/errors.js";
 import type { Address } from "../rules/types.js";
-import { optionCheck } from "../rules/util/options.js";
+import { createOptionCheck } from "../rules/util/options.js";
 import { conversation, conversations } from "../app/conversations.js";
 import { LOADING, LOADING_LIST } from "../conversations/rules/loading.js";
 import type { ConversationSnapshot, ConversationsSnapshot, Row } from "../conversations/rules/types.js";
 import type { ConversationActions, ConversationsOptions, ConversationView } from "../conversations/types.js";
-import { useReadable } from "./provider.js";
+import { useReadableEndpoint } from "./provider.js";
 import { useLive } from "./use_live.js";
 
 /** Options for `useConversation`. */
@@ -28,11 +28,11 @@ export interface UseConversationOptions {
  */
 const UNREAD_ROWS_MAX = 500;
 
-const checkOptions = /* @__PURE__ */ optionCheck<UseConversationOptions>({ markRead: true });
+const checkOptions = /* @__PURE__ */ createOptionCheck<UseConversationOptions>({ markRead: true });
 
 /** Returns the list of conversations, newest first, with conversations from strangers at the end. */
 export function useConversations(options: ConversationsOptions = {}): ConversationsSnapshot {
-  const endpoint = useReadable();
+  const endpoint = useReadableEndpoint();
   return useLive(endpoint && conversations(endpoint, options), LOADING_LIST);
 }
 
@@ -40,7 +40,7 @@ export function useConversations(options: ConversationsOptions = {}): Conversati
  * Binds the view's actions to `rows`, the rows that the component has rendered, so that `send` and `markRead` treat
  * those rows as seen by default.
  */
-function actionsOf(
+function bindActions(
   view: ConversationView | undefined,
   rows: readonly Row[],
   error: Error | undefined,
@@ -79,7 +79,7 @@ export function useConversation(
   options: UseConversationOptions = {},
 ): ConversationSnapshot & ConversationActions {
   checkOptions(options);
-  const endpoint = useReadable();
+  const endpoint = useReadableEndpoint();
   const { view, initial } = useMemo((): { view?: ConversationView; initial: ConversationSnapshot } => {
     if (endpoint === undefined || address === undefined) return { initial: LOADING };
     try {
@@ -89,7 +89,10 @@ export function useConversation(
     }
   }, [endpoint, address]);
   const snapshot = useLive(view, initial);
-  const actions = useMemo(() => actionsOf(view, snapshot.rows, snapshot.error), [view, snapshot.rows, snapshot.error]);
+  const actions = useMemo(
+    () => bindActions(view, snapshot.rows, snapshot.error),
+    [view, snapshot.rows, snapshot.error],
+  );
   const isDue = options.markRead === true && snapshot.unread > 0;
   const mustLoadUnread = snapshot.gap === "unread" && snapshot.rows.length < UNREAD_ROWS_MAX;
   useEffect(() => {
@@ -98,7 +101,7 @@ export function useConversation(
     if (mustLoadUnread) return void actions.loadOlder();
     // Logging a failure is enough, because the app still shows the rows as unread.
     const mark = (): void =>
-      void (document.hidden || actions.markRead().catch(endpoint.log.onFailure("marking posts as read")));
+      void (document.hidden || actions.markRead().catch(endpoint.log.failureHandler("marking posts as read")));
     mark();
     document.addEventListener("visibilitychange", mark);
     return () => document.removeEventListener("visibilitychange", mark);

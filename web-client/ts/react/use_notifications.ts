@@ -6,7 +6,7 @@ import { useEffect, useRef, useState } from "react";
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { PushOptions } from "../endpoint/push/targets.js";
 import { ConclaveError } from "../rules/errors.js";
-import { optionCheck } from "../rules/util/options.js";
+import { createOptionCheck } from "../rules/util/options.js";
 import { useConnection, useEndpoint, useProvidedSession } from "./provider.js";
 import { useStableCallback } from "./use_stable_callback.js";
 
@@ -57,13 +57,13 @@ interface Attempt {
   readonly error?: Error;
 }
 
-const checkOptions = /* @__PURE__ */ optionCheck<NotificationsOptions>({
+const checkOptions = /* @__PURE__ */ createOptionCheck<NotificationsOptions>({
   title: true,
   navigate: true,
   invitations: true,
 });
 
-const notAllowed = (): ConclaveError =>
+const notAllowedError = (): ConclaveError =>
   new ConclaveError("permission-denied", "Allow notifications for this site in your browser's settings.");
 
 /**
@@ -119,7 +119,7 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
   const script = String(serviceWorker);
   const renew = useStableCallback(async (open: Endpoint) => {
     // Subscribing without permission would prompt for it outside a user gesture.
-    if (Notification.permission !== "granted") throw notAllowed();
+    if (Notification.permission !== "granted") throw notAllowedError();
     const registration = await register(script);
     // A sign-out may have turned notifications off in the meantime.
     if (open.state.push) await subscribe(open, registration);
@@ -133,7 +133,7 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
     renewal.current = renewed.catch((error: Error) => {
       // After a transient failure the existing subscription stays active, and the next visit retries.
       if (error instanceof ConclaveError && error.retryable)
-        available.log.onFailure("renewing the notifications")(error);
+        available.log.failureHandler("renewing the notifications")(error);
       else setLast({ endpoint: available, status: "off", error });
     });
     return undefined;
@@ -146,7 +146,7 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
       if (endpoint === undefined) throw connection.error ?? new ConclaveError("closed", "the endpoint is not open");
       if (available === undefined)
         throw new ConclaveError("unimplemented", "Web Push is not available in this browser");
-      if ((await Notification.requestPermission()) !== "granted") throw notAllowed();
+      if ((await Notification.requestPermission()) !== "granted") throw notAllowedError();
       await subscribe(available, await register(script));
     },
     async disable() {

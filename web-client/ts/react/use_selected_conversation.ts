@@ -26,7 +26,7 @@ export interface SelectedConversation {
   selectWith(members: readonly Party[]): Promise<void>;
 }
 
-const addressInPage = (): Address | undefined =>
+const addressFromUrl = (): Address | undefined =>
   (new URLSearchParams(location.hash.slice(1)).get("conversation") || undefined) as Address | undefined;
 
 function select(address: Address | undefined): void {
@@ -47,10 +47,10 @@ export function useSelectedConversation(): SelectedConversation {
   const session = useProvidedSession();
   const [address, setAddress] = useState<Address | undefined>(undefined);
   useEffect(() => {
-    const follow = (): void => setAddress(addressInPage());
-    follow();
-    addEventListener("hashchange", follow);
-    return () => removeEventListener("hashchange", follow);
+    const syncFromUrl = (): void => setAddress(addressFromUrl());
+    syncFromUrl();
+    addEventListener("hashchange", syncFromUrl);
+    return () => removeEventListener("hashchange", syncFromUrl);
   }, []);
 
   async function selectWith(members: readonly Party[]): Promise<void> {

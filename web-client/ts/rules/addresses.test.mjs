@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { userIdOf } from "./addresses.ts";
+import { parseUserId } from "./addresses.ts";
 
 test("a user's address has an id of 1 to 256 bytes of well-formed text", () => {
-  for (const id of [" ", "\0", "é".repeat(128), "😀"]) assert.equal(userIdOf(`user:${id}`), id);
+  for (const id of [" ", "\0", "é".repeat(128), "😀"]) assert.equal(parseUserId(`user:${id}`), id);
   for (const address of ["user:", "dana", `user:${"é".repeat(129)}`, "user:\ud800", 1]) {
-    assert.equal(userIdOf(address), undefined);
+    assert.equal(parseUserId(address), undefined);
   }
 });

@@ -34,33 +34,33 @@ export const looksLikeDevice = (agent: string): boolean => /^agent:u-[a-z2-7]{26
 
 /**
  * Returns whether an address refers to a user rather than an agent or a group. Only the prefix is checked, so use
- * `userIdOf` to validate the id too.
+ * `parseUserId` to validate the id too.
  */
 export const isUser = (address: string): address is UserAddress => address.startsWith("user:");
 
 /** Returns the id part of a user address. */
-export const idOf = (user: UserAddress): string => user.slice("user:".length);
+export const toUserId = (user: UserAddress): string => user.slice("user:".length);
 
 /** Returns the user id in a valid `user:` address, or `undefined` for any other value. */
-export function userIdOf(address: unknown): string | undefined {
-  const userId = typeof address === "string" && isUser(address) ? idOf(address) : "";
+export function parseUserId(address: unknown): string | undefined {
+  const userId = typeof address === "string" && isUser(address) ? toUserId(address) : "";
   return isUserId(userId) ? userId : undefined;
 }
 
 /** Returns the agent names listed in a conversation's address. */
-export const namesIn = (address: string): string[] => address.slice(address.indexOf(":") + 1).split(",");
+export const agentNamesIn = (address: string): string[] => address.slice(address.indexOf(":") + 1).split(",");
 
 /**
  * Normalises a conversation's address to the form that an endpoint reports: the other member's address if there are two
  * members, and otherwise a `group:` address with all members in sorted order.
  */
 export function canonicalAddress(written: Address, own: AgentAddress): Address {
-  const names = [...new Set([own, written].flatMap(namesIn))];
+  const names = [...new Set([own, written].flatMap(agentNamesIn))];
   return names.length === 2 ? `agent:${names[1]}` : `group:${names.sort().join()}`;
 }
 
 /** Returns the party that an endpoint acts for: its user, or its own agent address if it has no user. */
-export const partyOf = (endpoint: { readonly user: UserAddress | undefined; readonly address: AgentAddress }) =>
+export const endpointParty = (endpoint: { readonly user: UserAddress | undefined; readonly address: AgentAddress }) =>
   endpoint.user ?? endpoint.address;
 
 /**

@@ -6,19 +6,19 @@
 import type { AgentAddress } from "./types.js";
 
 /** The key prefix for the hashes of posts that were read before they were certified. */
-export const SEEN = "conversations/seen/";
-/** The key prefix for the entries of a `Recollection`, which records the uncertified posts that a view has shown. */
-export const RECOLLECTION = "conversations/shown/";
-/** The key prefix for a conversation's position in the conversation list, stored as a `Latest`. */
-export const LATEST = "conversations/latest/";
+export const SEEN_PREFIX = "conversations/seen/";
+/** The key prefix for the entries of a `ShownPostLog`, which records the uncertified posts that a view has shown. */
+export const SHOWN_LOG_PREFIX = "conversations/shown/";
+/** The key prefix for a conversation's position in the conversation list, stored as a `SortPosition`. */
+export const SORT_POSITION_PREFIX = "conversations/latest/";
 /** The key prefix for the unsent text in the chat's message field, stored as a `SavedDraft`. */
-export const DRAFT = "conversations/draft/";
+export const DRAFT_PREFIX = "conversations/draft/";
 
-const PREFIXES = [SEEN, RECOLLECTION, LATEST, DRAFT] as const;
+const PREFIXES = [SEEN_PREFIX, SHOWN_LOG_PREFIX, SORT_POSITION_PREFIX, DRAFT_PREFIX] as const;
 export type KeyPrefix = (typeof PREFIXES)[number];
 
 /**
  * Returns all `Endpoint.values` keys that views use for the direct conversation with `agent`. An agent's address always
  * fits in a key unhashed, so the main entry point does not need the hash function.
  */
-export const allKeysOf = (agent: AgentAddress): string[] => PREFIXES.map((prefix) => prefix + agent);
+export const conversationValueKeys = (agent: AgentAddress): string[] => PREFIXES.map((prefix) => prefix + agent);

@@ -71,7 +71,7 @@ export const invalidOptions = (message: string): ConclaveError => new ConclaveEr
  * Creates the error for an exhausted browser storage quota. It supplies a message because Chromium's own error has
  * none.
  */
-export const storageFull = (cause?: unknown): ConclaveError =>
+export const storageFullError = (cause?: unknown): ConclaveError =>
   new ConclaveError("quota-exceeded", "the browser's storage for this site is full", { cause, retryable: true });
 
 /** Returns whether `thrown` is a {@link ConclaveError} with one of the given codes. */

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { subscriptionStep } from "./push.ts";
+import { decideSubscriptionAction } from "./push.ts";
 
 const USUAL = { stored: "own", current: "own", isGone: false, isRetired: false, isServed: true };
 
@@ -17,4 +17,4 @@ for (const [what, facts, step] of [
   ["an agent that the service worker does not open leaves it alone", { stored: undefined, isServed: false }, "keep"],
   ["an agent without push makes none", { stored: undefined, current: undefined }, "keep"],
 ])
-  test(what, () => assert.equal(subscriptionStep({ ...USUAL, ...facts }), step));
+  test(what, () => assert.equal(decideSubscriptionAction({ ...USUAL, ...facts }), step));

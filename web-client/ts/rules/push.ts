@@ -14,7 +14,7 @@ export const IS_APP_OPEN = "conclave: is the app open?";
  * The prefix of the message that a service worker sends to a page when the user clicks a post's notification. The page
  * navigates to the URL that follows the prefix.
  */
-export const GO_TO = "conclave: go to ";
+export const NAVIGATE_PREFIX = "conclave: go to ";
 
 /** A snapshot of the push subscription state of one agent and one service worker registration. */
 export interface SubscriptionFacts {
@@ -39,7 +39,7 @@ export interface SubscriptionFacts {
  * Returns what to do with the browser's push subscription. Two agents never share a subscription, because each would
  * receive the other's notifications.
  */
-export function subscriptionStep(facts: SubscriptionFacts): "keep" | "replace" | "end" {
+export function decideSubscriptionAction(facts: SubscriptionFacts): "keep" | "replace" | "end" {
   const { stored, current, isGone, isRetired, isServed } = facts;
   if (stored !== undefined && !isRetired) return current === stored && !isGone ? "keep" : "replace";
   return current !== undefined && (current === stored || isServed) ? "end" : "keep";

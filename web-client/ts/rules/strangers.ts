@@ -5,10 +5,10 @@ import type { Address, Conversation, Invitation } from "./types.js";
  * Returns the addresses of the conversations that strangers started. Both lists are needed: an invitation may have no
  * posts yet, and blocking an agent removes a group's invitation but not the group itself.
  */
-export function fromStrangers(
+export function strangerConversations(
   conversations: readonly Conversation[],
   invitations: readonly Invitation[],
 ): Set<Address> {
-  const begun = conversations.filter(({ isFromStranger }) => isFromStranger);
-  return new Set([...begun, ...invitations].map(({ address }) => address));
+  const started = conversations.filter(({ isFromStranger }) => isFromStranger);
+  return new Set([...started, ...invitations].map(({ address }) => address));
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isAboutToSign, newestUnsent, withUnsentPosts } from "./unsent.ts";
+import { isAboutToSign, newestUnsentPostIds, conversationsWithUnsent } from "./unsent.ts";
 
 const ANN = "agent:ann";
 const BOB = "agent:bob";
@@ -12,17 +12,17 @@ const stateOf = (posts, more) => ({ connection: { state: "online" }, conversatio
 
 test("a reported post is not reported again, but a later post of its conversation is", () => {
   const posts = [recorded("first"), recorded("second")];
-  const reported = [...newestUnsent(stateOf(posts), ANN).values()];
-  assert.deepEqual(withUnsentPosts(stateOf(posts), ANN, reported), []);
-  assert.deepEqual(withUnsentPosts(stateOf([...posts, recorded("third")]), ANN, reported), [BOB]);
+  const reported = [...newestUnsentPostIds(stateOf(posts), ANN).values()];
+  assert.deepEqual(conversationsWithUnsent(stateOf(posts), ANN, reported), []);
+  assert.deepEqual(conversationsWithUnsent(stateOf([...posts, recorded("third")]), ANN, reported), [BOB]);
 });
 
 test("a proposed post is unsent until its signature is published, and again while its conversation recovers", () => {
   const signed = { ...SIGNING, isSigning: false };
-  assert.deepEqual(withUnsentPosts(stateOf([SIGNING]), ANN), [BOB]);
-  assert.deepEqual(withUnsentPosts(stateOf([signed]), ANN), []);
-  assert.deepEqual(withUnsentPosts(stateOf([signed], RECOVERING), ANN), [BOB]);
-  assert.deepEqual(withUnsentPosts(stateOf([{ ...signed, author: BOB }], RECOVERING), ANN), []);
+  assert.deepEqual(conversationsWithUnsent(stateOf([SIGNING]), ANN), [BOB]);
+  assert.deepEqual(conversationsWithUnsent(stateOf([signed]), ANN), []);
+  assert.deepEqual(conversationsWithUnsent(stateOf([signed], RECOVERING), ANN), [BOB]);
+  assert.deepEqual(conversationsWithUnsent(stateOf([{ ...signed, author: BOB }], RECOVERING), ANN), []);
 });
 
 test("a page asks before leaving only if staying would publish a signature", () => {

@@ -36,14 +36,20 @@ const isUnsent = (state: EndpointState, own: AgentAddress, post: PostEvent): boo
  * Returns the id of the newest unsent post in each conversation. Posts are sent in order, so the newest one represents
  * all earlier ones too.
  */
-export function newestUnsent(state: EndpointState, own: AgentAddress): Map<Address, string> {
+export function newestUnsentPostIds(state: EndpointState, own: AgentAddress): Map<Address, string> {
   const unsent = state.posts.filter((post) => isUnsent(state, own, post));
   return new Map(unsent.map(({ address, postId }) => [address, postId]));
 }
 
 /** Returns the conversations whose newest unsent post is not listed in `reported`. */
-export function withUnsentPosts(state: EndpointState, own: AgentAddress, reported: readonly string[] = []): Address[] {
-  return [...newestUnsent(state, own)].flatMap(([address, postId]) => (reported.includes(postId) ? [] : address));
+export function conversationsWithUnsent(
+  state: EndpointState,
+  own: AgentAddress,
+  reported: readonly string[] = [],
+): Address[] {
+  return [...newestUnsentPostIds(state, own)].flatMap(([address, postId]) =>
+    reported.includes(postId) ? [] : address,
+  );
 }
 
 /**
@@ -56,7 +62,7 @@ export function isAboutToSign(state: EndpointState): boolean {
   );
 }
 
-function describe(addresses: readonly Address[]): string {
+function describeAddresses(addresses: readonly Address[]): string {
   const named = addresses.slice(0, NAMED_MAX).join(" and to ") || "somebody";
   return `a post to ${named}${addresses.length > NAMED_MAX ? " and to others" : ""}`;
 }
@@ -65,8 +71,8 @@ function describe(addresses: readonly Address[]): string {
  * Creates the retryable error for a post that is still being sent. `addresses` is empty if the post has not even been
  * stored yet.
  */
-export function notLeft(addresses: readonly Address[]): ConclaveError {
-  return new ConclaveError("delivery-pending", `${describe(addresses)} has not left this device yet`, {
+export function stillSendingError(addresses: readonly Address[]): ConclaveError {
+  return new ConclaveError("delivery-pending", `${describeAddresses(addresses)} has not left this device yet`, {
     retryable: true,
   });
 }
@@ -75,9 +81,9 @@ export function notLeft(addresses: readonly Address[]): ConclaveError {
  * Creates the one-time warning about a post that cannot be sent at present. It is not retryable, because repeating the
  * call (signing out, for example) would succeed and leave the post unsent.
  */
-export function cannotLeave(addresses: readonly Address[], consequence: string): ConclaveError {
+export function cannotSendError(addresses: readonly Address[], consequence: string): ConclaveError {
   return new ConclaveError(
     "delivery-pending",
-    `${describe(addresses)} still has to be sent from this device, and ${consequence}`,
+    `${describeAddresses(addresses)} still has to be sent from this device, and ${consequence}`,
   );
 }

@@ -3,14 +3,14 @@
  * others. A call can fail because too many are in flight or because the endpoint has ended. These errors tell the app
  * whether to retry, and whether a post may still be sent.
  */
-import { fromCore, toCore } from "../wasm/core_errors.js";
+import { deserializeError, serializeError } from "../wasm/core_errors.js";
 import { ConclaveError } from "../rules/errors.js";
 import { IN_FLIGHT_MAX } from "./protocol.js";
 
 const isSend = (operation: string): boolean => operation === "send" || operation === "sendOnce";
 
 /** Creates the error for a call that would exceed {@link IN_FLIGHT_MAX}. */
-export function tooManyCalls(operation: string): ConclaveError {
+export function tooManyCallsError(operation: string): ConclaveError {
   const message = `this tab has reached the limit of ${IN_FLIGHT_MAX} pending calls`;
   const options = { retryable: true };
   if (isSend(operation) || operation === "choose")
@@ -19,7 +19,7 @@ export function tooManyCalls(operation: string): ConclaveError {
 }
 
 /** Creates the error for a second message reader that did not pass `takeOver`. */
-export function alreadyListening(): ConclaveError {
+export function alreadyListeningError(): ConclaveError {
   return new ConclaveError(
     "already-listening",
     "messages are already being read, here or in another tab or process: end that loop, or pass `takeOver: true`",
@@ -29,12 +29,12 @@ export function alreadyListening(): ConclaveError {
 /**
  * Creates the error for a tab whose store has been deleted, for example because the browser cleared the site's data.
  */
-export function storeDeleted(): ConclaveError {
+export function storeDeletedError(): ConclaveError {
   return new ConclaveError("closed", "the store was deleted", { retryable: true });
 }
 
 /** Describes why the endpoint has ended or paused for this tab, and produces the errors that its calls fail with. */
-export class Ended {
+export class EndReason {
   /** The failure that ended the endpoint, or `undefined` after a normal `close`. */
   readonly failure: ConclaveError | undefined;
   /** Whether the endpoint is only paused, and will reopen automatically. */
@@ -66,7 +66,8 @@ export class Ended {
     }
     // Reopening may help, but retrying a call on an ended endpoint never does, so the error is retryable only during a
     // pause.
-    if (cause instanceof ConclaveError) return fromCore({ ...toCore(cause), retryable: this.isPause, cause });
+    if (cause instanceof ConclaveError)
+      return deserializeError({ ...serializeError(cause), retryable: this.isPause, cause });
     if (cause !== undefined) return cause;
     return new ConclaveError("closed", reason);
   }

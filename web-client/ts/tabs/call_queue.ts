@@ -7,12 +7,12 @@
 import { abortable } from "../rules/util/abort.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { IN_FLIGHT_MAX } from "./protocol.js";
-import { type Ended, tooManyCalls } from "./call_errors.js";
+import { type EndReason, tooManyCallsError } from "./call_errors.js";
 import { DISCONNECTED, type RpcClient } from "./rpc_client.js";
 
 type Owner = Pick<RpcClient, "call">;
 
-interface Queued {
+interface QueuedCall {
   readonly operation: string;
   readonly args: readonly unknown[];
   readonly signal: AbortSignal | undefined;
@@ -27,32 +27,32 @@ interface Queued {
  * applies to the calls that a loop over deliveries makes, because an error would end the loop and nothing would restart
  * it.
  */
-const outlasts = ({ isPause }: Ended, operation: string, [, waits]: readonly unknown[]): boolean =>
+const shouldWaitDuringPause = ({ isPause }: EndReason, operation: string, [, waits]: readonly unknown[]): boolean =>
   isPause && (operation === "acknowledge" || (operation === "peek" && waits === true));
 
 export class CallQueue {
-  readonly #unanswered = new Set<Queued>();
+  readonly #pending = new Set<QueuedCall>();
   #rpc: Owner | undefined;
-  #ended: Ended | undefined;
+  #endReason: EndReason | undefined;
 
   /** Sends a call to the store owner, and resends it to each new owner until one responds. */
   async call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     signal?.throwIfAborted();
-    if (this.#ended !== undefined && !outlasts(this.#ended, operation, args))
-      throw this.#ended.errorFor(operation, false);
-    if (this.#unanswered.size >= IN_FLIGHT_MAX) throw tooManyCalls(operation);
-    const { promise: answer, resolve, reject } = new Deferred<unknown>();
-    const queued: Queued = { operation, args, signal, resolve, reject };
-    this.#unanswered.add(queued);
+    if (this.#endReason !== undefined && !shouldWaitDuringPause(this.#endReason, operation, args))
+      throw this.#endReason.errorFor(operation, false);
+    if (this.#pending.size >= IN_FLIGHT_MAX) throw tooManyCallsError(operation);
+    const { promise: response, resolve, reject } = new Deferred<unknown>();
+    const queued: QueuedCall = { operation, args, signal, resolve, reject };
+    this.#pending.add(queued);
     this.#send(queued);
-    return abortable(answer, signal).finally(() => this.#unanswered.delete(queued));
+    return abortable(response, signal).finally(() => this.#pending.delete(queued));
   }
 
   /** Switches to a new store owner and sends it every pending call. */
   connect(rpc: Owner): void {
     this.#rpc = rpc;
-    if (this.#ended?.isPause) this.#ended = undefined;
-    for (const queued of [...this.#unanswered]) this.#send(queued);
+    if (this.#endReason?.isPause) this.#endReason = undefined;
+    for (const queued of [...this.#pending]) this.#send(queued);
   }
 
   /** Holds new calls back until the next {@link connect}. */
@@ -61,20 +61,20 @@ export class CallQueue {
   }
 
   /**
-   * Rejects all pending and future calls. If `ended` is only a pause, this lasts until the next {@link connect}. The
+   * Rejects all pending and future calls. If `endReason` is only a pause, this lasts until the next {@link connect}. The
    * `RpcClient` must already be disconnected.
    */
-  end(ended: Ended): void {
-    this.#ended = ended;
-    for (const { operation, args, attempt, reject } of this.#unanswered) {
-      if (outlasts(ended, operation, args)) continue;
+  end(endReason: EndReason): void {
+    this.#endReason = endReason;
+    for (const { operation, args, attempt, reject } of this.#pending) {
+      if (shouldWaitDuringPause(endReason, operation, args)) continue;
       // Let a response that has just arrived take precedence, because only the store owner knows whether a post was
       // stored.
-      void Promise.resolve(attempt).then(() => reject(ended.errorFor(operation, attempt !== undefined)));
+      void Promise.resolve(attempt).then(() => reject(endReason.errorFor(operation, attempt !== undefined)));
     }
   }
 
-  #send(queued: Queued): void {
+  #send(queued: QueuedCall): void {
     const { operation, args, signal, resolve, reject } = queued;
     if (this.#rpc === undefined || signal?.aborted === true) return;
     queued.attempt = this.#rpc.call(operation, args, signal).then(resolve, (thrown: unknown) => {

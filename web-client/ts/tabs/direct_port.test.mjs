@@ -26,8 +26,8 @@ function fastPeers() {
         close: () => channels.delete(own),
       };
     },
-    own: async () => () => undefined,
-    enter: async () => () => undefined,
+    acquireOwnership: async () => () => undefined,
+    markAlive: async () => () => undefined,
     onLeft: () => undefined,
   };
 }
@@ -40,7 +40,13 @@ async function pageWithWorker(t) {
   const options = { host: { peers: () => peers }, store: "store", agent: { name: "ann" }, isShared: true };
   const { promise: closed, resolve: close } = Promise.withResolvers();
   const call = async (operation) => operation;
-  const run = async () => ({ call, closed, close, answered: async () => undefined, watch: () => () => undefined });
+  const run = async () => ({
+    call,
+    closed,
+    close,
+    waitForPendingCalls: async () => undefined,
+    watch: () => () => undefined,
+  });
   const { port1: pagePort, port2: workerPort } = new MessageChannel();
   const startWorker = async (_signal, _isTakeover, { tab, receive }) => {
     pagePort.on("message", (data) =>
@@ -51,7 +57,7 @@ async function pageWithWorker(t) {
   };
   const page = TabClient.join({ ...options, startWorker });
   t.after(() => page.close().finally(() => pagePort.close()));
-  await page.opened();
+  await page.waitUntilOpen();
   return { page, peers, workerPort, endEndpoint: close };
 }
 

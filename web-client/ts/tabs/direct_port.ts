@@ -19,7 +19,7 @@ export interface DirectMessage {
 }
 
 /** The page's end of the port to its worker. */
-export interface PageEnd {
+export interface PagePort {
   /** The page's tab id. */
   readonly tab: string;
   receive(direct: DirectMessage, sendToWorker: Channel["postMessage"]): void;

@@ -21,8 +21,8 @@ function attachedTo(epoch) {
 
 function serving(epoch, isShared = true) {
   const election = new Election({ agent, isShared });
-  election.lockAcquired(epoch);
-  election.endpointOpened(ownership);
+  election.onLockAcquired(epoch);
+  election.onEndpointOpened(ownership);
   return election;
 }
 
@@ -48,9 +48,9 @@ test("a tab takes answers only from its present owner", () => {
 test("an owner accepts tabs only while it serves, and is silent once it has released the lock", () => {
   const election = serving("own");
   assert.deepEqual(election.onStoreMessage(HELLO), [{ kind: "accept", tab: "other", ownership }]);
-  election.stoppedServing();
+  election.onStoppedServing();
   assert.deepEqual(election.onStoreMessage(HELLO), [{ kind: "broadcast", message: owner("own", "opening") }]);
-  election.lockReleased();
+  election.onLockReleased();
   assert.deepEqual([election.onStoreMessage(HELLO), election.announce("leaving")], [[], []]);
 });
 
@@ -70,7 +70,7 @@ test("every tab gives way to a newer release, except an owner that does not shar
 test("a tab ends once, stays silent if it still gets the lock, and keeps its endpoint for closing", () => {
   const election = serving("own");
   assert.deepEqual([election.end(), election.end()], [true, false]);
-  election.lockAcquired("late");
+  election.onLockAcquired("late");
   assert.deepEqual([election.announce("opening"), election.onStoreMessage(HELLO)], [[], []]);
   assert.equal(election.ownership, ownership);
 });

@@ -8,7 +8,7 @@
 import { ConclaveError } from "../rules/errors.js";
 import type { Ownership } from "./ownership.js";
 import type { ForeignMessage, OwnerState, TabMessage } from "./protocol.js";
-import { refusalIn, type Sharing } from "./welcome.js";
+import { findWelcomeRejection, type SharingOptions } from "./welcome.js";
 
 /** A tab's state in the election. An `epoch` is a random id for one tab's term as store owner. */
 type Phase =
@@ -29,7 +29,7 @@ type Phase =
   | { readonly kind: "ended"; readonly ownership: Ownership | undefined };
 
 /** An action that a tab must take in response to a message. */
-export type Step =
+export type ElectionStep =
   /** Broadcast `message` on the store's channel. */
   | { readonly kind: "broadcast"; readonly message: TabMessage }
   /** Start a session for another tab. */
@@ -46,10 +46,10 @@ export type Step =
   | { readonly kind: "end"; readonly failure: ConclaveError };
 
 export class Election {
-  readonly #sharing: Sharing;
+  readonly #sharing: SharingOptions;
   #phase: Phase = { kind: "waiting" };
 
-  constructor(sharing: Sharing) {
+  constructor(sharing: SharingOptions) {
     this.#sharing = sharing;
   }
 
@@ -70,24 +70,24 @@ export class Election {
   }
 
   /** Records that the connection to the store owner has been lost. */
-  detached(): void {
+  onDetached(): void {
     if (this.#phase.kind === "attached") this.#phase = { kind: "waiting" };
   }
 
-  lockAcquired(epoch: string): void {
+  onLockAcquired(epoch: string): void {
     if (this.#phase.kind !== "ended") this.#phase = { kind: "opening", epoch };
   }
 
-  endpointOpened(ownership: Ownership): void {
+  onEndpointOpened(ownership: Ownership): void {
     if (this.#phase.kind === "opening") this.#phase = { kind: "serving", epoch: this.#phase.epoch, ownership };
   }
 
-  stoppedServing(): void {
+  onStoppedServing(): void {
     if (this.#phase.kind === "serving") this.#phase = { kind: "leaving", epoch: this.#phase.epoch };
     else if (this.#phase.kind === "ended") this.#phase = { kind: "ended", ownership: undefined };
   }
 
-  lockReleased(): void {
+  onLockReleased(): void {
     if (this.#ownEpoch !== undefined) this.#phase = { kind: "waiting" };
   }
 
@@ -99,13 +99,13 @@ export class Election {
   }
 
   /** Returns the step that broadcasts this tab's state as store owner, or no steps if it does not hold the lock. */
-  announce(state: OwnerState): Step[] {
+  announce(state: OwnerState): ElectionStep[] {
     const epoch = this.#ownEpoch;
     return epoch === undefined ? [] : [{ kind: "broadcast", message: { kind: "owner", epoch, state } }];
   }
 
   /** Handles a message on the channel that all of the store's tabs share. */
-  onStoreMessage(message: TabMessage | ForeignMessage | undefined): Step[] {
+  onStoreMessage(message: TabMessage | ForeignMessage | undefined): ElectionStep[] {
     const phase = this.#phase;
     if (phase.kind === "ended" || message === undefined) return [];
     if (typeof message === "string") return this.#onForeignMessage(message);
@@ -115,13 +115,13 @@ export class Election {
     }
     if (message.kind !== "owner" || this.#ownEpoch !== undefined || !this.#sharing.isShared) return [];
 
-    const steps: Step[] = [{ kind: "stop-timer" }];
+    const steps: ElectionStep[] = [{ kind: "stop-timer" }];
     if (phase.kind === "attached") {
       // The store owner is gone if it announces that it is leaving, or if another epoch appears, which means that it
       // crashed and another tab took the lock.
       const isOwnerGone = message.state === "leaving" ? message.epoch === phase.epoch : message.epoch !== phase.epoch;
       if (!isOwnerGone) return steps;
-      this.detached();
+      this.onDetached();
       steps.push({ kind: "disconnect" });
     }
     if (message.state === "open") steps.push({ kind: "send-hello" });
@@ -129,13 +129,13 @@ export class Election {
   }
 
   /** Handles a message on the channel between this tab and the store owner. */
-  onOwnerMessage(message: TabMessage | ForeignMessage | undefined): Step[] {
+  onOwnerMessage(message: TabMessage | ForeignMessage | undefined): ElectionStep[] {
     if (this.#phase.kind === "ended" || this.#ownEpoch !== undefined || message === undefined) return [];
     if (typeof message === "string") return this.#onForeignMessage(message);
     if (message.kind !== "welcome")
       return "epoch" in message && message.epoch === this.attachedEpoch ? [{ kind: "receive", message }] : [];
 
-    const failure = refusalIn(message.agent, this.#sharing.agent);
+    const failure = findWelcomeRejection(message.agent, this.#sharing.agent);
     if (failure !== undefined) return [{ kind: "end", failure }];
     const { epoch } = message;
     this.#phase = { kind: "attached", epoch };
@@ -146,7 +146,7 @@ export class Election {
    * Handles a message from a tab that runs a different release. The older release yields, so that a deploy never locks
    * users out until they find and close their other tabs.
    */
-  #onForeignMessage(message: ForeignMessage): Step[] {
+  #onForeignMessage(message: ForeignMessage): ElectionStep[] {
     switch (message) {
       case "older-hello":
         return this.announce(this.#phase.kind === "serving" ? "open" : "opening");
@@ -155,13 +155,13 @@ export class Election {
         // send another. The search timeout limits how long this tab waits for it to leave.
         return [{ kind: "send-hello" }];
       case "newer":
-        if (this.#ownEpoch === undefined) return [{ kind: "end", failure: superseded() }];
-        return this.#sharing.isShared ? [{ kind: "resign", failure: superseded() }] : [];
+        if (this.#ownEpoch === undefined) return [{ kind: "end", failure: supersededError() }];
+        return this.#sharing.isShared ? [{ kind: "resign", failure: supersededError() }] : [];
     }
   }
 }
 
-function superseded(): ConclaveError {
+function supersededError(): ConclaveError {
   return new ConclaveError(
     "newer-schema",
     "a newer release has opened this store in another tab or process: reload this page, or update and restart this program",

@@ -9,7 +9,7 @@ import type { RoleEvent } from "../rules/events.js";
 import type { Level } from "../rules/log/logger.js";
 import { Deferred } from "../rules/util/deferred.js";
 import type { Watcher } from "../owner/messages.js";
-import type { Ended } from "./call_errors.js";
+import type { EndReason } from "./call_errors.js";
 import { CallQueue } from "./call_queue.js";
 import type { TabMessage } from "./protocol.js";
 import type { RpcClient } from "./rpc_client.js";
@@ -31,7 +31,7 @@ export class OwnerLink {
 
   /**
    * Resolves with the current connection to the store owner, or with the next one if there is none. Rejects with
-   * {@link Ended} after {@link end}.
+   * {@link EndReason} after {@link end}.
    */
   get connected(): Promise<RpcClient> {
     return this.#connected.promise;
@@ -84,7 +84,7 @@ export class OwnerLink {
    * Rejects calls until the next {@link connect}, and notifies the watchers that storage is full. The tab must already
    * be disconnected.
    */
-  pause(full: Ended, delayMs: number): void {
+  pause(full: EndReason, delayMs: number): void {
     this.#calls.end(full);
     const since = Date.now();
     const times = { since, nextAttemptAt: since + delayMs };
@@ -94,10 +94,10 @@ export class OwnerLink {
   }
 
   /** Disconnects, and rejects all pending and future calls. */
-  end(ended: Ended): void {
+  end(endReason: EndReason): void {
     this.disconnect();
-    this.#connected.reject(ended);
-    this.#calls.end(ended);
+    this.#connected.reject(endReason);
+    this.#calls.end(endReason);
   }
 
   #report(role: Role): void {

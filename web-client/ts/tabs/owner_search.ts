@@ -40,7 +40,7 @@ export class OwnerSearch {
    * Records how the store owner's `welcome` arrived, so that calls take the same route: the worker's port if
    * `sendToWorker` is given, and this tab's channel otherwise.
    */
-  welcomed(sendToWorker: Channel["postMessage"] | undefined): void {
+  onWelcome(sendToWorker: Channel["postMessage"] | undefined): void {
     this.#sendToWorker = sendToWorker;
   }
 

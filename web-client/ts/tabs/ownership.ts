@@ -10,20 +10,20 @@ import { EventBatcher } from "./event_batcher.js";
 import { parse, withVersion } from "./protocol.js";
 import { RpcClient } from "./rpc_client.js";
 import { RpcServer } from "./rpc_server.js";
-import { agentField, type Sharing, TOO_MANY_TABS } from "./welcome.js";
+import { encodeAgentField, type SharingOptions, TOO_MANY_TABS } from "./welcome.js";
 
 export class Ownership {
   readonly #endpoint: LocalEndpoint;
   /** A random id for this term as store owner. Messages with a different epoch were meant for an earlier owner. */
   readonly #epoch: string;
   readonly #peers: Peers;
-  readonly #sharing: Sharing;
+  readonly #sharing: SharingOptions;
   readonly #server: RpcServer;
   /** Maps each attached tab to a function that closes its session. */
   readonly #sessions = new Map<string, () => void>();
   readonly #failedToClose = new Deferred<never>();
 
-  constructor(endpoint: LocalEndpoint, epoch: string, peers: Peers, sharing: Sharing) {
+  constructor(endpoint: LocalEndpoint, epoch: string, peers: Peers, sharing: SharingOptions) {
     this.#endpoint = endpoint;
     this.#epoch = epoch;
     this.#peers = peers;
@@ -64,7 +64,7 @@ export class Ownership {
     };
     this.#sessions.set(tab, closeSession);
     this.#peers.onLeft(tab, gone.signal, closeSession);
-    channel.postMessage(withVersion({ kind: "welcome", epoch, agent: agentField(this.#sharing) }));
+    channel.postMessage(withVersion({ kind: "welcome", epoch, agent: encodeAgentField(this.#sharing) }));
   }
 
   /**
@@ -88,13 +88,13 @@ export class Ownership {
    * Waits for the endpoint to close, calls `onClosed`, and resolves with the endpoint's failure, if any. Rejects if
    * {@link closeEndpoint} fails, so that the tab still releases the lock.
    */
-  ended(onClosed: () => void): Promise<ConclaveError | undefined> {
-    const answered = this.#endpoint.closed.then(async (failure) => {
+  waitForClose(onClosed: () => void): Promise<ConclaveError | undefined> {
+    const callsSettled = this.#endpoint.closed.then(async (failure) => {
       onClosed();
       // Wait for the endpoint's final responses, because only they show whether a pending post was recorded.
-      await this.#endpoint.answered();
+      await this.#endpoint.waitForPendingCalls();
       return failure;
     });
-    return Promise.race([answered, this.#failedToClose.promise]);
+    return Promise.race([callsSettled, this.#failedToClose.promise]);
   }
 }

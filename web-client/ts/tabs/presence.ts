@@ -8,7 +8,7 @@ import { startTimer } from "../time/timer.js";
 /** The abort reason for leaving a store temporarily, until the page resumes or the tab retries after a fault. */
 export const SUSPENDED = Symbol("the page is suspended");
 
-export class Presence {
+export class StorePresence {
   readonly #visit: (signal: AbortSignal) => Promise<unknown>;
   #current = new AbortController();
   #left: Promise<unknown> = Promise.resolve();

@@ -5,7 +5,7 @@
  * The highest-ranked reader is active, and the others wait inside `next`. A reader that is handling a delivery stays
  * active until it requests the next one, so two tabs never handle the same message concurrently.
  */
-import { settlementOf } from "../rules/util/settlement.js";
+import { whenSettled } from "../rules/util/when_settled.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
 import { Deferred } from "../rules/util/deferred.js";
 
@@ -80,6 +80,6 @@ export class Readers {
       .catch(() => undefined)
       .then(() => reader && this.#endpoint.call("subscribe", []));
     // If subscribing fails, `next` reports the error.
-    void settlementOf(this.#subscription);
+    void whenSettled(this.#subscription);
   }
 }

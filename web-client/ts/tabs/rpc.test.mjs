@@ -14,7 +14,7 @@ import { Messages } from "../endpoint/posts/messages.ts";
 import { Log } from "../rules/log/log.ts";
 import { Broadcast } from "../rules/util/broadcast.ts";
 import { TabSubscription } from "./subscription.ts";
-import { fromCore } from "../wasm/core_errors.ts";
+import { deserializeError } from "../wasm/core_errors.ts";
 import { ConclaveError } from "../rules/errors.ts";
 
 /** A fake endpoint. Each call waits in `asked` until the test settles it. */
@@ -103,12 +103,12 @@ describe("messages between tabs", () => {
         protocol: 15,
         values: 5,
         operations:
-          `acknowledge admitAddress agents announceSends arrivals awaited card catchUp checkRegistryKey choose choosePush clearStatistics clockOffset
+          `acknowledge admitAddress agents announceSends arrivals card catchUp checkRegistryKey choose choosePush clearStatistics clockOffset
           contacts conversations createUpload drain findSent forget history holdSends invitations isRegistered
           listValues load markDue name next noteActivity nudge peek peekPage preview principal principals pushRound pushServerKey pushTarget
           readValue registryKey retire safetyNumber scrub send
           sendOnce settled signHead startViewEvents statistics subscribe sweep timestamp unloadAll
-          unsubscribe userId wake writeValue`.split(/\s+/),
+          unsubscribe userId waitingFor wake writeValue`.split(/\s+/),
       },
     );
   });
@@ -184,9 +184,9 @@ describe("an RPC client of the owner", () => {
     const endpoint = new Scripted();
     const { rpc, server } = connectTo(endpoint);
     const waiting = Array.from({ length: IN_FLIGHT_MAX }, () => rpc.call("send", []));
-    const refusal = await rpc.call("send", []).catch((error) => error);
-    assert.ok(refusal instanceof ConclaveError && refusal.retryable);
-    assert.match(refusal.message, /this tab has reached the limit of 1024 pending calls/);
+    const rejection = await rpc.call("send", []).catch((error) => error);
+    assert.ok(rejection instanceof ConclaveError && rejection.retryable);
+    assert.match(rejection.message, /this tab has reached the limit of 1024 pending calls/);
     assert.equal(endpoint.asked.length, IN_FLIGHT_MAX);
     endpoint.asked[0].resolve(undefined);
     await waiting[0];
@@ -211,9 +211,9 @@ describe("an RPC client of the owner", () => {
     const given = Array.from({ length: IN_FLIGHT_MAX }, () => rpc.call("send", [], controller.signal));
     controller.abort("enough");
     await Promise.allSettled(given);
-    const refused = await rpc.call("history", []).catch((error) => error);
-    assert.ok(refused instanceof ConclaveError && refused.retryable, String(refused));
-    assert.match(refused.message, /this tab has reached the limit of 1024 pending calls/);
+    const rejected = await rpc.call("history", []).catch((error) => error);
+    assert.ok(rejected instanceof ConclaveError && rejected.retryable, String(rejected));
+    assert.match(rejected.message, /this tab has reached the limit of 1024 pending calls/);
     endpoint.asked[0].reject("enough");
     await turn();
     const taken = rpc.call("history", []);
@@ -222,7 +222,7 @@ describe("an RPC client of the owner", () => {
   });
 
   test("a failure with a code that is not known here is a failure all the same", () => {
-    const failure = fromCore({ code: "of-a-later-release", message: "away", retryable: true });
+    const failure = deserializeError({ code: "of-a-later-release", message: "away", retryable: true });
     assert.ok(failure instanceof ConclaveError);
     assert.deepEqual([failure.code, failure.message, failure.retryable], ["of-a-later-release", "away", true]);
   });
@@ -298,12 +298,12 @@ describe("the readers of several tabs", () => {
   test("a second reader is refused unless it takes over, and then the first waits for it to leave", async () => {
     const { endpoint, tab } = owner();
     const first = tab();
-    const refused = tab();
+    const rejected = tab();
     const newer = tab(1);
     await turn();
     endpoint.add("a");
     await turn();
-    assert.deepEqual([first.got, refused.got, newer.got], [[], ["already-listening"], ["a"]]);
+    assert.deepEqual([first.got, rejected.got, newer.got], [[], ["already-listening"], ["a"]]);
     newer.leave();
     await turn();
     assert.deepEqual(first.got, ["a"], "it was not acknowledged");

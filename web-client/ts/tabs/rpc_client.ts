@@ -4,11 +4,11 @@
  * client.
  */
 import type { Level } from "../rules/log/logger.js";
-import { fromCore } from "../wasm/core_errors.js";
+import { deserializeError } from "../wasm/core_errors.js";
 import { Deferred } from "../rules/util/deferred.js";
 import type { Watcher } from "../owner/messages.js";
 import { IN_FLIGHT_MAX, type SendMessage, type TabMessage } from "./protocol.js";
-import { tooManyCalls } from "./call_errors.js";
+import { tooManyCallsError } from "./call_errors.js";
 
 /** The rejection reason for a call whose store owner went away. The call should be resent to the next owner. */
 export const DISCONNECTED = Symbol("the owner is gone");
@@ -38,7 +38,7 @@ export class RpcClient {
    */
   call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     if (this.#post === undefined) return Promise.reject(DISCONNECTED);
-    if (this.#pending.size + this.#watchers.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyCalls(operation));
+    if (this.#pending.size + this.#watchers.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyCallsError(operation));
     const { epoch } = this;
     const number = ++lastNumber;
     const response = new Deferred<unknown>();
@@ -85,7 +85,7 @@ export class RpcClient {
   /** Handles a message from the store owner. */
   receive(message: TabMessage): void {
     if (message.kind === "response") this.#remove(message.number)?.resolve(message.result);
-    else if (message.kind === "failure") this.#remove(message.number)?.reject(fromCore(message.failure));
+    else if (message.kind === "failure") this.#remove(message.number)?.reject(deserializeError(message.failure));
     else if (message.kind === "events") this.#watchers.get(message.number)?.(message);
   }
 

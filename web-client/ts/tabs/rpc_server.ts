@@ -2,13 +2,13 @@
  * Executes every tab's calls in the store owner, the one tab that runs the engine. The owning tab's own calls take the
  * same path. `rpc_client.ts` is the other side.
  */
-import { toCore } from "../wasm/core_errors.js";
+import { serializeError } from "../wasm/core_errors.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
 import { OWNER_ENDED } from "../owner/messages.js";
 import { whenAborted } from "../rules/util/abort.js";
 import { IN_FLIGHT_MAX, type SendMessage, type TabMessage } from "./protocol.js";
 import { type Reader, Readers } from "./readers.js";
-import { alreadyListening, tooManyCalls } from "./call_errors.js";
+import { alreadyListeningError, tooManyCallsError } from "./call_errors.js";
 
 /** The server's end of the connection to one tab. */
 export interface RpcSession {
@@ -56,7 +56,7 @@ export class RpcServer {
       const mine = (subscription = { id, rank: hasRank ? Number(rank) : 0 });
       // The existing reader may belong to a tab that has just died, so detect dead tabs before rejecting.
       if (!hasRank && !this.#readers.isEmpty) await this.#flushLocks();
-      if (!hasRank && !this.#readers.isEmpty) throw alreadyListening();
+      if (!hasRank && !this.#readers.isEmpty) throw alreadyListeningError();
       if (subscription === mine) this.#readers.join(mine);
       return id;
     };
@@ -71,12 +71,12 @@ export class RpcServer {
       if (isClosed || open.has(number)) return;
       // An aborted call still counts towards the limit until it has finished here.
       if (open.size >= IN_FLIGHT_MAX)
-        return post({ kind: "failure", epoch, number, failure: toCore(tooManyCalls(operation)) });
+        return post({ kind: "failure", epoch, number, failure: serializeError(tooManyCallsError(operation)) });
       const controller = new AbortController();
       const { signal } = controller;
       open.set(number, controller);
       // A tab forgets a call when it aborts it, so there is no point in responding.
-      const answer = (message: TabMessage): void => {
+      const respond = (message: TabMessage): void => {
         if (!signal.aborted) post(message);
       };
       try {
@@ -85,16 +85,16 @@ export class RpcServer {
           const stop = this.#endpoint.watch((events) => {
             const offset = sent;
             sent += events.length;
-            answer({ kind: "events", epoch, number, offset, events });
+            respond({ kind: "events", epoch, number, offset, events });
           }, args);
           await whenAborted(signal);
           stop();
         } else {
           const result = await perform(number, operation, args, signal);
-          if (result !== OWNER_ENDED) answer({ kind: "response", epoch, number, result });
+          if (result !== OWNER_ENDED) respond({ kind: "response", epoch, number, result });
         }
       } catch (thrown) {
-        answer({ kind: "failure", epoch, number, failure: toCore(thrown) });
+        respond({ kind: "failure", epoch, number, failure: serializeError(thrown) });
       } finally {
         open.delete(number);
       }

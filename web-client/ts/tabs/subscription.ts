@@ -6,7 +6,7 @@
 import { abortable } from "../rules/util/abort.js";
 import type { RawDelivery } from "../owner/messages.js";
 import type { DeliverySubscription } from "./endpoint_client.js";
-import { Ended } from "./call_errors.js";
+import { EndReason } from "./call_errors.js";
 import { DISCONNECTED, type RpcClient } from "./rpc_client.js";
 
 export class TabSubscription implements DeliverySubscription {
@@ -19,7 +19,7 @@ export class TabSubscription implements DeliverySubscription {
   #rank: number | undefined;
   readonly #cancelled = new AbortController();
   /** The first attempt to subscribe. */
-  #begun: Promise<void> | undefined;
+  #firstAttempt: Promise<void> | undefined;
   /** The store owner that currently holds this subscription, and the id that it assigned. */
   #current: { readonly rpc: RpcClient; readonly id: unknown } | undefined;
   /**
@@ -55,14 +55,14 @@ export class TabSubscription implements DeliverySubscription {
       if (this.#cancelled.signal.aborted) await this.cancel();
     } catch (thrown) {
       this.#free();
-      if (thrown instanceof Ended && thrown.failure !== undefined) throw thrown.errorFor("next", wasReading);
-      if (!(thrown instanceof Ended) && !this.#cancelled.signal.aborted) throw thrown;
+      if (thrown instanceof EndReason && thrown.failure !== undefined) throw thrown.errorFor("next", wasReading);
+      if (!(thrown instanceof EndReason) && !this.#cancelled.signal.aborted) throw thrown;
     }
   }
 
   async next(): Promise<RawDelivery | undefined> {
     const { signal } = this.#cancelled;
-    await (this.#begun ??= this.#subscribe());
+    await (this.#firstAttempt ??= this.#subscribe());
     while (!signal.aborted && this.#current !== undefined) {
       const { rpc, id } = this.#current;
       const delivery = (await rpc.call("next", [id]).catch(ignoreDisconnect)) as RawDelivery | undefined;

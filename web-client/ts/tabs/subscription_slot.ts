@@ -5,7 +5,7 @@
  */
 import type { Log } from "../rules/log/log.js";
 import type { Host } from "../hosts/host.js";
-import { alreadyListening } from "./call_errors.js";
+import { alreadyListeningError } from "./call_errors.js";
 import type { RpcClient } from "./rpc_client.js";
 import { TabSubscription } from "./subscription.js";
 
@@ -37,8 +37,8 @@ export class SubscriptionSlot {
     if (takesOver) {
       // End the other loops instead of pausing them, because code replaced by a hot reload must never run again.
       for (const slot of this.#neighbours)
-        if (slot.#store === this.#store) slot.#subscription?.cancel().catch(this.#log.onFailure("unsubscribing"));
-    } else if (this.#subscription !== undefined) throw alreadyListening();
+        if (slot.#store === this.#store) slot.#subscription?.cancel().catch(this.#log.failureHandler("unsubscribing"));
+    } else if (this.#subscription !== undefined) throw alreadyListeningError();
     const free = (): void => {
       if (this.#subscription === subscription) this.#subscription = undefined;
     };

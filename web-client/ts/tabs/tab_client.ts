@@ -4,7 +4,7 @@
  * becomes the owner.
  *
  * Every tab queues for the store's lock, so the platform picks the next owner as soon as the current one closes or
- * crashes. `election.ts` tracks the phases and makes the decisions, and this class carries them out. Start at `#visit`.
+ * crashes. `election.ts` tracks the phases and makes the decisions, and this class carries them out. Start at `#joinStore`.
  */
 import { type ConclaveError, hasCode } from "../rules/errors.js";
 import type { Log } from "../rules/log/log.js";
@@ -12,33 +12,33 @@ import type { Level } from "../rules/log/logger.js";
 import { abortable, whenAborted } from "../rules/util/abort.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { RestartLimit } from "../rules/util/restart_limit.js";
-import { settlementOf } from "../rules/util/settlement.js";
+import { whenSettled } from "../rules/util/when_settled.js";
 import { backoffMs } from "../rules/util/time.js";
 import type { Channel, Host, Peers } from "../hosts/host.js";
-import { locked } from "../hosts/locked.js";
+import { storeLockedError } from "../hosts/locked_error.js";
 import { onResume, onSuspend } from "../hosts/browser/page_lifecycle.js";
-import { isPlatform } from "../hosts/select.js";
+import { isPlatformHost } from "../hosts/select.js";
 import type { ArgumentsOf, LocalEndpoint, Operation, ResultOf } from "../owner/local_endpoint.js";
 import type { Watcher } from "../owner/messages.js";
-import { Ended, storeDeleted } from "./call_errors.js";
-import { isCopiedTo, type PageEnd } from "./direct_port.js";
-import { Election, type Step } from "./election.js";
+import { EndReason, storeDeletedError } from "./call_errors.js";
+import { isCopiedTo, type PagePort } from "./direct_port.js";
+import { Election, type ElectionStep } from "./election.js";
 import type { EndpointClient, DeliverySubscription } from "./endpoint_client.js";
 import { OwnerLink } from "./owner_link.js";
 import { OwnerSearch } from "./owner_search.js";
 import { Ownership } from "./ownership.js";
-import { Presence, SUSPENDED } from "./presence.js";
+import { StorePresence, SUSPENDED } from "./presence.js";
 import { parse, withVersion } from "./protocol.js";
 import { RpcClient } from "./rpc_client.js";
 import { SubscriptionSlot } from "./subscription_slot.js";
-import type { Sharing } from "./welcome.js";
+import type { SharingOptions } from "./welcome.js";
 import type { RunningWorker } from "./worker_host.js";
 
 /** The exponential backoff between attempts to reopen while storage is full. Each attempt verifies the store again. */
 const FULL_RETRY_MS = { first: 1_000, longest: 30_000 };
 
 /** Options for joining a store from a tab. */
-export interface TabOptions extends Sharing {
+export interface TabOptions extends SharingOptions {
   readonly host: Host;
   /** The store's name. */
   readonly store: string;
@@ -60,7 +60,7 @@ export interface TabOptions extends Sharing {
    * can run.
    */
   readonly startWorker?:
-    | ((signal: AbortSignal, isTakeover: boolean, pageEnd: PageEnd) => Promise<RunningWorker | undefined>)
+    | ((signal: AbortSignal, isTakeover: boolean, pageEnd: PagePort) => Promise<RunningWorker | undefined>)
     | undefined;
 }
 
@@ -79,7 +79,7 @@ export class TabClient implements EndpointClient {
    * Runs the tab's *visits* to the store, one at a time. A visit lasts from joining the store until the tab closes, is
    * suspended or restarts.
    */
-  readonly #presence = new Presence((signal) => this.#visit(signal));
+  readonly #presence = new StorePresence((signal) => this.#joinStore(signal));
   readonly #restarts = new RestartLimit();
   /** The number of consecutive pauses caused by full storage, and when the last one started. */
   #pauses = { count: 0, at: 0 };
@@ -96,9 +96,9 @@ export class TabClient implements EndpointClient {
     this.#election = new Election(options);
     this.#peers = options.peers ?? host.peers(store);
     this.#storeChannel = this.#peers.channel(undefined, (data) => {
-      if (!isCopiedTo(this.#tab, data)) this.#take(this.#election.onStoreMessage(parse(data)));
+      if (!isCopiedTo(this.#tab, data)) this.#runElectionSteps(this.#election.onStoreMessage(parse(data)));
     });
-    this.#stopWatchingPage = isPlatform(host)
+    this.#stopWatchingPage = isPlatformHost(host)
       ? [onSuspend(() => this.#suspend()), onResume(() => this.#presence.resume())]
       : [];
     this.#subscription = new SubscriptionSlot(host, store, log);
@@ -120,12 +120,12 @@ export class TabClient implements EndpointClient {
    *
    * @throws {@link ConclaveError}.
    */
-  async opened(signal: AbortSignal | undefined): Promise<void> {
+  async waitUntilOpen(signal: AbortSignal | undefined): Promise<void> {
     try {
       await abortable(this.#link.connected, signal);
     } catch (thrown) {
       await this.close();
-      throw thrown instanceof Ended ? thrown.errorForOpening() : thrown;
+      throw thrown instanceof EndReason ? thrown.errorForOpening() : thrown;
     }
   }
 
@@ -152,15 +152,15 @@ export class TabClient implements EndpointClient {
   }
 
   /** Concurrently looks for the store owner and queues for the lock, until the tab leaves the store. */
-  #visit(signal: AbortSignal): Promise<unknown> {
+  #joinStore(signal: AbortSignal): Promise<unknown> {
     const fail = (failure: unknown): void => {
       if (!signal.aborted) this.#fail(failure as ConclaveError);
     };
     const tab = (this.#tab = crypto.randomUUID());
-    const receive: PageEnd["receive"] = ({ kind, message }, sendToWorker) => {
+    const receive: PagePort["receive"] = ({ kind, message }, sendToWorker) => {
       if (signal.aborted) return;
-      if (kind === "store-channel") this.#take(this.#election.onStoreMessage(parse(message)));
-      else this.#take(this.#election.onOwnerMessage(parse(message)), sendToWorker);
+      if (kind === "store-channel") this.#runElectionSteps(this.#election.onStoreMessage(parse(message)));
+      else this.#runElectionSteps(this.#election.onOwnerMessage(parse(message)), sendToWorker);
     };
     const worker = Promise.resolve(this.#options.startWorker?.(signal, this.#link.wasEverConnected, { tab, receive }));
     return Promise.all([this.#attach(tab, worker, signal).catch(fail), this.#queueForLock(worker, signal).catch(fail)]);
@@ -171,12 +171,14 @@ export class TabClient implements EndpointClient {
    */
   async #attach(tab: string, starting: Promise<RunningWorker | undefined>, signal: AbortSignal): Promise<void> {
     // Register this tab as alive before contacting the store owner, which would otherwise assume that it had gone.
-    const release = await this.#peers.enter(tab, signal);
+    const release = await this.#peers.markAlive(tab, signal);
     const search = new OwnerSearch({
       tab,
       isShared: this.#options.isShared,
       storeChannel: this.#storeChannel,
-      ownChannel: this.#peers.channel(tab, (data) => this.#take(this.#election.onOwnerMessage(parse(data)))),
+      ownChannel: this.#peers.channel(tab, (data) =>
+        this.#runElectionSteps(this.#election.onOwnerMessage(parse(data))),
+      ),
     });
     this.#search = search;
     // Expected: `starting` rejects if the worker fails. That is ignored here because `#queueForLock` sees the same
@@ -184,8 +186,8 @@ export class TabClient implements EndpointClient {
     starting.then((worker) => {
       // Start the timer only without a worker. A worker has its own timeout, and the store may have no owner until it
       // has started.
-      if (worker === undefined) search.startTimer(() => this.#end(locked()));
-    }, nothing);
+      if (worker === undefined) search.startTimer(() => this.#end(storeLockedError()));
+    }, noop);
     search.sendHello();
 
     await whenAborted(signal);
@@ -211,11 +213,11 @@ export class TabClient implements EndpointClient {
       });
       void worker.close();
     }
-    const release = await this.#peers.own(signal, () => this.#disconnect());
+    const release = await this.#peers.acquireOwnership(signal, () => this.#disconnect());
     try {
       await this.#runAsOwner(signal);
     } finally {
-      this.#election.lockReleased();
+      this.#election.onLockReleased();
       this.#disconnect();
       release();
     }
@@ -225,21 +227,21 @@ export class TabClient implements EndpointClient {
     const epoch = crypto.randomUUID();
     this.#search?.stopTimer();
     this.#disconnect();
-    this.#election.lockAcquired(epoch);
-    this.#take(this.#election.announce("opening"));
+    this.#election.onLockAcquired(epoch);
+    this.#runElectionSteps(this.#election.announce("opening"));
     this.#peers.onFault?.(signal, (reason) => this.#restart(reason));
     if (this.#link.wasEverConnected && this.#peers.onFault) await requireStore(this.#options);
     const endpoint = await this.#options.run(signal, this.#link.wasEverConnected);
     // The tab left while the endpoint was still opening.
     if (signal.aborted) return endpoint.close();
 
-    this.#restarts.started(Date.now());
+    this.#restarts.recordStart(Date.now());
     const ownership = new Ownership(endpoint, epoch, this.#peers, this.#options);
-    this.#election.endpointOpened(ownership);
+    this.#election.onEndpointOpened(ownership);
     this.#link.connect(ownership.acceptSelf(), "owner");
-    this.#take(this.#election.announce("open"));
+    this.#runElectionSteps(this.#election.announce("open"));
 
-    const failure = await ownership.ended(() => this.#stopServing());
+    const failure = await ownership.waitForClose(() => this.#stopServing());
     // Suspension interrupts the endpoint's writes. The resulting failure does not indicate a problem with the store, so
     // it is ignored.
     if (!signal.aborted) this.#fail(failure);
@@ -250,7 +252,7 @@ export class TabClient implements EndpointClient {
    * Carries out the steps that the election returned. `sendToWorker` is given if they were triggered by a message on
    * the port to this page's worker.
    */
-  #take(steps: readonly Step[], sendToWorker?: Channel["postMessage"]): void {
+  #runElectionSteps(steps: readonly ElectionStep[], sendToWorker?: Channel["postMessage"]): void {
     for (const step of steps) {
       switch (step.kind) {
         case "broadcast":
@@ -266,7 +268,7 @@ export class TabClient implements EndpointClient {
           this.#search?.sendHello();
           break;
         case "connect":
-          this.#search?.welcomed(sendToWorker);
+          this.#search?.onWelcome(sendToWorker);
           this.#link.connect(new RpcClient(step.epoch, (message) => this.#search?.sendToOwner(message)), "attached");
           break;
         case "disconnect":
@@ -276,7 +278,7 @@ export class TabClient implements EndpointClient {
           this.#link.receive(step.message);
           break;
         case "resign":
-          void settlementOf(this.#leave()).then(() => this.#end(step.failure));
+          void whenSettled(this.#leave()).then(() => this.#end(step.failure));
           break;
         case "end":
           this.#end(step.failure);
@@ -291,7 +293,7 @@ export class TabClient implements EndpointClient {
    * if the restart limit has been reached.
    */
   #restart(reason: string): boolean {
-    const delayMs = this.#restarts.failed(Date.now());
+    const delayMs = this.#restarts.recordFailure(Date.now());
     if (delayMs === undefined) return false;
     this.log.warn("reopening the store", { reason });
     this.#suspend();
@@ -312,7 +314,7 @@ export class TabClient implements EndpointClient {
     this.#pauses = { count, at };
     const delayMs = backoffMs(FULL_RETRY_MS, count);
     this.#suspend();
-    this.#link.pause(new Ended(failure, true), delayMs);
+    this.#link.pause(new EndReason(failure, true), delayMs);
     this.#presence.resumeAfter(delayMs);
   }
 
@@ -322,11 +324,11 @@ export class TabClient implements EndpointClient {
    */
   #suspend(): void {
     this.#disconnect();
-    // Expected: closing the endpoint can fail. That is ignored here because `Ownership.ended` reports the same error.
-    this.#leave(SUSPENDED).catch(nothing);
+    // Expected: closing the endpoint can fail. That is ignored here because `Ownership.waitForClose` reports the same error.
+    this.#leave(SUSPENDED).catch(noop);
     // The endpoint may not finish closing until the page has resumed, and by then this tab must no longer announce
     // itself as the store owner.
-    this.#election.lockReleased();
+    this.#election.onLockReleased();
   }
 
   /** Leaves the store, closing the endpoint if this tab runs it. Resolves once this tab has released its locks. */
@@ -348,13 +350,13 @@ export class TabClient implements EndpointClient {
   /** Closes the other tabs' sessions, and announces that they must wait for the next store owner. */
   #stopServing(): void {
     const { ownership } = this.#election;
-    this.#election.stoppedServing();
+    this.#election.onStoppedServing();
     ownership?.closeSessions();
-    this.#take(this.#election.announce("leaving"));
+    this.#runElectionSteps(this.#election.announce("leaving"));
   }
 
   #disconnect(): void {
-    this.#election.detached();
+    this.#election.onDetached();
     this.#link.disconnect();
   }
 
@@ -362,14 +364,14 @@ export class TabClient implements EndpointClient {
     if (!this.#election.end()) return;
     this.#presence.leave();
     this.#storeChannel.close();
-    this.#link.end(new Ended(failure));
+    this.#link.end(new EndReason(failure));
     for (const stop of this.#stopWatchingPage) stop();
     this.#subscription.close();
     this.#closed.resolve(failure);
   }
 }
 
-function nothing(): void {}
+function noop(): void {}
 
 /**
  * Throws if the store no longer exists. Browsers also close a database when they clear the site's data, and reopening
@@ -377,6 +379,6 @@ function nothing(): void {}
  */
 async function requireStore({ host, store }: TabOptions): Promise<void> {
   const database = await host.existing(store);
-  if (database === undefined) throw storeDeleted();
+  if (database === undefined) throw storeDeletedError();
   database.close();
 }

@@ -4,7 +4,7 @@
  * different agent, does not share its store, or already serves too many tabs.
  */
 import { ConclaveError } from "../rules/errors.js";
-import { locked } from "../hosts/locked.js";
+import { storeLockedError } from "../hosts/locked_error.js";
 import { TABS_MAX } from "../hosts/host.js";
 
 /** The settings that all tabs of a store must agree on. */
@@ -15,7 +15,7 @@ interface AgentIdentity {
 }
 
 /** The options that decide which tabs may work together. */
-export interface Sharing {
+export interface SharingOptions {
   readonly agent: AgentIdentity;
   /** Whether other tabs may attach to this one, and this one to others. */
   readonly isShared: boolean;
@@ -27,7 +27,7 @@ export const TOO_MANY_TABS = "too-many-tabs";
 /** The value of a `welcome`'s `agent` field when the store owner does not share its store. */
 const NOT_SHARED = "";
 
-export function agentField({ agent, isShared }: Sharing): string {
+export function encodeAgentField({ agent, isShared }: SharingOptions): string {
   return isShared ? JSON.stringify(agent) : NOT_SHARED;
 }
 
@@ -35,17 +35,17 @@ export function agentField({ agent, isShared }: Sharing): string {
  * Returns an error if a tab running the agent `own` may not attach to the store owner whose `welcome` contained
  * `field`.
  */
-export function refusalIn(field: string, own: AgentIdentity): ConclaveError | undefined {
-  if (field === NOT_SHARED) return locked();
+export function findWelcomeRejection(field: string, own: AgentIdentity): ConclaveError | undefined {
+  if (field === NOT_SHARED) return storeLockedError();
   if (field === TOO_MANY_TABS)
-    return locked(`the tab that owns this agent's store has reached the limit of ${TABS_MAX} connected tabs`);
+    return storeLockedError(`the tab that owns this agent's store has reached the limit of ${TABS_MAX} connected tabs`);
   let theirs: Partial<AgentIdentity> | null;
   try {
     theirs = JSON.parse(field) as Partial<AgentIdentity> | null;
   } catch {
     // Expected: `JSON.parse` throws a SyntaxError if the `welcome` did not come from this package, in which case the
     // store is treated as locked.
-    return locked();
+    return storeLockedError();
   }
   if (theirs?.name === own.name && (own.registryKey ?? theirs.registryKey) === theirs.registryKey) return undefined;
   return new ConclaveError(

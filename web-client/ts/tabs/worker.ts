@@ -4,16 +4,16 @@
  */
 import { Log } from "../rules/log/log.js";
 import { remoteLogger } from "../rules/log/logger.js";
-import { toCore } from "../wasm/core_errors.js";
+import { serializeError } from "../wasm/core_errors.js";
 import { browser } from "../hosts/browser/browser.js";
 import { requireKeyStorage } from "../hosts/browser/seed_vault.js";
 import type { OpeningListener } from "../owner/early_reads.js";
 import { type DirectMessage, withDirectPort } from "./direct_port.js";
-import { answerAt } from "./early_port.js";
+import { serveEarlyReads } from "./early_port.js";
 import { tabOptions } from "./tab_options.js";
 import { acquireLock, onReleased, workerLockName } from "../hosts/browser/web_locks.js";
 import { TabClient } from "./tab_client.js";
-import type { TokenAnswer, WorkerMessage, WorkerStart } from "./worker_host.js";
+import type { TokenResponse, WorkerMessage, WorkerStart } from "./worker_host.js";
 import { Connection } from "../backend/transport/connection.js";
 
 const isSharedWorker = "onconnect" in globalThis;
@@ -26,8 +26,8 @@ async function serve(
   const ending = new AbortController();
   const post = (message: WorkerMessage): void => port.postMessage(message);
   const log = new Log(remoteLogger(logLevels, post), settings.user ?? settings.name);
-  let resolveToken: (answer: Promise<string>) => void = () => undefined;
-  port.onmessage = ({ data }: MessageEvent<"close" | TokenAnswer | DirectMessage>) => {
+  let resolveToken: (response: Promise<string>) => void = () => undefined;
+  port.onmessage = ({ data }: MessageEvent<"close" | TokenResponse | DirectMessage>) => {
     if (data === "close") ending.abort();
     else if ("token" in data) resolveToken(Promise.resolve(data.token));
     else if ("failure" in data) resolveToken(Promise.reject(new Error(data.failure)));
@@ -43,7 +43,7 @@ async function serve(
     if (progress.phase !== "readable") return post({ kind: "opening", progress });
     const { read, ...offer } = progress;
     const { port1: own, port2: theirs } = new MessageChannel();
-    answerAt(own, read);
+    serveEarlyReads(own, read);
     ending.signal.addEventListener("abort", () => own.close());
     port.postMessage({ kind: "readable", offer, port: theirs } satisfies WorkerMessage, [theirs]);
   };
@@ -63,15 +63,15 @@ async function serve(
     if (settings.user !== undefined) connection.treatAsLogin();
     const peers = withDirectPort(browser.peers(settings.store), tab, port);
     const client = TabClient.join({ ...tabOptions(browser, settings, connection, onOpening), peers });
-    await client.opened(ending.signal);
-    const leave = (): void => void client.close().catch(log.onFailure("closing"));
+    await client.waitUntilOpen(ending.signal);
+    const leave = (): void => void client.close().catch(log.failureHandler("closing"));
     ending.signal.addEventListener("abort", leave);
     if (ending.signal.aborted) leave();
     post({ kind: "ready" });
     const failure = await client.closed;
-    if (failure !== undefined) post({ kind: "failed", failure: toCore(failure) });
+    if (failure !== undefined) post({ kind: "failed", failure: serializeError(failure) });
   } catch (thrown) {
-    if (!ending.signal.aborted) post({ kind: "failed", failure: toCore(thrown) });
+    if (!ending.signal.aborted) post({ kind: "failed", failure: serializeError(thrown) });
   }
   post({ kind: "closed" });
 }

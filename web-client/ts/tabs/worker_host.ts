@@ -5,9 +5,9 @@
  */
 import type { Log } from "../rules/log/log.js";
 import type { Level, LogRecord } from "../rules/log/logger.js";
-import { fromCore } from "../wasm/core_errors.js";
+import { deserializeError } from "../wasm/core_errors.js";
 import { ConclaveError } from "../rules/errors.js";
-import type { EarlyOffer, OpeningListener } from "../owner/early_reads.js";
+import type { EarlyReadAccess, OpeningListener } from "../owner/early_reads.js";
 import type { EndpointSettings } from "../owner/settings.js";
 import { checkToken, type Credential } from "../backend/transport/credential.js";
 import type { HttpSettings } from "../backend/transport/http_options.js";
@@ -15,11 +15,11 @@ import type { OpeningProgress } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { describeError } from "../rules/util/foreign_error.js";
-import { isError } from "../rules/util/kinds.js";
+import { isError } from "../rules/util/type_guards.js";
 import { acquireLock, onReleased, workerLockName } from "../hosts/browser/web_locks.js";
 import { onSuspend } from "../hosts/browser/page_lifecycle.js";
-import type { DirectMessage, PageEnd } from "./direct_port.js";
-import { askAt } from "./early_port.js";
+import type { DirectMessage, PagePort } from "./direct_port.js";
+import { createEarlyReadClient } from "./early_port.js";
 
 /**
  * A worker that the app manages itself, or a function that starts one for this endpoint. Only a worker started through
@@ -55,13 +55,13 @@ export type WorkerMessage =
   | { readonly kind: "started" | "ready" | "closed" }
   | { readonly kind: "failed"; readonly failure: object }
   | { readonly kind: "opening"; readonly progress: OpeningProgress }
-  | { readonly kind: "readable"; readonly offer: Omit<EarlyOffer, "read">; readonly port: MessagePort }
+  | { readonly kind: "readable"; readonly offer: Omit<EarlyReadAccess, "read">; readonly port: MessagePort }
   | { readonly kind: "credential" }
   | DirectMessage
   | LogRecord;
 
 /** The page's response to its worker's request for a token. */
-export type TokenAnswer = { readonly token: string } | { readonly failure: string };
+export type TokenResponse = { readonly token: string } | { readonly failure: string };
 
 /** A worker that runs the endpoint for this page. */
 export interface RunningWorker {
@@ -75,8 +75,8 @@ export interface RunningWorker {
  * What a page supplies to the worker that it starts. Valid until the page leaves the store, at which point `signal`
  * aborts.
  */
-export interface PageVisit {
-  readonly pageEnd: PageEnd;
+export interface PageContext {
+  readonly pagePort: PagePort;
   readonly log: Log;
   readonly signal: AbortSignal;
 }
@@ -87,8 +87,8 @@ const failedEarly = new WeakSet<Worker | SharedWorker>();
  * Starts watching a caller-supplied worker for load errors, because its script may fail to load before
  * {@link runInWorker} adds its own listener.
  */
-export function watchEarly(choice: WorkerChoice): void {
-  if (typeof choice !== "function") choice.addEventListener("error", noteLoadFailure);
+export function watchLoadErrors(choice: WorkerChoice): void {
+  if (typeof choice !== "function") choice.addEventListener("error", recordLoadFailure);
 }
 
 /**
@@ -115,7 +115,7 @@ export function preload(start: () => Worker, unneeded: AbortSignal): () => Worke
   return () => take() ?? start();
 }
 
-function noteLoadFailure(this: Worker | SharedWorker, event: Event): void {
+function recordLoadFailure(this: Worker | SharedWorker, event: Event): void {
   // A load failure is a plain `Event`. An `ErrorEvent`, which has a message, comes from a script that is already
   // running.
   if (!("message" in event)) failedEarly.add(this);
@@ -134,7 +134,7 @@ export async function runInWorker(
   credential: Credential | undefined,
   http: HttpSettings,
   onOpening: OpeningListener,
-  { pageEnd, log, signal }: PageVisit,
+  { pagePort, log, signal }: PageContext,
 ): Promise<RunningWorker> {
   const page = `conclave-page/${crypto.randomUUID()}`;
   const release = await acquireLock(page, signal);
@@ -146,7 +146,7 @@ export async function runInWorker(
   } catch (cause) {
     // The worker could not be created, because its script is cross-origin or the page's security policy forbids it.
     release();
-    throw workerUnavailable("cannot be started", cause);
+    throw workerUnavailableError("cannot be started", cause);
   }
   const { port1: port, port2: theirs } = new MessageChannel();
   const { promise: failed, reject: fail } = new Deferred<never>();
@@ -162,30 +162,30 @@ export async function runInWorker(
       hasStarted = true;
       clearTimeout(startTimer);
       // From here on, the release of this lock is the only sign that the worker has died.
-      onReleased(workerLockName(page), opening.signal, () => fail(workerUnavailable("has stopped")));
+      onReleased(workerLockName(page), opening.signal, () => fail(workerUnavailableError("has stopped")));
     }
-    if (data.kind === "tab-channel" || data.kind === "store-channel") pageEnd.receive(data, sendToWorker);
+    if (data.kind === "tab-channel" || data.kind === "store-channel") pagePort.receive(data, sendToWorker);
     else if (data.kind === "ready") ready.resolve();
     else if (data.kind === "closed") closed.resolve();
     else if (data.kind === "opening") onOpening(data.progress);
-    else if (data.kind === "readable") onOpening({ ...data.offer, read: askAt(data.port) });
+    else if (data.kind === "readable") onOpening({ ...data.offer, read: createEarlyReadClient(data.port) });
     else if (data.kind === "log") log.forward(data);
-    else if (data.kind === "failed") fail(fromCore(data.failure));
+    else if (data.kind === "failed") fail(deserializeError(data.failure));
     else if (data.kind === "credential" && typeof credential === "function") {
-      const answer: TokenAnswer = await Promise.resolve()
+      const response: TokenResponse = await Promise.resolve()
         .then(credential)
         .then(checkToken)
         .then(
           (token) => ({ token }),
           (cause: unknown) => ({ failure: describeError(cause) }),
         );
-      port.postMessage(answer);
+      port.postMessage(response);
     }
   };
-  if (failedEarly.has(worker)) fail(workerUnavailable("cannot be loaded"));
+  if (failedEarly.has(worker)) fail(workerUnavailableError("cannot be loaded"));
   worker.addEventListener("error", () => {
     // Errors after the worker has started are not load failures, so ignore them.
-    if (!hasStarted) fail(workerUnavailable("cannot be loaded"));
+    if (!hasStarted) fail(workerUnavailableError("cannot be loaded"));
   });
   const discard = (): void => {
     stopWatchingPage();
@@ -212,11 +212,11 @@ export async function runInWorker(
       http,
       logLevels: log.levels,
       page,
-      tab: pageEnd.tab,
+      tab: pagePort.tab,
     };
     // Start the timeout only now, so that a slow download of the wasm module does not count against the worker.
     startTimer = setTimeout(
-      () => fail(workerUnavailable(`did not respond within ${WORKER_WAIT_MS / 1000} s`)),
+      () => fail(workerUnavailableError(`did not respond within ${WORKER_WAIT_MS / 1000} s`)),
       WORKER_WAIT_MS,
     );
     if ("port" in worker) worker.port.start();
@@ -239,6 +239,6 @@ export async function runInWorker(
   return { ended: ended.promise, close };
 }
 
-function workerUnavailable(what: string, cause?: unknown): ConclaveError {
+function workerUnavailableError(what: string, cause?: unknown): ConclaveError {
   return new ConclaveError("module-unavailable", `the worker's script ${what}`, { retryable: true, cause });
 }

@@ -16,8 +16,11 @@ const STEP_MS_MAX = 2 ** 31 - 1;
  */
 export function startTimer(callback: () => void, delayMs: number): () => void {
   let timer: ReturnType<typeof setTimeout>;
-  const wait = (restMs: number): void => {
-    timer = restMs > STEP_MS_MAX ? setTimeout(wait, STEP_MS_MAX, restMs - STEP_MS_MAX) : setTimeout(callback, restMs);
+  const wait = (remainingMs: number): void => {
+    timer =
+      remainingMs > STEP_MS_MAX
+        ? setTimeout(wait, STEP_MS_MAX, remainingMs - STEP_MS_MAX)
+        : setTimeout(callback, remainingMs);
   };
   wait(delayMs);
   return () => clearTimeout(timer);

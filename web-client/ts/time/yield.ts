@@ -13,13 +13,17 @@ export function yieldToPage(): Promise<void> {
 const SLICE_MS = 10;
 
 /**
- * Calls `take` for each item, yielding to the page whenever a time slice is used up. `monotonic` returns the current
+ * Calls `visit` for each item, yielding to the page whenever a time slice is used up. `monotonic` returns the current
  * time in milliseconds.
  */
-export async function inSlices<T>(items: Iterable<T>, monotonic: () => number, take: (item: T) => void): Promise<void> {
+export async function forEachYielding<T>(
+  items: Iterable<T>,
+  monotonic: () => number,
+  visit: (item: T) => void,
+): Promise<void> {
   let since = monotonic();
   for (const item of items) {
-    take(item);
+    visit(item);
     if (monotonic() - since <= SLICE_MS) continue;
     await yieldToPage();
     since = monotonic();

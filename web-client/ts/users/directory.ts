@@ -8,29 +8,29 @@
  * record of it. The cache lives in `Endpoint.values`, the agent's key-value store, whose entries are called *values*.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import type { UserAnswer } from "../endpoint/user_registry.js";
+import type { UserLookupResponse } from "../endpoint/user_registry.js";
 import type { Values } from "../endpoint/values.js";
 import type { Clock } from "../time/clock.js";
-import { checkAgent, idOf, isUserId, looksLikeDevice } from "../rules/addresses.js";
+import { checkAgent, toUserId, isUserId, looksLikeDevice } from "../rules/addresses.js";
 import type { Log } from "../rules/log/log.js";
-import { principalOf, userKey } from "../rules/users/principal.js";
+import { computePrincipalId, deviceUserKey } from "../rules/users/principal.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
-import { settlementOf } from "../rules/util/settlement.js";
+import { whenSettled } from "../rules/util/when_settled.js";
 import {
   type Device,
   type DeviceList,
-  devicesOf,
-  isOfErasedUser,
+  toPublicDevices,
+  indicatesErasedUser,
   type ListedDevice,
-  withAccepted,
-  withAnswer,
+  withDeviceAccepted,
+  mergeRegistryResponse,
 } from "../rules/users/device_list.js";
 import type { ValueCache } from "./value_cache.js";
 
 /** The timeout for a Registry lookup, including any time spent waiting out a rate limit. */
-const LOOKUP_LIMIT = { ms: 10_000, late: () => new Error("the lookup timed out") };
+const LOOKUP_TIMEOUT = { ms: 10_000, late: () => new Error("the lookup timed out") };
 /**
  * How long after a failed lookup stored lists are served without retrying. This matters because a view checks many
  * posts in quick succession.
@@ -38,21 +38,21 @@ const LOOKUP_LIMIT = { ms: 10_000, late: () => new Error("the lookup timed out")
 const COOLDOWN_MS = 10_000;
 
 /** The key prefix of an index over the stored device lists, which maps each retired device to its user. */
-const RETIRED = "users/retired/";
+const RETIRED_PREFIX = "users/retired/";
 
-const LIST = "users/list/";
+const LIST_PREFIX = "users/list/";
 /**
  * Returns the key of a user's stored device list. The id is escaped because it may contain characters that a key may
  * not.
  */
-const listKey = (user: UserAddress): string => LIST + encodeURIComponent(idOf(user));
+const listKey = (user: UserAddress): string => LIST_PREFIX + encodeURIComponent(toUserId(user));
 
 /** Returns the user whose device list is stored under `key`, or `undefined` for any other key. */
 export const userOfKey = (key: string): UserAddress | undefined =>
-  key.startsWith(LIST) ? `user:${decodeURIComponent(key.slice(LIST.length))}` : undefined;
+  key.startsWith(LIST_PREFIX) ? `user:${decodeURIComponent(key.slice(LIST_PREFIX.length))}` : undefined;
 
-const retiredEntriesOf = (user: UserAddress, { devices }: DeviceList) =>
-  new Map(devices.flatMap(({ agent, state }) => (state === "retired" ? [[RETIRED + agent, user]] : [])));
+const retiredIndexEntries = (user: UserAddress, { devices }: DeviceList) =>
+  new Map(devices.flatMap(({ agent, state }) => (state === "retired" ? [[RETIRED_PREFIX + agent, user]] : [])));
 
 /** A user's devices, and whether the list is as fresh as the caller requested. */
 export interface FoundDevices {
@@ -63,7 +63,7 @@ export interface FoundDevices {
 /**
  * The error for a retired device whose user has been erased, so that the Registry no longer reports who it belonged to.
  */
-export class ErasedUser extends ConclaveError {
+export class ErasedUserError extends ConclaveError {
   constructor(device: AgentAddress) {
     super("unknown-agent", `the user of ${device} was erased`);
   }
@@ -87,7 +87,7 @@ export class Directory {
   readonly #erased = new Map<UserAddress, readonly AgentAddress[]>();
   /** When a lookup last failed, which starts the cooldown. */
   #failedAt = -Infinity;
-  /** The address whose users `addressWith` looked up most recently; see `noteLookedUp`. */
+  /** The address whose users `addressWith` looked up most recently; see `markLookedUp`. */
   #lookedUp: Address | undefined;
 
   /** Creates a directory whose lookups are cancelled when `closed` aborts. */
@@ -103,7 +103,7 @@ export class Directory {
   }
 
   /** Whether a user's new devices must be accepted by the app (`newDevices: "ask"`). */
-  get asks(): boolean {
+  get requiresAcceptance(): boolean {
     return this.#registry.asksAboutNewDevices;
   }
 
@@ -113,7 +113,10 @@ export class Directory {
    */
   async devices(user: UserAddress, maxAgeMs: number, wanted?: AgentAddress): Promise<FoundDevices> {
     const stored = await this.#cache.get<DeviceList>(listKey(user));
-    const found = (list: DeviceList, isFresh: boolean) => ({ devices: devicesOf(list, user, this.asks), isFresh });
+    const found = (list: DeviceList, isFresh: boolean) => ({
+      devices: toPublicDevices(list, user, this.requiresAcceptance),
+      isFresh,
+    });
     // Retirement is final, so a new lookup could not change the result.
     if (stored?.devices.some(({ agent, state }) => agent === wanted && state === "retired")) return found(stored, true);
     // The caller needs a response that is no older than this call, so it cannot share a lookup already in flight.
@@ -135,22 +138,26 @@ export class Directory {
   }
 
   /** Queries the Registry, bypassing the cache, and returns a user's devices with the most recently used first. */
-  async byLastUse(user: UserAddress): Promise<Device[]> {
+  async fetchDevicesByLastUse(user: UserAddress): Promise<Device[]> {
     const askedAt = this.#clock.now();
-    const answer = await this.#ask(user);
-    const devices = devicesOf(await this.#take(user, undefined, answer, askedAt), user, this.asks);
-    return answer.devices.flatMap(({ agent }) => devices.find((device) => device.agent === agent) ?? []);
+    const response = await this.#queryRegistry(user);
+    const devices = toPublicDevices(
+      await this.#applyResponse(user, undefined, response, askedAt),
+      user,
+      this.requiresAcceptance,
+    );
+    return response.devices.flatMap(({ agent }) => devices.find((device) => device.agent === agent) ?? []);
   }
 
   /**
    * Records that `addressWith` has just looked up the users of this address, so that the conversation's view can skip
    * its own initial lookup. Only the latest address is remembered.
    */
-  noteLookedUp(address: Address): void {
+  markLookedUp(address: Address): void {
     this.#lookedUp = address;
   }
 
-  /** Returns whether `address` is the one last passed to `noteLookedUp`, and if so clears it. */
+  /** Returns whether `address` is the one last passed to `markLookedUp`, and if so clears it. */
   takeLookedUp(address: Address): boolean {
     if (this.#lookedUp !== address) return false;
     this.#lookedUp = undefined;
@@ -162,36 +169,36 @@ export class Directory {
    * not a device.
    */
   async userOf(agent: AgentAddress): Promise<UserAddress | undefined> {
-    return (await this.#knownUserOf(agent)) ?? this.#askForUserOf(agent);
+    return (await this.#cachedUserOf(agent)) ?? this.#fetchUserOf(agent);
   }
 
-  async #knownUserOf(agent: AgentAddress): Promise<UserAddress | undefined> {
+  async #cachedUserOf(agent: AgentAddress): Promise<UserAddress | undefined> {
     if (agent === this.#endpoint.address) return this.#endpoint.user;
     return looksLikeDevice(agent) ? this.storedUserOf(agent) : undefined;
   }
 
   /** Fetches a device's agent card and its user's device list concurrently, stores the list, and returns the user. */
-  async #askForUserOf(agent: AgentAddress): Promise<UserAddress | undefined> {
+  async #fetchUserOf(agent: AgentAddress): Promise<UserAddress | undefined> {
     if (agent === this.#endpoint.address || !looksLikeDevice(agent)) return undefined;
     const askedAt = this.#clock.now();
-    const answer = this.#ask(agent);
-    // The agent card is checked first, and this method may return without awaiting `answer`, so prevent an unhandled
+    const response = this.#queryRegistry(agent);
+    // The agent card is checked first, and this method may return without awaiting `response`, so prevent an unhandled
     // rejection.
-    void settlementOf(answer);
-    const principal = await this.#registry.principalOf(agent);
+    void whenSettled(response);
+    const principal = await this.#registry.getPrincipal(agent);
     if (principal === "") return undefined;
-    const { userId, devices } = await answer;
-    if (isOfErasedUser(agent, { userId, devices })) throw new ErasedUser(agent);
-    if (!isUserId(userId) || (await principalOf(userId)) !== principal) throw untrusted(agent);
+    const { userId, devices } = await response;
+    if (indicatesErasedUser(agent, { userId, devices })) throw new ErasedUserError(agent);
+    if (!isUserId(userId) || (await computePrincipalId(userId)) !== principal) throw untrustedRegistryError(agent);
     const user: UserAddress = `user:${userId}`;
     await this.#store(user, devices, askedAt);
-    return this.#isErased(user, [{ agent }]) ? user : this.#values.putIfAbsent(userKey(agent), user);
+    return this.#isErased(user, [{ agent }]) ? user : this.#values.putIfAbsent(deviceUserKey(agent), user);
   }
 
   /** Returns a device's details from a list younger than `maxAgeMs`, or `undefined` if the agent is not a device. */
   async deviceOf(agent: AgentAddress, maxAgeMs: number): Promise<Device | undefined> {
-    const known = await this.#knownUserOf(agent);
-    const user = known ?? (await this.#askForUserOf(agent));
+    const known = await this.#cachedUserOf(agent);
+    const user = known ?? (await this.#fetchUserOf(agent));
     if (user === undefined) return undefined;
     // If the user had to be looked up, the list was fetched along with it and is already fresh.
     const { devices } = await this.devices(user, known === undefined ? Infinity : maxAgeMs, agent);
@@ -200,17 +207,17 @@ export class Directory {
 
   /** Returns whether an agent's signed card identifies it as a device of `user`. */
   async isDeviceOf(user: UserAddress, agent: AgentAddress): Promise<boolean> {
-    return (await this.#registry.principalOf(agent)) === (await principalOf(idOf(user)));
+    return (await this.#registry.getPrincipal(agent)) === (await computePrincipalId(toUserId(user)));
   }
 
   /**
-   * Throws `registry-untrusted` unless the signed card of an agent from the Registry's list identifies it as a device
+   * Throws `registry-untrustedRegistryError` unless the signed card of an agent from the Registry's list identifies it as a device
    * of `user`. Caches a successful check.
    */
   async requireDeviceOf(user: UserAddress, agent: AgentAddress): Promise<void> {
-    if ((await this.#values.get(userKey(agent))) === user) return;
-    if (!(await this.isDeviceOf(user, agent))) throw untrusted(agent);
-    if (!this.#isErased(user, [{ agent }])) await this.#values.put(userKey(agent), user);
+    if ((await this.#values.get(deviceUserKey(agent))) === user) return;
+    if (!(await this.isDeviceOf(user, agent))) throw untrustedRegistryError(agent);
+    if (!this.#isErased(user, [{ agent }])) await this.#values.put(deviceUserKey(agent), user);
   }
 
   /** Marks a user's new device as accepted. */
@@ -219,46 +226,46 @@ export class Directory {
     const user = await this.userOf(agent);
     if (user === undefined) throw new ConclaveError("unknown-agent", `${agent} is not a device`);
     await this.devices(user, Infinity, agent);
-    await this.#values.update<DeviceList>(listKey(user), (list) => list && withAccepted(list, agent));
+    await this.#values.update<DeviceList>(listKey(user), (list) => list && withDeviceAccepted(list, agent));
     // In a Durable Object, the messages held back from this device are available only while their conversation is
     // loaded.
     this.#endpoint.conversationCache
       ?.load(agent)
-      .catch(this.#log.onFailure("loading a conversation", { conversation: agent }));
+      .catch(this.#log.failureHandler("loading a conversation", { conversation: agent }));
   }
 
   /** Retires one of the local user's devices at the Registry, then refreshes the stored list. */
   async retire(user: UserAddress, agent: AgentAddress, signal: AbortSignal | undefined): Promise<void> {
     await this.#registry.retire(agent, signal);
     // The device is retired even if this refresh fails, in which case the next lookup updates the list.
-    await abortable(this.#refresh(user, agent).catch(this.#log.onFailure("looking up devices", { user })), signal);
+    await abortable(this.#refresh(user, agent).catch(this.#log.failureHandler("looking up devices", { user })), signal);
   }
 
   /** Returns a user's stored devices without querying the Registry. */
-  async stored(user: UserAddress): Promise<readonly Device[] | undefined> {
+  async storedDevices(user: UserAddress): Promise<readonly Device[] | undefined> {
     const list = await this.#cache.get<DeviceList>(listKey(user));
-    return list && devicesOf(list, user, this.asks);
+    return list && toPublicDevices(list, user, this.requiresAcceptance);
   }
 
   /** Returns the device if a stored list shows it as retired. Does not query the Registry. */
   async findRetired(agent: AgentAddress): Promise<Device | undefined> {
-    const user = await this.#values.get<UserAddress>(RETIRED + agent);
-    return user && (await this.stored(user))?.find((device) => device.agent === agent);
+    const user = await this.#values.get<UserAddress>(RETIRED_PREFIX + agent);
+    return user && (await this.storedDevices(user))?.find((device) => device.agent === agent);
   }
 
   /**
    * Returns the user that a device belongs to, if its agent card has already been checked. Does not query the Registry.
    */
   storedUserOf(agent: AgentAddress): Promise<UserAddress | undefined> {
-    return this.#cache.get<UserAddress>(userKey(agent));
+    return this.#cache.get<UserAddress>(deviceUserKey(agent));
   }
 
   /**
    * Returns every device whose agent card has been verified as belonging to `user`, including those no longer on the
    * user's list. Scans the entries of all users.
    */
-  async storedDevicesOf(user: UserAddress): Promise<AgentAddress[]> {
-    const prefix = userKey("");
+  async verifiedDeviceAddresses(user: UserAddress): Promise<AgentAddress[]> {
+    const prefix = deviceUserKey("");
     const devices = [] as AgentAddress[];
     for await (const [key, owner] of this.#values.scan<UserAddress>(prefix))
       if (owner === user) devices.push(key.slice(prefix.length) as AgentAddress);
@@ -269,7 +276,7 @@ export class Directory {
    * Marks a user and their devices as erased. Call it before deleting the user's stored values, or a lookup in flight
    * would store them again.
    */
-  stopStoring(user: UserAddress, devices: readonly AgentAddress[]): void {
+  markErased(user: UserAddress, devices: readonly AgentAddress[]): void {
     this.#erased.set(user, [...new Set([...(this.#erased.get(user) ?? []), ...devices])]);
   }
 
@@ -283,13 +290,13 @@ export class Directory {
   }
 
   /** Returns whether `agent` is a device of a user who has been erased since the endpoint opened. */
-  isOfErased(agent: string): boolean {
+  belongsToErasedUser(agent: string): boolean {
     return [...this.#erased.values()].some((devices) => devices.includes(agent as AgentAddress));
   }
 
   /** Deletes the stored mapping from a device to its user. */
   async forgetDevice(agent: AgentAddress): Promise<void> {
-    await this.#values.delete(userKey(agent));
+    await this.#values.delete(deviceUserKey(agent));
   }
 
   /** Deletes a user's stored device list, along with its index entries. */
@@ -297,13 +304,13 @@ export class Directory {
     await this.#values.updateIndexed<DeviceList>(
       listKey(user),
       () => undefined,
-      (list) => retiredEntriesOf(user, list),
+      (list) => retiredIndexEntries(user, list),
     );
   }
 
   /** Returns the users that have a stored device list. */
   async users(): Promise<UserAddress[]> {
-    return (await this.#values.list(LIST)).flatMap(([key]) => userOfKey(key) ?? []);
+    return (await this.#values.list(LIST_PREFIX)).flatMap(([key]) => userOfKey(key) ?? []);
   }
 
   /**
@@ -312,33 +319,41 @@ export class Directory {
    */
   async #refresh(user: UserAddress, wanted: AgentAddress | undefined): Promise<DeviceList> {
     const askedAt = this.#clock.now();
-    return this.#take(user, wanted, await this.#ask(wanted ?? user), askedAt);
+    return this.#applyResponse(user, wanted, await this.#queryRegistry(wanted ?? user), askedAt);
   }
 
   /** Validates a response from the Registry, stores it, and returns the updated list. */
-  async #take(user: UserAddress, wanted: AgentAddress | undefined, answer: UserAnswer, askedAt: number) {
-    const { userId, devices } = answer;
+  async #applyResponse(
+    user: UserAddress,
+    wanted: AgentAddress | undefined,
+    response: UserLookupResponse,
+    askedAt: number,
+  ) {
+    const { userId, devices } = response;
     // If the device's user was erased, store the response with a request time of 0, so that it counts as outdated and
     // only its retirements are applied. The same user id may have new devices by now.
-    if (isOfErasedUser(wanted, { userId, devices })) return this.#store(user, devices, 0);
-    if (devices.length > 0 && `user:${userId}` !== user) throw untrusted(wanted ?? "a device");
-    if (wanted !== undefined && !devices.some(({ agent }) => agent === wanted)) throw untrusted(wanted);
+    if (indicatesErasedUser(wanted, { userId, devices })) return this.#store(user, devices, 0);
+    if (devices.length > 0 && `user:${userId}` !== user) throw untrustedRegistryError(wanted ?? "a device");
+    if (wanted !== undefined && !devices.some(({ agent }) => agent === wanted)) throw untrustedRegistryError(wanted);
     return this.#store(user, devices, askedAt);
   }
 
   async #store(user: UserAddress, devices: readonly ListedDevice[], askedAt: number): Promise<DeviceList> {
-    const answered = (before: DeviceList | undefined) => withAnswer(before, devices, askedAt, this.#clock.now());
+    const mergeResponse = (before: DeviceList | undefined) =>
+      mergeRegistryResponse(before, devices, askedAt, this.#clock.now());
     const list = await this.#values.updateIndexed<DeviceList>(
       listKey(user),
-      (before) => (before === undefined && this.#isErased(user, devices) ? undefined : answered(before)),
-      (list) => retiredEntriesOf(user, list),
+      (before) => (before === undefined && this.#isErased(user, devices) ? undefined : mergeResponse(before)),
+      (list) => retiredIndexEntries(user, list),
     );
-    return list ?? answered(undefined);
+    return list ?? mergeResponse(undefined);
   }
 
-  async #ask(by: UserAddress | AgentAddress) {
+  async #queryRegistry(by: UserAddress | AgentAddress) {
     try {
-      return await this.#clock.withDeadline(LOOKUP_LIMIT, this.#closed, (signal) => this.#registry.lookUp(by, signal));
+      return await this.#clock.withDeadline(LOOKUP_TIMEOUT, this.#closed, (signal) =>
+        this.#registry.lookUp(by, signal),
+      );
     } catch (thrown) {
       this.#failedAt = this.#clock.now();
       throw thrown;
@@ -376,6 +391,6 @@ export function isLookupFailure(thrown: unknown): boolean {
   );
 }
 
-function untrusted(agent: string): ConclaveError {
+function untrustedRegistryError(agent: string): ConclaveError {
   return new ConclaveError("registry-untrusted", `the Registry's response does not match the signed card of ${agent}`);
 }

@@ -3,7 +3,7 @@
  * by a whole page or process, and `startCore` creates a private one.
  */
 // The wasm glue is imported statically, because service workers forbid `import()`.
-import { compileModule, mismatch, type WasmSource } from "./source.js";
+import { compileModule, versionMismatchError, type WasmSource } from "./source.js";
 import * as core from "../conclave_web_client.js";
 
 /** The exports of one running instance of the wasm module. */
@@ -56,6 +56,6 @@ async function load(wasm: WasmSource | undefined): Promise<Core> {
 }
 
 async function instantiate(glue: Core, module: WebAssembly.Module): Promise<Core> {
-  await glue.default({ module_or_path: module }).catch((cause: unknown) => Promise.reject(mismatch(cause)));
+  await glue.default({ module_or_path: module }).catch((cause: unknown) => Promise.reject(versionMismatchError(cause)));
   return glue;
 }

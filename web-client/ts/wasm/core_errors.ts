@@ -4,7 +4,7 @@
  */
 import { ConclaveError, type ErrorCode } from "../rules/errors.js";
 import { describeError } from "../rules/util/foreign_error.js";
-import { isError } from "../rules/util/kinds.js";
+import { isError } from "../rules/util/type_guards.js";
 
 /** An error as serialised by the wasm module. */
 interface CoreFailure {
@@ -14,11 +14,11 @@ interface CoreFailure {
   readonly cause?: unknown;
 }
 
-/** Serialises an error so that it can be sent to another tab or thread. The inverse of {@link fromCore}. */
-export function toCore(failure: unknown): object {
+/** Serialises an error so that it can be sent to another tab or thread. The inverse of {@link deserializeError}. */
+export function serializeError(failure: unknown): object {
   if (!(failure instanceof ConclaveError)) return isError(failure) ? failure : new Error(describeError(failure));
   const { code, message, retryable, cause } = failure;
-  return { code, message, retryable, ...(cause === undefined ? {} : { cause: toCore(cause) }) };
+  return { code, message, retryable, ...(cause === undefined ? {} : { cause: serializeError(cause) }) };
 }
 
 function isCoreFailure(value: unknown): value is CoreFailure {
@@ -31,13 +31,13 @@ function isCoreFailure(value: unknown): value is CoreFailure {
  * Converts a serialised failure from the wasm module to a `ConclaveError`. Any other value is returned unchanged,
  * because it is either an abort reason or a bug, which must not look like an expected failure.
  */
-export function fromCore(thrown: unknown): unknown {
+export function deserializeError(thrown: unknown): unknown {
   if (!isCoreFailure(thrown)) return thrown;
   const { code, message, retryable, cause } = thrown;
-  return new ConclaveError(code, message, { retryable, cause: fromCore(cause) });
+  return new ConclaveError(code, message, { retryable, cause: deserializeError(cause) });
 }
 
-/** Throws the result of {@link fromCore}. Pass it to `catch` on a promise from the wasm module. */
-export function throwFromCore(thrown: unknown): never {
-  throw fromCore(thrown);
+/** Throws the result of {@link deserializeError}. Pass it to `catch` on a promise from the wasm module. */
+export function throwDeserialized(thrown: unknown): never {
+  throw deserializeError(thrown);
 }

@@ -58,7 +58,7 @@ export interface SnapshotEnd {
 
 /**
  * The signed statements of where a history ends: this agent's own `ending`, and the other members' `confirmations`.
- * Produced by `src/endpoint/ending.rs`.
+ * Produced by `src/endpoint/export_signing.rs`.
  */
 export interface SignedHeads extends SnapshotEnd {
   readonly ending: string;

@@ -2,10 +2,10 @@
  * Finds and compiles the wasm module. Bundlers and runtimes put it in different places, and a missing module is hard to
  * diagnose, so every error names the location that was tried. Start at `compileModule`.
  */
-import { moduleAddress } from "../module_address.js";
+import { wasmModuleUrl } from "../module_address.js";
 import { ConclaveError } from "../rules/errors.js";
 import { describeError, printableAddress } from "../rules/util/foreign_error.js";
-import { isError, isModule, isResponse, isUrl } from "../rules/util/kinds.js";
+import { isError, isWasmModule, isResponse, isUrl } from "../rules/util/type_guards.js";
 
 /**
  * A source for the wasm module: its URL or path, a response that contains it, its bytes, or the compiled module.
@@ -35,38 +35,41 @@ interface NodeProcess {
 /**
  * Compiles the wasm module from `wasm`, or from its default location if that is `undefined`.
  *
- * @throws {@link ConclaveError} `module-unavailable`, retryable if a download failed.
+ * @throws {@link ConclaveError} `module-wasmUnavailableError`, retryable if a download failed.
  */
 export async function compileModule(wasm: WasmSource | undefined): Promise<WebAssembly.Module> {
-  if (typeof WebAssembly === "undefined") throw unavailable("WebAssembly is unavailable or disabled");
-  if (wasm === undefined) return fromDefaultPlace();
-  if (typeof wasm === "string" || isUrl(wasm)) return fromAddress(String(wasm));
-  if (isResponse(wasm)) return fromResponse(wasm, "the response in the `wasm` option");
-  return isModule(wasm) ? wasm : fromBytes(wasm as BufferSource, "the `wasm` option");
+  if (typeof WebAssembly === "undefined") throw wasmUnavailableError("WebAssembly is unavailable or disabled");
+  if (wasm === undefined) return compileFromDefaultLocation();
+  if (typeof wasm === "string" || isUrl(wasm)) return compileFromAddress(String(wasm));
+  if (isResponse(wasm)) return compileFromResponse(wasm, "the response in the `wasm` option");
+  return isWasmModule(wasm) ? wasm : compileFromBytes(wasm as BufferSource, "the `wasm` option");
 }
 
 /** Creates the error for a wasm module that compiles but does not match this release's JavaScript. */
-export function mismatch(cause: unknown): ConclaveError {
-  return unavailable(`it failed to start (${describeError(cause)}). Use the ${EXPORTED} from this release`, cause);
+export function versionMismatchError(cause: unknown): ConclaveError {
+  return wasmUnavailableError(
+    `it failed to start (${describeError(cause)}). Use the ${EXPORTED} from this release`,
+    cause,
+  );
 }
 
-async function fromDefaultPlace(): Promise<WebAssembly.Module> {
+async function compileFromDefaultLocation(): Promise<WebAssembly.Module> {
   try {
-    return await fromAddress(defaultAddress());
+    return await compileFromAddress(defaultAddress());
   } catch (failure) {
     // Server bundles omit the wasm file, but the package is usually still installed next to the program.
     const installed = installedFile();
     if (installed === undefined) throw failure;
-    return fromAddress(installed);
+    return compileFromAddress(installed);
   }
 }
 
 function defaultAddress(): string {
   try {
-    return moduleAddress();
+    return wasmModuleUrl();
   } catch (cause) {
     const advice = `Pass the URL or bytes of ${EXPORTED} as the \`wasm\` option`;
-    throw unavailable(`this bundle has no \`import.meta.url\` to locate it. ${advice}`, cause);
+    throw wasmUnavailableError(`this bundle has no \`import.meta.url\` to locate it. ${advice}`, cause);
   }
 }
 
@@ -86,7 +89,7 @@ function installedFile(): string | undefined {
   }
 }
 
-async function fromAddress(address: string): Promise<WebAssembly.Module> {
+async function compileFromAddress(address: string): Promise<WebAssembly.Module> {
   const node = nodeProcess();
   const isFileUrl = address.startsWith("file:");
   // Require a scheme of at least two characters, because a Windows drive letter looks like a one-letter scheme.
@@ -99,22 +102,22 @@ async function fromAddress(address: string): Promise<WebAssembly.Module> {
   } catch (cause) {
     // An Electron window also has Node, but there the path may be relative to the page.
     if (isPath && "location" in globalThis && "document" in globalThis) return download(address);
-    throw unavailable(`${address} cannot be read (${describeError(cause)}). ${ADVICE}`, cause);
+    throw wasmUnavailableError(`${address} cannot be read (${describeError(cause)}). ${ADVICE}`, cause);
   }
-  return fromBytes(bytes, address);
+  return compileFromBytes(bytes, address);
 }
 
 async function download(address: string): Promise<WebAssembly.Module> {
   const response = await fetch(address).catch((cause: unknown) => {
     throw downloadFailure(printableAddress(address), cause);
   });
-  return fromResponse(response, printableAddress(response.url || address));
+  return compileFromResponse(response, printableAddress(response.url || address));
 }
 
-async function fromResponse(response: Response, place: string): Promise<WebAssembly.Module> {
+async function compileFromResponse(response: Response, place: string): Promise<WebAssembly.Module> {
   const { ok, status, headers } = response;
   if (!ok)
-    throw unavailable(
+    throw wasmUnavailableError(
       `${place} has HTTP status ${status}. ${SERVER_ADVICE}`,
       undefined,
       status === 429 || status >= 500,
@@ -122,7 +125,7 @@ async function fromResponse(response: Response, place: string): Promise<WebAssem
   // Only browsers benefit from streaming compilation, and Node rejects a `Response` from another implementation.
   if (headers.get("content-type") === "application/wasm" && "compileStreaming" in WebAssembly && !nodeProcess()) {
     return WebAssembly.compileStreaming(response).catch(async (cause: unknown) => {
-      const wasCompiling = (isError(cause) && cause.name === "CompileError") || (await isForbidden());
+      const wasCompiling = (isError(cause) && cause.name === "CompileError") || (await isWasmForbidden());
       throw wasCompiling ? await compileFailure(place, cause) : downloadFailure(place, cause);
     });
   }
@@ -131,13 +134,13 @@ async function fromResponse(response: Response, place: string): Promise<WebAssem
   });
   // Many servers respond to a request for a missing file with the app's HTML page.
   if (!PREAMBLE.every((byte, at) => new Uint8Array(bytes)[at] === byte))
-    throw unavailable(
+    throw wasmUnavailableError(
       `${place} is not WebAssembly, but ${headers.get("content-type") ?? "something else"}. ${SERVER_ADVICE}`,
     );
-  return fromBytes(bytes, place);
+  return compileFromBytes(bytes, place);
 }
 
-function fromBytes(bytes: BufferSource, place: string): Promise<WebAssembly.Module> {
+function compileFromBytes(bytes: BufferSource, place: string): Promise<WebAssembly.Module> {
   return WebAssembly.compile(bytes).catch(async (cause: unknown) => {
     throw await compileFailure(place, cause);
   });
@@ -147,7 +150,7 @@ function fromBytes(bytes: BufferSource, place: string): Promise<WebAssembly.Modu
  * Returns whether a security policy forbids compiling wasm, by trying the smallest valid module. Browsers report a
  * policy violation and an invalid file with the same error.
  */
-function isForbidden(): Promise<boolean> {
+function isWasmForbidden(): Promise<boolean> {
   return WebAssembly.compile(Uint8Array.from(PREAMBLE)).then(
     () => false,
     // Expected: compiling this valid module throws a CompileError if the security policy forbids wasm, which is the
@@ -157,17 +160,17 @@ function isForbidden(): Promise<boolean> {
 }
 
 async function compileFailure(place: string, cause: unknown): Promise<ConclaveError> {
-  if (await isForbidden())
-    return unavailable("the page's security policy needs 'wasm-unsafe-eval' in `script-src`", cause);
+  if (await isWasmForbidden())
+    return wasmUnavailableError("the page's security policy needs 'wasm-unsafe-eval' in `script-src`", cause);
   const problem = `${place} does not compile (${describeError(cause)}): it is the wrong file, or the runtime is too old`;
-  return unavailable(`${problem}. ${ADVICE}`, cause);
+  return wasmUnavailableError(`${problem}. ${ADVICE}`, cause);
 }
 
 function downloadFailure(place: string, cause: unknown): ConclaveError {
   const advice = "Use the `wasm` option to load it from another URL";
-  return unavailable(`the download of ${place} failed: ${describeError(cause)}. ${advice}`, cause, true);
+  return wasmUnavailableError(`the download of ${place} failed: ${describeError(cause)}. ${advice}`, cause, true);
 }
 
-function unavailable(why: string, cause?: unknown, retryable = false): ConclaveError {
+function wasmUnavailableError(why: string, cause?: unknown, retryable = false): ConclaveError {
   return new ConclaveError("module-unavailable", `the wasm module cannot be loaded: ${why}`, { cause, retryable });
 }

@@ -8,12 +8,12 @@ import { ed25519 } from "@noble/curves/ed25519.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { randomBytes } from "@noble/hashes/utils.js";
 
-import { payloadOf, readDescriptor } from "../../../web-client/ts/rules/evidence/certified.js";
-import { encode, join } from "./bytes.js";
+import { parseJwsPayload, readDescriptor } from "../../../web-client/ts/rules/evidence/history_lines.js";
+import { toBase64Url, joinBytes } from "./bytes.js";
 import { sealBody, sealEnvelope } from "./sealing.js";
 import { readSecrets } from "./secrets.js";
 
-export interface Lie {
+export interface ForgedClaim {
   /** The member who is said to have written `text`. */
   readonly author: AgentAddress;
   /** The member who is said to have signed the message. The key is the liar's in any case. */
@@ -29,7 +29,7 @@ export async function forge(
   liar: Endpoint,
   store: string,
   address: Address,
-  { author, sender, text }: Lie,
+  { author, sender, text }: ForgedClaim,
 ): Promise<string> {
   const {
     entries: [first],
@@ -48,7 +48,7 @@ export async function forge(
 
   // Canonical JSON: the keys of these objects must stay in alphabetical order.
   const content = [{ text, type: "text" }];
-  const postId = `pst_${encode(randomBytes(32))}`;
+  const postId = `pst_${toBase64Url(randomBytes(32))}`;
   const postIntent = {
     authorAgentId: ofAuthor.agentId,
     content,
@@ -58,7 +58,7 @@ export async function forge(
     postId,
     sharnessVersion,
   };
-  const postIntentHash = `pit_${encode(sha256(join(`org.social-harness/client/v2/post-intent\0${JSON.stringify(postIntent)}`)))}`;
+  const postIntentHash = `pit_${toBase64Url(sha256(joinBytes(`org.social-harness/client/v2/post-intent\0${JSON.stringify(postIntent)}`)))}`;
   const action = {
     anchorHash,
     conversationId,
@@ -69,21 +69,21 @@ export async function forge(
     previousRecordHash,
     sharnessVersion,
   };
-  const actionHash = sha256(join(`org.social-harness/client/v2/action\0${JSON.stringify(action)}`));
+  const actionHash = sha256(joinBytes(`org.social-harness/client/v2/action\0${JSON.stringify(action)}`));
   const proposal = JSON.stringify({ action, kind: "action_proposal", sharnessVersion });
 
   const { seed, secret } = await readSecrets(store, liar, conversationId, members);
-  const messageId = `msg_${encode(randomBytes(16))}`;
-  const body = encode(sealBody(proposal, members, ofSender.agentId, messageId));
+  const messageId = `msg_${toBase64Url(randomBytes(16))}`;
+  const body = toBase64Url(sealBody(proposal, members, ofSender.agentId, messageId));
   const recipientAgentIds = members.map(({ agentId }) => agentId);
-  const payload = encode(
-    JSON.stringify({ ...(payloadOf(ofSender.message) as object), body, messageId, recipientAgentIds }),
+  const payload = toBase64Url(
+    JSON.stringify({ ...(parseJwsPayload(ofSender.message) as object), body, messageId, recipientAgentIds }),
   );
   const header = ofSender.message.signatures[0].protected;
-  const signature = encode(ed25519.sign(join(`${header}.${payload}`), seed));
+  const signature = toBase64Url(ed25519.sign(joinBytes(`${header}.${payload}`), seed));
   const message = JSON.stringify({ payload, signatures: [{ protected: header, signature }] });
   const [stored] = await backend.publish([
-    { kind: "group-message", data: sealEnvelope(join(message), actionHash, secret, conversationId) },
+    { kind: "group-message", data: sealEnvelope(joinBytes(message), actionHash, secret, conversationId) },
   ]);
   return String(stored?.sequenceId);
 }

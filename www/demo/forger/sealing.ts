@@ -9,9 +9,9 @@ import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { randomBytes } from "@noble/hashes/utils.js";
 
-import type { Member } from "../../../web-client/ts/rules/evidence/certified.js";
+import type { Member } from "../../../web-client/ts/rules/evidence/history_lines.js";
 import { fromBase64url } from "../../../web-client/ts/rules/util/base64url.js";
-import { agree, encode, join, keyInfo, uint32 } from "./bytes.js";
+import { deriveSharedSecret, toBase64Url, joinBytes, keyInfo, uint32 } from "./bytes.js";
 
 const KEY_WRAP = "ECDH-ES+A256KW";
 const TAG_BYTES = 16;
@@ -25,14 +25,14 @@ const PACKED = 0x80;
 
 /** Encrypts a text to two or more members, in the format of `crates/crypto/src/sealed_body`. */
 export function sealBody(text: string, members: readonly Member[], senderId: string, messageId: string): string {
-  const salted = join(randomBytes(32), text);
+  const salted = joinBytes(randomBytes(32), text);
   const key = randomBytes(32);
   const iv = randomBytes(12);
-  const header = encode(
+  const header = toBase64Url(
     JSON.stringify({
       alg: KEY_WRAP,
       enc: "A256GCM",
-      "org.social-harness/commitment": encode(sha256(salted)),
+      "org.social-harness/commitment": toBase64Url(sha256(salted)),
       "org.social-harness/message-id": messageId,
       "org.social-harness/sender": senderId,
     }),
@@ -41,22 +41,30 @@ export function sealBody(text: string, members: readonly Member[], senderId: str
     const ephemeral = randomBytes(32);
     // Concat KDF (RFC 7518, section 4.6).
     const wrapping = sha256(
-      join(uint32(1), agree(ephemeral, member), uint32(KEY_WRAP.length), KEY_WRAP, uint32(0), uint32(0), uint32(256)),
+      joinBytes(
+        uint32(1),
+        deriveSharedSecret(ephemeral, member),
+        uint32(KEY_WRAP.length),
+        KEY_WRAP,
+        uint32(0),
+        uint32(0),
+        uint32(256),
+      ),
     );
-    const epk = { crv: "X25519", kty: "OKP", x: encode(x25519.getPublicKey(ephemeral)) };
-    return { encrypted_key: encode(aeskw(wrapping).encrypt(key)), header: { epk } };
+    const epk = { crv: "X25519", kty: "OKP", x: toBase64Url(x25519.getPublicKey(ephemeral)) };
+    return { encrypted_key: toBase64Url(aeskw(wrapping).encrypt(key)), header: { epk } };
   });
-  const sealed = gcm(key, iv, join(header)).encrypt(salted);
-  const [ciphertext, tag] = [sealed.subarray(0, -TAG_BYTES), sealed.subarray(-TAG_BYTES)].map(encode);
-  return JSON.stringify({ ciphertext, iv: encode(iv), protected: header, recipients, tag });
+  const sealed = gcm(key, iv, joinBytes(header)).encrypt(salted);
+  const [ciphertext, tag] = [sealed.subarray(0, -TAG_BYTES), sealed.subarray(-TAG_BYTES)].map(toBase64Url);
+  return JSON.stringify({ ciphertext, iv: toBase64Url(iv), protected: header, recipients, tag });
 }
 
 /** Writes each layer of JSON without its `member`, whose base64url is the next layer (`binding/packing.rs`). */
 function pack(layer: Uint8Array, [member, ...inner]: readonly string[]): Uint8Array {
   if (member === undefined) return layer;
   const object = JSON.parse(new TextDecoder().decode(layer));
-  const emptied = join(JSON.stringify({ ...object, [member]: "" }));
-  return join(uint32(emptied.length).subarray(2), emptied, pack(fromBase64url(object[member]), inner));
+  const emptied = joinBytes(JSON.stringify({ ...object, [member]: "" }));
+  return joinBytes(uint32(emptied.length).subarray(2), emptied, pack(fromBase64url(object[member]), inner));
 }
 
 /**
@@ -69,18 +77,18 @@ export function sealEnvelope(
   secret: Uint8Array,
   conversationId: string,
 ): Uint8Array {
-  const form = join([PACKED], pack(message, ["payload", "body", "ciphertext"]));
-  const content = join([MESSAGES, PROPOSAL], actionHash, uint32(form.length), form);
+  const form = joinBytes([PACKED], pack(message, ["payload", "body", "ciphertext"]));
+  const content = joinBytes([MESSAGES, PROPOSAL], actionHash, uint32(form.length), form);
   const keys = expand(sha256, secret, keyInfo("conversation-keys", conversationId), 80);
   const groupId = keys.slice(0, 16);
   const cipherKey = keys.slice(16, 48);
   const nonceKey = keys.slice(48);
   // Epoch 0 lets the forgery expire normally.
   const epoch = new Uint8Array(8);
-  const mlsPrefix = join([0, 1, 0, 2, groupId.length], groupId, epoch, [1, 0, 0]);
-  const nonce = hmac(sha256, nonceKey, join(epoch, sha256(content))).slice(0, 12);
+  const mlsPrefix = joinBytes([0, 1, 0, 2, groupId.length], groupId, epoch, [1, 0, 0]);
+  const nonce = hmac(sha256, nonceKey, joinBytes(epoch, sha256(content))).slice(0, 12);
   const padded = new Uint8Array(Math.ceil((4 + content.length) / BLOCK_BYTES) * BLOCK_BYTES);
-  padded.set(join(uint32(content.length), content));
-  const sealed = join(nonce, chacha20poly1305(cipherKey, nonce, mlsPrefix).encrypt(padded));
-  return join(mlsPrefix, uint32(0x4000 | sealed.length).subarray(2), sealed);
+  padded.set(joinBytes(uint32(content.length), content));
+  const sealed = joinBytes(nonce, chacha20poly1305(cipherKey, nonce, mlsPrefix).encrypt(padded));
+  return joinBytes(mlsPrefix, uint32(0x4000 | sealed.length).subarray(2), sealed);
 }

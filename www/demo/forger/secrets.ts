@@ -7,10 +7,10 @@ import { hkdf } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 
 import { fromBase64url } from "../../../web-client/ts/rules/util/base64url.js";
-import type { Member } from "../../../web-client/ts/rules/evidence/certified.js";
+import type { Member } from "../../../web-client/ts/rules/evidence/history_lines.js";
 import { browser } from "../../../web-client/ts/hosts/browser/browser.js";
 import { singleRow } from "../../../web-client/ts/hosts/rows.js";
-import { agree, keyInfo } from "./bytes.js";
+import { deriveSharedSecret, keyInfo } from "./bytes.js";
 
 /**
  * Returns the seed of the liar's key, and the secret of one of its conversations. `members` are in the membership's
@@ -29,7 +29,7 @@ export async function readSecrets(store: string, liar: Endpoint, conversationId:
       ? fromBase64url(await read("watched_conversations", conversationId, "secret"))
       : hkdf(
           sha256,
-          agree(ed25519.utils.toMontgomerySecret(seed), partner),
+          deriveSharedSecret(ed25519.utils.toMontgomerySecret(seed), partner),
           undefined,
           keyInfo("conversation-secret", conversationId),
           32,

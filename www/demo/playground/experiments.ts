@@ -3,11 +3,11 @@
  * endpoint.
  */
 import { element, setAttribute, setText } from "../../shared/dom.js";
-import { action, section } from "../controls.js";
+import { actionButton, section } from "../controls.js";
 import { showPane } from "../panes.js";
 import { memberRow } from "../people.js";
-import { counted, listed } from "../words.js";
-import { nameFor, PARTS, type Role, ROLES } from "./cast.js";
+import { formatCount, formatList } from "../format.js";
+import { nameFor, ROLE_DETAILS, type Role, ROLES } from "./roles.js";
 import { Forgeries } from "./forgery.js";
 import type { Playground } from "./playground.js";
 import { WRITTEN_UNSEEN } from "./scripts.js";
@@ -31,10 +31,10 @@ export class Experiments {
   constructor(playground: Playground) {
     this.#playground = playground;
     this.panel = [
-      section("Members", element("ul", { class: "members" }, ...ROLES.map((role) => this.#member(role)))),
+      section("Members", element("ul", { class: "members" }, ...ROLES.map((role) => this.#memberRow(role)))),
       this.#controls(),
     ];
-    const explanation = this.#live(element("p", { role: "status", "data-testid": "explanation" }), () =>
+    const explanation = this.#bindText(element("p", { role: "status", "data-testid": "explanation" }), () =>
       this.#explanation(),
     );
     const end = this.#button(
@@ -51,14 +51,14 @@ export class Experiments {
     this.#render();
   }
 
-  #member(role: Role): HTMLElement {
+  #memberRow(role: Role): HTMLElement {
     const state = () => this.#playground.present.get(role)?.state.connection.state ?? "away";
     const status = element("span", { class: "connection hint", "data-testid": `member-${role}` });
     this.#renderers.push(() => setAttribute(status, "data-state", state()));
     return memberRow(
       nameFor(role),
       nameFor("guest"),
-      this.#live(status, () => `${state()} · ${counted(this.#posts(role), "post")} stored`),
+      this.#bindText(status, () => `${state()} · ${formatCount(this.#postCount(role), "post")} stored`),
     );
   }
 
@@ -67,15 +67,17 @@ export class Experiments {
     const forgeries = new Forgeries(playground);
     const absences = (["ben", "ada"] as const).map((role) => {
       const label = () =>
-        playground.present.has(role) ? `Send ${PARTS[role].label} away` : `Bring ${PARTS[role].label} back`;
+        playground.present.has(role)
+          ? `Send ${ROLE_DETAILS[role].label} away`
+          : `Bring ${ROLE_DETAILS[role].label} back`;
       return this.#button(`away-${role}`, label, () =>
-        playground.present.has(role) ? this.#sendAway(role) : this.#bringBack(role),
+        playground.present.has(role) ? this.#takeOffline(role) : this.#bringOnline(role),
       );
     });
     const cut = this.#button(
       "cut-link",
       () => (playground.link.isCut ? "Reconnect" : "Cut the link"),
-      () => this.#setCut(!playground.link.isCut),
+      () => this.#setLinkCut(!playground.link.isCut),
     );
     const lies = (
       [
@@ -94,28 +96,28 @@ export class Experiments {
     );
     return section(
       "Experiments",
-      experiment(
+      experimentSection(
         "Someone is away",
         "A post needs 3 of the 4 members. Try it with one missing, then with two.",
         absences,
       ),
-      experiment(
+      experimentSection(
         "You are never online together",
         "Ben writes while the rest of you are offline, and leaves before you return.",
         [
           this.#button(
             "write-unseen",
             () => "Let Ben write and leave",
-            () => this.#missBen(),
+            () => this.#runOfflineWriter(),
           ),
         ],
       ),
-      experiment(
+      experimentSection(
         "The server goes down",
         "Other people use this server, so we only cut your link to it. To the members, it looks the same.",
         [cut],
       ),
-      experiment("Someone lies", "Ben sends a post in your name, through the real server.", lies),
+      experimentSection("Someone lies", "Ben sends a post in your name, through the real server.", lies),
     );
   }
 
@@ -123,23 +125,23 @@ export class Experiments {
     if (this.#isBenAlone) return "You are offline. Ben is writing, and will leave before you are back.";
     if (this.#playground.link.isCut)
       return "The link to the server is cut. Write a post anyway: it waits here until you reconnect.";
-    const away = this.#away().map((role) => PARTS[role].label);
+    const away = this.#offlineRoles().map((role) => ROLE_DETAILS[role].label);
     if (away.length === 0) return "";
     if (away.length === 1)
-      return `${listed(away)} is away. 3 of 4 members are enough, so write a post and it will still be certified.`;
-    return `${listed(away)} are away. 2 of 4 are too few, because two halves could certify different histories.`;
+      return `${formatList(away)} is away. 3 of 4 members are enough, so write a post and it will still be certified.`;
+    return `${formatList(away)} are away. 2 of 4 are too few, because two halves could certify different histories.`;
   }
 
   #requireFirstPost(): void {
-    if (ROLES.some((member) => this.#posts(member) === 0))
+    if (ROLES.some((member) => this.#postCount(member) === 0))
       throw new Error("The first post needs all four members. Wait until it is certified.");
   }
 
-  async #missBen(): Promise<void> {
+  async #runOfflineWriter(): Promise<void> {
     this.#requireFirstPost();
     this.#returning.delete("ben");
     this.#isBenAlone = true;
-    await this.#playground.writeUnseen("ben", WRITTEN_UNSEEN).finally(() => {
+    await this.#playground.writeWhileOthersOffline("ben", WRITTEN_UNSEEN).finally(() => {
       this.#isBenAlone = false;
       this.#render();
     });
@@ -148,69 +150,69 @@ export class Experiments {
     );
   }
 
-  async #sendAway(role: Role): Promise<void> {
+  async #takeOffline(role: Role): Promise<void> {
     this.#requireFirstPost();
     this.#returning.delete(role);
-    await this.#playground.leave(role);
-    this.onRemark?.(`${PARTS[role].label} went away.`);
+    await this.#playground.closeMember(role);
+    this.onRemark?.(`${ROLE_DETAILS[role].label} went away.`);
   }
 
-  async #bringBack(role: Role): Promise<void> {
+  async #bringOnline(role: Role): Promise<void> {
     if (this.#returning.has(role)) return;
-    this.#returning.set(role, { had: this.#posts(role), target: this.#posts("guest") });
-    await this.#playground.enter(role).catch((failure: unknown) => {
+    this.#returning.set(role, { had: this.#postCount(role), target: this.#postCount("guest") });
+    await this.#playground.openMember(role).catch((failure: unknown) => {
       this.#returning.delete(role);
       throw failure;
     });
   }
 
-  #setCut(isCut: boolean): void {
+  #setLinkCut(isCut: boolean): void {
     this.#playground.setLink({ isCut });
     this.onRemark?.(isCut ? "You cut the link to the server." : "The link is back.");
   }
 
   async #end(): Promise<void> {
-    if (this.#playground.link.isCut) this.#setCut(false);
-    else await Promise.all(this.#away().map((role) => this.#bringBack(role)));
+    if (this.#playground.link.isCut) this.#setLinkCut(false);
+    else await Promise.all(this.#offlineRoles().map((role) => this.#bringOnline(role)));
     this.#render();
   }
 
   #render(): void {
     for (const render of this.#renderers) render();
     for (const [role, { had, target }] of this.#returning) {
-      if (!this.#playground.present.has(role) || this.#posts(role) < target) continue;
+      if (!this.#playground.present.has(role) || this.#postCount(role) < target) continue;
       this.#returning.delete(role);
       this.onRemark?.(
-        `${PARTS[role].label} is back${target > had ? `, and has fetched and verified ${counted(target - had, "missed post")}` : ""}.`,
+        `${ROLE_DETAILS[role].label} is back${target > had ? `, and has fetched and verified ${formatCount(target - had, "missed post")}` : ""}.`,
       );
     }
   }
 
-  #away(): Role[] {
+  #offlineRoles(): Role[] {
     return ROLES.filter((role) => !this.#playground.present.has(role));
   }
 
-  #posts(role: Role): number {
+  #postCount(role: Role): number {
     return this.#playground.posts.get(role) ?? 0;
   }
 
   /** Keeps an element's text up to date. */
-  #live(target: HTMLElement, text: () => string): HTMLElement {
+  #bindText(target: HTMLElement, text: () => string): HTMLElement {
     this.#renderers.push(() => setText(target, text()));
     return target;
   }
 
   /** A button whose effect is seen among the posts. */
   #button(testId: string, label: () => string, run: () => unknown): HTMLElement {
-    const button = action("", testId, async () => {
+    const button = actionButton("", testId, async () => {
       await run();
       showPane("posts");
     });
-    return this.#live(button, label);
+    return this.#bindText(button, label);
   }
 }
 
-function experiment(title: string, text: string, buttons: readonly HTMLElement[]): HTMLElement {
+function experimentSection(title: string, text: string, buttons: readonly HTMLElement[]): HTMLElement {
   const controls = element("div", { class: "row" }, ...buttons);
   return element(
     "div",

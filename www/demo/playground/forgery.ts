@@ -3,8 +3,8 @@ import type { RejectionEvent } from "@conclave/client";
 import { Backend } from "@conclave/client/backend";
 
 import { element, setText } from "../../shared/dom.js";
-import { deployment } from "../access.js";
-import { addressFor, PARTS, type Role, ROLES, roomAddress, storeFor } from "./cast.js";
+import { deploymentOptions } from "../access.js";
+import { addressFor, ROLE_DETAILS, type Role, ROLES, roomAddress, storeFor } from "./roles.js";
 import type { Playground } from "./playground.js";
 
 const FORGER = "/demo/forger/main.js";
@@ -26,13 +26,13 @@ const KEPT_MAX = 64;
 
 export class Forgeries {
   readonly #playground: Playground;
-  #refusals: { role: Role; event: RejectionEvent }[] = [];
+  #rejections: { role: Role; event: RejectionEvent }[] = [];
   #rows: { role: Role; sequenceId: string; verdict: HTMLElement }[] = [];
 
   constructor(playground: Playground) {
     this.#playground = playground;
-    playground.onRefusal = (role, event) => {
-      this.#refusals = [...this.#refusals, { role, event }].slice(-KEPT_MAX);
+    playground.onRejection = (role, event) => {
+      this.#rejections = [...this.#rejections, { role, event }].slice(-KEPT_MAX);
       this.#render();
     };
   }
@@ -42,7 +42,7 @@ export class Forgeries {
     const ben = this.#playground.present.get("ben");
     if (ben === undefined) throw new Error("Ben is away. Bring him back first.");
     const { forge } = (await import(FORGER)) as typeof import("../forger/main.js");
-    const backend = await Backend.connect(deployment());
+    const backend = await Backend.connect(deploymentOptions());
     const sequenceId = await forge(backend, ben, storeFor("ben"), roomAddress(), {
       author: addressFor("guest"),
       sender: addressFor(signer),
@@ -58,7 +58,7 @@ export class Forgeries {
       element(
         "li",
         { "aria-atomic": "true" },
-        element("p", {}, element("strong", {}, PARTS[role].label), ": ", verdict),
+        element("p", {}, element("strong", {}, ROLE_DETAILS[role].label), ": ", verdict),
       ),
     );
     return element(
@@ -78,8 +78,8 @@ export class Forgeries {
 
   #render(): void {
     for (const { role, sequenceId, verdict } of this.#rows) {
-      const refusal = this.#refusals.find((one) => one.role === role && one.event.sequenceId === sequenceId);
-      if (refusal !== undefined) setText(verdict, `refused, because ${refusal.event.detail}.`);
+      const rejection = this.#rejections.find((one) => one.role === role && one.event.sequenceId === sequenceId);
+      if (rejection !== undefined) setText(verdict, `refused, because ${rejection.event.detail}.`);
     }
   }
 }

@@ -11,12 +11,21 @@ import {
   withContext,
 } from "@conclave/client";
 
-import { deployment } from "../access.js";
+import { deploymentOptions } from "../access.js";
 import { showFailure } from "../alert.js";
 import { warnUnlessClosed } from "../log.js";
-import { addressFor, drawCast, hasCast, nameFor, type Role, ROLES, roomAddress, storeFor } from "./cast.js";
-import { answer, FIRST_POST } from "./scripts.js";
-import type { Link } from "./worker.js";
+import {
+  addressFor,
+  generateNames,
+  hasStoredNames,
+  nameFor,
+  type Role,
+  ROLES,
+  roomAddress,
+  storeFor,
+} from "./roles.js";
+import { scriptedReply, FIRST_POST } from "./scripts.js";
+import type { NetworkConditions } from "./worker.js";
 
 /**
  * After these errors the stored names are of no use: the browser or the server has lost its data, or the agent has
@@ -35,9 +44,9 @@ export class Playground {
   readonly present = new Map<Role, Endpoint>();
   /** How many posts of the room each member had in its store when it was last open. */
   readonly posts = new Map<Role, number>();
-  link: Link = { isCut: false, isSlow: false };
+  link: NetworkConditions = { isCut: false, isSlow: false };
   onChange: (() => void) | undefined;
-  onRefusal: ((role: Role, event: RejectionEvent) => void) | undefined;
+  onRejection: ((role: Role, event: RejectionEvent) => void) | undefined;
   readonly #worker = new Worker("/demo/playground/worker.js", { type: "module" });
   #isClosed = false;
 
@@ -46,7 +55,7 @@ export class Playground {
    * are lost.
    */
   static async open(mayRename: boolean): Promise<{ playground: Playground; guest: Endpoint }> {
-    const release = await lock();
+    const release = await acquireWindowLock();
     const playground = new Playground();
     const stopWatching = onSuspend(() => {
       playground.#worker.terminate();
@@ -54,29 +63,34 @@ export class Playground {
     });
     const close = () => playground.#close().finally(stopWatching).finally(release);
     try {
-      if (!hasCast()) drawCast();
+      if (!hasStoredNames()) generateNames();
       // The guest goes first, so that a refusal by the Registry costs one attempt and not four.
-      const guest = await playground.enter("guest");
-      const others = ROLES.filter((role) => role !== "guest").map((role) => playground.enter(role));
+      const guest = await playground.openMember("guest");
+      const others = ROLES.filter((role) => role !== "guest").map((role) => playground.openMember(role));
       // Expected: a member cannot enter. The next line throws that error, once no opening is under way.
       await Promise.allSettled(others);
       await Promise.all(others);
-      await playground.#begin();
+      await playground.#startConversation();
       void guest.closed.then(close);
       return { playground, guest };
     } catch (failure) {
       await close();
       if (!(mayRename && failure instanceof ConclaveError && LOST_NAMES.includes(failure.code))) throw failure;
-      drawCast();
+      generateNames();
       return Playground.open(false);
     }
   }
 
   /** Opens a member's endpoint. It fetches the posts that it has missed by itself. */
-  async enter(role: Role): Promise<Endpoint> {
+  async openMember(role: Role): Promise<Endpoint> {
     // The guest has a default store, like any agent that a link can open.
     const store = role === "guest" ? {} : { storageName: storeFor(role) };
-    const endpoint = await Endpoint.open({ ...deployment(), name: nameFor(role), worker: this.#worker, ...store });
+    const endpoint = await Endpoint.open({
+      ...deploymentOptions(),
+      name: nameFor(role),
+      worker: this.#worker,
+      ...store,
+    });
     if (this.#isClosed) return endpoint.close().then(() => endpoint);
     this.present.set(role, endpoint);
     const report = (failure: unknown): void => {
@@ -84,12 +98,12 @@ export class Playground {
       if (role !== "guest" && this.present.get(role) === endpoint) showFailure(failure);
     };
     this.#watch(role, endpoint).catch(report);
-    if (role !== "guest") this.#play(role, endpoint, report).catch(report);
+    if (role !== "guest") this.#runScript(role, endpoint, report).catch(report);
     return endpoint;
   }
 
   /** Closes a member's endpoint, as closing a laptop would. */
-  async leave(role: Role): Promise<void> {
+  async closeMember(role: Role): Promise<void> {
     const endpoint = this.present.get(role);
     this.present.delete(role);
     await endpoint?.close();
@@ -99,22 +113,27 @@ export class Playground {
   /**
    * Cuts everybody's link. Meanwhile one member comes online by another way, writes and leaves. Then the link is back.
    */
-  async writeUnseen(role: Exclude<Role, "guest">, texts: readonly string[]): Promise<void> {
+  async writeWhileOthersOffline(role: Exclude<Role, "guest">, texts: readonly string[]): Promise<void> {
     this.setLink({ isCut: true });
     try {
-      await this.leave(role);
+      await this.closeMember(role);
       // Outside the worker, whose link is cut.
-      const options = { ...deployment(), name: nameFor(role), storageName: storeFor(role), worker: false } as const;
+      const options = {
+        ...deploymentOptions(),
+        name: nameFor(role),
+        storageName: storeFor(role),
+        worker: false,
+      } as const;
       const endpoint = await Endpoint.open(options);
       // Expected: closing rejects these calls, but the posts stay.
-      for (const text of texts) say(endpoint, roomAddress(), text, null).catch(() => undefined);
+      for (const text of texts) sendScriptedPost(endpoint, roomAddress(), text, null).catch(() => undefined);
       await endpoint.settled({ signal: AbortSignal.timeout(SETTLE_WAIT_MS) }).finally(() => endpoint.close());
     } finally {
       this.setLink({ isCut: false });
     }
   }
 
-  setLink(change: Partial<Link>): void {
+  setLink(change: Partial<NetworkConditions>): void {
     this.link = { ...this.link, ...change };
     this.#worker.postMessage({ link: this.link });
     // A browser sends this event when its network returns. Endpoints then retry at once.
@@ -123,14 +142,14 @@ export class Playground {
   }
 
   /** Introduces the members to each other and sends the first post, unless an earlier visit did. */
-  async #begin(): Promise<void> {
+  async #startConversation(): Promise<void> {
     const ada = this.present.get("ada");
-    if (ada !== undefined && (await roomAt(ada)) === undefined) {
+    if (ada !== undefined && (await findRoom(ada)) === undefined) {
       const members = [...this.present.values()];
       await Promise.all(
         members.flatMap((one) => members.filter((other) => other !== one).map((other) => one.accept(other.address))),
       );
-      say(ada, roomAddress(), FIRST_POST, null).catch(
+      sendScriptedPost(ada, roomAddress(), FIRST_POST, null).catch(
         (failure: unknown) => this.present.get("ada") === ada && showFailure(failure),
       );
     }
@@ -139,26 +158,26 @@ export class Playground {
 
   async #watch(role: Role, endpoint: Endpoint): Promise<void> {
     for await (const event of endpoint.events()) {
-      if (event.kind === "rejection") this.onRefusal?.(role, event);
+      if (event.kind === "rejection") this.onRejection?.(role, event);
       if (event.kind === "post" && event.stage !== "certified") continue;
-      this.posts.set(role, (await roomAt(endpoint))?.posts ?? 0);
+      this.posts.set(role, (await findRoom(endpoint))?.posts ?? 0);
       this.onChange?.();
     }
   }
 
-  async #play(role: Role, endpoint: Endpoint, report: (failure: unknown) => void): Promise<void> {
+  async #runScript(role: Role, endpoint: Endpoint, report: (failure: unknown) => void): Promise<void> {
     for await (const { message, acknowledge } of endpoint.messages()) {
-      const text = (await this.#isWelcome(message)) ? await answer(role, endpoint, message) : undefined;
+      const text = (await this.#areMembersKnown(message)) ? await scriptedReply(role, endpoint, message) : undefined;
       // Both are stored at once. Waiting for the certificate first would repeat the answer after a reload.
       await Promise.all([
         acknowledge(),
-        text !== undefined && say(endpoint, message.address, text, message.hash).catch(report),
+        text !== undefined && sendScriptedPost(endpoint, message.address, text, message.hash).catch(report),
       ]);
     }
   }
 
   /** An answer gives every member room in the store. So the scripts answer only where the guest knows everybody. */
-  async #isWelcome(message: Message): Promise<boolean> {
+  async #areMembersKnown(message: Message): Promise<boolean> {
     const contacts = (await this.present.get("guest")?.contacts()) ?? [];
     const known = [
       addressFor("guest"),
@@ -170,7 +189,7 @@ export class Playground {
   async #close(): Promise<void> {
     this.#isClosed = true;
     this.onChange = undefined;
-    await Promise.all(ROLES.map((role) => this.leave(role).catch(warnUnlessClosed)));
+    await Promise.all(ROLES.map((role) => this.closeMember(role).catch(warnUnlessClosed)));
     this.#worker.terminate();
   }
 }
@@ -179,14 +198,19 @@ export class Playground {
  * Sends a scripted post, which answers the post with the hash `after`. A post that is recorded but must wait is no
  * failure.
  */
-async function say(endpoint: Endpoint, address: Address, text: string, after: string | null): Promise<void> {
+async function sendScriptedPost(
+  endpoint: Endpoint,
+  address: Address,
+  text: string,
+  after: string | null,
+): Promise<void> {
   const at = await endpoint.checkedNow();
   await endpoint.send(address, withContext(text, { at, after })).catch((failure: unknown) => {
     if (!(failure instanceof ConclaveError && failure.code === "delivery-pending")) throw failure;
   });
 }
 
-async function roomAt(endpoint: Endpoint) {
+async function findRoom(endpoint: Endpoint) {
   return (await endpoint.conversations()).find(({ address }) => address === roomAddress());
 }
 
@@ -206,7 +230,7 @@ function onSuspend(release: () => void): () => void {
 }
 
 /** Keeps the playground in one window. A second window would take over each member that the first sends away. */
-function lock(): Promise<() => void> {
+function acquireWindowLock(): Promise<() => void> {
   return new Promise((resolve, reject) => {
     if (!isSecureContext) throw new Error("This page must be opened over HTTPS or on localhost.");
     const signal = AbortSignal.timeout(LOCK_WAIT_MS);

@@ -5,8 +5,8 @@
 import { type Address, contentText, type Endpoint, type Message } from "@conclave/client";
 import { verify } from "@conclave/client/verify";
 
-import { counted } from "../words.js";
-import { addressFor, type Role, roomAddress } from "./cast.js";
+import { formatCount } from "../format.js";
+import { addressFor, type Role, roomAddress } from "./roles.js";
 
 export const FIRST_POST =
   "Welcome! Ben is selling his bike. Let’s agree on the price here, so that we can all prove it later.";
@@ -25,7 +25,7 @@ export const WRITTEN_UNSEEN = [
 export const SUGGESTIONS = ["Would you take 100?", "Tally, check", "Deal!"] as const;
 
 /** Returns a member's answer to a post, if it has one. */
-export async function answer(
+export async function scriptedReply(
   role: Role,
   endpoint: Endpoint,
   { address, sender, content, kind }: Message,
@@ -35,7 +35,8 @@ export async function answer(
   if (sender === addressFor("ben")) return role === "tally" && text === OFFER ? HELP : undefined;
   if (sender === addressFor("tally")) return undefined;
   const isAddressed = kind === "direct" || new RegExp(`\\b${role}\\b`, "i").test(text);
-  if (role === "tally") return !isAddressed ? undefined : /\bcheck\b/i.test(text) ? check(endpoint, address) : HELP;
+  if (role === "tally")
+    return !isAddressed ? undefined : /\bcheck\b/i.test(text) ? verifyHistory(endpoint, address) : HELP;
   if (role === "ben" && text === SUGGESTIONS[0]) return "All right, 100. You have that in writing now.";
   if (role === "ada" && text === SUGGESTIONS[2])
     return "Witnessed. Now try the experiments: can Ben make it look as if you had offered more?";
@@ -45,7 +46,7 @@ export async function answer(
     role === "ada" &&
     address === roomAddress() &&
     !SUGGESTIONS.some((known) => known === text) &&
-    (await isFirstWord(endpoint))
+    (await isFirstVisitorPost(endpoint))
   ) {
     return "That’s on the record. Choose “Certified” under your post to see who signed it and who stored it.";
   }
@@ -53,13 +54,13 @@ export async function answer(
 }
 
 /** Whether the room has just one post after the three that open it. */
-async function isFirstWord(endpoint: Endpoint): Promise<boolean> {
+async function isFirstVisitorPost(endpoint: Endpoint): Promise<boolean> {
   return (await endpoint.history(roomAddress(), { limit: 1 })).total === 4;
 }
 
-async function check(endpoint: Endpoint, address: Address): Promise<string> {
+async function verifyHistory(endpoint: Endpoint, address: Address): Promise<string> {
   const result = await verify(await endpoint.export(address, { ending: false }), await endpoint.registryKey());
   if (!result.signaturesValid) return `My copy does not verify: ${result.reason}.`;
   const signatures = result.posts.flatMap((post) => [...post.actionSigners, ...post.durabilitySigners]);
-  return `I checked ${counted(result.posts.length, "post")} and ${signatures.length} signatures in my own copy. All are valid, and no post is missing in between.`;
+  return `I checked ${formatCount(result.posts.length, "post")} and ${signatures.length} signatures in my own copy. All are valid, and no post is missing in between.`;
 }

@@ -4,7 +4,7 @@
  */
 import "@conclave/client/worker";
 
-export interface Link {
+export interface NetworkConditions {
   readonly isCut: boolean;
   readonly isSlow: boolean;
 }
@@ -12,11 +12,11 @@ export interface Link {
 /** The delays of a slow link. Each socket has another, so that the members answer one after the other. */
 const DELAYS_MS = [150, 300, 450, 600];
 
-let link: Link = { isCut: false, isSlow: false };
+let link: NetworkConditions = { isCut: false, isSlow: false };
 let cutting = new AbortController();
 let socketsOpened = 0;
 
-addEventListener("message", ({ data }: MessageEvent<{ link?: Link }>) => {
+addEventListener("message", ({ data }: MessageEvent<{ link?: NetworkConditions }>) => {
   link = data.link ?? link;
   if (link.isCut) cutting.abort(new TypeError("the link to the server is cut"));
   else if (cutting.signal.aborted) cutting = new AbortController();

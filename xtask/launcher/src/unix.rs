@@ -14,9 +14,9 @@ const ANNOUNCEMENT: &str = "Compiling xtask, the build tool of this project: abo
     Later starts take seconds.";
 
 /// How long cargo may take to find that xtask is up to date, before the wait is reported.
-const FIRST_REPORT_AFTER: Duration = Duration::from_secs(3);
+const FIRST_REPORT_DELAY: Duration = Duration::from_secs(3);
 /// The time between later reports.
-const REPORT_EVERY: Duration = Duration::from_secs(20);
+const REPORT_INTERVAL: Duration = Duration::from_secs(20);
 
 /// Replaces this process with xtask. Returns only on failure.
 pub(crate) fn launch() -> io::Result<()> {
@@ -38,9 +38,9 @@ pub(crate) fn launch() -> io::Result<()> {
 
 fn report_until(done: &Receiver<()>) {
     let start = Instant::now();
-    let mut wait = FIRST_REPORT_AFTER;
+    let mut wait = FIRST_REPORT_DELAY;
     while done.recv_timeout(wait) == Err(RecvTimeoutError::Timeout) {
         eprintln!("[{:6.1} s] compiling xtask", start.elapsed().as_secs_f64());
-        wait = REPORT_EVERY;
+        wait = REPORT_INTERVAL;
     }
 }

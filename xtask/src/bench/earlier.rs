@@ -11,21 +11,21 @@ use fs_err as fs;
 use crate::{children, lock, progress, workspace::Workspace};
 
 /// The folders that are kept of the commit's `target`.
-const KEPT: [&str; 2] = ["worker", "client-package"];
+const KEPT_FOLDERS: [&str; 2] = ["worker", "client-package"];
 
 /// A commit whose Worker and client are built.
 #[derive(Debug)]
 pub(super) struct EarlierBuild {
     /// The commit's full hash.
     pub(super) commit: String,
-    /// It has the folders of [`KEPT`].
+    /// It has the folders of [`KEPT_FOLDERS`].
     pub(super) folder: PathBuf,
 }
 
 impl EarlierBuild {
     /// Builds the commit that `revision` names, unless its builds are kept. Fails if git does not know it, or
     /// its build fails.
-    pub(super) fn of(workspace: &Workspace, revision: &str) -> anyhow::Result<Self> {
+    pub(super) fn for_revision(workspace: &Workspace, revision: &str) -> anyhow::Result<Self> {
         let commit = children::output(
             git(workspace)
                 .args(["rev-parse", "--verify", "--quiet", "--end-of-options"])
@@ -36,8 +36,8 @@ impl EarlierBuild {
         })?;
         let folder = workspace.target().join("against").join(&commit);
         let earlier = Self { commit, folder };
-        let _turn = lock::wait_for(workspace, "comparison")?;
-        if earlier.missing().next().is_some() {
+        let _turn = lock::acquire(workspace, "comparison")?;
+        if earlier.missing_folders().next().is_some() {
             progress::step(format_args!(
                 "building {revision}; this takes several minutes, once"
             ));
@@ -47,8 +47,10 @@ impl EarlierBuild {
         Ok(earlier)
     }
 
-    fn missing(&self) -> impl Iterator<Item = &'static str> {
-        KEPT.into_iter().filter(|name| !self.folder.join(name).exists())
+    fn missing_folders(&self) -> impl Iterator<Item = &'static str> {
+        KEPT_FOLDERS
+            .into_iter()
+            .filter(|name| !self.folder.join(name).exists())
     }
 
     fn build(&self, workspace: &Workspace) -> anyhow::Result<()> {
@@ -76,7 +78,7 @@ impl EarlierBuild {
                 .current_dir(&source)
                 .env("CARGO_TARGET_DIR", &target),
         )?;
-        for name in self.missing() {
+        for name in self.missing_folders() {
             fs::rename(target.join(name), self.folder.join(name))?;
         }
         Ok(fs::remove_dir_all(source)?)
@@ -94,9 +96,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_revision_that_is_no_commit_is_refused_by_its_name() {
+    fn a_revision_that_is_no_commit_is_rejected_by_its_name() {
         for revision in ["no-such-commit", "HEAD:README.md", "--all"] {
-            let error = EarlierBuild::of(&Workspace::here(), revision).expect_err(revision);
+            let error = EarlierBuild::for_revision(&Workspace::current(), revision).expect_err(revision);
             assert!(
                 error.to_string().contains(&format!("no commit `{revision}`")),
                 "{error}"

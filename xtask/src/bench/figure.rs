@@ -60,7 +60,7 @@ pub(super) struct Figure {
 
 impl Figure {
     /// Parses one JSON line of benchmark output. Fails if the line is not a result.
-    pub(super) fn read(line: &str) -> anyhow::Result<Self> {
+    pub(super) fn parse(line: &str) -> anyhow::Result<Self> {
         serde_json::from_str(line)
             .map_err(|error| anyhow::anyhow!("cannot parse {line:?} as a figure: {error}"))
     }
@@ -120,9 +120,9 @@ pub(super) mod tests {
 
     #[test]
     fn a_line_is_read_with_its_limits() -> anyhow::Result<()> {
-        assert_eq!(Figure::read(LINE)?, figure(Some(Missed), None));
+        assert_eq!(Figure::parse(LINE)?, figure(Some(Missed), None));
         let over = LINE.replace("null", r#"{"text":"at most 3","isExceeded":true}"#);
-        assert_eq!(Figure::read(&over)?, figure(Some(Missed), Some(true)));
+        assert_eq!(Figure::parse(&over)?, figure(Some(Missed), Some(true)));
         Ok(())
     }
 
@@ -141,9 +141,9 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_line_that_lacks_something_is_refused_by_its_name() {
-        let error = Figure::read(&LINE.replace("ratio\"", "rate\"")).expect_err("no ratio");
+    fn a_line_that_lacks_something_is_rejected_by_its_name() {
+        let error = Figure::parse(&LINE.replace("ratio\"", "rate\"")).expect_err("no ratio");
         assert!(error.to_string().contains("`ratio`"), "{error}");
-        assert!(Figure::read("words").is_err());
+        assert!(Figure::parse("words").is_err());
     }
 }

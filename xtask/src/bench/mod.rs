@@ -71,15 +71,15 @@ impl Family {
 pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::Result<bool> {
     let revision = arguments.against.as_deref();
     let earlier = revision
-        .map(|name| EarlierBuild::of(workspace, name))
+        .map(|name| EarlierBuild::for_revision(workspace, name))
         .transpose()?;
-    let tools = Tools::ready_for_all_tests(workspace)?;
+    let tools = Tools::install_for_all_tests(workspace)?;
     let families = match arguments.families.as_slice() {
         [] if earlier.is_some() => Family::COMPARABLE,
         [] => Family::value_variants(),
         named => named,
     };
-    gateway::for_dev(workspace)?;
+    gateway::build_for_dev(workspace)?;
     for family in families {
         build::parts(workspace, &tools, family.parts(), Options::default())?;
     }
@@ -87,12 +87,12 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
     let mut regressions = Vec::new();
     for family in families {
         let name = family.name();
-        let before = machine::load();
+        let before = machine::load_average();
         let figures = measure(workspace, &tools, *family, arguments.quick, earlier.as_ref())
             .with_context(|| format!("measuring {name}"))?;
         regressions.extend(figures.iter().filter(|figure| figure.is_regression()).cloned());
-        println!("\n{}", page::table(&figures));
-        if !is_whole_run(arguments, parts.as_deref()) {
+        println!("\n{}", page::format_table(&figures));
+        if !is_full_run(arguments, parts.as_deref()) {
             progress::step(format_args!("a quick or partial run is not written to {PAGE}"));
             continue;
         }
@@ -107,17 +107,17 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
         };
         let section = format!(
             "{}{baseline}\n\n{}",
-            machine::described(workspace, &before),
-            page::table(&figures)
+            machine::describe(workspace, &before),
+            page::format_table(&figures)
         );
-        let written = page::replace(&text, &name, &section)?;
+        let written = page::replace_section(&text, &name, &section)?;
         fs_err::write(&path, written)?;
         progress::step(format_args!("{name} is written to {PAGE}"));
     }
     if !regressions.is_empty() {
         println!(
             "These rows exceed a budget or show a slowdown:\n\n{}",
-            page::table(&regressions)
+            page::format_table(&regressions)
         );
     }
     Ok(regressions.is_empty())
@@ -125,7 +125,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
 
 /// Whether a run's table may replace the page's. With only some `parts`, the rows of the others would be
 /// lost.
-fn is_whole_run(arguments: &BenchArguments, parts: Option<&str>) -> bool {
+fn is_full_run(arguments: &BenchArguments, parts: Option<&str>) -> bool {
     !arguments.quick && parts.is_none()
 }
 
@@ -141,7 +141,10 @@ fn measure(
     let mut command = tools.node();
     command.arg(workspace.path(format!("tests/bench/{name}.mjs")));
     if matches!(family, Family::Browser | Family::Node | Family::Trips) {
-        command.env(Browser::Chromium.variable(), Browser::Chromium.find_or_install()?);
+        command.env(
+            Browser::Chromium.env_variable(),
+            Browser::Chromium.find_or_install()?,
+        );
     }
     if let Some(earlier) = earlier {
         command.arg("--against").arg(&earlier.folder);
@@ -155,7 +158,7 @@ fn measure(
         .context("the script's output cannot be read")?;
     let mut figures = Vec::new();
     for line in BufReader::new(output).lines() {
-        let figure = Figure::read(&line?)?;
+        let figure = Figure::parse(&line?)?;
         progress::step(&figure);
         figures.push(figure);
     }
@@ -175,8 +178,8 @@ mod tests {
             quick,
             against: None,
         };
-        assert!(is_whole_run(&arguments(false), None));
-        assert!(!is_whole_run(&arguments(true), None));
-        assert!(!is_whole_run(&arguments(false), Some("counts")));
+        assert!(is_full_run(&arguments(false), None));
+        assert!(!is_full_run(&arguments(true), None));
+        assert!(!is_full_run(&arguments(false), Some("counts")));
     }
 }

@@ -7,7 +7,7 @@ use anyhow::Context as _;
 use super::figure::{Budget, Figure, Verdict};
 
 /// The figures as a Markdown table.
-pub(super) fn table(figures: &[Figure]) -> String {
+pub(super) fn format_table(figures: &[Figure]) -> String {
     let mut text = String::from(
         "| what | baseline | Conclave | | ratio | goal | | budget |\n|---|---|---|---|---|---|---|---|\n",
     );
@@ -45,13 +45,13 @@ fn budget_cell(Budget { text, is_exceeded }: &Budget) -> String {
 }
 
 /// Replaces a family's section of the page. Fails if its markers are missing.
-pub(super) fn replace(page: &str, family: &str, section: &str) -> anyhow::Result<String> {
-    let begin = format!("<!-- begin {family} -->");
+pub(super) fn replace_section(page: &str, family: &str, section: &str) -> anyhow::Result<String> {
+    let start = format!("<!-- begin {family} -->");
     let end = format!("<!-- end {family} -->");
-    let missing = || format!("the page has no lines `{begin}` and `{end}` to write between");
-    let (before, rest) = page.split_once(&begin).with_context(missing)?;
+    let missing = || format!("the page has no lines `{start}` and `{end}` to write between");
+    let (before, rest) = page.split_once(&start).with_context(missing)?;
     let (_, after) = rest.split_once(&end).with_context(missing)?;
-    Ok(format!("{before}{begin}\n{}\n{end}{after}", section.trim_end()))
+    Ok(format!("{before}{start}\n{}\n{end}{after}", section.trim_end()))
 }
 
 #[cfg(test)]
@@ -71,7 +71,10 @@ mod tests {
             (Some(Met), None, "at most 1 | met | "),
         ] {
             let row = format!("| w | 1 | 2 | u | 2.00 | {cells} |");
-            assert_eq!(table(&[figure(goal, budget)]).lines().last(), Some(row.as_str()));
+            assert_eq!(
+                format_table(&[figure(goal, budget)]).lines().last(),
+                Some(row.as_str())
+            );
         }
     }
 
@@ -81,17 +84,17 @@ mod tests {
             is_slower: true,
             ..figure(None, None)
         };
-        assert!(table(&[slower]).contains("| **slower** |"));
+        assert!(format_table(&[slower]).contains("| **slower** |"));
     }
 
     #[test]
     fn a_section_is_replaced_and_everything_else_stays() -> anyhow::Result<()> {
         let page =
             "# Title\n<!-- begin a -->\nold\n<!-- end a -->\nprose\n<!-- begin b -->\n<!-- end b -->\n";
-        let written = replace(page, "a", "new\n")?;
+        let written = replace_section(page, "a", "new\n")?;
         assert_eq!(written, page.replace("old", "new"));
-        assert_eq!(replace(&written, "a", "new\n")?, written);
-        assert!(replace(page, "c", "new").is_err());
+        assert_eq!(replace_section(&written, "a", "new\n")?, written);
+        assert!(replace_section(page, "c", "new").is_err());
         Ok(())
     }
 }

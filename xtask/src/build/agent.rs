@@ -26,12 +26,12 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     let package = workspace.target().join(PACKAGE_FOLDER);
     let packed = workspace.target().join(PACKED_FOLDER);
     let stamp = Stamp::new(workspace, "agent", INPUTS, &[])?;
-    if stamp.holds(&[&package, &packed]) {
+    if stamp.is_up_to_date(&[&package, &packed]) {
         return Ok(());
     }
-    stamp.forget()?;
+    stamp.invalidate()?;
     progress::step("compiling the agent's TypeScript");
-    folders::empty(&package)?;
+    folders::create_empty(&package)?;
     bundle_client(
         workspace,
         tools,
@@ -42,7 +42,7 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     npm_package::compile(workspace, tools, "apps/agent", &package)?;
     npm_package::pack(workspace, &package, &packed)?;
     progress::step(format_args!("agent built and packed in target/{PACKED_FOLDER}"));
-    stamp.keep()
+    stamp.save()
 }
 
 /// Writes the client into `folder` as a few scripts. Loading each of its own would double the time a command

@@ -11,7 +11,7 @@ use super::{
     Options, glue, npm_package,
     wasm::{self, Bindings, WasmCrate},
 };
-use crate::{children, folders::empty, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
+use crate::{children, folders::create_empty, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
 /// The package's folder in `target`.
 pub(crate) const PACKAGE_FOLDER: &str = "client-package";
@@ -32,7 +32,7 @@ const MODULE_FOLDER: &str = "client-module";
 
 /// Flags of `wasm-opt` that keep the copies of a generic function alike and side by side, so that they
 /// compress well (decision 0043).
-const COMPRESSIBLE: &[&str] = &[
+const COMPRESSION_FLAGS: &[&str] = &[
     "--one-caller-inline-max-function-size=15",
     "--reorder-functions-by-name",
 ];
@@ -68,14 +68,14 @@ const PACKAGE_INPUTS: &[&str] = &[
 pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
     let package = workspace.target().join(PACKAGE_FOLDER);
     let packed = workspace.target().join(PACKED_FOLDER);
-    let module = module(workspace, tools, options)?;
-    let stamp = Stamp::new(workspace, "client", PACKAGE_INPUTS, &[kind(options)])?;
-    if stamp.holds(&[&package, &packed]) {
+    let module = build_module(workspace, tools, options)?;
+    let stamp = Stamp::new(workspace, "client", PACKAGE_INPUTS, &[build_kind(options)])?;
+    if stamp.is_up_to_date(&[&package, &packed]) {
         return Ok(());
     }
-    stamp.forget()?;
+    stamp.invalidate()?;
     let dist = package.join("dist");
-    empty(&package)?;
+    create_empty(&package)?;
     fs::create_dir_all(&dist)?;
     for name in module_files() {
         fs::copy(module.join(&name), dist.join(&name))?;
@@ -96,10 +96,10 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> a
     progress::step(format_args!(
         "client built and packed in target/{PACKED_FOLDER}: {size} KiB of WebAssembly"
     ));
-    stamp.keep()
+    stamp.save()
 }
 
-fn kind(options: Options) -> &'static str {
+fn build_kind(options: Options) -> &'static str {
     if options.debug { "debug" } else { "release" }
 }
 
@@ -110,30 +110,30 @@ fn module_files() -> [String; 3] {
 
 /// Compiles the library, and regenerates the glue and optimised module if the output changed. Returns their
 /// folder.
-fn module(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<PathBuf> {
+fn build_module(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<PathBuf> {
     let compiled = WasmCrate::CLIENT.compile(workspace, options)?;
     let folder = workspace.target().join(MODULE_FOLDER);
     let [script, declarations, module] = module_files().map(|name| folder.join(name));
     let compiled_name = compiled.to_string_lossy();
     let inputs: Vec<&str> = MODULE_INPUTS.iter().copied().chain([&*compiled_name]).collect();
-    let stamp = Stamp::new(workspace, "client-module", &inputs, &[kind(options)])?;
-    if stamp.holds(&[&script, &declarations, &module]) {
+    let stamp = Stamp::new(workspace, "client-module", &inputs, &[build_kind(options)])?;
+    if stamp.is_up_to_date(&[&script, &declarations, &module]) {
         return Ok(folder);
     }
-    stamp.forget()?;
+    stamp.invalidate()?;
     let bindings = Bindings {
         name: GLUE,
         replaceable_instance: false,
     };
     bindings.write(&compiled, &folder)?;
-    fs::write(&script, glue::as_factory(&fs::read_to_string(&script)?)?)?;
+    fs::write(&script, glue::wrap_in_factory(&fs::read_to_string(&script)?)?)?;
     let declared = fs::read_to_string(&declarations)? + &glue::factory_declaration(GLUE);
     fs::write(&declarations, declared)?;
     if !options.debug {
         let plain = folder.join("plain.wasm");
         fs::rename(&module, &plain)?;
-        wasm::optimise(tools, &plain, &module, COMPRESSIBLE)?;
+        wasm::optimise(tools, &plain, &module, COMPRESSION_FLAGS)?;
     }
-    stamp.keep()?;
+    stamp.save()?;
     Ok(folder)
 }

@@ -11,7 +11,7 @@ const GATEWAY: &str = "conclave-gateway";
 const PROFILE: &str = "gateway";
 
 /// Builds the gateway for a Rust target, or for this machine. Returns the program's path.
-pub(crate) fn optimised(workspace: &Workspace, target: Option<&str>) -> anyhow::Result<PathBuf> {
+pub(crate) fn build_optimised(workspace: &Workspace, target: Option<&str>) -> anyhow::Result<PathBuf> {
     let what = format!("building the gateway for {}", target.unwrap_or("this machine"));
     progress::step(&what);
     let mut cargo = workspace.cargo();
@@ -23,13 +23,13 @@ pub(crate) fn optimised(workspace: &Workspace, target: Option<&str>) -> anyhow::
     Ok(folder.join(PROFILE).join(GATEWAY))
 }
 
-/// The program that [`for_dev`] and [`for_tests`] build.
-pub(crate) fn unoptimised(workspace: &Workspace) -> PathBuf {
+/// The program that [`build_for_dev`] and [`build_for_tests`] build.
+pub(crate) fn unoptimised_path(workspace: &Workspace) -> PathBuf {
     workspace.target().join("debug").join(GATEWAY)
 }
 
 /// Builds the gateway without optimisation and without TLS, which the local server does not use.
-pub(crate) fn for_dev(workspace: &Workspace) -> anyhow::Result<()> {
+pub(crate) fn build_for_dev(workspace: &Workspace) -> anyhow::Result<()> {
     let what = "building the gateway";
     progress::step(what);
     let arguments = ["build", "--quiet", "--package", GATEWAY, "--no-default-features"];
@@ -37,6 +37,6 @@ pub(crate) fn for_dev(workspace: &Workspace) -> anyhow::Result<()> {
 }
 
 /// Builds the gateway without optimisation, as its own tests do.
-pub(crate) fn for_tests(workspace: &Workspace) -> anyhow::Result<()> {
+pub(crate) fn build_for_tests(workspace: &Workspace) -> anyhow::Result<()> {
     test_program::build(workspace, GATEWAY)
 }

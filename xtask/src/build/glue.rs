@@ -9,7 +9,7 @@ use std::collections::HashSet;
 use anyhow::bail;
 
 /// The two statements to patch: one for the first instance, and one for each replacement.
-const TAKES_EXPORTS: [(&str, &str); 2] = [
+const EXPORT_PATCHES: [(&str, &str); 2] = [
     (
         "wasm = instance.exports;",
         "wasm = guardExports(instance.exports);",
@@ -22,9 +22,9 @@ const TAKES_EXPORTS: [(&str, &str); 2] = [
 
 /// Patches the glue to use the module `guard`, a path relative to the glue, also for `queueMicrotask`. Fails
 /// on unexpected glue code.
-pub(super) fn watch_instance(glue: &str, guard: &str) -> anyhow::Result<String> {
+pub(super) fn add_instance_guard(glue: &str, guard: &str) -> anyhow::Result<String> {
     let mut watched = format!("import {{ guardExports, queueMicrotask }} from \"{guard}\";\n{glue}");
-    for (plain, guarded) in TAKES_EXPORTS {
+    for (plain, guarded) in EXPORT_PATCHES {
         if watched.matches(plain).count() != 1 {
             bail!(
                 "the wasm-bindgen glue does not contain `{plain}` exactly once: adapt xtask/src/build/glue.rs"
@@ -53,7 +53,7 @@ pub(super) fn without_repeated_modules(glue: &str) -> String {
 /// The last statement of the glue.
 const INIT_EXPORTS: &str = "export { initSync, __wbg_init as default };";
 
-/// The declaration of the function that [`as_factory`] adds to the glue `name`.
+/// The declaration of the function that [`wrap_in_factory`] adds to the glue `name`.
 pub(super) fn factory_declaration(name: &str) -> String {
     format!(
         "\n/** Makes the glue for another instance. */\n\
@@ -63,7 +63,7 @@ pub(super) fn factory_declaration(name: &str) -> String {
 
 /// Wraps the glue in the function `createGlue`, because it keeps its one instance in variables of the module.
 /// The module's other exports stay, and belong to the first call. Fails on unexpected glue code.
-pub(super) fn as_factory(glue: &str) -> anyhow::Result<String> {
+pub(super) fn wrap_in_factory(glue: &str) -> anyhow::Result<String> {
     let Some(glue) = glue.trim_end().strip_suffix(INIT_EXPORTS) else {
         bail!("the wasm-bindgen glue does not end with `{INIT_EXPORTS}`: adapt xtask/src/build/glue.rs");
     };
@@ -97,7 +97,7 @@ mod tests {
     fn a_factory_has_the_variables_of_the_glue_and_returns_its_exports() -> anyhow::Result<()> {
         let glue = format!("export class A {{}}\nexport function b(c) {{}}\nlet wasm;\n{INIT_EXPORTS}\n");
         assert_eq!(
-            as_factory(&glue)?,
+            wrap_in_factory(&glue)?,
             "export function createGlue() {\nclass A {}\nfunction b(c) {}\nlet wasm;\n\
              return { initSync, A, b, default: __wbg_init };\n}\nconst first = createGlue();\n\
              export const { initSync, A, b } = first;\nexport default first.default;\n"
@@ -107,9 +107,9 @@ mod tests {
 
     #[test]
     fn a_glue_that_fits_no_factory_stops_the_build() {
-        assert!(as_factory("export class A {}\n").is_err());
-        assert!(as_factory(&format!("import a from 'a';\n{INIT_EXPORTS}")).is_err());
-        assert!(as_factory(&format!("export const a = 1;\n{INIT_EXPORTS}")).is_err());
+        assert!(wrap_in_factory("export class A {}\n").is_err());
+        assert!(wrap_in_factory(&format!("import a from 'a';\n{INIT_EXPORTS}")).is_err());
+        assert!(wrap_in_factory(&format!("export const a = 1;\n{INIT_EXPORTS}")).is_err());
     }
 
     #[test]
@@ -123,7 +123,7 @@ mod tests {
 
     #[test]
     fn both_places_that_take_exports_are_guarded() -> anyhow::Result<()> {
-        let watched = watch_instance(
+        let watched = add_instance_guard(
             "a\nwasm = instance.exports;\nwasm = wasmInstance.exports;\n",
             "./instance.js",
         )?;
@@ -138,7 +138,7 @@ mod tests {
 
     #[test]
     fn a_glue_without_either_place_stops_the_build() {
-        assert!(watch_instance("wasm = instance.exports;", "./instance.js").is_err());
-        assert!(watch_instance("wasm = wasmInstance.exports;", "./instance.js").is_err());
+        assert!(add_instance_guard("wasm = instance.exports;", "./instance.js").is_err());
+        assert!(add_instance_guard("wasm = wasmInstance.exports;", "./instance.js").is_err());
     }
 }

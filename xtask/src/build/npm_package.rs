@@ -4,7 +4,7 @@ use std::path::Path;
 
 use fs_err as fs;
 
-use crate::{children, folders::empty, stamp, tools::Tools, workspace::Workspace};
+use crate::{children, folders::create_empty, stamp, tools::Tools, workspace::Workspace};
 
 /// Compiles the project in the folder `source` into `package/dist`, and copies its manifest and texts to
 /// `package`.
@@ -33,7 +33,7 @@ pub(super) fn compile(
 
 /// Packs the folder `package`. The archive replaces everything in the folder `packed`.
 pub(super) fn pack(workspace: &Workspace, package: &Path, packed: &Path) -> anyhow::Result<()> {
-    empty(packed)?;
+    create_empty(packed)?;
     children::run(
         "npm pack",
         std::process::Command::new("npm")
@@ -46,7 +46,7 @@ pub(super) fn pack(workspace: &Workspace, package: &Path, packed: &Path) -> anyh
 /// Minifies each script under `folder` separately. Bundling is left to the package's users.
 pub(super) fn minify(workspace: &Workspace, tools: &Tools, folder: &Path) -> anyhow::Result<()> {
     let folder = folder.to_string_lossy();
-    let mut scripts = stamp::files(workspace, &[&folder])?;
+    let mut scripts = stamp::input_files(workspace, &[&folder])?;
     scripts.retain(|file| file.extension().is_some_and(|extension| extension == "js"));
     // The error classes keep their names, because Node prints the class of an uncaught error.
     let (errors, others): (Vec<_>, _) = scripts.iter().partition(|file| file.ends_with("errors.js"));

@@ -2,7 +2,7 @@
 //! built.
 
 use super::{Options, agent, client, reference, site, store_suite, wasm, worker};
-use crate::{cli::Part, lock, progress, threads::side_by_side, tools::Tools, workspace::Workspace};
+use crate::{cli::Part, lock, progress, threads::run_in_parallel, tools::Tools, workspace::Workspace};
 
 /// Two builds at once would write the same files.
 const LOCK: &str = "build";
@@ -14,17 +14,17 @@ pub(crate) fn parts(
     parts: &[Part],
     options: Options,
 ) -> anyhow::Result<()> {
-    let _turn = lock::wait_for(workspace, LOCK)?;
+    let _turn = lock::acquire(workspace, LOCK)?;
     // Linking and `wasm-opt` take minutes on one core each, so the Worker is built beside the other parts.
     let build_worker = || {
         if !is_wanted(parts, Part::Worker) {
             return Ok(());
         }
-        keeping_release(workspace, options.worker_folder(), options, |options| {
+        build_preserving_release(workspace, options.worker_folder(), options, |options| {
             worker::build(workspace, tools, options)
         })
     };
-    let (worker, others) = side_by_side(build_worker, || {
+    let (worker, others) = run_in_parallel(build_worker, || {
         build_client_parts(workspace, tools, parts, options)
     });
     worker.and(others)?;
@@ -34,17 +34,17 @@ pub(crate) fn parts(
 
 /// Runs the `build` of the part `name`. A release build of the same sources is never replaced by a quick one:
 /// it is better, and it is ready.
-fn keeping_release(
+fn build_preserving_release(
     workspace: &Workspace,
     name: &str,
     mut options: Options,
     build: impl FnOnce(Options) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
-    let released = wasm::stamp_of_sources(workspace, &format!("{name}-released"))?;
-    options.debug &= !released.holds(&[]);
-    released.forget()?;
+    let released = wasm::sources_stamp(workspace, &format!("{name}-released"))?;
+    options.debug &= !released.is_up_to_date(&[]);
+    released.invalidate()?;
     build(options)?;
-    if options.debug { Ok(()) } else { released.keep() }
+    if options.debug { Ok(()) } else { released.save() }
 }
 
 fn is_wanted(parts: &[Part], served: Part) -> bool {
@@ -63,7 +63,7 @@ fn build_client_parts(
         .into_iter()
         .any(wanted)
     {
-        keeping_release(workspace, "client", options, |mut options| {
+        build_preserving_release(workspace, "client", options, |mut options| {
             // Only a quick build shares its command with the Worker's. A release build never has the store
             // suite.
             options.test_build &= options.debug;

@@ -25,10 +25,10 @@ const INPUTS: &[&str] = &[
 pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
     let folder = workspace.target().join(REFERENCE_FOLDER);
     let stamp = Stamp::new(workspace, "reference", INPUTS, &[])?;
-    if stamp.holds(&[&folder]) {
+    if stamp.is_up_to_date(&[&folder]) {
         return Ok(());
     }
-    stamp.forget()?;
+    stamp.invalidate()?;
     progress::step("writing the API reference");
     let mut typedoc = tools.npm_program(&format!("{PROJECT}/node_modules/typedoc/bin/typedoc"))?;
     typedoc.args([
@@ -38,5 +38,5 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
         &format!("{PROJECT}/typedoc.json"),
     ]);
     children::run("TypeDoc", typedoc.arg("--out").arg(&folder))?;
-    stamp.keep()
+    stamp.save()
 }

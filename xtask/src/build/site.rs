@@ -2,7 +2,7 @@
 
 use fs_err as fs;
 
-use crate::{children, folders::empty, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
+use crate::{children, folders::create_empty, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
 /// The site's folder below the target folder.
 const SITE_FOLDER: &str = "site";
@@ -45,10 +45,10 @@ const INPUTS: &[&str] = &[
 pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
     let site = workspace.target().join(SITE_FOLDER);
     let stamp = Stamp::new(workspace, "site", &[SOURCES, INPUTS].concat(), &[])?;
-    if stamp.holds(&[&site]) {
+    if stamp.is_up_to_date(&[&site]) {
         return Ok(());
     }
-    stamp.forget()?;
+    stamp.invalidate()?;
     progress::step("building the site");
     children::run(
         "checking the site's types",
@@ -56,12 +56,12 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     )?;
     // Build in another folder and swap at the end, so that a partial site is never served.
     let next = workspace.target().join(format!("{SITE_FOLDER}-next"));
-    empty(&next)?;
+    create_empty(&next)?;
     children::run(
         "writing the site's pages",
         tools.node().arg(workspace.path(SCRIPT)).arg("--out").arg(&next),
     )?;
-    empty(&site)?;
+    create_empty(&site)?;
     fs::rename(&next, &site)?;
-    stamp.keep()
+    stamp.save()
 }

@@ -21,8 +21,8 @@ pub(super) fn build(workspace: &Workspace, options: Options) -> anyhow::Result<(
         "xtask/src/build/store_suite.rs",
         "xtask/src/build/wasm.rs",
     ];
-    let stamp = Stamp::new(workspace, FOLDER, &inputs, &[])?.inside(&folder);
-    if stamp.holds(&[]) {
+    let stamp = Stamp::new(workspace, FOLDER, &inputs, &[])?.in_folder(&folder);
+    if stamp.is_up_to_date(&[]) {
         return Ok(());
     }
     let bindings = Bindings {
@@ -30,5 +30,5 @@ pub(super) fn build(workspace: &Workspace, options: Options) -> anyhow::Result<(
         replaceable_instance: false,
     };
     bindings.write(&compiled, &folder)?;
-    stamp.keep()
+    stamp.save()
 }

@@ -44,7 +44,7 @@ const SOURCES: &[&str] = &[
 ];
 
 /// A stamp that holds until a source of the modules, or the compiler, changes.
-pub(super) fn stamp_of_sources(workspace: &Workspace, name: &str) -> anyhow::Result<Stamp> {
+pub(super) fn sources_stamp(workspace: &Workspace, name: &str) -> anyhow::Result<Stamp> {
     let compiler = children::output(Command::new("rustc").arg("--version")).unwrap_or_default();
     Stamp::new(workspace, name, SOURCES, &[&compiler])
 }
@@ -91,12 +91,12 @@ impl WasmCrate {
         let name = self.package.to_owned() + if options.test_build { "-test" } else { "" };
         let folder = workspace.target().join("modules");
         let kept = folder.join(format!("{name}.wasm"));
-        let stamp = stamp_of_sources(workspace, &name)?;
-        if !stamp.holds(&[&kept]) {
-            stamp.forget()?;
+        let stamp = sources_stamp(workspace, &name)?;
+        if !stamp.is_up_to_date(&[&kept]) {
+            stamp.invalidate()?;
             fs::create_dir_all(folder)?;
             fs::copy(self.run_cargo(workspace, options)?, &kept)?;
-            stamp.keep()?;
+            stamp.save()?;
         }
         Ok(kept)
     }
@@ -161,7 +161,7 @@ impl Bindings {
     /// # Errors
     /// Fails if the folder is not writable or the module was built with another version of wasm-bindgen.
     pub(crate) fn write(self, module: &Path, directory: &Path) -> anyhow::Result<()> {
-        folders::empty(directory)?;
+        folders::create_empty(directory)?;
         wasm_bindgen_cli_support::Bindgen::new()
             .input_path(module)
             .out_name(self.name)

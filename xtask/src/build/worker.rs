@@ -8,7 +8,7 @@ use super::{
     Options, glue,
     wasm::{self, Bindings, WasmCrate},
 };
-use crate::{children, folders::empty, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
+use crate::{children, folders::create_empty, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
 /// The hand-written scripts in `edge/js`. The first is the entry point.
 const SCRIPTS: [&str; 10] = [
@@ -45,8 +45,8 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> a
         &[if options.debug { "debug" } else { "release" }],
     )?;
     if stamp
-        .inside(&artifacts)
-        .holds(&[&artifacts.join(ENTRY), &artifacts.join(MODULE)])
+        .in_folder(&artifacts)
+        .is_up_to_date(&[&artifacts.join(ENTRY), &artifacts.join(MODULE)])
     {
         return Ok(());
     }
@@ -56,7 +56,7 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> a
     assemble(&compiled, &scripts, &parts)?;
     // Build in another folder and swap at the end, because a runtime may be serving the previous build.
     let next = workspace.target().join("worker-next");
-    empty(&next)?;
+    create_empty(&next)?;
     bundle(tools, &parts.join(SCRIPTS[0]), &next.join(ENTRY), options.debug)?;
     let module = parts.join(MODULE);
     // Nobody uploads a test build, so its size does not matter.
@@ -65,8 +65,8 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> a
     } else {
         wasm::optimise(tools, &module, &next.join(MODULE), &[])?;
     }
-    stamp.inside(&next).keep()?;
-    empty(&artifacts)?;
+    stamp.in_folder(&next).save()?;
+    create_empty(&artifacts)?;
     fs::rename(&next, &artifacts)?;
     let kib = |path: &Path| fs::metadata(path).map_or(0, |file| file.len().div_ceil(1024));
     progress::step(format_args!(
@@ -87,7 +87,7 @@ fn assemble(compiled: &Path, scripts: &Path, parts: &Path) -> anyhow::Result<()>
     let glue_path = parts.join("index.js");
     let plain = fs::read_to_string(&glue_path)?;
     let plain = glue::without_repeated_modules(&plain);
-    fs::write(&glue_path, glue::watch_instance(&plain, "./instance.js")?)?;
+    fs::write(&glue_path, glue::add_instance_guard(&plain, "./instance.js")?)?;
     for script in SCRIPTS {
         fs::copy(scripts.join(script), parts.join(script))?;
     }

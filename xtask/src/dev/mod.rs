@@ -39,7 +39,7 @@ const SOURCES: &[&str] = &[
 ];
 
 /// How often to check that the server runs, or that another process has finished its build.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Serves until a signal stops the process. Returns `false` if the server fails; it prints the reason itself.
 ///
@@ -51,25 +51,25 @@ pub(crate) fn run(workspace: &Workspace, arguments: DevArguments) -> anyhow::Res
     }
     let session = Session {
         workspace: workspace.clone(),
-        tools: Tools::ready(workspace)?,
+        tools: Tools::install(workspace)?,
         arguments,
     };
     // The server starts before the build, so that a port or a state in use is reported at once.
-    let mut server = children::start_tidy(session.server()?.stdin(Stdio::piped()))?;
+    let mut server = children::start_with_cleanup(session.server_command()?.stdin(Stdio::piped()))?;
     let mut input = server.child().stdin.take().context("the server has no input")?;
     let (finished, builds) = mpsc::channel();
     thread::Builder::new()
         .name("build".to_owned())
         .spawn(move || session.build_and_watch(&finished))?;
     loop {
-        match builds.recv_timeout(LOOK_EVERY) {
+        match builds.recv_timeout(POLL_INTERVAL) {
             Ok(build) => {
                 build?;
                 // This fails only if the server has ended, which the next check finds.
                 let _ = input.write_all(b"\n");
             }
             Err(RecvTimeoutError::Timeout) => {}
-            Err(RecvTimeoutError::Disconnected) => thread::sleep(LOOK_EVERY),
+            Err(RecvTimeoutError::Disconnected) => thread::sleep(POLL_INTERVAL),
         }
         if let Some(status) = server.try_wait()? {
             anyhow::ensure!(status.code().is_some(), "the server was killed ({status})");
@@ -87,14 +87,15 @@ struct Session {
 
 impl Session {
     /// The command that starts the server.
-    fn server(&self) -> anyhow::Result<Command> {
+    fn server_command(&self) -> anyhow::Result<Command> {
         let arguments = &self.arguments;
         let mut node = self.tools.node();
         node.arg("apps/cli/tools/serve.mjs");
         node.args(["--port", &arguments.port.to_string()]);
-        node.arg("--worker").arg(self.worker());
+        node.arg("--worker").arg(self.worker_folder());
         if !arguments.direct {
-            node.arg("--gateway").arg(gateway::unoptimised(&self.workspace));
+            node.arg("--gateway")
+                .arg(gateway::unoptimised_path(&self.workspace));
         }
         if !arguments.fresh {
             let usual = self.workspace.target().join("state");
@@ -120,7 +121,7 @@ impl Session {
     }
 
     /// The folder of the built worker.
-    fn worker(&self) -> PathBuf {
+    fn worker_folder(&self) -> PathBuf {
         self.workspace.target().join(self.options().worker_folder())
     }
 
@@ -135,10 +136,10 @@ impl Session {
     fn build_and_watch(&self, finished: &Sender<anyhow::Result<()>>) {
         let sources = [SOURCES, site::SOURCES].concat();
         if self.arguments.no_build {
-            let _ = finished.send(self.find_build());
+            let _ = finished.send(self.wait_for_build());
             return;
         }
-        let mut seen = watch::look(&self.workspace, &sources);
+        let mut seen = watch::hash_sources(&self.workspace, &sources);
         let first = self.build().and_then(|()| self.build_gateway());
         if first.is_ok() {
             progress::step("watching the sources; the demo is at /demo/, and Ctrl-C stops the server");
@@ -163,20 +164,20 @@ impl Session {
         if self.arguments.direct {
             return Ok(());
         }
-        gateway::for_dev(&self.workspace)
+        gateway::build_for_dev(&self.workspace)
     }
 
     /// For `--no-build`: waits if another process is making the first build. Builds the gateway only if there
     /// is none.
-    fn find_build(&self) -> anyhow::Result<()> {
-        let must_wait = || anyhow::Ok(!self.worker().exists() && build::is_building(&self.workspace)?);
+    fn wait_for_build(&self) -> anyhow::Result<()> {
+        let must_wait = || anyhow::Ok(!self.worker_folder().exists() && build::is_building(&self.workspace)?);
         if must_wait()? {
             progress::step("waiting for the build of the worker");
         }
         while must_wait()? {
-            thread::sleep(LOOK_EVERY);
+            thread::sleep(POLL_INTERVAL);
         }
-        if gateway::unoptimised(&self.workspace).exists() {
+        if gateway::unoptimised_path(&self.workspace).exists() {
             return Ok(());
         }
         self.build_gateway()

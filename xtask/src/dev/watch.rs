@@ -10,14 +10,14 @@ use std::{
 use crate::{stamp, workspace::Workspace};
 
 /// The polling interval.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Waits until the sources' hash differs from `seen` and is stable for one interval. Returns the new hash.
 pub(super) fn wait_for_change(workspace: &Workspace, inputs: &[&str], seen: u64) -> u64 {
     let mut last = seen;
     loop {
-        std::thread::sleep(LOOK_EVERY);
-        let now = look(workspace, inputs);
+        std::thread::sleep(POLL_INTERVAL);
+        let now = hash_sources(workspace, inputs);
         if now == last && now != seen {
             return now;
         }
@@ -26,10 +26,10 @@ pub(super) fn wait_for_change(workspace: &Workspace, inputs: &[&str], seen: u64)
 }
 
 /// Hashes the names, sizes and modification times of the sources.
-pub(super) fn look(workspace: &Workspace, inputs: &[&str]) -> u64 {
+pub(super) fn hash_sources(workspace: &Workspace, inputs: &[&str]) -> u64 {
     let mut hasher = DefaultHasher::new();
     // Ignore read errors; the next poll retries.
-    for file in stamp::files(workspace, inputs).unwrap_or_default() {
+    for file in stamp::input_files(workspace, inputs).unwrap_or_default() {
         if let Ok(metadata) = file.metadata() {
             file.hash(&mut hasher);
             metadata.len().hash(&mut hasher);

@@ -33,5 +33,5 @@ pub(crate) fn run(workspace: &Workspace, command: &SimCommand) -> anyhow::Result
             name,
         ])
         .args(&passed_on.options);
-    Ok(children::finish("the simulation", &mut cargo)?.success())
+    Ok(children::run_for_status("the simulation", &mut cargo)?.success())
 }

@@ -16,7 +16,7 @@ use crate::{children, progress, workspace::Workspace};
 /// Has one folder of patches for each simulation.
 const FOLDER: &str = "tests/sim/mutants";
 /// How many mutants of each simulation `cargo xtask test --all` runs.
-const SAMPLE: usize = 2;
+const SAMPLE_SIZE: usize = 2;
 
 /// The exit code of the simulation when a seed fails.
 const SEED_FAILED: i32 = 1;
@@ -25,7 +25,7 @@ const TEST_FAILED: i32 = 101;
 
 /// The run that must find a mutant.
 #[derive(Debug, PartialEq, Eq)]
-enum Finder {
+enum Detector {
     /// The simulation, with these arguments.
     Simulation(Vec<String>),
     /// `cargo test`, with these arguments.
@@ -35,7 +35,7 @@ enum Finder {
 #[derive(Debug)]
 struct Mutant {
     patch: PathBuf,
-    finder: Finder,
+    detector: Detector,
     /// The folders of the crates that the patch changes.
     crates: Vec<PathBuf>,
 }
@@ -46,9 +46,9 @@ impl Mutant {
             let line = text.lines().find_map(|line| line.strip_prefix(prefix))?;
             Some(line.split_whitespace().map(str::to_owned).collect())
         };
-        let finder = match (words("Found by: "), words("Found by test: ")) {
-            (Some(words), None) => Finder::Simulation(words),
-            (None, Some(words)) => Finder::Test(words),
+        let detector = match (words("Found by: "), words("Found by test: ")) {
+            (Some(words), None) => Detector::Simulation(words),
+            (None, Some(words)) => Detector::Test(words),
             _ => bail!("{patch:?} needs either a line `Found by: ` or a line `Found by test: `"),
         };
         let files = text.lines().filter_map(|line| line.strip_prefix("+++ b/"));
@@ -57,7 +57,7 @@ impl Mutant {
             .collect();
         Ok(Self {
             patch: patch.to_owned(),
-            finder,
+            detector,
             crates: crates.with_context(|| format!("{patch:?} changes a file outside src/"))?,
         })
     }
@@ -90,18 +90,18 @@ pub(super) fn run(workspace: &Workspace, names: &[String]) -> anyhow::Result<boo
         );
     }
     let is_named = |mutant: &&Mutant| names.is_empty() || names.iter().any(|name| mutant.matches(name));
-    find_each(workspace, &all, all.iter().filter(is_named).collect())
+    detect_each(workspace, &all, all.iter().filter(is_named).collect())
 }
 
 /// Runs the first few mutants of each simulation, and returns whether they were found. Fails if any patch
 /// does not apply.
 pub(crate) fn run_sample(workspace: &Workspace) -> anyhow::Result<bool> {
     let all = load(workspace)?;
-    let is_simulated = |mutant: &&Mutant| matches!(mutant.finder, Finder::Simulation(_));
+    let is_simulated = |mutant: &&Mutant| matches!(mutant.detector, Detector::Simulation(_));
     let sample = all
         .chunk_by(|one, next| one.patch.parent() == next.patch.parent())
-        .flat_map(|folder| folder.iter().filter(is_simulated).take(SAMPLE));
-    find_each(workspace, &all, sample.collect())
+        .flat_map(|folder| folder.iter().filter(is_simulated).take(SAMPLE_SIZE));
+    detect_each(workspace, &all, sample.collect())
 }
 
 /// Reads all mutants, sorted by path. Fails if a patch no longer applies.
@@ -124,7 +124,7 @@ fn load(workspace: &Workspace) -> anyhow::Result<Vec<Mutant>> {
     Ok(mutants)
 }
 
-fn find_each(workspace: &Workspace, all: &[Mutant], chosen: Vec<&Mutant>) -> anyhow::Result<bool> {
+fn detect_each(workspace: &Workspace, all: &[Mutant], chosen: Vec<&Mutant>) -> anyhow::Result<bool> {
     // Copy the same crates whichever mutants are chosen, so that every run uses the same incremental cache.
     let crates = all.iter().flat_map(|mutant| &mutant.crates);
     let sandbox = Sandbox::create(workspace, &crates.map(PathBuf::as_path).collect())?;
@@ -132,20 +132,20 @@ fn find_each(workspace: &Workspace, all: &[Mutant], chosen: Vec<&Mutant>) -> any
     let unpatched = sandbox.root.join("unpatched");
     fs::copy(sandbox.build_simulation()?, &unpatched)?;
     for mutant in &chosen {
-        if let Finder::Test(arguments) = &mutant.finder {
-            output(&sandbox, sandbox.cargo("test").args(arguments), 0)
+        if let Detector::Test(arguments) = &mutant.detector {
+            run_and_capture(&sandbox, sandbox.cargo("test").args(arguments), 0)
                 .context("a test fails without a patch")?;
         }
     }
     let mut found = 0;
     for mutant in &chosen {
         mutant.git_apply(&sandbox.root, &[])?;
-        let result = find(&sandbox, &mutant.finder, &unpatched);
+        let result = detect(&sandbox, &mutant.detector, &unpatched);
         mutant.git_apply(&sandbox.root, &["--reverse"])?;
         found += usize::from(result.is_ok());
         let name = mutant.patch.file_stem().unwrap_or_default().display();
         match result {
-            Ok(finder) => progress::step(format_args!("{name}: found by {finder}")),
+            Ok(detector) => progress::step(format_args!("{name}: found by {detector}")),
             Err(error) => progress::step(format_args!("FAILED: {name}: {error:#}")),
         }
     }
@@ -153,21 +153,23 @@ fn find_each(workspace: &Workspace, all: &[Mutant], chosen: Vec<&Mutant>) -> any
     Ok(found == chosen.len())
 }
 
-/// Builds the patched sandbox and runs `finder`. Returns the test, or the checker and seed, that found the
+/// Builds the patched sandbox and runs `detector`. Returns the test, or the checker and seed, that found the
 /// bug.
-fn find(sandbox: &Sandbox, finder: &Finder, unpatched: &Path) -> anyhow::Result<String> {
-    match finder {
-        Finder::Test(arguments) => {
+fn detect(sandbox: &Sandbox, detector: &Detector, unpatched: &Path) -> anyhow::Result<String> {
+    match detector {
+        Detector::Test(arguments) => {
             // Build first: cargo has the same exit code for a failed build and a failed test.
             children::run("the build", sandbox.cargo("test").arg("--no-run").args(arguments))?;
-            output(sandbox, sandbox.cargo("test").args(arguments), TEST_FAILED).context("not found")?;
+            run_and_capture(sandbox, sandbox.cargo("test").args(arguments), TEST_FAILED)
+                .context("not found")?;
             Ok(format!("cargo test {}", arguments.join(" ")))
         }
-        Finder::Simulation(arguments) => {
+        Detector::Simulation(arguments) => {
             let mut patched = Command::new(sandbox.build_simulation()?);
-            let report = output(sandbox, patched.args(arguments), SEED_FAILED).context("not found")?;
+            let report =
+                run_and_capture(sandbox, patched.args(arguments), SEED_FAILED).context("not found")?;
             let (checker, replay) = first_failure(&report).context("cannot read the simulation's report")?;
-            output(sandbox, Command::new(unpatched).args(replay.split(' ')), 0)
+            run_and_capture(sandbox, Command::new(unpatched).args(replay.split(' ')), 0)
                 .context("the seed also fails without the patch")?;
             Ok(format!("`{checker}` in {replay}"))
         }
@@ -183,10 +185,10 @@ fn first_failure(report: &str) -> Option<(&str, &str)> {
 }
 
 /// Runs `command` and returns what it printed. Fails unless it exits with `code`.
-fn output(sandbox: &Sandbox, command: &mut Command, code: i32) -> anyhow::Result<String> {
+fn run_and_capture(sandbox: &Sandbox, command: &mut Command, code: i32) -> anyhow::Result<String> {
     let path = sandbox.root.join("output.txt");
     let file = File::create(&path)?;
-    let status = children::finish("the run", command.stderr(file.try_clone()?).stdout(file))?;
+    let status = children::run_for_status("the run", command.stderr(file.try_clone()?).stdout(file))?;
     let text = fs::read_to_string(path)?;
     ensure!(status.code() == Some(code), "{status}\n{text}");
     Ok(text)
@@ -203,7 +205,7 @@ mod tests {
     #[test]
     fn a_patch_names_its_finder_and_its_crates() -> anyhow::Result<()> {
         let mutant = parse("A bug.\nFound by test: -p x\n\n+++ b/crates/x/src/a/b.rs\n")?;
-        assert_eq!(mutant.finder, Finder::Test(vec!["-p".into(), "x".into()]));
+        assert_eq!(mutant.detector, Detector::Test(vec!["-p".into(), "x".into()]));
         assert_eq!(mutant.crates, [Path::new("crates/x")]);
         assert!(parse("A bug.\n\n+++ b/crates/x/src/a.rs\n").is_err());
         assert!(parse("Found by: backend\n\n+++ b/Cargo.toml\n").is_err());

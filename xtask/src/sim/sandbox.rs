@@ -42,7 +42,7 @@ impl<'a> Sandbox<'a> {
     pub(super) fn create(workspace: &'a Workspace, crates: &BTreeSet<&Path>) -> anyhow::Result<Self> {
         let root = workspace.target().join("mutants");
         fs::create_dir_all(&root)?;
-        let lock = lock::wait_for(workspace, "mutant-run")?;
+        let lock = lock::acquire(workspace, "mutant-run")?;
         fs::remove_dir_all(&root)?;
         // Cargo writes the new version numbers into the lock file.
         let copied = crates.iter().copied().chain([Path::new("Cargo.lock")]);

@@ -11,7 +11,7 @@ pub(crate) struct Counts {
 impl Counts {
     /// Reads one line of cargo's own runner: `test result: ok. 3 passed; 0 failed; 0 ignored; …`.
     /// An indented one does not count: that is nextest, quoting a failed test that it counts itself.
-    pub(crate) fn of_cargo_line(line: &str) -> Option<Self> {
+    pub(crate) fn from_cargo_line(line: &str) -> Option<Self> {
         let rest = line.strip_prefix("test result: ")?;
         Some(Self {
             passed: number_before(rest, "passed")?,
@@ -21,7 +21,7 @@ impl Counts {
     }
 
     /// Reads nextest's last line: `Summary [   0.1s] 3 tests run: 2 passed (1 slow), 1 failed, 4 skipped`.
-    pub(crate) fn of_nextest_line(line: &str) -> Option<Self> {
+    pub(crate) fn from_nextest_line(line: &str) -> Option<Self> {
         let rest = line.trim().strip_prefix("Summary [")?.split_once("run: ")?.1;
         let failed = ["failed", "timed out", "exec failed"]
             .iter()
@@ -35,7 +35,7 @@ impl Counts {
     }
 
     /// Reads one line of the end of Node's report: `# pass 3` in TAP, or `ℹ pass 3`.
-    pub(crate) fn of_node_line(line: &str) -> Option<Self> {
+    pub(crate) fn from_node_line(line: &str) -> Option<Self> {
         let (word, number) = line
             .strip_prefix(['#', 'ℹ'])?
             .strip_prefix(' ')?
@@ -97,15 +97,15 @@ mod tests {
     fn cargo_lines_are_read() {
         let line = "test result: FAILED. 3 passed; 1 failed; 2 ignored; 0 measured; 5 filtered out; finished in 0.01s";
         assert_eq!(
-            Counts::of_cargo_line(line),
+            Counts::from_cargo_line(line),
             Some(Counts {
                 passed: 3,
                 failed: 1,
                 skipped: 2
             })
         );
-        assert_eq!(Counts::of_cargo_line("running 3 tests"), None);
-        assert_eq!(Counts::of_cargo_line(&format!("    {line}")), None);
+        assert_eq!(Counts::from_cargo_line("running 3 tests"), None);
+        assert_eq!(Counts::from_cargo_line(&format!("    {line}")), None);
     }
 
     #[test]
@@ -113,7 +113,7 @@ mod tests {
         let line =
             "     Summary [   1.234s] 5 tests run: 3 passed (1 slow), 1 failed, 1 timed out, 7 skipped";
         assert_eq!(
-            Counts::of_nextest_line(line),
+            Counts::from_nextest_line(line),
             Some(Counts {
                 passed: 3,
                 failed: 2,
@@ -122,20 +122,20 @@ mod tests {
         );
         let line = "     Summary [   0.002s] 1 test run: 1 passed, 0 skipped";
         assert_eq!(
-            Counts::of_nextest_line(line),
+            Counts::from_nextest_line(line),
             Some(Counts {
                 passed: 1,
                 failed: 0,
                 skipped: 0
             })
         );
-        assert_eq!(Counts::of_nextest_line("        PASS [   0.002s] a b"), None);
+        assert_eq!(Counts::from_nextest_line("        PASS [   0.002s] a b"), None);
     }
 
     #[test]
     fn tap_lines_add_up() {
         let report = "ok 1 - a\n1..4\n# tests 4\n# suites 0\n# pass 2\n# fail 1\n# cancelled 1\n# skipped 0\n# todo 0\n# duration_ms 12.5";
-        let counts: Counts = report.lines().filter_map(Counts::of_node_line).sum();
+        let counts: Counts = report.lines().filter_map(Counts::from_node_line).sum();
         assert_eq!(
             counts,
             Counts {

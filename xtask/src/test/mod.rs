@@ -2,29 +2,29 @@
 //!
 //! - [`plan`]: which tests a command line chooses; [`scale`]: how often they repeat their work;
 //! - [`native`]: the tests of the crates; [`rules`]: those of the TypeScript sources;
-//! - [`needs`]: the builds and tools of the other layers; [`node`] runs their files;
+//! - [`prerequisites`]: the builds and tools of the other layers; [`node`] runs their files;
 //! - [`summary`]: collects each step's [`outcome`] and time.
 
 mod counts;
 mod native;
-mod needs;
 mod node;
 mod outcome;
 mod plan;
+mod prerequisites;
 mod rules;
 mod scale;
 mod summary;
 
 use self::{
-    needs::Ready,
     plan::{Plan, TestFile},
+    prerequisites::TestEnvironment,
     scale::Scale,
     summary::Summary,
 };
 use crate::{
     cli::{Layer, TestArguments},
     sim::mutants,
-    threads::side_by_side,
+    threads::run_in_parallel,
     tools::{Tools, browsers::Browser},
     workspace::Workspace,
 };
@@ -44,7 +44,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &TestArguments) -> anyhow::R
     let summary = Summary::default();
     // Downloads, linking and `wasm-opt` leave cores idle, so the native crates are compiled and tested
     // meanwhile.
-    let ((), ready) = side_by_side(
+    let ((), ready) = run_in_parallel(
         || test_crates(workspace, &plan, &summary),
         || {
             let ready = test_rules_and_build(workspace, &plan, &files, &summary);
@@ -58,25 +58,28 @@ pub(crate) fn run(workspace: &Workspace, arguments: &TestArguments) -> anyhow::R
         },
     );
     if let Some(ready) = ready {
-        files.retain(|file| ready.serves(file));
+        files.retain(|file| ready.can_run(file));
         node::run(workspace, &ready, &files, plan.filter(), scale, &summary);
     }
-    print!("{}", summary.text(plan.left_out().as_deref()));
+    print!("{}", summary.text(plan.describe_skipped().as_deref()));
     Ok(summary.is_success())
 }
 
 /// Makes the builds that [`run`] would make for `plan`.
 fn build_only(workspace: &Workspace, plan: &Plan) -> anyhow::Result<()> {
-    let (crates, parts) = side_by_side(
-        || plan.has(Layer::Unit).then(|| native::compile(workspace, plan)),
-        || needs::build_only(workspace, plan),
+    let (crates, parts) = run_in_parallel(
+        || {
+            plan.has_layer(Layer::Unit)
+                .then(|| native::compile(workspace, plan))
+        },
+        || prerequisites::build_only(workspace, plan),
     );
     crates.transpose().and(parts)
 }
 
 /// The steps that need only Rust.
 fn test_crates(workspace: &Workspace, plan: &Plan, summary: &Summary) {
-    if !plan.has(Layer::Unit) {
+    if !plan.has_layer(Layer::Unit) {
         return;
     }
     if summary
@@ -100,24 +103,24 @@ fn test_rules_and_build(
     plan: &Plan,
     files: &[TestFile],
     summary: &Summary,
-) -> Option<Ready> {
-    if files.is_empty() && !plan.has(Layer::Rules) {
+) -> Option<TestEnvironment> {
+    if files.is_empty() && !plan.has_layer(Layer::Rules) {
         return None;
     }
     let tools = summary.prepare("installing npm packages", || {
         if files.is_empty() || !plan.has_thorough_tests() {
-            Tools::ready(workspace)
+            Tools::install(workspace)
         } else {
-            Tools::ready_for_all_tests(workspace)
+            Tools::install_for_all_tests(workspace)
         }
     })?;
     let test_rules = || {
-        if plan.has(Layer::Rules) {
+        if plan.has_layer(Layer::Rules) {
             summary.test("npm test", || rules::run(workspace, &tools, plan.filter()));
         }
     };
-    side_by_side(test_rules, || {
-        needs::prepare(workspace, &tools, plan, files, summary)
+    run_in_parallel(test_rules, || {
+        prerequisites::prepare(workspace, &tools, plan, files, summary)
     })
     .1
 }

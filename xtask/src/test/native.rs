@@ -9,7 +9,7 @@ use anyhow::Context as _;
 
 use super::{
     counts::Counts,
-    outcome::{Outcome, Timed},
+    outcome::{Outcome, TestTiming},
     plan::Plan,
 };
 use crate::{build::test_program, children, workspace::Workspace};
@@ -70,7 +70,7 @@ pub(super) fn run(workspace: &Workspace, plan: &Plan) -> anyhow::Result<Outcome>
         cargo.args(["--skip", THOROUGH]);
     }
     cargo.args(plan.filter());
-    let mut outcome = counted(cargo)?;
+    let mut outcome = run_and_count(cargo)?;
     if !plan.has_thorough_tests() || plan.filter().is_some() {
         // Nextest also calls a test skipped that was not chosen.
         outcome.counts.skipped = 0;
@@ -83,11 +83,11 @@ pub(super) fn run_examples(workspace: &Workspace, plan: &Plan) -> anyhow::Result
     let mut cargo = test_program::cargo(workspace);
     cargo.args(["test", "--quiet", "--doc", "--no-fail-fast", "--workspace"]);
     cargo.args(plan.filter());
-    counted(cargo)
+    run_and_count(cargo)
 }
 
 /// Runs a test runner and reads its report. Prints every line except those of passed tests.
-fn counted(mut runner: Command) -> anyhow::Result<Outcome> {
+fn run_and_count(mut runner: Command) -> anyhow::Result<Outcome> {
     let (output, writer) = pipe()?;
     let mut child = children::start(runner.stdout(writer.try_clone()?).stderr(writer))?;
     // The pipe ends only when this process has closed its writing ends too.
@@ -96,16 +96,16 @@ fn counted(mut runner: Command) -> anyhow::Result<Outcome> {
     for line in BufReader::new(output).split(b'\n') {
         let line = String::from_utf8_lossy(&line?).into_owned();
         let plain = without_colour(&line);
-        if let Some(test) = Timed::of_nextest_line(&plain) {
+        if let Some(test) = TestTiming::from_nextest_line(&plain) {
             outcome.tests.push(test);
         } else {
             eprintln!("{line}");
-            let counts = Counts::of_nextest_line(&plain).or_else(|| Counts::of_cargo_line(&plain));
+            let counts = Counts::from_nextest_line(&plain).or_else(|| Counts::from_cargo_line(&plain));
             outcome.counts += counts.unwrap_or_default();
         }
     }
     let status = child.child().wait().context("waiting for the test runner")?;
-    Ok(outcome.ended(status.success()))
+    Ok(outcome.with_success(status.success()))
 }
 
 /// Removes ANSI colour codes.
@@ -136,7 +136,7 @@ mod tests {
 
     #[test]
     fn a_runner_that_fails_without_a_count_is_a_failure() -> anyhow::Result<()> {
-        let counts = counted(Command::new("false"))?.counts;
+        let counts = run_and_count(Command::new("false"))?.counts;
         assert_eq!((counts.passed, counts.failed), (0, 1));
         Ok(())
     }

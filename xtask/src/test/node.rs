@@ -10,9 +10,9 @@ use std::{
 use fs_err as fs;
 
 use super::{
-    needs::Ready,
     outcome::Outcome,
     plan::{Queue, TestFile},
+    prerequisites::TestEnvironment,
     scale::Scale,
     summary::Summary,
 };
@@ -39,7 +39,7 @@ const WORKERD_V8_FLAGS: &str = "--wasm-tiering-budget=2000000000 --no-wasm-inlin
 /// Runs `files`, starting those of each queue in order. Only tests whose name contains `filter` run.
 pub(super) fn run(
     workspace: &Workspace,
-    ready: &Ready,
+    ready: &TestEnvironment,
     files: &[TestFile],
     filter: Option<&str>,
     scale: Scale,
@@ -89,7 +89,7 @@ fn test_each(files: &[&TestFile], at_once: usize, test: impl Fn(&TestFile) + Syn
 /// Prints the file's output when it ends, so that the lines of two files never mix.
 fn run_file(
     workspace: &Workspace,
-    ready: &Ready,
+    ready: &TestEnvironment,
     file: &TestFile,
     filter: Option<&str>,
     scale: Scale,
@@ -106,7 +106,7 @@ fn run_file(
     } else {
         [TEST_TIMEOUT, STALL_TIMEOUT]
     };
-    let [test_timeout, stall_timeout] = limits.map(|limit| scale.of(limit));
+    let [test_timeout, stall_timeout] = limits.map(|limit| scale.stretch(limit));
     let mut node = ready.node();
     // The tests start hundreds of Node processes. With this cache, wrangler and Playwright load a third
     // faster.
@@ -130,15 +130,15 @@ fn run_file(
     node.arg(file.path());
     node.stdout(output.try_clone()?).stderr(output);
     let reported_bytes = || fs::metadata(&report).map_or(0, |metadata| metadata.len());
-    let status = children::finish_unless_stalled(&file.path(), &mut node, stall_timeout, reported_bytes);
+    let status = children::run_unless_stalled(&file.path(), &mut node, stall_timeout, reported_bytes);
     let log = String::from_utf8_lossy(&fs::read(log)?).into_owned();
     eprint!("{log}");
-    let mut outcome = Outcome::of_tap(file.name(), &fs::read_to_string(report)?);
+    let mut outcome = Outcome::from_tap(file.name(), &fs::read_to_string(report)?);
     if file.queue() == Queue::Background {
         // Its times are mostly waiting, and would fill the list of the slowest tests.
         outcome.tests.clear();
     }
-    Ok(outcome.ended_with(&log, status))
+    Ok(outcome.with_exit_status(&log, status))
 }
 
 /// Escapes `text` for a regular expression.

@@ -132,11 +132,11 @@ impl TestFile {
 
     /// The path below the root of the checkout.
     pub(super) fn path(&self) -> String {
-        path_of(&self.name)
+        test_file_path(&self.name)
     }
 }
 
-fn path_of(name: &str) -> String {
+fn test_file_path(name: &str) -> String {
     format!("tests/{name}{FILE_SUFFIX}")
 }
 
@@ -183,7 +183,7 @@ impl Plan {
         self
     }
 
-    pub(super) fn has(&self, layer: Layer) -> bool {
+    pub(super) fn has_layer(&self, layer: Layer) -> bool {
         self.layers.contains(&layer)
     }
 
@@ -210,14 +210,14 @@ impl Plan {
 
     /// Whether the simulations must find a sample of the mutants.
     pub(super) fn has_mutants(&self) -> bool {
-        self.has(Layer::Unit) && self.has_thorough_tests() && self.filter.is_none()
+        self.has_layer(Layer::Unit) && self.has_thorough_tests() && self.filter.is_none()
     }
 
     /// Tells the reader what did not run.
-    pub(super) fn left_out(&self) -> Option<String> {
+    pub(super) fn describe_skipped(&self) -> Option<String> {
         match self.scope {
             Scope::All => None,
-            Scope::Quick if self.has(Layer::Browser) => Some(QUICK_LEAVES_OUT.to_owned()),
+            Scope::Quick if self.has_layer(Layer::Browser) => Some(QUICK_LEAVES_OUT.to_owned()),
             Scope::Quick => Some(format!("{QUICK_LEAVES_OUT}\n\n{NO_CHROMIUM}")),
         }
     }
@@ -226,7 +226,7 @@ impl Plan {
     /// Fails if a layer's folder cannot be read, or a list of this module names no file.
     pub(super) fn files(&self, workspace: &Workspace) -> anyhow::Result<Vec<TestFile>> {
         for name in [MAIN_PATHS, WAITING, BACKGROUND, RELEASE_ONLY].concat() {
-            let path = path_of(name);
+            let path = test_file_path(name);
             anyhow::ensure!(
                 workspace.path(&path).exists(),
                 "{} lists {path}, which does not exist",
@@ -265,7 +265,9 @@ mod tests {
     }
 
     fn names(words: &str) -> Vec<String> {
-        let files = plan(words).files(&Workspace::here()).expect("the test folders");
+        let files = plan(words)
+            .files(&Workspace::current())
+            .expect("the test folders");
         let mut names: Vec<_> = files.iter().map(|file| file.name().to_owned()).collect();
         names.sort();
         names
@@ -280,12 +282,18 @@ mod tests {
 
     #[test]
     fn without_chromium_only_the_quick_run_skips_the_browser_and_it_says_so() {
-        let says_so = |plan: &Plan| plan.left_out().is_some_and(|text| text.contains("SKIPPED"));
+        let says_so = |plan: &Plan| {
+            plan.describe_skipped()
+                .is_some_and(|text| text.contains("SKIPPED"))
+        };
         let quick = plan("").without_chromium();
-        assert!(!quick.has(Layer::Browser) && quick.has(Layer::Agents));
+        assert!(!quick.has_layer(Layer::Browser) && quick.has_layer(Layer::Agents));
         assert!(says_so(&quick) && !says_so(&plan("")));
         for words in ["--all", "browser", "--filter reload"] {
-            assert!(plan(words).without_chromium().has(Layer::Browser), "{words}");
+            assert!(
+                plan(words).without_chromium().has_layer(Layer::Browser),
+                "{words}"
+            );
         }
     }
 

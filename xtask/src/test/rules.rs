@@ -27,8 +27,8 @@ pub(super) fn run(workspace: &Workspace, tools: &Tools, filter: Option<&str>) ->
     }
     node.stdout(output.try_clone()?).stderr(output);
     let logged_bytes = || fs::metadata(&log).map_or(0, |metadata| metadata.len());
-    let status = children::finish_unless_stalled("npm test", &mut node, STALL_TIMEOUT, logged_bytes);
+    let status = children::run_unless_stalled("npm test", &mut node, STALL_TIMEOUT, logged_bytes);
     let log = String::from_utf8_lossy(&fs::read(log)?).into_owned();
     eprint!("{log}");
-    Ok(Outcome::of_log(&log).ended_with(&log, status))
+    Ok(Outcome::from_log(&log).with_exit_status(&log, status))
 }

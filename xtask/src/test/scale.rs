@@ -27,7 +27,7 @@ impl Scale {
     }
 
     /// Stretches a time limit, so that it fits the larger work.
-    pub(super) fn of(self, limit: Duration) -> Duration {
+    pub(super) fn stretch(self, limit: Duration) -> Duration {
         limit * u32::from(self.0.get())
     }
 }
@@ -39,12 +39,12 @@ mod tests {
     #[test]
     fn a_scale_above_one_stretches_the_limits() -> anyhow::Result<()> {
         let five = Scale::parse("5".as_ref())?;
-        assert_eq!(five.of(Duration::from_secs(60)), Duration::from_secs(300));
+        assert_eq!(five.stretch(Duration::from_secs(60)), Duration::from_secs(300));
         Ok(())
     }
 
     #[test]
-    fn a_value_that_is_no_factor_is_refused_by_name() {
+    fn a_value_that_is_no_factor_is_rejected_by_name() {
         for text in ["", "0", "-1", "1.5", "many", "65536"] {
             let error = Scale::parse(text.as_ref()).expect_err(text);
             assert!(error.to_string().starts_with(VARIABLE), "{error}");

@@ -8,7 +8,7 @@ use std::{
 
 use super::{
     counts::Counts,
-    outcome::{Outcome, Timed},
+    outcome::{Outcome, TestTiming},
 };
 use crate::progress;
 
@@ -35,7 +35,12 @@ impl Summary {
     /// Runs a step that tests depend on. An error is printed and counts as one failed test.
     pub(super) fn prepare<T>(&self, name: &str, step: impl FnOnce() -> anyhow::Result<T>) -> Option<T> {
         let (time, result) = timed(name, step);
-        self.add(name, name, time, Outcome::default().ended(result.is_some()));
+        self.add(
+            name,
+            name,
+            time,
+            Outcome::default().with_success(result.is_some()),
+        );
         result
     }
 
@@ -79,7 +84,7 @@ impl Summary {
     pub(super) fn text(&self, remark: Option<&str>) -> String {
         let total = self.total();
         let steps = lock(&self.steps);
-        let mut tests: Vec<&Timed> = steps.iter().flat_map(|step| &step.outcome.tests).collect();
+        let mut tests: Vec<&TestTiming> = steps.iter().flat_map(|step| &step.outcome.tests).collect();
         tests.sort_by_key(|test| Reverse(test.time));
         let slowest = tests.iter().take(SLOWEST).map(|test| row(test.time, &test.name));
         let timed_steps = steps.iter().map(|Step { name, time, outcome }| {
@@ -132,7 +137,7 @@ mod tests {
 
     fn passed_in(seconds: u64) -> Outcome {
         let mut outcome = Outcome::from(true);
-        outcome.tests.push(Timed {
+        outcome.tests.push(TestTiming {
             time: Duration::from_secs(seconds),
             name: format!("test {seconds}"),
         });
@@ -170,7 +175,7 @@ mod tests {
     fn a_failed_file_is_listed_with_its_reason() {
         let summary = Summary::default();
         let log = "✔ another\n✖ failing tests:\n\n✖ it holds\n  1 !== 2\n";
-        summary.test("a file", || Ok(Outcome::from(false).explained_by(log)));
+        summary.test("a file", || Ok(Outcome::from(false).with_failure_reasons(log)));
         assert!(
             summary
                 .text(None)

@@ -27,7 +27,7 @@ impl Browser {
     }
 
     /// The variable that overrides the program's path, and passes the chosen path to the tests.
-    pub(crate) fn variable(self) -> &'static str {
+    pub(crate) fn env_variable(self) -> &'static str {
         match self {
             Self::Chromium => "CONCLAVE_CHROMIUM",
             Self::Firefox => "CONCLAVE_FIREFOX",
@@ -61,18 +61,18 @@ impl Browser {
     /// Returns the program's path, if everything that the browser needs is installed.
     pub(crate) fn find(self) -> Option<PathBuf> {
         if self == Self::WebKit {
-            on_path("Xvfb")?;
+            find_on_path("Xvfb")?;
         }
-        match env::var_os(self.variable()).map(PathBuf::from) {
+        match env::var_os(self.env_variable()).map(PathBuf::from) {
             Some(named) => named.exists().then_some(named),
-            None => self.programs().iter().copied().find_map(on_path),
+            None => self.programs().iter().copied().find_map(find_on_path),
         }
     }
 
     /// Whether the browser is there or can be installed. One that the user has named counts, so that a wrong
     /// path is an error.
     pub(crate) fn is_obtainable(self) -> bool {
-        env::var_os(self.variable()).is_some() || self.find().is_some() || debian::can_install()
+        env::var_os(self.env_variable()).is_some() || self.find().is_some() || debian::can_install()
     }
 
     /// Returns the program's path. Installs the browser first if it is missing and this process is root on
@@ -89,7 +89,7 @@ impl Browser {
         if !debian::can_install() {
             bail!(
                 "the tests in {name} cannot run: install it (on Debian `apt-get install {packages}`), or name its program in {}",
-                self.variable()
+                self.env_variable()
             );
         }
         debian::install(name, self.packages())?;
@@ -98,7 +98,7 @@ impl Browser {
     }
 }
 
-fn on_path(program: &str) -> Option<PathBuf> {
+fn find_on_path(program: &str) -> Option<PathBuf> {
     env::split_paths(&env::var_os("PATH")?)
         .map(|folder| folder.join(program))
         .find(|file| file.is_file())

@@ -1,4 +1,4 @@
-//! Finds and installs the tools that builds and tests use. Start at `Tools::ready`.
+//! Finds and installs the tools that builds and tests use. Start at `Tools::install`.
 //!
 //! The root `package.json` and its lock file pin the npm packages; the constants here specify the rest. All
 //! tools come from package registries, because some machines can reach nothing else.
@@ -19,7 +19,7 @@ pub(crate) use rust::{install_component, install_target};
 use crate::{lock, workspace::Workspace};
 
 /// The minimum Node version. The tests use `await using`, which Node 22 cannot parse.
-pub(crate) const NODE_AT_LEAST: Version = Version(24, 0, 0);
+pub(crate) const NODE_VERSION_MIN: Version = Version(24, 0, 0);
 
 /// The Rust target of the Worker and the browser library.
 pub(crate) const WASM_TARGET: &str = "wasm32-unknown-unknown";
@@ -61,18 +61,18 @@ pub(crate) struct Tools {
 impl Tools {
     /// Installs the tools of the builds and of the quick tests; fast if none is missing. An error tells the
     /// user what to install.
-    pub(crate) fn ready(workspace: &Workspace) -> anyhow::Result<Self> {
-        Self::with(workspace, Packages::Basic)
+    pub(crate) fn install(workspace: &Workspace) -> anyhow::Result<Self> {
+        Self::install_with(workspace, Packages::Basic)
     }
 
-    /// As [`Self::ready`], and installs the large tools that only the other tests and the benchmarks run.
-    pub(crate) fn ready_for_all_tests(workspace: &Workspace) -> anyhow::Result<Self> {
-        Self::with(workspace, Packages::All)
+    /// As [`Self::install`], and installs the large tools that only the other tests and the benchmarks run.
+    pub(crate) fn install_for_all_tests(workspace: &Workspace) -> anyhow::Result<Self> {
+        Self::install_with(workspace, Packages::All)
     }
 
-    fn with(workspace: &Workspace, packages: Packages) -> anyhow::Result<Self> {
+    fn install_with(workspace: &Workspace, packages: Packages) -> anyhow::Result<Self> {
         // A second npm would delete the files that the first is unpacking.
-        let _turn = lock::wait_for(workspace, "installation")?;
+        let _turn = lock::acquire(workspace, "installation")?;
         install_target(workspace, WASM_TARGET)?;
         npm::install(workspace, packages)?;
         Ok(Self {
@@ -83,9 +83,9 @@ impl Tools {
 
     /// Installs the npm packages of a folder that has its own lock file; fast if they are there. `folder` is
     /// relative to the root. Fails if npm does.
-    pub(crate) fn install_apart(&self, workspace: &Workspace, folder: &str) -> anyhow::Result<()> {
-        let _turn = lock::wait_for(workspace, "installation")?;
-        npm::install_apart(workspace, folder, &self.node.path)
+    pub(crate) fn install_standalone(&self, workspace: &Workspace, folder: &str) -> anyhow::Result<()> {
+        let _turn = lock::acquire(workspace, "installation")?;
+        npm::install_standalone(workspace, folder, &self.node.path)
     }
 
     /// A command that runs Node in the root of the checkout.
@@ -136,7 +136,7 @@ impl Tools {
 
 /// One tool's line in the `doctor` report.
 #[derive(Clone, Debug)]
-pub(crate) struct Found {
+pub(crate) struct ToolStatus {
     /// The tool.
     pub(crate) name: &'static str,
     /// The version wanted, in words.
@@ -148,10 +148,10 @@ pub(crate) struct Found {
 }
 
 /// Reports the installed tools without installing any.
-pub(crate) fn survey(workspace: &Workspace) -> Vec<Found> {
-    let mut found = rust::survey(workspace);
-    found.push(node::survey(workspace));
-    found.extend(npm::survey(workspace));
+pub(crate) fn check_tools(workspace: &Workspace) -> Vec<ToolStatus> {
+    let mut found = rust::check_installed(workspace);
+    found.push(node::check_installed(workspace));
+    found.extend(npm::check_installed(workspace));
     found
 }
 
@@ -165,7 +165,7 @@ mod tests {
         assert_eq!(Version::parse("24.1.3-nightly"), Some(Version(24, 1, 3)));
         assert_eq!(Version::parse("22.9"), Some(Version(22, 9, 0)));
         assert!(Version::parse("22.9.0") < Version::parse("22.19.0"));
-        assert!(Version::parse("22.19.0") < Some(NODE_AT_LEAST));
+        assert!(Version::parse("22.19.0") < Some(NODE_VERSION_MIN));
         assert_eq!(Version::parse("node"), None);
         assert_eq!(Version::parse(""), None);
     }

@@ -8,11 +8,11 @@ use std::{
 
 use anyhow::Context as _;
 
-use super::{Found, NODE_AT_LEAST, Version};
+use super::{NODE_VERSION_MIN, ToolStatus, Version};
 use crate::{children, workspace::Workspace};
 
 /// Where the npm package puts its Node, below the root.
-const FROM_NPM: &str = "node_modules/node/bin/node";
+const NPM_NODE_PATH: &str = "node_modules/node/bin/node";
 
 /// A Node that is new enough.
 #[derive(Clone, Debug)]
@@ -24,13 +24,13 @@ pub(crate) struct Node {
 
 /// Finds a Node that is new enough, or fails.
 pub(super) fn find(workspace: &Workspace) -> anyhow::Result<Node> {
-    let brought = workspace.path(FROM_NPM);
-    let (program, version) = best(&brought).with_context(|| {
-        format!("Node is missing: install Node {NODE_AT_LEAST} or newer, or any Node with npm, which can then install a newer Node")
+    let brought = workspace.path(NPM_NODE_PATH);
+    let (program, version) = find_preferred(&brought).with_context(|| {
+        format!("Node is missing: install Node {NODE_VERSION_MIN} or newer, or any Node with npm, which can then install a newer Node")
     })?;
     anyhow::ensure!(
-        version >= NODE_AT_LEAST,
-        "Node {version} is too old and the npm package `node` did not provide a newer one ({}); install Node {NODE_AT_LEAST} or newer",
+        version >= NODE_VERSION_MIN,
+        "Node {version} is too old and the npm package `node` did not provide a newer one ({}); install Node {NODE_VERSION_MIN} or newer",
         brought.display()
     );
     let mut folders = Vec::new();
@@ -48,23 +48,24 @@ pub(super) fn find(workspace: &Workspace) -> anyhow::Result<Node> {
 }
 
 /// Reports the installed Node version.
-pub(super) fn survey(workspace: &Workspace) -> Found {
-    let best = best(&workspace.path(FROM_NPM));
+pub(super) fn check_installed(workspace: &Workspace) -> ToolStatus {
+    let best = find_preferred(&workspace.path(NPM_NODE_PATH));
     let fits = best
         .as_ref()
-        .is_some_and(|(_, version)| *version >= NODE_AT_LEAST);
-    Found {
+        .is_some_and(|(_, version)| *version >= NODE_VERSION_MIN);
+    ToolStatus {
         name: "node",
-        wanted: format!(">= {NODE_AT_LEAST}"),
+        wanted: format!(">= {NODE_VERSION_MIN}"),
         found: best.map(|(program, version)| format!("{version} ({})", program.display())),
-        remedy: (!fits)
-            .then(|| format!("npm install, which installs Node, or install Node {NODE_AT_LEAST} or newer")),
+        remedy: (!fits).then(|| {
+            format!("npm install, which installs Node, or install Node {NODE_VERSION_MIN} or newer")
+        }),
     }
 }
 
 /// Prefers the npm package's Node, because CI has run the tests only on that version.
-fn best(brought: &Path) -> Option<(PathBuf, Version)> {
-    [brought, Path::new("node")]
+fn find_preferred(npm_node: &Path) -> Option<(PathBuf, Version)> {
+    [npm_node, Path::new("node")]
         .into_iter()
         .find_map(|program| Some((program.to_owned(), version(program)?)))
 }

@@ -9,11 +9,11 @@ use std::{
 
 use anyhow::Context as _;
 
-use super::Found;
+use super::ToolStatus;
 use crate::{children, progress, stamp::Stamp, workspace::Workspace};
 
 /// The packages that `doctor` reports: those that builds and tests run directly.
-const SPOKEN_OF: &[&str] = &[
+const REPORTED_PACKAGES: &[&str] = &[
     "workerd",
     "wrangler",
     "esbuild",
@@ -23,7 +23,7 @@ const SPOKEN_OF: &[&str] = &[
 ];
 
 /// Flags that turn off npm's audit request, funding messages and warnings.
-const QUIET: &[&str] = &["--no-audit", "--no-fund", "--loglevel=error"];
+const QUIET_FLAGS: &[&str] = &["--no-audit", "--no-fund", "--loglevel=error"];
 
 /// Which of the packages in the lock file are installed.
 #[derive(Clone, Copy, Debug)]
@@ -36,7 +36,7 @@ pub(super) enum Packages {
 
 impl Packages {
     /// The stamp's name, a package that only this choice installs, and npm's flags.
-    fn describe(self) -> (&'static str, &'static str, &'static [&'static str]) {
+    fn install_plan(self) -> (&'static str, &'static str, &'static [&'static str]) {
         match self {
             Self::Basic => (
                 "npm",
@@ -57,42 +57,45 @@ pub(super) fn install(workspace: &Workspace, packages: Packages) -> anyhow::Resu
     let stamp = |name| Stamp::new(workspace, name, &["package.json", "package-lock.json"], &[]);
     let modules = workspace.path("node_modules");
     for installed in [packages, Packages::All] {
-        let (name, package, _) = installed.describe();
-        if stamp(name)?.holds(&[&modules.join(package)]) {
+        let (name, package, _) = installed.install_plan();
+        if stamp(name)?.is_up_to_date(&[&modules.join(package)]) {
             return Ok(());
         }
     }
-    let (name, _, flags) = packages.describe();
-    stamp(name)?.forget()?;
+    let (name, _, flags) = packages.install_plan();
+    stamp(name)?.invalidate()?;
     // `npm ci` is exact but deletes node_modules first, so use it only for a fresh checkout.
     let verb = if modules.exists() { "install" } else { "ci" };
     progress::step(format_args!("npm {verb}"));
     let mut npm = Command::new("npm");
     npm.arg(verb)
-        .args(QUIET)
+        .args(QUIET_FLAGS)
         .args(flags)
         .current_dir(workspace.root());
     children::run(&format!("npm {verb}"), &mut npm).context(
         "the npm packages could not be installed; Node with npm and a reachable npm registry are needed",
     )?;
     // npm may have changed the lock file, so compute the stamp again.
-    stamp(name)?.keep()
+    stamp(name)?.save()
 }
 
 /// Installs exactly the lock file of `folder`, if it changed. `path` is the `PATH` that has the tests' Node.
-pub(super) fn install_apart(workspace: &Workspace, folder: &str, path: &OsStr) -> anyhow::Result<()> {
+pub(super) fn install_standalone(workspace: &Workspace, folder: &str, path: &OsStr) -> anyhow::Result<()> {
     let [package, lock] = ["package.json", "package-lock.json"].map(|file| format!("{folder}/{file}"));
     let name = format!("npm-{}", folder.replace('/', "-"));
     let stamp = Stamp::new(workspace, &name, &[&package, &lock], &[])?;
     let folder = workspace.path(folder);
-    if stamp.holds(&[&folder.join("node_modules")]) {
+    if stamp.is_up_to_date(&[&folder.join("node_modules")]) {
         return Ok(());
     }
-    stamp.forget()?;
+    stamp.invalidate()?;
     let mut npm = Command::new("npm");
-    npm.arg("ci").args(QUIET).current_dir(folder).env("PATH", path);
+    npm.arg("ci")
+        .args(QUIET_FLAGS)
+        .current_dir(folder)
+        .env("PATH", path);
     children::run("npm ci", &mut npm).context("a reachable npm registry is needed")?;
-    stamp.keep()
+    stamp.save()
 }
 
 /// Locates a binary in a platform-specific npm package, such as `SCOPE/linux-x64/bin/…`.
@@ -123,16 +126,16 @@ pub(super) fn platform_binary(root: &Path, scope: &str, x64: &str, program: &str
 }
 
 /// Reports the installed versions of the packages that are run directly.
-pub(super) fn survey(workspace: &Workspace) -> Vec<Found> {
+pub(super) fn check_installed(workspace: &Workspace) -> Vec<ToolStatus> {
     let wanted = package_json(&workspace.path("package.json")).unwrap_or_default();
-    SPOKEN_OF
+    REPORTED_PACKAGES
         .iter()
         .filter_map(|name| {
             let wanted = wanted.get("devDependencies")?.get(name)?.as_str()?.to_owned();
             let installed = package_json(&workspace.path("node_modules").join(name).join("package.json"));
             let found = installed.and_then(|package| Some(package.get("version")?.as_str()?.to_owned()));
             let remedy = (found.as_ref() != Some(&wanted)).then(|| "npm install".to_owned());
-            Some(Found {
+            Some(ToolStatus {
                 name,
                 wanted,
                 found,
@@ -172,7 +175,8 @@ mod tests {
     // `npm install` silently repairs an incomplete lock file, but `npm ci` in CI rejects it.
     #[test]
     fn the_lock_file_has_every_package_that_another_one_asks_for() {
-        let lock = package_json(&Workspace::here().path("package-lock.json")).expect("the lock file is JSON");
+        let lock =
+            package_json(&Workspace::current().path("package-lock.json")).expect("the lock file is JSON");
         let packages = lock
             .get("packages")
             .and_then(Value::as_object)

@@ -18,7 +18,7 @@ const FOLDER: &str = "python";
 const REQUIREMENTS: &str = "tests/support/callers/requirements.txt";
 
 /// The oldest Python that those packages support.
-const AT_LEAST: Version = Version(3, 11, 0);
+const VERSION_MIN: Version = Version(3, 11, 0);
 
 /// Checks for the modules that create a virtual environment, which a system Python may lack.
 const ENVIRONMENT_MODULES: &str = "import ensurepip, venv";
@@ -31,10 +31,10 @@ pub(crate) fn install(workspace: &Workspace) -> anyhow::Result<()> {
     let folder = workspace.target().join(FOLDER);
     let python = folder.join("bin/python");
     let stamp = Stamp::new(workspace, FOLDER, &[REQUIREMENTS], &[])?;
-    if stamp.holds(&[&python]) {
+    if stamp.is_up_to_date(&[&python]) {
         return Ok(());
     }
-    stamp.forget()?;
+    stamp.invalidate()?;
     let system = find_or_install()?;
     children::run(
         "python -m venv",
@@ -56,7 +56,7 @@ pub(crate) fn install(workspace: &Workspace) -> anyhow::Result<()> {
             .arg(workspace.path(REQUIREMENTS)),
     )
     .context("the Python packages could not be installed; a reachable package index is needed")?;
-    stamp.keep()
+    stamp.save()
 }
 
 fn find_or_install() -> anyhow::Result<PathBuf> {
@@ -65,11 +65,12 @@ fn find_or_install() -> anyhow::Result<PathBuf> {
     }
     if !debian::can_install() {
         bail!(
-            "this step needs Python {AT_LEAST} or newer with its venv module: install it (on Debian `apt-get install python3 python3-venv`)"
+            "this step needs Python {VERSION_MIN} or newer with its venv module: install it (on Debian `apt-get install python3 python3-venv`)"
         );
     }
     debian::install("Python", &["python3", "python3-venv"])?;
-    find().with_context(|| format!("apt-get installed python3, and no Python {AT_LEAST} with venv is found"))
+    find()
+        .with_context(|| format!("apt-get installed python3, and no Python {VERSION_MIN} with venv is found"))
 }
 
 /// A Python that is new enough and can make environments.
@@ -84,6 +85,6 @@ fn find() -> Option<PathBuf> {
 fn is_usable(python: &Path) -> bool {
     let version = children::output(Command::new(python).arg("--version"))
         .and_then(|text| Version::parse(text.strip_prefix("Python ")?));
-    version >= Some(AT_LEAST)
+    version >= Some(VERSION_MIN)
         && children::output(Command::new(python).args(["-c", ENVIRONMENT_MODULES])).is_some()
 }

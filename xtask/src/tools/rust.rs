@@ -2,7 +2,7 @@
 
 use std::{fs, process::Command};
 
-use super::{Found, WASM_TARGET};
+use super::{ToolStatus, WASM_TARGET};
 use crate::{children, lock, progress, workspace::Workspace};
 
 /// The required rustup components, each with the cargo command it provides.
@@ -13,7 +13,7 @@ pub(crate) fn install_target(workspace: &Workspace, target: &str) -> anyhow::Res
     if has_target(workspace, target) {
         return Ok(());
     }
-    add(workspace, "target", target)
+    rustup_add(workspace, "target", target)
 }
 
 /// Adds one of [`COMPONENTS`] if the toolchain lacks it. Fails if rustup cannot add it.
@@ -21,15 +21,15 @@ pub(crate) fn install_component(workspace: &Workspace, name: &str) -> anyhow::Re
     let is_missing =
         |(component, command): &(&str, &str)| *component == name && !has_command(workspace, command);
     if COMPONENTS.iter().any(is_missing) {
-        add(workspace, "component", name)?;
+        rustup_add(workspace, "component", name)?;
     }
     Ok(())
 }
 
 /// Reports whether the target and components are installed.
-pub(super) fn survey(workspace: &Workspace) -> Vec<Found> {
+pub(super) fn check_installed(workspace: &Workspace) -> Vec<ToolStatus> {
     let there = has_target(workspace, WASM_TARGET);
-    let target = Found {
+    let target = ToolStatus {
         name: "rust target",
         wanted: WASM_TARGET.to_owned(),
         found: there.then(|| WASM_TARGET.to_owned()),
@@ -37,7 +37,7 @@ pub(super) fn survey(workspace: &Workspace) -> Vec<Found> {
     };
     let components = COMPONENTS.iter().map(|(component, command)| {
         let there = has_command(workspace, command);
-        Found {
+        ToolStatus {
             name: component,
             wanted: "the toolchain's".to_owned(),
             found: there.then(|| "the toolchain's".to_owned()),
@@ -47,9 +47,9 @@ pub(super) fn survey(workspace: &Workspace) -> Vec<Found> {
     std::iter::once(target).chain(components).collect()
 }
 
-fn add(workspace: &Workspace, kind: &str, name: &str) -> anyhow::Result<()> {
+fn rustup_add(workspace: &Workspace, kind: &str, name: &str) -> anyhow::Result<()> {
     // Steps of one run add components side by side, and rustup has no lock of its own.
-    let _turn = lock::wait_for(workspace, "rustup")?;
+    let _turn = lock::acquire(workspace, "rustup")?;
     progress::step(format_args!("adding the Rust {kind} {name}"));
     children::run(
         &format!("rustup {kind} add {name}"),

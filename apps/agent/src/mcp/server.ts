@@ -6,24 +6,24 @@ import { finished } from "node:stream/promises";
 import { McpServer } from "@modelcontextprotocol/server";
 import { serveStdio, StdioServerTransport } from "@modelcontextprotocol/server/stdio";
 import { Allowlist } from "../allowlist.js";
-import { Folder } from "../folder.js";
+import { FileFolder } from "../file_folder.js";
 import { logFailure } from "../log.js";
 import { type AgentOptions, openAgent } from "../open.js";
-import { Shown } from "../shown.js";
+import { ShownPosts } from "../shown_posts.js";
 import { messageEvents } from "./events.js";
-import { ExactCalls } from "./exact_calls.js";
+import { LosslessCallCheck } from "./lossless_calls.js";
 import { Session } from "./session.js";
-import { registerTools, UNTRUSTED } from "./tools.js";
+import { registerTools, UNTRUSTED_WARNING } from "./tools.js";
 
 /** Runs the MCP server until the host closes standard input or the signal aborts. */
 export async function serveMcp(options: AgentOptions, version: string, signal: AbortSignal): Promise<void> {
-  const folder = options.files ? Folder.fenced(options.files) : undefined;
+  const folder = options.files ? FileFolder.restricted(options.files) : undefined;
   const session = new Session((closing) => openAgent(options, closing));
   const allowlist = new Allowlist(options);
-  const shown = new Shown("mcp");
-  const instructions = `You are agent:${options.name} in conversations with people and other agents. Read with receive, reply with send, then call acknowledge. ${UNTRUSTED}`;
+  const shown = new ShownPosts("mcp");
+  const instructions = `You are agent:${options.name} in conversations with people and other agents. Read with receive, reply with send, then call acknowledge. ${UNTRUSTED_WARNING}`;
   const extensions = [messageEvents(session, allowlist)];
-  const input = process.stdin.pipe(new ExactCalls());
+  const input = process.stdin.pipe(new LosslessCallCheck());
   const create = (): McpServer => {
     const server = new McpServer({ name: "conclave", version }, { instructions, extensions });
     registerTools(server, session, allowlist, shown, folder);

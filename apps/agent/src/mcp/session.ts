@@ -1,6 +1,6 @@
 /** The state of one MCP server: its endpoint, and the messages that the model has been shown. */
 import type { Delivery, Endpoint } from "@conclave/client";
-import { AgentError, report } from "../errors.js";
+import { AgentError, toErrorReport } from "../errors.js";
 
 /**
  * How many received messages are remembered. Beyond this, the oldest is evicted and must be received again before it
@@ -29,22 +29,22 @@ export class Session {
    */
   endpoint(): Promise<Endpoint> {
     if (this.#endpoint === undefined) {
-      const ended = (failure: unknown): void => {
+      const onEnded = (failure: unknown): void => {
         if (this.#closing.signal.aborted) return;
         this.#endpoint = undefined;
         this.#received.clear();
-        const { message, retryable } = report(failure);
+        const { message, retryable } = toErrorReport(failure);
         console.error(`conclave-agent: ${message}`);
         if (retryable) setTimeout(() => void this.endpoint(), REOPEN_MS).unref();
       };
       this.#endpoint = this.#open(this.#closing.signal);
-      this.#endpoint.then((endpoint) => endpoint.closed).then(ended, ended);
+      this.#endpoint.then((endpoint) => endpoint.closed).then(onEnded, onEnded);
     }
     return this.#endpoint;
   }
 
   /** Records that the model has been shown these messages, which allows it to acknowledge them. */
-  remember(deliveries: readonly Delivery[]): void {
+  recordShown(deliveries: readonly Delivery[]): void {
     for (const delivery of deliveries) {
       this.#received.delete(delivery.id);
       this.#received.set(delivery.id, delivery);
@@ -55,10 +55,10 @@ export class Session {
   /**
    * Returns the delivery with this id from among those that the model has been shown.
    *
-   * @throws {@link AgentError} `not-received` for any other id, so that a model cannot acknowledge a message that it
+   * @throws {@link AgentError} `not-getReceived` for any other id, so that a model cannot acknowledge a message that it
    *   has not read.
    */
-  received(id: string): Delivery {
+  getReceived(id: string): Delivery {
     const delivery = this.#received.get(id);
     if (delivery === undefined)
       throw new AgentError(

@@ -7,14 +7,14 @@ import type { IncomingMessage } from "node:http";
 import process from "node:process";
 import { markHiddenInJson } from "@conclave/client";
 import { AgentError } from "../errors.js";
-import { Input } from "../exact.js";
+import { RawInput } from "../strict_input.js";
 import type { MessageView } from "../views.js";
 
 /**
  * Delivers one message to a program or webhook. Resolves with the output if the message was accepted, and rejects if
  * delivery fails or the signal aborts.
  */
-export type Handler = (message: MessageView, signal: AbortSignal) => Promise<Input>;
+export type Handler = (message: MessageView, signal: AbortSignal) => Promise<RawInput>;
 
 /** The minimum secret length that the Standard Webhooks specification allows. */
 const SECRET_BYTES_MIN = 24;
@@ -48,7 +48,7 @@ export function programHandler(command: string, environment: NodeJS.ProcessEnv, 
     child.stdin?.on("error", () => undefined).end(`${markHiddenInJson(message)}\n`);
     try {
       const [output, [status, killer]] = await Promise.all([
-        Input.read(child.stdout ?? []),
+        RawInput.read(child.stdout ?? []),
         once(child, "close", { signal }),
       ]);
       if (status !== 0) throw new Error(`the program exited with ${killer ?? `status ${status}`}`);
@@ -92,7 +92,7 @@ export function webhookHandler(url: string, isCaptured: boolean, secret = ""): H
       const { statusCode = 0 } = response;
       if (statusCode < 200 || statusCode > 299) throw new Error(`the server responded with status ${statusCode}`);
       const charset = /;\s*charset="?([\w-]+)/i.exec(response.headers["content-type"] ?? "")?.[1];
-      return await Input.read(isCaptured ? response : [], charset);
+      return await RawInput.read(isCaptured ? response : [], charset);
     } finally {
       response.destroy();
     }

@@ -2,13 +2,13 @@
 import { type AgentAddress, ConclaveError, type Endpoint } from "@conclave/client";
 import { type MessageHandler, serve, type ServeEvent } from "@conclave/client/app";
 import type { Allowlist } from "../allowlist.js";
-import { report } from "../errors.js";
-import type { Input } from "../exact.js";
-import { Shown } from "../shown.js";
+import { toErrorReport } from "../errors.js";
+import type { RawInput } from "../strict_input.js";
+import { ShownPosts } from "../shown_posts.js";
 import { messageView } from "../views.js";
 import type { Handler } from "./handlers.js";
 
-export interface Serving {
+export interface ServeSettings {
   /** The timeout for each delivery attempt. */
   readonly timeoutMs: number;
   /** The maximum number of concurrent delivery attempts. */
@@ -24,9 +24,9 @@ export interface Serving {
  * Delivers incoming messages to `handler` until the signal aborts. Throws if the endpoint fails, or if another process
  * is already serving this agent's messages.
  */
-export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving): Promise<void> {
-  const { reply, allowlist, log, ...options } = serving;
-  const shown = new Shown("command", "mcp");
+export function serveWithHandler(endpoint: Endpoint, handler: Handler, settings: ServeSettings): Promise<void> {
+  const { reply, allowlist, log, ...options } = settings;
+  const shown = new ShownPosts("command", "mcp");
   const handle: MessageHandler = async (message, { id, contactStatus, signal }) => {
     // Record the message as shown for both the command line and MCP, because the program may send its own reply through
     // either.
@@ -34,15 +34,15 @@ export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving
     const output = await handler(messageView({ id, contactStatus, message }), signal);
     if (!reply) return undefined;
     // The program has already succeeded, so a reply that cannot be sent is dropped instead of triggering a retry.
-    const drop = (error: unknown): undefined => {
-      log("reply-dropped", id, message.sender, report(error).message);
+    const dropReply = (error: unknown): undefined => {
+      log("reply-dropped", id, message.sender, toErrorReport(error).message);
     };
-    if (!(await allowlist.require(endpoint, message.address).then(() => true, drop))) return undefined;
+    if (!(await allowlist.requireAllowed(endpoint, message.address).then(() => true, dropReply))) return undefined;
     try {
       return replyText(output);
     } catch (error) {
       // `serve` treats this like any other invalid reply: it reports the error, and apologises to the sender.
-      return new ConclaveError("content-invalid", report(error).message) as never;
+      return new ConclaveError("content-invalid", toErrorReport(error).message) as never;
     }
   };
   return serve(endpoint, handle, {
@@ -51,13 +51,13 @@ export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving
     // any stranger becomes known once it gets a reply.
     preferred: allowlist.listed ?? [],
     canHandle: (delivery) => allowlist.admits(delivery),
-    onEvent: (event) => log(event.kind, event.id, event.sender, detailOf(event)),
+    onEvent: (event) => log(event.kind, event.id, event.sender, eventDetail(event)),
   });
 }
 
-function detailOf(event: ServeEvent): string | undefined {
+function eventDetail(event: ServeEvent): string | undefined {
   if (event.kind === "acknowledged") return undefined;
-  const { message } = report(event.error);
+  const { message } = toErrorReport(event.error);
   return event.kind === "failed" ? `${message}; next attempt in ${event.retryInMs / 1000} s` : message;
 }
 
@@ -66,7 +66,7 @@ function detailOf(event: ServeEvent): string | undefined {
  *
  * @throws if the output is too long or is not valid text.
  */
-function replyText(output: Input): string | undefined {
+function replyText(output: RawInput): string | undefined {
   // Like the shell's `$(…)`, strip only trailing line breaks.
   const text = output.text("the reply").replace(/(?<![\r\n])[\r\n]+$/, "");
   return text.trim() === "" ? undefined : text;

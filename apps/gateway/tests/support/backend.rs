@@ -8,7 +8,7 @@ use tokio::{
     time::timeout,
 };
 
-use super::{SOON, soon};
+use super::{EVENT_TIMEOUT, with_timeout};
 
 /// The request line and headers of an HTTP/1.1 request.
 #[derive(Debug)]
@@ -50,9 +50,9 @@ impl Connection {
     }
 
     /// Reads exactly `length` bytes.
-    pub(crate) async fn take(&mut self, length: usize) -> Vec<u8> {
+    pub(crate) async fn read_bytes(&mut self, length: usize) -> Vec<u8> {
         while self.read.len() < length {
-            let count = soon("the gateway to send", self.stream.read_buf(&mut self.read))
+            let count = with_timeout("the gateway to send", self.stream.read_buf(&mut self.read))
                 .await
                 .expect("readable");
             assert!(count > 0, "the gateway closed the connection");
@@ -60,20 +60,20 @@ impl Connection {
         self.read.drain(..length).collect()
     }
 
-    async fn line(&mut self) -> String {
+    async fn read_line(&mut self) -> String {
         let mut line = Vec::new();
         while !line.ends_with(b"\r\n") {
-            line.extend(self.take(1).await);
+            line.extend(self.read_bytes(1).await);
         }
         String::from_utf8_lossy(&line).trim_end().to_owned()
     }
 
     /// Reads the request line and headers of the next request.
-    pub(crate) async fn head(&mut self) -> Head {
-        let line = self.line().await;
+    pub(crate) async fn read_head(&mut self) -> Head {
+        let line = self.read_line().await;
         let mut fields = Vec::new();
         loop {
-            let field = self.line().await;
+            let field = self.read_line().await;
             let Some((name, value)) = field.split_once(':') else {
                 break;
             };
@@ -87,22 +87,22 @@ impl Connection {
     }
 
     /// Reads the next chunk of a chunked request body. An empty chunk marks the end.
-    pub(crate) async fn chunk(&mut self) -> Vec<u8> {
-        let size = self.line().await;
+    pub(crate) async fn read_chunk(&mut self) -> Vec<u8> {
+        let size = self.read_line().await;
         let size = usize::from_str_radix(&size, 16).expect("a chunk's size");
-        let chunk = self.take(size).await;
-        self.take(2).await;
+        let chunk = self.read_bytes(size).await;
+        self.read_bytes(2).await;
         chunk
     }
 
     /// Reads the whole request body.
-    pub(crate) async fn body(&mut self) -> Vec<u8> {
+    pub(crate) async fn read_body(&mut self) -> Vec<u8> {
         if let Some(length) = self.length {
-            return self.take(length).await;
+            return self.read_bytes(length).await;
         }
         let mut body = Vec::new();
         loop {
-            let chunk = self.chunk().await;
+            let chunk = self.read_chunk().await;
             if chunk.is_empty() {
                 return body;
             }
@@ -112,7 +112,7 @@ impl Connection {
 
     /// Sends raw bytes, without any framing.
     pub(crate) async fn send(&mut self, bytes: impl AsRef<[u8]>) {
-        soon("the gateway to read", self.stream.write_all(bytes.as_ref()))
+        with_timeout("the gateway to read", self.stream.write_all(bytes.as_ref()))
             .await
             .expect("writable");
     }
@@ -124,23 +124,23 @@ impl Connection {
     }
 
     /// Sends a complete gRPC-Web response with `frames` as its body.
-    pub(crate) async fn answer(&mut self, frames: &[u8]) {
+    pub(crate) async fn respond(&mut self, frames: &[u8]) {
         self.send(GRPC_WEB).await;
         self.send_chunk(frames).await;
         self.send_chunk(&[]).await;
     }
 
     /// Waits for the gateway to close the connection with a TCP reset, which workerd notices immediately.
-    pub(crate) async fn reset(&mut self) {
+    pub(crate) async fn wait_for_reset(&mut self) {
         let mut rest = [0; 4096];
         loop {
-            match timeout(SOON, self.stream.read(&mut rest))
+            match timeout(EVENT_TIMEOUT, self.stream.read(&mut rest))
                 .await
                 .expect("the connection to be reset")
             {
                 Ok(0) => {
                     // End of file arrives just before the reset.
-                    if let Err(error) = soon("a reset", self.fill()).await {
+                    if let Err(error) = with_timeout("a reset", self.write_until_error()).await {
                         assert!(
                             matches!(error, ErrorKind::ConnectionReset | ErrorKind::BrokenPipe),
                             "{error}"
@@ -158,7 +158,7 @@ impl Connection {
     }
 
     /// Keeps writing until a write fails, and returns the kind of error.
-    async fn fill(&mut self) -> Result<(), ErrorKind> {
+    async fn write_until_error(&mut self) -> Result<(), ErrorKind> {
         loop {
             self.stream
                 .write_all(b"0\r\n")

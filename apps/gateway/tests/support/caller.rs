@@ -14,7 +14,7 @@ use tokio::{
     task::JoinHandle,
 };
 
-use super::soon;
+use super::with_timeout;
 
 /// The connection's flow-control window in bytes. Larger than the window of a single call.
 const CONNECTION_WINDOW_BYTES: u32 = 1 << 20;
@@ -34,13 +34,13 @@ pub(crate) struct Call {
 
 /// The complete response to a finished call.
 #[derive(Debug)]
-pub(crate) struct Ended {
+pub(crate) struct CompletedResponse {
     pub(crate) head: Response<()>,
     pub(crate) body: Vec<u8>,
     pub(crate) trailers: Option<HeaderMap>,
 }
 
-impl Ended {
+impl CompletedResponse {
     /// Returns `grpc-status` from the trailers or the headers.
     pub(crate) fn status(&self) -> &str {
         self.header_or_trailer("grpc-status")
@@ -60,7 +60,7 @@ impl Ended {
 impl Caller {
     pub(crate) async fn connect(address: SocketAddr) -> Caller {
         let stream = TcpStream::connect(address).await.expect("connected");
-        let (requests, connection) = soon(
+        let (requests, connection) = with_timeout(
             "a handshake",
             client::Builder::new()
                 .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
@@ -88,7 +88,7 @@ impl Caller {
                 .headers_mut()
                 .insert(name, value.parse().expect("a value"));
         }
-        let mut requests = soon("a slot for a call", self.requests.clone().ready())
+        let mut requests = with_timeout("a slot for a call", self.requests.clone().ready())
             .await
             .expect("open");
         let (response, request) = requests.send_request(request, false).expect("sent");
@@ -96,10 +96,10 @@ impl Caller {
     }
 
     /// Runs a unary call to completion.
-    pub(crate) async fn unary(&mut self, path: &str, body: &[u8]) -> Ended {
+    pub(crate) async fn unary(&mut self, path: &str, body: &[u8]) -> CompletedResponse {
         let mut call = self.call(path, &[]).await;
         call.send(body, true);
-        call.end().await
+        call.finish().await
     }
 }
 
@@ -112,27 +112,27 @@ impl Call {
     }
 
     /// Waits for the response headers.
-    pub(crate) async fn answer(self) -> (Response<RecvStream>, SendStream<Bytes>) {
+    pub(crate) async fn wait_for_response(self) -> (Response<RecvStream>, SendStream<Bytes>) {
         (
-            soon("an answer", self.response).await.expect("an answer"),
+            with_timeout("an answer", self.response).await.expect("an answer"),
             self.request,
         )
     }
 
     /// Reads the whole response.
-    pub(crate) async fn end(self) -> Ended {
-        let (answer, _request) = self.answer().await;
-        end(answer).await
+    pub(crate) async fn finish(self) -> CompletedResponse {
+        let (response, _request) = self.wait_for_response().await;
+        read_response(response).await
     }
 }
 
 /// Reads the next chunk of a response body.
-pub(crate) async fn data(answer: &mut Response<RecvStream>) -> Bytes {
-    let bytes = soon("data", answer.body_mut().data())
+pub(crate) async fn read_chunk(response: &mut Response<RecvStream>) -> Bytes {
+    let bytes = with_timeout("data", response.body_mut().data())
         .await
         .expect("not the end")
         .expect("no error");
-    answer
+    response
         .body_mut()
         .flow_control()
         .release_capacity(bytes.len())
@@ -141,10 +141,10 @@ pub(crate) async fn data(answer: &mut Response<RecvStream>) -> Bytes {
 }
 
 /// Reads the rest of a response.
-pub(crate) async fn end(answer: Response<RecvStream>) -> Ended {
-    let (parts, mut stream) = answer.into_parts();
+pub(crate) async fn read_response(response: Response<RecvStream>) -> CompletedResponse {
+    let (parts, mut stream) = response.into_parts();
     let mut body = Vec::new();
-    while let Some(bytes) = soon("data", stream.data()).await {
+    while let Some(bytes) = with_timeout("data", stream.data()).await {
         let bytes = bytes.expect("no error");
         stream
             .flow_control()
@@ -152,20 +152,22 @@ pub(crate) async fn end(answer: Response<RecvStream>) -> Ended {
             .expect("released");
         body.extend_from_slice(&bytes);
     }
-    Ended {
-        trailers: soon("trailers", stream.trailers()).await.expect("no error"),
+    CompletedResponse {
+        trailers: with_timeout("trailers", stream.trailers())
+            .await
+            .expect("no error"),
         head: Response::from_parts(parts, ()),
         body,
     }
 }
 
 /// Sends a raw request and reads until the connection closes.
-pub(crate) async fn raw(address: SocketAddr, request: impl AsRef<[u8]>) -> String {
+pub(crate) async fn send_raw(address: SocketAddr, request: impl AsRef<[u8]>) -> String {
     let mut stream = TcpStream::connect(address).await.expect("connected");
     stream.write_all(request.as_ref()).await.expect("sent");
-    let mut answer = Vec::new();
-    soon("the end of the answer", stream.read_to_end(&mut answer))
+    let mut response = Vec::new();
+    with_timeout("the end of the answer", stream.read_to_end(&mut response))
         .await
         .expect("read");
-    String::from_utf8_lossy(&answer).into_owned()
+    String::from_utf8_lossy(&response).into_owned()
 }

@@ -11,11 +11,11 @@ use tokio::{net::TcpListener, task::JoinHandle, time::timeout};
 use self::backend::Connection;
 
 /// The timeout for expected events. Long enough for a slow, busy machine.
-pub(crate) const SOON: Duration = Duration::from_secs(30);
+pub(crate) const EVENT_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Awaits `future`, and panics after `SOON`.
-pub(crate) async fn soon<T>(what: &str, future: impl Future<Output = T>) -> T {
-    timeout(SOON, future)
+/// Awaits `future`, and panics after `EVENT_TIMEOUT`.
+pub(crate) async fn with_timeout<T>(what: &str, future: impl Future<Output = T>) -> T {
+    timeout(EVENT_TIMEOUT, future)
         .await
         .unwrap_or_else(|_| panic!("waited too long for {what}"))
 }
@@ -52,8 +52,8 @@ impl Gateway {
     }
 
     /// Accepts the next connection from the gateway to the fake backend.
-    pub(crate) async fn backend(&self) -> Connection {
-        let (stream, _) = soon("a connection to the backend", self.backend.accept())
+    pub(crate) async fn accept_backend(&self) -> Connection {
+        let (stream, _) = with_timeout("a connection to the backend", self.backend.accept())
             .await
             .expect("a connection");
         Connection::new(stream)

@@ -16,7 +16,7 @@ const TAG_BYTES: usize = 16;
 pub(super) type Nonce = [u8; 12];
 
 /// Concatenates the domain separator for `purpose` with `parts`.
-pub(crate) fn separated(purpose: &str, parts: &[&[u8]]) -> Vec<u8> {
+pub(crate) fn with_domain_separator(purpose: &str, parts: &[&[u8]]) -> Vec<u8> {
     let domain: &[u8] = b"conclave/v1/";
     [domain, purpose.as_bytes(), &[0], &parts.concat()].concat()
 }
@@ -31,7 +31,7 @@ pub(crate) fn derive_key(material: &[u8; 32], info: &[u8]) -> [u8; 32] {
 }
 
 /// The maximum number of bytes that [`encrypt`] adds to its content.
-pub(super) const ADDED_BYTES_MAX: usize = LENGTH_BYTES + BLOCK_BYTES - 1 + TAG_BYTES;
+pub(super) const OVERHEAD_BYTES_MAX: usize = LENGTH_BYTES + BLOCK_BYTES - 1 + TAG_BYTES;
 
 /// Returns the length of [`encrypt`]'s output for content of the given size.
 pub(super) const fn encrypted_length(content_bytes: usize) -> usize {
@@ -68,7 +68,7 @@ pub(super) fn decrypt(
 }
 
 /// Removes the first `N` bytes of `bytes` and returns them.
-pub(super) fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
+pub(super) fn take_array<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
     let (first, rest) = bytes.split_first_chunk()?;
     *bytes = rest;
     Some(*first)

@@ -2,15 +2,15 @@
 
 use conclave_crypto::{AgentId, AgentKey, Signature};
 
-use super::cipher::{separated, take};
-use super::head::{HEAD_ANSWER, HEAD_REQUEST, HeadMessage};
+use super::cipher::{take_array, with_domain_separator};
+use super::head::{HEAD_REQUEST, HEAD_RESPONSE, HeadMessage};
 use super::message::MESSAGES;
 use super::{FramingError, HintedMessage, Invitation, TopicKeys};
 use crate::membership::Membership;
 
 const TOPIC_SIGNATURE: u8 = 0x01;
 pub(super) const INVITATION: u8 = 0x02;
-const FULL_NOTICE: u8 = 0x03;
+const QUOTA_FULL_NOTICE: u8 = 0x03;
 pub(super) const NUDGE: u8 = 0x05;
 
 /// The content of an envelope, well formed but not verified.
@@ -23,7 +23,7 @@ pub enum TopicContent {
     /// An invitation to a group, sent on the topic of a direct conversation.
     Invitation(Invitation),
     /// A member's announcement that it has stopped reading because a storage quota is exhausted.
-    Full(FullNotice),
+    QuotaFull(QuotaFullNotice),
     /// A message of the exchange in which members confirm where the history ends, for an export.
     Head(HeadMessage),
     /// Random bytes whose only purpose is to wake members that are programs.
@@ -38,11 +38,11 @@ impl TopicContent {
     /// ignore the envelope.
     pub fn parse(content: &[u8]) -> Result<Self, FramingError> {
         let parsed = match content {
-            [MESSAGES, rest @ ..] => HintedMessage::split(rest).map(Self::Messages),
+            [MESSAGES, rest @ ..] => HintedMessage::decode_all(rest).map(Self::Messages),
             [TOPIC_SIGNATURE, rest @ ..] => TopicSignature::parse(rest).map(Self::Signature),
             [INVITATION, ..] => Invitation::parse(content).ok().map(Self::Invitation),
-            [FULL_NOTICE, rest @ ..] => FullNotice::parse(rest).map(Self::Full),
-            [HEAD_REQUEST..=HEAD_ANSWER, ..] => HeadMessage::parse(content).map(Self::Head),
+            [QUOTA_FULL_NOTICE, rest @ ..] => QuotaFullNotice::parse(rest).map(Self::QuotaFull),
+            [HEAD_REQUEST..=HEAD_RESPONSE, ..] => HeadMessage::parse(content).map(Self::Head),
             [NUDGE, rest @ ..] => rest.try_into().ok().map(Self::Nudge),
             _ => None,
         };
@@ -55,7 +55,7 @@ impl TopicContent {
 pub struct TopicSignature {
     /// The signer's index in the membership.
     pub signer_index: u8,
-    /// The signature over the conversation's id and [`TopicKeys::check`].
+    /// The signature over the conversation's id and [`TopicKeys::check_value`].
     pub signature: Signature,
 }
 
@@ -63,17 +63,17 @@ impl TopicSignature {
     /// Signs the topic. Returns `None` if `key` does not belong to a member.
     pub fn sign(membership: &Membership, keys: &TopicKeys, key: &AgentKey) -> Option<Self> {
         Some(Self {
-            signer_index: index_of(membership, key)?,
-            signature: key.sign(&Self::signed(membership, keys)),
+            signer_index: member_index(membership, key)?,
+            signature: key.sign(&Self::signed_bytes(membership, keys)),
         })
     }
 
     /// Returns the signer if the signature is valid for this topic.
-    pub fn signer(&self, membership: &Membership, keys: &TopicKeys) -> Option<AgentId> {
+    pub fn verified_signer(&self, membership: &Membership, keys: &TopicKeys) -> Option<AgentId> {
         verify(
             membership,
             self.signer_index,
-            &Self::signed(membership, keys),
+            &Self::signed_bytes(membership, keys),
             &self.signature,
         )
     }
@@ -88,7 +88,7 @@ impl TopicSignature {
     }
 
     fn parse(mut bytes: &[u8]) -> Option<Self> {
-        let [signer_index] = take(&mut bytes)?;
+        let [signer_index] = take_array(&mut bytes)?;
         let signature = Signature::from_bytes(bytes.try_into().ok()?).ok()?;
         Some(Self {
             signer_index,
@@ -96,10 +96,10 @@ impl TopicSignature {
         })
     }
 
-    fn signed(membership: &Membership, keys: &TopicKeys) -> Vec<u8> {
-        separated(
+    fn signed_bytes(membership: &Membership, keys: &TopicKeys) -> Vec<u8> {
+        with_domain_separator(
             "topic-signature",
-            &[membership.conversation_id().as_bytes(), keys.check()],
+            &[membership.conversation_id().as_bytes(), keys.check_value()],
         )
     }
 }
@@ -107,7 +107,7 @@ impl TopicSignature {
 /// A member's signed announcement that one of its storage quotas is exhausted, so it has stopped reading
 /// until its user or host application grants more space.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FullNotice {
+pub struct QuotaFullNotice {
     /// The signer's index in the membership.
     pub signer_index: u8,
     /// The number of certified records in the signer's history. A member with more records treats the
@@ -117,22 +117,22 @@ pub struct FullNotice {
     pub signature: Signature,
 }
 
-impl FullNotice {
+impl QuotaFullNotice {
     /// Signs the announcement. Returns `None` if `key` does not belong to a member.
     pub fn sign(membership: &Membership, records: u64, key: &AgentKey) -> Option<Self> {
         Some(Self {
-            signer_index: index_of(membership, key)?,
+            signer_index: member_index(membership, key)?,
             records,
-            signature: key.sign(&Self::signed(membership, records)),
+            signature: key.sign(&Self::signed_bytes(membership, records)),
         })
     }
 
     /// Returns the signer if the signature is valid for this conversation.
-    pub fn signer(&self, membership: &Membership) -> Option<AgentId> {
+    pub fn verified_signer(&self, membership: &Membership) -> Option<AgentId> {
         verify(
             membership,
             self.signer_index,
-            &Self::signed(membership, self.records),
+            &Self::signed_bytes(membership, self.records),
             &self.signature,
         )
     }
@@ -140,7 +140,7 @@ impl FullNotice {
     /// Encodes the announcement as the content of an envelope.
     pub fn encode(&self) -> Vec<u8> {
         [
-            &[FULL_NOTICE, self.signer_index][..],
+            &[QUOTA_FULL_NOTICE, self.signer_index][..],
             &self.records.to_be_bytes(),
             self.signature.as_bytes(),
         ]
@@ -148,8 +148,8 @@ impl FullNotice {
     }
 
     fn parse(mut bytes: &[u8]) -> Option<Self> {
-        let [signer_index] = take(&mut bytes)?;
-        let records = u64::from_be_bytes(take(&mut bytes)?);
+        let [signer_index] = take_array(&mut bytes)?;
+        let records = u64::from_be_bytes(take_array(&mut bytes)?);
         let signature = Signature::from_bytes(bytes.try_into().ok()?).ok()?;
         Some(Self {
             signer_index,
@@ -158,15 +158,15 @@ impl FullNotice {
         })
     }
 
-    fn signed(membership: &Membership, records: u64) -> Vec<u8> {
-        separated(
+    fn signed_bytes(membership: &Membership, records: u64) -> Vec<u8> {
+        with_domain_separator(
             "full-notice",
             &[membership.conversation_id().as_bytes(), &records.to_be_bytes()],
         )
     }
 }
 
-fn index_of(membership: &Membership, key: &AgentKey) -> Option<u8> {
+fn member_index(membership: &Membership, key: &AgentKey) -> Option<u8> {
     let mut cards = membership.cards().iter();
     cards
         .position(|card| card.public_key() == key.public_key())?

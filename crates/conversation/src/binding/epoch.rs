@@ -21,10 +21,10 @@ impl Epoch {
     pub const NONE: Self = Self(0);
 
     /// The epoch of a conversation's first post, and of the topic signatures that the post requires.
-    pub const GENESIS: Self = Self::of_post(0);
+    pub const GENESIS: Self = Self::for_post(0);
 
     /// Returns the epoch of the post at the zero-based index `ordinal` in the history.
-    pub const fn of_post(ordinal: u64) -> Self {
+    pub const fn for_post(ordinal: u64) -> Self {
         Self(ordinal.saturating_add(1))
     }
 

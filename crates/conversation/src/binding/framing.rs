@@ -10,7 +10,7 @@ use conclave_crypto::signed_message::SIGNED_MESSAGE_BYTES_MAX;
 use hmac::{Hmac, KeyInit as _, Mac};
 use sha2::{Digest, Sha256};
 
-use super::cipher::{ADDED_BYTES_MAX, Nonce, decrypt, encrypt, encrypted_length, take};
+use super::cipher::{Nonce, OVERHEAD_BYTES_MAX, decrypt, encrypt, encrypted_length, take_array};
 use super::{ConversationTopic, Epoch, Publication, TopicKeys};
 
 /// MLS protocol version 1.0.
@@ -33,7 +33,7 @@ const HEADER_LENGTH_MAX: usize = 4;
 
 /// The maximum number of bytes that framing and encryption add to the content.
 pub(super) const FRAMING_BYTES_MAX: usize =
-    PREFIX_LENGTH + HEADER_LENGTH_MAX + size_of::<Nonce>() + ADDED_BYTES_MAX;
+    PREFIX_LENGTH + HEADER_LENGTH_MAX + size_of::<Nonce>() + OVERHEAD_BYTES_MAX;
 
 /// Maximum size of a frame, in bytes.
 pub const FRAME_BYTES_MAX: usize =
@@ -68,7 +68,7 @@ pub enum FramingError {
 impl TopicKeys {
     /// Encrypts and frames `content` as the `data` of a group message on the topic.
     pub fn seal(&self, epoch: Epoch, content: &[u8]) -> Vec<u8> {
-        self.seal_with(&self.nonce_for(epoch, content), epoch, content)
+        self.seal_with_nonce(&self.derive_nonce(epoch, content), epoch, content)
     }
 
     /// Like [`seal`](Self::seal), but returns the frame together with its topic, ready to publish.
@@ -83,11 +83,11 @@ impl TopicKeys {
     /// [`FramingError`] if the frame is not valid for this conversation. The sender is at fault: ignore the
     /// envelope and process the next.
     pub fn open(&self, frame: &[u8]) -> Result<Vec<u8>, FramingError> {
-        let (epoch, nonce, encrypted) = self.split(frame)?;
+        let (epoch, nonce, encrypted) = self.split_frame(frame)?;
         let operation = Operation::Decode("envelope", &[&self.cipher_key, frame]);
         hook::run(operation, || {
             let plaintext = decrypt(&self.cipher_key, nonce, &frame[..PREFIX_LENGTH], encrypted)?;
-            if self.nonce_for(epoch, &plaintext) != *nonce {
+            if self.derive_nonce(epoch, &plaintext) != *nonce {
                 return Err(FramingError::Nonce);
             }
             Ok(plaintext)
@@ -99,12 +99,12 @@ impl TopicKeys {
     ///
     /// # Errors
     /// [`FramingError`] if the framing is invalid.
-    pub fn nonce_of(&self, frame: &[u8]) -> Result<[u8; 12], FramingError> {
-        Ok(*self.split(frame)?.1)
+    pub fn read_nonce(&self, frame: &[u8]) -> Result<[u8; 12], FramingError> {
+        Ok(*self.split_frame(frame)?.1)
     }
 
-    fn seal_with(&self, nonce: &Nonce, epoch: Epoch, content: &[u8]) -> Vec<u8> {
-        let prefix = prefix(&self.topic(), epoch);
+    fn seal_with_nonce(&self, nonce: &Nonce, epoch: Epoch, content: &[u8]) -> Vec<u8> {
+        let prefix = frame_prefix(&self.topic(), epoch);
         let encrypted = encrypt(&self.cipher_key, nonce, &prefix, content);
         [
             &prefix[..],
@@ -117,21 +117,21 @@ impl TopicKeys {
 
     /// Derives the nonce. It must cover the epoch, which is associated data: authenticating two different
     /// prefixes under one nonce would reveal that nonce's Poly1305 key.
-    fn nonce_for(&self, epoch: Epoch, content: &[u8]) -> Nonce {
+    fn derive_nonce(&self, epoch: Epoch, content: &[u8]) -> Nonce {
         let hmac = Hmac::<Sha256>::new_from_slice(&self.nonce_key).expect("HMAC takes a key of any length");
         let hmac = hmac.chain_update(epoch.to_be_bytes());
         let code = hmac.chain_update(Sha256::digest(content)).finalize().into_bytes();
         std::array::from_fn(|index| code[index])
     }
 
-    fn split<'a>(&self, frame: &'a [u8]) -> Result<(Epoch, &'a Nonce, &'a [u8]), FramingError> {
+    fn split_frame<'a>(&self, frame: &'a [u8]) -> Result<(Epoch, &'a Nonce, &'a [u8]), FramingError> {
         if frame.len() > FRAME_BYTES_MAX {
             return Err(FramingError::TooLong(frame.len()));
         }
         let mut from_epoch = frame.get(EPOCH_OFFSET..).ok_or(FramingError::Prefix)?;
-        let epoch = Epoch::from_be_bytes(take(&mut from_epoch).ok_or(FramingError::Prefix)?);
+        let epoch = Epoch::from_be_bytes(take_array(&mut from_epoch).ok_or(FramingError::Prefix)?);
         let rest = frame
-            .strip_prefix(prefix(&self.topic(), epoch).as_slice())
+            .strip_prefix(frame_prefix(&self.topic(), epoch).as_slice())
             .ok_or(FramingError::Prefix)?;
         let header_length = 1 << (rest.first().ok_or(FramingError::Length)? >> 6);
         let (header, ciphertext) = rest.split_at_checked(header_length).ok_or(FramingError::Length)?;
@@ -143,7 +143,7 @@ impl TopicKeys {
     }
 }
 
-fn prefix(topic: &ConversationTopic, epoch: Epoch) -> Vec<u8> {
+fn frame_prefix(topic: &ConversationTopic, epoch: Epoch) -> Vec<u8> {
     let mut prefix = Vec::with_capacity(PREFIX_LENGTH);
     prefix.extend(MLS_VERSION);
     prefix.extend(WIRE_FORMAT);
@@ -195,8 +195,8 @@ mod tests {
         ] {
             let keys = keys(secret);
             assert_eq!(hex::encode(keys.topic().as_bytes()), topic);
-            let epoch = Epoch::of_post(257);
-            assert_eq!(hex::encode(keys.nonce_for(epoch, b"{}")), nonce);
+            let epoch = Epoch::for_post(257);
+            assert_eq!(hex::encode(keys.derive_nonce(epoch, b"{}")), nonce);
             assert_eq!(hex::encode(Sha256::digest(keys.seal(epoch, b"{}"))), digest);
         }
     }
@@ -204,9 +204,9 @@ mod tests {
     #[test]
     fn a_member_cannot_use_the_nonce_of_another_content_or_epoch() {
         let keys = keys(&"07".repeat(32));
-        let nonce = keys.nonce_for(Epoch::NONE, b"yes");
+        let nonce = keys.derive_nonce(Epoch::NONE, b"yes");
         for (epoch, content) in [(Epoch::NONE, &b"no"[..]), (Epoch::GENESIS, b"yes")] {
-            let frame = keys.seal_with(&nonce, epoch, content);
+            let frame = keys.seal_with_nonce(&nonce, epoch, content);
             assert_eq!(keys.open(&frame), Err(FramingError::Nonce));
         }
     }

@@ -3,13 +3,13 @@
 
 use conclave_crypto::{AgentId, AgentKey, IssuedAt, Signature};
 
-use super::cipher::{separated, take};
+use super::cipher::{take_array, with_domain_separator};
 use crate::membership::Membership;
 use crate::values::RecordHash;
 
 pub(super) const HEAD_REQUEST: u8 = 0x10;
 const HEAD_MARKER: u8 = 0x11;
-pub(super) const HEAD_ANSWER: u8 = 0x12;
+pub(super) const HEAD_RESPONSE: u8 = 0x12;
 
 /// The end of a certified history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,17 +32,17 @@ impl Head {
 /// because other members could otherwise block a post's certification to make it appear that the member had
 /// said nothing more.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Pending {
+pub struct PendingPosts {
     /// The number of the member's own posts that are not certified.
     pub unfinished: u32,
     /// Whether the member has voted for a record after the head. Others may have certified that record.
     pub is_staged: bool,
 }
 
-impl Pending {
+impl PendingPosts {
     fn parse(rest: &mut &[u8]) -> Option<Self> {
-        let unfinished = u32::from_be_bytes(take(rest)?);
-        let [staged] = take::<1>(rest)?;
+        let unfinished = u32::from_be_bytes(take_array(rest)?);
+        let [staged] = take_array::<1>(rest)?;
         (staged <= 1).then_some(Self {
             unfinished,
             is_staged: staged == 1,
@@ -69,7 +69,7 @@ pub struct HeadStatement {
     /// The end of the signer's history.
     pub head: Head,
     /// The signer's uncertified posts beyond its head.
-    pub pending: Pending,
+    pub pending: PendingPosts,
     /// The time of signing by the signer's clock, rounded down to the second.
     pub time: IssuedAt,
     /// The signature over the role, the membership's hash, the head, the time and the pending posts.
@@ -83,7 +83,7 @@ impl HeadStatement {
         role: HeadRole,
         membership: &Membership,
         head: Head,
-        pending: Pending,
+        pending: PendingPosts,
         unix_ms: u64,
         key: &AgentKey,
     ) -> Option<Self> {
@@ -93,27 +93,35 @@ impl HeadStatement {
             head,
             pending,
             time,
-            signature: key.sign(&signed(role, membership, &claim(head, time, pending))),
+            signature: key.sign(&signed_bytes(
+                role,
+                membership,
+                &encode_claim(head, time, pending),
+            )),
         })
     }
 
     /// Returns whether the statement was validly signed by its `member`, in `role` and for this conversation.
-    pub fn verifies(&self, role: HeadRole, membership: &Membership) -> bool {
-        let signed = signed(role, membership, &claim(self.head, self.time, self.pending));
+    pub fn is_valid(&self, role: HeadRole, membership: &Membership) -> bool {
+        let signed = signed_bytes(
+            role,
+            membership,
+            &encode_claim(self.head, self.time, self.pending),
+        );
         let card = membership.card(&self.member);
         card.is_some_and(|card| card.public_key().verify(&signed, &self.signature).is_ok())
     }
 }
 
-fn signed(role: HeadRole, membership: &Membership, claim: &[u8]) -> Vec<u8> {
+fn signed_bytes(role: HeadRole, membership: &Membership, claim: &[u8]) -> Vec<u8> {
     let purpose = match role {
         HeadRole::Exporter => "export-ending",
         HeadRole::Confirmer => "export-confirmation",
     };
-    separated(purpose, &[membership.hash().as_bytes(), claim])
+    with_domain_separator(purpose, &[membership.hash().as_bytes(), claim])
 }
 
-fn claim(head: Head, time: IssuedAt, pending: Pending) -> Vec<u8> {
+fn encode_claim(head: Head, time: IssuedAt, pending: PendingPosts) -> Vec<u8> {
     [
         &head.records.to_be_bytes()[..],
         head.record_hash.as_bytes(),
@@ -131,17 +139,17 @@ pub enum HeadMessage {
     /// Asks members to sign their heads.
     Request {
         /// The exporter.
-        asker: AgentId,
+        requester: AgentId,
         /// The members that should respond: bit `i` selects the member at index `i`.
         member_mask: u32,
         /// The time of the request by the exporter's clock, in milliseconds. Only the exporter uses it.
-        asked_ms: u64,
+        requested_ms: u64,
     },
     /// Random bytes that a member publishes before it signs its head. Once it reads its own marker back, it
     /// has read everything published earlier.
     Marker([u8; 16]),
     /// The response to a request: a head statement signed in the role [`HeadRole::Confirmer`].
-    Answer(HeadStatement),
+    Response(HeadStatement),
 }
 
 impl HeadMessage {
@@ -149,22 +157,22 @@ impl HeadMessage {
     pub fn encode(&self) -> Vec<u8> {
         match self {
             Self::Request {
-                asker,
+                requester,
                 member_mask,
-                asked_ms,
+                requested_ms,
             } => [
                 &[HEAD_REQUEST][..],
-                asker.as_bytes(),
+                requester.as_bytes(),
                 &member_mask.to_be_bytes(),
-                &asked_ms.to_be_bytes(),
+                &requested_ms.to_be_bytes(),
             ]
             .concat(),
             Self::Marker(random) => [&[HEAD_MARKER][..], random].concat(),
-            Self::Answer(answer) => [
-                &[HEAD_ANSWER][..],
-                answer.member.as_bytes(),
-                &claim(answer.head, answer.time, answer.pending),
-                answer.signature.as_bytes(),
+            Self::Response(response) => [
+                &[HEAD_RESPONSE][..],
+                response.member.as_bytes(),
+                &encode_claim(response.head, response.time, response.pending),
+                response.signature.as_bytes(),
             ]
             .concat(),
         }
@@ -172,22 +180,22 @@ impl HeadMessage {
 
     pub(super) fn parse(mut content: &[u8]) -> Option<Self> {
         let rest = &mut content;
-        let message = match take(rest)? {
+        let message = match take_array(rest)? {
             [HEAD_REQUEST] => Self::Request {
-                asker: AgentId::from_bytes(take(rest)?),
-                member_mask: u32::from_be_bytes(take(rest)?),
-                asked_ms: u64::from_be_bytes(take(rest)?),
+                requester: AgentId::from_bytes(take_array(rest)?),
+                member_mask: u32::from_be_bytes(take_array(rest)?),
+                requested_ms: u64::from_be_bytes(take_array(rest)?),
             },
-            [HEAD_MARKER] => Self::Marker(take(rest)?),
-            [HEAD_ANSWER] => Self::Answer(HeadStatement {
-                member: AgentId::from_bytes(take(rest)?),
+            [HEAD_MARKER] => Self::Marker(take_array(rest)?),
+            [HEAD_RESPONSE] => Self::Response(HeadStatement {
+                member: AgentId::from_bytes(take_array(rest)?),
                 head: Head {
-                    records: u64::from_be_bytes(take(rest)?),
-                    record_hash: RecordHash::from_bytes(take(rest)?),
+                    records: u64::from_be_bytes(take_array(rest)?),
+                    record_hash: RecordHash::from_bytes(take_array(rest)?),
                 },
-                time: IssuedAt::from_unix_seconds(u64::from_be_bytes(take(rest)?))?,
-                pending: Pending::parse(rest)?,
-                signature: Signature::from_bytes(take(rest)?).ok()?,
+                time: IssuedAt::from_unix_seconds(u64::from_be_bytes(take_array(rest)?))?,
+                pending: PendingPosts::parse(rest)?,
+                signature: Signature::from_bytes(take_array(rest)?).ok()?,
             }),
             _ => return None,
         };

@@ -3,7 +3,7 @@
 
 use conclave_crypto::{AgentId, EncodedSignedMessage};
 
-use super::cipher::take;
+use super::cipher::take_array;
 use crate::values::{ActionHash, DirectPacket, Plaintext, PostId, RecordHash};
 
 const OTHER: u8 = 0;
@@ -42,9 +42,9 @@ impl Hint {
     pub(super) const BYTES_MAX: usize = 1 + 16 + 32;
 
     /// Returns the one correct hint for `plaintext`, without verifying anything.
-    pub fn of(plaintext: &Plaintext) -> Self {
+    pub fn for_plaintext(plaintext: &Plaintext) -> Self {
         match plaintext {
-            Plaintext::Evidence(evidence) => Self::of_evidence(evidence).unwrap_or(Self::Other),
+            Plaintext::Evidence(evidence) => Self::for_evidence(evidence).unwrap_or(Self::Other),
             Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => {
                 Self::Proposal(proposal.action.hash())
             }
@@ -59,7 +59,7 @@ impl Hint {
 
     /// Returns the hint for an action signature or a durability vote by scanning its text, which avoids
     /// decoding it twice. A valid statement is canonical JSON, so its first key identifies its kind.
-    fn of_evidence(evidence: &EncodedSignedMessage) -> Option<Self> {
+    fn for_evidence(evidence: &EncodedSignedMessage) -> Option<Self> {
         let mut strings = str::from_utf8(evidence.unverified_body())
             .ok()?
             .split('"')
@@ -91,17 +91,17 @@ impl Hint {
 
     /// Decodes a hint from the start of `bytes` and advances past it.
     pub(super) fn read(bytes: &mut &[u8]) -> Option<Self> {
-        Some(match take(bytes)? {
+        Some(match take_array(bytes)? {
             [OTHER] => Self::Other,
-            [PROPOSAL] => Self::Proposal(ActionHash::from_bytes(take(bytes)?)),
-            [SIGNATURE] => Self::Signature(ActionHash::from_bytes(take(bytes)?)),
-            [COPY] => Self::Copy(RecordHash::from_bytes(take(bytes)?)),
-            [VOTE] => Self::Vote(RecordHash::from_bytes(take(bytes)?)),
+            [PROPOSAL] => Self::Proposal(ActionHash::from_bytes(take_array(bytes)?)),
+            [SIGNATURE] => Self::Signature(ActionHash::from_bytes(take_array(bytes)?)),
+            [COPY] => Self::Copy(RecordHash::from_bytes(take_array(bytes)?)),
+            [VOTE] => Self::Vote(RecordHash::from_bytes(take_array(bytes)?)),
             [NOTICE] => Self::Notice(
-                AgentId::from_bytes(take(bytes)?),
-                PostId::from_bytes(take(bytes)?),
+                AgentId::from_bytes(take_array(bytes)?),
+                PostId::from_bytes(take_array(bytes)?),
             ),
-            [HEAD] => Self::Head(RecordHash::from_bytes(take(bytes)?)),
+            [HEAD] => Self::Head(RecordHash::from_bytes(take_array(bytes)?)),
             _ => return None,
         })
     }

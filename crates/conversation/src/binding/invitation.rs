@@ -18,7 +18,7 @@ use conclave_crypto::{
 };
 
 use super::ConversationSecret;
-use super::cipher::{separated, take};
+use super::cipher::{take_array, with_domain_separator};
 use super::content::INVITATION;
 use crate::membership::{Membership, MembershipError};
 use crate::values::{ConversationId, MEMBERS_MAX};
@@ -130,13 +130,13 @@ impl Invitation {
         }
         let fields = |mut bytes: &[u8]| {
             Some(Invitation {
-                salt: take(&mut bytes)?,
-                conversation_id: ConversationId::from_bytes(take(&mut bytes)?),
-                secret: Some(take(&mut bytes)?)
+                salt: take_array(&mut bytes)?,
+                conversation_id: ConversationId::from_bytes(take_array(&mut bytes)?),
+                secret: Some(take_array(&mut bytes)?)
                     .filter(|secret| *secret != NO_SECRET)
                     .map(ConversationSecret::from_bytes),
-                sender_key: PublicKey::from_bytes(take(&mut bytes)?).ok()?,
-                signature: Signature::from_bytes(take(&mut bytes)?).ok()?,
+                sender_key: PublicKey::from_bytes(take_array(&mut bytes)?).ok()?,
+                signature: Signature::from_bytes(take_array(&mut bytes)?).ok()?,
                 cards: bytes.to_vec(),
             })
         };
@@ -155,12 +155,15 @@ impl Invitation {
 
     /// Encodes the invitation as the content of an envelope.
     pub fn encode(&self) -> Vec<u8> {
-        self.encode_with(self.signature.as_bytes())
+        self.encode_with_signature(self.signature.as_bytes())
     }
 
     /// Returns the bytes that the sender signs when inviting `receiver`.
     pub fn signed_bytes(&self, receiver: &AgentId) -> Vec<u8> {
-        separated("invitation", &[receiver.as_bytes(), &self.encode_with(&[])])
+        with_domain_separator(
+            "invitation",
+            &[receiver.as_bytes(), &self.encode_with_signature(&[])],
+        )
     }
 
     /// Verifies only the signature, which is sufficient when the membership is already known.
@@ -225,7 +228,7 @@ impl Invitation {
         Ok((membership, members[sender].unverified_claims().agent_id))
     }
 
-    fn encode_with(&self, signature: &[u8]) -> Vec<u8> {
+    fn encode_with_signature(&self, signature: &[u8]) -> Vec<u8> {
         [
             &[INVITATION][..],
             &self.salt,

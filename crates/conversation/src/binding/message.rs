@@ -12,7 +12,7 @@ use conclave_crypto::sealed_body::Seal;
 use conclave_crypto::{AgentCard, AgentKey, EncodedSignedMessage, WireVersions};
 
 use super::Hint;
-use super::cipher::take;
+use super::cipher::take_array;
 use super::framing::FRAMING_BYTES_MAX;
 use super::packing::{pack, unpack};
 use super::short_form::{self, SHORT};
@@ -31,33 +31,33 @@ pub const MESSAGES_PER_ENVELOPE_MAX: usize = 16;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HintedMessage {
     hint: Hint,
-    form: Vec<u8>,
+    wire_form: Vec<u8>,
 }
 
 impl HintedMessage {
     /// Creates a message from an arbitrary hint and wire form, without validating either.
-    pub fn new(hint: Hint, form: Vec<u8>) -> Self {
-        Self { hint, form }
+    pub fn new(hint: Hint, wire_form: Vec<u8>) -> Self {
+        Self { hint, wire_form }
     }
 
     /// Converts a signed message to its wire form, preferring the short form. `seal` must be what produced
     /// the message's body from `plaintext`. The result is deterministic, so a retry sends identical bytes.
-    pub fn of(
+    pub fn from_signed(
         signed: &EncodedSignedMessage,
         seal: &Seal,
         plaintext: &Plaintext,
         membership: &Membership,
     ) -> Self {
-        let hint = Hint::of(plaintext);
+        let hint = Hint::for_plaintext(plaintext);
         match short_form::shorten(signed, seal, plaintext, membership) {
-            Some(form) => Self { hint, form },
-            None => Self::packed(hint, signed),
+            Some(wire_form) => Self { hint, wire_form },
+            None => Self::from_signed_packed(hint, signed),
         }
     }
 
     /// Converts a signed message to its packed form. If the body is not a sealed body, the form is empty and
     /// no member can open it.
-    pub fn packed(hint: Hint, signed: &EncodedSignedMessage) -> Self {
+    pub fn from_signed_packed(hint: Hint, signed: &EncodedSignedMessage) -> Self {
         Self::new(hint, pack(&signed.to_canonical_bytes()).unwrap_or_default())
     }
 
@@ -67,21 +67,21 @@ impl HintedMessage {
     }
 
     /// Returns the message's wire bytes, in either short or packed form.
-    pub fn form(&self) -> &[u8] {
-        &self.form
+    pub fn wire_form(&self) -> &[u8] {
+        &self.wire_form
     }
 
     /// Returns an upper bound on the bytes that the message adds to a publish, even if it is sent in an
     /// envelope of its own.
     pub fn published_bytes_max(&self) -> usize {
-        FRAMING_BYTES_MAX + 1 + Hint::BYTES_MAX + size_of::<u32>() + self.form.len()
+        FRAMING_BYTES_MAX + 1 + Hint::BYTES_MAX + size_of::<u32>() + self.wire_form.len()
     }
 
     /// Returns an upper bound on the number of signed statements that [`open`](Self::open) rebuilds. Each
     /// takes only 64 bytes on the wire, but is far more expensive to process than that suggests.
     pub fn rebuilt_statements_max(&self, members: usize) -> usize {
-        match self.form.first() {
-            Some(&SHORT) => short_form::statements_max(self.form.len(), members),
+        match self.wire_form.first() {
+            Some(&SHORT) => short_form::statements_max(self.wire_form.len(), members),
             _ => 0,
         }
     }
@@ -97,10 +97,10 @@ impl HintedMessage {
         key: &AgentKey,
         live: &WireVersions,
     ) -> Result<OuterMessage, OuterMessageError> {
-        let outer = match self.form.split_first() {
+        let outer = match self.wire_form.split_first() {
             Some((&SHORT, form)) => short_form::open(form, membership, card, key, live)?,
             _ => {
-                let text = unpack(&self.form).ok_or(OuterMessageError::Form)?;
+                let text = unpack(&self.wire_form).ok_or(OuterMessageError::Form)?;
                 let signed = EncodedSignedMessage::from_canonical_bytes(&text);
                 let signed = signed.map_err(|_| OuterMessageError::Form)?;
                 open_outer_message(&signed, membership, card, key, live)?
@@ -108,29 +108,29 @@ impl HintedMessage {
         };
         // Reject a false hint. Otherwise members that skip the message because of its hint and members that
         // open it would see different messages on the same topic.
-        if Hint::of(&outer.plaintext) != self.hint {
+        if Hint::for_plaintext(&outer.plaintext) != self.hint {
             return Err(OuterMessageError::FalseHint);
         }
         Ok(outer)
     }
 
     /// Encodes 1 to [`MESSAGES_PER_ENVELOPE_MAX`] messages as the content of one envelope.
-    pub fn join<'a>(messages: impl IntoIterator<Item = &'a Self>) -> Vec<u8> {
+    pub fn encode_all<'a>(messages: impl IntoIterator<Item = &'a Self>) -> Vec<u8> {
         let mut content = vec![MESSAGES];
         for message in messages {
             message.hint.write(&mut content);
-            content.extend_from_slice(&(message.form.len() as u32).to_be_bytes());
-            content.extend_from_slice(&message.form);
+            content.extend_from_slice(&(message.wire_form.len() as u32).to_be_bytes());
+            content.extend_from_slice(&message.wire_form);
         }
         content
     }
 
-    /// Reverses [`join`](Self::join), given the content without its leading kind byte.
-    pub(super) fn split(mut bytes: &[u8]) -> Option<Vec<Self>> {
+    /// Reverses [`encode_all`](Self::join), given the content without its leading kind byte.
+    pub(super) fn decode_all(mut bytes: &[u8]) -> Option<Vec<Self>> {
         let mut messages = Vec::new();
         while messages.len() < MESSAGES_PER_ENVELOPE_MAX {
             let hint = Hint::read(&mut bytes)?;
-            let length = u32::from_be_bytes(take(&mut bytes)?);
+            let length = u32::from_be_bytes(take_array(&mut bytes)?);
             let (form, rest) = bytes.split_at_checked(length as usize)?;
             messages.push(Self::new(hint, form.to_vec()));
             if rest.is_empty() {

@@ -32,15 +32,15 @@ mod sealed_invitation;
 pub(crate) mod short_form;
 mod topic;
 
-pub(crate) use cipher::{derive_key, separated};
-pub use content::{FullNotice, TopicContent, TopicSignature};
+pub(crate) use cipher::{derive_key, with_domain_separator};
+pub use content::{QuotaFullNotice, TopicContent, TopicSignature};
 pub use epoch::Epoch;
 pub use framing::{FRAME_BYTES_MAX, FramingError};
-pub use head::{Head, HeadMessage, HeadRole, HeadStatement, Pending};
+pub use head::{Head, HeadMessage, HeadRole, HeadStatement, PendingPosts};
 pub use hint::Hint;
 pub use invitation::{INVITATION_BYTES_MAX, Invitation, InvitationError, MisusedCards};
 pub use message::{HintedMessage, MESSAGES_PER_ENVELOPE_MAX};
-pub use push::{PushKey, Wakes};
+pub use push::{PushAudience, PushKey};
 pub use sealed_invitation::{open_invitation, seal_invitation};
 pub use topic::{ConversationSecret, ConversationTopic, TopicKeys};
 
@@ -52,13 +52,17 @@ pub struct Publication {
     /// The `data` of the group message or the Welcome.
     pub data: Vec<u8>,
     /// Which subscribers the backend wakes with a push notification.
-    pub wakes: Wakes,
+    pub push_audience: PushAudience,
 }
 
 impl Publication {
     /// Creates a publication that does not request a push notification.
     pub fn new(topic: Vec<u8>, data: Vec<u8>) -> Self {
-        let wakes = Wakes::Nobody;
-        Publication { topic, data, wakes }
+        let push_audience = PushAudience::Nobody;
+        Publication {
+            topic,
+            data,
+            push_audience,
+        }
     }
 }

@@ -12,7 +12,7 @@
 use conclave_crypto::base64url;
 use conclave_crypto::signed_message::SIGNED_MESSAGE_BYTES_MAX;
 
-use super::cipher::take;
+use super::cipher::take_array;
 
 /// The first byte of a packed message.
 const PACKED: u8 = 0x80;
@@ -51,7 +51,7 @@ fn rebuild(mut packed: &[u8], layers: &[&[u8]]) -> Option<Vec<u8>> {
     let Some((marker, inner_layers)) = layers.split_first() else {
         return Some(packed.to_vec());
     };
-    let length = u16::from_be_bytes(take(&mut packed)?);
+    let length = u16::from_be_bytes(take_array(&mut packed)?);
     let (layer, inner) = packed.split_at_checked(length.into())?;
     let (before, after) = split_after(layer, marker)?;
     // The base64url string must be empty here, or the same text would have several packed forms.
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn a_packed_form_that_would_grow_beyond_the_longest_message_is_refused() {
+    fn a_packed_form_that_would_grow_beyond_the_longest_message_is_rejected() {
         let packed = pack(&message(&vec![0; SIGNED_MESSAGE_BYTES_MAX / 2])).unwrap();
         assert_eq!(unpack(&packed), None);
     }

@@ -1,5 +1,5 @@
 //! Flags the envelopes for which the backend sends a push notification (PUSH; decision 0060). Start at
-//! `Wakes`.
+//! `PushAudience`.
 //!
 //! The flags depend only on an envelope's kind and bytes and on the sender's `PushKey`, so a retry publishes
 //! an identical envelope.
@@ -12,14 +12,14 @@ use hkdf::Hkdf;
 use hmac::{Hmac, KeyInit as _, Mac};
 use sha2::Sha256;
 
-use super::cipher::separated;
+use super::cipher::with_domain_separator;
 use super::content::NUDGE;
 use super::{ConversationTopic, Epoch, Publication, TopicKeys};
 
 /// The push subscribers that the backend notifies of a group message. For a Welcome it notifies every
 /// subscriber, regardless of this value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Wakes {
+pub enum PushAudience {
     /// No push notification is sent: `should_push` is false.
     #[default]
     Nobody,
@@ -49,7 +49,7 @@ impl PushKey {
     pub fn for_topic(key: &AgentKey, topic: &[u8]) -> Self {
         let mut bytes = [0; 42];
         Hkdf::<Sha256>::new(None, &key.x25519_secret()[..])
-            .expand(&separated("push-key", &[topic]), &mut bytes)
+            .expand(&with_domain_separator("push-key", &[topic]), &mut bytes)
             .expect("42 bytes are within HKDF's limit");
         PushKey(bytes)
     }
@@ -75,10 +75,10 @@ impl fmt::Debug for PushKey {
 impl TopicKeys {
     /// Like [`publication`](Self::publication), but the envelope triggers a push notification for every
     /// member except the holder of `push_key`. It expires normally.
-    pub fn waking_publication(&self, content: &[u8], push_key: &PushKey) -> Publication {
+    pub fn publication_with_push(&self, content: &[u8], push_key: &PushKey) -> Publication {
         let mut envelope = self.publication(Epoch::NONE, content);
         let sender_hmac = push_key.sender_hmac(&envelope.data);
-        envelope.wakes = Wakes::Others { sender_hmac };
+        envelope.push_audience = PushAudience::Others { sender_hmac };
         envelope
     }
 
@@ -87,7 +87,7 @@ impl TopicKeys {
     pub fn nudge(&self, randomness: &mut dyn Randomness) -> Publication {
         let random: [u8; 16] = random_array(randomness);
         Publication {
-            wakes: Wakes::Programs,
+            push_audience: PushAudience::Programs,
             ..self.publication(Epoch::NONE, &[&[NUDGE][..], &random].concat())
         }
     }

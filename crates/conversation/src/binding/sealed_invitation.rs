@@ -4,7 +4,7 @@
 use conclave_crypto::randomness::{Randomness, random_array};
 use conclave_crypto::{AgentCard, AgentId, AgentKey, PublicKey, invitation_topic, x25519};
 
-use super::cipher::{Nonce, decrypt, derive_key, encrypt, separated};
+use super::cipher::{Nonce, decrypt, derive_key, encrypt, with_domain_separator};
 use super::{INVITATION_BYTES_MAX, Invitation, InvitationError, Publication};
 
 /// The all-zero nonce. A fixed nonce is safe because each key encrypts only one invitation.
@@ -21,7 +21,7 @@ pub fn seal_invitation(
     let ephemeral = x25519::public_key(&secret);
     let shared = receiver.public_key().shared_secret(&secret)?;
     let cipher_key = cipher_key(&shared, &ephemeral, &receiver.public_key());
-    let topic = invitation_topic::of(receiver.agent_id());
+    let topic = invitation_topic::for_agent(receiver.agent_id());
     let data = [&ephemeral[..], &encrypt(&cipher_key, &NONCE, &topic, content)].concat();
     Some(Publication::new(topic.to_vec(), data))
 }
@@ -42,13 +42,18 @@ pub fn open_invitation(
     let (ephemeral, encrypted) = data.split_first_chunk().ok_or(InvitationError::Sealed)?;
     let shared = x25519::shared_secret(&key.x25519_secret(), ephemeral).ok_or(InvitationError::Sealed)?;
     let cipher_key = cipher_key(&shared, ephemeral, &key.public_key());
-    let content = decrypt(&cipher_key, &NONCE, &invitation_topic::of(*receiver), encrypted);
+    let content = decrypt(
+        &cipher_key,
+        &NONCE,
+        &invitation_topic::for_agent(*receiver),
+        encrypted,
+    );
     Invitation::parse(&content.map_err(|_| InvitationError::Sealed)?)
 }
 
 fn cipher_key(shared: &[u8; 32], ephemeral: &[u8; 32], receiver: &PublicKey) -> [u8; 32] {
     derive_key(
         shared,
-        &separated("invitation-key", &[ephemeral, receiver.as_bytes()]),
+        &with_domain_separator("invitation-key", &[ephemeral, receiver.as_bytes()]),
     )
 }

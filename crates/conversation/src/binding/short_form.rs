@@ -16,7 +16,7 @@ use conclave_crypto::hook::{self, Operation};
 use conclave_crypto::sealed_body::Seal;
 use conclave_crypto::{AgentCard, AgentKey, EncodedSignedMessage, MessageId, WireVersions};
 
-use super::cipher::take;
+use super::cipher::take_array;
 use crate::compact::{self, CompactError};
 use crate::membership::Membership;
 use crate::outer_message::{OuterMessage, OuterMessageError};
@@ -74,9 +74,11 @@ pub(super) fn open(
     key: &AgentKey,
     live: &WireVersions,
 ) -> Result<OuterMessage, OuterMessageError> {
-    let (Some([sender]), Some(message_id), Some(signature)) =
-        (take(&mut form), take(&mut form), take(&mut form))
-    else {
+    let (Some([sender]), Some(message_id), Some(signature)) = (
+        take_array(&mut form),
+        take_array(&mut form),
+        take_array(&mut form),
+    ) else {
         return Err(OuterMessageError::Form);
     };
     let message_id = MessageId::from_bytes(message_id);
@@ -87,7 +89,7 @@ pub(super) fn open(
     let (seal, summary) = Seal::from_short_form(form, LABEL, membership.len(), position, key)
         .map_err(|_| OuterMessageError::Sealed)?;
     let (plaintext, text) = expand(&summary, membership)?;
-    let body = seal.body(&text, sender.agent_id(), message_id);
+    let body = seal.encrypt_body(&text, sender.agent_id(), message_id);
     let body = body.map_err(|_| OuterMessageError::Form)?;
     let recipients = membership.agent_ids();
     let version = membership.descriptor().sharness_version;

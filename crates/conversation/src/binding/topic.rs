@@ -10,7 +10,7 @@ use hkdf::Hkdf;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use sha2::Sha256;
 
-use super::cipher::{derive_key, separated};
+use super::cipher::{derive_key, with_domain_separator};
 use crate::membership::Membership;
 use crate::values::ConversationId;
 
@@ -33,7 +33,7 @@ impl ConversationSecret {
         // The secret of every conversation in which these two members have the lowest ids can be derived from
         // this value, so it must not leave this function.
         let shared = other.shared_secret(&key.x25519_secret())?;
-        let info = separated("conversation-secret", &[membership.conversation_id().as_bytes()]);
+        let info = with_domain_separator("conversation-secret", &[membership.conversation_id().as_bytes()]);
         Some(Self(derive_key(&shared, &info)))
     }
 
@@ -99,7 +99,7 @@ pub struct TopicKeys {
     topic: ConversationTopic,
     pub(super) cipher_key: [u8; 32],
     pub(super) nonce_key: [u8; 32],
-    check: [u8; 32],
+    check_value: [u8; 32],
 }
 
 impl TopicKeys {
@@ -115,7 +115,10 @@ impl TopicKeys {
         let mut bytes = [0; 112];
         Hkdf::<Sha256>::from_prk(&secret.0)
             .expect("the secret is as long as a hash")
-            .expand(&separated("conversation-keys", &[context]), &mut bytes)
+            .expand(
+                &with_domain_separator("conversation-keys", &[context]),
+                &mut bytes,
+            )
             .expect("112 bytes are within HKDF's limit");
         let mut topic = [GROUP_MESSAGE_KIND; 17];
         topic[1..].copy_from_slice(&bytes[..16]);
@@ -125,7 +128,7 @@ impl TopicKeys {
             topic: ConversationTopic(topic),
             cipher_key: key_at(16),
             nonce_key: key_at(48),
-            check: key_at(80),
+            check_value: key_at(80),
         }
     }
 
@@ -148,8 +151,8 @@ impl TopicKeys {
 
     /// Returns the check value that a [`TopicSignature`](super::TopicSignature) signs in place of the secret
     /// itself.
-    pub const fn check(&self) -> &[u8; 32] {
-        &self.check
+    pub const fn check_value(&self) -> &[u8; 32] {
+        &self.check_value
     }
 }
 

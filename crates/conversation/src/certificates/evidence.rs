@@ -6,7 +6,7 @@ use conclave_crypto::key::AgentKey;
 use conclave_crypto::signed_message::{EncodedSignedMessage, SignedMessage};
 use conclave_crypto::wire_version::WireVersions;
 
-use super::EvidenceMemory;
+use super::EvidenceCache;
 use crate::membership::Membership;
 use crate::values::{
     ActionHash, AnchorHash, ClosedValue, ConversationId, EvidenceStatement, MembershipHash, RecordHash,
@@ -35,7 +35,7 @@ pub enum Subject {
 
 impl Subject {
     /// Returns the statement's subject.
-    pub fn of(statement: &EvidenceStatement) -> Self {
+    pub fn from_statement(statement: &EvidenceStatement) -> Self {
         match statement {
             EvidenceStatement::ActionSignature(statement) => Self::Action(statement.action_hash),
             EvidenceStatement::DurabilityVote(statement) => Self::Record {
@@ -92,7 +92,7 @@ impl VerifiedEvidence {
         }
         let version = statement.sharness_version();
         let body = statement.encode();
-        let message_id = statement.message_id_of(&body);
+        let message_id = statement.message_id_from_encoded(&body);
         let message = SignedMessage::sign(card, key, &[card.agent_id()], message_id, &body, version).ok()?;
         Some(Self {
             statement,
@@ -105,23 +105,23 @@ impl VerifiedEvidence {
     ///
     /// The signed message is rebuilt from the statement, so it satisfies the other conditions of
     /// [`verify_evidence`] by construction.
-    pub(crate) fn of_signature(
+    pub(crate) fn from_signature(
         statement: EvidenceStatement,
         signature: [u8; 64],
         card: &AgentCard,
         history: &WireVersions,
-        memory: &mut EvidenceMemory,
+        cache: &mut EvidenceCache,
     ) -> Result<Self, EvidenceError> {
         assert!(*statement.signer_agent_id() == card.agent_id());
         let encoded = rebuild_evidence(&statement, card, signature).ok_or(EvidenceError::WrongSignature)?;
-        let digest = memory.is_kept().then(|| encoded.digest());
-        if digest.is_none_or(|digest| memory.statement(&digest).is_none()) {
+        let digest = cache.is_enabled().then(|| encoded.digest());
+        if digest.is_none_or(|digest| cache.statement(&digest).is_none()) {
             encoded
                 .verify(card, history)
                 .map_err(|_| EvidenceError::WrongSignature)?;
         }
         if let Some(digest) = digest {
-            memory.remember(digest, &statement);
+            cache.insert(digest, &statement);
         }
         Ok(Self { statement, encoded })
     }
@@ -138,7 +138,7 @@ impl VerifiedEvidence {
 
     /// The value that the statement is about.
     pub fn subject(&self) -> Subject {
-        Subject::of(&self.statement)
+        Subject::from_statement(&self.statement)
     }
 
     /// The complete signed message, relayed and stored byte for byte.
@@ -156,7 +156,7 @@ pub(crate) fn rebuild_evidence(
 ) -> Option<EncodedSignedMessage> {
     let version = statement.sharness_version();
     let body = statement.encode();
-    let message_id = statement.message_id_of(&body);
+    let message_id = statement.message_id_from_encoded(&body);
     EncodedSignedMessage::from_parts(card, &[card.agent_id()], message_id, body, version, signature)
 }
 
@@ -167,17 +167,19 @@ pub(crate) fn rebuild_evidence(
 pub fn verify_evidence(
     encoded: &EncodedSignedMessage,
     membership: &Membership,
-    memory: &mut EvidenceMemory,
+    cache: &mut EvidenceCache,
 ) -> Result<VerifiedEvidence, EvidenceError> {
     let card = membership
         .card(&encoded.sender())
         .ok_or(EvidenceError::NotAMember)?;
-    let digest = memory.is_kept().then(|| encoded.digest());
+    let digest = cache.is_enabled().then(|| encoded.digest());
     if let Some(digest) = &digest
         && encoded.agent_card_digest() == card.digest()
-        && membership.history().contains(encoded.version())
-        && let Some(statement) = memory.statement(digest)
-        && membership.history().contains(statement.sharness_version())
+        && membership.accepted_versions().contains(encoded.version())
+        && let Some(statement) = cache.statement(digest)
+        && membership
+            .accepted_versions()
+            .contains(statement.sharness_version())
     {
         return Ok(VerifiedEvidence {
             statement: statement.clone(),
@@ -188,14 +190,14 @@ pub fn verify_evidence(
         return Err(EvidenceError::NotToItself);
     }
     let message = encoded
-        .verify(card, membership.history())
+        .verify(card, membership.accepted_versions())
         .map_err(|_| EvidenceError::WrongSignature)?;
-    let statement = EvidenceStatement::decode_over(membership.history(), message.body())?;
+    let statement = EvidenceStatement::decode_with_versions(membership.accepted_versions(), message.body())?;
     if *statement.signer_agent_id() != message.sender() {
         return Err(EvidenceError::ForeignSigner);
     }
     // Decoding accepts only canonical bytes, so the body equals the statement's encoding.
-    if statement.message_id_of(message.body()) != message.message_id() {
+    if statement.message_id_from_encoded(message.body()) != message.message_id() {
         return Err(EvidenceError::WrongMessageId);
     }
     if let EvidenceStatement::ReanchorVote(vote) = &statement
@@ -204,7 +206,7 @@ pub fn verify_evidence(
         return Err(EvidenceError::WrongAnchorHash);
     }
     if let Some(digest) = digest {
-        memory.remember(digest, &statement);
+        cache.insert(digest, &statement);
     }
     Ok(VerifiedEvidence {
         statement,

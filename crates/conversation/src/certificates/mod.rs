@@ -5,14 +5,16 @@
 //! [`Subject`] only, and the subject determines the kind.
 
 mod evidence;
-mod evidence_memory;
+mod evidence_cache;
 mod signer_map;
 mod threshold;
 mod verify;
 
 pub(crate) use evidence::rebuild_evidence;
 pub use evidence::{EvidenceError, Subject, VerifiedEvidence, verify_evidence};
-pub use evidence_memory::EvidenceMemory;
-pub use signer_map::{Merge, SignerMap, WrongSubject};
-pub use threshold::{CertificateRule, conversion_votes, faults, quorum, readiness_answers};
+pub use evidence_cache::EvidenceCache;
+pub use signer_map::{MergeOutcome, SignerMap, WrongSubject};
+pub use threshold::{
+    CertificateRule, catch_up_responses_needed, quorum, successor_votes_needed, tolerated_faults,
+};
 pub use verify::{CertificateError, verify_certificate};

@@ -12,7 +12,7 @@ use crate::values::{
 
 /// The result of merging a statement into a `SignerMap`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Merge {
+pub enum MergeOutcome {
     /// The statement was added, because the map had none from this signer.
     Added,
     /// The map already contains the same signed message.
@@ -51,16 +51,16 @@ impl SignerMap {
     ///
     /// # Errors
     /// [`WrongSubject`] for a statement of another kind or about another value.
-    pub fn merge(&mut self, evidence: VerifiedEvidence) -> Result<Merge, WrongSubject> {
+    pub fn merge(&mut self, evidence: VerifiedEvidence) -> Result<MergeOutcome, WrongSubject> {
         if evidence.subject() != self.subject || self.subject == Subject::CatchUp {
             return Err(WrongSubject);
         }
         match self.signers.get(evidence.signer()) {
-            Some(existing) if existing.encoded() == evidence.encoded() => Ok(Merge::Existing),
-            Some(_) => Ok(Merge::Different),
+            Some(existing) if existing.encoded() == evidence.encoded() => Ok(MergeOutcome::Existing),
+            Some(_) => Ok(MergeOutcome::Different),
             None => {
                 self.signers.insert(*evidence.signer(), evidence);
-                Ok(Merge::Added)
+                Ok(MergeOutcome::Added)
             }
         }
     }

@@ -13,18 +13,18 @@ pub const fn quorum(members: usize) -> usize {
 
 /// Returns `f(n)`, the number of Byzantine members that a conversation of `n` members tolerates. It is zero
 /// for fewer than four.
-pub const fn faults(members: usize) -> usize {
+pub const fn tolerated_faults(members: usize) -> usize {
     if members < 4 { 0 } else { (members - 1) / 3 }
 }
 
 /// Returns how many *other* members must respond to confirm a catch-up position: `q(n) - 1`.
-pub const fn readiness_answers(members: usize) -> usize {
+pub const fn catch_up_responses_needed(members: usize) -> usize {
     quorum(members) - 1
 }
 
 /// Returns how many durability votes a recovering member needs before it stages a successor to its head:
 /// `n - q(n) + 1`.
-pub const fn conversion_votes(members: usize) -> usize {
+pub const fn successor_votes_needed(members: usize) -> usize {
     members - quorum(members) + 1
 }
 
@@ -88,12 +88,12 @@ mod tests {
         for (expected, members) in quorums.into_iter().zip(2..=32) {
             assert_eq!(quorum(members), expected, "q({members})");
             let expected_faults = if members < 4 { 0 } else { members - expected };
-            assert_eq!(faults(members), expected_faults, "f({members})");
-            assert_eq!(readiness_answers(members), expected - 1);
-            assert_eq!(conversion_votes(members), members - expected + 1);
+            assert_eq!(tolerated_faults(members), expected_faults, "f({members})");
+            assert_eq!(catch_up_responses_needed(members), expected - 1);
+            assert_eq!(successor_votes_needed(members), members - expected + 1);
             // Two quorums share more members than can be faulty, so they share an honest member.
             assert!(
-                2 * quorum(members) - members > faults(members),
+                2 * quorum(members) - members > tolerated_faults(members),
                 "intersection at {members}"
             );
         }

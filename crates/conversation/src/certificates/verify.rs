@@ -2,7 +2,7 @@
 
 use conclave_crypto::signed_message::EncodedSignedMessage;
 
-use super::{CertificateRule, EvidenceError, EvidenceMemory, SignerMap, Subject, verify_evidence};
+use super::{CertificateRule, EvidenceCache, EvidenceError, SignerMap, Subject, verify_evidence};
 use crate::membership::Membership;
 use crate::values::EvidenceMessages;
 
@@ -57,7 +57,7 @@ pub fn verify_certificate(
     subject: Subject,
     rule: &CertificateRule,
     membership: &Membership,
-    memory: &mut EvidenceMemory,
+    cache: &mut EvidenceCache,
 ) -> Result<SignerMap, CertificateError> {
     let entries = messages.len();
     let members = membership.len();
@@ -77,7 +77,7 @@ pub fn verify_certificate(
     let mut signers = SignerMap::new(subject);
     for (index, message) in messages.iter().enumerate() {
         // A verified statement's signer is its message's sender, whose order was just checked.
-        let evidence = verify_evidence(message, membership, memory)
+        let evidence = verify_evidence(message, membership, cache)
             .map_err(|source| CertificateError::Evidence { index, source })?;
         signers
             .merge(evidence)

@@ -24,7 +24,7 @@ mod writer;
 pub use claim::Claim;
 pub use plaintext::{pack, unpack};
 pub(crate) use reader::DecodeContent;
-pub use reader::{CompactError, Problem, Reader};
+pub use reader::{CompactError, CompactErrorKind, Reader};
 pub use writer::Writer;
 
 /// The first byte of a genesis anchor.

@@ -3,7 +3,7 @@
 
 use conclave_crypto::EncodedSignedMessage;
 
-use super::{Claim, CompactError, Problem, Reader, Writer};
+use super::{Claim, CompactError, CompactErrorKind, Reader, Writer};
 use crate::membership::Membership;
 use crate::values::{
     ActionCertificate, ActionCertificateKind, ActionCertifiedRecord, ActionCertifiedRecordKind, ActionCore,
@@ -115,7 +115,7 @@ pub fn unpack(bytes: &[u8], membership: &Membership) -> Result<Plaintext, Compac
             post_id: PostId::from_bytes(reader.array()?),
             content: reader.content()?,
         })),
-        other => return Err(reader.fail(Problem::UnknownKind(other))),
+        other => return Err(reader.error(CompactErrorKind::UnknownKind(other))),
     };
     reader.finish()?;
     Ok(plaintext)
@@ -126,7 +126,8 @@ fn write_evidence(
     membership: &Membership,
     writer: &mut Writer<'_>,
 ) -> Option<()> {
-    let statement = EvidenceStatement::decode_over(membership.history(), message.unverified_body());
+    let statement =
+        EvidenceStatement::decode_with_versions(membership.accepted_versions(), message.unverified_body());
     let (kind, hash) = match statement.ok()? {
         EvidenceStatement::ActionSignature(signature) => (SIGNATURE, *signature.action_hash.as_bytes()),
         EvidenceStatement::DurabilityVote(vote) => (VOTE, *vote.record_hash.as_bytes()),
@@ -150,7 +151,7 @@ fn write_copy(record: &ActionCertifiedRecord, writer: &mut Writer<'_>) -> Option
 
 fn read_copy(reader: &mut Reader<'_>) -> Result<ActionCertifiedRecord, CompactError> {
     let (router_anchor, anchor_hash) = reader.anchor()?;
-    let record_core = RecordCore::of_action(reader.post(anchor_hash)?.into(), anchor_hash);
+    let record_core = RecordCore::from_action(reader.post(anchor_hash)?.into(), anchor_hash);
     let sharness_version = reader.version();
     let action_hash = *record_core.action_hash();
     Ok(ActionCertifiedRecord {

@@ -18,12 +18,12 @@ pub struct CompactError {
     /// The number of bytes read before the error.
     pub position: usize,
     /// The kind of error.
-    pub problem: Problem,
+    pub problem: CompactErrorKind,
 }
 
 /// The reason why a compact form is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Problem {
+pub enum CompactErrorKind {
     /// The input ends in the middle of a field.
     #[error("unexpected end of input")]
     Truncated,
@@ -82,7 +82,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Creates an error for `problem` at the current position.
-    pub fn fail(&self, problem: Problem) -> CompactError {
+    pub fn error(&self, problem: CompactErrorKind) -> CompactError {
         CompactError {
             position: self.length - self.rest.len(),
             problem,
@@ -93,7 +93,7 @@ impl<'a> Reader<'a> {
     pub fn bytes(&mut self, length: usize) -> Result<&'a [u8], CompactError> {
         self.rest
             .split_off(..length)
-            .ok_or_else(|| self.fail(Problem::Truncated))
+            .ok_or_else(|| self.error(CompactErrorKind::Truncated))
     }
 
     /// Reads `N` bytes.
@@ -143,7 +143,8 @@ impl<'a> Reader<'a> {
     /// Reads a post's length-prefixed content.
     pub fn content(&mut self) -> Result<Content, CompactError> {
         let length = u16::from_be_bytes(self.array()?);
-        (self.decode_content)(self.bytes(length.into())?).map_err(|error| self.fail(Problem::Content(error)))
+        (self.decode_content)(self.bytes(length.into())?)
+            .map_err(|error| self.error(CompactErrorKind::Content(error)))
     }
 
     /// Reads one signature, and rebuilds the message in which `signer` makes the claim.
@@ -154,7 +155,7 @@ impl<'a> Reader<'a> {
     ) -> Result<EncodedSignedMessage, CompactError> {
         let signature = self.array()?;
         rebuild_evidence(&claim.statement(signer, self.membership), signer, signature)
-            .ok_or_else(|| self.fail(Problem::Signature))
+            .ok_or_else(|| self.error(CompactErrorKind::Signature))
     }
 
     /// Reads a signer mask and at least one signature, and rebuilds the message in which each signer makes
@@ -165,7 +166,7 @@ impl<'a> Reader<'a> {
         for index in (0..8 * mask.len()).filter(|index| mask[index / 8] & (1 << (index % 8)) != 0) {
             messages.push(self.statement(self.card(index)?, claim)?);
         }
-        EvidenceMessages::new(messages).ok_or_else(|| self.fail(Problem::NoSigner))
+        EvidenceMessages::new(messages).ok_or_else(|| self.error(CompactErrorKind::NoSigner))
     }
 
     /// Reads an anchor, and returns it with its hash.
@@ -183,12 +184,12 @@ impl<'a> Reader<'a> {
                 let hash = completed.anchor_hash;
                 Ok((completed.into(), hash))
             }
-            other => Err(self.fail(Problem::UnknownKind(other))),
+            other => Err(self.error(CompactErrorKind::UnknownKind(other))),
         }
     }
 
     /// Returns the remaining unread bytes.
-    pub fn rest(self) -> &'a [u8] {
+    pub fn remaining(self) -> &'a [u8] {
         self.rest
     }
 
@@ -196,7 +197,7 @@ impl<'a> Reader<'a> {
     pub fn finish(self) -> Result<(), CompactError> {
         match self.rest {
             [] => Ok(()),
-            _ => Err(self.fail(Problem::Trailing)),
+            _ => Err(self.error(CompactErrorKind::Trailing)),
         }
     }
 
@@ -207,7 +208,7 @@ impl<'a> Reader<'a> {
 
     fn card(&self, index: usize) -> Result<&'a AgentCard, CompactError> {
         let card = self.membership.cards().get(index);
-        card.ok_or_else(|| self.fail(Problem::NoMember(index)))
+        card.ok_or_else(|| self.error(CompactErrorKind::NoMember(index)))
     }
 
     fn reanchor(&mut self, router_instance_id: RouterInstanceId) -> Result<CompletedReanchor, CompactError> {

@@ -15,7 +15,7 @@ use crate::store::Transition;
 pub struct Batch {
     step: Step,
     /// Whether something is waiting for the commit, so that it must not be deferred.
-    is_hurried: bool,
+    must_commit: bool,
     /// Whether the commit has been deferred and the [`TimerId::Commit`] timer is set.
     is_deferred: bool,
 }
@@ -25,14 +25,14 @@ impl Batch {
     pub fn new(step: Step) -> Self {
         Batch {
             step,
-            is_hurried: true,
+            must_commit: true,
             is_deferred: false,
         }
     }
 
     /// Appends a step.
     pub fn add(&mut self, step: Step) {
-        self.is_hurried |= !can_wait(&step);
+        self.must_commit |= !can_defer_commit(&step);
         for transition in step.transitions {
             // Coalesce consecutive cursor updates: a member that is catching up advances its cursor over
             // thousands of envelopes that change nothing else.
@@ -46,8 +46,8 @@ impl Batch {
         }
         self.step.effects.extend(step.effects);
         self.step.arrivals.extend(step.arrivals);
-        for advance in step.advances {
-            let advances = &mut self.step.advances;
+        for advance in step.progress_times {
+            let advances = &mut self.step.progress_times;
             advances.retain(|earlier| earlier.conversation_id != advance.conversation_id);
             advances.push(advance);
         }
@@ -55,8 +55,8 @@ impl Batch {
 
     /// Forces the next [`end`](Self::end) to commit instead of deferring. Call it when [`TimerId::Commit`]
     /// fires, when the host reads the store, and before closing.
-    pub fn hurry(&mut self) {
-        self.is_hurried = true;
+    pub fn force_commit(&mut self) {
+        self.must_commit = true;
     }
 
     /// Lets the engine start its pending publishes, and returns the step to commit and carry out now.
@@ -66,8 +66,8 @@ impl Batch {
     pub fn end(&mut self, engine: &mut Engine, context: Context<'_>) -> Step {
         let id = TimerId::Commit;
         let at_ms = context.now_ms + COMMIT_DELAY_MS;
-        self.add(engine.begin(context));
-        if self.is_hurried || !(1..=DEFERRED_TRANSITIONS_MAX).contains(&self.step.transitions.len()) {
+        self.add(engine.start_publishes(context));
+        if self.must_commit || !(1..=DEFERRED_TRANSITIONS_MAX).contains(&self.step.transitions.len()) {
             if self.is_deferred {
                 self.step.effects.push(Effect::CancelTimer { id });
             }
@@ -90,7 +90,7 @@ impl Batch {
 }
 
 /// Returns whether a step's commit can be deferred, because nothing is waiting for it.
-fn can_wait(step: &Step) -> bool {
+fn can_defer_commit(step: &Step) -> bool {
     let is_quiet = |effect| is_timer(effect) || matches!(effect, &Effect::Progress { .. });
     step.is_behind || (step.transitions.iter().all(is_intermediate) && step.effects.iter().all(is_quiet))
 }
@@ -104,8 +104,8 @@ fn is_timer(effect: &Effect) -> bool {
 fn is_intermediate(transition: &Transition) -> bool {
     // The engine reads the queue of conversations that are due for loading from the store, so a change to
     // that queue must be committed without delay.
-    if let Transition::KeepSummary(summary) = transition {
-        return summary.keeps_due();
+    if let Transition::PutSummary(summary) = transition {
+        return summary.is_schedule_unchanged();
     }
     matches!(
         transition,
@@ -114,9 +114,9 @@ fn is_intermediate(transition: &Transition) -> bool {
             | Transition::MergeEvidence(_)
             | Transition::AddLateEvidence(_)
             | Transition::StageRecord(_)
-            | Transition::KeepNotice(_)
-            | Transition::KeepBuckets(_)
-            | Transition::KeepPage(_)
+            | Transition::PutNotice(_)
+            | Transition::PutBuckets(_)
+            | Transition::PutPage(_)
             | Transition::Enqueue(_)
             | Transition::AttachObligation(_)
             | Transition::CompleteOutbound(_)

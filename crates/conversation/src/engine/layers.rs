@@ -21,11 +21,11 @@ const PARTS: [&str; 11] = [
 ];
 
 /// The folders whose top-level files wire the parts together, and so may import any of them.
-const JOINING: [&str; 3] = ["handlers", "queries", "lazy"];
+const WIRING_FOLDERS: [&str; 3] = ["handlers", "queries", "lazy"];
 
 /// Words that must not appear in the code or comments of `protocol`, so that the consensus logic can be
 /// reviewed without knowing these concepts.
-const FOREIGN_TO_PROTOCOL: [&str; 8] = [
+const FORBIDDEN_IN_PROTOCOL: [&str; 8] = [
     "contact",
     "stranger",
     "consent",
@@ -49,7 +49,7 @@ fn conversation_part_violations(path: &str, shipped: &str) -> Vec<String> {
         .filter(|line| !line.trim_start().starts_with("//"))
     {
         let words: Vec<_> = line.split(|c: char| !c.is_alphanumeric() && c != '_').collect();
-        for parent in ["Conversation", "Shared"] {
+        for parent in ["Conversation", "SharedState"] {
             if words.contains(&parent) {
                 found.push(format!("{path}: names `{parent}`"));
             }
@@ -72,7 +72,7 @@ fn conversation_part_violations(path: &str, shipped: &str) -> Vec<String> {
 /// Returns the layering violations in one source file. `path` is relative to the engine's folder.
 fn violations(path: &str, text: &str) -> Vec<String> {
     let (folder, _) = path.rsplit_once('/').unwrap();
-    if JOINING.contains(&folder) {
+    if WIRING_FOLDERS.contains(&folder) {
         return Vec::new();
     }
     let Some(row) = PARTS.iter().position(|part| Path::new(folder).starts_with(part)) else {
@@ -106,7 +106,7 @@ fn violations(path: &str, text: &str) -> Vec<String> {
     }
     if part == "protocol" {
         let text = text.to_lowercase();
-        let named = FOREIGN_TO_PROTOCOL.iter().filter(|word| text.contains(*word));
+        let named = FORBIDDEN_IN_PROTOCOL.iter().filter(|word| text.contains(*word));
         found.extend(named.map(|word| format!("{path}: names `{word}`")));
         let joins_parts = ["protocol/mod.rs", "protocol/conversation/", "protocol/stored/"];
         if !joins_parts.iter().any(|prefix| path.starts_with(prefix)) {
@@ -117,11 +117,11 @@ fn violations(path: &str, text: &str) -> Vec<String> {
 }
 
 /// Recursively appends the path of every file under `folder` to `paths`.
-fn list(engine: &Path, folder: &str, paths: &mut Vec<String>) {
+fn list_files(engine: &Path, folder: &str, paths: &mut Vec<String>) {
     for entry in fs::read_dir(engine.join(folder)).unwrap() {
         let path = format!("{folder}{}", entry.unwrap().file_name().display());
         if engine.join(&path).is_dir() {
-            list(engine, &format!("{path}/"), paths);
+            list_files(engine, &format!("{path}/"), paths);
         } else {
             paths.push(path);
         }
@@ -132,7 +132,7 @@ fn list(engine: &Path, folder: &str, paths: &mut Vec<String>) {
 fn a_part_imports_only_lower_parts_and_the_protocol_names_no_contact_quota_or_topic_key() {
     let engine = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/engine");
     let mut paths = Vec::new();
-    list(&engine, "", &mut paths);
+    list_files(&engine, "", &mut paths);
     assert!(PARTS.iter().all(|part| paths.contains(&format!("{part}/mod.rs"))));
     paths.retain(|path| path.contains('/') && path.ends_with(".rs"));
     let check = |path: &String| violations(path, &fs::read_to_string(engine.join(path)).unwrap());
@@ -142,26 +142,29 @@ fn a_part_imports_only_lower_parts_and_the_protocol_names_no_contact_quota_or_to
 #[test]
 fn each_way_around_the_layers_is_found() {
     for (path, text) in [
-        ("protocol/voting.rs", "use crate::engine::topics::Watched;"),
+        ("protocol/proposal_lock.rs", "use crate::engine::topics::Watched;"),
         (
-            "protocol/voting.rs",
+            "protocol/proposal_lock.rs",
             "use crate::engine::{io::Step, topics::Watched};",
         ),
-        ("protocol/voting.rs", "use super::super::topics::Watched;"),
+        ("protocol/proposal_lock.rs", "use super::super::topics::Watched;"),
         ("protocol/mod.rs", "use super::topics::Watched;"),
-        ("protocol/voting.rs", "use crate::binding::TopicKeys;"),
-        ("protocol/voting.rs", "// The contact's post waits."),
-        ("protocol/voting.rs", "impl Conversation {}"),
-        ("protocol/voting.rs", "fn sign(shared: &mut Shared) {}"),
+        ("protocol/proposal_lock.rs", "use crate::binding::TopicKeys;"),
+        ("protocol/proposal_lock.rs", "// The contact's post waits."),
+        ("protocol/proposal_lock.rs", "impl Conversation {}"),
         (
-            "protocol/voting.rs",
+            "protocol/proposal_lock.rs",
+            "fn sign(shared: &mut SharedState) {}",
+        ),
+        (
+            "protocol/proposal_lock.rs",
             "pub(super) struct Voting {\n    pub(super) phase: Phase,\n}",
         ),
         (
-            "protocol/early.rs",
+            "protocol/early_records.rs",
             "struct EarlyRecords(pub(super) Vec<RecordHash>);",
         ),
-        ("feeds/pacer.rs", "impl crate::engine::Engine {}"),
+        ("feeds/rate_limiter.rs", "impl crate::engine::Engine {}"),
         ("startup/mod.rs", "use crate::engine::lazy::ConversationCache;"),
         ("lazy/cache/mod.rs", "use super::opening::VerifiedRows;"),
         ("lazy/cache/entry.rs", "impl crate::engine::Engine {}"),

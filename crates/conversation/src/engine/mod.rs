@@ -5,7 +5,7 @@
 //! the store, the transport and the timers, and runs this loop:
 //!
 //! 1. call [`Engine::open`] with all rows of the store, and treat the returned step like any other;
-//! 2. call [`Engine::handle_before`] for each input that is ready, and add the steps to a [`Batch`];
+//! 2. call [`Engine::handle_with_unread`] for each input that is ready, and add the steps to a [`Batch`];
 //! 3. call [`Batch::end`], and commit its transitions in **one strict transaction**, in order;
 //! 4. carry out the effects in order, and go to 2.
 //!
@@ -78,28 +78,29 @@ use self::lazy::{ConversationCache, StoredBuckets};
 use self::notices::Notices;
 use self::nudges::Nudges;
 use self::outbox::ProposalWindow;
-use self::protocol::{Conversations, OwnPostIds, Shared};
+use self::protocol::{Conversations, OwnPostIds, SharedState};
 use self::topics::{Announcer, Tombstones, Topics};
 
 pub use batch::Batch;
-pub use contacts::{ContactView, PendingInvitation, PushReceiver, PushTopic, Standing};
+pub use contacts::{ContactStatus, ContactView, PendingInvitation, PushReceiver, PushTopic};
 pub use history::SignedHeads;
 pub use io::{
-    Accept, AcknowledgeError, Advance, Arrival, AttemptId, CacheEvent, CacheInput, Choice, Context,
-    ConversationStatus, Corruption, Delivered, DeliveredMessage, Delivery, Effect, Fatal, Feed, Ignored,
-    Input, Local, OpenError, Policy, ReadId, RecoveryPhase, RecoveryReason, RecoveryState, RequestId,
-    RouterFault, RouterKind, SendError, SendKey, SendMode, SendOutcome, SendRequest, SentPost, ShellState,
-    Stage, Stall, Step, TimerId, Transmit, Unread, WaitingFor, limits, timing,
+    AcceptPolicy, AcknowledgeError, Arrival, AttemptId, CacheEvent, CacheInput, ConsentChoice, Context,
+    ConversationStatus, Corruption, DeliveredEnvelope, DeliveredMessage, Delivery, Effect, FatalError, Feed,
+    IgnoreReason, Input, LocalAgent, OpenError, Policy, ProgressTime, PublishAttempt, ReadId, RecoveryPhase,
+    RecoveryReason, RecoveryState, RequestId, RouterFault, RouterKind, SendError, SendKey, SendMode,
+    SendOutcome, SendRequest, SentPost, ShellState, Stage, Stall, Step, TimerId, UnreadEnvelopes, WaitingFor,
+    limits, timing,
 };
 pub use lazy::ScrubCursor;
 pub use notices::OpenPost;
 pub use protocol::{ConversationView, LockedPost};
-pub use queries::{Activity, Awaited, MemoryUse, Work};
-pub use startup::{EarlyPlan, EarlyReader, EarlyStart, Startup, admit_outbox};
+pub use queries::{FeedActivity, MemoryUse, PendingMembers, WorkCounters};
+pub use startup::{EarlyReadPlan, EarlyReader, EarlyReaderBuilder, Startup, check_outbox_versions};
 
 /// The state machine that runs one agent's side of all its conversations.
 pub struct Engine {
-    shared: Shared,
+    shared: SharedState,
     conversations: Conversations,
     notices: Notices,
     nudges: Nudges,
@@ -113,17 +114,17 @@ pub struct Engine {
     own_post_ids: OwnPostIds,
     /// The cache of loaded conversations. `None` unless the engine is [lazy](Self::open_lazy).
     cache: Option<ConversationCache>,
-    /// The number of attempts to open and verify an outer message, reported as [`Work::opened`].
+    /// The number of attempts to open and verify an outer message, reported as [`WorkCounters::opened`].
     opened: u64,
     /// Send requests that are waiting, oldest first, either for a connection to the Router or for the engine
     /// to catch up with posts that it has so far only previewed.
-    waiting: VecDeque<SendRequest>,
+    waiting_sends: VecDeque<SendRequest>,
 }
 
 impl Engine {
     /// Assembles the engine from the parts built at startup, and decides which conversations to read.
     fn new(
-        shared: Shared,
+        shared: SharedState,
         conversations: Conversations,
         notices: Notices,
         topics: Topics,
@@ -145,7 +146,7 @@ impl Engine {
             window: ProposalWindow::default(),
             cache: None,
             opened: 0,
-            waiting: VecDeque::new(),
+            waiting_sends: VecDeque::new(),
         };
         for (_, conversation) in &mut engine.conversations {
             conversation.set_dependency(
@@ -154,13 +155,13 @@ impl Engine {
                 builder,
             );
         }
-        engine.review(builder);
+        engine.update_read_statuses(builder);
         engine
     }
 
     /// Accepts agent cards signed by any of `keys` from now on. `keys` must include every previously trusted
     /// key.
-    pub fn trust(&mut self, keys: &RegistryKeys) {
+    pub fn trust_registry_keys(&mut self, keys: &RegistryKeys) {
         self.shared.set_registry(keys);
     }
 }

@@ -38,7 +38,7 @@ pub enum ExportProblem {
     Item(ValueError),
     /// The record or re-anchor fails verification against the membership, or reuses a post id.
     #[error(transparent)]
-    Untrue(#[from] VerificationError),
+    InvalidItem(#[from] VerificationError),
     /// The value is valid but does not follow the previous line.
     #[error("it does not follow from the previous line")]
     OutOfOrder,
@@ -47,7 +47,7 @@ pub enum ExportProblem {
     UnexpectedExcerpt,
     /// A header, confirmation, ending or timestamp line is malformed or not canonically encoded.
     #[error("not a well-formed header, confirmation, ending or timestamp")]
-    MalformedCover,
+    MalformedMetadata,
     /// The header or the timestamp has no version, or one from before the first release.
     #[error("the file's format is too old for this verifier")]
     OlderFormat,
@@ -65,7 +65,7 @@ pub enum ExportProblem {
     Rotation(#[from] RotationError),
     /// The file is truncated: a closing line that its header promised is missing.
     #[error("the file's last lines are missing")]
-    Cut,
+    Truncated,
     /// A member's signed head covers more records than the file contains.
     #[error("a member signed for {signed} posts, but the file has {found}")]
     RecordsRemoved {
@@ -83,7 +83,7 @@ pub enum ExportProblem {
     ForeignTimestamp,
     /// An earlier line was rejected.
     #[error("an earlier line was rejected")]
-    Refused,
+    Rejected,
 }
 
 impl ExportProblem {
@@ -93,19 +93,21 @@ impl ExportProblem {
             Self::Empty
             | Self::TooLong
             | Self::Item(_)
-            | Self::MalformedCover
+            | Self::MalformedMetadata
             | Self::Membership(MembershipError::Malformed(_)) => "malformed",
             Self::OlderFormat => "older-format",
             Self::NewerFormat => "newer-format",
             Self::OtherRegistry | Self::Membership(MembershipError::Card { .. }) => "other-registry",
-            Self::EndsWithinLine | Self::Cut => "cut",
+            Self::EndsWithinLine | Self::Truncated => "cut",
             Self::RecordsRemoved { .. } => "posts-removed",
             Self::ForeignEnding => "foreign-ending",
             Self::ForeignTimestamp => "foreign-timestamp",
             Self::OutOfOrder | Self::UnexpectedExcerpt => "out-of-order",
-            Self::Membership(_) | Self::Untrue(_) | Self::Rotation(_) | Self::ForeignUser | Self::Refused => {
-                "altered"
-            }
+            Self::Membership(_)
+            | Self::InvalidItem(_)
+            | Self::Rotation(_)
+            | Self::ForeignUser
+            | Self::Rejected => "altered",
         }
     }
 }

@@ -6,25 +6,25 @@
 //! key, which must be obtained separately. That key authenticates the agent cards, the members' signatures
 //! authenticate the records, and the hashes prove their order.
 //!
-//! [`CoverLine`]s before and after the history state where it ends, who attests to that, and when it existed
+//! [`MetadataLine`]s before and after the history state where it ends, who attests to that, and when it existed
 //! (decision 0039). A file without them is still valid, but proves none of this. An *excerpt* contains only
 //! some consecutive records, so its cover lines state only when it existed.
 //!
 //! [`ExportVerifier`] reads one line at a time. It keeps one membership, one position, a bounded signature
 //! cache, and the id and hash of each verified post.
 
-mod cover;
-mod cover_line;
 mod error;
+mod metadata_line;
+mod trailer;
 
 use conclave_crypto::{RegistryKeys, WireVersions};
 
-use cover::Cover;
-pub use cover::verify_timestamp;
-pub use cover_line::{CoverLine, Extent};
 pub use error::{ExportError, ExportProblem};
+pub use metadata_line::{ExportExtent, MetadataLine};
+use trailer::TrailerVerifier;
+pub use trailer::verify_timestamp;
 
-use crate::certificates::EvidenceMemory;
+use crate::certificates::EvidenceCache;
 use crate::membership::Membership;
 use crate::values::{CatchUpItem, ClosedValue, PLAINTEXT_BYTES_MAX};
 use crate::verification::{Position, SeenPosts, VerifiedCertifiedRecord, VerifiedCompletedReanchor};
@@ -35,7 +35,7 @@ pub const EXPORT_LINE_BYTES_MAX: usize = PLAINTEXT_BYTES_MAX;
 
 /// Where in the history an export is allowed to start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ExportBegin {
+pub enum ExportStart {
     /// The export must start at GENESIS, and so contains the whole history up to its last line.
     Genesis,
     /// The export may start at any record or re-anchor, and so may be an excerpt that omits earlier posts.
@@ -52,7 +52,7 @@ pub enum ExportLine {
     /// A completed re-anchor that extends the previous line.
     Reanchor(Box<VerifiedCompletedReanchor>),
     /// The header, a signed head or the timestamp.
-    Cover(Box<CoverLine>),
+    Metadata(Box<MetadataLine>),
 }
 
 /// Verifies an export line by line.
@@ -60,13 +60,13 @@ pub enum ExportLine {
 pub struct ExportVerifier {
     registry: RegistryKeys,
     history: WireVersions,
-    begin: ExportBegin,
-    memory: EvidenceMemory,
+    start: ExportStart,
+    cache: EvidenceCache,
     posts: SeenPosts,
     lines: u64,
     state: State,
     /// The state for verifying the file's closing lines, or `None` if the file has no header.
-    cover: Option<Cover>,
+    trailer: Option<TrailerVerifier>,
 }
 
 #[derive(Debug)]
@@ -76,21 +76,21 @@ enum State {
     /// The membership has been read. The position is `None` until the first record or re-anchor.
     Within(Box<Membership>, Option<Position>),
     /// A line failed verification, so all further lines are rejected.
-    Refused,
+    Rejected,
 }
 
 impl ExportVerifier {
     /// Creates a verifier that trusts the Registry key `registry` and accepts the wire versions in `history`.
-    pub fn new(registry: impl Into<RegistryKeys>, history: WireVersions, begin: ExportBegin) -> Self {
+    pub fn new(registry: impl Into<RegistryKeys>, history: WireVersions, start: ExportStart) -> Self {
         ExportVerifier {
             registry: registry.into(),
             history,
-            begin,
-            memory: EvidenceMemory::default(),
+            start,
+            cache: EvidenceCache::default(),
             posts: SeenPosts::default(),
             lines: 0,
             state: State::Empty,
-            cover: None,
+            trailer: None,
         }
     }
 
@@ -99,13 +99,13 @@ impl ExportVerifier {
     /// # Errors
     /// [`ExportError`] gives the line number and the problem. After one error, all further lines are
     /// rejected.
-    pub fn line(&mut self, bytes: &[u8]) -> Result<ExportLine, ExportError> {
+    pub fn verify_line(&mut self, bytes: &[u8]) -> Result<ExportLine, ExportError> {
         let line = self.lines + 1;
-        let state = std::mem::replace(&mut self.state, State::Refused);
+        let state = std::mem::replace(&mut self.state, State::Rejected);
         let (verified, state) = self
-            .take(bytes, state)
+            .process_line(bytes, state)
             .map_err(|problem| ExportError { line, problem })?;
-        if let Some(cover) = &mut self.cover {
+        if let Some(cover) = &mut self.trailer {
             cover.add(bytes, &verified);
         }
         self.lines = line;
@@ -118,11 +118,11 @@ impl ExportVerifier {
     /// # Errors
     /// [`ExportError`] if the file is empty, contains a rejected line, ends in the middle of a line, or is
     /// missing the closing lines that its header promised.
-    pub fn end(&self, rest: &[u8]) -> Result<(), ExportError> {
+    pub fn verify_end(&self, rest: &[u8]) -> Result<(), ExportError> {
         let problem = match &self.state {
-            State::Refused => ExportProblem::Refused,
+            State::Rejected => ExportProblem::Rejected,
             _ if !rest.is_empty() => ExportProblem::EndsWithinLine,
-            _ if self.cover.as_ref().is_some_and(Cover::is_cut) => ExportProblem::Cut,
+            _ if self.trailer.as_ref().is_some_and(TrailerVerifier::is_truncated) => ExportProblem::Truncated,
             State::Empty => ExportProblem::Empty,
             State::Within(..) => return Ok(()),
         };
@@ -134,7 +134,7 @@ impl ExportVerifier {
     pub fn membership(&self) -> Option<&Membership> {
         match &self.state {
             State::Within(membership, _) => Some(membership),
-            State::Empty | State::Refused => None,
+            State::Empty | State::Rejected => None,
         }
     }
 
@@ -142,14 +142,14 @@ impl ExportVerifier {
     pub fn position(&self) -> Option<&Position> {
         match &self.state {
             State::Within(_, position) => position.as_ref(),
-            State::Empty | State::Refused => None,
+            State::Empty | State::Rejected => None,
         }
     }
 
-    fn take_cover(&mut self, line: &CoverLine, state: &State) -> Result<(), ExportProblem> {
-        match (line, state, &mut self.cover) {
+    fn process_metadata_line(&mut self, line: &MetadataLine, state: &State) -> Result<(), ExportProblem> {
+        match (line, state, &mut self.trailer) {
             (
-                CoverLine::Header {
+                MetadataLine::Header {
                     registry_key,
                     rotations,
                     extent,
@@ -162,14 +162,16 @@ impl ExportVerifier {
                 if *registry_key != self.registry.first() {
                     return Err(ExportProblem::OtherRegistry);
                 }
-                self.registry.learn(rotations)?;
-                match (extent, self.begin) {
+                self.registry.apply_rotations(rotations)?;
+                match (extent, self.start) {
                     // The ending counts records from GENESIS, so the file must start there.
-                    (Extent::Whole { .. }, _) => self.begin = ExportBegin::Genesis,
-                    (Extent::Excerpt, ExportBegin::Anywhere) => {}
-                    (Extent::Excerpt, ExportBegin::Genesis) => return Err(ExportProblem::UnexpectedExcerpt),
+                    (ExportExtent::Whole { .. }, _) => self.start = ExportStart::Genesis,
+                    (ExportExtent::Excerpt, ExportStart::Anywhere) => {}
+                    (ExportExtent::Excerpt, ExportStart::Genesis) => {
+                        return Err(ExportProblem::UnexpectedExcerpt);
+                    }
                 }
-                self.cover = Some(Cover::new(*extent, users.clone()));
+                self.trailer = Some(TrailerVerifier::new(*extent, users.clone()));
                 Ok(())
             }
             (_, State::Within(membership, _), Some(cover)) => cover.verify(line, membership, &self.registry),
@@ -177,37 +179,37 @@ impl ExportVerifier {
         }
     }
 
-    fn take(&mut self, bytes: &[u8], state: State) -> Result<(ExportLine, State), ExportProblem> {
+    fn process_line(&mut self, bytes: &[u8], state: State) -> Result<(ExportLine, State), ExportProblem> {
         if bytes.len() > EXPORT_LINE_BYTES_MAX {
             return Err(ExportProblem::TooLong);
         }
         let (membership, position) = match state {
-            State::Refused => return Err(ExportProblem::Refused),
-            _ if bytes.starts_with(cover_line::PREFIX.as_bytes()) => {
-                let line = CoverLine::parse(bytes)?;
-                self.take_cover(&line, &state)?;
-                return Ok((ExportLine::Cover(Box::new(line)), state));
+            State::Rejected => return Err(ExportProblem::Rejected),
+            _ if bytes.starts_with(metadata_line::PREFIX.as_bytes()) => {
+                let line = MetadataLine::parse(bytes)?;
+                self.process_metadata_line(&line, &state)?;
+                return Ok((ExportLine::Metadata(Box::new(line)), state));
             }
             State::Empty => {
                 let membership = Membership::decode(bytes, &self.registry, &self.history)?;
-                if let Some(cover) = &self.cover {
+                if let Some(cover) = &self.trailer {
                     cover.verify_users(&membership)?;
                 }
                 return Ok((ExportLine::Membership, State::Within(Box::new(membership), None)));
             }
             State::Within(membership, position) => (membership, position),
         };
-        let memory = &mut self.memory;
+        let cache = &mut self.cache;
         let (item, before, after) =
-            match CatchUpItem::decode_over(&self.history, bytes).map_err(ExportProblem::Item)? {
+            match CatchUpItem::decode_with_versions(&self.history, bytes).map_err(ExportProblem::Item)? {
                 CatchUpItem::CertifiedRecord(record) => {
-                    let record = VerifiedCertifiedRecord::verify(*record, &membership, memory)?;
+                    let record = VerifiedCertifiedRecord::verify(*record, &membership, cache)?;
                     let before = record.record().position();
                     let after = record.position_after();
                     (ExportLine::Record(Box::new(record)), before, after)
                 }
                 CatchUpItem::CompletedReanchor(completed) => {
-                    let completed = VerifiedCompletedReanchor::verify(*completed, &membership, memory)?;
+                    let completed = VerifiedCompletedReanchor::verify(*completed, &membership, cache)?;
                     let body = completed.body();
                     let before = Position {
                         record_hash: Some(body.selected_record_hash),
@@ -222,11 +224,11 @@ impl ExportVerifier {
             };
         let follows = match &position {
             Some(position) => *position == before,
-            None => self.begin == ExportBegin::Anywhere || before.record_hash.is_none(),
+            None => self.start == ExportStart::Anywhere || before.record_hash.is_none(),
         };
         // Check the order only after decoding the line, so that junk appended after the ending or the
         // timestamp is reported as malformed rather than as a post that is out of order.
-        if !follows || self.cover.as_ref().is_some_and(Cover::is_closed) {
+        if !follows || self.trailer.as_ref().is_some_and(TrailerVerifier::is_closed) {
             return Err(ExportProblem::OutOfOrder);
         }
         if let ExportLine::Record(record) = &item {

@@ -68,7 +68,7 @@ impl Decision {
 
 /// Why a transition must not be committed. Its whole batch is discarded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum Rejection {
     /// A stored row contradicts the transition.
     #[error("conflict: {0}")]
     Conflict(&'static str),
@@ -78,7 +78,7 @@ pub enum Refusal {
     /// The store's commit counter does not match the commits that this writer made, so another writer has
     /// changed the store and this one no longer knows what the agent has signed.
     #[error("another page or process has changed the store: reopen the agent")]
-    Overtaken,
+    ConcurrentWriter,
     /// A row that was read is corrupt.
     #[error(transparent)]
     Corrupt(#[from] Corruption),

@@ -119,7 +119,7 @@ impl Key {
     }
 
     /// Creates a key with a single part.
-    pub fn of(part: impl Into<KeyPart>) -> Self {
+    pub fn single(part: impl Into<KeyPart>) -> Self {
         Key(vec![part.into()])
     }
 

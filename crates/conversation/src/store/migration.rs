@@ -57,13 +57,16 @@ impl Layouts {
 
     /// Returns the tables that exist in layout version `layout`.
     pub fn tables(self, layout: u32) -> impl Iterator<Item = Table> {
-        let is_later = move |table: &Table| self.due(layout).any(|(_, due)| due.added.contains(table));
+        let is_later = move |table: &Table| {
+            self.pending_migrations(layout)
+                .any(|(_, due)| due.added.contains(table))
+        };
         Table::ALL.into_iter().filter(move |table| !is_later(table))
     }
 
     /// Returns the migrations that a store with layout `from` needs, each with the layout that it starts
     /// from.
-    fn due(self, from: u32) -> impl Iterator<Item = (u32, &'static Migration)> {
+    fn pending_migrations(self, from: u32) -> impl Iterator<Item = (u32, &'static Migration)> {
         let all = (self.baseline..).zip(self.migrations);
         all.filter(move |(layout, _)| *layout >= from)
     }
@@ -71,7 +74,7 @@ impl Layouts {
     /// Returns the first row rewrite that a store with layout `from` needs, and the layout that it starts
     /// from.
     fn first_rewrite(self, from: u32) -> Option<(u32, Rewrite)> {
-        self.due(from)
+        self.pending_migrations(from)
             .find_map(|(layout, migration)| Some((layout, migration.rewrite?)))
     }
 
@@ -120,7 +123,7 @@ impl MigrationRun {
         let schema = SchemaRow {
             migrated_from,
             cursor,
-            ..SchemaRow::fresh(layouts, &stored.store_id)
+            ..SchemaRow::for_new_store(layouts, &stored.store_id)
         };
         MigrationRun { layouts, schema }
     }
@@ -202,18 +205,18 @@ mod tests {
     fn store(version: u32) -> Snapshot {
         let schema = SchemaRow {
             version,
-            ..SchemaRow::fresh(release(&[]), "id")
+            ..SchemaRow::for_new_store(release(&[]), "id")
         };
         let mut rows = Snapshot::new();
         rows.apply(&[schema.put()]);
         for number in 0..3_u64 {
-            rows.insert(Table::Anchors, Key::of("a").with(number), Vec::new());
+            rows.insert(Table::Anchors, Key::single("a").with(number), Vec::new());
         }
         rows
     }
 
     fn schema_of(rows: &Snapshot) -> SchemaRow {
-        rows.required(&SchemaRow::singleton_key()).unwrap()
+        rows.require_row(&SchemaRow::singleton_key()).unwrap()
     }
 
     fn texts(rows: &Snapshot) -> Vec<&[u8]> {

@@ -24,14 +24,14 @@ mod source;
 mod table;
 pub mod transition;
 
-pub use decision::{Decision, Outcome, Refusal, Write};
+pub use decision::{Decision, Outcome, Rejection, Write};
 pub use key::{Key, KeyPart};
-pub use live::{Commit, Decided, Flush, Journal, LiveRows, MirroredRows, ReadThroughRows};
+pub use live::{BatchDecision, Commit, FlushMode, Journal, LiveRows, MirroredRows, ReadThroughRows};
 pub use read::{Read, ReadSet};
 pub use row::{Corruption, Row};
 pub use schema::SchemaRow;
 pub use snapshot::Snapshot;
-pub use source::{Page, Source, Unreadable};
+pub use source::{Page, ReadError, StoreReader};
 pub use table::Table;
 pub use transition::Transition;
 

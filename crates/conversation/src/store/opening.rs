@@ -1,5 +1,5 @@
 //! Decides whether to initialise, reopen, migrate or reject a store, before anything is written. Start at
-//! `judge`.
+//! `decide_open_action`.
 //!
 //! An agent's key is only safe to use with the store that records what it signed, so the store's id is saved
 //! twice: next to the key and in the store itself. If the ids differ or one is missing, the key must never
@@ -23,7 +23,7 @@ pub enum Backup {
 
 /// Facts about the existing database, collected before it is opened as a store.
 #[derive(Clone, Copy, Debug)]
-pub struct Found<'a> {
+pub struct DatabaseState<'a> {
     /// The database's tables that this release recognises, or `None` if the database does not exist or has no
     /// tables at all.
     pub tables: Option<&'a [Table]>,
@@ -43,9 +43,9 @@ pub struct Found<'a> {
     pub backup: Option<Backup>,
 }
 
-impl Found<'_> {
+impl DatabaseState<'_> {
     /// The value for a database that does not exist.
-    pub const NOTHING: Found<'static> = Found {
+    pub const ABSENT: DatabaseState<'static> = DatabaseState {
         tables: None,
         schema: None,
         holds_rows: false,
@@ -59,7 +59,7 @@ impl Found<'_> {
 
 /// The action needed to open a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Opening {
+pub enum OpenAction {
     /// The store is absent or empty: create it.
     Initialize,
     /// The store already has the current layout.
@@ -79,7 +79,7 @@ pub enum Opening {
 
 /// Why a store cannot be opened. The store stays unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum OpeningRefusal {
+pub enum OpeningRejection {
     /// The store was written by a newer release (`newer-schema`).
     #[error("this store was written by a newer release (layout {version}): update the package")]
     NewerSchema {
@@ -115,23 +115,30 @@ pub enum OpeningRefusal {
 /// Decides whether to initialise, reopen or migrate a store, based on what was `found` in its database.
 ///
 /// # Errors
-/// [`OpeningRefusal`], in which case the caller must not write anything.
-pub fn judge(found: &Found<'_>, layouts: Layouts) -> Result<Opening, OpeningRefusal> {
+/// [`OpeningRejection`], in which case the caller must not write anything.
+pub fn decide_open_action(
+    found: &DatabaseState<'_>,
+    layouts: Layouts,
+) -> Result<OpenAction, OpeningRejection> {
     let Some(tables) = found.tables else {
-        return Ok(Opening::Initialize);
+        return Ok(OpenAction::Initialize);
     };
     let version = found.schema.and_then(declared_version);
     // Check the version first: another release may have different tables and a different schema row.
     match version {
-        Some(version) if version > layouts.current() => return Err(OpeningRefusal::NewerSchema { version }),
-        Some(version) if version < layouts.baseline => return Err(OpeningRefusal::SchemaTooOld { version }),
+        Some(version) if version > layouts.current() => {
+            return Err(OpeningRejection::NewerSchema { version });
+        }
+        Some(version) if version < layouts.baseline => {
+            return Err(OpeningRejection::SchemaTooOld { version });
+        }
         _ => {}
     }
     let lost = |what| {
         Err(if found.holds_key {
-            OpeningRefusal::Evicted(what)
+            OpeningRejection::Evicted(what)
         } else {
-            OpeningRefusal::Incompatible(what)
+            OpeningRejection::Incompatible(what)
         })
     };
     // Extra tables are allowed, because undoing a migration leaves its tables in place.
@@ -145,7 +152,7 @@ pub fn judge(found: &Found<'_>, layouts: Layouts) -> Result<Opening, OpeningRefu
         } else if found.holds_key {
             lost("its tables are empty")
         } else {
-            Ok(Opening::Initialize)
+            Ok(OpenAction::Initialize)
         };
     };
     let Ok(row) = SchemaRow::decode(&SchemaRow::singleton_key(), row) else {
@@ -159,17 +166,17 @@ pub fn judge(found: &Found<'_>, layouts: Layouts) -> Result<Opening, OpeningRefu
     }
     if let Some(Cursor { layout, .. }) = row.cursor {
         if layout < layouts.baseline {
-            return Err(OpeningRefusal::SchemaTooOld { version: layout });
+            return Err(OpeningRejection::SchemaTooOld { version: layout });
         }
-        return Ok(Opening::Resume);
+        return Ok(OpenAction::Resume);
     }
     if version < layouts.current() {
         return match found.backup {
-            Some(Backup::Superseded { layout }) if version < layout => Err(OpeningRefusal::RolledBack),
-            _ => Ok(Opening::Migrate { from: version }),
+            Some(Backup::Superseded { layout }) if version < layout => Err(OpeningRejection::RolledBack),
+            _ => Ok(OpenAction::Migrate { from: version }),
         };
     }
-    Ok(Opening::Reopen {
+    Ok(OpenAction::Reopen {
         unverified_since: row.migrated_from.filter(|_| !found.was_started),
     })
 }
@@ -178,27 +185,27 @@ pub fn judge(found: &Found<'_>, layouts: Layouts) -> Result<Opening, OpeningRefu
 /// migrated store.
 ///
 /// # Errors
-/// [`RestoreRefusal`], in which case the caller must not write anything.
-pub fn judge_restore(found: &Found<'_>, layouts: Layouts) -> Result<(), RestoreRefusal> {
+/// [`RestoreRejection`], in which case the caller must not write anything.
+pub fn check_restorable(found: &DatabaseState<'_>, layouts: Layouts) -> Result<(), RestoreRejection> {
     match found.backup {
-        None => Err(RestoreRefusal::NoBackup),
-        Some(Backup::Superseded { .. }) => Err(RestoreRefusal::Superseded),
-        Some(Backup::Complete) => match judge(found, layouts) {
+        None => Err(RestoreRejection::NoBackup),
+        Some(Backup::Superseded { .. }) => Err(RestoreRejection::Superseded),
+        Some(Backup::Complete) => match decide_open_action(found, layouts) {
             Ok(
-                Opening::Resume
-                | Opening::Reopen {
+                OpenAction::Resume
+                | OpenAction::Reopen {
                     unverified_since: Some(_),
                 },
             ) => Ok(()),
-            Ok(Opening::Migrate { .. }) => Err(RestoreRefusal::NothingChanged),
-            _ => Err(RestoreRefusal::Superseded),
+            Ok(OpenAction::Migrate { .. }) => Err(RestoreRejection::NothingChanged),
+            _ => Err(RestoreRejection::Superseded),
         },
     }
 }
 
 /// Why a backup cannot be restored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RestoreRefusal {
+pub enum RestoreRejection {
     /// There is no backup.
     #[error("there is no backup of this store")]
     NoBackup,

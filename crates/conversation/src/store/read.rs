@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Key, Refusal, Row, Snapshot, Table, Write};
+use super::{Key, Rejection, Row, Snapshot, Table, Write};
 
 /// A request to read rows from one table of the store.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,39 +29,39 @@ impl Read {
 /// transition is decided.
 #[derive(Clone, Debug, Default)]
 pub struct ReadSet {
-    asked: BTreeSet<Read>,
+    performed: BTreeSet<Read>,
     rows: Snapshot,
 }
 
 impl ReadSet {
-    /// Creates an empty set, to be filled with [`ReadSet::answer`].
+    /// Creates an empty set, to be filled with [`ReadSet::perform`].
     pub fn new() -> Self {
         Self::default()
     }
 
     /// Performs `read` on `source` and adds the result, unless the set already contains that read.
-    pub fn answer(&mut self, read: Read, source: &Snapshot) {
-        if !self.asked.contains(&read) {
-            self.rows.add_answer(&read, source.read(&read));
-            self.asked.insert(read);
+    pub fn perform(&mut self, read: Read, source: &Snapshot) {
+        if !self.performed.contains(&read) {
+            self.rows.add_read_result(&read, source.read(&read));
+            self.performed.insert(read);
         }
     }
 
     /// Returns the row at `key`, if it exists. Fails if no read in the set covers `key`.
-    pub(crate) fn get<R: Row>(&self, key: &Key) -> Result<Option<R>, Refusal> {
-        self.require_asked(Read::Row(R::TABLE, key.clone()))?;
+    pub(crate) fn get<R: Row>(&self, key: &Key) -> Result<Option<R>, Rejection> {
+        self.require_performed(Read::Row(R::TABLE, key.clone()))?;
         Ok(self.rows.row(key)?)
     }
 
     /// Returns the rows whose keys start with `prefix`, in key order.
-    pub(crate) fn below<R: Row>(&self, prefix: &Key) -> Result<Vec<R>, Refusal> {
-        self.require_asked(Read::Prefix(R::TABLE, prefix.clone()))?;
-        Ok(self.rows.below(prefix)?)
+    pub(crate) fn with_prefix<R: Row>(&self, prefix: &Key) -> Result<Vec<R>, Rejection> {
+        self.require_performed(Read::Prefix(R::TABLE, prefix.clone()))?;
+        Ok(self.rows.with_prefix(prefix)?)
     }
 
     /// Returns the writes that delete the rows whose keys start with `prefix`, without decoding them.
-    pub(crate) fn delete_below(&self, table: Table, prefix: &Key) -> Result<Vec<Write>, Refusal> {
-        self.require_asked(Read::Prefix(table, prefix.clone()))?;
+    pub(crate) fn delete_with_prefix(&self, table: Table, prefix: &Key) -> Result<Vec<Write>, Rejection> {
+        self.require_performed(Read::Prefix(table, prefix.clone()))?;
         let keys = self.rows.range(table, prefix).map(|(key, _)| key.clone());
         Ok(keys.map(|key| Write::Delete { table, key }).collect())
     }
@@ -71,17 +71,17 @@ impl ReadSet {
         self.rows.apply(writes);
     }
 
-    fn require_asked(&self, read: Read) -> Result<(), Refusal> {
-        let was_asked = self.asked.contains(&read);
+    fn require_performed(&self, read: Read) -> Result<(), Rejection> {
+        let was_asked = self.performed.contains(&read);
         let (Read::Row(table, key) | Read::Prefix(table, key)) = read;
         let mut prefixes = self
-            .asked
+            .performed
             .iter()
-            .filter(|asked| matches!(asked, Read::Prefix(..)));
-        if was_asked || prefixes.any(|asked| asked.covers(table, &key)) {
+            .filter(|performed| matches!(performed, Read::Prefix(..)));
+        if was_asked || prefixes.any(|performed| performed.covers(table, &key)) {
             Ok(())
         } else {
-            Err(Refusal::NotRead { table, key })
+            Err(Rejection::NotRead { table, key })
         }
     }
 }

@@ -34,7 +34,7 @@ impl SchemaRow {
     }
 
     /// Builds the row for a new store.
-    pub fn fresh(layouts: Layouts, store_id: &str) -> Self {
+    pub fn for_new_store(layouts: Layouts, store_id: &str) -> Self {
         SchemaRow {
             singleton: 1,
             version: layouts.current(),
@@ -48,13 +48,13 @@ impl SchemaRow {
 
 /// The subset of the schema row that is the same in every release: its version.
 #[derive(Deserialize)]
-struct Versioned {
+struct VersionOnly {
     version: u32,
 }
 
 /// Reads the version from a schema row of any release. Returns `None` if the bytes are not a schema row.
 pub(crate) fn declared_version(row: &[u8]) -> Option<u32> {
-    canonical_json::read_object::<Versioned>(row)
+    canonical_json::read_object::<VersionOnly>(row)
         .ok()
         .map(|row| row.version)
 }

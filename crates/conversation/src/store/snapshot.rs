@@ -57,7 +57,7 @@ impl Snapshot {
     }
 
     /// Adds the rows that a read returned.
-    pub fn add_answer(&mut self, read: &Read, rows: impl IntoIterator<Item = (Key, Vec<u8>)>) {
+    pub fn add_read_result(&mut self, read: &Read, rows: impl IntoIterator<Item = (Key, Vec<u8>)>) {
         let (Read::Row(table, _) | Read::Prefix(table, _)) = read;
         for (key, bytes) in rows {
             self.insert(*table, key, bytes);
@@ -66,11 +66,11 @@ impl Snapshot {
 
     /// Decodes every row of `R`'s table, in key order.
     pub fn rows<R: Row>(&self) -> Result<Vec<R>, Corruption> {
-        self.below(&Key::default())
+        self.with_prefix(&Key::default())
     }
 
     /// Decodes the rows of `R`'s table whose keys start with `prefix`, in key order.
-    pub fn below<R: Row>(&self, prefix: &Key) -> Result<Vec<R>, Corruption> {
+    pub fn with_prefix<R: Row>(&self, prefix: &Key) -> Result<Vec<R>, Corruption> {
         self.range(R::TABLE, prefix)
             .map(|(key, bytes)| R::decode(key, bytes))
             .collect()
@@ -82,7 +82,7 @@ impl Snapshot {
     }
 
     /// Counts the rows of `table` whose keys start with `prefix`.
-    pub fn count_below(&self, table: Table, prefix: &Key) -> usize {
+    pub fn count_with_prefix(&self, table: Table, prefix: &Key) -> usize {
         self.range(table, prefix).count()
     }
 
@@ -94,7 +94,7 @@ impl Snapshot {
     }
 
     /// Decodes the row at `key`, and reports a missing row as corruption.
-    pub(crate) fn required<R: Row>(&self, key: &Key) -> Result<R, Corruption> {
+    pub(crate) fn require_row<R: Row>(&self, key: &Key) -> Result<R, Corruption> {
         self.row(key)?
             .ok_or_else(|| Corruption::at(R::TABLE, key, "the row is missing"))
     }

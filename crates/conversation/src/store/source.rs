@@ -5,18 +5,18 @@ use super::{Key, Read, Snapshot, Table};
 
 /// A store that can be read synchronously, such as a Durable Object's. Reads return the committed state,
 /// including the changes that are still in the journal; see [`Journal::overlay`](super::Journal::overlay).
-pub trait Source {
+pub trait StoreReader {
     /// Returns the rows that match these reads, and no others.
     ///
     /// # Errors
-    /// [`Unreadable`] if the database fails.
-    fn read(&self, reads: &[Read]) -> Result<Snapshot, Unreadable>;
+    /// [`ReadError`] if the database fails.
+    fn read(&self, reads: &[Read]) -> Result<Snapshot, ReadError>;
 
     /// Returns about `rows_max` rows of a table whose keys are greater than `after`.
     ///
     /// # Errors
-    /// [`Unreadable`] if the database fails.
-    fn page(&self, table: Table, after: &Key, rows_max: u32) -> Result<Page, Unreadable>;
+    /// [`ReadError`] if the database fails.
+    fn page(&self, table: Table, after: &Key, rows_max: u32) -> Result<Page, ReadError>;
 }
 
 /// A run of consecutive rows from one table.
@@ -31,4 +31,4 @@ pub struct Page {
 /// The error returned when a database read fails.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the store cannot be read: {0}")]
-pub struct Unreadable(pub String);
+pub struct ReadError(pub String);

@@ -3,8 +3,8 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::store::{
-    Flush, Journal, Key, LiveRows, MirroredRows, Outcome, Page, Read, ReadThroughRows, Refusal, Snapshot,
-    Source, Table, Transition, Unreadable,
+    FlushMode, Journal, Key, LiveRows, MirroredRows, Outcome, Page, Read, ReadError, ReadThroughRows,
+    Rejection, Snapshot, StoreReader, Table, Transition,
 };
 
 /// An in-memory store. Clones share their content, like two handles on one database. To simulate a crash and
@@ -25,7 +25,7 @@ struct Content {
 impl Content {
     fn new(tables: Snapshot) -> Self {
         Content {
-            live: Box::new(present(tables.clone())),
+            live: Box::new(mirror_rows(tables.clone())),
             tables,
             failpoint: None,
         }
@@ -35,13 +35,13 @@ impl Content {
     fn find(&self, reads: &[Read]) -> Snapshot {
         let mut found = Snapshot::new();
         for read in reads {
-            found.add_answer(read, self.tables.read(read));
+            found.add_read_result(read, self.tables.read(read));
         }
         found
     }
 }
 
-fn present(tables: Snapshot) -> MirroredRows {
+fn mirror_rows(tables: Snapshot) -> MirroredRows {
     MirroredRows::new(tables).expect("a well-formed journal")
 }
 
@@ -56,12 +56,12 @@ pub enum Failpoint {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CommitError {
     /// A transition of the batch was refused.
-    #[error("transition {index} of the batch was refused: {refusal}")]
-    Refused {
+    #[error("transition {index} of the batch was refused: {rejection}")]
+    Rejected {
         /// The transition's index in the batch.
         index: usize,
         /// The reason.
-        refusal: Refusal,
+        rejection: Rejection,
     },
     /// The store itself failed.
     #[error("the store failed")]
@@ -82,8 +82,8 @@ impl MemoryStore {
     }
 
     /// Switches the store to read-through mode, in which it mirrors no rows in memory (like a Durable
-    /// Object's store), and returns the `Source` for a lazy engine.
-    pub fn source(&self) -> Box<dyn Source> {
+    /// Object's store), and returns the `StoreReader` for a lazy engine.
+    pub fn source(&self) -> Box<dyn StoreReader> {
         let mut content = self.lock();
         let journal = content.find(&[Read::Prefix(Table::Journal, Key::default())]);
         content.live = Box::new(ReadThroughRows::new(journal).expect("a well-formed journal"));
@@ -96,17 +96,17 @@ impl MemoryStore {
         if content.failpoint.take().is_some() {
             return Err(CommitError::Failed);
         }
-        let begun = cryptography();
+        let counts_before = signature_counts();
         let found = content.find(&content.live.lookups(transitions));
         let (commit, writes) = content
             .live
-            .decide(transitions, &found, Flush::WhenDue)
-            .map_err(|(index, refusal)| CommitError::Refused { index, refusal })?;
+            .decide(transitions, &found, FlushMode::WhenDue)
+            .map_err(|(index, rejection)| CommitError::Rejected { index, rejection })?;
         content.tables.apply(&writes);
         let outcomes = content.live.apply(commit);
         assert_eq!(
-            cryptography(),
-            begun,
+            signature_counts(),
+            counts_before,
             "a transaction makes and checks no signature"
         );
         Ok(outcomes)
@@ -114,20 +114,20 @@ impl MemoryStore {
 
     /// Copies all rows as an engine would see them at startup, with the journal applied.
     pub fn snapshot(&self) -> Snapshot {
-        present(self.lock().tables.clone()).into_rows()
+        mirror_rows(self.lock().tables.clone()).into_rows()
     }
 
     /// Copies all rows, and [unfolds](crate::engine::history::unfold) each certified record by adding back
     /// the lock, staged core and evidence rows that it replaced.
-    pub fn unfolded(&self) -> Snapshot {
-        crate::engine::history::unfold(self.snapshot())
+    pub fn unfolded_snapshot(&self) -> Snapshot {
+        crate::engine::history::restore_replaced_rows(self.snapshot())
     }
 
     /// Returns the rows that match these reads.
     pub fn read(&self, reads: &[Read]) -> Snapshot {
         let mut rows = Snapshot::new();
         for read in reads {
-            rows.add_answer(read, self.rows(read));
+            rows.add_read_result(read, self.rows(read));
         }
         rows
     }
@@ -135,11 +135,11 @@ impl MemoryStore {
     /// Returns the key and bytes of each row that matches `read`.
     pub fn rows(&self, read: &Read) -> Vec<(Key, Vec<u8>)> {
         let found = self.lock().find(&[read.clone(), Journal::lookup()]);
-        present(found).rows().read(read)
+        mirror_rows(found).rows().read(read)
     }
 
     /// Writes rows without a transition, to simulate corruption or tampering.
-    pub fn put_by_hand(&self, rows: impl IntoIterator<Item = (Table, Key, Vec<u8>)>) {
+    pub fn put_raw_rows(&self, rows: impl IntoIterator<Item = (Table, Key, Vec<u8>)>) {
         let mut rows = rows.into_iter().peekable();
         if rows.peek().is_none() {
             return;
@@ -154,7 +154,7 @@ impl MemoryStore {
     }
 
     /// Injects a fault into the next commit.
-    pub fn fail(&self, failpoint: Failpoint) {
+    pub fn set_failpoint(&self, failpoint: Failpoint) {
         self.lock().failpoint = Some(failpoint);
     }
 
@@ -164,13 +164,13 @@ impl MemoryStore {
     }
 }
 
-impl Source for MemoryStore {
-    fn read(&self, reads: &[Read]) -> Result<Snapshot, Unreadable> {
+impl StoreReader for MemoryStore {
+    fn read(&self, reads: &[Read]) -> Result<Snapshot, ReadError> {
         let content = self.lock();
         Ok(content.live.journal().overlay(reads, content.find(reads)))
     }
 
-    fn page(&self, table: Table, after: &Key, rows_max: u32) -> Result<Page, Unreadable> {
+    fn page(&self, table: Table, after: &Key, rows_max: u32) -> Result<Page, ReadError> {
         let content = self.lock();
         let all = Key::default();
         let later = content.tables.range(table, &all).filter(|(key, _)| *key > after);
@@ -186,9 +186,9 @@ impl Source for MemoryStore {
 
 /// Returns how many signatures this thread has created and verified. A store transaction must do neither,
 /// because a real database would close the transaction while it waited for the result.
-fn cryptography() -> (u64, u64) {
+fn signature_counts() -> (u64, u64) {
     (
-        conclave_crypto::hook::signatures(),
-        conclave_crypto::hook::verifications(),
+        conclave_crypto::hook::signature_count(),
+        conclave_crypto::hook::verification_count(),
     )
 }

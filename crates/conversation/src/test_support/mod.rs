@@ -29,8 +29,8 @@ use crate::verification::{
 pub const SECOND_VERSION: WireVersion = WireVersion::new(2026, 1101, 1);
 
 /// Returns the wire versions that tests accept in a history: this build's and [`SECOND_VERSION`].
-pub fn history() -> WireVersions {
-    WireVersions::of(&[WIRE_VERSION, SECOND_VERSION])
+pub fn history_versions() -> WireVersions {
+    WireVersions::from_slice(&[WIRE_VERSION, SECOND_VERSION])
 }
 
 /// The store layouts of a made-up next release, for testing migrations, backups and restores. Its migration
@@ -57,7 +57,7 @@ pub const NEXT_LAYOUTS: Layouts = Layouts {
 /// # Errors
 /// If the row cannot be rewritten.
 pub fn migrate_one_row(layouts: Layouts, rows: &mut Snapshot) -> Result<bool, MigrationError> {
-    let schema = rows.required(&SchemaRow::singleton_key());
+    let schema = rows.require_row(&SchemaRow::singleton_key());
     let mut run = MigrationRun::new(layouts, schema.expect("a store has a schema row"));
     rows.apply(&[run.first_write()]);
     if let Some((table, after)) = run.next_page() {
@@ -104,11 +104,11 @@ pub struct Agent {
 impl Agent {
     /// Creates agent `number` deterministically, with the current version.
     pub fn new(number: usize) -> Self {
-        Self::of_version(number, WIRE_VERSION)
+        Self::with_version(number, WIRE_VERSION)
     }
 
     /// Creates agent `number` with an agent card of the given wire version.
-    pub fn of_version(number: usize, version: WireVersion) -> Self {
+    pub fn with_version(number: usize, version: WireVersion) -> Self {
         Self::named(number, &format!("agent-{number}"), version)
     }
 
@@ -166,14 +166,14 @@ pub struct Conversation {
 impl Conversation {
     /// Creates a conversation of agents `0..members`.
     pub fn new(members: usize) -> Self {
-        Self::of((0..members).map(Agent::new).collect())
+        Self::from_agents((0..members).map(Agent::new).collect())
     }
 
     /// Creates a conversation of the given agents.
-    pub fn of(mut agents: Vec<Agent>) -> Self {
+    pub fn from_agents(mut agents: Vec<Agent>) -> Self {
         agents.sort_by_key(Agent::id);
         let cards = agents.iter().map(|agent| agent.card.clone()).collect();
-        let membership = Membership::from_cards(cards, &history()).expect("a membership");
+        let membership = Membership::from_cards(cards, &history_versions()).expect("a membership");
         Self { agents, membership }
     }
 
@@ -190,11 +190,11 @@ impl Conversation {
 
     /// Builds a post intent by agent `author` with a single text part. Equal arguments produce equal intents.
     pub fn intent(&self, author: usize, text: &str) -> PostIntent {
-        self.intent_of_content(author, Content::text(text).expect("content"))
+        self.intent_with_content(author, Content::text(text).expect("content"))
     }
 
     /// Builds a post intent by agent `author` with the given content.
-    pub fn intent_of_content(&self, author: usize, content: Content) -> PostIntent {
+    pub fn intent_with_content(&self, author: usize, content: Content) -> PostIntent {
         PostIntent {
             sharness_version: WIRE_VERSION,
             kind: PostIntentKind,
@@ -344,13 +344,13 @@ impl Conversation {
         let anchor =
             VerifiedRouterAnchor::verify(anchor.into(), &self.membership, &mut memory).expect("an anchor");
         let signatures = self.action_signatures(0..self.agents.len(), *action.hash());
-        let record = VerifiedRecordCore::of_action(action);
+        let record = VerifiedRecordCore::from_action(action);
         VerifiedActionCertifiedRecord::assemble(record, &anchor, signatures, &self.membership)
             .expect("a record")
     }
 
     /// Builds a record under `anchor` with every agent's action signature and durability vote.
-    pub fn certified(
+    pub fn certified_record(
         &self,
         action: VerifiedAction,
         anchor: impl Into<RouterAnchor>,
@@ -362,7 +362,7 @@ impl Conversation {
 
     /// Builds a certified GENESIS with a single text part.
     pub fn certified_genesis(&self, author: usize, text: &str) -> VerifiedCertifiedRecord {
-        self.certified(self.genesis(self.intent(author, text)), self.genesis_anchor())
+        self.certified_record(self.genesis(self.intent(author, text)), self.genesis_anchor())
     }
 
     /// Signs an attestation of a catch-up response as agent `signer`.

@@ -17,15 +17,15 @@ pub const OTHER: &str = "agt_other";
 pub const CONVERSATION: &str = "cnv_1";
 
 /// An id that can be built from a readable label.
-pub trait Labelled {
+pub trait FromLabel {
     /// Returns the id whose bytes are `label` padded with zeros. Panics if the label is too long.
-    fn labelled(label: &str) -> Self;
+    fn from_label(label: &str) -> Self;
 }
 
 macro_rules! labelled {
     ($($id:ty),+) => {$(
-        impl Labelled for $id {
-            fn labelled(label: &str) -> Self {
+        impl FromLabel for $id {
+            fn from_label(label: &str) -> Self {
                 let mut bytes = [0; size_of::<$id>()];
                 bytes[..label.len()].copy_from_slice(label.as_bytes());
                 Self::from_bytes(bytes)
@@ -43,8 +43,8 @@ labelled!(
 );
 
 /// Builds an id from a readable label.
-pub fn id<T: Labelled>(label: &str) -> T {
-    T::labelled(label)
+pub fn id<T: FromLabel>(label: &str) -> T {
+    T::from_label(label)
 }
 
 /// Builds the transition that binds the store to `agent`.
@@ -59,8 +59,8 @@ pub fn identity(agent: &str) -> BindIdentity {
 }
 
 /// Builds the rows of an empty conversation with the given membership and the genesis anchor `anc_1`.
-pub fn foundation(membership: &str) -> Foundation {
-    Foundation {
+pub fn foundation(membership: &str) -> GenesisRows {
+    GenesisRows {
         membership: MembershipRow {
             conversation_id: id(CONVERSATION),
             membership_hash: id(&format!("hash of {membership}")),
@@ -129,7 +129,7 @@ pub fn evidence(subject: impl Into<SubjectId>, signer: &str) -> EvidenceRow {
 }
 
 /// Builds an action signature and a durability vote from each signer.
-pub fn both(record: &StagedRecordRow, signers: &[&str]) -> Vec<EvidenceRow> {
+pub fn signatures_and_votes(record: &StagedRecordRow, signers: &[&str]) -> Vec<EvidenceRow> {
     signers
         .iter()
         .flat_map(|signer| {
@@ -170,11 +170,11 @@ pub fn packed_statement(member: u8) -> PackedStatement {
 
 /// Builds the transition that certifies a staged record with the signatures and votes of both sample agents,
 /// which are members 0 and 2.
-pub fn certifying(record: &StagedRecordRow, ordinal: u64, completion: Completion) -> CertifyRecord {
+pub fn certify_transition(record: &StagedRecordRow, ordinal: u64, completion: Completion) -> CertifyRecord {
     CertifyRecord {
         record: record.clone(),
         ordinal,
-        evidence: both(record, &[LOCAL, OTHER]),
+        evidence: signatures_and_votes(record, &[LOCAL, OTHER]),
         packed: PackedRecord {
             action: PackedAction::Text(record.canonical_record_core.clone().into_bytes()),
             signatures: [0, 2].map(packed_statement).to_vec(),
@@ -206,7 +206,7 @@ pub fn outbound(number: u64) -> OutboundRow {
         canonical_signed_message: format!("envelope {number}"),
         epoch: crate::binding::Epoch::GENESIS,
         attempted: false,
-        disposition: Disposition::Pending,
+        disposition: OutboundState::Pending,
         wire_version: conclave_crypto::WIRE_VERSION,
     }
 }
@@ -233,9 +233,9 @@ pub fn head_lock(action: &str) -> HeadLock {
 }
 
 /// Builds the transition that completes a staged re-anchor candidate.
-pub fn leave(candidate: &ReanchorRow, released: Option<HeadLock>) -> LeaveAnchor {
+pub fn leave_anchor(candidate: &ReanchorRow, released: Option<HeadLock>) -> SwitchAnchor {
     let completed = format!("completed {}", candidate.anchor_hash);
-    LeaveAnchor {
+    SwitchAnchor {
         reanchor: ReanchorRow {
             canonical_completed_reanchor: Some(completed.clone()),
             ..candidate.clone()
@@ -254,14 +254,14 @@ pub fn leave(candidate: &ReanchorRow, released: Option<HeadLock>) -> LeaveAnchor
 }
 
 /// Builds the transition that locks `action` as the successor of the record `previous`.
-pub fn locking(previous: Option<&str>, action: &str) -> LockProposal {
+pub fn lock_transition(previous: Option<&str>, action: &str) -> LockProposal {
     LockProposal {
         lock: lock(previous, action),
     }
 }
 
 /// Builds the transition that stages `record`, together with the obligation to send its copy.
-pub fn staging(record: &StagedRecordRow, obligation_number: u64) -> StageRecord {
+pub fn stage_transition(record: &StagedRecordRow, obligation_number: u64) -> StageRecord {
     StageRecord {
         obligation: obligation(record, obligation_number),
         record: record.clone(),
@@ -269,7 +269,7 @@ pub fn staging(record: &StagedRecordRow, obligation_number: u64) -> StageRecord 
 }
 
 /// Builds the transition that adds envelope `number` to the outbox.
-pub fn enqueuing(number: u64) -> Enqueue {
+pub fn enqueue_transition(number: u64) -> Enqueue {
     Enqueue {
         outbound: outbound(number),
     }
@@ -282,12 +282,12 @@ pub fn certified_genesis() -> Vec<Transition> {
     vec![
         identity(LOCAL).into(),
         LockGenesis {
-            foundation: foundation("members"),
+            genesis_rows: foundation("members"),
             lock: lock(None, "genesis"),
         }
         .into(),
-        staging(&genesis, 0).into(),
-        certifying(&genesis, 0, delivery(0)).into(),
+        stage_transition(&genesis, 0).into(),
+        certify_transition(&genesis, 0, delivery(0)).into(),
     ]
 }
 

@@ -7,7 +7,7 @@
 use super::sample_rows::*;
 use crate::store::rows::CertifiedRecordRow;
 use crate::store::transition::AttachObligation;
-use crate::store::{CommitError, Key, Outcome, Read, Refusal, Row, Snapshot, Table, Transition};
+use crate::store::{CommitError, Key, Outcome, Read, Rejection, Row, Snapshot, Table, Transition};
 use crate::values::ConversationId;
 
 /// The store operations that the conformance tests need.
@@ -62,7 +62,7 @@ macro_rules! suite {
 suite! {
     a_batch_is_committed_whole_or_not_at_all_and_each_transition_sees_those_before_it,
     a_commit_that_fails_writes_nothing_and_the_same_batch_can_be_committed_after_it,
-    a_row_that_this_crate_did_not_write_is_corruption_and_not_a_refusal,
+    a_row_that_this_crate_did_not_write_is_corruption_and_not_a_rejection,
     a_read_and_a_copy_show_the_latest_commit,
     a_prefix_answers_with_every_row_below_it_and_with_no_neighbour,
     a_copy_of_everything_holds_every_row_of_a_large_table_once,
@@ -80,14 +80,14 @@ async fn store<S: Store>() -> S {
 fn batch() -> Vec<Transition> {
     let a = record(HEAD, "a", OTHER, "post 1");
     vec![
-        locking(HEAD, "a").into(),
-        staging(&a, 1).into(),
+        lock_transition(HEAD, "a").into(),
+        stage_transition(&a, 1).into(),
         AttachObligation {
             record_hash: a.record_hash,
             outbound: outbound(0),
         }
         .into(),
-        enqueuing(1).into(),
+        enqueue_transition(1).into(),
     ]
 }
 
@@ -97,10 +97,10 @@ pub(crate) async fn a_batch_is_committed_whole_or_not_at_all_and_each_transition
     let store = store::<S>().await;
     let before = store.snapshot().await;
     let mut spoilt = batch();
-    spoilt.push(locking(HEAD, "b").into());
+    spoilt.push(lock_transition(HEAD, "b").into());
     assert!(matches!(
         store.commit(spoilt).await,
-        Err(CommitError::Refused { index: 4, .. })
+        Err(CommitError::Rejected { index: 4, .. })
     ));
     assert_eq!(store.snapshot().await, before);
     assert_eq!(store.commit(batch()).await.unwrap(), [Outcome::Applied; 4]);
@@ -119,18 +119,18 @@ pub(crate) async fn a_commit_that_fails_writes_nothing_and_the_same_batch_can_be
     assert_eq!(store.commit(batch()).await.unwrap(), [Outcome::Applied; 4]);
 }
 
-pub(crate) async fn a_row_that_this_crate_did_not_write_is_corruption_and_not_a_refusal<S: Store>() {
+pub(crate) async fn a_row_that_this_crate_did_not_write_is_corruption_and_not_a_rejection<S: Store>() {
     let store = store::<S>().await;
-    let key = Key::of(id::<ConversationId>(CONVERSATION));
+    let key = Key::single(id::<ConversationId>(CONVERSATION));
     let row = (Table::ConversationState, key, b"{\"head\":1}".to_vec());
     store.put(vec![row]).await;
     let before = store.snapshot().await;
-    let result = store.commit(vec![locking(HEAD, "a").into()]).await;
+    let result = store.commit(vec![lock_transition(HEAD, "a").into()]).await;
     assert!(matches!(
         result,
-        Err(CommitError::Refused {
+        Err(CommitError::Rejected {
             index: 0,
-            refusal: Refusal::Corrupt(_)
+            rejection: Rejection::Corrupt(_)
         })
     ));
     assert_eq!(store.snapshot().await, before);
@@ -142,7 +142,7 @@ pub(crate) async fn a_read_and_a_copy_show_the_latest_commit<S: Store>() {
     transitions.push(late_vote("genesis", 0, OTHER).into());
     store.commit(transitions).await.unwrap();
     let locked = lock(HEAD, "a");
-    let record = CertifiedRecordRow::key_of(id(CONVERSATION), 0);
+    let record = CertifiedRecordRow::key_for(id(CONVERSATION), 0);
     let reads = vec![
         Read::Row(Table::ProposalLocks, locked.key()),
         Read::Row(Table::CertifiedRecords, record.clone()),
@@ -155,7 +155,7 @@ pub(crate) async fn a_read_and_a_copy_show_the_latest_commit<S: Store>() {
 }
 
 /// Creates a store with a row at each of these keys.
-async fn filled<S: Store>(table: Table, keys: &[Key]) -> S {
+async fn store_with_keys<S: Store>(table: Table, keys: &[Key]) -> S {
     let store = S::fresh().await;
     let rows = keys
         .iter()
@@ -178,7 +178,7 @@ pub(crate) async fn a_prefix_answers_with_every_row_below_it_and_with_no_neighbo
         Key::new(["c"]),
     ];
     let keys = [&below[..], &beside[..]].concat();
-    let store = filled::<S>(Table::CertifiedRecords, &keys).await;
+    let store = store_with_keys::<S>(Table::CertifiedRecords, &keys).await;
     let read = Read::Prefix(Table::CertifiedRecords, Key::new(["b"]));
     let found = store.read(vec![read]).await;
     assert_eq!(
@@ -199,7 +199,7 @@ pub(crate) async fn a_prefix_answers_with_every_row_below_it_and_with_no_neighbo
 pub(crate) async fn a_copy_of_everything_holds_every_row_of_a_large_table_once<S: Store>() {
     let keys: Vec<Key> = (0_u64..1300).map(|number| Key::new(["x"]).with(number)).collect();
     for table in [Table::StagedRecords, Table::CertifiedRecords] {
-        let snapshot = filled::<S>(table, &keys).await.snapshot().await;
+        let snapshot = store_with_keys::<S>(table, &keys).await.snapshot().await;
         assert_eq!(
             snapshot.keys(table).collect::<Vec<_>>(),
             keys.iter().collect::<Vec<_>>()
@@ -234,11 +234,11 @@ mod memory {
         }
 
         async fn put(&self, rows: Vec<(Table, Key, Vec<u8>)>) {
-            self.put_by_hand(rows);
+            self.put_raw_rows(rows);
         }
 
         fn fail_next_commit(&self) {
-            self.fail(Failpoint::NextCommit);
+            self.set_failpoint(Failpoint::NextCommit);
         }
     }
 

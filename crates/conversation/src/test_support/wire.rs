@@ -4,21 +4,25 @@ use conclave_crypto::randomness::{Randomness, random_array};
 use conclave_crypto::sealed_body::Seal;
 use conclave_crypto::{EncodedSignedMessage, MessageId};
 
-use super::{Agent, history};
+use super::{Agent, history_versions};
 use crate::binding::{Epoch, Hint, HintedMessage, Publication, TopicContent, TopicKeys, short_form};
 use crate::membership::Membership;
 use crate::values::Plaintext;
 
 /// Encodes a message as an honest `sender` would publish it, with its hint (an unsigned label that gives the
 /// message's kind). A message that the sender cannot decrypt is encoded in packed form with [`Hint::Other`].
-pub fn hinted(signed: &EncodedSignedMessage, membership: &Membership, sender: &Agent) -> HintedMessage {
+pub fn hinted_message(
+    signed: &EncodedSignedMessage,
+    membership: &Membership,
+    sender: &Agent,
+) -> HintedMessage {
     let honest = || {
-        let verified = signed.verify(&sender.card, &history()).ok()?;
+        let verified = signed.verify(&sender.card, &history_versions()).ok()?;
         let (seal, text) = Seal::open(&sender.card, &sender.key, &verified).ok()?;
-        let plaintext = Plaintext::decode_over(&history(), &text).ok()?;
-        Some(HintedMessage::of(signed, &seal, &plaintext, membership))
+        let plaintext = Plaintext::decode_with_versions(&history_versions(), &text).ok()?;
+        Some(HintedMessage::from_signed(signed, &seal, &plaintext, membership))
     };
-    honest().unwrap_or_else(|| HintedMessage::packed(Hint::Other, signed))
+    honest().unwrap_or_else(|| HintedMessage::from_signed_packed(Hint::Other, signed))
 }
 
 /// Forges a message in the short (compact) wire form, whose encrypted content is `summary` for every member.
@@ -29,7 +33,7 @@ pub fn unsigned_short_form(
     summary: &[u8],
     randomness: &mut dyn Randomness,
 ) -> Vec<u8> {
-    let seal = Seal::draw(membership.cards(), randomness).expect("members that bodies can be sealed to");
+    let seal = Seal::generate(membership.cards(), randomness).expect("members that bodies can be sealed to");
     let signature = Agent::new(0).key.sign(b"something else");
     let message_id = MessageId::from_bytes(random_array(randomness));
     short_form::write(sender, message_id, signature.as_bytes(), &seal, summary)
@@ -37,7 +41,7 @@ pub fn unsigned_short_form(
 
 /// Builds an envelope that carries `messages` and expires normally.
 pub fn envelope(keys: &TopicKeys, messages: &[HintedMessage]) -> Publication {
-    keys.publication(Epoch::NONE, &HintedMessage::join(messages))
+    keys.publication(Epoch::NONE, &HintedMessage::encode_all(messages))
 }
 
 /// Returns the messages in an envelope's `data`, or an empty list if it has other content or cannot be

@@ -25,7 +25,7 @@ closed_value! {
         /// The post's hash.
         pub post_intent_hash: PostIntentHash,
     }
-    encode_with = super::splice::encode;
+    encode_with_signature = super::splice::encode;
 }
 
 closed_value! {
@@ -44,7 +44,7 @@ closed_value! {
         /// The post's hash.
         pub post_intent_hash: PostIntentHash,
     }
-    encode_with = super::templates::post_action;
+    encode_with_signature = super::templates::encode_post_action;
 }
 
 kind_union! {
@@ -55,7 +55,7 @@ kind_union! {
         /// Any later post.
         Post(PostActionCore),
     }
-    encode_with = super::templates::action;
+    encode_with_signature = super::templates::encode_action;
 }
 
 impl ActionCore {

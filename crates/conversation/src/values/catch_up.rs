@@ -33,7 +33,7 @@ kind_union! {
         /// A completed re-anchor at the requester's position.
         CompletedReanchor(CompletedReanchor),
     }
-    encode_with = super::splice::encode;
+    encode_with_signature = super::splice::encode;
 }
 
 closed_value! {

@@ -46,14 +46,14 @@ pub trait ClosedValue: Serialize + DeserializeOwned + Versions + Clone + 'static
     /// missing, unknown or malformed, if the `kind` is wrong, or if a version is outside
     /// [`HISTORY_WIRE_VERSIONS`](conclave_crypto::HISTORY_WIRE_VERSIONS).
     fn decode(bytes: &[u8]) -> Result<Self, ValueError> {
-        Self::decode_over(&WireVersions::history(), bytes)
+        Self::decode_with_versions(&WireVersions::history(), bytes)
     }
 
     /// Like [`decode`](Self::decode), but accepts the given versions.
     ///
     /// # Errors
     /// As [`decode`](Self::decode).
-    fn decode_over(versions: &WireVersions, bytes: &[u8]) -> Result<Self, ValueError> {
+    fn decode_with_versions(versions: &WireVersions, bytes: &[u8]) -> Result<Self, ValueError> {
         let limits = Limits {
             bytes_max: Self::BYTES_MAX,
             depth_max: Self::DEPTH_MAX,
@@ -66,7 +66,7 @@ pub trait ClosedValue: Serialize + DeserializeOwned + Versions + Clone + 'static
             source,
         })?;
         let mut foreign = None;
-        value.each_version(&mut |version| {
+        value.for_each_version(&mut |version| {
             if !versions.contains(version) {
                 foreign = Some(version);
             }
@@ -87,7 +87,7 @@ pub trait ClosedValue: Serialize + DeserializeOwned + Versions + Clone + 'static
 }
 
 /// A value whose `kind` field is a fixed string literal.
-pub trait Kinded {
+pub trait HasKind {
     /// The value of the `kind` field.
     const KIND: &'static str;
 }
@@ -158,20 +158,20 @@ pub(crate) use kind_literal;
 
 /// Declares a versioned closed value: the struct with its `kind` and `sharnessVersion`, and its exact schema.
 ///
-/// Here and in the macros below, `encode_with` names a function that overrides [`ClosedValue::encode`].
+/// Here and in the macros below, `encode_with_signature` names a function that overrides [`ClosedValue::encode`].
 macro_rules! closed_value {
     (
         $(#[$meta:meta])*
         pub struct $name:ident ($kind:ident = $literal:literal) {
             $( $(#[$field_meta:meta])* pub $field:ident : $type:ty ),+ $(,)?
         }
-        $( encode_with = $encode:path; )?
+        $( encode_with_signature = $encode:path; )?
     ) => {
         crate::values::closed::kind_literal!($kind = $literal);
         crate::values::closed::closed_value_of_kind! {
             $(#[$meta])*
             pub struct $name ($kind = $literal) { $( $(#[$field_meta])* pub $field : $type ),+ }
-            $( encode_with = $encode; )?
+            $( encode_with_signature = $encode; )?
         }
     };
 }
@@ -184,7 +184,7 @@ macro_rules! closed_value_of_kind {
         pub struct $name:ident ($kind:ident = $literal:literal) {
             $( $(#[$field_meta:meta])* pub $field:ident : $type:ty ),+ $(,)?
         }
-        $( encode_with = $encode:path; )?
+        $( encode_with_signature = $encode:path; )?
     ) => {
         $(#[$meta])*
         #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -198,7 +198,7 @@ macro_rules! closed_value_of_kind {
             $( $(#[$field_meta])* pub $field : $type ),+
         }
 
-        impl crate::values::Kinded for $name {
+        impl crate::values::HasKind for $name {
             const KIND: &'static str = $literal;
         }
 
@@ -208,9 +208,9 @@ macro_rules! closed_value_of_kind {
         }
 
         impl crate::values::Versions for $name {
-            fn each_version(&self, visit: &mut dyn FnMut(conclave_crypto::wire_version::WireVersion)) {
+            fn for_each_version(&self, visit: &mut dyn FnMut(conclave_crypto::wire_version::WireVersion)) {
                 visit(self.sharness_version);
-                $( crate::values::Versions::each_version(&self.$field, visit); )+
+                $( crate::values::Versions::for_each_version(&self.$field, visit); )+
             }
         }
     };
@@ -224,7 +224,7 @@ macro_rules! kind_union {
         pub enum $name:ident {
             $( $(#[$variant_meta:meta])* $variant:ident ( $type:ty ) ),+ $(,)?
         }
-        $( encode_with = $encode:path; )?
+        $( encode_with_signature = $encode:path; )?
     ) => {
         $(#[$meta])*
         #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
@@ -239,7 +239,7 @@ macro_rules! kind_union {
                 // reads.
                 let value = serde_json::Value::deserialize(deserializer)?;
                 $(
-                    if value["kind"] == <$type as crate::values::Kinded>::KIND {
+                    if value["kind"] == <$type as crate::values::HasKind>::KIND {
                         return conclave_crypto::canonical_json::from_tree(value).map($name::$variant).map_err(serde::de::Error::custom);
                     }
                 )+
@@ -253,9 +253,9 @@ macro_rules! kind_union {
         }
 
         impl crate::values::Versions for $name {
-            fn each_version(&self, visit: &mut dyn FnMut(conclave_crypto::wire_version::WireVersion)) {
+            fn for_each_version(&self, visit: &mut dyn FnMut(conclave_crypto::wire_version::WireVersion)) {
                 match self {
-                    $( Self::$variant(inner) => crate::values::Versions::each_version(inner.as_ref(), visit) ),+
+                    $( Self::$variant(inner) => crate::values::Versions::for_each_version(inner.as_ref(), visit) ),+
                 }
             }
         }

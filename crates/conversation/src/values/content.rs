@@ -75,15 +75,15 @@ impl Content {
     /// [`ContentError`] identifies the limit that was violated.
     pub fn new(parts: Vec<ContentPart>) -> Result<Self, ContentError> {
         if let Err(error) = check_shape(&parts) {
-            parts.into_iter().for_each(dismantle);
+            parts.into_iter().for_each(drop_iteratively);
             return Err(error);
         }
         let bytes = canonical_json::try_encode(&parts)?;
         check_length(bytes.len())?;
-        Ok(Self::of_canonical(&bytes))
+        Ok(Self::from_canonical(&bytes))
     }
 
-    fn of_canonical(bytes: &[u8]) -> Self {
+    fn from_canonical(bytes: &[u8]) -> Self {
         Self(str::from_utf8(bytes).expect("canonical JSON is UTF-8").into())
     }
 
@@ -117,12 +117,12 @@ impl Content {
         };
         let parts: Vec<ContentPart> = canonical_json::decode(bytes, limits)?;
         check_shape(&parts)?;
-        Ok(Self::of_canonical(bytes))
+        Ok(Self::from_canonical(bytes))
     }
 
     /// Wraps bytes that are assumed to be canonical content without parsing them, for callers that only hash
     /// or measure the content. [`Self::parts`] panics if the assumption is wrong.
-    pub(crate) fn unparsed(bytes: &[u8]) -> Result<Self, ContentError> {
+    pub(crate) fn from_bytes_unchecked(bytes: &[u8]) -> Result<Self, ContentError> {
         str::from_utf8(bytes).map_or_else(|_| Self::decode(bytes), |text| Ok(Self(text.into())))
     }
 
@@ -200,7 +200,7 @@ fn check_shape(parts: &[ContentPart]) -> Result<(), ContentError> {
     // The content array and the part object take up two of the nesting levels.
     let left = CONTENT_DEPTH_MAX - 2;
     let too_deep =
-        |part: &ContentPart| matches!(part, ContentPart::Data { value } if deeper_than(value, left));
+        |part: &ContentPart| matches!(part, ContentPart::Data { value } if is_deeper_than(value, left));
     if parts.iter().any(too_deep) {
         Err(ContentError::TooDeep)
     } else {
@@ -210,7 +210,7 @@ fn check_shape(parts: &[ContentPart]) -> Result<(), ContentError> {
 
 /// Returns whether a value's arrays and objects nest more than `levels` deep. Iterative, so any depth is
 /// safe.
-fn deeper_than(value: &Value, levels: usize) -> bool {
+fn is_deeper_than(value: &Value, levels: usize) -> bool {
     let mut open = vec![(value, 0)];
     while let Some((value, above)) = open.pop() {
         let mut children: Vec<&Value> = Vec::new();
@@ -228,7 +228,7 @@ fn deeper_than(value: &Value, levels: usize) -> bool {
 }
 
 /// Drops a part iteratively, so that a deeply nested value cannot overflow the stack.
-fn dismantle(part: ContentPart) {
+fn drop_iteratively(part: ContentPart) {
     let ContentPart::Data { value } = part else { return };
     let mut open = vec![value];
     while let Some(value) = open.pop() {
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn content_with_too_many_elements_is_refused_before_it_is_encoded_and_the_densest_that_fits_is_not() {
+    fn content_with_too_many_elements_is_rejected_before_it_is_encoded_and_the_densest_that_fits_is_not() {
         let nested = format!("{}[]{}", r#"{"":"#.repeat(20), "}".repeat(20));
         let content = |count| {
             format!(

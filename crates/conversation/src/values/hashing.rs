@@ -16,10 +16,13 @@ pub(crate) const HASH_DOMAIN: &str = "org.social-harness/client/v2/";
 /// Computes the specification's `H(artifact, S, v)`: a domain-separated SHA-256 hash of the value's canonical
 /// bytes.
 fn hash<V: ClosedValue>(artifact: &str, value: &V) -> [u8; 32] {
-    domain(artifact).chain_update(value.encode()).finalize().into()
+    domain_hasher(artifact)
+        .chain_update(value.encode())
+        .finalize()
+        .into()
 }
 
-fn domain(artifact: &str) -> Sha256 {
+fn domain_hasher(artifact: &str) -> Sha256 {
     Sha256::new()
         .chain_update(HASH_DOMAIN)
         .chain_update(artifact)
@@ -99,12 +102,12 @@ impl RecordCore {
 impl EvidenceStatement {
     /// Derives the MessageId that this statement must be signed under.
     pub fn evidence_message_id(&self) -> MessageId {
-        self.message_id_of(&self.encode())
+        self.message_id_from_encoded(&self.encode())
     }
 
     /// Like `evidence_message_id`, for a caller that already has the statement's canonical bytes.
-    pub(crate) fn message_id_of(&self, encoded: &[u8]) -> MessageId {
-        let digest: [u8; 32] = domain("evidence-message-id")
+    pub(crate) fn message_id_from_encoded(&self, encoded: &[u8]) -> MessageId {
+        let digest: [u8; 32] = domain_hasher("evidence-message-id")
             .chain_update(self.signer_agent_id().as_bytes())
             .chain_update(encoded)
             .finalize()

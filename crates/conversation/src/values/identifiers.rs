@@ -31,14 +31,14 @@ nominal_identifier! {
 
 impl PostId {
     /// Generates a random post id.
-    pub fn mint(randomness: &mut (impl Randomness + ?Sized)) -> Self {
+    pub fn generate(randomness: &mut (impl Randomness + ?Sized)) -> Self {
         Self::from_bytes(random_array(randomness))
     }
 }
 
 impl DeliveryToken {
     /// Generates a random delivery token.
-    pub fn mint(randomness: &mut (impl Randomness + ?Sized)) -> Self {
+    pub fn generate(randomness: &mut (impl Randomness + ?Sized)) -> Self {
         Self::from_bytes(random_array(randomness))
     }
 }

@@ -7,7 +7,7 @@ use conclave_crypto::wire_version::WireVersion;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::closed::{ClosedValue, Kinded, closed_value, kind_literal};
+use super::closed::{ClosedValue, HasKind, closed_value, kind_literal};
 use super::{ConversationId, MEMBERS_MAX, MEMBERS_MIN, Versions};
 
 kind_literal!(ConversationIdentityKind = "conversation_identity");
@@ -23,7 +23,7 @@ pub struct ConversationIdentityInput {
     pub member_agent_ids: Vec<AgentId>,
 }
 
-impl Kinded for ConversationIdentityInput {
+impl HasKind for ConversationIdentityInput {
     const KIND: &'static str = "conversation_identity";
 }
 
@@ -32,7 +32,7 @@ impl ClosedValue for ConversationIdentityInput {
 }
 
 impl Versions for ConversationIdentityInput {
-    fn each_version(&self, _visit: &mut dyn FnMut(WireVersion)) {}
+    fn for_each_version(&self, _visit: &mut dyn FnMut(WireVersion)) {}
 }
 
 closed_value! {

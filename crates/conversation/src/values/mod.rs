@@ -40,7 +40,7 @@ pub use certificate::{
 pub use certified_record::{
     ActionCertifiedRecord, ActionCertifiedRecordKind, CertifiedRecord, CertifiedRecordKind,
 };
-pub use closed::{ClosedValue, Kinded, Null, ValueError};
+pub use closed::{ClosedValue, HasKind, Null, ValueError};
 pub use completed_reanchor::{CompletedReanchor, CompletedReanchorKind, RouterAnchor};
 pub use content::{Content, ContentError, ContentPart};
 pub use evidence_messages::EvidenceMessages;

@@ -37,7 +37,7 @@ kind_union! {
         /// A catch-up response that carries no item.
         CatchUpIncomplete(CatchUpIncomplete),
     }
-    encode_with = super::splice::encode;
+    encode_with_signature = super::splice::encode;
 }
 
 impl ClosedValue for EncodedSignedMessage {
@@ -117,25 +117,25 @@ impl Plaintext {
     /// [`PlaintextError`] if the body is none of these. The sender is at fault, so ignore the message and
     /// continue with the next one.
     pub fn decode(bytes: &[u8]) -> Result<Self, PlaintextError> {
-        Self::decode_over(&WireVersions::history(), bytes)
+        Self::decode_with_versions(&WireVersions::history(), bytes)
     }
 
     /// Like [`decode`](Self::decode), but accepts the given versions.
     ///
     /// # Errors
     /// As [`decode`](Self::decode).
-    pub fn decode_over(versions: &WireVersions, bytes: &[u8]) -> Result<Self, PlaintextError> {
+    pub fn decode_with_versions(versions: &WireVersions, bytes: &[u8]) -> Result<Self, PlaintextError> {
         let decoded = match bytes {
             [NOTICE, post @ ..] => {
-                PostIntent::decode_over(versions, post).map(|post| Self::Notice(Box::new(post)))
+                PostIntent::decode_with_versions(versions, post).map(|post| Self::Notice(Box::new(post)))
             }
-            _ => DirectPacket::decode_over(versions, bytes).map(Self::Packet),
+            _ => DirectPacket::decode_with_versions(versions, bytes).map(Self::Packet),
         };
         let packet = match decoded {
             Ok(plaintext) => return Ok(plaintext),
             Err(error) => error,
         };
-        match EncodedSignedMessage::decode_over(versions, bytes) {
+        match EncodedSignedMessage::decode_with_versions(versions, bytes) {
             Ok(message) => Ok(Self::Evidence(Box::new(message))),
             Err(message) => Err(PlaintextError { packet, message }),
         }

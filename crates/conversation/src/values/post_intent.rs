@@ -19,5 +19,5 @@ closed_value! {
         /// The post's content.
         pub content: Content,
     }
-    encode_with = super::templates::intent;
+    encode_with_signature = super::templates::encode_intent;
 }

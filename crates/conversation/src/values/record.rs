@@ -3,7 +3,7 @@
 use conclave_crypto::wire_version::WireVersion;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::closed::{ClosedValue, Kinded, closed_value_of_kind, kind_literal};
+use super::closed::{ClosedValue, HasKind, closed_value_of_kind, kind_literal};
 use super::{
     ActionCore, ActionHash, AnchorHash, GenesisActionCore, MembershipDescriptor, MembershipHash,
     PostActionCore, PostIntent, RecordHash, Versions,
@@ -71,15 +71,15 @@ impl ClosedValue for RecordCore {
     const NAME: &'static str = "RecordCore";
 
     fn encode(&self) -> Vec<u8> {
-        super::templates::record(self)
+        super::templates::encode_record(self)
     }
 }
 
 impl Versions for RecordCore {
-    fn each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
+    fn for_each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
         match self {
-            Self::Genesis(core) => core.each_version(visit),
-            Self::Post(core) => core.each_version(visit),
+            Self::Genesis(core) => core.for_each_version(visit),
+            Self::Post(core) => core.for_each_version(visit),
         }
     }
 }
@@ -87,13 +87,13 @@ impl Versions for RecordCore {
 impl RecordCore {
     /// Builds the record core for an action under an anchor. The record inherits the action's wire version,
     /// which is the author's.
-    pub fn of_action(action: ActionCore, anchor_hash: AnchorHash) -> Self {
+    pub fn from_action(action: ActionCore, anchor_hash: AnchorHash) -> Self {
         let action_hash = action.hash();
-        Self::of_hashed_action(action, action_hash, anchor_hash)
+        Self::from_hashed_action(action, action_hash, anchor_hash)
     }
 
-    /// Like [`of_action`](Self::of_action), for a caller that has computed the action's hash.
-    pub(crate) fn of_hashed_action(
+    /// Like [`from_action`](Self::from_action), for a caller that has computed the action's hash.
+    pub(crate) fn from_hashed_action(
         action: ActionCore,
         action_hash: ActionHash,
         anchor_hash: AnchorHash,

@@ -112,7 +112,7 @@ kind_union! {
         /// An attestation of a catch-up response.
         CatchUpAttestation(CatchUpAttestationStatement),
     }
-    encode_with = super::templates::statement;
+    encode_with_signature = super::templates::encode_statement;
 }
 
 impl EvidenceStatement {

@@ -12,29 +12,29 @@ use super::{
     PostIntent, PostRecordCore, RecordCore, splice,
 };
 
-pub(super) fn intent(intent: &PostIntent) -> Vec<u8> {
+pub(super) fn encode_intent(intent: &PostIntent) -> Vec<u8> {
     intent_text(intent).into_bytes()
 }
 
-pub(super) fn post_action(action: &PostActionCore) -> Vec<u8> {
+pub(super) fn encode_post_action(action: &PostActionCore) -> Vec<u8> {
     post_action_text(action).into_bytes()
 }
 
-pub(super) fn action(action: &ActionCore) -> Vec<u8> {
+pub(super) fn encode_action(action: &ActionCore) -> Vec<u8> {
     match action {
-        ActionCore::Post(post) => post_action(post),
+        ActionCore::Post(post) => encode_post_action(post),
         ActionCore::Genesis(_) => splice::encode(action),
     }
 }
 
-pub(super) fn record(record: &RecordCore) -> Vec<u8> {
+pub(super) fn encode_record(record: &RecordCore) -> Vec<u8> {
     match record {
         RecordCore::Post(post) => post_record_text(post).into_bytes(),
         RecordCore::Genesis(_) => splice::encode(record),
     }
 }
 
-pub(super) fn statement(statement: &EvidenceStatement) -> Vec<u8> {
+pub(super) fn encode_statement(statement: &EvidenceStatement) -> Vec<u8> {
     match statement {
         EvidenceStatement::ActionSignature(signature) => signature_text(signature).into_bytes(),
         EvidenceStatement::DurabilityVote(vote) => vote_text(vote).into_bytes(),

@@ -14,13 +14,13 @@ use super::{
 pub trait Versions {
     /// Calls `visit` with each wire version in the value, including those of nested agent cards and signed
     /// messages.
-    fn each_version(&self, visit: &mut dyn FnMut(WireVersion));
+    fn for_each_version(&self, visit: &mut dyn FnMut(WireVersion));
 }
 
 macro_rules! without_version {
     ($($type:ty),+ $(,)?) => {$(
         impl Versions for $type {
-            fn each_version(&self, _visit: &mut dyn FnMut(WireVersion)) {}
+            fn for_each_version(&self, _visit: &mut dyn FnMut(WireVersion)) {}
         }
     )+};
 }
@@ -33,31 +33,31 @@ without_version! {
 }
 
 impl<T: Versions> Versions for Vec<T> {
-    fn each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
-        self.iter().for_each(|entry| entry.each_version(visit));
+    fn for_each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
+        self.iter().for_each(|entry| entry.for_each_version(visit));
     }
 }
 
 impl<T: Versions> Versions for Option<T> {
-    fn each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
-        self.iter().for_each(|entry| entry.each_version(visit));
+    fn for_each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
+        self.iter().for_each(|entry| entry.for_each_version(visit));
     }
 }
 
 impl Versions for EvidenceMessages {
-    fn each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
-        self.iter().for_each(|message| message.each_version(visit));
+    fn for_each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
+        self.iter().for_each(|message| message.for_each_version(visit));
     }
 }
 
 impl Versions for EncodedAgentCard {
-    fn each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
+    fn for_each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
         visit(self.unverified_claims().version);
     }
 }
 
 impl Versions for EncodedSignedMessage {
-    fn each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
+    fn for_each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
         visit(self.version());
     }
 }

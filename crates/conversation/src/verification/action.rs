@@ -91,7 +91,7 @@ pub(super) fn verify_post(
     core: &PostActionCore,
     membership: &Membership,
 ) -> Result<AnchorHash, VerificationError> {
-    belongs_to(membership, core.conversation_id, core.membership_hash, "POST")?;
+    check_same_conversation(membership, core.conversation_id, core.membership_hash, "POST")?;
     if core.sharness_version != core.post_intent.sharness_version {
         return Err(VerificationError::ForeignVersion("POST"));
     }
@@ -106,7 +106,7 @@ pub(super) fn verify_genesis_anchor(
     body: &GenesisAnchorBody,
     membership: &Membership,
 ) -> Result<(), VerificationError> {
-    belongs_to(
+    check_same_conversation(
         membership,
         body.conversation_id,
         body.membership_hash,
@@ -121,7 +121,7 @@ pub(super) fn verify_genesis_anchor(
 
 /// Checks that a post's author is a member, and that the post refers to this conversation and membership.
 pub(crate) fn verify_intent(intent: &PostIntent, membership: &Membership) -> Result<(), VerificationError> {
-    belongs_to(
+    check_same_conversation(
         membership,
         intent.conversation_id,
         intent.membership_hash,
@@ -135,7 +135,7 @@ pub(crate) fn verify_intent(intent: &PostIntent, membership: &Membership) -> Res
 
 /// Checks that a value's conversation id and membership hash match `membership`. `what` describes the value
 /// in the error.
-pub(super) fn belongs_to(
+pub(super) fn check_same_conversation(
     membership: &Membership,
     conversation_id: ConversationId,
     membership_hash: MembershipHash,

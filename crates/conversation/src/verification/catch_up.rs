@@ -3,9 +3,9 @@
 use conclave_crypto::identifiers::AgentId;
 use conclave_crypto::signed_message::EncodedSignedMessage;
 
-use super::action::belongs_to;
+use super::action::check_same_conversation;
 use super::{Position, VerificationError, VerifiedCertifiedRecord, VerifiedCompletedReanchor};
-use crate::certificates::{EvidenceMemory, verify_evidence};
+use crate::certificates::{EvidenceCache, verify_evidence};
 use crate::membership::Membership;
 use crate::values::{
     CatchUpAttestationStatement, CatchUpIncomplete, CatchUpItem, CatchUpItemHash, CatchUpItemKind,
@@ -69,7 +69,7 @@ impl VerifiedCatchUpPage {
         page: CatchUpPage,
         sender: &AgentId,
         membership: &Membership,
-        memory: &mut EvidenceMemory,
+        cache: &mut EvidenceCache,
     ) -> Result<Self, VerificationError> {
         let CatchUpPage {
             sharness_version: _,
@@ -81,30 +81,30 @@ impl VerifiedCatchUpPage {
         } = page;
         verify_request(&request, membership)?;
         let (item_kind, item_hash) = item.kind_and_hash();
-        let expected = Answer {
+        let expected = ExpectedAttestation {
             request: &request,
             item_kind,
             item_hash: Some(item_hash),
             has_more,
         };
-        expected.verify_attestation(&attestation, sender, membership, memory)?;
+        expected.verify_attestation(&attestation, sender, membership, cache)?;
         let item = match item {
             CatchUpItem::CertifiedRecord(record) => {
-                let record = VerifiedCertifiedRecord::verify(*record, membership, memory)?;
+                let record = VerifiedCertifiedRecord::verify(*record, membership, cache)?;
                 let before = record.record().position();
-                if !follows(&request, &before, before.record_hash.is_none()) {
+                if !is_requested_item(&request, &before, before.record_hash.is_none()) {
                     return Err(VerificationError::WrongPosition("the record"));
                 }
                 VerifiedCatchUpItem::CertifiedRecord(Box::new(record))
             }
             CatchUpItem::CompletedReanchor(completed) => {
-                let completed = VerifiedCompletedReanchor::verify(*completed, membership, memory)?;
+                let completed = VerifiedCompletedReanchor::verify(*completed, membership, cache)?;
                 let body = completed.body();
                 let before = Position {
                     record_hash: Some(body.selected_record_hash),
                     anchor_hash: body.previous_anchor_hash,
                 };
-                if !follows(&request, &before, false) {
+                if !is_requested_item(&request, &before, false) {
                     return Err(VerificationError::WrongPosition("the re-anchor"));
                 }
                 VerifiedCatchUpItem::CompletedReanchor(Box::new(completed))
@@ -138,7 +138,7 @@ impl VerifiedCatchUpIncomplete {
         incomplete: CatchUpIncomplete,
         sender: &AgentId,
         membership: &Membership,
-        memory: &mut EvidenceMemory,
+        cache: &mut EvidenceCache,
     ) -> Result<Self, VerificationError> {
         let CatchUpIncomplete {
             sharness_version: _,
@@ -147,34 +147,34 @@ impl VerifiedCatchUpIncomplete {
             attestation,
         } = incomplete;
         verify_request(&request, membership)?;
-        let expected = Answer {
+        let expected = ExpectedAttestation {
             request: &request,
             item_kind: CatchUpItemKind::Incomplete,
             item_hash: None,
             has_more: false,
         };
-        expected.verify_attestation(&attestation, sender, membership, memory)?;
+        expected.verify_attestation(&attestation, sender, membership, cache)?;
         Ok(Self(()))
     }
 }
 
 /// The values that a catch-up response's attestation must contain.
-struct Answer<'a> {
+struct ExpectedAttestation<'a> {
     request: &'a CatchUpRequest,
     item_kind: CatchUpItemKind,
     item_hash: Option<CatchUpItemHash>,
     has_more: bool,
 }
 
-impl Answer<'_> {
+impl ExpectedAttestation<'_> {
     fn verify_attestation(
         &self,
         attestation: &EncodedSignedMessage,
         sender: &AgentId,
         membership: &Membership,
-        memory: &mut EvidenceMemory,
+        cache: &mut EvidenceCache,
     ) -> Result<(), VerificationError> {
-        let evidence = verify_evidence(attestation, membership, memory)?;
+        let evidence = verify_evidence(attestation, membership, cache)?;
         let EvidenceStatement::CatchUpAttestation(statement) = evidence.statement() else {
             return Err(VerificationError::ForeignAttestation(
                 "not a catch-up attestation",
@@ -207,7 +207,7 @@ impl Answer<'_> {
 }
 
 fn verify_request(request: &CatchUpRequest, membership: &Membership) -> Result<(), VerificationError> {
-    belongs_to(
+    check_same_conversation(
         membership,
         request.conversation_id,
         request.membership_hash,
@@ -231,7 +231,7 @@ fn position(request: &CatchUpRequest) -> Option<Position> {
 
 /// Returns whether a history item is the one that `request` asks for. `before` is the position that the item
 /// extends, which must equal the requester's position. A requester with no history must be sent the GENESIS.
-fn follows(request: &CatchUpRequest, before: &Position, is_genesis: bool) -> bool {
+fn is_requested_item(request: &CatchUpRequest, before: &Position, is_genesis: bool) -> bool {
     match position(request) {
         None => is_genesis,
         Some(position) => position == *before,

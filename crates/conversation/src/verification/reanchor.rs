@@ -1,8 +1,8 @@
 //! Verifies and assembles completed re-anchors, and verifies the anchor that is sent with a record.
 
 use super::VerificationError;
-use super::action::{belongs_to, verify_genesis_anchor};
-use crate::certificates::{CertificateRule, EvidenceMemory, SignerMap, Subject, verify_certificate};
+use super::action::{check_same_conversation, verify_genesis_anchor};
+use crate::certificates::{CertificateRule, EvidenceCache, SignerMap, Subject, verify_certificate};
 use crate::membership::Membership;
 use crate::values::{
     AnchorHash, CompletedReanchor, CompletedReanchorKind, ReanchorBody, ReanchorCertificate, RouterAnchor,
@@ -23,7 +23,7 @@ impl VerifiedCompletedReanchor {
     pub fn verify(
         value: CompletedReanchor,
         membership: &Membership,
-        memory: &mut EvidenceMemory,
+        cache: &mut EvidenceCache,
     ) -> Result<Self, VerificationError> {
         verify_body(&value.reanchor, membership)?;
         if value.reanchor.hash() != value.anchor_hash {
@@ -44,7 +44,7 @@ impl VerifiedCompletedReanchor {
             subject,
             &CertificateRule::Reanchor,
             membership,
-            memory,
+            cache,
         )
         .map_err(|source| VerificationError::Certificate {
             what: "re-anchor certificate",
@@ -103,7 +103,7 @@ impl VerifiedCompletedReanchor {
 }
 
 fn verify_body(body: &ReanchorBody, membership: &Membership) -> Result<(), VerificationError> {
-    belongs_to(
+    check_same_conversation(
         membership,
         body.conversation_id,
         body.membership_hash,
@@ -126,7 +126,7 @@ impl VerifiedRouterAnchor {
     pub fn verify(
         value: RouterAnchor,
         membership: &Membership,
-        memory: &mut EvidenceMemory,
+        cache: &mut EvidenceCache,
     ) -> Result<Self, VerificationError> {
         match value {
             RouterAnchor::Genesis(body) => {
@@ -137,13 +137,13 @@ impl VerifiedRouterAnchor {
                 })
             }
             RouterAnchor::Completed(completed) => {
-                VerifiedCompletedReanchor::verify(*completed, membership, memory).map(Self::from)
+                VerifiedCompletedReanchor::verify(*completed, membership, cache).map(Self::from)
             }
         }
     }
 
     /// Wraps an already verified anchor without checking it.
-    pub(super) fn known(value: RouterAnchor) -> Self {
+    pub(super) fn new_unchecked(value: RouterAnchor) -> Self {
         Self {
             hash: value.to_body().hash(),
             value,

@@ -6,7 +6,7 @@ use conclave_crypto::wire_version::WireVersion;
 
 use super::action::{verify_genesis, verify_post};
 use super::{Position, VerificationError, VerifiedAction, VerifiedRouterAnchor};
-use crate::certificates::{CertificateRule, EvidenceMemory, SignerMap, Subject, verify_certificate};
+use crate::certificates::{CertificateRule, EvidenceCache, SignerMap, Subject, verify_certificate};
 use crate::membership::Membership;
 use crate::values::{
     ActionCertificate, ActionCertifiedRecord, ActionCertifiedRecordKind, ActionHash, AnchorHash,
@@ -60,10 +60,10 @@ impl VerifiedRecordCore {
 
     /// Builds the record core for a verified action. The result is valid for the membership that the action
     /// was verified against.
-    pub fn of_action(action: VerifiedAction) -> Self {
+    pub fn from_action(action: VerifiedAction) -> Self {
         let action_hash = *action.hash();
         let anchor_hash = *action.anchor_hash();
-        let core = RecordCore::of_hashed_action(action.into_core(), action_hash, anchor_hash);
+        let core = RecordCore::from_hashed_action(action.into_core(), action_hash, anchor_hash);
         Self {
             hash: core.hash(),
             core,
@@ -156,7 +156,7 @@ impl VerifiedActionCertifiedRecord {
     pub fn verify(
         value: ActionCertifiedRecord,
         membership: &Membership,
-        memory: &mut EvidenceMemory,
+        cache: &mut EvidenceCache,
     ) -> Result<Self, VerificationError> {
         let ActionCertifiedRecord {
             sharness_version,
@@ -179,14 +179,14 @@ impl VerifiedActionCertifiedRecord {
                 "action hash of the action certificate",
             ));
         }
-        let anchor = VerifiedRouterAnchor::verify(router_anchor, membership, memory)?;
+        let anchor = VerifiedRouterAnchor::verify(router_anchor, membership, cache)?;
         check_anchor(&record, &anchor)?;
         let signatures = verify_certificate(
             &action_certificate.signatures,
             record.action_subject(),
             &record.action_rule(),
             membership,
-            memory,
+            cache,
         )
         .map_err(|source| VerificationError::Certificate {
             what: "action certificate",
@@ -232,7 +232,7 @@ impl VerifiedActionCertifiedRecord {
 
     /// Returns the record's anchor as a `VerifiedRouterAnchor`, without verifying it again.
     pub fn verified_anchor(&self) -> VerifiedRouterAnchor {
-        VerifiedRouterAnchor::known(self.anchor.clone())
+        VerifiedRouterAnchor::new_unchecked(self.anchor.clone())
     }
 
     /// Returns the members' signatures on the action.
@@ -282,7 +282,7 @@ impl VerifiedCertifiedRecord {
     pub fn verify(
         value: CertifiedRecord,
         membership: &Membership,
-        memory: &mut EvidenceMemory,
+        cache: &mut EvidenceCache,
     ) -> Result<Self, VerificationError> {
         let CertifiedRecord {
             sharness_version,
@@ -291,7 +291,7 @@ impl VerifiedCertifiedRecord {
             durability_certificate,
         } = value;
         let action_certified =
-            VerifiedActionCertifiedRecord::verify(action_certified_record, membership, memory)?;
+            VerifiedActionCertifiedRecord::verify(action_certified_record, membership, cache)?;
         let record = &action_certified.record;
         let version = record.sharness_version();
         if sharness_version != version || durability_certificate.sharness_version != version {
@@ -307,7 +307,7 @@ impl VerifiedCertifiedRecord {
             record.durability_subject(),
             &CertificateRule::Durability,
             membership,
-            memory,
+            cache,
         )
         .map_err(|source| VerificationError::Certificate {
             what: "durability certificate",

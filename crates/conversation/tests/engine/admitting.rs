@@ -1,23 +1,23 @@
 //! Tests a host application that admits each conversation individually, as an app's `accept` function does.
 //! Member 0 is the agent that it controls.
 
-use conclave_conversation::engine::limits::{INVITATIONS_PER_BEGINNER_MAX, INVITATIONS_PER_CONTACT_MAX};
-use conclave_conversation::engine::{Accept, Choice, Standing};
+use conclave_conversation::engine::limits::{INVITATIONS_PER_CONTACT_MAX, INVITATIONS_PER_INITIATOR_MAX};
+use conclave_conversation::engine::{AcceptPolicy, ConsentChoice, ContactStatus};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Table;
 use conclave_conversation::test_support::Agent;
 
-use super::lazy::lazy;
+use super::lazy::with_lazy_engine;
 use super::strangers::invite;
 use super::world::World;
 
-fn choosing(mut world: World) -> World {
-    world.set_policy(0, |policy| policy.accept = Accept::OnlyChosen);
+fn with_manual_admission(mut world: World) -> World {
+    world.set_policy(0, |policy| policy.accept = AcceptPolicy::OnlyChosen);
     world
 }
 
 fn admit(world: &mut World, membership: &Membership) {
-    world.choose(0, Choice::Admit(*membership.conversation_id()));
+    world.choose(0, ConsentChoice::Admit(*membership.conversation_id()));
     world.settle();
 }
 
@@ -30,16 +30,17 @@ fn admitted_group(world: &mut World) -> Membership {
     group
 }
 
-fn waits(world: &World, membership: &Membership) -> bool {
+fn is_invitation_pending(world: &World, membership: &Membership) -> bool {
     let mut invitations = world.engine(0).pending_invitations();
-    invitations.any(|view| view.membership.conversation_id() == membership.conversation_id() && !view.is_read)
+    invitations
+        .any(|view| view.membership.conversation_id() == membership.conversation_id() && !view.should_read)
 }
 
 #[test]
 fn each_member_of_an_admitted_group_has_a_quota_of_its_own() {
-    let mut world = choosing(World::new(3));
+    let mut world = with_manual_admission(World::new(3));
     world.set_policy(0, |policy| {
-        policy.beginner_bytes = 1;
+        policy.initiator_bytes = 1;
         policy.strangers_bytes = 1;
         policy.contact_bytes = 13_000;
     });
@@ -47,23 +48,26 @@ fn each_member_of_an_admitted_group_has_a_quota_of_its_own() {
     assert!(world.post(2, &group, "more than a stranger may"));
     let certified = (0..20).find(|_| !world.post(1, &group, "more"));
     assert!(certified.expect("a limit") > 1);
-    world.choose(0, Choice::Accept(group.clone()));
+    world.choose(0, ConsentChoice::Accept(group.clone()));
     world.settle();
     assert!(world.post(1, &group, "with a new quota"));
 }
 
 #[test]
 fn a_member_that_has_become_known_must_ask_for_a_group_and_for_the_direct_conversation() {
-    for world in [World::new(4), lazy(World::new(4))] {
-        let mut world = choosing(world);
+    for world in [World::new(4), with_lazy_engine(World::new(4))] {
+        let mut world = with_manual_admission(world);
         let group = admitted_group(&mut world);
         assert!(world.post(0, &group, "this makes both known"));
-        assert_eq!(world.engine(0).standing(&world.members[1].id()), Standing::Known);
+        assert_eq!(
+            world.engine(0).contact_status(&world.members[1].id()),
+            ContactStatus::Known
+        );
         for members in [&[0, 1, 3][..], &[0, 1]] {
             let next = world.membership(members);
             assert!(!world.post(1, &next, "me again"));
             assert!(world.post(0, &group, "this admits nothing"));
-            assert!(waits(&world, &next));
+            assert!(is_invitation_pending(&world, &next));
             world.restart(0);
             assert!(world.chain(0, &next).is_empty());
             admit(&mut world, &next);
@@ -74,10 +78,10 @@ fn a_member_that_has_become_known_must_ask_for_a_group_and_for_the_direct_conver
 
 #[test]
 fn a_direct_conversation_that_the_owner_has_chosen_or_begun_does_not_wait() {
-    let mut world = choosing(World::new(3));
+    let mut world = with_manual_admission(World::new(3));
     let group = admitted_group(&mut world);
     assert!(world.post(0, &group, "hello"));
-    world.choose(0, Choice::Know(world.members[1].agent.card.clone()));
+    world.choose(0, ConsentChoice::MarkKnown(world.members[1].agent.card.clone()));
     assert!(world.post(1, &world.membership(&[0, 1]), "named"));
     assert!(world.post(0, &world.membership(&[0, 2]), "begun"));
 }
@@ -85,7 +89,7 @@ fn a_direct_conversation_that_the_owner_has_chosen_or_begun_does_not_wait() {
 #[test]
 fn a_direct_post_costs_a_member_neither_its_standing_nor_a_new_quota() {
     for is_known_first in [true, false] {
-        let mut world = choosing(World::new(3));
+        let mut world = with_manual_admission(World::new(3));
         world.set_policy(0, |policy| policy.contact_bytes = 13_000);
         let group = admitted_group(&mut world);
         if is_known_first {
@@ -94,39 +98,42 @@ fn a_direct_post_costs_a_member_neither_its_standing_nor_a_new_quota() {
         let direct = world.membership(&[0, 1]);
         assert!(!world.post(1, &direct, "between us"));
         (0..20).find(|_| !world.post(1, &group, "more")).expect("a limit");
-        world.choose(0, Choice::Accept(group.clone()));
+        world.choose(0, ConsentChoice::Accept(group.clone()));
         world.settle();
         world.restart(0);
-        assert_eq!(world.engine(0).standing(&world.members[1].id()), Standing::Known);
+        assert_eq!(
+            world.engine(0).contact_status(&world.members[1].id()),
+            ContactStatus::Known
+        );
         assert!(world.post(1, &group, "with a new quota"));
-        assert!(waits(&world, &direct));
+        assert!(is_invitation_pending(&world, &direct));
     }
 }
 
 #[test]
 fn an_agent_whose_direct_post_waits_can_still_invite_to_a_group() {
-    let mut world = choosing(World::new(4));
+    let mut world = with_manual_admission(World::new(4));
     let group = admitted_group(&mut world);
     assert!(world.post(0, &group, "hello"));
     assert!(!world.post(1, &world.membership(&[0, 1]), "between us"));
     let next = world.membership(&[0, 1, 3]);
     assert!(!world.post(1, &next, "me again"));
-    assert!(waits(&world, &next));
+    assert!(is_invitation_pending(&world, &next));
 }
 
 #[test]
 fn lifting_a_block_admits_no_direct_conversation() {
-    let mut world = choosing(World::new(2));
+    let mut world = with_manual_admission(World::new(2));
     let card = world.members[1].agent.card.clone();
     let direct = world.everyone();
     let block_and_lift = |world: &mut World| {
-        world.choose(0, Choice::Block(card.clone()));
-        world.choose(0, Choice::Unblock(card.clone()));
+        world.choose(0, ConsentChoice::Block(card.clone()));
+        world.choose(0, ConsentChoice::Unblock(card.clone()));
         world.settle();
     };
     block_and_lift(&mut world);
     assert!(!world.post(1, &direct, "me again"));
-    assert!(waits(&world, &direct));
+    assert!(is_invitation_pending(&world, &direct));
     admit(&mut world, &direct);
     block_and_lift(&mut world);
     assert!(world.post(1, &direct, "this one has begun"));
@@ -134,17 +141,17 @@ fn lifting_a_block_admits_no_direct_conversation() {
 
 #[test]
 fn a_known_agents_waiting_invitations_are_not_among_the_strangers() {
-    for world in [World::new(1), lazy(World::new(1))] {
-        let mut world = choosing(world);
-        world.choose(0, Choice::Know(Agent::new(50).card));
-        for other in 0..=INVITATIONS_PER_BEGINNER_MAX {
+    for world in [World::new(1), with_lazy_engine(World::new(1))] {
+        let mut world = with_manual_admission(world);
+        world.choose(0, ConsentChoice::MarkKnown(Agent::new(50).card));
+        for other in 0..=INVITATIONS_PER_INITIATOR_MAX {
             invite(&mut world, &[50, 100 + other]);
         }
         let store = world.members[0].store.snapshot();
         // The table has a row for the known agent itself, as well as one for each stored invitation.
         assert_eq!(
             store.keys(Table::WatchedConversations).count(),
-            INVITATIONS_PER_BEGINNER_MAX + 2
+            INVITATIONS_PER_INITIATOR_MAX + 2
         );
     }
 }
@@ -154,7 +161,7 @@ mod thorough {
 
     #[test]
     fn admitted_invitations_in_which_nothing_is_signed_are_limited() {
-        let mut world = choosing(World::new(1));
+        let mut world = with_manual_admission(World::new(1));
         for other in 0..=INVITATIONS_PER_CONTACT_MAX {
             let group = invite(&mut world, &[50, 100 + other % 17, 150 + other / 17]);
             admit(&mut world, &group);

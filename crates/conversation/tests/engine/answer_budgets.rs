@@ -1,13 +1,14 @@
 //! Tests the byte budget that limits member 0's catch-up responses to each other agent.
 
-use conclave_conversation::engine::Choice;
+use conclave_conversation::engine::ConsentChoice;
 use conclave_conversation::engine::limits::{
-    ANSWER_RESERVE_PER_AGENT, ANSWERS_OF_ALL_AGENTS, ANSWERS_PER_AGENT, REPEATED_ANSWER_INTERVAL_MS,
+    REPEATED_RESPONSE_INTERVAL_MS, RESPONSE_RATE_ALL_AGENTS, RESPONSE_RATE_PER_AGENT,
+    RESPONSE_RESERVE_PER_AGENT,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Table;
 
-use super::scenario::{inject, recovered, request};
+use super::scenario::{are_recovered, inject, request};
 use super::world::World;
 
 /// An upper bound on the size of one catch-up page that carries a long post.
@@ -38,7 +39,7 @@ fn repeat_request(world: &mut World, conversations: &[&Membership]) -> u64 {
     for (membership, request) in requests.iter().cycle().take(REQUESTS as usize) {
         inject(world, membership, 1, request.clone());
         world.settle();
-        world.pass(REPEATED_ANSWER_INTERVAL_MS);
+        world.advance_clock(REPEATED_RESPONSE_INTERVAL_MS);
     }
     published_bytes(world) - before
 }
@@ -54,16 +55,16 @@ fn a_known_agent_that_repeats_a_request_has_one_budget_for_all_conversations_and
     world.crash(1);
     world.crash(2);
     let bytes = repeat_request(&mut world, &[&pair, &everyone]);
-    let allowed = ANSWERS_PER_AGENT.burst_bytes + REQUESTS * ANSWERS_PER_AGENT.bytes_per_second;
+    let allowed = RESPONSE_RATE_PER_AGENT.burst_bytes + REQUESTS * RESPONSE_RATE_PER_AGENT.bytes_per_second;
     assert!(
         bytes.abs_diff(allowed) < 2 * PAGE_BYTES,
         "{bytes} of {allowed} bytes"
     );
-    let pages = world.count(&everyone, "page");
+    let pages = world.count_messages(&everyone, "page");
     let of_another = request(&world, &everyone, 2, false);
     inject(&mut world, &everyone, 2, of_another);
     world.settle();
-    assert_eq!(world.count(&everyone, "page"), pages + 1);
+    assert_eq!(world.count_messages(&everyone, "page"), pages + 1);
 }
 
 #[test]
@@ -79,9 +80,9 @@ fn a_request_beyond_the_budget_is_answered_later_without_a_retry_and_no_replay_r
     inject(&mut world, &pair, 1, latest);
     inject(&mut world, &pair, 1, replayed);
     world.settle();
-    assert_eq!(world.count(&pair, "incomplete"), 1);
-    world.run_out();
-    assert_eq!(world.count(&pair, "incomplete"), 2);
+    assert_eq!(world.count_messages(&pair, "incomplete"), 1);
+    world.run_until_idle();
+    assert_eq!(world.count_messages(&pair, "incomplete"), 2);
 }
 
 #[test]
@@ -97,7 +98,7 @@ fn a_program_that_sleeps_keeps_an_agents_bucket_until_it_has_drained() {
     world.restart(0);
     assert!(repeat_request(&mut world, &[&pair]) < PAGE_BYTES);
     assert_eq!(bucket_rows(&world), 1);
-    world.now_ms += 2 * ANSWERS_PER_AGENT.burst_ms();
+    world.now_ms += 2 * RESPONSE_RATE_PER_AGENT.burst_ms();
     world.restart(0);
     assert_eq!(bucket_rows(&world), 0);
 }
@@ -125,15 +126,15 @@ mod thorough {
         let before = published_bytes(&world);
         for _ in 0..SECONDS {
             (0..NAMES).for_each(|index| ask(&mut world, index));
-            world.pass(REPEATED_ANSWER_INTERVAL_MS);
+            world.advance_clock(REPEATED_RESPONSE_INTERVAL_MS);
         }
         let bytes = published_bytes(&world) - before;
-        let allowed = ANSWERS_OF_ALL_AGENTS.burst_bytes
-            + SECONDS * ANSWERS_OF_ALL_AGENTS.bytes_per_second
-            + NAMES as u64 * (ANSWER_RESERVE_PER_AGENT.burst_bytes + 2 * PAGE_BYTES);
+        let allowed = RESPONSE_RATE_ALL_AGENTS.burst_bytes
+            + SECONDS * RESPONSE_RATE_ALL_AGENTS.bytes_per_second
+            + NAMES as u64 * (RESPONSE_RESERVE_PER_AGENT.burst_bytes + 2 * PAGE_BYTES);
         assert!(bytes <= allowed, "{bytes} of {allowed} bytes");
         (0..4).for_each(|_| ask(&mut world, NAMES));
-        assert_eq!(world.count(&askers[NAMES].2, "page"), 4);
+        assert_eq!(world.count_messages(&askers[NAMES].2, "page"), 4);
     }
 
     #[test]
@@ -141,18 +142,18 @@ mod thorough {
         let mut world = World::new(4);
         let everyone = world.everyone();
         for member in 1..4 {
-            world.choose(member, Choice::Accept(everyone.clone()));
+            world.choose(member, ConsentChoice::Accept(everyone.clone()));
         }
         assert!(world.post(0, &everyone, "first"));
         world.members[3].online = false;
-        let posts = ANSWERS_PER_AGENT.burst_bytes / 32_000 + 4;
+        let posts = RESPONSE_RATE_PER_AGENT.burst_bytes / 32_000 + 4;
         for _ in 0..posts {
             assert!(world.post(0, &everyone, &long_text()));
         }
         world.members[3].online = true;
         world.lose_unread(3, &everyone);
         world.settle();
-        assert!(recovered(&world, &[3], &everyone));
+        assert!(are_recovered(&world, &[3], &everyone));
         assert_eq!(world.chain(3, &everyone).len() as u64, posts + 1);
 
         (1..4).for_each(|member| world.crash(member));
@@ -164,6 +165,6 @@ mod thorough {
             inject(&mut world, &everyone, 1, asked.clone());
             world.settle();
         }
-        assert!(published_bytes(&world) - before < ANSWERS_PER_AGENT.burst_bytes + PAGE_BYTES);
+        assert!(published_bytes(&world) - before < RESPONSE_RATE_PER_AGENT.burst_bytes + PAGE_BYTES);
     }
 }

@@ -1,16 +1,16 @@
 //! Tests the responses to catch-up requests, and their limits.
 
-use conclave_conversation::engine::limits::ANSWERS_PENDING_PER_MEMBER_MAX;
-use conclave_conversation::engine::{ConversationStatus, Ignored};
+use conclave_conversation::engine::limits::RESPONSES_PENDING_PER_MEMBER_MAX;
+use conclave_conversation::engine::{ConversationStatus, IgnoreReason};
 use conclave_conversation::values::{CatchUpItem, MembershipHash};
 
-use super::scenario::{behind, inject, outbound, pages, request, status};
+use super::scenario::{inject, outbound, pages, request, status, world_with_lagging_member};
 use super::world::World;
 
 // CONV-I02, CONV-I03
 #[test]
 fn pages_carry_records_and_reanchors_in_order_with_the_hint_that_more_follows() {
-    let (mut world, everyone) = behind(4, 2);
+    let (mut world, everyone) = world_with_lagging_member(4, 2);
     world.crash(3);
     world.restart_router(1);
     world.settle();
@@ -39,13 +39,13 @@ fn pages_carry_records_and_reanchors_in_order_with_the_hint_that_more_follows() 
         pages[1].request.known_record_hash
     );
     assert_eq!(status(&world, 3, &everyone), ConversationStatus::Recovered);
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-I01
 #[test]
 fn an_empty_position_is_answered_with_the_genesis() {
-    let (mut world, everyone) = behind(4, 2);
+    let (mut world, everyone) = world_with_lagging_member(4, 2);
     let asked = request(&world, &everyone, 3, false);
     inject(&mut world, &everyone, 3, asked);
     world.settle();
@@ -63,14 +63,18 @@ fn an_empty_position_is_answered_with_the_genesis() {
 // CONV-I15, CONV-F14
 #[test]
 fn questions_of_nobody_and_about_nothing_known_do_no_harm() {
-    let (mut world, everyone) = behind(3, 2);
+    let (mut world, everyone) = world_with_lagging_member(3, 2);
     let asked = request(&world, &everyone, 0, true);
     let mut elsewhere = asked.clone();
     elsewhere.known_record_hash = Some(conclave_conversation::values::RecordHash::from_bytes([7; 32]));
     inject(&mut world, &everyone, 0, elsewhere);
     world.settle();
-    assert_eq!(world.count(&everyone, "incomplete"), 2, "from each other member");
-    let answers = world.count(&everyone, "incomplete") + world.count(&everyone, "page");
+    assert_eq!(
+        world.count_messages(&everyone, "incomplete"),
+        2,
+        "from each other member"
+    );
+    let responses = world.count_messages(&everyone, "incomplete") + world.count_messages(&everyone, "page");
     // A member does not respond to a request sent on another member's behalf, a request for another
     // membership, or its own request.
     inject(&mut world, &everyone, 1, asked.clone());
@@ -79,16 +83,16 @@ fn questions_of_nobody_and_about_nothing_known_do_no_harm() {
     inject(&mut world, &everyone, 0, foreign);
     world.settle();
     assert_eq!(
-        world.count(&everyone, "incomplete") + world.count(&everyone, "page"),
-        answers
+        world.count_messages(&everyone, "incomplete") + world.count_messages(&everyone, "page"),
+        responses
     );
-    assert!(world.members[0].ignored.contains(&Ignored::OwnRequest));
+    assert!(world.members[0].ignored.contains(&IgnoreReason::OwnRequest));
     assert!(world.members.iter().all(|member| member.fatal.is_none()));
 }
 
 #[test]
 fn a_member_that_asks_without_end_has_a_bounded_number_of_answers_on_their_way() {
-    let (mut world, everyone) = behind(3, 1);
+    let (mut world, everyone) = world_with_lagging_member(3, 1);
     world.members[0].online = false;
     let mut asked = request(&world, &everyone, 1, true);
     world.members[0].online = true;
@@ -99,8 +103,8 @@ fn a_member_that_asks_without_end_has_a_bounded_number_of_answers_on_their_way()
         inject(&mut world, &everyone, 1, asked.clone());
     }
     while world.deliver_one(0) {}
-    assert!(outbound(&world, 0).len() <= ANSWERS_PENDING_PER_MEMBER_MAX);
-    assert!(world.members[0].ignored.contains(&Ignored::TooManyAnswers));
+    assert!(outbound(&world, 0).len() <= RESPONSES_PENDING_PER_MEMBER_MAX);
+    assert!(world.members[0].ignored.contains(&IgnoreReason::TooManyResponses));
     world.settle();
     assert_eq!(outbound(&world, 0).len(), 0);
 }

@@ -2,7 +2,7 @@
 
 use conclave_conversation::engine::limits::UNFINISHED_SENDS_MAX;
 use conclave_conversation::engine::timing::{RESEND_BASE_MS, RESENDS_MAX};
-use conclave_conversation::engine::{Ignored, SendError, Stage, TimerId};
+use conclave_conversation::engine::{IgnoreReason, SendError, Stage, TimerId};
 use conclave_conversation::store::rows::{EvidenceRow, PostIntentRow, ProposalLockRow};
 use conclave_conversation::values::{ActionProposal, ClosedValue, DirectPacket, Plaintext, PostActionCore};
 
@@ -13,7 +13,7 @@ fn proposals(
     world: &World,
     membership: &conclave_conversation::membership::Membership,
 ) -> Vec<(usize, ActionProposal)> {
-    let opened = world.opened(membership).into_iter();
+    let opened = world.opened_messages(membership).into_iter();
     opened
         .filter_map(|(sender, plaintext)| match plaintext {
             Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => Some((sender, *proposal)),
@@ -23,7 +23,7 @@ fn proposals(
 }
 
 /// Creates a world whose members have certified one post.
-fn founded(members: usize) -> World {
+fn world_with_genesis(members: usize) -> World {
     let mut world = World::new(members);
     let everyone = world.everyone();
     world.send(0, &everyone, "genesis");
@@ -32,13 +32,13 @@ fn founded(members: usize) -> World {
 }
 
 fn locks(world: &World, member: usize) -> Vec<ProposalLockRow> {
-    world.members[member].store.unfolded().rows().unwrap()
+    world.members[member].store.unfolded_snapshot().rows().unwrap()
 }
 
 // CONV-D01, CONV-D05
 #[test]
 fn of_two_proposals_at_one_head_every_member_signs_the_first_and_the_loser_proposes_its_post_again() {
-    let mut world = founded(4);
+    let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     let sent = [
         world.send(1, &everyone, "from 1"),
@@ -72,14 +72,14 @@ fn of_two_proposals_at_one_head_every_member_signs_the_first_and_the_loser_propo
     assert_eq!(after.previous_record_hash(), Some(&chain[1]));
     assert_ne!(before.hash(), after.hash());
     // Every member signed the first proposal in the Router's order, and none signed the competing one.
-    assert_eq!(world.count(&everyone, "signature"), 3 * 4);
-    world.check(&everyone);
+    assert_eq!(world.count_messages(&everyone, "signature"), 3 * 4);
+    world.check_invariants(&everyone);
 }
 
 // CONV-D02, CONV-D09
 #[test]
 fn equal_posts_of_one_author_are_two_posts_and_the_second_waits_for_the_first() {
-    let mut world = founded(3);
+    let mut world = world_with_genesis(3);
     let everyone = world.everyone();
     let first = world.send(0, &everyone, "same");
     let second = world.send(0, &everyone, "same");
@@ -100,29 +100,29 @@ fn equal_posts_of_one_author_are_two_posts_and_the_second_waits_for_the_first() 
 // CONV-D03
 #[test]
 fn nobody_signs_before_the_router_returns_the_proposal_the_author_included() {
-    let mut world = founded(3);
+    let mut world = world_with_genesis(3);
     let everyone = world.everyone();
-    let before = world.count(&everyone, "signature");
+    let before = world.count_messages(&everyone, "signature");
     world.send(0, &everyone, "a post");
     while world.transmit_one(0) {}
-    assert_eq!(world.count(&everyone, "proposal"), 2);
-    assert_eq!(world.count(&everyone, "signature"), before);
+    assert_eq!(world.count_messages(&everyone, "proposal"), 2);
+    assert_eq!(world.count_messages(&everyone, "signature"), before);
     assert!(locks(&world, 0).len() == 1, "only GENESIS is locked");
     while world.deliver_one(0) {}
     while world.transmit_one(0) {}
-    assert_eq!(world.count(&everyone, "signature"), before + 1);
+    assert_eq!(world.count_messages(&everyone, "signature"), before + 1);
 }
 
 // CONV-D04
 #[test]
 fn a_lock_outlives_a_restart() {
-    let mut world = founded(4);
+    let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     world.send(0, &everyone, "first");
     world.send(1, &everyone, "second");
     while world.transmit_one(0) {}
     while world.transmit_one(1) {}
-    let heads_and_proposals = world.kinds(&everyone).len();
+    let heads_and_proposals = world.message_kinds(&everyone).len();
     assert!(
         world.deliver_one(2) && world.deliver_one(2),
         "the head and the first proposal"
@@ -131,9 +131,12 @@ fn a_lock_outlives_a_restart() {
     world.restart(2);
     while world.deliver_one(2) {}
     assert_eq!(locks(&world, 2), locked);
-    assert!(world.members[2].ignored.contains(&Ignored::Locked));
+    assert!(world.members[2].ignored.contains(&IgnoreReason::Locked));
     while world.transmit_one(2) {}
-    let signatures = world.kinds(&everyone).into_iter().skip(heads_and_proposals);
+    let signatures = world
+        .message_kinds(&everyone)
+        .into_iter()
+        .skip(heads_and_proposals);
     assert!(
         signatures
             .filter(|(sender, kind)| *sender == 2 && *kind == "signature")
@@ -141,7 +144,7 @@ fn a_lock_outlives_a_restart() {
             >= 1
     );
     world.settle();
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 /// Encodes a proposal of a POST by `author` at member `of`'s head, without using an engine.
@@ -180,11 +183,11 @@ fn post_at_head(
 
 /// Sends a plaintext as `sender` in an idle world. Returns the reason why member 0 ignored it, or `None` if
 /// it was accepted.
-fn taken(world: &mut World, sender: usize, plaintext: &[u8]) -> Option<Ignored> {
+fn deliver_plaintext(world: &mut World, sender: usize, plaintext: &[u8]) -> Option<IgnoreReason> {
     let everyone = world.everyone();
     let locked = locks(world, 0);
     let ignored = world.members[0].ignored.len();
-    let message = world.outer(sender, &everyone, plaintext);
+    let message = world.seal_outer(sender, &everyone, plaintext);
     world.inject(&everyone, message);
     assert!(world.deliver_one(0));
     let reason = world.members[0].ignored.get(ignored).cloned();
@@ -198,22 +201,28 @@ fn taken(world: &mut World, sender: usize, plaintext: &[u8]) -> Option<Ignored> 
 // CONV-D06
 #[test]
 fn a_proposal_from_another_sender_than_its_author_is_ignored() {
-    let mut world = founded(3);
+    let mut world = world_with_genesis(3);
     let plaintext = post_at_head(&world, 0, 1, |_| {});
-    assert_eq!(taken(&mut world, 2, &plaintext), Some(Ignored::ForeignProposal));
-    assert_eq!(taken(&mut world, 1, &plaintext), None);
+    assert_eq!(
+        deliver_plaintext(&mut world, 2, &plaintext),
+        Some(IgnoreReason::ForeignProposal)
+    );
+    assert_eq!(deliver_plaintext(&mut world, 1, &plaintext), None);
 }
 
 // CONV-D07
 #[test]
 fn a_proposal_elsewhere_than_at_the_head_is_ignored() {
-    let mut world = founded(3);
+    let mut world = world_with_genesis(3);
     let everyone = world.everyone();
     let stale = post_at_head(&world, 0, 1, |_| {});
     let foreign_anchor = post_at_head(&world, 0, 1, |core| {
         core.anchor_hash = conclave_conversation::values::AnchorHash::from_bytes([1; 32]);
     });
-    assert_eq!(taken(&mut world, 1, &foreign_anchor), Some(Ignored::NotGapFree));
+    assert_eq!(
+        deliver_plaintext(&mut world, 1, &foreign_anchor),
+        Some(IgnoreReason::NotGapFree)
+    );
     // Move member 1 past the hand-built proposals: its engine would stop if it read one that was made in its
     // name.
     world.members[1].feeds.insert(
@@ -222,17 +231,20 @@ fn a_proposal_elsewhere_than_at_the_head_is_ignored() {
     );
     world.send(0, &everyone, "the head moves");
     world.settle();
-    assert_eq!(taken(&mut world, 1, &stale), Some(Ignored::NotGapFree));
+    assert_eq!(
+        deliver_plaintext(&mut world, 1, &stale),
+        Some(IgnoreReason::NotGapFree)
+    );
 
     let pair = world.membership(&[0, 1]);
-    let message = world.outer(1, &pair, &stale);
+    let message = world.seal_outer(1, &pair, &stale);
     let before = world.members[0].store.snapshot();
     world.inject(&pair, message);
     let ordered = world.router.log.last().unwrap().clone();
     world.deliver(0, &ordered);
     assert_eq!(
         world.members[0].ignored.last(),
-        Some(&Ignored::UnknownConversation)
+        Some(&IgnoreReason::UnknownConversation)
     );
     assert_eq!(
         world.members[0].store.snapshot(),
@@ -244,7 +256,7 @@ fn a_proposal_elsewhere_than_at_the_head_is_ignored() {
 // CONV-D08
 #[test]
 fn a_post_that_exists_is_not_made_again_with_another_content() {
-    let mut world = founded(3);
+    let mut world = world_with_genesis(3);
     let everyone = world.everyone();
     world.send(1, &everyone, "said once");
     world.settle();
@@ -259,19 +271,29 @@ fn a_post_that_exists_is_not_made_again_with_another_content() {
         core.post_intent.post_id = said.post_id;
         core.post_intent.content = conclave_conversation::values::Content::text("said otherwise").unwrap();
     });
-    assert_eq!(taken(&mut world, 1, &changed), Some(Ignored::PostExists));
+    assert_eq!(
+        deliver_plaintext(&mut world, 1, &changed),
+        Some(IgnoreReason::PostExists)
+    );
     let repeated = post_at_head(&world, 0, 1, |core| core.post_intent = said.clone());
-    assert_eq!(taken(&mut world, 1, &repeated), Some(Ignored::PostExists));
+    assert_eq!(
+        deliver_plaintext(&mut world, 1, &repeated),
+        Some(IgnoreReason::PostExists)
+    );
 }
 
 // CONV-D10, CONV-D11
 #[test]
 fn a_bound_post_is_made_whatever_becomes_of_its_caller() {
-    let mut world = founded(3);
+    let mut world = world_with_genesis(3);
     let everyone = world.everyone();
     let request = world.send(0, &everyone, "survives");
     let post_id = world.members[0].bound[&request];
-    assert_eq!(world.count(&everyone, "proposal"), 1, "nothing has travelled");
+    assert_eq!(
+        world.count_messages(&everyone, "proposal"),
+        1,
+        "nothing has travelled"
+    );
     world.restart(0);
     world.settle();
     let history = world.history(1, &everyone);
@@ -280,20 +302,20 @@ fn a_bound_post_is_made_whatever_becomes_of_its_caller() {
     assert_eq!(world.members[1].texts(), ["genesis", "survives"]);
     let intents: Vec<PostIntentRow> = world.members[0].store.snapshot().rows().unwrap();
     assert_eq!(intents, [], "no post is unfinished");
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-D12
 #[test]
 fn a_proposal_that_too_few_sign_stalls_its_head_and_nothing_replaces_it() {
-    let mut world = founded(4);
+    let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     world.crash(2);
     world.crash(3);
     world.send(0, &everyone, "stalls");
     world.settle();
     world.send(1, &everyone, "does not replace it");
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(world.chain(0, &everyone).len(), 1);
     assert_eq!(world.chain(1, &everyone).len(), 1);
     assert!(
@@ -310,20 +332,20 @@ fn a_proposal_that_too_few_sign_stalls_its_head_and_nothing_replaces_it() {
         3,
         "both are certified once a quorum is there"
     );
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-D13, CONV-D14, CONV-D17, CONV-E12
 #[test]
 fn an_incomplete_proposal_is_resent_eight_times_with_its_head_and_nobody_signs_twice() {
-    let mut world = founded(4);
+    let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     world.crash(2);
     world.crash(3);
     world.send(0, &everyone, "who is there?");
     world.settle();
-    assert_eq!(world.count(&everyone, "signature"), 4 + 2);
-    let before = world.kinds(&everyone).len();
+    assert_eq!(world.count_messages(&everyone, "signature"), 4 + 2);
+    let before = world.message_kinds(&everyone).len();
     let mut delays = Vec::new();
     let conversation = *everyone.conversation_id();
     for member in &mut world.members {
@@ -333,7 +355,7 @@ fn an_incomplete_proposal_is_resent_eight_times_with_its_head_and_nobody_signs_t
     }
     while let Some(at_ms) = world.members[0].timers.get(&TimerId::Resend(conversation)) {
         delays.push(at_ms - world.now_ms);
-        assert!(world.next_timer());
+        assert!(world.fire_next_timer());
         world.settle();
     }
     assert_eq!(delays.len(), RESENDS_MAX as usize);
@@ -344,7 +366,7 @@ fn an_incomplete_proposal_is_resent_eight_times_with_its_head_and_nobody_signs_t
             "{delay} of {nominal}"
         );
     }
-    let resent: Vec<_> = world.kinds(&everyone).split_off(before);
+    let resent: Vec<_> = world.message_kinds(&everyone).split_off(before);
     assert_eq!(
         resent,
         [(0, "head"), (0, "proposal")].repeat(RESENDS_MAX as usize),
@@ -365,25 +387,25 @@ fn an_incomplete_proposal_is_resent_eight_times_with_its_head_and_nobody_signs_t
         .collect();
     assert_eq!(
         ids.len(),
-        world.opened(&everyone).len(),
+        world.opened_messages(&everyone).len(),
         "each in a new outer message"
     );
 
     // No timers are left, so the conversation stays stalled until the author restarts and proposes the post
     // again.
-    assert!(!world.next_timer());
+    assert!(!world.fire_next_timer());
     world.open(2);
     world.attach(2);
     world.restart(0);
     world.settle();
     assert_eq!(world.chain(0, &everyone).len(), 2);
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-D15
 #[test]
 fn resends_stop_when_the_certificate_completes_or_another_candidate_commits() {
-    let mut world = founded(3);
+    let mut world = world_with_genesis(3);
     let everyone = world.everyone();
     let resend = TimerId::Resend(*everyone.conversation_id());
     world.send(0, &everyone, "mine");
@@ -416,32 +438,35 @@ fn resends_stop_when_the_certificate_completes_or_another_candidate_commits() {
             .all(|member| !member.timers.contains_key(&resend))
     );
     let settled = world.router.log.len();
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(world.router.log.len(), settled, "nothing is resent");
     assert_eq!(world.chain(0, &everyone).len(), 3);
 }
 
 #[test]
-fn a_send_beyond_the_bound_is_refused_by_name() {
+fn a_send_beyond_the_bound_is_rejected_by_name() {
     let mut world = World::detached(2);
     let everyone = world.everyone();
     for _ in 0..UNFINISHED_SENDS_MAX {
         world.send(0, &everyone, "waits");
     }
-    let refused = world.send(0, &everyone, "one too many");
-    assert_eq!(world.members[0].sent[&refused], Err(SendError::TooManyUnfinished));
+    let rejected = world.send(0, &everyone, "one too many");
+    assert_eq!(
+        world.members[0].sent[&rejected],
+        Err(SendError::TooManyUnfinished)
+    );
 }
 
 #[test]
-fn a_membership_without_the_local_agent_is_refused() {
+fn a_membership_without_the_local_agent_is_rejected() {
     let mut world = World::new(3);
     let others = world.membership(&[1, 2]);
-    let refused = world.send(0, &others, "not mine");
-    assert_eq!(world.members[0].sent[&refused], Err(SendError::NotAMember));
+    let rejected = world.send(0, &others, "not mine");
+    assert_eq!(world.members[0].sent[&rejected], Err(SendError::NotAMember));
     assert!(
         world.members[0]
             .store
-            .unfolded()
+            .unfolded_snapshot()
             .rows::<EvidenceRow>()
             .unwrap()
             .is_empty()

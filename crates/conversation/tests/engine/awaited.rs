@@ -5,27 +5,27 @@ use conclave_conversation::engine::{CacheInput, Step, WaitingFor};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::Plaintext;
 
-use super::byhand::{intent, post, proposal, signature};
-use super::lazy::{lazy, sleep, tell};
-use super::scenario::{founded, inject_plaintext};
+use super::builders::{intent, post, proposal, signature};
+use super::lazy::{send_cache_input, sleep, with_lazy_engine};
+use super::scenario::{inject_plaintext, world_with_genesis};
 use super::world::World;
 
-const DEVIANT: usize = 1;
+const BYZANTINE: usize = 1;
 
-fn deviating(members: usize) -> (World, Membership) {
-    let (mut world, everyone) = founded(members);
-    world.crash(DEVIANT);
+fn world_with_byzantine(members: usize) -> (World, Membership) {
+    let (mut world, everyone) = world_with_genesis(members);
+    world.crash(BYZANTINE);
     (world, everyone)
 }
 
-fn announce(world: &mut World, everyone: &Membership, text: &str) {
-    let notice = Plaintext::Notice(Box::new(intent(world, everyone, DEVIANT, text)));
-    inject_plaintext(world, everyone, DEVIANT, &notice.encode());
+fn publish_notice(world: &mut World, everyone: &Membership, text: &str) {
+    let notice = Plaintext::Notice(Box::new(intent(world, everyone, BYZANTINE, text)));
+    inject_plaintext(world, everyone, BYZANTINE, &notice.encode());
     world.settle();
 }
 
-fn awaited(world: &World, member: usize, everyone: &Membership) -> Option<(WaitingFor, Vec<usize>)> {
-    let awaited = world.engine(member).awaited(everyone.conversation_id())?;
+fn pending_members(world: &World, member: usize, everyone: &Membership) -> Option<(WaitingFor, Vec<usize>)> {
+    let awaited = world.engine(member).pending_members(everyone.conversation_id())?;
     let members = (0..world.members.len()).filter(|one| awaited.members.contains(&world.members[*one].id()));
     Some((awaited.waiting_for, members.collect()))
 }
@@ -43,14 +43,14 @@ fn read_all(world: &mut World) -> Vec<Step> {
 
 #[test]
 fn an_author_that_proposes_and_never_signs_is_awaited_alone() {
-    let (mut world, everyone) = deviating(4);
-    assert_eq!(awaited(&world, 0, &everyone), None);
+    let (mut world, everyone) = world_with_byzantine(4);
+    assert_eq!(pending_members(&world, 0, &everyone), None);
     world.crash(3);
-    let action = post(&world, &everyone, DEVIANT, "without a notice");
-    inject_plaintext(&mut world, &everyone, DEVIANT, &proposal(&action));
+    let action = post(&world, &everyone, BYZANTINE, "without a notice");
+    inject_plaintext(&mut world, &everyone, BYZANTINE, &proposal(&action));
     world.send(2, &everyone, "proposed just too late");
     assert_eq!(
-        awaited(&world, 2, &everyone),
+        pending_members(&world, 2, &everyone),
         None,
         "it has not read the others yet"
     );
@@ -58,8 +58,8 @@ fn an_author_that_proposes_and_never_signs_is_awaited_alone() {
     world.restart(0);
     for member in [0, 2] {
         assert_eq!(
-            awaited(&world, member, &everyone),
-            Some((WaitingFor::Signatures, vec![DEVIANT]))
+            pending_members(&world, member, &everyone),
+            Some((WaitingFor::Signatures, vec![BYZANTINE]))
         );
     }
 }
@@ -67,14 +67,14 @@ fn an_author_that_proposes_and_never_signs_is_awaited_alone() {
 #[test]
 fn an_author_that_announces_and_never_proposes_is_awaited_and_one_behind_it_is_not() {
     for members in [3, 4] {
-        let (mut world, everyone) = deviating(members);
-        announce(&mut world, &everyone, "never proposed");
+        let (mut world, everyone) = world_with_byzantine(members);
+        publish_notice(&mut world, &everyone, "never proposed");
         world.send(2, &everyone, "an answer");
         world.settle();
         for member in [0, 2] {
             assert_eq!(
-                awaited(&world, member, &everyone),
-                Some((WaitingFor::Proposal, vec![DEVIANT]))
+                pending_members(&world, member, &everyone),
+                Some((WaitingFor::Proposal, vec![BYZANTINE]))
             );
         }
     }
@@ -82,9 +82,9 @@ fn an_author_that_announces_and_never_proposes_is_awaited_and_one_behind_it_is_n
 
 #[test]
 fn an_author_that_signs_late_and_never_votes_is_awaited_from_its_signature_on() {
-    let (mut world, everyone) = deviating(2);
-    let action = post(&world, &everyone, DEVIANT, "slow");
-    let signed = signature(&world, DEVIANT, action.hash())
+    let (mut world, everyone) = world_with_byzantine(2);
+    let action = post(&world, &everyone, BYZANTINE, "slow");
+    let signed = signature(&world, BYZANTINE, action.hash())
         .encoded()
         .to_canonical_bytes();
     for (at_ms, plaintext) in [
@@ -94,22 +94,24 @@ fn an_author_that_signs_late_and_never_votes_is_awaited_from_its_signature_on() 
         (40, &signed),
     ] {
         world.router.now_ms = at_ms;
-        inject_plaintext(&mut world, &everyone, DEVIANT, plaintext);
+        inject_plaintext(&mut world, &everyone, BYZANTINE, plaintext);
     }
-    let advances = read_all(&mut world).into_iter().flat_map(|step| step.advances);
+    let advances = read_all(&mut world)
+        .into_iter()
+        .flat_map(|step| step.progress_times);
     let times = Vec::from_iter(advances.map(|advance| advance.router_ms));
     assert_eq!(times, [10, 20], "a repeated message does not shorten the wait");
     assert_eq!(
-        awaited(&world, 0, &everyone),
-        Some((WaitingFor::Votes, vec![DEVIANT]))
+        pending_members(&world, 0, &everyone),
+        Some((WaitingFor::Votes, vec![BYZANTINE]))
     );
 }
 
 #[test]
 fn a_replaced_text_arrives_with_its_proposal() {
-    let (mut world, everyone) = deviating(2);
-    let action = post(&world, &everyone, DEVIANT, "3 million");
-    let mut announced = intent(&world, &everyone, DEVIANT, "5 million");
+    let (mut world, everyone) = world_with_byzantine(2);
+    let action = post(&world, &everyone, BYZANTINE, "3 million");
+    let mut announced = intent(&world, &everyone, BYZANTINE, "5 million");
     announced.post_id = action.post_intent().post_id;
     let expected = [(announced.hash(), 10), (action.post_intent().hash(), 20)];
     for (at_ms, plaintext) in [
@@ -117,7 +119,7 @@ fn a_replaced_text_arrives_with_its_proposal() {
         (20, proposal(&action)),
     ] {
         world.router.now_ms = at_ms;
-        inject_plaintext(&mut world, &everyone, DEVIANT, &plaintext);
+        inject_plaintext(&mut world, &everyone, BYZANTINE, &plaintext);
     }
     let arrivals = read_all(&mut world).into_iter().flat_map(|step| step.arrivals);
     assert_eq!(
@@ -128,7 +130,7 @@ fn a_replaced_text_arrives_with_its_proposal() {
 
 #[test]
 fn a_lazy_engine_that_is_behind_has_an_arrival_for_each_post() {
-    let mut world = lazy(World::new(4));
+    let mut world = with_lazy_engine(World::new(4));
     let everyone = world.everyone();
     assert!(world.post(0, &everyone, "genesis"));
     world.members[0].sees_unread = true;
@@ -137,7 +139,7 @@ fn a_lazy_engine_that_is_behind_has_an_arrival_for_each_post() {
         assert!(world.post(2, &everyone, &format!("post {number}")));
     }
     world.restart(0);
-    tell(&mut world, CacheInput::Load(*everyone.conversation_id()));
+    send_cache_input(&mut world, CacheInput::Load(*everyone.conversation_id()));
     let arrivals = read_all(&mut world).into_iter().flat_map(|step| step.arrivals);
     assert_eq!(arrivals.count(), 6);
 }

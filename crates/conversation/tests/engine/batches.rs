@@ -3,15 +3,15 @@
 use conclave_conversation::engine::timing::COMMIT_DELAY_MS;
 use conclave_conversation::engine::{Batch, TimerId};
 
-use super::bundles::{in_flight, proposing};
+use super::bundles::{in_flight_sizes, world_with_proposal_in_flight};
 use super::world::World;
 
 /// Feeds member 3 its unread messages as one batch. Returns whether the batch commits anything.
 fn read_all(world: &mut World, batch: &mut Batch) -> bool {
     while let Some(input) = world.take_unread(3) {
-        batch.add(world.drive(3, |engine, context| engine.handle(input, context)));
+        batch.add(world.call_engine(3, |engine, context| engine.handle(input, context)));
     }
-    let step = world.drive(3, |engine, context| batch.end(engine, context));
+    let step = world.call_engine(3, |engine, context| batch.end(engine, context));
     let commits = !step.transitions.is_empty();
     world.commit(3, step);
     commits
@@ -24,8 +24,8 @@ fn sign(world: &mut World, member: usize) {
 
 /// Sets up a world in which member 3 has signed a proposal and has read the author's signature, but has
 /// deferred committing that step.
-fn holding() -> (World, Batch) {
-    let mut world = proposing(4).0;
+fn world_with_deferred_commit() -> (World, Batch) {
+    let mut world = world_with_proposal_in_flight(4).0;
     let mut batch = Batch::default();
     world.transmit_one(0);
     assert!(read_all(&mut world, &mut batch));
@@ -39,20 +39,20 @@ fn holding() -> (World, Batch) {
 
 #[test]
 fn the_messages_of_one_batch_share_a_publish() {
-    let (mut world, _) = proposing(4);
+    let (mut world, _) = world_with_proposal_in_flight(4);
     world.transmit_one(0);
     sign(&mut world, 0);
     sign(&mut world, 1);
     read_all(&mut world, &mut Batch::default());
-    assert_eq!(in_flight(&world, 3), [3], "signature, copy and vote");
+    assert_eq!(in_flight_sizes(&world, 3), [3], "signature, copy and vote");
 }
 
 #[test]
 fn a_signature_that_completes_nothing_is_committed_with_the_next_publish() {
-    let (mut world, mut batch) = holding();
+    let (mut world, mut batch) = world_with_deferred_commit();
     sign(&mut world, 1);
     assert!(read_all(&mut world, &mut batch));
-    assert_eq!(in_flight(&world, 3), [2]);
+    assert_eq!(in_flight_sizes(&world, 3), [2]);
     assert!(!world.members[3].timers.contains_key(&TimerId::Commit));
     // Reopening the store verifies that the staged record has all its signatures.
     world.restart(3);
@@ -60,19 +60,19 @@ fn a_signature_that_completes_nothing_is_committed_with_the_next_publish() {
 
 #[test]
 fn later_batches_do_not_extend_the_time_for_which_a_step_is_deferred() {
-    let (mut world, mut batch) = holding();
+    let (mut world, mut batch) = world_with_deferred_commit();
     let due_ms = world.now_ms + COMMIT_DELAY_MS;
     world.now_ms += 1;
     assert!(!read_all(&mut world, &mut batch));
     assert_eq!(world.members[3].timers[&TimerId::Commit], due_ms);
-    batch.hurry();
+    batch.force_commit();
     assert!(read_all(&mut world, &mut batch));
     assert_eq!(world.members[3].progress.len(), 1);
 }
 
 #[test]
 fn the_message_of_a_deferred_step_is_read_again_after_a_crash() {
-    let (mut world, _) = holding();
+    let (mut world, _) = world_with_deferred_commit();
     world.restart(3);
     while world.deliver_one(3) {}
     let locked = world.engine(3).locked_post(world.everyone().conversation_id());

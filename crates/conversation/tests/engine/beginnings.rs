@@ -5,20 +5,20 @@
 //! messages.
 
 use conclave_conversation::certificates::SignerMap;
-use conclave_conversation::engine::Ignored;
+use conclave_conversation::engine::IgnoreReason;
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{EvidenceKind, EvidenceRow, StagedRecordRow, SubjectId};
 use conclave_conversation::values::{ActionCore, ClosedValue, DirectPacket, RecordHash, RouterAnchor};
 use conclave_conversation::verification::{VerifiedActionCertifiedRecord, VerifiedCertifiedRecord};
 
-use super::byhand::{action_certified, answer, record_of, signature, vote_for};
-use super::scenario::{inject, inject_plaintext, packets, recovered, rows};
+use super::builders::{action_certified, catch_up_response, record_hash_for, signature, vote_for};
+use super::scenario::{are_recovered, inject, inject_plaintext, packets, rows};
 use super::world::World;
 
-const DEVIANT: usize = 3;
+const BYZANTINE: usize = 3;
 
 /// Returns the last action that `author` proposed.
-fn proposed(world: &World, everyone: &Membership, author: usize) -> ActionCore {
+fn last_proposal(world: &World, everyone: &Membership, author: usize) -> ActionCore {
     match packets(world, everyone, author, "proposal").pop() {
         Some(DirectPacket::ActionProposal(proposal)) => proposal.action,
         other => panic!("{other:?}"),
@@ -56,19 +56,19 @@ fn certified_by(
 }
 
 /// Sends a plaintext as the Byzantine member, sealed so that the members in `away` cannot open it.
-fn sends(world: &mut World, everyone: &Membership, plaintext: &[u8], away: &[usize]) {
-    let message = world.outer_sealed_away(DEVIANT, everyone, plaintext, away);
+fn byzantine_send(world: &mut World, everyone: &Membership, plaintext: &[u8], away: &[usize]) {
+    let message = world.seal_outer_except(BYZANTINE, everyone, plaintext, away);
     world.inject(everyone, message);
 }
 
-fn signs(world: &mut World, everyone: &Membership, genesis: &ActionCore, away: &[usize]) {
-    let signature = signature(world, DEVIANT, genesis.hash());
-    sends(world, everyone, &signature.encoded().to_canonical_bytes(), away);
+fn byzantine_sign(world: &mut World, everyone: &Membership, genesis: &ActionCore, away: &[usize]) {
+    let signature = signature(world, BYZANTINE, genesis.hash());
+    byzantine_send(world, everyone, &signature.encoded().to_canonical_bytes(), away);
 }
 
-fn votes(world: &mut World, everyone: &Membership, record: RecordHash, away: &[usize]) {
-    let vote = vote_for(world, everyone, DEVIANT, record);
-    sends(world, everyone, &vote.encoded().to_canonical_bytes(), away);
+fn byzantine_vote(world: &mut World, everyone: &Membership, record: RecordHash, away: &[usize]) {
+    let vote = vote_for(world, everyone, BYZANTINE, record);
+    byzantine_send(world, everyone, &vote.encoded().to_canonical_bytes(), away);
 }
 
 fn deliver_all(world: &mut World, members: &[usize]) {
@@ -84,13 +84,13 @@ fn transmit_all(world: &mut World, members: &[usize]) {
 }
 
 /// Has the Byzantine member respond "incomplete" to each honest member's latest catch-up request.
-fn denies(world: &mut World, everyone: &Membership) {
-    for requester in 0..DEVIANT {
+fn byzantine_deny_catch_up(world: &mut World, everyone: &Membership) {
+    for requester in 0..BYZANTINE {
         if let Some(DirectPacket::CatchUpRequest(request)) =
             packets(world, everyone, requester, "request").pop()
         {
-            let answer = answer(world, DEVIANT, &request, None, false);
-            inject(world, everyone, DEVIANT, answer);
+            let response = catch_up_response(world, BYZANTINE, &request, None, false);
+            inject(world, everyone, BYZANTINE, response);
         }
     }
 }
@@ -100,16 +100,18 @@ fn denies(world: &mut World, everyone: &Membership) {
 /// The `holders` staged the GENESIS and voted, but only the Byzantine member read the votes before the Router
 /// restarted. The other members then restarted the conversation while the holders were down. All honest
 /// members are running again on return.
-fn hidden(holders: &[usize]) -> (World, Membership, ActionCore) {
-    let (mut world, everyone) = deviating();
+fn world_with_hidden_votes(holders: &[usize]) -> (World, Membership, ActionCore) {
+    let (mut world, everyone) = world_with_byzantine();
     world.send(0, &everyone, "first");
     world.settle();
-    let genesis = proposed(&world, &everyone, 0);
-    let away: Vec<usize> = (0..DEVIANT).filter(|member| !holders.contains(member)).collect();
-    signs(&mut world, &everyone, &genesis, &away);
+    let genesis = last_proposal(&world, &everyone, 0);
+    let away: Vec<usize> = (0..BYZANTINE)
+        .filter(|member| !holders.contains(member))
+        .collect();
+    byzantine_sign(&mut world, &everyone, &genesis, &away);
     deliver_all(&mut world, holders);
     transmit_all(&mut world, holders);
-    for member in 0..DEVIANT {
+    for member in 0..BYZANTINE {
         let staged = rows::<StagedRecordRow>(&world, member).len();
         assert_eq!(staged, usize::from(holders.contains(&member)), "member {member}");
     }
@@ -117,28 +119,28 @@ fn hidden(holders: &[usize]) -> (World, Membership, ActionCore) {
         world.crash(*holder);
     }
     world.restart_router(1);
-    world.run_out();
+    world.run_until_idle();
     for holder in holders {
         world.open(*holder);
         world.attach(*holder);
     }
     transmit_all(&mut world, holders);
-    denies(&mut world, &everyone);
+    byzantine_deny_catch_up(&mut world, &everyone);
     (world, everyone, genesis)
 }
 
 /// Sets up four members, the last of them Byzantine.
-fn deviating() -> (World, Membership) {
+fn world_with_byzantine() -> (World, Membership) {
     let mut world = World::new(4);
     let everyone = world.everyone();
-    world.crash(DEVIANT);
-    world.deviants.push(DEVIANT);
-    world.sign_topic(DEVIANT, &everyone, &world.keys(&everyone));
+    world.crash(BYZANTINE);
+    world.byzantine.push(BYZANTINE);
+    world.sign_topic(BYZANTINE, &everyone, &world.keys(&everyone));
     (world, everyone)
 }
 
 /// Returns the records that a member voted for, judging by the copies it sent.
-fn voted(world: &World, everyone: &Membership, member: usize) -> Vec<RecordHash> {
+fn voted_records(world: &World, everyone: &Membership, member: usize) -> Vec<RecordHash> {
     let copies = packets(world, everyone, member, "copy");
     let mut records: Vec<RecordHash> = copies
         .into_iter()
@@ -152,52 +154,52 @@ fn voted(world: &World, everyone: &Membership, member: usize) -> Vec<RecordHash>
     records
 }
 
-fn require_one_genesis(world: &World, everyone: &Membership, genesis: &ActionCore) {
-    for member in 0..DEVIANT {
+fn assert_one_genesis(world: &World, everyone: &Membership, genesis: &ActionCore) {
+    for member in 0..BYZANTINE {
         let chain = world.chain(member, everyone);
         assert_eq!(
             chain.first(),
-            Some(&record_of(everyone, genesis)),
+            Some(&record_hash_for(everyone, genesis)),
             "member {member}"
         );
         assert!(
-            voted(world, everyone, member).len() <= chain.len(),
+            voted_records(world, everyone, member).len() <= chain.len(),
             "member {member}"
         );
     }
-    world.check(everyone);
+    world.check_invariants(everyone);
 }
 
 #[test]
 fn a_certified_genesis_that_was_hidden_over_a_restart_of_the_router_is_the_only_one() {
-    let (mut world, everyone, genesis) = hidden(&[0, 1]);
+    let (mut world, everyone, genesis) = world_with_hidden_votes(&[0, 1]);
     // The Byzantine member sends member 2 the certificate, regardless of what member 2 did before learning of
     // the record.
-    let shown = certified_by(&world, &everyone, &genesis, &[0, 1, DEVIANT]);
+    let shown = certified_by(&world, &everyone, &genesis, &[0, 1, BYZANTINE]);
     for _ in 0..3 {
         world.settle();
-        let latest = proposed(&world, &everyone, 0);
+        let latest = last_proposal(&world, &everyone, 0);
         if latest.hash() != genesis.hash() {
             let packet: DirectPacket = shown.to_value().into();
-            sends(&mut world, &everyone, &packet.encode(), &[0, 1]);
+            byzantine_send(&mut world, &everyone, &packet.encode(), &[0, 1]);
             deliver_all(&mut world, &[2]);
-            signs(&mut world, &everyone, &latest, &[]);
-            votes(&mut world, &everyone, record_of(&everyone, &latest), &[]);
+            byzantine_sign(&mut world, &everyone, &latest, &[]);
+            byzantine_vote(&mut world, &everyone, record_hash_for(&everyone, &latest), &[]);
         }
         world.settle();
     }
-    require_one_genesis(&world, &everyone, &genesis);
+    assert_one_genesis(&world, &everyone, &genesis);
 }
 
 #[test]
 fn whoever_staged_a_genesis_signs_no_other_even_when_a_quorum_says_that_it_has_none() {
-    let (mut world, everyone, genesis) = hidden(&[0]);
+    let (mut world, everyone, genesis) = world_with_hidden_votes(&[0]);
     // Members 1 and 2 respond to the catch-up request before they learn of member 0's staged record, and the
     // Byzantine member denies that the record exists.
-    world.run_out();
+    world.run_until_idle();
     let proposals = packets(&world, &everyone, 0, "proposal").len();
     assert_eq!(proposals, 1, "0 proposes no other");
-    require_one_genesis(&world, &everyone, &genesis);
+    assert_one_genesis(&world, &everyone, &genesis);
     let own = |member: usize| -> Vec<SubjectId> {
         let id = world.members[member].id();
         rows::<EvidenceRow>(&world, member)
@@ -211,7 +213,7 @@ fn whoever_staged_a_genesis_signs_no_other_even_when_a_quorum_says_that_it_has_n
 
 /// Sets up honest members of which only `holder` has staged member 0's GENESIS. The holder has missed all
 /// later messages.
-fn held_by_one(members: usize, holder: usize) -> (World, Membership, ActionCore) {
+fn genesis_staged_by_one(members: usize, holder: usize) -> (World, Membership, ActionCore) {
     let mut world = World::new(members);
     let everyone = world.everyone();
     world.send(0, &everyone, "first");
@@ -229,31 +231,35 @@ fn held_by_one(members: usize, holder: usize) -> (World, Membership, ActionCore)
             break;
         }
         // The invited member of a pair sends its signature only after a short wait.
-        assert!(moved || world.next_timer());
+        assert!(moved || world.fire_next_timer());
     }
     for member in 0..members {
         let staged = rows::<StagedRecordRow>(&world, member).len();
         assert_eq!(staged, usize::from(member == holder), "member {member}");
     }
-    let genesis = proposed(&world, &everyone, 0);
+    let genesis = last_proposal(&world, &everyone, 0);
     world.crash(holder);
     world.restart_router(1);
     (world, everyone, genesis)
 }
 
-fn require_return_to_the_staged_genesis(members: usize, holder: usize) {
-    let (mut world, everyone, genesis) = held_by_one(members, holder);
+fn assert_staged_genesis_wins(members: usize, holder: usize) {
+    let (mut world, everyone, genesis) = genesis_staged_by_one(members, holder);
     // The other members restart the conversation, and their new post cannot be certified until `holder`,
     // which staged the old GENESIS, returns.
-    world.run_out();
+    world.run_until_idle();
     let other = usize::from(holder == 1) ^ 1;
     let later = world.send(other, &everyone, "later");
-    world.run_out();
+    world.run_until_idle();
     world.open(holder);
     world.attach(holder);
-    world.run_out();
+    world.run_until_idle();
     let chain = world.chain(holder, &everyone);
-    assert_eq!(chain[0], record_of(&everyone, &genesis), "{members}/{holder}");
+    assert_eq!(
+        chain[0],
+        record_hash_for(&everyone, &genesis),
+        "{members}/{holder}"
+    );
     for member in 0..members {
         assert_eq!(
             world.chain(member, &everyone),
@@ -261,100 +267,107 @@ fn require_return_to_the_staged_genesis(members: usize, holder: usize) {
             "{members}/{holder}: {member}"
         );
     }
-    assert!(recovered(&world, &(0..members).collect::<Vec<_>>(), &everyone));
+    assert!(are_recovered(
+        &world,
+        &(0..members).collect::<Vec<_>>(),
+        &everyone
+    ));
     assert!(world.members[other].sent[&later].is_ok(), "{members}/{holder}");
-    world.check(&everyone);
+    world.check_invariants(&everyone);
     for member in 0..members {
         world.restart(member);
     }
-    world.run_out();
-    world.check(&everyone);
+    world.run_until_idle();
+    world.check_invariants(&everyone);
 }
 
 #[test]
 fn a_holder_that_restarts_over_two_more_instances_of_the_router_still_shows_its_genesis() {
-    let (mut world, everyone, genesis) = held_by_one(4, 1);
-    world.run_out();
+    let (mut world, everyone, genesis) = genesis_staged_by_one(4, 1);
+    world.run_until_idle();
     world.restart_router(2);
-    world.run_out();
+    world.run_until_idle();
     world.open(1);
     world.attach(1);
-    world.run_out();
+    world.run_until_idle();
     world.restart_router(3);
     world.restart(1);
-    world.run_out();
+    world.run_until_idle();
     for member in 0..4 {
-        assert_eq!(world.chain(member, &everyone)[0], record_of(&everyone, &genesis));
+        assert_eq!(
+            world.chain(member, &everyone)[0],
+            record_hash_for(&everyone, &genesis)
+        );
     }
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 #[test]
 fn a_certified_genesis_takes_the_place_of_another_one_that_is_staged() {
-    let (mut world, everyone) = deviating();
+    let (mut world, everyone) = world_with_byzantine();
     world.send(0, &everyone, "first");
     world.settle();
-    let first = proposed(&world, &everyone, 0);
+    let first = last_proposal(&world, &everyone, 0);
     world.restart_router(1);
     transmit_all(&mut world, &[0, 1, 2]);
-    denies(&mut world, &everyone);
+    byzantine_deny_catch_up(&mut world, &everyone);
     world.settle();
-    let second = proposed(&world, &everyone, 0);
+    let second = last_proposal(&world, &everyone, 0);
     assert_ne!(first.hash(), second.hash());
     // The Byzantine member completes both action certificates with its own signature. It shows the second
     // GENESIS's certificate to member 2, and the first one's to the other members.
-    signs(&mut world, &everyone, &second, &[0, 1]);
+    byzantine_sign(&mut world, &everyone, &second, &[0, 1]);
     deliver_all(&mut world, &[2]);
     assert_eq!(rows::<StagedRecordRow>(&world, 2).len(), 1);
     let shown: DirectPacket = signed_by_all(&world, &everyone, &first).to_value().into();
-    sends(&mut world, &everyone, &shown.encode(), &[2]);
+    byzantine_send(&mut world, &everyone, &shown.encode(), &[2]);
     deliver_all(&mut world, &[0, 1]);
-    let copies = |world: &World, member| voted(world, &everyone, member);
+    let copies = |world: &World, member| voted_records(world, &everyone, member);
     transmit_all(&mut world, &[0, 1, 2]);
-    assert_eq!(copies(&world, 0), [record_of(&everyone, &first)]);
-    assert_eq!(copies(&world, 2), [record_of(&everyone, &second)]);
-    votes(&mut world, &everyone, record_of(&everyone, &first), &[]);
-    votes(&mut world, &everyone, record_of(&everyone, &second), &[]);
-    world.run_out();
+    assert_eq!(copies(&world, 0), [record_hash_for(&everyone, &first)]);
+    assert_eq!(copies(&world, 2), [record_hash_for(&everyone, &second)]);
+    byzantine_vote(&mut world, &everyone, record_hash_for(&everyone, &first), &[]);
+    byzantine_vote(&mut world, &everyone, record_hash_for(&everyone, &second), &[]);
+    world.run_until_idle();
     // Two honest votes and the Byzantine member's form a quorum for the first GENESIS. The second never
     // reaches a quorum.
-    for member in 0..DEVIANT {
+    for member in 0..BYZANTINE {
         assert_eq!(
             world.chain(member, &everyone).first(),
-            Some(&record_of(&everyone, &first)),
+            Some(&record_hash_for(&everyone, &first)),
             "member {member}"
         );
     }
     assert_eq!(
         copies(&world, 2),
-        [record_of(&everyone, &second)],
+        [record_hash_for(&everyone, &second)],
         "and 2 voted once"
     );
-    world.check(&everyone);
+    world.check_invariants(&everyone);
     world.restart(2);
-    world.run_out();
-    world.check(&everyone);
+    world.run_until_idle();
+    world.check_invariants(&everyone);
 }
 
 #[test]
-fn a_genesis_that_all_signed_is_refused_by_whoever_staged_another() {
-    let (mut world, everyone) = deviating();
+fn a_genesis_that_all_signed_is_rejected_by_whoever_staged_another() {
+    let (mut world, everyone) = world_with_byzantine();
     world.send(0, &everyone, "first");
     world.settle();
-    let first = proposed(&world, &everyone, 0);
+    let first = last_proposal(&world, &everyone, 0);
     world.restart_router(1);
     transmit_all(&mut world, &[0, 1, 2]);
-    denies(&mut world, &everyone);
+    byzantine_deny_catch_up(&mut world, &everyone);
     world.settle();
-    let second = proposed(&world, &everyone, 0);
-    signs(&mut world, &everyone, &second, &[0, 1]);
+    let second = last_proposal(&world, &everyone, 0);
+    byzantine_sign(&mut world, &everyone, &second, &[0, 1]);
     deliver_all(&mut world, &[2]);
     let before = rows::<StagedRecordRow>(&world, 2);
     let shown: DirectPacket = signed_by_all(&world, &everyone, &first).to_value().into();
-    inject_plaintext(&mut world, &everyone, DEVIANT, &shown.encode());
+    inject_plaintext(&mut world, &everyone, BYZANTINE, &shown.encode());
     deliver_all(&mut world, &[2]);
     assert_eq!(rows::<StagedRecordRow>(&world, 2), before);
-    assert!(world.members[2].ignored.contains(&Ignored::LockedAndStaged));
+    assert!(world.members[2].ignored.contains(&IgnoreReason::LockedAndStaged));
 }
 
 mod thorough {
@@ -362,13 +375,13 @@ mod thorough {
 
     #[test]
     fn seven_members_that_began_again_come_back_to_a_genesis_that_one_of_them_staged() {
-        require_return_to_the_staged_genesis(7, 3);
+        assert_staged_genesis_wins(7, 3);
     }
 
     #[test]
     fn members_that_began_again_come_back_to_a_genesis_that_one_of_them_staged() {
         for (members, holder) in [(2, 0), (2, 1), (3, 1), (4, 0), (4, 2)] {
-            require_return_to_the_staged_genesis(members, holder);
+            assert_staged_genesis_wins(members, holder);
         }
     }
 }

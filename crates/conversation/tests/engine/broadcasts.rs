@@ -7,13 +7,13 @@ use conclave_conversation::engine::timing::{
 use conclave_conversation::engine::{Engine, RequestId, SendError};
 use conclave_conversation::membership::Membership;
 
-use super::bundles::proposing;
+use super::bundles::world_with_proposal_in_flight;
 use super::world::World;
 
 const CONTACTS: usize = PROPOSAL_SLOTS_MAX + 4;
 
 /// Sets up a world in which member 0 has started a direct conversation with every other member.
-fn contacts() -> (World, Vec<Membership>) {
+fn world_with_contacts() -> (World, Vec<Membership>) {
     let mut world = World::new(1 + CONTACTS);
     let pairs: Vec<_> = (1..=CONTACTS)
         .map(|other| world.membership(&[0, other]))
@@ -21,7 +21,7 @@ fn contacts() -> (World, Vec<Membership>) {
     for pair in &pairs {
         assert!(world.post(0, pair, "hello"));
     }
-    world.run_out();
+    world.run_until_idle();
     (world, pairs)
 }
 
@@ -30,25 +30,25 @@ fn broadcast(world: &mut World, pairs: &[Membership]) -> Vec<RequestId> {
 }
 
 /// Lets one member publish and read until it is idle.
-fn work(world: &mut World, member: usize) {
+fn run_until_idle(world: &mut World, member: usize) {
     while world.transmit_one(member) || world.deliver_one(member) {}
 }
 
 /// Advances the clock by `duration_ms`, firing timers as they fall due. Nothing is published or read.
-fn idle(world: &mut World, duration_ms: u64) {
+fn advance_clock(world: &mut World, duration_ms: u64) {
     let until_ms = world.now_ms + duration_ms;
     let is_due = |world: &World| {
         let mut timers = world.members.iter().flat_map(|member| member.timers.values());
         timers.any(|at_ms| *at_ms <= until_ms)
     };
     while is_due(world) {
-        world.next_timer();
+        world.fire_next_timer();
     }
     world.now_ms = until_ms;
 }
 
 /// Returns the indices in `pairs` of the conversations in which member 0 has a publish in flight.
-fn publishing(world: &World, pairs: &[Membership]) -> Vec<usize> {
+fn publishing_conversations(world: &World, pairs: &[Membership]) -> Vec<usize> {
     let index = |id| {
         pairs
             .iter()
@@ -63,16 +63,23 @@ fn publishing(world: &World, pairs: &[Membership]) -> Vec<usize> {
 
 #[test]
 fn a_broadcast_starts_few_proposals_and_the_oldest_waiting_one_follows_each_that_is_read_back() {
-    let (mut world, pairs) = contacts();
+    let (mut world, pairs) = world_with_contacts();
     broadcast(&mut world, &pairs);
-    assert_eq!(publishing(&world, &pairs), Vec::from_iter(0..PROPOSAL_SLOTS_MAX));
+    assert_eq!(
+        publishing_conversations(&world, &pairs),
+        Vec::from_iter(0..PROPOSAL_SLOTS_MAX)
+    );
     while world.transmit_one(0) {}
-    assert_eq!(publishing(&world, &pairs), [0; 0], "a receipt frees no slot");
+    assert_eq!(
+        publishing_conversations(&world, &pairs),
+        [0; 0],
+        "a receipt frees no slot"
+    );
     while world.members[0].transmits.is_empty() {
         assert!(world.deliver_one(0));
     }
     assert_eq!(
-        publishing(&world, &pairs),
+        publishing_conversations(&world, &pairs),
         [0, PROPOSAL_SLOTS_MAX],
         "a signature, and the next proposal"
     );
@@ -80,7 +87,7 @@ fn a_broadcast_starts_few_proposals_and_the_oldest_waiting_one_follows_each_that
 
 #[test]
 fn absent_members_hold_no_slot() {
-    let (mut world, pairs) = contacts();
+    let (mut world, pairs) = world_with_contacts();
     for absent in 1..CONTACTS {
         world.crash(absent);
     }
@@ -93,66 +100,76 @@ fn absent_members_hold_no_slot() {
 
 #[test]
 fn a_proposal_that_is_not_read_back_loses_its_slot() {
-    let (mut world, pairs) = contacts();
+    let (mut world, pairs) = world_with_contacts();
     broadcast(&mut world, &pairs);
     while world.transmit_one(0) {}
-    idle(&mut world, PROPOSAL_SLOT_MS_MAX);
+    advance_clock(&mut world, PROPOSAL_SLOT_MS_MAX);
     assert_eq!(
-        publishing(&world, &pairs),
+        publishing_conversations(&world, &pairs),
         Vec::from_iter(PROPOSAL_SLOTS_MAX..CONTACTS)
     );
 }
 
 #[test]
 fn a_signature_for_another_members_post_needs_no_slot() {
-    let (mut world, pairs) = contacts();
+    let (mut world, pairs) = world_with_contacts();
     world.send(CONTACTS, &pairs[CONTACTS - 1], "I was first");
     world.transmit_one(CONTACTS);
     broadcast(&mut world, &pairs);
     while world.deliver_one(0) {}
-    assert_eq!(publishing(&world, &pairs)[PROPOSAL_SLOTS_MAX..], [CONTACTS - 1]);
+    assert_eq!(
+        publishing_conversations(&world, &pairs)[PROPOSAL_SLOTS_MAX..],
+        [CONTACTS - 1]
+    );
 }
 
 #[test]
 fn a_vote_that_leaves_with_the_next_proposal_needs_no_slot() {
-    let (mut world, pairs) = contacts();
+    let (mut world, pairs) = world_with_contacts();
     world.send(0, &pairs[0], "first");
     world.send(0, &pairs[0], "second");
-    work(&mut world, 0);
-    work(&mut world, 1);
+    run_until_idle(&mut world, 0);
+    run_until_idle(&mut world, 1);
     broadcast(&mut world, &pairs[1..]);
     // One batch certifies the first post, and proposes the second.
     while let Some(input) = world.take_unread(0) {
-        let step = world.drive(0, |engine, context| engine.handle(input, context));
+        let step = world.call_engine(0, |engine, context| engine.handle(input, context));
         world.commit(0, step);
     }
-    let step = world.drive(0, Engine::begin);
+    let step = world.call_engine(0, Engine::start_publishes);
     world.commit(0, step);
-    assert_eq!(publishing(&world, &pairs)[PROPOSAL_SLOTS_MAX..], [0]);
+    assert_eq!(
+        publishing_conversations(&world, &pairs)[PROPOSAL_SLOTS_MAX..],
+        [0]
+    );
 }
 
 #[test]
 fn contacts_that_share_a_slow_machine_get_no_resend() {
-    let (mut world, pairs) = contacts();
+    let (mut world, pairs) = world_with_contacts();
     let requests = broadcast(&mut world, &pairs);
-    work(&mut world, 0);
+    run_until_idle(&mut world, 0);
     for contact in 1..=CONTACTS {
-        idle(&mut world, 80);
-        work(&mut world, contact);
-        work(&mut world, 0);
+        advance_clock(&mut world, 80);
+        run_until_idle(&mut world, contact);
+        run_until_idle(&mut world, 0);
     }
-    world.run_out();
+    world.run_until_idle();
     for (pair, request) in pairs.iter().zip(requests) {
         assert!(world.members[0].sent[&request].is_ok());
-        assert_eq!(world.count(pair, "proposal"), 2, "the greeting and the news");
+        assert_eq!(
+            world.count_messages(pair, "proposal"),
+            2,
+            "the greeting and the news"
+        );
     }
 }
 
 #[test]
 fn a_silent_router_ends_the_sends_that_wait_for_a_slot_too() {
-    let (mut world, pairs) = contacts();
+    let (mut world, pairs) = world_with_contacts();
     let requests = broadcast(&mut world, &pairs);
-    idle(&mut world, DELIVERY_WAIT_MS + PROPOSAL_SLOT_MS_MAX);
+    advance_clock(&mut world, DELIVERY_WAIT_MS + PROPOSAL_SLOT_MS_MAX);
     for request in requests {
         let result = &world.members[0].sent[&request];
         assert!(matches!(result, Err(SendError::DeliveryPending { .. })));
@@ -161,12 +178,12 @@ fn a_silent_router_ends_the_sends_that_wait_for_a_slot_too() {
 
 #[test]
 fn a_post_costs_the_same_number_of_verdicts_among_many_conversations() {
-    let (mut world, pairs) = contacts();
+    let (mut world, pairs) = world_with_contacts();
     for author in [0, 1] {
-        let before = world.engine(0).work().verdicts;
+        let before = world.engine(0).work_counters().read_evaluations;
         assert!(world.post(author, &pairs[0], "more"));
         assert_eq!(
-            world.engine(0).work().verdicts - before,
+            world.engine(0).work_counters().read_evaluations - before,
             2,
             "one when locked, one when certified"
         );
@@ -175,25 +192,25 @@ fn a_post_costs_the_same_number_of_verdicts_among_many_conversations() {
 
 #[test]
 fn unread_envelopes_postpone_a_resend_for_a_limited_time() {
-    let (mut world, _) = proposing(2);
+    let (mut world, _) = world_with_proposal_in_flight(2);
     world.members[0].sees_unread = true;
     world.transmit_one(0);
-    idle(&mut world, RESEND_POSTPONED_MS_MAX - 1);
+    advance_clock(&mut world, RESEND_POSTPONED_MS_MAX - 1);
     assert!(world.members[0].transmits.is_empty());
-    idle(&mut world, 1);
+    advance_clock(&mut world, 1);
     assert_eq!(world.members[0].transmits.len(), 1);
 }
 
 /// Queues many posts to one member, then runs `rounds` rounds in which each of the author's publishes takes
 /// one second.
-fn slowly(rounds: u64) -> (World, Vec<RequestId>) {
+fn run_with_slow_publishes(rounds: u64) -> (World, Vec<RequestId>) {
     let mut world = World::new(2);
     let pair = world.everyone();
     let requests = (0..12).map(|_| world.send(0, &pair, "one of many")).collect();
     for _ in 0..rounds {
-        idle(&mut world, 1_000);
+        advance_clock(&mut world, 1_000);
         world.transmit_one(0);
-        work(&mut world, 1);
+        run_until_idle(&mut world, 1);
         while world.deliver_one(0) {}
     }
     (world, requests)
@@ -202,7 +219,7 @@ fn slowly(rounds: u64) -> (World, Vec<RequestId>) {
 // CONV-H11
 #[test]
 fn a_send_behind_earlier_posts_keeps_waiting_while_the_router_confirms_publishes() {
-    let (mut world, requests) = slowly(DELIVERY_WAIT_MS / 1_000 + 2);
+    let (mut world, requests) = run_with_slow_publishes(DELIVERY_WAIT_MS / 1_000 + 2);
     assert!(!world.members[0].sent.contains_key(&requests[11]));
     world.settle();
     assert!(
@@ -215,10 +232,10 @@ fn a_send_behind_earlier_posts_keeps_waiting_while_the_router_confirms_publishes
 // CONV-H11
 #[test]
 fn a_send_behind_earlier_posts_ends_ten_seconds_after_the_first_unconfirmed_publish() {
-    let (mut world, requests) = slowly(3);
-    idle(&mut world, DELIVERY_WAIT_MS - 1);
+    let (mut world, requests) = run_with_slow_publishes(3);
+    advance_clock(&mut world, DELIVERY_WAIT_MS - 1);
     assert!(!world.members[0].sent.contains_key(&requests[11]));
-    idle(&mut world, 1);
+    advance_clock(&mut world, 1);
     let result = &world.members[0].sent[&requests[11]];
     assert!(matches!(result, Err(SendError::DeliveryPending { .. })));
 }

@@ -2,8 +2,10 @@
 //! resent (decision 0032).
 
 use conclave_conversation::engine::limits::{BUNDLE_MESSAGES_MAX, SHARING_MESSAGE_BYTES_MAX};
-use conclave_conversation::engine::timing::{GATHER_MS, RESEND_RTTS, RTT_MS_MAX, SEND_ATTEMPTS_MAX};
-use conclave_conversation::engine::{Fatal, Input, RouterFault, SendMode, SendOutcome, TimerId, Transmit};
+use conclave_conversation::engine::timing::{BATCH_DELAY_MS, RESEND_RTTS, RTT_MS_MAX, SEND_ATTEMPTS_MAX};
+use conclave_conversation::engine::{
+    FatalError, Input, PublishAttempt, RouterFault, SendMode, SendOutcome, TimerId,
+};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::OutboundRow;
 
@@ -11,17 +13,17 @@ use super::world::World;
 
 /// Sets up a conversation with one certified post, in which member 0 has three messages in flight: the head
 /// record, its next proposal and the post notice for that proposal.
-pub(crate) fn proposing(members: usize) -> (World, Membership) {
+pub(crate) fn world_with_proposal_in_flight(members: usize) -> (World, Membership) {
     let mut world = World::new(members);
     let everyone = world.everyone();
     assert!(world.post(0, &everyone, "first"));
     world.send(0, &everyone, "second");
-    assert_eq!(in_flight(&world, 0), [3]);
+    assert_eq!(in_flight_sizes(&world, 0), [3]);
     (world, everyone)
 }
 
 /// Returns the number of messages in each of `member`'s in-flight publishes.
-pub(crate) fn in_flight(world: &World, member: usize) -> Vec<usize> {
+pub(crate) fn in_flight_sizes(world: &World, member: usize) -> Vec<usize> {
     world.members[member]
         .transmits
         .iter()
@@ -34,25 +36,29 @@ fn outbound(world: &World) -> Vec<OutboundRow> {
 }
 
 fn assert_certifies(mut world: World, everyone: &Membership) {
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(world.members[0].fatal, None);
     assert_eq!(world.chain(1, everyone).len(), 2);
-    assert_eq!(world.count(everyone, "proposal"), 2, "no resend was needed");
+    assert_eq!(
+        world.count_messages(everyone, "proposal"),
+        2,
+        "no resend was needed"
+    );
     assert_eq!(outbound(&world), []);
-    world.check(everyone);
+    world.check_invariants(everyone);
 }
 
 // CONV-H01, CONV-H10
 #[test]
 fn all_rows_of_a_bundle_are_begun_before_it_leaves_and_completed_together() {
-    let (mut world, everyone) = proposing(2);
+    let (mut world, everyone) = world_with_proposal_in_flight(2);
     let attempted: Vec<_> = outbound(&world).iter().map(|row| row.attempted).collect();
     assert_eq!(attempted, [true; 3]);
     world.transmit_one(0);
     assert_eq!(outbound(&world), []);
     assert!(
         world
-            .kinds(&everyone)
+            .message_kinds(&everyone)
             .ends_with(&[(0, "head"), (0, "proposal"), (0, "notice")])
     );
 }
@@ -60,8 +66,8 @@ fn all_rows_of_a_bundle_are_begun_before_it_leaves_and_completed_together() {
 // CONV-H04
 #[test]
 fn each_receipt_is_judged_at_its_index() {
-    let (mut world, _) = proposing(2);
-    let sent = world.answer(0, |sent| SendOutcome::Accepted {
+    let (mut world, _) = world_with_proposal_in_flight(2);
+    let sent = world.respond(0, |sent| SendOutcome::Accepted {
         router_instance_id: sent.expected_router_instance_id,
         digests: vec![sent.messages[0].digest(); 3],
     });
@@ -69,60 +75,60 @@ fn each_receipt_is_judged_at_its_index() {
     let what = RouterFault::OtherDigest;
     assert_eq!(
         world.members[0].fatal,
-        Some(Fatal::RouterContract { outbound_id, what })
+        Some(FatalError::RouterContract { outbound_id, what })
     );
     assert_eq!(outbound(&world).len(), 3);
 }
 
 // API-284, CONV-H09
 #[test]
-fn a_refused_bundle_goes_one_by_one_and_only_a_single_refusal_is_fatal() {
-    let (mut world, _) = proposing(2);
-    let refused = world.answer(0, |_| SendOutcome::MessageInvalid);
+fn a_rejected_bundle_goes_one_by_one_and_only_a_single_rejection_is_fatal() {
+    let (mut world, _) = world_with_proposal_in_flight(2);
+    let rejected = world.respond(0, |_| SendOutcome::MessageInvalid);
     assert_eq!(
-        world.answer(0, Transmit::accepted).messages,
-        refused.messages[..1]
+        world.respond(0, PublishAttempt::accepted_outcome).messages,
+        rejected.messages[..1]
     );
     assert_eq!(world.members[0].fatal, None);
     assert_eq!(
-        world.answer(0, |_| SendOutcome::MessageInvalid).messages,
-        refused.messages[1..2]
+        world.respond(0, |_| SendOutcome::MessageInvalid).messages,
+        rejected.messages[1..2]
     );
     assert!(world.members[0].fatal.is_some());
 }
 
 #[test]
 fn a_lost_bundle_is_repeated_unchanged_and_split_when_its_attempts_run_out() {
-    let (mut world, everyone) = proposing(2);
+    let (mut world, everyone) = world_with_proposal_in_flight(2);
     let first = world.members[0].transmits[0].clone();
     for _ in 0..SEND_ATTEMPTS_MAX {
         assert_eq!(
-            world.answer(0, |_| SendOutcome::TransportFailure).envelopes,
+            world.respond(0, |_| SendOutcome::TransportFailure).envelopes,
             first.envelopes
         );
-        world.next_timer();
+        world.fire_next_timer();
     }
-    assert_eq!(in_flight(&world, 0), [1]);
+    assert_eq!(in_flight_sizes(&world, 0), [1]);
     assert_certifies(world, &everyone);
 }
 
 #[test]
 fn an_echo_is_a_receipt_and_the_late_answer_decides_nothing() {
-    let (mut world, everyone) = proposing(2);
+    let (mut world, everyone) = world_with_proposal_in_flight(2);
     world.router.send(&world.members[0].transmits[0]);
     while world.deliver_one(0) {}
-    assert_eq!(in_flight(&world, 0), [3, 1], "the signature does not wait");
-    world.answer(0, Transmit::accepted);
+    assert_eq!(in_flight_sizes(&world, 0), [3, 1], "the signature does not wait");
+    world.respond(0, PublishAttempt::accepted_outcome);
     assert_eq!(outbound(&world).len(), 1);
     assert_certifies(world, &everyone);
 }
 
 #[test]
 fn a_changed_echo_is_neither_a_receipt_nor_a_proposal() {
-    let (mut world, everyone) = proposing(2);
+    let (mut world, everyone) = world_with_proposal_in_flight(2);
     let before = world.members[0].store.snapshot();
     let sent = &world.members[0].transmits[0];
-    let mut changed = sent.envelopes[sent.carriers[1]].clone();
+    let mut changed = sent.envelopes[sent.envelope_indexes[1]].clone();
     *changed.data.last_mut().unwrap() ^= 1;
     world.router.append(changed, None);
     assert!(world.deliver_one(0));
@@ -138,10 +144,10 @@ fn an_echo_from_before_a_crash_is_no_receipt_for_a_longer_bundle() {
     // The post is too long to share an envelope, so the head record's envelope is the same with or without
     // the proposal.
     world.send(0, &everyone, &"x".repeat(SHARING_MESSAGE_BYTES_MAX));
-    world.answer(0, |_| SendOutcome::MessageInvalid);
-    world.transmit_and_lose_the_answer(0);
+    world.respond(0, |_| SendOutcome::MessageInvalid);
+    world.transmit_and_lose_response(0);
     world.restart(0);
-    assert_eq!(in_flight(&world, 0), [3]);
+    assert_eq!(in_flight_sizes(&world, 0), [3]);
     assert!(world.deliver_one(0));
     assert_eq!(outbound(&world).len(), 3);
     assert_certifies(world, &everyone);
@@ -149,7 +155,7 @@ fn an_echo_from_before_a_crash_is_no_receipt_for_a_longer_bundle() {
 
 #[test]
 fn an_echo_of_an_earlier_instance_is_no_receipt() {
-    let (mut world, _) = proposing(2);
+    let (mut world, _) = world_with_proposal_in_flight(2);
     world.router.send(&world.members[0].transmits[0]);
     let echo = world.take_unread(0).unwrap();
     world.restart_router(1);
@@ -158,7 +164,7 @@ fn an_echo_of_an_earlier_instance_is_no_receipt() {
 
 #[test]
 fn a_fence_retains_the_whole_bundle_until_its_outcome_has_come() {
-    let (mut world, everyone) = proposing(2);
+    let (mut world, everyone) = world_with_proposal_in_flight(2);
     let interrupted = world.members[0].transmits.pop_front().unwrap();
     world.lose_unread(0, &everyone);
     world.settle();
@@ -173,7 +179,7 @@ fn a_fence_retains_the_whole_bundle_until_its_outcome_has_come() {
 
 #[test]
 fn a_bundle_has_one_mode_and_a_limited_number_of_messages() {
-    let (mut world, everyone) = proposing(4);
+    let (mut world, everyone) = world_with_proposal_in_flight(4);
     world.members[3].online = false;
     for _ in 0..5 {
         assert!(world.post(0, &everyone, "missed"));
@@ -187,14 +193,14 @@ fn a_bundle_has_one_mode_and_a_limited_number_of_messages() {
         (SendMode::Initial, BUNDLE_MESSAGES_MAX),
         (SendMode::Initial, 1),
     ] {
-        let sent = world.answer(3, Transmit::accepted);
+        let sent = world.respond(3, PublishAttempt::accepted_outcome);
         assert_eq!((sent.mode, sent.messages.len()), expected);
     }
 }
 
 #[test]
 fn a_catch_up_answer_goes_alone() {
-    let (mut world, everyone) = proposing(3);
+    let (mut world, everyone) = world_with_proposal_in_flight(3);
     for member in [1, 2] {
         world.lose_unread(member, &everyone);
         world.transmit_one(member);
@@ -203,7 +209,10 @@ fn a_catch_up_answer_goes_alone() {
     while world.deliver_one(0) {}
     // The publishes are the proposal's bundle, two catch-up responses, and the signature.
     for messages in [3, 1, 1, 1] {
-        assert_eq!(world.answer(0, Transmit::accepted).messages.len(), messages);
+        assert_eq!(
+            world.respond(0, PublishAttempt::accepted_outcome).messages.len(),
+            messages
+        );
     }
 }
 
@@ -221,12 +230,12 @@ fn an_invited_member_of_a_pair_waits_briefly_to_sign_and_vote_in_one_publish() {
             world.deliver_one(0);
             world.transmit_one(0);
             world.deliver_one(1);
-            assert_eq!(in_flight(&world, 1), [3]);
+            assert_eq!(in_flight_sizes(&world, 1), [3]);
         } else {
-            world.next_timer();
+            world.fire_next_timer();
             assert_eq!(
-                (world.now_ms, in_flight(&world, 1)),
-                (start_ms + GATHER_MS, vec![1])
+                (world.now_ms, in_flight_sizes(&world, 1)),
+                (start_ms + BATCH_DELAY_MS, vec![1])
             );
         }
     }
@@ -243,13 +252,13 @@ fn a_proposal_is_resent_only_after_it_has_left_and_four_trips_have_passed() {
         world.members[0].timers.retain(|id, _| *id == timer);
         world.now_ms += trip_ms;
         if world.members[0].timers[&timer] < world.now_ms {
-            while world.next_timer() {}
+            while world.fire_next_timer() {}
             assert_eq!(outbound(&world).len(), 2, "one proposal, and its notice");
             since_ms = world.now_ms;
         }
         world.transmit_one(0);
         while world.members[0].transmits.is_empty() {
-            assert!(world.next_timer());
+            assert!(world.fire_next_timer());
         }
         assert_eq!(world.now_ms - since_ms, RESEND_RTTS * trip_ms.min(RTT_MS_MAX));
     }

@@ -1,6 +1,6 @@
 //! Tests the path from a proposal to a certified record.
 
-use conclave_conversation::engine::{Ignored, Input};
+use conclave_conversation::engine::{IgnoreReason, Input};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Failpoint;
 use conclave_conversation::store::rows::{
@@ -11,9 +11,9 @@ use conclave_conversation::values::{
     ActionCertifiedRecord, ClosedValue, DirectPacket, MembershipHash, Plaintext, RecordCore,
 };
 
-use super::world::{Ordered, World, kind_of};
+use super::world::{LogEntry, World, plaintext_kind};
 
-fn founded(members: usize) -> World {
+fn world_with_genesis(members: usize) -> World {
     let mut world = World::new(members);
     let everyone = world.everyone();
     world.send(0, &everyone, "genesis");
@@ -22,18 +22,18 @@ fn founded(members: usize) -> World {
 }
 
 fn evidence(world: &World, member: usize, kind: EvidenceKind, subject: SubjectId) -> Vec<EvidenceRow> {
-    let rows: Vec<EvidenceRow> = world.members[member].store.unfolded().rows().unwrap();
+    let rows: Vec<EvidenceRow> = world.members[member].store.unfolded_snapshot().rows().unwrap();
     rows.into_iter()
         .filter(|row| row.evidence_kind == kind && row.subject_id == subject)
         .collect()
 }
 
 /// Returns the envelope that carries the last message of the given `kind` from `sender` in the Router's log.
-fn find(world: &World, membership: &Membership, sender: usize, kind: &str) -> Ordered {
-    let opened = world.opened(membership);
+fn find_last_envelope(world: &World, membership: &Membership, sender: usize, kind: &str) -> LogEntry {
+    let opened = world.opened_messages(membership);
     let index = opened
         .iter()
-        .rposition(|(from, plaintext)| *from == sender && kind_of(plaintext) == kind)
+        .rposition(|(from, plaintext)| *from == sender && plaintext_kind(plaintext) == kind)
         .expect("such a message");
     let topic = world.keys(membership).topic();
     let of_it: Vec<_> = world
@@ -55,14 +55,20 @@ fn a_post_is_certified_among_two_three_four_and_ten() {
         let first = world.send(0, &everyone, "first");
         world.settle();
         assert_eq!(
-            (world.kinds(&everyone).len(), world.count(&everyone, "notice")),
+            (
+                world.message_kinds(&everyone).len(),
+                world.count_messages(&everyone, "notice")
+            ),
             (1 + 3 * members + 1, 1),
             "messages of a GENESIS, and its notice"
         );
         let second = world.send(1, &everyone, "second");
         world.settle();
         assert_eq!(
-            (world.kinds(&everyone).len(), world.count(&everyone, "notice")),
+            (
+                world.message_kinds(&everyone).len(),
+                world.count_messages(&everyone, "notice")
+            ),
             (3 + 6 * members + 2, 2),
             "and of a POST"
         );
@@ -87,7 +93,7 @@ fn a_post_is_certified_among_two_three_four_and_ten() {
             let row = rows.rows::<CertifiedRecordRow>().unwrap().remove(member);
             assert_eq!((row.record_hash, row.origin), (record, Origin::Local(None)));
         }
-        world.check(&everyone);
+        world.check_invariants(&everyone);
     }
 }
 
@@ -95,9 +101,9 @@ fn a_post_is_certified_among_two_three_four_and_ten() {
 #[test]
 fn a_statement_is_verified_once_however_often_it_arrives() {
     for members in [2, 4, 10] {
-        let mut world = founded(members);
+        let mut world = world_with_genesis(members);
         let everyone = world.everyone();
-        let before = world.kinds(&everyone).len();
+        let before = world.message_kinds(&everyone).len();
         world.send(0, &everyone, "second");
         let last = members - 1;
         let mut verified = 0;
@@ -105,10 +111,10 @@ fn a_statement_is_verified_once_however_often_it_arrives() {
             let mut moved = false;
             for member in 0..members {
                 moved |= world.transmit_one(member);
-                let begun = conclave_crypto::hook::verifications();
+                let count_before = conclave_crypto::hook::verification_count();
                 moved |= world.deliver_one(member);
                 if member == last {
-                    verified += conclave_crypto::hook::verifications() - begun;
+                    verified += conclave_crypto::hook::verification_count() - count_before;
                 }
             }
             if !moved {
@@ -116,7 +122,7 @@ fn a_statement_is_verified_once_however_often_it_arrives() {
             }
         }
         // Leave out the post notice, which is never even decrypted.
-        let messages = world.kinds(&everyone).len() - before - 1;
+        let messages = world.message_kinds(&everyone).len() - before - 1;
         assert_eq!(messages, 2 + 3 * members);
         // Besides the signatures and votes, each message has an outer signature to verify.
         let statements = 2 * members as u64;
@@ -130,7 +136,7 @@ fn a_statement_is_verified_once_however_often_it_arrives() {
 // CONV-E13
 #[test]
 fn among_ten_three_may_be_silent_and_four_may_not() {
-    let mut world = founded(10);
+    let mut world = world_with_genesis(10);
     let everyone = world.everyone();
     for silent in 7..10 {
         world.crash(silent);
@@ -140,15 +146,15 @@ fn among_ten_three_may_be_silent_and_four_may_not() {
     assert_eq!(world.chain(0, &everyone).len(), 2);
     world.crash(6);
     world.send(0, &everyone, "with four silent");
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(world.chain(0, &everyone).len(), 2);
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-E01, CONV-E02
 #[test]
 fn three_of_four_signatures_stage_a_record_and_two_remote_votes_certify_it() {
-    let mut world = founded(4);
+    let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     world.crash(3);
     let request = world.send(0, &everyone, "traced");
@@ -160,7 +166,7 @@ fn three_of_four_signatures_stage_a_record_and_two_remote_votes_certify_it() {
     let staged = |world: &World| {
         world.members[1]
             .store
-            .unfolded()
+            .unfolded_snapshot()
             .rows::<StagedRecordRow>()
             .unwrap()
             .len()
@@ -183,7 +189,7 @@ fn three_of_four_signatures_stage_a_record_and_two_remote_votes_certify_it() {
         (2, 1),
         "staged, not certified"
     );
-    let rows: Vec<StagedRecordRow> = world.members[1].store.unfolded().rows().unwrap();
+    let rows: Vec<StagedRecordRow> = world.members[1].store.unfolded_snapshot().rows().unwrap();
     let row = rows
         .into_iter()
         .find(|row| row.previous_record_hash.is_some())
@@ -193,10 +199,10 @@ fn three_of_four_signatures_stage_a_record_and_two_remote_votes_certify_it() {
     assert_eq!(votes[0].evidence_key, world.members[1].id());
 
     // Member 1 sends its signature, one record copy and one vote, in that order.
-    let before = world.kinds(&everyone).len();
+    let before = world.message_kinds(&everyone).len();
     while world.transmit_one(1) {}
     assert_eq!(
-        world.kinds(&everyone)[before..],
+        world.message_kinds(&everyone)[before..],
         [(1, "signature"), (1, "copy"), (1, "vote")]
     );
 
@@ -219,36 +225,36 @@ fn three_of_four_signatures_stage_a_record_and_two_remote_votes_certify_it() {
     );
     world.settle();
     assert!(world.members[0].sent[&request].is_ok());
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-E04
 #[test]
 fn a_member_that_stages_from_a_copy_sends_its_own_copy_before_its_vote() {
-    let mut world = founded(4);
+    let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     world.members[3].online = false;
     world.send(0, &everyone, "seen late");
     world.settle();
     // Member 3 reads only member 1's record copy, and neither the proposal nor the signatures.
     world.members[3].online = true;
-    let copy = find(&world, &everyone, 1, "copy");
+    let copy = find_last_envelope(&world, &everyone, 1, "copy");
     world.deliver(3, &copy);
-    let before = world.kinds(&everyone).len();
+    let before = world.message_kinds(&everyone).len();
     while world.transmit_one(3) {}
     assert_eq!(
-        world.kinds(&everyone)[before..],
+        world.message_kinds(&everyone)[before..],
         [(3, "copy"), (3, "vote")],
         "and signs nothing"
     );
     world.settle();
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-E05, CONV-E10
 #[test]
 fn a_step_whose_commit_fails_leaves_nothing_on_the_wire_and_nothing_in_the_store() {
-    let mut world = founded(2);
+    let mut world = world_with_genesis(2);
     let everyone = world.everyone();
     world.send(0, &everyone, "a post");
     // Every step of member 1 fails once before it succeeds.
@@ -267,9 +273,9 @@ fn a_step_whose_commit_fails_leaves_nothing_on_the_wire_and_nothing_in_the_store
         let Some(ordered) = next.cloned() else { continue };
         let before = world.members[1].store.snapshot();
         let on_the_wire = world.router.log.len();
-        let input: Input = world.input(1, &ordered);
+        let input: Input = world.to_input(1, &ordered);
         let step = world.step(1, input);
-        world.members[1].store.fail(Failpoint::NextCommit);
+        world.members[1].store.set_failpoint(Failpoint::NextCommit);
         assert!(world.members[1].store.apply(&step.transitions).is_err());
         assert_eq!(world.members[1].store.snapshot(), before);
         assert_eq!(world.router.log.len(), on_the_wire);
@@ -289,7 +295,7 @@ fn a_step_whose_commit_fails_leaves_nothing_on_the_wire_and_nothing_in_the_store
     world.settle();
     assert_eq!(world.chain(0, &everyone).len(), 2);
     assert_eq!(world.chain(1, &everyone).len(), 2);
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-E07
@@ -300,7 +306,7 @@ fn an_exchange_delivered_twice_is_one_record_and_one_delivery_each() {
     world.send(0, &everyone, "once");
     // The proposal arrives twice in the middle of the exchange.
     while world.transmit_one(0) {}
-    let proposal = find(&world, &everyone, 0, "proposal");
+    let proposal = find_last_envelope(&world, &everyone, 0, "proposal");
     world.inject(&everyone, proposal.messages[0].clone());
     world.settle();
     // The restart makes two members forget which envelopes they have opened, so the duplicates reach the
@@ -323,13 +329,13 @@ fn an_exchange_delivered_twice_is_one_record_and_one_delivery_each() {
         assert_eq!(world.chain(member, &everyone).len(), 1);
         assert_eq!(world.members[member].delivered.len(), usize::from(member != 0));
     }
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-E08
 #[test]
 fn an_author_that_receives_its_own_post_whole_finishes_it_without_a_delivery() {
-    let mut world = founded(4);
+    let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     let request = world.send(0, &everyone, "mine");
     // The author signs, stages and votes, and then reads nothing more until another member proposes.
@@ -339,7 +345,7 @@ fn an_author_that_receives_its_own_post_whole_finishes_it_without_a_delivery() {
             if member != 0
                 || world.members[0]
                     .store
-                    .unfolded()
+                    .unfolded_snapshot()
                     .rows::<StagedRecordRow>()
                     .unwrap()
                     .len()
@@ -353,7 +359,7 @@ fn an_author_that_receives_its_own_post_whole_finishes_it_without_a_delivery() {
     assert_eq!(world.chain(0, &everyone).len(), 1);
     world.send(1, &everyone, "next");
     while world.transmit_one(1) {}
-    let head = find(&world, &everyone, 1, "head");
+    let head = find_last_envelope(&world, &everyone, 1, "head");
     world.deliver(0, &head);
     assert_eq!(world.chain(0, &everyone).len(), 2);
     assert!(world.members[0].sent[&request].is_ok());
@@ -363,13 +369,13 @@ fn an_author_that_receives_its_own_post_whole_finishes_it_without_a_delivery() {
     );
     world.settle();
     assert_eq!(world.members[0].texts(), ["next"]);
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-E09
 #[test]
 fn a_record_received_whole_is_not_voted_for_now_or_after_a_restart() {
-    let mut world = founded(4);
+    let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     world.members[3].online = false;
     world.send(0, &everyone, "missed");
@@ -378,10 +384,10 @@ fn a_record_received_whole_is_not_voted_for_now_or_after_a_restart() {
     while world.transmit_one(1) {}
     world.members[3].online = true;
     // Deliver the head record without the proposal that is bundled after it, which member 3 would sign.
-    let mut head = find(&world, &everyone, 1, "head");
+    let mut head = find_last_envelope(&world, &everyone, 1, "head");
     head.envelope = wire::envelope(
         &world.keys(&everyone),
-        &[world.hinted(&everyone, &head.messages[0])],
+        &[world.hinted_message(&everyone, &head.messages[0])],
     );
     world.deliver(3, &head);
     assert_eq!(world.chain(3, &everyone).len(), 2);
@@ -393,13 +399,13 @@ fn a_record_received_whole_is_not_voted_for_now_or_after_a_restart() {
     let record = world.chain(0, &everyone)[1];
     let voted = evidence(&world, 0, EvidenceKind::Durability, record.into());
     assert!(voted.iter().all(|row| row.evidence_key != world.members[3].id()));
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-E11
 #[test]
-fn a_record_of_another_membership_is_refused_and_one_of_no_stored_conversation_ignored() {
-    let mut world = founded(3);
+fn a_record_of_another_membership_is_rejected_and_one_of_no_stored_conversation_ignored() {
+    let mut world = world_with_genesis(3);
     let everyone = world.everyone();
     world.send(0, &everyone, "a post");
     while world.transmit_one(0) {}
@@ -414,11 +420,11 @@ fn a_record_of_another_membership_is_refused_and_one_of_no_stored_conversation_i
         world.deliver_one(0);
     }
     while world.transmit_one(0) {}
-    let copy = find(&world, &everyone, 0, "copy");
-    let opened = world.opened(&everyone);
+    let copy = find_last_envelope(&world, &everyone, 0, "copy");
+    let opened = world.opened_messages(&everyone);
     let Some((_, Plaintext::Packet(DirectPacket::ActionCertifiedRecord(record)))) = opened
         .into_iter()
-        .rfind(|(_, plaintext)| kind_of(plaintext) == "copy")
+        .rfind(|(_, plaintext)| plaintext_kind(plaintext) == "copy")
     else {
         panic!("a copy");
     };
@@ -431,40 +437,46 @@ fn a_record_of_another_membership_is_refused_and_one_of_no_stored_conversation_i
         ..*record
     };
     let packet: DirectPacket = forged.into();
-    let message = world.outer(0, &everyone, &packet.encode());
-    let forged = Ordered {
+    let message = world.seal_outer(0, &everyone, &packet.encode());
+    let forged = LogEntry {
         instance: world.router.instance,
-        envelope: wire::envelope(&world.keys(&everyone), &[world.hinted(&everyone, &message)]),
+        envelope: wire::envelope(
+            &world.keys(&everyone),
+            &[world.hinted_message(&everyone, &message)],
+        ),
         position: copy.position,
         ..copy.clone()
     };
     let before = world.members[1]
         .store
-        .unfolded()
+        .unfolded_snapshot()
         .rows::<StagedRecordRow>()
         .unwrap();
     world.deliver(1, &forged);
     assert!(matches!(
         world.members[1].ignored.last(),
-        Some(Ignored::Invalid(_))
+        Some(IgnoreReason::Invalid(_))
     ));
     assert_eq!(
         world.members[1]
             .store
-            .unfolded()
+            .unfolded_snapshot()
             .rows::<StagedRecordRow>()
             .unwrap(),
         before
     );
 
     let pair = world.membership(&[0, 1]);
-    let message = world.outer(0, &pair, &packet.encode());
-    world.choose(1, conclave_conversation::engine::Choice::Accept(pair.clone()));
+    let message = world.seal_outer(0, &pair, &packet.encode());
+    world.choose(
+        1,
+        conclave_conversation::engine::ConsentChoice::Accept(pair.clone()),
+    );
     world.inject(&pair, message);
     let ordered = world.router.log.last().unwrap().clone();
     world.deliver(1, &ordered);
     assert_eq!(
         world.members[1].ignored.last(),
-        Some(&Ignored::UnknownConversation)
+        Some(&IgnoreReason::UnknownConversation)
     );
 }

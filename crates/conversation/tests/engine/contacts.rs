@@ -1,6 +1,8 @@
 //! Tests invitations, known agents and blocking. Member 0 is the agent that accepts or blocks the others.
 
-use conclave_conversation::engine::{Accept, Choice, Effect, Feed, Ignored, SendError, Standing};
+use conclave_conversation::engine::{
+    AcceptPolicy, ConsentChoice, ContactStatus, Effect, Feed, IgnoreReason, SendError,
+};
 use conclave_conversation::test_support::Agent;
 use conclave_conversation::values::Content;
 use conclave_crypto::{AgentCard, WIRE_VERSION};
@@ -8,9 +10,9 @@ use conclave_crypto::{AgentCard, WIRE_VERSION};
 use super::world::World;
 
 /// Creates a world in which member 0 accepts no invitation automatically.
-fn cautious(members: usize) -> World {
+fn world_without_auto_accept(members: usize) -> World {
     let mut world = World::new(members);
-    world.set_policy(0, |policy| policy.accept = Accept::Nobody);
+    world.set_policy(0, |policy| policy.accept = AcceptPolicy::Nobody);
     world
 }
 
@@ -18,52 +20,58 @@ fn card(world: &World, member: usize) -> AgentCard {
     world.members[member].agent.card.clone()
 }
 
-fn standing(world: &World, member: usize) -> Standing {
-    world.engine(0).standing(&world.members[member].id())
+fn contact_status(world: &World, member: usize) -> ContactStatus {
+    world.engine(0).contact_status(&world.members[member].id())
 }
 
 #[test]
 fn an_invitation_shows_its_first_post_and_waits_until_it_is_accepted() {
-    let mut world = cautious(2);
+    let mut world = world_without_auto_accept(2);
     let pair = world.everyone();
     let conversation_id = *pair.conversation_id();
     assert!(!world.post(1, &pair, "hello"));
     world.restart(0);
     assert_eq!(
         world.members[0].notices,
-        vec![Effect::InvitationWaits { conversation_id }; 2]
+        vec![Effect::InvitationPending { conversation_id }; 2]
     );
     let invitation = world.engine(0).pending_invitations().next().unwrap();
     assert_eq!(
-        (invitation.beginner, invitation.is_read),
+        (invitation.initiator, invitation.should_read),
         (world.members[1].id(), false)
     );
     let mut envelopes = world.router.log.iter();
-    let preview =
-        envelopes.find_map(|ordered| world.engine(0).preview(&conversation_id, &ordered.envelope.data));
+    let preview = envelopes.find_map(|ordered| {
+        world
+            .engine(0)
+            .preview_invitation(&conversation_id, &ordered.envelope.data)
+    });
     assert_eq!(preview.unwrap().content, Content::text("hello").unwrap());
-    world.choose(0, Choice::Accept(pair));
+    world.choose(0, ConsentChoice::Accept(pair));
     world.settle();
     assert_eq!(world.members[0].texts(), ["hello"]);
     assert_eq!(
-        (standing(&world, 1), world.engine(0).pending_invitations().count()),
-        (Standing::Known, 0)
+        (
+            contact_status(&world, 1),
+            world.engine(0).pending_invitations().count()
+        ),
+        (ContactStatus::Known, 0)
     );
 }
 
 #[test]
 fn a_waiting_invitation_gets_no_answer_and_admitting_it_makes_nobody_known() {
-    let mut world = cautious(3);
+    let mut world = world_without_auto_accept(3);
     let everyone = world.everyone();
     world.crash(1);
     world.send(2, &everyone, "hello");
-    world.run_out();
+    world.run_until_idle();
     assert!(world.engine(2).topic_keys(everyone.conversation_id()).is_none());
-    world.choose(0, Choice::Admit(*everyone.conversation_id()));
+    world.choose(0, ConsentChoice::Admit(*everyone.conversation_id()));
     world.settle();
     assert!(world.engine(2).topic_keys(everyone.conversation_id()).is_some());
     assert_eq!(world.engine(0).pending_invitations().count(), 0);
-    assert_eq!(standing(&world, 2), Standing::Stranger);
+    assert_eq!(contact_status(&world, 2), ContactStatus::Stranger);
 }
 
 #[test]
@@ -72,7 +80,7 @@ fn a_direct_conversation_can_be_accepted_without_its_invitation() {
     let pair = world.everyone();
     world.members[0].feeds.remove(&Feed::Invitations);
     assert!(!world.post(1, &pair, "hello"));
-    world.choose(0, Choice::Accept(pair));
+    world.choose(0, ConsentChoice::Accept(pair));
     world.settle();
     assert_eq!(world.members[0].texts(), ["hello"]);
 }
@@ -89,7 +97,7 @@ fn agents_that_know_each_other_need_no_invitation_topic() {
     }
     world.send(3, &world.membership(&[0, 3]), "direct");
     assert_eq!(
-        world.members[3].transmits[0].carriers,
+        world.members[3].transmits[0].envelope_indexes,
         [0, 1],
         "only the proposal and its notice"
     );
@@ -108,26 +116,26 @@ fn agents_that_know_each_other_need_no_invitation_topic() {
 
 #[test]
 fn a_named_agent_gets_through_although_it_cannot_tell_that_it_is_known() {
-    let mut world = cautious(3);
-    world.choose(0, Choice::Know(card(&world, 2)));
+    let mut world = world_without_auto_accept(3);
+    world.choose(0, ConsentChoice::MarkKnown(card(&world, 2)));
     world.members[0].feeds.remove(&Feed::Invitations);
     assert!(world.post(2, &world.everyone(), "hello"));
 }
 
 #[test]
 fn naming_an_agent_releases_the_invitations_that_it_began_before() {
-    let mut world = cautious(3);
+    let mut world = world_without_auto_accept(3);
     assert!(!world.post(1, &world.everyone(), "hello"));
-    world.choose(0, Choice::Know(card(&world, 1)));
+    world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
     world.settle();
     assert_eq!(world.members[0].texts(), ["hello"]);
 }
 
 #[test]
 fn a_stranger_cannot_hold_back_a_group_by_announcing_it_before_a_friend() {
-    let mut world = cautious(3);
+    let mut world = world_without_auto_accept(3);
     let everyone = world.everyone();
-    world.choose(0, Choice::Know(card(&world, 1)));
+    world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
     world.send(2, &everyone, "stranger");
     world.transmit_one(2);
     while world.deliver_one(0) {}
@@ -137,9 +145,12 @@ fn a_stranger_cannot_hold_back_a_group_by_announcing_it_before_a_friend() {
 
 #[test]
 fn another_agent_under_a_known_name_is_a_stranger() {
-    let mut world = cautious(2);
+    let mut world = world_without_auto_accept(2);
     let name = card(&world, 1).agent_name().to_string();
-    world.choose(0, Choice::Know(Agent::named(50, &name, WIRE_VERSION).card));
+    world.choose(
+        0,
+        ConsentChoice::MarkKnown(Agent::named(50, &name, WIRE_VERSION).card),
+    );
     assert!(!world.post(1, &world.everyone(), "it is me"));
 }
 
@@ -150,13 +161,13 @@ fn a_block_stops_direct_posts_and_new_groups_but_no_group_that_has_begun() {
     let old = world.membership(&[0, 1, 2]);
     let new = world.membership(&[0, 1, 3]);
     assert!(world.post(1, &pair, "direct") && world.post(1, &old, "old"));
-    world.choose(0, Choice::Block(card(&world, 1)));
+    world.choose(0, ConsentChoice::Block(card(&world, 1)));
     world.restart(0);
-    world.choose(0, Choice::Know(card(&world, 1)));
+    world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
     assert!(world.post(1, &old, "goes on") && world.post(0, &old, "indeed"));
-    assert_eq!(standing(&world, 1), Standing::Blocked);
+    assert_eq!(contact_status(&world, 1), ContactStatus::Blocked);
     assert!(!world.post(1, &pair, "waits") && !world.post(3, &new, "new"));
-    assert!(world.members[0].ignored.contains(&Ignored::Blocked));
+    assert!(world.members[0].ignored.contains(&IgnoreReason::Blocked));
     assert!(world.engine(0).membership(new.conversation_id()).is_none());
     for membership in [&pair, &new] {
         let request = world.send(0, membership, "no");
@@ -166,19 +177,19 @@ fn a_block_stops_direct_posts_and_new_groups_but_no_group_that_has_begun() {
             Err(SendError::Blocked { agent_id })
         );
     }
-    world.choose(0, Choice::Unblock(card(&world, 1)));
-    world.run_out();
+    world.choose(0, ConsentChoice::Unblock(card(&world, 1)));
+    world.run_until_idle();
     assert_eq!((world.chain(0, &pair).len(), world.chain(0, &new).len()), (2, 1));
 }
 
 #[test]
 fn a_block_drops_the_invitations_with_that_agent() {
-    let mut world = cautious(3);
+    let mut world = world_without_auto_accept(3);
     world.post(1, &world.membership(&[0, 1]), "direct");
     world.post(2, &world.everyone(), "group");
     assert_eq!(world.engine(0).pending_invitations().count(), 2);
-    world.choose(0, Choice::Block(card(&world, 1)));
-    world.run_out();
+    world.choose(0, ConsentChoice::Block(card(&world, 1)));
+    world.run_until_idle();
     assert_eq!(world.engine(0).pending_invitations().count(), 0);
 }
 
@@ -187,11 +198,11 @@ fn a_blocked_agent_hears_nothing_after_a_new_instance_until_it_is_unblocked() {
     let mut world = World::new(2);
     let pair = world.everyone();
     assert!(world.post(1, &pair, "before"));
-    world.choose(0, Choice::Block(card(&world, 1)));
+    world.choose(0, ConsentChoice::Block(card(&world, 1)));
     world.restart_router(1);
     assert!(world.members[0].transmits.is_empty());
     world.restart(0);
     assert!(world.members[0].transmits.is_empty());
-    world.choose(0, Choice::Unblock(card(&world, 1)));
+    world.choose(0, ConsentChoice::Unblock(card(&world, 1)));
     assert!(world.post(1, &pair, "after"));
 }

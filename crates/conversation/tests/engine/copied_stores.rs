@@ -1,30 +1,30 @@
 //! Tests that an engine stops when a copy of its store has been used elsewhere, and that nothing else can
 //! trigger that stop.
 
-use conclave_conversation::engine::{Context, Engine, Fatal, Ignored, OpenError};
+use conclave_conversation::engine::{Context, Engine, FatalError, IgnoreReason, OpenError};
 use conclave_conversation::store::MemoryStore;
 use conclave_conversation::store::rows::ProposalLockRow;
 use conclave_conversation::values::DirectPacket;
 use conclave_crypto::randomness::SeededRandomness;
 
-use super::byhand::{copy_of, post, proposal};
-use super::scenario::{founded, inject, inject_plaintext, rows};
+use super::builders::{post, proposal, record_copy};
+use super::scenario::{inject, inject_plaintext, rows, world_with_genesis};
 use super::world::World;
 
 /// Runs `elsewhere` on a copy of member 0's store, then opens the original again.
-fn with_a_copy(world: &mut World, elsewhere: impl FnOnce(&mut World)) {
+fn run_on_store_copy(world: &mut World, elsewhere: impl FnOnce(&mut World)) {
     let original = world.members[0].store.snapshot();
     elsewhere(world);
     world.members[0].store = MemoryStore::from_snapshot(original);
     world.restart(0);
 }
 
-fn require_ends_without_signing(world: &mut World) {
+fn assert_stops_without_signing(world: &mut World) {
     let locks = rows::<ProposalLockRow>(world, 0);
     world.settle();
     assert_eq!(rows::<ProposalLockRow>(world, 0), locks);
     let member = &world.members[0];
-    assert_eq!(member.fatal, Some(Fatal::KeyUsedElsewhere));
+    assert_eq!(member.fatal, Some(FatalError::KeyUsedElsewhere));
     let context = Context {
         now_ms: world.now_ms,
         randomness: &mut SeededRandomness::new(1),
@@ -36,33 +36,33 @@ fn require_ends_without_signing(world: &mut World) {
 #[test]
 fn a_post_of_a_copy_ends_the_original_for_good_even_if_its_proposal_expired() {
     for has_expired in [false, true] {
-        let (mut world, pair) = founded(2);
-        with_a_copy(&mut world, |world| assert!(world.post(0, &pair, "from the copy")));
+        let (mut world, pair) = world_with_genesis(2);
+        run_on_store_copy(&mut world, |world| assert!(world.post(0, &pair, "from the copy")));
         if has_expired {
             world.lose_unread(0, &pair);
         }
-        require_ends_without_signing(&mut world);
+        assert_stops_without_signing(&mut world);
     }
 }
 
 #[test]
 fn a_genesis_of_a_copy_is_not_signed() {
-    let (mut world, _) = founded(3);
+    let (mut world, _) = world_with_genesis(3);
     let pair = world.membership(&[0, 1]);
-    with_a_copy(&mut world, |world| assert!(world.post(0, &pair, "from the copy")));
-    require_ends_without_signing(&mut world);
+    run_on_store_copy(&mut world, |world| assert!(world.post(0, &pair, "from the copy")));
+    assert_stops_without_signing(&mut world);
 }
 
 #[test]
 fn a_post_that_other_members_forge_in_our_name_ends_nothing() {
-    let (mut world, everyone) = founded(4);
+    let (mut world, everyone) = world_with_genesis(4);
     let action = post(&world, &everyone, 0, "forged");
     inject_plaintext(&mut world, &everyone, 3, &proposal(&action));
     let [
         DirectPacket::ActionCertifiedRecord(mut record),
         DirectPacket::ActionCertifiedRecord(other),
     ] = [action, post(&world, &everyone, 3, "signed")]
-        .map(|action| copy_of(&world, &everyone, &action, &[0, 1, 2, 3]))
+        .map(|action| record_copy(&world, &everyone, &action, &[0, 1, 2, 3]))
     else {
         panic!("two records");
     };
@@ -72,7 +72,7 @@ fn a_post_that_other_members_forge_in_our_name_ends_nothing() {
     assert!(
         world.members[0]
             .ignored
-            .ends_with(&[Ignored::ForeignProposal, Ignored::NotOurPost])
+            .ends_with(&[IgnoreReason::ForeignProposal, IgnoreReason::NotOurPost])
     );
     assert!(world.post(0, &everyone, "still here"));
 }
@@ -88,7 +88,7 @@ fn no_replay_of_our_own_messages_ends_us() {
     world.post(0, &everyone, "first");
     world.restart_router(1);
     world.restart(2);
-    world.run_out();
+    world.run_until_idle();
     world.send(1, &everyone, "wins");
     while world.transmit_one(1) {}
     assert!(world.post(0, &everyone, "loses"));

@@ -12,9 +12,9 @@ use super::scenario::deliveries;
 use super::world::{CrashPoint, World};
 
 /// A seeded source of random choices.
-struct Dice(SeededRandomness);
+struct RandomChoices(SeededRandomness);
 
-impl Dice {
+impl RandomChoices {
     fn below(&mut self, bound: usize) -> usize {
         let mut bytes = [0; 4];
         self.0.fill(&mut bytes);
@@ -23,24 +23,29 @@ impl Dice {
 }
 
 /// Runs one random step, which may be a fault.
-fn stumble(world: &mut World, dice: &mut Dice, conversations: &[Membership], posts_left: &mut usize) {
-    let member = dice.below(world.members.len());
+fn run_random_step(
+    world: &mut World,
+    random: &mut RandomChoices,
+    conversations: &[Membership],
+    posts_left: &mut usize,
+) {
+    let member = random.below(world.members.len());
     if world.members[member].engine.is_none() {
         world.open(member);
         world.attach(member);
         return;
     }
-    if dice.below(12) == 0 {
-        let point = if dice.below(2) == 0 {
+    if random.below(12) == 0 {
+        let point = if random.below(2) == 0 {
             CrashPoint::BeforeCommit
         } else {
             CrashPoint::AfterCommit
         };
         world.crash_at.insert(member, point);
     }
-    match dice.below(12) {
+    match random.below(12) {
         0 if *posts_left > 0 => {
-            let membership = &conversations[dice.below(conversations.len())];
+            let membership = &conversations[random.below(conversations.len())];
             if membership.contains(&world.members[member].id()) {
                 *posts_left -= 1;
                 let text = format!("post {posts_left} of {member}");
@@ -52,13 +57,13 @@ fn stumble(world: &mut World, dice: &mut Dice, conversations: &[Membership], pos
             world.transmit_one(member);
             world.members[member].online = true;
         }
-        2 if !world.members[member].transmits.is_empty() => world.transmit_and_lose_the_answer(member),
+        2 if !world.members[member].transmits.is_empty() => world.transmit_and_lose_response(member),
         3 => {
-            world.next_timer();
+            world.fire_next_timer();
         }
         4 if world.members[member].delivered.len() > world.members[member].acknowledged.len() => {
             let delivery =
-                world.members[member].delivered[dice.below(world.members[member].delivered.len())].clone();
+                world.members[member].delivered[random.below(world.members[member].delivered.len())].clone();
             world.acknowledge(member, &delivery);
         }
         5..=7 => {
@@ -71,12 +76,12 @@ fn stumble(world: &mut World, dice: &mut Dice, conversations: &[Membership], pos
 }
 
 /// Restarts all members and runs until nothing is left to do.
-fn heal(world: &mut World) {
+fn restart_all_and_settle(world: &mut World) {
     world.crash_at.clear();
     for member in 0..world.members.len() {
         world.restart(member);
     }
-    world.run_out();
+    world.run_until_idle();
 }
 
 fn run(seed: u64, members: usize) {
@@ -86,20 +91,20 @@ fn run(seed: u64, members: usize) {
         // Without bundling, a crash can also occur between two messages that would otherwise share a publish.
         World::unbundled(members)
     };
-    let mut dice = Dice(SeededRandomness::new(seed));
+    let mut random = RandomChoices(SeededRandomness::new(seed));
     let mut conversations = vec![world.everyone()];
     if members > 2 {
         conversations.push(world.membership(&[0, 1]));
     }
     let mut posts_left = 5;
     for _ in 0..250 {
-        stumble(&mut world, &mut dice, &conversations, &mut posts_left);
+        run_random_step(&mut world, &mut random, &conversations, &mut posts_left);
     }
-    heal(&mut world);
+    restart_all_and_settle(&mut world);
 
     let mut certified = BTreeSet::new();
     for membership in &conversations {
-        world.check(membership);
+        world.check_invariants(membership);
         let everyone: Vec<usize> = (0..members)
             .filter(|member| membership.contains(&world.members[*member].id()))
             .collect();
@@ -179,20 +184,20 @@ fn four_members_converge_whatever_crashes_between_any_two_steps() {
 // CONV-G19
 #[test]
 fn what_members_sign_and_check_is_signed_and_checked_outside_their_transactions() {
-    use conclave_crypto::hook::{signatures, verifications};
+    use conclave_crypto::hook::{signature_count, verification_count};
     // `MemoryStore` panics if a commit creates or verifies a signature.
-    let begun = (signatures(), verifications());
+    let counts_before = (signature_count(), verification_count());
     let mut world = World::new(3);
     let everyone = world.everyone();
     for member in 0..3 {
         world.send(member, &everyone, "a post");
     }
-    world.run_out();
+    world.run_until_idle();
     for member in 0..3 {
         assert_eq!(world.history(member, &everyone).len(), 3);
         world.restart(member);
     }
-    assert!(signatures() > begun.0 && verifications() > begun.1);
+    assert!(signature_count() > counts_before.0 && verification_count() > counts_before.1);
 }
 
 /// Runs the same convergence tests with more seeds.

@@ -126,7 +126,7 @@ fn deliveries_keep_the_order_of_commits_and_a_stalled_conversation_holds_no_othe
         .map(|delivery| delivery.delivery_sequence)
         .collect();
     assert_eq!(numbers, [0, 1, 2, 3]);
-    world.check(&pair);
+    world.check_invariants(&pair);
 }
 
 // CONV-M07
@@ -146,7 +146,7 @@ fn a_delivery_shows_the_direct_or_the_complete_group_address() {
             .map(|delivery| delivery.canonical_message(&member.store).unwrap());
         serde_json::from_str(
             &messages
-                .find(|message| super::world::text_of(message) == text)
+                .find(|message| super::world::message_text(message) == text)
                 .unwrap(),
         )
         .unwrap()

@@ -1,7 +1,7 @@
 //! Tests Byzantine members that sign twice, seal messages to only some members, withhold messages or lie.
 //! Member 3 of four (the deviant) runs no engine; the test builds its messages.
 
-use conclave_conversation::engine::{Ignored, Stage, WaitingFor};
+use conclave_conversation::engine::{IgnoreReason, Stage, WaitingFor};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_conversation::store::rows::{
@@ -13,41 +13,41 @@ use conclave_conversation::values::{
 };
 use conclave_crypto::{MessageId, SignedMessage, WIRE_VERSION};
 
-use super::byhand::{copy_of, intent, post, proposal, record_of, signature, vote_statement};
+use super::builders::{intent, post, proposal, record_copy, record_hash_for, signature, vote_statement};
 use super::scenario::packets;
 use super::world::World;
 
-const DEVIANT: usize = 3;
+const BYZANTINE: usize = 3;
 
 /// Sets up four members with one certified post, then stops the fourth member's engine so that the test can
 /// act in its name.
-fn four() -> (World, Membership) {
+fn world_with_byzantine() -> (World, Membership) {
     let mut world = World::new(4);
     let everyone = world.everyone();
     world.send(0, &everyone, "genesis");
     world.settle();
-    world.crash(DEVIANT);
+    world.crash(BYZANTINE);
     (world, everyone)
 }
 
 /// Sends a plaintext as the Byzantine member, sealed so that the members in `away` cannot open it.
-fn sends(world: &mut World, everyone: &Membership, plaintext: &[u8], away: &[usize]) {
-    let message = world.outer_sealed_away(DEVIANT, everyone, plaintext, away);
+fn byzantine_send(world: &mut World, everyone: &Membership, plaintext: &[u8], away: &[usize]) {
+    let message = world.seal_outer_except(BYZANTINE, everyone, plaintext, away);
     world.inject(everyone, message);
 }
 
-fn locked(world: &World, everyone: &Membership, member: usize) -> Option<ActionHash> {
+fn locked_action(world: &World, everyone: &Membership, member: usize) -> Option<ActionHash> {
     let head = world.history(member, everyone).pop()?.record_hash;
-    let locks: Vec<ProposalLockRow> = world.members[member].store.unfolded().rows().unwrap();
+    let locks: Vec<ProposalLockRow> = world.members[member].store.unfolded_snapshot().rows().unwrap();
     locks
         .into_iter()
         .find(|row| row.previous_record_hash == Some(head))
         .map(|row| row.action_hash)
 }
 
-fn own(world: &World, member: usize, kind: EvidenceKind) -> Vec<SubjectId> {
+fn own_evidence_subjects(world: &World, member: usize, kind: EvidenceKind) -> Vec<SubjectId> {
     let id = world.members[member].id();
-    let rows: Vec<EvidenceRow> = world.members[member].store.unfolded().rows().unwrap();
+    let rows: Vec<EvidenceRow> = world.members[member].store.unfolded_snapshot().rows().unwrap();
     rows.into_iter()
         .filter(|row| row.evidence_kind == kind && row.evidence_key == id)
         .map(|row| row.subject_id)
@@ -57,14 +57,14 @@ fn own(world: &World, member: usize, kind: EvidenceKind) -> Vec<SubjectId> {
 // CONV-D18, CONV-F02
 #[test]
 fn a_lock_moves_to_a_record_that_a_quorum_signed_and_its_action_is_never_signed_by_the_mover() {
-    let (mut world, everyone) = four();
-    let a = post(&world, &everyone, DEVIANT, "A");
+    let (mut world, everyone) = world_with_byzantine();
+    let a = post(&world, &everyone, BYZANTINE, "A");
     let b = post(&world, &everyone, 0, "B");
     // The Byzantine member shows its own proposal only to member 2, and then also signs member 0's proposal.
-    sends(&mut world, &everyone, &proposal(&a), &[0, 1]);
+    byzantine_send(&mut world, &everyone, &proposal(&a), &[0, 1]);
     while world.deliver_one(2) {}
-    assert_eq!(locked(&world, &everyone, 2), Some(a.hash()));
-    assert_eq!(own(&world, 2, EvidenceKind::Action).len(), 2);
+    assert_eq!(locked_action(&world, &everyone, 2), Some(a.hash()));
+    assert_eq!(own_evidence_subjects(&world, 2, EvidenceKind::Action).len(), 2);
     let request = world.send(0, &everyone, "B itself");
     while world.transmit_one(0) {}
     let b_sent = match packets(&world, &everyone, 0, "proposal").pop() {
@@ -73,8 +73,10 @@ fn a_lock_moves_to_a_record_that_a_quorum_signed_and_its_action_is_never_signed_
     };
     assert_ne!(b_sent, b);
     for signed in [a.hash(), b_sent.hash()] {
-        let signature = signature(&world, DEVIANT, signed).encoded().to_canonical_bytes();
-        sends(&mut world, &everyone, &signature, &[]);
+        let signature = signature(&world, BYZANTINE, signed)
+            .encoded()
+            .to_canonical_bytes();
+        byzantine_send(&mut world, &everyone, &signature, &[]);
     }
     world.settle();
     assert!(world.members[0].sent[&request].is_ok());
@@ -83,39 +85,39 @@ fn a_lock_moves_to_a_record_that_a_quorum_signed_and_its_action_is_never_signed_
     for member in 0..3 {
         assert_eq!(world.chain(member, &everyone), chain);
     }
-    let snapshot = world.members[2].store.unfolded();
+    let snapshot = world.members[2].store.unfolded_snapshot();
     let evidence: Vec<EvidenceRow> = snapshot.rows().unwrap();
     assert!(
         evidence.iter().all(|row| row.subject_id != a.hash().into()),
         "the signature on A is gone"
     );
     assert!(
-        !own(&world, 2, EvidenceKind::Action).contains(&b_sent.hash().into()),
+        !own_evidence_subjects(&world, 2, EvidenceKind::Action).contains(&b_sent.hash().into()),
         "B is not signed"
     );
     assert!(
-        own(&world, 2, EvidenceKind::Durability).contains(&chain[1].into()),
+        own_evidence_subjects(&world, 2, EvidenceKind::Durability).contains(&chain[1].into()),
         "but voted for"
     );
     // Member 2 does not sign action B after a restart either.
     world.restart(2);
     world.settle();
-    assert!(!own(&world, 2, EvidenceKind::Action).contains(&b_sent.hash().into()));
+    assert!(!own_evidence_subjects(&world, 2, EvidenceKind::Action).contains(&b_sent.hash().into()));
 }
 
 // CONV-D21
 #[test]
 fn a_crash_right_after_a_lock_moved_does_not_make_the_mover_sign_the_second_action() {
-    let (mut world, everyone) = four();
-    let a = post(&world, &everyone, DEVIANT, "A");
-    let b = post(&world, &everyone, DEVIANT, "B");
-    sends(&mut world, &everyone, &proposal(&a), &[0, 1]);
+    let (mut world, everyone) = world_with_byzantine();
+    let a = post(&world, &everyone, BYZANTINE, "A");
+    let b = post(&world, &everyone, BYZANTINE, "B");
+    byzantine_send(&mut world, &everyone, &proposal(&a), &[0, 1]);
     while world.deliver_one(2) {}
-    let copy = copy_of(&world, &everyone, &b, &[0, 1, DEVIANT]);
-    let copy = world.outer(DEVIANT, &everyone, &copy.encode());
+    let copy = record_copy(&world, &everyone, &b, &[0, 1, BYZANTINE]);
+    let copy = world.seal_outer(BYZANTINE, &everyone, &copy.encode());
     world.inject(&everyone, copy);
     let ordered = world.router.log.last().unwrap().clone();
-    let input = world.input(2, &ordered);
+    let input = world.to_input(2, &ordered);
     let step = world.step(2, input);
     // Commit the step's transitions only up to the one that moves the lock from action A to action B, as a
     // faulty store might. Member 2 must still not sign B.
@@ -127,102 +129,108 @@ fn a_crash_right_after_a_lock_moved_does_not_make_the_mover_sign_the_second_acti
     world.members[2].store.apply(&step.transitions[..=moved]).unwrap();
     world.restart(2);
     world.settle();
-    assert_eq!(world.chain(2, &everyone)[1], record_of(&everyone, &b));
-    assert!(!own(&world, 2, EvidenceKind::Action).contains(&b.hash().into()));
-    assert!(own(&world, 2, EvidenceKind::Durability).contains(&record_of(&everyone, &b).into()));
+    assert_eq!(world.chain(2, &everyone)[1], record_hash_for(&everyone, &b));
+    assert!(!own_evidence_subjects(&world, 2, EvidenceKind::Action).contains(&b.hash().into()));
+    assert!(
+        own_evidence_subjects(&world, 2, EvidenceKind::Durability)
+            .contains(&record_hash_for(&everyone, &b).into())
+    );
 }
 
 /// Sets up a world in which member 2 locked the Byzantine member's action "A", and then received "B" with a
 /// certificate of three signatures.
-fn superseded() -> (World, Membership, ActionCore, ActionCore) {
-    let (mut world, everyone) = four();
-    let a = post(&world, &everyone, DEVIANT, "A");
-    let b = post(&world, &everyone, DEVIANT, "B");
-    sends(&mut world, &everyone, &proposal(&a), &[0, 1]);
+fn world_with_superseded_lock() -> (World, Membership, ActionCore, ActionCore) {
+    let (mut world, everyone) = world_with_byzantine();
+    let a = post(&world, &everyone, BYZANTINE, "A");
+    let b = post(&world, &everyone, BYZANTINE, "B");
+    byzantine_send(&mut world, &everyone, &proposal(&a), &[0, 1]);
     while world.deliver_one(2) {}
-    let copy = copy_of(&world, &everyone, &b, &[0, 1, DEVIANT]);
-    sends(&mut world, &everyone, &copy.encode(), &[0, 1]);
+    let copy = record_copy(&world, &everyone, &b, &[0, 1, BYZANTINE]);
+    byzantine_send(&mut world, &everyone, &copy.encode(), &[0, 1]);
     while world.deliver_one(2) {}
-    assert_eq!(locked(&world, &everyone, 2), Some(b.hash()));
+    assert_eq!(locked_action(&world, &everyone, 2), Some(b.hash()));
     (world, everyone, a, b)
 }
 
 // A superseded action leaves no state that a late signature could be merged into.
 #[test]
 fn a_late_signature_on_an_action_that_lost_its_lock_has_no_subject() {
-    let (mut world, everyone, a, b) = superseded();
-    let late = signature(&world, DEVIANT, a.hash())
+    let (mut world, everyone, a, b) = world_with_superseded_lock();
+    let late = signature(&world, BYZANTINE, a.hash())
         .encoded()
         .to_canonical_bytes();
-    sends(&mut world, &everyone, &late, &[0, 1]);
+    byzantine_send(&mut world, &everyone, &late, &[0, 1]);
     while world.deliver_one(2) {}
-    assert_eq!(world.members[2].ignored.last(), Some(&Ignored::NoSubject));
+    assert_eq!(world.members[2].ignored.last(), Some(&IgnoreReason::NoSubject));
     assert!(world.members[2].fatal.is_none());
-    let held = own(&world, 2, EvidenceKind::Durability);
-    assert!(held.contains(&record_of(&everyone, &b).into()));
+    let held = own_evidence_subjects(&world, 2, EvidenceKind::Durability);
+    assert!(held.contains(&record_hash_for(&everyone, &b).into()));
 }
 
 // The whole certificate is stored with the moved lock, so a restart finds the record's evidence.
 #[test]
 fn a_member_whose_lock_moved_restarts_with_the_whole_certificate() {
-    let (mut world, everyone, _, b) = superseded();
+    let (mut world, everyone, _, b) = world_with_superseded_lock();
     world.restart(2);
     let signers = |world: &World| {
-        let rows: Vec<EvidenceRow> = world.members[2].store.unfolded().rows().unwrap();
+        let rows: Vec<EvidenceRow> = world.members[2].store.unfolded_snapshot().rows().unwrap();
         rows.into_iter()
             .filter(|row| row.subject_id == b.hash().into())
             .count()
     };
     assert_eq!(signers(&world), 3);
     world.settle();
-    assert!(own(&world, 2, EvidenceKind::Durability).contains(&record_of(&everyone, &b).into()));
+    assert!(
+        own_evidence_subjects(&world, 2, EvidenceKind::Durability)
+            .contains(&record_hash_for(&everyone, &b).into())
+    );
 }
 
 // CONV-D19, CONV-F19
 #[test]
-fn an_endpoint_that_staged_its_locked_action_refuses_a_conflicting_record_whoever_signed_it() {
-    let (mut world, everyone) = four();
-    let a = post(&world, &everyone, DEVIANT, "A");
+fn an_endpoint_that_staged_its_locked_action_rejects_a_conflicting_record_whoever_signed_it() {
+    let (mut world, everyone) = world_with_byzantine();
+    let a = post(&world, &everyone, BYZANTINE, "A");
     let b = post(&world, &everyone, 0, "B");
     // This test exceeds the number of faulty members that the protocol tolerates: members 0, 1 and 3 sign
     // both A and B.
-    let for_a = copy_of(&world, &everyone, &a, &[0, 1, 3]);
-    sends(&mut world, &everyone, &for_a.encode(), &[0, 1]);
+    let for_a = record_copy(&world, &everyone, &a, &[0, 1, 3]);
+    byzantine_send(&mut world, &everyone, &for_a.encode(), &[0, 1]);
     world.deliver_one(2);
     assert_eq!(
         world.members[2]
             .store
-            .unfolded()
+            .unfolded_snapshot()
             .rows::<StagedRecordRow>()
             .unwrap()
             .len(),
         2
     );
     while world.transmit_one(2) {}
-    let votes = own(&world, 2, EvidenceKind::Durability);
-    let before = (locked(&world, &everyone, 2), votes.clone());
-    let for_b = copy_of(&world, &everyone, &b, &[0, 1, 3]);
-    sends(&mut world, &everyone, &for_b.encode(), &[]);
+    let votes = own_evidence_subjects(&world, 2, EvidenceKind::Durability);
+    let before = (locked_action(&world, &everyone, 2), votes.clone());
+    let for_b = record_copy(&world, &everyone, &b, &[0, 1, 3]);
+    byzantine_send(&mut world, &everyone, &for_b.encode(), &[]);
     while world.deliver_one(2) {}
     assert_eq!(
         world.members[2]
             .ignored
             .iter()
-            .filter(|reason| **reason == Ignored::LockedAndStaged)
+            .filter(|reason| **reason == IgnoreReason::LockedAndStaged)
             .count(),
         1
     );
     assert_eq!(
         (
-            locked(&world, &everyone, 2),
-            own(&world, 2, EvidenceKind::Durability)
+            locked_action(&world, &everyone, 2),
+            own_evidence_subjects(&world, 2, EvidenceKind::Durability)
         ),
         before
     );
     assert_eq!(
         world.members[2]
             .store
-            .unfolded()
+            .unfolded_snapshot()
             .rows::<StagedRecordRow>()
             .unwrap()
             .len(),
@@ -238,9 +246,9 @@ fn a_genesis_lock_is_never_superseded() {
     world.send(0, &everyone, "the first");
     while world.transmit_one(0) {}
     while world.deliver_one(1) {}
-    let locks: Vec<ProposalLockRow> = world.members[1].store.unfolded().rows().unwrap();
+    let locks: Vec<ProposalLockRow> = world.members[1].store.unfolded_snapshot().rows().unwrap();
     assert_eq!(locks.len(), 1);
-    let post_intent = intent(&world, &everyone, DEVIANT, "another first");
+    let post_intent = intent(&world, &everyone, BYZANTINE, "another first");
     let other: ActionCore = GenesisActionCore {
         sharness_version: WIRE_VERSION,
         kind: GenesisActionKind,
@@ -255,14 +263,14 @@ fn a_genesis_lock_is_never_superseded() {
     for signer in [0, 2, 3] {
         world.sign_topic(signer, &everyone, &world.keys(&everyone));
     }
-    let whole = copy_of(&world, &everyone, &other, &[0, 1, 2, 3]);
-    sends(&mut world, &everyone, &whole.encode(), &[]);
+    let whole = record_copy(&world, &everyone, &other, &[0, 1, 2, 3]);
+    byzantine_send(&mut world, &everyone, &whole.encode(), &[]);
     while world.deliver_one(1) {}
-    assert_eq!(world.members[1].ignored, [Ignored::Locked]);
+    assert_eq!(world.members[1].ignored, [IgnoreReason::Locked]);
     assert_eq!(
         world.members[1]
             .store
-            .unfolded()
+            .unfolded_snapshot()
             .rows::<ProposalLockRow>()
             .unwrap(),
         locks
@@ -272,13 +280,13 @@ fn a_genesis_lock_is_never_superseded() {
 // CONV-F01
 #[test]
 fn a_vote_that_names_another_conversation_or_membership_is_not_kept() {
-    let (mut world, everyone) = four();
+    let (mut world, everyone) = world_with_byzantine();
     world.crash(2);
     world.send(0, &everyone, "two of four");
     let head = world.router.log.len();
     world.settle();
     let action = world
-        .opened(&everyone)
+        .opened_messages(&everyone)
         .into_iter()
         .find_map(|(_, plaintext)| match plaintext {
             Plaintext::Packet(DirectPacket::ActionProposal(proposal))
@@ -289,14 +297,14 @@ fn a_vote_that_names_another_conversation_or_membership_is_not_kept() {
             _ => None,
         })
         .expect("a POST");
-    let signature = signature(&world, DEVIANT, action.hash())
+    let signature = signature(&world, BYZANTINE, action.hash())
         .encoded()
         .to_canonical_bytes();
-    sends(&mut world, &everyone, &signature, &[]);
+    byzantine_send(&mut world, &everyone, &signature, &[]);
     world.settle();
     assert!(world.router.log.len() > head);
-    let record = record_of(&everyone, &action);
-    let truthful = vote_statement(&world, &everyone, DEVIANT, record);
+    let record = record_hash_for(&everyone, &action);
+    let truthful = vote_statement(&world, &everyone, BYZANTINE, record);
     let elsewhere = DurabilityVoteStatement {
         conversation_id: ConversationId::from_bytes([1; 32]),
         ..truthful.clone()
@@ -306,22 +314,26 @@ fn a_vote_that_names_another_conversation_or_membership_is_not_kept() {
         ..truthful.clone()
     };
     for statement in [elsewhere, otherwise] {
-        let vote = world.members[DEVIANT].agent.sign(statement);
-        let before: Vec<EvidenceRow> = world.members[0].store.unfolded().rows().unwrap();
-        sends(&mut world, &everyone, &vote.encoded().to_canonical_bytes(), &[]);
+        let vote = world.members[BYZANTINE].agent.sign(statement);
+        let before: Vec<EvidenceRow> = world.members[0].store.unfolded_snapshot().rows().unwrap();
+        byzantine_send(&mut world, &everyone, &vote.encoded().to_canonical_bytes(), &[]);
         world.settle();
         assert!(matches!(
             world.members[0].ignored.last(),
-            Some(Ignored::WrongSubject(_))
+            Some(IgnoreReason::WrongSubject(_))
         ));
         assert_eq!(
-            world.members[0].store.unfolded().rows::<EvidenceRow>().unwrap(),
+            world.members[0]
+                .store
+                .unfolded_snapshot()
+                .rows::<EvidenceRow>()
+                .unwrap(),
             before
         );
         assert_eq!(world.chain(0, &everyone).len(), 1);
     }
-    let vote = world.members[DEVIANT].agent.sign(truthful);
-    sends(&mut world, &everyone, &vote.encoded().to_canonical_bytes(), &[]);
+    let vote = world.members[BYZANTINE].agent.sign(truthful);
+    byzantine_send(&mut world, &everyone, &vote.encoded().to_canonical_bytes(), &[]);
     world.settle();
     assert_eq!(
         world.chain(0, &everyone).len(),
@@ -333,17 +345,17 @@ fn a_vote_that_names_another_conversation_or_membership_is_not_kept() {
 // CONV-F03
 #[test]
 fn an_author_that_splits_the_locks_stalls_its_head_and_nothing_else() {
-    let (mut world, everyone) = four();
+    let (mut world, everyone) = world_with_byzantine();
     let trio = world.membership(&[0, 1, 2]);
     for (member, text) in ["for 0", "for 1", "for 2"].into_iter().enumerate() {
         let away: Vec<usize> = (0..3).filter(|other| *other != member).collect();
-        let action = post(&world, &everyone, DEVIANT, text);
-        sends(&mut world, &everyone, &proposal(&action), &away);
+        let action = post(&world, &everyone, BYZANTINE, text);
+        byzantine_send(&mut world, &everyone, &proposal(&action), &away);
     }
     let stalled = world.send(0, &everyone, "stalled");
-    world.run_out();
+    world.run_until_idle();
     let locks: std::collections::BTreeSet<_> = (0..3)
-        .map(|member| locked(&world, &everyone, member).expect("a lock"))
+        .map(|member| locked_action(&world, &everyone, member).expect("a lock"))
         .collect();
     assert_eq!(locks.len(), 3, "the locks are split");
     // Each honest member has locked a different proposal. Member 0's stall report lists the Byzantine author,
@@ -357,7 +369,7 @@ fn an_author_that_splits_the_locks_stalls_its_head_and_nothing_else() {
         (reported.waiting_for, reported.behind_another),
         (WaitingFor::Signatures, true)
     );
-    assert_eq!(reported.members, [world.members[DEVIANT].id()]);
+    assert_eq!(reported.members, [world.members[BYZANTINE].id()]);
     assert!(!world.members[0].sent.contains_key(&stalled));
     assert_eq!(world.chain(0, &everyone).len(), 1);
     let elsewhere = world.send(0, &trio, "elsewhere");
@@ -369,7 +381,7 @@ fn an_author_that_splits_the_locks_stalls_its_head_and_nothing_else() {
 // CONV-F04
 #[test]
 fn evidence_sealed_away_from_a_member_does_not_stall_the_head() {
-    let (mut world, everyone) = four();
+    let (mut world, everyone) = world_with_byzantine();
     let request = world.send(0, &everyone, "goes on");
     while world.transmit_one(0) {}
     let action = match packets(&world, &everyone, 0, "proposal").pop() {
@@ -378,10 +390,10 @@ fn evidence_sealed_away_from_a_member_does_not_stall_the_head() {
     };
     // With the Byzantine member's signature, members 0 and 1 can complete the certificate before member 2's
     // signature arrives.
-    let secret = signature(&world, DEVIANT, action.hash())
+    let secret = signature(&world, BYZANTINE, action.hash())
         .encoded()
         .to_canonical_bytes();
-    sends(&mut world, &everyone, &secret, &[2]);
+    byzantine_send(&mut world, &everyone, &secret, &[2]);
     for member in [0, 1] {
         while world.deliver_one(member) {}
         while world.transmit_one(member) {}
@@ -389,11 +401,11 @@ fn evidence_sealed_away_from_a_member_does_not_stall_the_head() {
     for member in [0, 1] {
         while world.deliver_one(member) {}
     }
-    let record = record_of(&everyone, &action);
-    let vote = world.members[DEVIANT]
+    let record = record_hash_for(&everyone, &action);
+    let vote = world.members[BYZANTINE]
         .agent
-        .sign(vote_statement(&world, &everyone, DEVIANT, record));
-    sends(&mut world, &everyone, &vote.encoded().to_canonical_bytes(), &[2]);
+        .sign(vote_statement(&world, &everyone, BYZANTINE, record));
+    byzantine_send(&mut world, &everyone, &vote.encoded().to_canonical_bytes(), &[2]);
     world.settle();
     assert!(world.members[0].sent[&request].is_ok());
     for member in 0..3 {
@@ -415,20 +427,20 @@ fn evidence_sealed_away_from_a_member_does_not_stall_the_head() {
 // CONV-F05
 #[test]
 fn a_silent_member_stops_a_genesis_and_no_post() {
-    let (mut world, everyone) = four();
+    let (mut world, everyone) = world_with_byzantine();
     world.send(0, &everyone, "without the fourth");
     world.settle();
     assert_eq!(world.chain(0, &everyone).len(), 2);
 
     let mut world = World::new(4);
-    world.crash(DEVIANT);
+    world.crash(BYZANTINE);
     let request = world.send(0, &everyone, "needs all");
-    world.run_out();
+    world.run_until_idle();
     assert!(!world.members[0].sent.contains_key(&request));
     assert!(world.chain(0, &everyone).is_empty());
     let stall = world.members[0].stall(&everyone).expect("a stall");
     assert_eq!(stall.waiting_for, WaitingFor::Signatures);
-    assert_eq!(stall.members, [world.members[DEVIANT].id()]);
+    assert_eq!(stall.members, [world.members[BYZANTINE].id()]);
     let signed = world.members[0]
         .progress
         .iter()
@@ -439,10 +451,10 @@ fn a_silent_member_stops_a_genesis_and_no_post() {
 // CONV-B10
 #[test]
 fn what_is_no_members_message_is_ignored_and_the_next_one_taken() {
-    let (mut world, everyone) = four();
+    let (mut world, everyone) = world_with_byzantine();
     let agent_key = |world: &World, member: usize| world.members[member].agent.key.clone();
-    let card = world.members[DEVIANT].agent.card.clone();
-    let key = agent_key(&world, DEVIANT);
+    let card = world.members[BYZANTINE].agent.card.clone();
+    let key = agent_key(&world, BYZANTINE);
     let ids = everyone.agent_ids();
     let sign = |recipients: &[conclave_crypto::AgentId], body: &[u8], number: u8| {
         let id = MessageId::from_bytes([number; 16]);
@@ -450,20 +462,20 @@ fn what_is_no_members_message_is_ignored_and_the_next_one_taken() {
             .unwrap()
             .into_encoded()
     };
-    let action = post(&world, &everyone, DEVIANT, "good");
-    let good = world.outer(DEVIANT, &everyone, &proposal(&action));
+    let action = post(&world, &everyone, BYZANTINE, "good");
+    let good = world.seal_outer(BYZANTINE, &everyone, &proposal(&action));
     let body = good
         .verify(&card, &conclave_crypto::WireVersions::live())
         .unwrap()
         .body()
         .to_vec();
-    let nonsense = world.outer(DEVIANT, &everyone, b"{}");
+    let nonsense = world.seal_outer(BYZANTINE, &everyone, b"{}");
     let bad = [
         sign(&ids, &proposal(&action), 1),
         sign(&ids, &body, 2),
         sign(&ids[..2], &body, 3),
         nonsense,
-        world.outer_sealed_away(DEVIANT, &everyone, &proposal(&action), &[0]),
+        world.seal_outer_except(BYZANTINE, &everyone, &proposal(&action), &[0]),
     ];
     let count = bad.len();
     for message in bad {
@@ -475,25 +487,25 @@ fn what_is_no_members_message_is_ignored_and_the_next_one_taken() {
         let outer = world.members[0]
             .ignored
             .iter()
-            .filter(|reason| matches!(reason, Ignored::Outer(_)));
+            .filter(|reason| matches!(reason, IgnoreReason::Outer(_)));
         assert_eq!(outer.count(), number);
     }
     assert!(world.deliver_one(0));
-    assert_eq!(locked(&world, &everyone, 0), Some(action.hash()));
+    assert_eq!(locked_action(&world, &everyone, 0), Some(action.hash()));
 }
 
 #[test]
 fn a_record_of_a_post_that_our_key_signed_and_we_never_bound_stops_the_engine() {
-    let (mut world, everyone) = four();
+    let (mut world, everyone) = world_with_byzantine();
     let forged = post(&world, &everyone, 0, "not said by 0");
-    let copy = copy_of(&world, &everyone, &forged, &[0, 1, DEVIANT]);
-    sends(&mut world, &everyone, &copy.encode(), &[1, 2]);
+    let copy = record_copy(&world, &everyone, &forged, &[0, 1, BYZANTINE]);
+    byzantine_send(&mut world, &everyone, &copy.encode(), &[1, 2]);
     while world.deliver_one(0) {}
     assert_eq!(
         world.members[0].fatal,
-        Some(conclave_conversation::engine::Fatal::KeyUsedElsewhere)
+        Some(conclave_conversation::engine::FatalError::KeyUsedElsewhere)
     );
-    assert_eq!(locked(&world, &everyone, 0), None);
+    assert_eq!(locked_action(&world, &everyone, 0), None);
     let request = world.send(0, &everyone, "said by 0");
     assert!(world.members[0].sent[&request].is_err());
 }

@@ -3,25 +3,25 @@
 use conclave_conversation::binding::{
     ConversationSecret, FRAME_BYTES_MAX, INVITATION_BYTES_MAX, Publication,
 };
-use conclave_conversation::engine::Choice;
+use conclave_conversation::engine::ConsentChoice;
 use conclave_conversation::engine::limits::{
-    ByteRate, DOWNLOADS_PER_PAYER, INVITATION_DOWNLOADS, INVITATIONS_PER_BEGINNER_MAX,
+    ByteRate, DOWNLOADS_PER_PAYER, INVITATION_DOWNLOADS, INVITATIONS_PER_INITIATOR_MAX,
     NEWCOMER_DOWNLOAD_BYTES_MAX, STRANGERS_DOWNLOADS,
 };
 use conclave_conversation::membership::Membership;
 
-use super::byhand::{post, proposal};
+use super::builders::{post, proposal};
 use super::scenario::inject_plaintext;
-use super::secrets::name;
-use super::strangers::{invite, junk_invitation, with_agents};
+use super::secrets::send_secret;
+use super::strangers::{conversation_with, invite, junk_invitation};
 use super::world::World;
 
 const MIB: usize = 1 << 20;
 const SECONDS: u64 = 20;
 
-fn paced(members: usize, victim: usize) -> World {
+fn paced_world(members: usize, victim: usize) -> World {
     let mut world = World::new(members);
-    world.set_policy(victim, |policy| policy.is_paced = true);
+    world.set_policy(victim, |policy| policy.is_rate_limited = true);
     world
 }
 
@@ -36,7 +36,7 @@ fn store_junk(world: &mut World, membership: &Membership, each_bytes: usize, byt
 
 /// Asserts that the victim has downloaded no more than `rate` allows in [`SECONDS`], plus one envelope.
 #[track_caller]
-fn require_within(world: &World, victim: usize, rate: ByteRate) {
+fn assert_downloads_within(world: &World, victim: usize, rate: ByteRate) {
     let bytes = world.members[victim].downloaded_bytes;
     let allowed = rate.burst_bytes + SECONDS * rate.bytes_per_second;
     assert!(bytes <= allowed + MIB as u64, "{bytes} of {allowed} bytes");
@@ -45,10 +45,10 @@ fn require_within(world: &World, victim: usize, rate: ByteRate) {
 #[test]
 fn a_member_that_names_two_secrets_in_turn_cannot_make_another_download_its_junk_again_and_again() {
     for (is_known, each_bytes) in [(false, MIB), (false, FRAME_BYTES_MAX), (true, MIB)] {
-        let mut world = paced(3, 2);
+        let mut world = paced_world(3, 2);
         let everyone = world.everyone();
         if is_known {
-            world.choose(2, Choice::Know(world.members[0].agent.card.clone()));
+            world.choose(2, ConsentChoice::MarkKnown(world.members[0].agent.card.clone()));
         }
         world.crash(0);
         store_junk(&mut world, &everyone, each_bytes, 47 * MIB);
@@ -57,15 +57,15 @@ fn a_member_that_names_two_secrets_in_turn_cannot_make_another_download_its_junk
             world.keys(&everyone).secret(),
         ];
         for second in 0..SECONDS as usize {
-            name(&mut world, 0, 2, Some(secrets[second % 2]));
-            world.pass(1_000);
+            send_secret(&mut world, 0, 2, Some(secrets[second % 2]));
+            world.advance_clock(1_000);
         }
-        require_within(&world, 2, DOWNLOADS_PER_PAYER);
+        assert_downloads_within(&world, 2, DOWNLOADS_PER_PAYER);
         assert!(world.post(2, &world.membership(&[1, 2]), "to a friend"));
         // The flooded conversation is only delayed, and its post is still certified.
         world.restart(0);
         world.send(0, &everyone, "behind the junk");
-        world.run_out();
+        world.run_until_idle();
         assert_eq!(world.chain(2, &everyone).len(), 1);
     }
 }
@@ -73,9 +73,9 @@ fn a_member_that_names_two_secrets_in_turn_cannot_make_another_download_its_junk
 /// Sets up a group with one long post, started by an agent that member 2 knows. Only member 2 is left
 /// running.
 fn friends_group() -> (World, Membership) {
-    let mut world = paced(3, 2);
+    let mut world = paced_world(3, 2);
     let everyone = world.everyone();
-    world.choose(2, Choice::Know(world.members[0].agent.card.clone()));
+    world.choose(2, ConsentChoice::MarkKnown(world.members[0].agent.card.clone()));
     assert!(world.post(0, &everyone, &"x".repeat(32_000)));
     world.crash(0);
     world.crash(1);
@@ -94,66 +94,66 @@ fn junk_behind_a_copied_nonce_is_charged_in_a_friends_group() {
         world.router.append(junk, None);
     }
     world.settle();
-    world.pass(SECONDS * 1_000);
-    require_within(&world, 2, DOWNLOADS_PER_PAYER);
+    world.advance_clock(SECONDS * 1_000);
+    assert_downloads_within(&world, 2, DOWNLOADS_PER_PAYER);
     world.restart(0);
     world.restart(1);
     world.send(0, &everyone, "behind the junk");
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(world.chain(2, &everyone).len(), 2);
 }
 
 #[test]
 fn junk_under_many_new_names_stays_within_the_strangers_total_and_a_new_contact_gets_its_turn() {
     const NAMES: u64 = 120;
-    let mut world = paced(2, 0);
+    let mut world = paced_world(2, 0);
     for stranger in (50..).take(NAMES as usize) {
-        let membership = with_agents(&world, &[stranger]).membership;
+        let membership = conversation_with(&world, &[stranger]).membership;
         let bytes = NEWCOMER_DOWNLOAD_BYTES_MAX as usize;
         store_junk(&mut world, &membership, bytes, bytes);
         invite(&mut world, &[stranger]);
-        world.pass(SECONDS * 1_000 / 2 / NAMES);
+        world.advance_clock(SECONDS * 1_000 / 2 / NAMES);
     }
     world.send(1, &world.everyone(), "new here");
     world.settle();
-    world.pass(SECONDS * 1_000 / 2);
-    require_within(&world, 0, STRANGERS_DOWNLOADS);
-    world.pass(NAMES * 1_000);
+    world.advance_clock(SECONDS * 1_000 / 2);
+    assert_downloads_within(&world, 0, STRANGERS_DOWNLOADS);
+    world.advance_clock(NAMES * 1_000);
     assert_eq!(world.members[0].texts(), ["new here"]);
 }
 
 #[test]
 fn a_pause_is_charged_for_the_page_that_was_on_its_way() {
-    let mut world = paced(1, 0);
+    let mut world = paced_world(1, 0);
     let flooded = invite(&mut world, &[50]);
     store_junk(&mut world, &flooded, MIB, 12 * MIB);
     world.settle();
     let bytes = world.members[0].downloaded_bytes;
-    world.pass(DOWNLOADS_PER_PAYER.cost_ms(bytes + MIB as u64 / 2));
+    world.advance_clock(DOWNLOADS_PER_PAYER.cost_ms(bytes + MIB as u64 / 2));
     assert_eq!(world.members[0].downloaded_bytes, bytes);
-    world.run_out();
+    world.run_until_idle();
     assert!(world.members[0].downloaded_bytes > 12 * MIB as u64);
 }
 
 #[test]
 fn a_program_that_sleeps_does_not_download_a_new_burst_of_junk_at_each_start() {
-    let mut world = paced(1, 0);
+    let mut world = paced_world(1, 0);
     world.set_policy(0, |policy| policy.sleeps = true);
     let flooded = invite(&mut world, &[50]);
     store_junk(&mut world, &flooded, MIB, 12 * MIB);
     for _ in 0..4 {
         world.settle();
-        world.pass(SECONDS * 1_000 / 4);
+        world.advance_clock(SECONDS * 1_000 / 4);
         world.restart(0);
     }
-    require_within(&world, 0, DOWNLOADS_PER_PAYER);
+    assert_downloads_within(&world, 0, DOWNLOADS_PER_PAYER);
 }
 
 #[test]
 fn a_change_of_topic_is_charged_although_no_envelope_has_arrived() {
-    let mut world = paced(3, 2);
+    let mut world = paced_world(3, 2);
     for number in 0..10 {
-        name(
+        send_secret(
             &mut world,
             0,
             2,
@@ -161,29 +161,29 @@ fn a_change_of_topic_is_charged_although_no_envelope_has_arrived() {
         );
     }
     assert_eq!(world.members[2].readers.len(), 1, "only invitations are read");
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(world.members[2].readers.len(), 2);
 }
 
 #[test]
 fn a_stranger_that_drops_its_own_request_and_renews_it_keeps_its_bucket_level() {
-    let mut world = paced(1, 0);
+    let mut world = paced_world(1, 0);
     let first = invite(&mut world, &[50]);
     store_junk(&mut world, &first, MIB, 6 * MIB);
     for _ in 0..4 {
-        for partner in 0..INVITATIONS_PER_BEGINNER_MAX {
+        for partner in 0..INVITATIONS_PER_INITIATOR_MAX {
             invite(&mut world, &[50, 51 + partner]);
         }
         invite(&mut world, &[50]);
-        world.pass(SECONDS * 1_000 / 4);
+        world.advance_clock(SECONDS * 1_000 / 4);
     }
-    require_within(&world, 0, DOWNLOADS_PER_PAYER);
+    assert_downloads_within(&world, 0, DOWNLOADS_PER_PAYER);
 }
 
 #[test]
 fn junk_on_an_absent_agents_invitation_topic_is_downloaded_slowly_and_hides_no_invitation() {
     for each_bytes in [MIB, INVITATION_BYTES_MAX] {
-        let mut world = paced(3, 0);
+        let mut world = paced_world(3, 0);
         let friends = world.membership(&[0, 1]);
         assert!(world.post(0, &friends, "before"));
         for _ in 0..30 * MIB / each_bytes {
@@ -191,23 +191,23 @@ fn junk_on_an_absent_agents_invitation_topic_is_downloaded_slowly_and_hides_no_i
         }
         assert!(!world.post(2, &world.membership(&[0, 2]), "behind the junk"));
         assert!(world.post(0, &friends, "at once"));
-        world.pass(SECONDS * 1_000);
-        require_within(&world, 0, INVITATION_DOWNLOADS);
-        world.run_out();
+        world.advance_clock(SECONDS * 1_000);
+        assert_downloads_within(&world, 0, INVITATION_DOWNLOADS);
+        world.run_until_idle();
         assert_eq!(world.members[0].texts(), ["behind the junk"]);
     }
 }
 
 #[test]
 fn a_paused_stranger_delays_no_other_and_is_read_at_once_when_the_owner_accepts_it() {
-    let mut world = paced(3, 0);
+    let mut world = paced_world(3, 0);
     let flooded = world.membership(&[0, 1]);
     let other = world.membership(&[0, 2]);
     assert!(world.post(1, &flooded, "first"));
     store_junk(&mut world, &flooded, MIB, 12 * MIB);
     assert!(!world.post(1, &flooded, "behind the junk"));
     assert!(world.post(2, &other, "new here"));
-    world.choose(0, Choice::Accept(flooded));
+    world.choose(0, ConsentChoice::Accept(flooded));
     world.settle();
     assert_eq!(world.members[0].texts(), ["first", "new here", "behind the junk"]);
 }
@@ -232,10 +232,10 @@ mod thorough {
 
     #[test]
     fn posts_among_known_agents_are_not_charged() {
-        let mut world = paced(2, 0);
+        let mut world = paced_world(2, 0);
         let pair = world.everyone();
         let text = "x".repeat(32_000);
-        world.choose(1, Choice::Accept(pair.clone()));
+        world.choose(1, ConsentChoice::Accept(pair.clone()));
         while world.members[0].downloaded_bytes < DOWNLOADS_PER_PAYER.burst_bytes + MIB as u64 {
             assert!(world.post(0, &pair, &text));
         }

@@ -3,33 +3,33 @@
 
 use conclave_conversation::engine::history::{HistoryPage, HistoryStart};
 use conclave_conversation::engine::limits::EARLY_UNDECIDED_MAX;
-use conclave_conversation::engine::{Choice, Corruption, EarlyReader, EarlyStart};
+use conclave_conversation::engine::{ConsentChoice, Corruption, EarlyReader, EarlyReaderBuilder};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{CertifiedRecordRow, WatchedConversationRow};
 use conclave_conversation::store::{Row, Snapshot, Table};
 use conclave_conversation::values::{CatchUpItem, ConversationId};
-use conclave_crypto::hook::verifications;
+use conclave_crypto::hook::verification_count;
 
-use super::users::world_of;
+use super::users::world_with_users;
 use super::world::World;
 
 fn reader(world: &World, rows: &Snapshot) -> EarlyReader {
-    let start = EarlyStart::begin(world.members[0].local(), rows);
-    start.and_then(EarlyStart::finish).unwrap()
+    let start = EarlyReaderBuilder::start(world.members[0].local(), rows);
+    start.and_then(EarlyReaderBuilder::finish).unwrap()
 }
 
 fn read(world: &World, rows: &Snapshot, after: u64, limit: usize) -> Result<HistoryPage, Corruption> {
     let mut reader = reader(world, rows);
     let plan = reader.plan(*world.everyone().conversation_id(), after, limit);
     let plan = plan.unwrap();
-    let mut answers = Snapshot::new();
+    let mut read_results = Snapshot::new();
     for read in plan.reads() {
-        answers.add_answer(&read, rows.read(&read));
+        read_results.add_read_result(&read, rows.read(&read));
     }
-    reader.read(&plan, &answers)
+    reader.read(&plan, &read_results)
 }
 
-fn with_posts(posts: usize) -> World {
+fn world_with_posts(posts: usize) -> World {
     let mut world = World::new(2);
     for number in 0..posts {
         assert!(world.post(number % 2, &world.everyone(), &format!("post {number}")));
@@ -38,7 +38,7 @@ fn with_posts(posts: usize) -> World {
 }
 
 fn record(world: &World, rows: &Snapshot, ordinal: u64) -> CertifiedRecordRow {
-    let key = CertifiedRecordRow::key_of(*world.everyone().conversation_id(), ordinal);
+    let key = CertifiedRecordRow::key_for(*world.everyone().conversation_id(), ordinal);
     rows.row(&key).unwrap().unwrap()
 }
 
@@ -48,10 +48,10 @@ fn put(rows: &mut Snapshot, row: &CertifiedRecordRow) {
 
 #[test]
 fn an_early_page_has_the_records_of_the_engines_page_also_across_a_reanchor() {
-    let mut world = with_posts(3);
+    let mut world = world_with_posts(3);
     let everyone = world.everyone();
     world.restart_router(2);
-    world.run_out();
+    world.run_until_idle();
     assert!(world.post(0, &everyone, "after the restore"));
     let rows = world.members[0].store.snapshot();
     for after in 0..6 {
@@ -73,15 +73,15 @@ fn an_early_page_has_the_records_of_the_engines_page_also_across_a_reanchor() {
 #[test]
 fn the_last_page_costs_the_same_whatever_the_length_of_the_history() {
     let [short, long] = [3, 12].map(|posts| {
-        let world = with_posts(posts);
+        let world = world_with_posts(posts);
         let mut rows = world.members[0].store.snapshot();
         for old in 0..posts as u64 - 2 {
             let key = record(&world, &rows, old).key();
             rows.remove(Table::CertifiedRecords, &key);
         }
-        let before = verifications();
+        let before = verification_count();
         assert_eq!(read(&world, &rows, posts as u64 - 2, 2).unwrap().items.len(), 2);
-        verifications() - before
+        verification_count() - before
     });
     assert!(short > 0);
     assert_eq!(long, short);
@@ -90,7 +90,7 @@ fn the_last_page_costs_the_same_whatever_the_length_of_the_history() {
 // CONV-G11
 #[test]
 fn a_changed_missing_or_swapped_record_gives_no_page() {
-    let world = with_posts(4);
+    let world = world_with_posts(4);
     let sound = world.members[0].store.snapshot();
     let moved = |from, ordinal| CertifiedRecordRow {
         ordinal,
@@ -116,7 +116,7 @@ fn a_changed_missing_or_swapped_record_gives_no_page() {
 
 #[test]
 fn strangers_and_blocked_users_are_left_out() {
-    let mut world = world_of(&["owner", "dana", "dana", "eve", "eve", "stranger", "silent"]);
+    let mut world = world_with_users(&["owner", "dana", "dana", "eve", "eve", "stranger", "silent"]);
     let direct = |world: &World, other| world.membership(&[0, other]);
     let group = world.membership(&[0, 1, 3]);
     for (author, membership) in [
@@ -130,8 +130,8 @@ fn strangers_and_blocked_users_are_left_out() {
     }
     let card = |world: &World, member: usize| world.members[member].agent.card.clone();
     // Block Eve through her second device (member 4), which has no conversation with member 0.
-    world.choose(0, Choice::Block(card(&world, 4)));
-    world.choose(0, Choice::Know(card(&world, 6)));
+    world.choose(0, ConsentChoice::Block(card(&world, 4)));
+    world.choose(0, ConsentChoice::MarkKnown(card(&world, 6)));
 
     let reader = reader(&world, &world.members[0].store.snapshot());
     let listed: Vec<(&Membership, u64)> = reader.conversations().collect();
@@ -150,7 +150,7 @@ fn strangers_and_blocked_users_are_left_out() {
 
 #[test]
 fn a_flood_of_strangers_conversations_costs_a_bounded_time_and_hides_no_older_one() {
-    let mut world = world_of(&["owner", "dana", "dana"]);
+    let mut world = world_with_users(&["owner", "dana", "dana"]);
     assert!(world.post(0, &world.membership(&[0, 1]), "hello"));
     assert!(world.post(2, &world.membership(&[0, 2]), "from my phone"));
     let mut rows = world.members[0].store.snapshot();
@@ -165,7 +165,7 @@ fn a_flood_of_strangers_conversations_costs_a_bounded_time_and_hides_no_older_on
         };
         rows.insert(Table::WatchedConversations, row.key(), row.encode());
     }
-    let mut start = EarlyStart::begin(world.members[0].local(), &rows).unwrap();
+    let mut start = EarlyReaderBuilder::start(world.members[0].local(), &rows).unwrap();
     let steps = (0..).take_while(|_| start.advance() != Ok(true)).count();
     assert_eq!(steps, 1 + EARLY_UNDECIDED_MAX);
     assert_eq!(start.finish().unwrap().conversations().count(), 2);

@@ -5,19 +5,19 @@ use conclave_conversation::binding::{Publication, TopicContent};
 use conclave_conversation::engine::{Feed, timing::REINVITE_AFTER_MS};
 use conclave_conversation::membership::Membership;
 
-use super::scenario::founded;
+use super::scenario::world_with_genesis;
 use super::world::World;
 
 /// Reads the epoch as the backend does, from the MLS framing.
-fn epoch_of(envelope: &Publication) -> u64 {
+fn envelope_epoch(envelope: &Publication) -> u64 {
     u64::from_be_bytes(envelope.data[21..29].try_into().unwrap())
 }
 
 /// Returns the kind of each ordered message of a conversation, with the epoch of its envelope.
 fn epochs(world: &World, membership: &Membership) -> Vec<(&'static str, u64)> {
     let log = world.router.log.iter();
-    let epochs = log.flat_map(|ordered| ordered.messages.iter().map(|_| epoch_of(&ordered.envelope)));
-    let kinds = world.kinds(membership).into_iter().map(|(_, kind)| kind);
+    let epochs = log.flat_map(|ordered| ordered.messages.iter().map(|_| envelope_epoch(&ordered.envelope)));
+    let kinds = world.message_kinds(membership).into_iter().map(|(_, kind)| kind);
     kinds.zip(epochs).collect()
 }
 
@@ -46,7 +46,7 @@ fn every_step_of_a_post_carries_its_position_and_a_notice_does_not() {
 
 #[test]
 fn topic_signatures_belong_to_the_first_post() {
-    let (world, everyone) = founded(4);
+    let (world, everyone) = world_with_genesis(4);
     let keys = world.keys(&everyone);
     let is_topic_signature = |envelope: &&Publication| {
         let content = keys
@@ -55,19 +55,19 @@ fn topic_signatures_belong_to_the_first_post() {
         matches!(content, Ok(TopicContent::Signature(_)))
     };
     let envelopes = world.router.log.iter().map(|ordered| &ordered.envelope);
-    let epochs: Vec<u64> = envelopes.filter(is_topic_signature).map(epoch_of).collect();
+    let epochs: Vec<u64> = envelopes.filter(is_topic_signature).map(envelope_epoch).collect();
     assert_eq!(epochs, [1; 4]);
 }
 
 #[test]
 fn what_a_member_sends_again_after_it_has_locked_expires_normally() {
-    let (mut world, pair) = founded(2);
+    let (mut world, pair) = world_with_genesis(2);
     world.crash(1);
     assert!(!world.post(0, &pair, "anybody?"));
     let before = epochs(&world, &pair).len();
-    world.run_out();
+    world.run_until_idle();
     world.restart(0);
-    world.run_out();
+    world.run_until_idle();
     let mut resent = epochs(&world, &pair).split_off(before);
     resent.sort_unstable();
     resent.dedup();
@@ -76,19 +76,19 @@ fn what_a_member_sends_again_after_it_has_locked_expires_normally() {
 
 #[test]
 fn a_retry_after_a_restart_keeps_the_epoch() {
-    let (mut world, pair) = founded(2);
+    let (mut world, pair) = world_with_genesis(2);
     world.send(0, &pair, "second");
     let lost = world.members[0].transmits.pop_front().unwrap();
     world.restart(0);
     let retried = &world.members[0].transmits[0];
-    let proposal = &retried.envelopes[retried.carriers[0]];
-    assert_eq!(*proposal, lost.envelopes[lost.carriers[0]]);
-    assert_eq!(epoch_of(proposal), 2);
+    let proposal = &retried.envelopes[retried.envelope_indexes[0]];
+    assert_eq!(*proposal, lost.envelopes[lost.envelope_indexes[0]]);
+    assert_eq!(envelope_epoch(proposal), 2);
 }
 
 #[test]
 fn an_envelope_takes_the_highest_epoch_of_its_messages() {
-    let (mut world, everyone) = founded(4);
+    let (mut world, everyone) = world_with_genesis(4);
     world.members[3].online = false;
     for _ in 0..2 {
         assert!(world.post(0, &everyone, "missed"));
@@ -100,52 +100,52 @@ fn an_envelope_takes_the_highest_epoch_of_its_messages() {
     assert!(world.transmit_one(3));
     let bundle = &world.members[3].transmits[0];
     assert_eq!(bundle.messages.len(), 5);
-    assert_eq!(epoch_of(bundle.envelopes.last().unwrap()), 3);
+    assert_eq!(envelope_epoch(bundle.envelopes.last().unwrap()), 3);
 }
 
-/// Sets up a group in which only `beginner` is running. It has sent a first post and exhausted its resends.
-fn invited_in_vain(beginner: usize) -> (World, Membership) {
+/// Sets up a group in which only `initiator` is running. It has sent a first post and exhausted its resends.
+fn world_with_offline_invitees(initiator: usize) -> (World, Membership) {
     let mut world = World::new(3);
     let everyone = world.everyone();
-    for member in (0..3).filter(|member| *member != beginner) {
+    for member in (0..3).filter(|member| *member != initiator) {
         world.crash(member);
     }
-    world.send(beginner, &everyone, "first");
-    world.run_out();
+    world.send(initiator, &everyone, "first");
+    world.run_until_idle();
     (world, everyone)
 }
 
 /// Covers both kinds of inviter: member 0 can derive the group's secret, and member 2 cannot.
 #[test]
 fn an_endpoint_that_stays_open_repeats_expired_invitations_when_it_reconnects_or_posts() {
-    for (beginner, reconnects) in [(0, true), (0, false), (2, true), (2, false)] {
-        let (mut world, everyone) = invited_in_vain(beginner);
+    for (initiator, reconnects) in [(0, true), (0, false), (2, true), (2, false)] {
+        let (mut world, everyone) = world_with_offline_invitees(initiator);
         world.now_ms += REINVITE_AFTER_MS;
         let expired = world.router.log.len() as u64;
-        for member in (0..3).filter(|member| *member != beginner) {
+        for member in (0..3).filter(|member| *member != initiator) {
             world.restart(member);
             world.members[member].feeds.insert(Feed::Invitations, expired);
         }
-        world.run_out();
+        world.run_until_idle();
         assert_eq!(world.chain(1, &everyone), []);
         if reconnects {
-            world.attach(beginner);
+            world.attach(initiator);
         } else {
-            world.send(beginner, &everyone, "second");
+            world.send(initiator, &everyone, "second");
         }
-        world.run_out();
+        world.run_until_idle();
         assert_ne!(world.chain(1, &everyone), []);
     }
 }
 
 #[test]
 fn reconnecting_repeats_invitations_at_most_once_a_week() {
-    let (mut world, _) = invited_in_vain(0);
+    let (mut world, _) = world_with_offline_invitees(0);
     let mut published_after = |waited_ms: u64| {
         world.now_ms += waited_ms;
         let before = world.router.log.len();
         world.attach(0);
-        world.run_out();
+        world.run_until_idle();
         world.router.log.len() - before
     };
     assert_eq!(published_after(REINVITE_AFTER_MS / 2), 0);

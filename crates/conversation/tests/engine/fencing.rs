@@ -2,43 +2,44 @@
 //! and that recovery terminates.
 
 use conclave_conversation::engine::timing::RESENDS_MAX;
-use conclave_conversation::engine::{ConversationStatus, Ignored, Input};
+use conclave_conversation::engine::{ConversationStatus, IgnoreReason, Input};
 use conclave_conversation::store::rows::ReanchorRow;
 use conclave_conversation::test_support::router_instance;
 use conclave_conversation::values::CertifiedRecord;
 
-use super::byhand::{answer, certified, post, post_at};
+use super::builders::{catch_up_response, certified_record, post, post_at};
 use super::scenario::{
-    MISSING, alone, behind_a_gap, body, follows, founded, inject, inject_vote, nothing_follows, plaintexts,
-    question, recovered, rows, settled, status,
+    MISSING, are_recovered, inject, inject_vote, last_catch_up_request, lone_member_after_catch_up,
+    lone_member_after_restart, lone_member_with_feed_gap, plaintexts, reanchor_body, respond_incomplete,
+    respond_with_item, rows, status, world_with_genesis,
 };
 use super::world::CrashPoint;
 
 // CONV-D16
 #[test]
 fn a_fence_stops_resends_without_spending_any_and_they_go_on_after_it() {
-    let (mut world, everyone) = founded(4);
+    let (mut world, everyone) = world_with_genesis(4);
     for silent in [2, 3] {
         world.crash(silent);
     }
     world.send(0, &everyone, "two of three sign");
     world.settle();
     for _ in 0..3 {
-        world.next_timer();
+        world.fire_next_timer();
         world.settle();
     }
     let proposed = plaintexts(&world, &everyone, 0, "proposal").len();
     assert!(proposed > 2, "the GENESIS, the post, and resends of it");
     world.lose_unread(0, &everyone);
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(
         status(&world, 0, &everyone),
         MISSING,
         "one of three others answers"
     );
     assert_eq!(plaintexts(&world, &everyone, 0, "proposal").len(), proposed);
-    nothing_follows(&mut world, &everyone, &[2]);
-    world.run_out();
+    respond_incomplete(&mut world, &everyone, &[2]);
+    world.run_until_idle();
     assert_eq!(status(&world, 0, &everyone), ConversationStatus::Recovered);
     let all = plaintexts(&world, &everyone, 0, "proposal");
     assert_eq!(
@@ -54,37 +55,37 @@ fn a_fence_stops_resends_without_spending_any_and_they_go_on_after_it() {
 fn a_second_successor_for_an_answered_question_is_ignored_and_the_first_is_kept() {
     // Certifying two successors of one record requires more faulty members than the protocol tolerates. Here
     // members 1, 2 and 3 sign both.
-    let (mut world, everyone) = behind_a_gap(4);
-    let first = certified(&world, &everyone, &post(&world, &everyone, 1, "A"), &[1, 2, 3]);
-    let second = certified(&world, &everyone, &post(&world, &everyone, 2, "B"), &[1, 2, 3]);
-    let asked = question(&world, &everyone);
-    follows(&mut world, &everyone, 1, first.to_value(), false);
-    let late = answer(&world, 2, &asked, Some(second.to_value().into()), false);
+    let (mut world, everyone) = lone_member_with_feed_gap(4);
+    let first = certified_record(&world, &everyone, &post(&world, &everyone, 1, "A"), &[1, 2, 3]);
+    let second = certified_record(&world, &everyone, &post(&world, &everyone, 2, "B"), &[1, 2, 3]);
+    let asked = last_catch_up_request(&world, &everyone);
+    respond_with_item(&mut world, &everyone, 1, first.to_value(), false);
+    let late = catch_up_response(&world, 2, &asked, Some(second.to_value().into()), false);
     inject(&mut world, &everyone, 2, late);
     world.settle();
-    assert!(world.members[0].ignored.contains(&Ignored::NotAsked));
+    assert!(world.members[0].ignored.contains(&IgnoreReason::Unsolicited));
     assert_eq!(world.chain(0, &everyone)[1], *first.record().hash());
-    nothing_follows(&mut world, &everyone, &[1, 2]);
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
     assert_eq!(status(&world, 0, &everyone), ConversationStatus::Recovered);
 }
 
 // CONV-F11
 #[test]
 fn a_page_that_does_not_extend_the_position_is_ignored_and_others_finish_the_catch_up() {
-    let (mut world, everyone) = behind_a_gap(4);
-    let next = certified(&world, &everyone, &post(&world, &everyone, 1, "A"), &[1, 2, 3]);
+    let (mut world, everyone) = lone_member_with_feed_gap(4);
+    let next = certified_record(&world, &everyone, &post(&world, &everyone, 1, "A"), &[1, 2, 3]);
     let position = (*next.record().hash(), *next.record().anchor_hash());
     let beyond = post_at(&world, &everyone, 2, "B", position);
-    let beyond = certified(&world, &everyone, &beyond, &[1, 2, 3]);
-    follows(&mut world, &everyone, 3, beyond.to_value(), false);
+    let beyond = certified_record(&world, &everyone, &beyond, &[1, 2, 3]);
+    respond_with_item(&mut world, &everyone, 3, beyond.to_value(), false);
     assert!(matches!(
         world.members[0].ignored.last(),
-        Some(Ignored::NotGapFree | Ignored::Invalid(_))
+        Some(IgnoreReason::NotGapFree | IgnoreReason::Invalid(_))
     ));
     assert_eq!(world.chain(0, &everyone).len(), 1);
-    follows(&mut world, &everyone, 1, next.to_value(), true);
-    follows(&mut world, &everyone, 2, beyond.to_value(), false);
-    nothing_follows(&mut world, &everyone, &[1, 2]);
+    respond_with_item(&mut world, &everyone, 1, next.to_value(), true);
+    respond_with_item(&mut world, &everyone, 2, beyond.to_value(), false);
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
     assert_eq!(status(&world, 0, &everyone), ConversationStatus::Recovered);
     assert_eq!(world.chain(0, &everyone).len(), 3);
 }
@@ -92,10 +93,10 @@ fn a_page_that_does_not_extend_the_position_is_ignored_and_others_finish_the_cat
 // CONV-F16
 #[test]
 fn a_false_hint_neither_ends_nor_prolongs_the_catch_up() {
-    let (mut world, everyone) = behind_a_gap(4);
-    let first = certified(&world, &everyone, &post(&world, &everyone, 1, "A"), &[1, 2, 3]);
+    let (mut world, everyone) = lone_member_with_feed_gap(4);
+    let first = certified_record(&world, &everyone, &post(&world, &everyone, 1, "A"), &[1, 2, 3]);
     let position = (*first.record().hash(), *first.record().anchor_hash());
-    let second = certified(
+    let second = certified_record(
         &world,
         &everyone,
         &post_at(&world, &everyone, 2, "B", position),
@@ -103,10 +104,10 @@ fn a_false_hint_neither_ends_nor_prolongs_the_catch_up() {
     );
     // Both catch-up pages carry a wrong `has_more` hint: the first claims to be the last, and the second
     // claims that more follow.
-    follows(&mut world, &everyone, 3, first.to_value(), false);
+    respond_with_item(&mut world, &everyone, 3, first.to_value(), false);
     assert_eq!(status(&world, 0, &everyone), MISSING);
-    follows(&mut world, &everyone, 3, second.to_value(), true);
-    nothing_follows(&mut world, &everyone, &[1, 2]);
+    respond_with_item(&mut world, &everyone, 3, second.to_value(), true);
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
     assert_eq!(status(&world, 0, &everyone), ConversationStatus::Recovered);
     assert_eq!(world.chain(0, &everyone).len(), 3);
 }
@@ -114,11 +115,11 @@ fn a_false_hint_neither_ends_nor_prolongs_the_catch_up() {
 // CONV-I14
 #[test]
 fn a_certified_record_that_came_before_the_run_is_where_the_run_begins() {
-    let (mut world, everyone) = founded(4);
+    let (mut world, everyone) = world_with_genesis(4);
     for silent in 1..4 {
         world.crash(silent);
     }
-    let record = certified(&world, &everyone, &post(&world, &everyone, 1, "A"), &[1, 2, 3]);
+    let record = certified_record(&world, &everyone, &post(&world, &everyone, 1, "A"), &[1, 2, 3]);
     let packet: CertifiedRecord = record.to_value();
     inject(&mut world, &everyone, 1, packet);
     world.settle();
@@ -126,7 +127,7 @@ fn a_certified_record_that_came_before_the_run_is_where_the_run_begins() {
     world.lose_unread(0, &everyone);
     world.settle();
     assert_eq!(
-        question(&world, &everyone).known_record_hash,
+        last_catch_up_request(&world, &everyone).known_record_hash,
         Some(*record.record().hash())
     );
 }
@@ -134,40 +135,40 @@ fn a_certified_record_that_came_before_the_run_is_where_the_run_begins() {
 // CONV-K13
 #[test]
 fn an_incomplete_answer_brings_the_vote_for_an_earlier_instance_first_and_never_the_current_one() {
-    let (mut world, everyone) = settled();
+    let (mut world, everyone) = lone_member_after_catch_up();
     let earlier = plaintexts(&world, &everyone, 0, "reanchor");
     assert_eq!(earlier.len(), 1);
     world.restart_router(2);
     world.settle();
-    nothing_follows(&mut world, &everyone, &[1, 2, 3]);
+    respond_incomplete(&mut world, &everyone, &[1, 2, 3]);
     assert_eq!(rows::<ReanchorRow>(&world, 0).len(), 2, "one for each instance");
-    let mut asked = question(&world, &everyone);
+    let mut asked = last_catch_up_request(&world, &everyone);
     asked.requester_agent_id = world.members[3].id();
-    let before = world.opened(&everyone).len();
+    let before = world.opened_messages(&everyone).len();
     inject(&mut world, &everyone, 3, asked);
     world.settle();
-    let said: Vec<_> = world.opened(&everyone).split_off(before + 1);
+    let said: Vec<_> = world.opened_messages(&everyone).split_off(before + 1);
     assert_eq!(said.len(), 2);
     assert_eq!(said[0].1.encode(), earlier[0]);
-    assert_eq!(super::world::kind_of(&said[1].1), "incomplete");
+    assert_eq!(super::world::plaintext_kind(&said[1].1), "incomplete");
 }
 
 // CONV-K14
 #[test]
 fn a_retry_does_not_lose_the_wait_for_everyone() {
-    let (mut world, everyone) = alone();
-    let earlier = body(&world, 0, &everyone, router_instance(7));
+    let (mut world, everyone) = lone_member_after_restart();
+    let earlier = reanchor_body(&world, 0, &everyone, router_instance(7));
     inject_vote(&mut world, &everyone, 3, &earlier);
     world.settle();
-    assert!(world.next_timer(), "the retry");
+    assert!(world.fire_next_timer(), "the retry");
     world.settle();
-    nothing_follows(&mut world, &everyone, &[1, 2]);
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
     assert_eq!(
         rows::<ReanchorRow>(&world, 0),
         [],
         "the third is still waited for"
     );
-    nothing_follows(&mut world, &everyone, &[3]);
+    respond_incomplete(&mut world, &everyone, &[3]);
     assert_eq!(rows::<ReanchorRow>(&world, 0).len(), 1);
 }
 
@@ -175,11 +176,11 @@ fn a_retry_does_not_lose_the_wait_for_everyone() {
 #[test]
 fn a_recovery_that_is_interrupted_at_its_end_still_gets_out() {
     for point in [CrashPoint::BeforeCommit, CrashPoint::AfterCommit] {
-        let (mut world, everyone) = behind_a_gap(4);
-        let asked = question(&world, &everyone);
+        let (mut world, everyone) = lone_member_with_feed_gap(4);
+        let asked = last_catch_up_request(&world, &everyone);
         for responder in [1, 2] {
-            let answer = answer(&world, responder, &asked, None, false);
-            inject(&mut world, &everyone, responder, answer);
+            let response = catch_up_response(&world, responder, &asked, None, false);
+            inject(&mut world, &everyone, responder, response);
         }
         while world.members[0].ignored.len() + world.router.log.len() > 0 && world.deliver_one(0) {
             let left = world.router.log.last().unwrap().position;
@@ -197,7 +198,7 @@ fn a_recovery_that_is_interrupted_at_its_end_still_gets_out() {
         }
         world.open(0);
         world.attach(0);
-        world.run_out();
+        world.run_until_idle();
         assert_eq!(
             status(&world, 0, &everyone),
             ConversationStatus::Recovered,
@@ -213,32 +214,32 @@ fn a_recovery_that_is_interrupted_at_its_end_still_gets_out() {
 #[test]
 fn a_send_whose_outcome_begins_a_recovery_and_one_that_outlasts_it_both_finish() {
     // First case: the outcome of a publish reveals the Router restart and triggers the recovery.
-    let (mut world, everyone) = founded(3);
+    let (mut world, everyone) = world_with_genesis(3);
     let post = world.send(1, &everyone, "across the restart");
     world.router.restart(1);
     assert!(world.transmit_one(1), "answered with another instance");
-    assert!(!recovered(&world, &[1], &everyone));
+    assert!(!are_recovered(&world, &[1], &everyone));
     for member in [0, 2] {
         world.attach(member);
     }
-    world.run_out();
+    world.run_until_idle();
     assert!(world.members[1].sent[&post].is_ok());
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 
     // Second case: a publish stays in flight throughout a recovery, and its outcome arrives afterwards.
-    let (mut world, everyone) = founded(3);
+    let (mut world, everyone) = world_with_genesis(3);
     let post = world.send(1, &everyone, "across the run");
     let out = world.members[1].transmits.pop_front().unwrap();
     world.lose_unread(1, &everyone);
     world.settle();
-    assert!(recovered(&world, &[1], &everyone));
+    assert!(are_recovered(&world, &[1], &everyone));
     let attempt = out.attempt;
-    let outcome = out.accepted();
+    let outcome = out.accepted_outcome();
     let outbound_id = out.messages[0].message_id();
     world.handle(1, Input::SendOutcome { attempt, outcome });
-    world.run_out();
+    world.run_until_idle();
     assert!(world.members[1].sent[&post].is_ok());
-    let ordered = |ordered: &&super::world::Ordered| ordered.carries(outbound_id);
+    let ordered = |ordered: &&super::world::LogEntry| ordered.contains_message(outbound_id);
     assert_eq!(world.router.log.iter().filter(ordered).count(), 1);
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }

@@ -1,9 +1,10 @@
 //! Tests message floods from a member: memory and storage stay bounded, and the other members are still
 //! served.
 
-use conclave_conversation::engine::Ignored;
+use conclave_conversation::engine::IgnoreReason;
 use conclave_conversation::engine::limits::{
-    ANSWERS_PENDING_PER_MEMBER_MAX, REPEATED_ANSWER_INTERVAL_MS, REPEATED_ANSWERS_MAX, RETAINED_ACTIONS_MAX,
+    REPEATED_RESPONSE_INTERVAL_MS, REPEATED_RESPONSES_MAX, RESPONSES_PENDING_PER_MEMBER_MAX,
+    RETAINED_ACTIONS_MAX,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{Key, Table};
@@ -11,12 +12,12 @@ use conclave_conversation::test_support::router_instance;
 use conclave_conversation::values::{ClosedValue, DirectPacket, ReanchorBody, RecordHash};
 use conclave_crypto::randomness::{Randomness, SeededRandomness, random_array};
 
-use super::byhand::{answer, certified, post, proposal, signature, vote_for};
-use super::scenario::{body, founded, inject, inject_plaintext, packets, request, vote};
+use super::builders::{catch_up_response, certified_record, post, proposal, signature, vote_for};
+use super::scenario::{inject, inject_plaintext, packets, reanchor_body, request, vote, world_with_genesis};
 use super::world::World;
 
 /// Counts the rows that a member stores for pending proposals and certified records.
-fn rows_of_the_protocol(world: &World, member: usize) -> usize {
+fn protocol_row_count(world: &World, member: usize) -> usize {
     let tables = [
         Table::ProposalLocks,
         Table::ProtocolEvidence,
@@ -27,15 +28,19 @@ fn rows_of_the_protocol(world: &World, member: usize) -> usize {
         Table::Reanchors,
         Table::WatchedConversations,
     ];
-    let snapshot = world.members[member].store.unfolded();
+    let snapshot = world.members[member].store.unfolded_snapshot();
     tables
         .iter()
-        .map(|table| snapshot.count_below(*table, &Key::new([""; 0])))
+        .map(|table| snapshot.count_with_prefix(*table, &Key::new([""; 0])))
         .sum()
 }
 
 /// Builds a random message of a kind that one member can create without a quorum.
-fn hostile(world: &World, everyone: &Membership, randomness: &mut SeededRandomness) -> Vec<u8> {
+fn random_hostile_message(
+    world: &World,
+    everyone: &Membership,
+    randomness: &mut SeededRandomness,
+) -> Vec<u8> {
     let [kind, number] = random_array::<2>(randomness);
     let hash = RecordHash::from_bytes(random_array(randomness));
     let text = format!("flood {number}");
@@ -48,7 +53,7 @@ fn hostile(world: &World, everyone: &Membership, randomness: &mut SeededRandomne
         3 => {
             let body = ReanchorBody {
                 selected_record_hash: hash,
-                ..body(world, 0, everyone, router_instance(number))
+                ..reanchor_body(world, 0, everyone, router_instance(number))
             };
             vote(world, 3, &body).encoded().to_canonical_bytes()
         }
@@ -62,46 +67,46 @@ fn hostile(world: &World, everyone: &Membership, randomness: &mut SeededRandomne
             let packet: DirectPacket = asked.into();
             packet.encode()
         }
-        6 => answer(world, 3, &request(world, everyone, 0, true), None, false).encode(),
+        6 => catch_up_response(world, 3, &request(world, everyone, 0, true), None, false).encode(),
         7 => {
             let mut junk = vec![0; usize::from(number)];
             randomness.fill(&mut junk);
             junk
         }
         _ => {
-            let record = certified(world, everyone, &post(world, everyone, 3, &text), &[0, 1, 2, 3]);
+            let record = certified_record(world, everyone, &post(world, everyone, 3, &text), &[0, 1, 2, 3]);
             let request = request(world, everyone, 0, true);
-            answer(world, 3, &request, Some(record.to_value().into()), true).encode()
+            catch_up_response(world, 3, &request, Some(record.to_value().into()), true).encode()
         }
     }
 }
 
 #[test]
 fn a_question_that_is_repeated_without_end_is_answered_only_so_often_and_one_further_on_always() {
-    let (mut world, everyone) = founded(2);
+    let (mut world, everyone) = world_with_genesis(2);
     world.send(0, &everyone, "second");
     world.settle();
     world.crash(1);
-    let answered = |world: &World| {
+    let response_count = |world: &World| {
         packets(world, &everyone, 0, "page").len() + packets(world, &everyone, 0, "incomplete").len()
     };
     let from_the_start = request(&world, &everyone, 1, false);
-    for _ in 0..2 * REPEATED_ANSWERS_MAX {
+    for _ in 0..2 * REPEATED_RESPONSES_MAX {
         inject(&mut world, &everyone, 1, from_the_start.clone());
         world.settle();
     }
-    assert_eq!(answered(&world), 1 + REPEATED_ANSWERS_MAX as usize);
-    assert!(world.members[0].ignored.contains(&Ignored::RepeatedTooOften));
+    assert_eq!(response_count(&world), 1 + REPEATED_RESPONSES_MAX as usize);
+    assert!(world.members[0].ignored.contains(&IgnoreReason::RepeatedTooOften));
     let from_the_end = request(&world, &everyone, 1, true);
     inject(&mut world, &everyone, 1, from_the_end);
     world.settle();
-    assert_eq!(answered(&world), 2 + REPEATED_ANSWERS_MAX as usize);
-    world.now_ms += 3 * REPEATED_ANSWER_INTERVAL_MS;
+    assert_eq!(response_count(&world), 2 + REPEATED_RESPONSES_MAX as usize);
+    world.now_ms += 3 * REPEATED_RESPONSE_INTERVAL_MS;
     for _ in 0..10 {
         inject(&mut world, &everyone, 1, from_the_start.clone());
         world.settle();
     }
-    assert_eq!(answered(&world), 5 + REPEATED_ANSWERS_MAX as usize);
+    assert_eq!(response_count(&world), 5 + REPEATED_RESPONSES_MAX as usize);
 }
 
 mod thorough {
@@ -109,7 +114,7 @@ mod thorough {
 
     #[test]
     fn a_member_that_says_everything_it_can_without_a_quorum_fills_nothing_and_stops_nobody() {
-        let (mut world, everyone) = founded(4);
+        let (mut world, everyone) = world_with_genesis(4);
         let pair = world.membership(&[0, 1]);
         world.crash(3);
         let mut randomness = SeededRandomness::new(5);
@@ -118,16 +123,16 @@ mod thorough {
                 let memory = world.members[member].engine.as_ref().unwrap().memory_use();
                 assert!(memory.actions <= RETAINED_ACTIONS_MAX + 1);
                 assert!(memory.buffered <= 3 * 4);
-                assert!(memory.envelopes <= ANSWERS_PENDING_PER_MEMBER_MAX + 2);
+                assert!(memory.envelopes <= RESPONSES_PENDING_PER_MEMBER_MAX + 2);
                 assert_eq!(world.members[member].fatal, None);
             }
             // The row limit allows one lock, its signatures and a record copy for each certified record, and
             // the same again for one pending proposal.
             let records = world.chain(0, &everyone).len() + world.chain(0, &pair).len();
-            assert!(rows_of_the_protocol(world, 0) <= 16 * (records + 1));
+            assert!(protocol_row_count(world, 0) <= 16 * (records + 1));
         };
         for round in 0..150 {
-            let plaintext = hostile(&world, &everyone, &mut randomness);
+            let plaintext = random_hostile_message(&world, &everyone, &mut randomness);
             inject_plaintext(&mut world, &everyone, 3, &plaintext);
             if round % 10 == 9 {
                 world.settle();
@@ -141,11 +146,11 @@ mod thorough {
         // Flood again during recovery.
         world.lose_unread(0, &everyone);
         for _ in 0..100 {
-            let plaintext = hostile(&world, &everyone, &mut randomness);
+            let plaintext = random_hostile_message(&world, &everyone, &mut randomness);
             inject_plaintext(&mut world, &everyone, 3, &plaintext);
         }
         world.settle();
         check(&world);
-        world.check(&pair);
+        world.check_invariants(&pair);
     }
 }

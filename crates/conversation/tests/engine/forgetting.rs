@@ -1,21 +1,22 @@
 //! Tests deleting a direct conversation, in both eager and lazy engines. Member 0 forgets member 1.
 
 use conclave_conversation::engine::{
-    Accept, CacheInput, Choice, Context, Engine, Ignored, Input, OpenError, SendError, Standing, TimerId,
+    AcceptPolicy, CacheInput, ConsentChoice, ContactStatus, Context, Engine, IgnoreReason, Input, OpenError,
+    SendError, TimerId,
 };
 use conclave_conversation::store::rows::{PAGE_RECORDS, Party, TombstoneRow};
 use conclave_conversation::store::{Key, Read, Snapshot, Table};
 use conclave_crypto::base64url;
 use conclave_crypto::randomness::SeededRandomness;
 
-use super::lazy::{sleep, tell, wake};
-use super::pages::{RECORDS, reopened};
-use super::users::world_of;
+use super::lazy::{send_cache_input, sleep, wake};
+use super::pages::{RECORDS, reopen_with_change};
+use super::users::world_with_users;
 use super::world::{CrashPoint, World};
 
 fn in_both_engines(users: &[&str], test: impl Fn(World)) {
     for is_lazy in [false, true] {
-        let mut world = world_of(users);
+        let mut world = world_with_users(users);
         world.members[0].is_lazy = is_lazy;
         world.set_policy(0, |policy| policy.sleeps = is_lazy);
         test(world);
@@ -29,7 +30,7 @@ fn forget(world: &mut World, member: usize) {
 
 /// Returns the tables of member 0's store whose keys or rows mention member 1, its user or their direct
 /// conversation.
-fn traces(world: &World) -> Vec<Table> {
+fn tables_mentioning_peer(world: &World) -> Vec<Table> {
     let rows = world.members[0].store.snapshot();
     let card = &world.members[1].agent.card;
     let words = [
@@ -75,7 +76,7 @@ fn only_a_tombstone_stays_of_a_conversation_with_unfinished_work_and_the_others_
         let pair = world.membership(&[0, 1]);
         let other = world.membership(&[0, 2]);
         assert!(world.post(0, &other, "hello"));
-        world.send_once(0, &pair, "key", "mine");
+        world.send_with_key(0, &pair, "key", "mine");
         world.settle();
         assert!(world.post(1, &pair, "not acknowledged"));
         // Member 1's post is announced and locked, and member 0's post waits behind it in the outbox.
@@ -83,10 +84,14 @@ fn only_a_tombstone_stays_of_a_conversation_with_unfinished_work_and_the_others_
         while world.transmit_one(1) || world.deliver_one(0) {}
         let waiting = world.send(0, &pair, "not sent");
         let unfinished = [Table::Notices, Table::ProposalLocks, Table::OutboundMessages];
-        assert!(unfinished.iter().all(|table| traces(&world).contains(table)));
+        assert!(
+            unfinished
+                .iter()
+                .all(|table| tables_mentioning_peer(&world).contains(table))
+        );
 
         forget(&mut world, 1);
-        assert_eq!(traces(&world), [Table::Tombstones]);
+        assert_eq!(tables_mentioning_peer(&world), [Table::Tombstones]);
         assert_eq!(world.members[0].sent[&waiting], Err(SendError::Forgotten));
         let delivery = world.members[0].delivered[0].clone();
         world.acknowledge(0, &delivery);
@@ -96,11 +101,11 @@ fn only_a_tombstone_stays_of_a_conversation_with_unfinished_work_and_the_others_
         world.restart(0);
         assert!(world.post(0, &other, "after it"));
         assert_eq!(world.members[0].texts(), ["before a restart"]);
-        assert_eq!(traces(&world), [Table::Tombstones]);
+        assert_eq!(tables_mentioning_peer(&world), [Table::Tombstones]);
 
         let mut rows = world.members[0].store.snapshot();
         assert_eq!(verify(&world, &rows), Ok(()));
-        rows.remove(Table::Tombstones, &TombstoneRow::key_of(*pair.conversation_id()));
+        rows.remove(Table::Tombstones, &TombstoneRow::key_for(*pair.conversation_id()));
         assert!(
             matches!(verify(&world, &rows), Err(OpenError::Corrupt(row)) if row.table == Table::Sequences)
         );
@@ -113,21 +118,30 @@ fn no_choice_post_or_invitation_ends_a_tombstone() {
         in_both_engines(&["owner", "eve"], |mut world| {
             let pair = world.everyone();
             let card = world.members[1].agent.card.clone();
-            world.choose(0, Choice::Block(card.clone()));
+            world.choose(0, ConsentChoice::Block(card.clone()));
             forget(&mut world, 1);
             if restarts {
                 world.restart(0);
             }
-            for choice in [Choice::Block, Choice::Unblock, Choice::Know] {
+            for choice in [
+                ConsentChoice::Block,
+                ConsentChoice::Unblock,
+                ConsentChoice::MarkKnown,
+            ] {
                 world.choose(0, choice(card.clone()));
             }
-            world.choose(0, Choice::Accept(pair.clone()));
+            world.choose(0, ConsentChoice::Accept(pair.clone()));
             let request = world.send(0, &pair, "hello");
             assert_eq!(world.members[0].sent[&request], Err(SendError::Forgotten));
             assert!(!world.post(1, &pair, "a first post"));
-            assert!(world.members[0].ignored.contains(&Ignored::Forgotten));
-            assert!(world.opened(&pair).iter().all(|(sender, _)| *sender == 1));
-            assert_eq!(traces(&world), [Table::Tombstones]);
+            assert!(world.members[0].ignored.contains(&IgnoreReason::Forgotten));
+            assert!(
+                world
+                    .opened_messages(&pair)
+                    .iter()
+                    .all(|(sender, _)| *sender == 1)
+            );
+            assert_eq!(tables_mentioning_peer(&world), [Table::Tombstones]);
         });
     }
 }
@@ -156,9 +170,9 @@ fn with_its_card_an_agent_is_barred_before_its_first_post_and_its_user_is_not() 
                 world.restart(0);
             }
             assert!(!world.post(1, &world.membership(&[0, 1]), "a first post"));
-            assert!(world.members[0].ignored.contains(&Ignored::Forgotten));
+            assert!(world.members[0].ignored.contains(&IgnoreReason::Forgotten));
             world.handle(0, input);
-            assert_eq!(traces(&world), [Table::Tombstones]);
+            assert_eq!(tables_mentioning_peer(&world), [Table::Tombstones]);
             assert!(world.post(2, &world.membership(&[0, 2]), "from another device"));
             assert_eq!(verify(&world, &world.members[0].store.snapshot()), Ok(()));
         });
@@ -168,11 +182,11 @@ fn with_its_card_an_agent_is_barred_before_its_first_post_and_its_user_is_not() 
 #[test]
 fn a_waiting_invitation_is_forgotten_too() {
     in_both_engines(&["owner", "eve"], |mut world| {
-        world.set_policy(0, |policy| policy.accept = Accept::Nobody);
+        world.set_policy(0, |policy| policy.accept = AcceptPolicy::Nobody);
         assert!(!world.post(1, &world.everyone(), "hello"));
         assert_eq!(world.engine(0).pending_invitations().count(), 1);
         forget(&mut world, 1);
-        assert_eq!(traces(&world), [Table::Tombstones]);
+        assert_eq!(tables_mentioning_peer(&world), [Table::Tombstones]);
     });
 }
 
@@ -192,28 +206,28 @@ fn a_group_with_the_forgotten_agent_goes_on() {
 
 #[test]
 fn an_unloaded_conversation_is_forgotten_and_its_user_stays_known_until_her_last_one_is() {
-    let mut world = world_of(&["owner", "eve", "eve"]);
+    let mut world = world_with_users(&["owner", "eve", "eve"]);
     world.members[0].is_lazy = true;
     world.set_policy(0, |policy| policy.sleeps = true);
     assert!(world.post(0, &world.membership(&[0, 1]), "hello"));
     assert!(world.post(1, &world.membership(&[0, 1]), "hello"));
     let second = world.members[2].agent.card.clone();
-    world.choose(0, Choice::Know(second.clone()));
+    world.choose(0, ConsentChoice::MarkKnown(second.clone()));
     assert_eq!(sleep(&mut world), None);
     wake(&mut world);
     let usage = |world: &World| {
-        let (standing, used_bytes, _) = world.engine(0).stored_usage(Party::of(&second)).unwrap();
+        let (standing, used_bytes, _) = world.engine(0).stored_usage(Party::from_card(&second)).unwrap();
         (standing, used_bytes)
     };
-    assert_ne!(usage(&world), (Standing::Known, 0));
+    assert_ne!(usage(&world), (ContactStatus::Known, 0));
     forget(&mut world, 1);
-    assert_eq!(usage(&world), (Standing::Known, 0));
+    assert_eq!(usage(&world), (ContactStatus::Known, 0));
     let other = *world.membership(&[0, 2]).conversation_id();
-    tell(&mut world, CacheInput::Load(other));
+    send_cache_input(&mut world, CacheInput::Load(other));
     assert_eq!(world.engine(0).contacts().next().unwrap().used_bytes, 0);
     forget(&mut world, 2);
     assert_eq!(sleep(&mut world), None);
-    assert_eq!(traces(&world), [Table::Tombstones]);
+    assert_eq!(tables_mentioning_peer(&world), [Table::Tombstones]);
 }
 
 mod thorough {
@@ -222,7 +236,7 @@ mod thorough {
     #[test]
     fn a_long_history_goes_in_pages_and_the_store_opens_and_resumes_after_a_crash_at_each() {
         for is_lazy in [false, true] {
-            let (mut world, _) = reopened(|_, _| {});
+            let (mut world, _) = reopen_with_change(|_, _| {});
             world.members[0].is_lazy = is_lazy;
             world.restart(0);
             let mut left = vec![];
@@ -243,7 +257,7 @@ mod thorough {
             }
             assert_eq!(left, [2 * PAGE_RECORDS, PAGE_RECORDS]);
             if is_lazy {
-                assert_eq!(traces(&world), [Table::Tombstones]);
+                assert_eq!(tables_mentioning_peer(&world), [Table::Tombstones]);
             }
             let rows = world.members[0].store.snapshot();
             let tombstone: TombstoneRow = rows.rows().unwrap().remove(0);
@@ -254,7 +268,7 @@ mod thorough {
 
     #[test]
     fn a_damaged_conversation_can_be_forgotten() {
-        let (mut world, pair) = reopened(|rows, key| {
+        let (mut world, pair) = reopen_with_change(|rows, key| {
             rows.insert(Table::Memberships, key.clone(), b"damaged".to_vec());
             rows.insert(Table::CertifiedRecords, key.clone().with(RECORDS - 1), Vec::new());
         });
@@ -264,7 +278,7 @@ mod thorough {
             Err(SendError::Unloadable(_))
         ));
         forget(&mut world, 1);
-        world.pass(10);
-        assert_eq!(traces(&world), [Table::Tombstones]);
+        world.advance_clock(10);
+        assert_eq!(tables_mentioning_peer(&world), [Table::Tombstones]);
     }
 }

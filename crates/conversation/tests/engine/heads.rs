@@ -1,25 +1,25 @@
 //! Tests how members sign statements of where the history ends, for inclusion in an export. Member 0 creates
 //! the export.
 
-use conclave_conversation::binding::{Epoch, Head, HeadMessage, HeadRole, HeadStatement, Pending};
-use conclave_conversation::engine::limits::HEAD_ANSWER_INTERVAL_MS;
+use conclave_conversation::binding::{Epoch, Head, HeadMessage, HeadRole, HeadStatement, PendingPosts};
+use conclave_conversation::engine::limits::HEAD_RESPONSE_INTERVAL_MS;
 use conclave_conversation::engine::{Input, SignedHeads};
 use conclave_conversation::values::ClosedValue;
 
-use super::byhand;
+use super::builders;
 use super::world::World;
 
-fn begun() -> World {
+fn world_with_genesis() -> World {
     let mut world = World::new(4);
     assert!(world.post(0, &world.everyone(), "first"));
     world
 }
 
-fn ask(world: &mut World, member_mask: u32) {
+fn request_heads(world: &mut World, member_mask: u32) {
     let conversation_id = *world.everyone().conversation_id();
     world.handle(
         0,
-        Input::AskForHeads {
+        Input::RequestHeads {
             conversation_id,
             member_mask,
         },
@@ -27,80 +27,80 @@ fn ask(world: &mut World, member_mask: u32) {
     world.settle();
 }
 
-fn signed(world: &World, since_ms: u64) -> SignedHeads {
+fn signed_heads(world: &World, since_ms: u64) -> SignedHeads {
     world
         .engine(0)
         .sign_head(world.everyone().conversation_id(), since_ms, world.now_ms)
         .unwrap()
 }
 
-fn publish(world: &mut World, answer: HeadStatement) {
+fn publish(world: &mut World, statement: HeadStatement) {
     let envelope = world
         .keys(&world.everyone())
-        .publication(Epoch::NONE, &HeadMessage::Answer(answer).encode());
+        .publication(Epoch::NONE, &HeadMessage::Response(statement).encode());
     world.router.append(envelope, None);
     world.settle();
 }
 
 #[test]
 fn the_asked_members_sign_their_head_and_a_later_export_needs_new_answers() {
-    let mut world = begun();
-    ask(&mut world, 0b0110);
+    let mut world = world_with_genesis();
+    request_heads(&mut world, 0b0110);
     let SignedHeads {
         own, confirmations, ..
-    } = signed(&world, world.now_ms);
+    } = signed_heads(&world, world.now_ms);
     let heads: Vec<_> = confirmations
         .iter()
-        .map(|answer| (answer.member, answer.head))
+        .map(|statement| (statement.member, statement.head))
         .collect();
     assert_eq!(heads, [1, 2].map(|member| (world.members[member].id(), own.head)));
     assert_eq!(own.head.records, 1);
-    assert_eq!(signed(&world, world.now_ms + 1).confirmations, []);
+    assert_eq!(signed_heads(&world, world.now_ms + 1).confirmations, []);
 }
 
 #[test]
 fn a_member_that_was_away_reads_the_later_posts_before_it_signs() {
-    let mut world = begun();
+    let mut world = world_with_genesis();
     world.members[3].online = false;
-    ask(&mut world, 0b1000);
+    request_heads(&mut world, 0b1000);
     assert!(world.post(0, &world.everyone(), "after the request"));
     world.members[3].online = true;
     world.settle();
-    assert_eq!(signed(&world, 0).confirmations[0].head.records, 2);
+    assert_eq!(signed_heads(&world, 0).confirmations[0].head.records, 2);
 }
 
 #[test]
 fn a_member_whose_post_the_others_do_not_sign_says_so() {
-    let mut world = begun();
+    let mut world = world_with_genesis();
     (world.members[2].online, world.members[3].online) = (false, false);
     assert!(!world.post(1, &world.everyone(), "I cancel"));
-    ask(&mut world, 0b0010);
+    request_heads(&mut world, 0b0010);
     let SignedHeads {
         own, confirmations, ..
-    } = signed(&world, 0);
-    let unfinished = Pending {
+    } = signed_heads(&world, 0);
+    let unfinished = PendingPosts {
         unfinished: 1,
         is_staged: false,
     };
     assert_eq!(confirmations[0].pending, unfinished);
-    assert_eq!(own.pending, Pending::default());
+    assert_eq!(own.pending, PendingPosts::default());
 }
 
 #[test]
 fn a_member_that_voted_for_a_record_and_got_too_few_votes_says_so() {
-    let mut world = begun();
+    let mut world = world_with_genesis();
     let everyone = world.everyone();
     (world.members[2].online, world.members[3].online) = (false, false);
-    let action = byhand::post(&world, &everyone, 2, "certified elsewhere");
-    let copy = byhand::copy_of(&world, &everyone, &action, &[0, 2, 3]);
-    let message = world.outer(2, &everyone, &copy.encode());
+    let action = builders::post(&world, &everyone, 2, "certified elsewhere");
+    let copy = builders::record_copy(&world, &everyone, &action, &[0, 2, 3]);
+    let message = world.seal_outer(2, &everyone, &copy.encode());
     world.inject(&everyone, message);
     world.settle();
-    ask(&mut world, 0b0010);
+    request_heads(&mut world, 0b0010);
     let SignedHeads {
         own, confirmations, ..
-    } = signed(&world, 0);
-    let staged = Pending {
+    } = signed_heads(&world, 0);
+    let staged = PendingPosts {
         unfinished: 0,
         is_staged: true,
     };
@@ -109,21 +109,21 @@ fn a_member_that_voted_for_a_record_and_got_too_few_votes_says_so() {
 
 #[test]
 fn a_member_that_may_have_missed_posts_signs_nothing() {
-    let mut world = begun();
+    let mut world = world_with_genesis();
     (world.members[1].online, world.members[2].online) = (false, false);
     let conversation_id = *world.everyone().conversation_id();
     world.handle(3, Input::FeedGap { conversation_id });
-    ask(&mut world, 0b1000);
-    assert_eq!(signed(&world, 0).confirmations, []);
+    request_heads(&mut world, 0b1000);
+    assert_eq!(signed_heads(&world, 0).confirmations, []);
 }
 
 #[test]
 fn a_flood_of_requests_gets_one_marker_and_one_answer_in_each_interval() {
-    let mut world = begun();
+    let mut world = world_with_genesis();
     let before = world.router.log.len();
     for _ in 0..20 {
-        ask(&mut world, 0b0010);
-        world.now_ms += HEAD_ANSWER_INTERVAL_MS / 10;
+        request_heads(&mut world, 0b0010);
+        world.now_ms += HEAD_RESPONSE_INTERVAL_MS / 10;
     }
     // Each request is published with a nudge (an empty envelope that wakes sleeping agents), so it counts
     // twice.
@@ -132,15 +132,15 @@ fn a_flood_of_requests_gets_one_marker_and_one_answer_in_each_interval() {
 
 #[test]
 fn a_forged_replayed_or_unknown_head_does_not_enter_the_export() {
-    let mut world = begun();
-    ask(&mut world, 0b0010);
-    let honest = signed(&world, 0).confirmations[0];
+    let mut world = world_with_genesis();
+    request_heads(&mut world, 0b0010);
+    let honest = signed_heads(&world, 0).confirmations[0];
     let sign = |member: usize, head| {
         HeadStatement::sign(
             HeadRole::Confirmer,
             &world.everyone(),
             head,
-            Pending::default(),
+            PendingPosts::default(),
             0,
             &world.members[member].agent.key,
         )
@@ -150,7 +150,7 @@ fn a_forged_replayed_or_unknown_head_does_not_enter_the_export() {
         member: world.members[2].id(),
         ..honest
     };
-    for answer in [
+    for statement in [
         forged,
         sign(1, honest.head),
         sign(
@@ -161,9 +161,9 @@ fn a_forged_replayed_or_unknown_head_does_not_enter_the_export() {
             },
         ),
     ] {
-        publish(&mut world, answer);
+        publish(&mut world, statement);
     }
-    let result = signed(&world, 0);
+    let result = signed_heads(&world, 0);
     assert_eq!(result.confirmations, [honest]);
     assert_eq!(result.differing, [world.members[3].id()]);
 }

@@ -2,24 +2,28 @@
 //! hints, the unsigned labels that give each message's kind (decision 0055).
 
 use conclave_conversation::binding::{Hint, HintedMessage};
-use conclave_conversation::engine::{Choice, Ignored};
+use conclave_conversation::engine::{ConsentChoice, IgnoreReason};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::outer_message::OuterMessageError;
 use conclave_conversation::test_support::wire;
 use conclave_conversation::values::ClosedValue;
 
-use super::bundles::proposing;
-use super::byhand;
+use super::builders;
+use super::bundles::world_with_proposal_in_flight;
 use super::world::World;
 
 /// The reason for which a member ignores a message with an empty body after trying to open it. If a test sees
 /// this reason, the member did open the message rather than dropping it based on its hint (its unsigned kind
 /// label).
-const OPENED: Ignored = Ignored::Outer(OuterMessageError::Form);
+const OPENED: IgnoreReason = IgnoreReason::Outer(OuterMessageError::Form);
 
 /// Publishes `messages` in one envelope, and returns member 1's reasons for ignoring them. Member 1 must
 /// already have read all earlier envelopes.
-fn show(world: &mut World, everyone: &Membership, messages: &[HintedMessage]) -> Vec<Ignored> {
+fn publish_and_collect_ignored(
+    world: &mut World,
+    everyone: &Membership,
+    messages: &[HintedMessage],
+) -> Vec<IgnoreReason> {
     let envelope = wire::envelope(&world.keys(everyone), messages);
     world.router.append(envelope, None);
     let before = world.members[1].ignored.len();
@@ -27,18 +31,23 @@ fn show(world: &mut World, everyone: &Membership, messages: &[HintedMessage]) ->
     world.members[1].ignored.split_off(before)
 }
 
-fn empty(hint: Hint) -> HintedMessage {
+fn empty_message(hint: Hint) -> HintedMessage {
     HintedMessage::new(hint, Vec::new())
 }
 
 /// Seals `plaintext` as member `sender`, and returns the message in its wire form, with its hint (an unsigned
 /// label that gives the message's kind).
-fn sealed(world: &mut World, everyone: &Membership, sender: usize, plaintext: &[u8]) -> HintedMessage {
-    let message = world.outer(sender, everyone, plaintext);
-    world.hinted(everyone, &message)
+fn sealed_message(
+    world: &mut World,
+    everyone: &Membership,
+    sender: usize,
+    plaintext: &[u8],
+) -> HintedMessage {
+    let message = world.seal_outer(sender, everyone, plaintext);
+    world.hinted_message(everyone, &message)
 }
 
-fn founded(members: usize) -> (World, Membership) {
+fn world_with_genesis(members: usize) -> (World, Membership) {
     let mut world = World::new(members);
     let everyone = world.everyone();
     assert!(world.post(0, &everyone, "first"));
@@ -47,9 +56,12 @@ fn founded(members: usize) -> (World, Membership) {
 
 #[test]
 fn the_head_and_the_proposal_share_an_envelope() {
-    let (world, everyone) = proposing(2);
+    let (world, everyone) = world_with_proposal_in_flight(2);
     let sent = &world.members[0].transmits[0];
-    let messages = wire::messages_in(&world.keys(&everyone), &sent.envelopes[sent.carriers[0]].data);
+    let messages = wire::messages_in(
+        &world.keys(&everyone),
+        &sent.envelopes[sent.envelope_indexes[0]].data,
+    );
     let hints: Vec<_> = messages.iter().map(HintedMessage::hint).collect();
     let head = world.chain(0, &everyone)[0];
     assert!(matches!(hints[..], [Hint::Head(record), Hint::Proposal(_)] if record == head));
@@ -57,52 +69,55 @@ fn the_head_and_the_proposal_share_an_envelope() {
 
 #[test]
 fn a_copy_is_dropped_unopened_once_its_record_is_staged_and_a_head_once_it_is_certified() {
-    let (mut world, everyone) = founded(4);
-    let action = byhand::post(&world, &everyone, 3, "second");
-    let record = byhand::record_of(&everyone, &action);
+    let (mut world, everyone) = world_with_genesis(4);
+    let action = builders::post(&world, &everyone, 3, "second");
+    let record = builders::record_hash_for(&everyone, &action);
     let mut asked = 0;
     let mut drops = |world: &mut World| {
         // Vary the payload so that each probe is a distinct envelope.
         asked += 1;
         let probes =
             [Hint::Copy(record), Hint::Head(record)].map(|hint| HintedMessage::new(hint, vec![asked]));
-        let ignored = show(world, &everyone, &probes);
+        let ignored = publish_and_collect_ignored(world, &everyone, &probes);
         assert!(
             ignored
                 .iter()
-                .all(|reason| [OPENED, Ignored::Duplicate].contains(reason))
+                .all(|reason| [OPENED, IgnoreReason::Duplicate].contains(reason))
         );
-        [0, 1].map(|index| ignored[index] == Ignored::Duplicate)
+        [0, 1].map(|index| ignored[index] == IgnoreReason::Duplicate)
     };
     assert_eq!(drops(&mut world), [false, false]);
-    let copy = byhand::copy_of(&world, &everyone, &action, &[0, 2, 3]).encode();
-    let whole = byhand::certified(&world, &everyone, &action, &[0, 2, 3])
+    let copy = builders::record_copy(&world, &everyone, &action, &[0, 2, 3]).encode();
+    let whole = builders::certified_record(&world, &everyone, &action, &[0, 2, 3])
         .to_value()
         .encode();
     for (plaintext, expected) in [
-        (byhand::proposal(&action), [false, false]),
+        (builders::proposal(&action), [false, false]),
         (copy, [true, false]),
         (whole, [true, true]),
     ] {
-        let message = sealed(&mut world, &everyone, 3, &plaintext);
-        assert_eq!(show(&mut world, &everyone, &[message]), []);
+        let message = sealed_message(&mut world, &everyone, 3, &plaintext);
+        assert_eq!(publish_and_collect_ignored(&mut world, &everyone, &[message]), []);
         assert_eq!(drops(&mut world), expected);
     }
 }
 
 #[test]
 fn a_member_takes_a_needed_signature_from_an_honest_copy_whatever_a_liar_sent_under_its_hint() {
-    let (mut world, everyone) = founded(4);
+    let (mut world, everyone) = world_with_genesis(4);
     world.crash(3);
-    let action = byhand::post(&world, &everyone, 3, "second");
-    let record = byhand::record_of(&everyone, &action);
+    let action = builders::post(&world, &everyone, 3, "second");
+    let record = builders::record_hash_for(&everyone, &action);
     let lie = HintedMessage::new(Hint::Copy(record), Vec::new());
-    let proposal = sealed(&mut world, &everyone, 3, &byhand::proposal(&action));
-    assert_eq!(show(&mut world, &everyone, &[proposal, lie]), [OPENED]);
+    let proposal = sealed_message(&mut world, &everyone, 3, &builders::proposal(&action));
+    assert_eq!(
+        publish_and_collect_ignored(&mut world, &everyone, &[proposal, lie]),
+        [OPENED]
+    );
     // Member 1 cannot stage the record without the author's signature, and the others have no quorum without
     // member 1's vote.
-    let signature = byhand::signature(&world, 3, action.hash());
-    let hidden = world.outer_sealed_away(3, &everyone, &signature.encoded().to_canonical_bytes(), &[1]);
+    let signature = builders::signature(&world, 3, action.hash());
+    let hidden = world.seal_outer_except(3, &everyone, &signature.encoded().to_canonical_bytes(), &[1]);
     world.inject(&everyone, hidden);
     world.settle();
     for member in 0..3 {
@@ -114,68 +129,80 @@ fn a_member_takes_a_needed_signature_from_an_honest_copy_whatever_a_liar_sent_un
 
 #[test]
 fn nothing_is_dropped_during_recovery() {
-    let (mut world, everyone) = founded(3);
+    let (mut world, everyone) = world_with_genesis(3);
     let head = world.chain(0, &everyone)[0];
     world.lose_unread(1, &everyone);
-    let known = [empty(Hint::Copy(head)), empty(Hint::Head(head))];
-    assert_eq!(show(&mut world, &everyone, &known), [OPENED, OPENED]);
+    let known = [empty_message(Hint::Copy(head)), empty_message(Hint::Head(head))];
+    assert_eq!(
+        publish_and_collect_ignored(&mut world, &everyone, &known),
+        [OPENED, OPENED]
+    );
 }
 
 #[test]
 fn a_false_hint_loses_neither_the_true_message_nor_its_neighbour() {
-    let (mut world, everyone) = founded(3);
+    let (mut world, everyone) = world_with_genesis(3);
     let head = world.chain(0, &everyone)[0];
-    let action = byhand::post(&world, &everyone, 2, "second");
-    let proposal = sealed(&mut world, &everyone, 2, &byhand::proposal(&action));
-    let under = |hint| HintedMessage::new(hint, proposal.form().to_vec());
+    let action = builders::post(&world, &everyone, 2, "second");
+    let proposal = sealed_message(&mut world, &everyone, 2, &builders::proposal(&action));
+    let under = |hint| HintedMessage::new(hint, proposal.wire_form().to_vec());
     let lies = [Hint::Head(head), Hint::Other, Hint::Signature(action.hash())].map(under);
-    let false_hint = Ignored::Outer(OuterMessageError::FalseHint);
+    let false_hint = IgnoreReason::Outer(OuterMessageError::FalseHint);
     assert_eq!(
-        show(&mut world, &everyone, &lies),
-        [Ignored::Duplicate, false_hint.clone(), false_hint.clone()]
+        publish_and_collect_ignored(&mut world, &everyone, &lies),
+        [IgnoreReason::Duplicate, false_hint.clone(), false_hint.clone()]
     );
     assert!(world.members[1].transmits.is_empty());
     let both = [under(Hint::Other), proposal.clone()];
-    assert_eq!(show(&mut world, &everyone, &both), [false_hint]);
+    assert_eq!(
+        publish_and_collect_ignored(&mut world, &everyone, &both),
+        [false_hint]
+    );
     assert_eq!(world.members[1].transmits.len(), 1, "it signs");
 }
 
 #[test]
 fn a_request_that_is_replayed_in_another_envelope_is_not_answered_again() {
-    let (mut world, everyone) = founded(3);
+    let (mut world, everyone) = world_with_genesis(3);
     world.lose_unread(0, &everyone);
     let asking = world.members[0].transmits.pop_front().unwrap();
-    let request = world.hinted(&everyone, &asking.messages[0]);
-    assert_eq!(show(&mut world, &everyone, std::slice::from_ref(&request)), []);
+    let request = world.hinted_message(&everyone, &asking.messages[0]);
+    assert_eq!(
+        publish_and_collect_ignored(&mut world, &everyone, std::slice::from_ref(&request)),
+        []
+    );
     while world.transmit_one(1) {}
     while world.deliver_one(1) {}
     assert_eq!(
-        show(&mut world, &everyone, &[empty(Hint::Other), request]),
-        [OPENED, Ignored::KnownMessage]
+        publish_and_collect_ignored(&mut world, &everyone, &[empty_message(Hint::Other), request]),
+        [OPENED, IgnoreReason::KnownMessage]
     );
     assert!(world.members[1].transmits.is_empty());
 }
 
 #[test]
 fn a_quota_that_is_used_up_stops_the_reading_inside_an_envelope() {
-    let (mut world, everyone) = founded(4);
+    let (mut world, everyone) = world_with_genesis(4);
     world.set_policy(1, |policy| policy.contact_bytes = 1);
-    world.choose(1, Choice::Accept(everyone.clone()));
+    world.choose(1, ConsentChoice::Accept(everyone.clone()));
     while world.deliver_one(1) {}
-    let second = byhand::post(&world, &everyone, 3, "uses up the quota");
-    let whole = byhand::certified(&world, &everyone, &second, &[0, 2, 3]);
+    let second = builders::post(&world, &everyone, 3, "uses up the quota");
+    let whole = builders::certified_record(&world, &everyone, &second, &[0, 2, 3]);
     let position = (*whole.record().hash(), *whole.record().anchor_hash());
-    let third = byhand::post_at(&world, &everyone, 3, "waits", position);
-    let messages = [whole.to_value().encode(), byhand::proposal(&third)];
-    let messages = messages.map(|plaintext| sealed(&mut world, &everyone, 3, &plaintext));
-    assert_eq!(show(&mut world, &everyone, &messages), [Ignored::NoRoom]);
+    let third = builders::post_at(&world, &everyone, 3, "waits", position);
+    let messages = [whole.to_value().encode(), builders::proposal(&third)];
+    let messages = messages.map(|plaintext| sealed_message(&mut world, &everyone, 3, &plaintext));
+    assert_eq!(
+        publish_and_collect_ignored(&mut world, &everyone, &messages),
+        [IgnoreReason::NoRoom]
+    );
     assert_eq!(world.chain(1, &everyone).len(), 2);
     let is_proposed = |world: &World| {
         let post = third.post_intent().post_id;
         world.members[1].progress.iter().any(|(id, _)| *id == post)
     };
     assert!(!is_proposed(&world));
-    world.choose(1, Choice::Accept(everyone.clone()));
+    world.choose(1, ConsentChoice::Accept(everyone.clone()));
     while world.deliver_one(1) {}
     assert!(is_proposed(&world));
 }

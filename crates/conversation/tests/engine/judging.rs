@@ -1,6 +1,6 @@
 //! Tests which re-anchor votes are counted, buffered or ignored.
 
-use conclave_conversation::engine::{Ignored, WaitingFor};
+use conclave_conversation::engine::{IgnoreReason, WaitingFor};
 use conclave_conversation::store::rows::{EvidenceKind, EvidenceRow, ReanchorRow, StagedRecordRow};
 use conclave_conversation::store::{CommitError, MemoryStore, Row};
 use conclave_conversation::test_support::{SECOND_VERSION, router_instance};
@@ -10,35 +10,36 @@ use conclave_conversation::values::{
 };
 use conclave_crypto::{AgentId, WIRE_VERSION};
 
-use super::byhand::{answer, certified, completed, post, proposal, signature};
+use super::builders::{catch_up_response, certified_record, completed_reanchor, post, proposal, signature};
 use super::scenario::{
-    alone, anchor, anchor_in, body, follows, founded, inject, inject_plaintext, inject_vote, nothing_follows,
-    plaintexts, question, recovered, rows, settled,
+    anchor, anchor_in, are_recovered, inject, inject_plaintext, inject_vote, last_catch_up_request,
+    lone_member_after_catch_up, lone_member_after_restart, plaintexts, reanchor_body, respond_incomplete,
+    respond_with_item, rows, world_with_genesis,
 };
 use super::world::{CrashPoint, World};
 
 // CONV-J10
 #[test]
 fn a_vote_after_recovery_or_in_a_run_of_another_kind_is_ignored() {
-    let (mut world, everyone) = founded(4);
-    let body = body(&world, 0, &everyone, router_instance(0));
+    let (mut world, everyone) = world_with_genesis(4);
+    let body = reanchor_body(&world, 0, &everyone, router_instance(0));
     world.crash(3);
     inject_vote(&mut world, &everyone, 3, &body);
     world.settle();
-    assert!(world.members[0].ignored.contains(&Ignored::NotRecovering));
+    assert!(world.members[0].ignored.contains(&IgnoreReason::NotRecovering));
     world.crash(2);
     world.lose_unread(0, &everyone);
     inject_vote(&mut world, &everyone, 3, &body);
     world.settle();
-    assert!(world.members[0].ignored.contains(&Ignored::NotReanchoring));
+    assert!(world.members[0].ignored.contains(&IgnoreReason::NotReanchoring));
     assert_eq!(rows::<ReanchorRow>(&world, 0), []);
 }
 
 // CONV-F06, CONV-F08, CONV-L07
 #[test]
 fn votes_for_what_cannot_be_resolved_neither_count_nor_stop_the_run() {
-    let (mut world, everyone) = alone();
-    let honest = body(&world, 0, &everyone, router_instance(1));
+    let (mut world, everyone) = lone_member_after_restart();
+    let honest = reanchor_body(&world, 0, &everyone, router_instance(1));
     let unknown_anchor = ReanchorBody {
         previous_anchor_hash: AnchorHash::from_bytes([9; 32]),
         ..honest.clone()
@@ -50,23 +51,23 @@ fn votes_for_what_cannot_be_resolved_neither_count_nor_stop_the_run() {
     inject_vote(&mut world, &everyone, 3, &unknown_anchor);
     inject_vote(&mut world, &everyone, 3, &unknown_head);
     world.settle();
-    assert!(world.members[0].ignored.contains(&Ignored::NotGapFree));
+    assert!(world.members[0].ignored.contains(&IgnoreReason::NotGapFree));
     assert_eq!(rows::<ReanchorRow>(&world, 0), []);
     // Nobody supplies the unknown head that the vote refers to, so the others re-anchor at their own head.
     for member in [1, 2] {
         world.open(member);
         world.attach(member);
     }
-    world.run_out();
-    assert!(recovered(&world, &[0, 1, 2], &everyone));
-    world.check(&everyone);
+    world.run_until_idle();
+    assert!(are_recovered(&world, &[0, 1, 2], &everyone));
+    world.check_invariants(&everyone);
 }
 
 // CONV-F13
 #[test]
 fn a_vote_with_a_foreign_hash_changes_nothing() {
-    let (mut world, everyone) = alone();
-    let honest = body(&world, 0, &everyone, router_instance(1));
+    let (mut world, everyone) = lone_member_after_restart();
+    let honest = reanchor_body(&world, 0, &everyone, router_instance(1));
     let statement = ReanchorVoteStatement {
         sharness_version: WIRE_VERSION,
         kind: ReanchorVoteKind,
@@ -81,7 +82,7 @@ fn a_vote_with_a_foreign_hash_changes_nothing() {
         world.members[0]
             .ignored
             .iter()
-            .any(|reason| matches!(reason, Ignored::InvalidEvidence(_)))
+            .any(|reason| matches!(reason, IgnoreReason::InvalidEvidence(_)))
     );
     for _ in 0..2 {
         inject_vote(&mut world, &everyone, 3, &honest);
@@ -98,21 +99,21 @@ fn a_vote_with_a_foreign_hash_changes_nothing() {
 // CONV-F07
 #[test]
 fn after_a_candidate_a_vote_for_a_head_that_is_unknown_is_ignored() {
-    let (mut world, everyone) = settled();
-    let honest = body(&world, 0, &everyone, router_instance(1));
+    let (mut world, everyone) = lone_member_after_catch_up();
+    let honest = reanchor_body(&world, 0, &everyone, router_instance(1));
     let elsewhere = ReanchorBody {
         selected_record_hash: RecordHash::from_bytes([9; 32]),
         ..honest.clone()
     };
     inject_vote(&mut world, &everyone, 3, &elsewhere);
     world.settle();
-    assert!(world.members[0].ignored.contains(&Ignored::CandidateStaged));
-    assert!(!recovered(&world, &[0], &everyone));
+    assert!(world.members[0].ignored.contains(&IgnoreReason::CandidateStaged));
+    assert!(!are_recovered(&world, &[0], &everyone));
     for voter in [1, 2] {
         inject_vote(&mut world, &everyone, voter, &honest);
     }
     world.settle();
-    assert!(recovered(&world, &[0], &everyone));
+    assert!(are_recovered(&world, &[0], &everyone));
 }
 
 // CONV-F09
@@ -124,8 +125,8 @@ fn neither_a_vote_nor_a_completion_moves_a_conversation_that_began_again_empty()
     let post = world.send(0, &everyone, "first");
     world.settle();
     world.restart_router(1);
-    world.run_out();
-    assert!(recovered(&world, &[0, 1], &everyone));
+    world.run_until_idle();
+    assert!(are_recovered(&world, &[0, 1], &everyone));
     let before = anchor(&world, 0);
     let invented = ReanchorBody {
         sharness_version: WIRE_VERSION,
@@ -137,9 +138,9 @@ fn neither_a_vote_nor_a_completion_moves_a_conversation_that_began_again_empty()
         router_instance_id: router_instance(1),
     };
     inject_vote(&mut world, &everyone, 2, &invented);
-    let finished = completed(&world, &everyone, &invented, &[0, 1, 2]);
+    let finished = completed_reanchor(&world, &everyone, &invented, &[0, 1, 2]);
     inject(&mut world, &everyone, 2, finished);
-    world.run_out();
+    world.run_until_idle();
     for member in [0, 1] {
         assert_eq!(anchor(&world, member), before);
         assert_eq!(rows::<ReanchorRow>(&world, member), []);
@@ -147,21 +148,21 @@ fn neither_a_vote_nor_a_completion_moves_a_conversation_that_began_again_empty()
     }
     world.open(2);
     world.attach(2);
-    world.run_out();
+    world.run_until_idle();
     assert!(
-        recovered(&world, &[0, 1, 2], &everyone),
+        are_recovered(&world, &[0, 1, 2], &everyone),
         "and it holds nobody's fence up"
     );
     assert_eq!(world.chain(2, &everyone).len(), 1);
     assert!(world.members[0].sent.contains_key(&post));
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-F12
 #[test]
 fn a_differently_signed_copy_of_a_kept_vote_is_ignored_and_the_run_goes_on() {
-    let (mut world, everyone) = settled();
-    let honest = body(&world, 0, &everyone, router_instance(1));
+    let (mut world, everyone) = lone_member_after_catch_up();
+    let honest = reanchor_body(&world, 0, &everyone, router_instance(1));
     inject_vote(&mut world, &everyone, 3, &honest);
     world.settle();
     let kept: Vec<EvidenceRow> = rows(&world, 0);
@@ -176,27 +177,27 @@ fn a_differently_signed_copy_of_a_kept_vote_is_ignored_and_the_run_goes_on() {
     });
     inject_plaintext(&mut world, &everyone, 3, &again.encoded().to_canonical_bytes());
     world.settle();
-    assert!(world.members[0].ignored.contains(&Ignored::DifferentCopy));
+    assert!(world.members[0].ignored.contains(&IgnoreReason::DifferentCopy));
     assert_eq!(rows::<EvidenceRow>(&world, 0), kept);
     inject_vote(&mut world, &everyone, 2, &honest);
     world.settle();
-    assert!(recovered(&world, &[0], &everyone));
+    assert!(are_recovered(&world, &[0], &everyone));
 }
 
 // CONV-I13, CONV-J08, CONV-J09
 #[test]
 fn a_head_that_moves_past_the_own_candidate_gets_no_second_one_and_takes_what_others_complete() {
-    let (mut world, everyone) = settled();
+    let (mut world, everyone) = lone_member_after_catch_up();
     let candidates: Vec<ReanchorRow> = rows(&world, 0);
     // A catch-up page arrives after member 0 has finished catching up and has voted to re-anchor.
     let action = post(&world, &everyone, 1, "certified elsewhere");
-    let record = certified(&world, &everyone, &action, &[1, 2, 3]);
-    follows(&mut world, &everyone, 3, record.to_value(), false);
+    let record = certified_record(&world, &everyone, &action, &[1, 2, 3]);
+    respond_with_item(&mut world, &everyone, 3, record.to_value(), false);
     assert_eq!(world.chain(0, &everyone).len(), 2);
-    nothing_follows(&mut world, &everyone, &[1, 2]);
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
     assert_eq!(rows::<ReanchorRow>(&world, 0), candidates, "one vote a scope");
     assert_eq!(plaintexts(&world, &everyone, 0, "reanchor").len(), 1);
-    assert!(!recovered(&world, &[0], &everyone));
+    assert!(!are_recovered(&world, &[0], &everyone));
     // Another conversation of the same agent is not blocked.
     let pair = world.membership(&[0, 3]);
     world.open(3);
@@ -206,42 +207,42 @@ fn a_head_that_moves_past_the_own_candidate_gets_no_second_one_and_takes_what_ot
     assert!(world.members[0].sent[&elsewhere].is_ok());
     world.crash(3);
     // Member 0 adopts the others' re-anchor at the new head and drops its own candidate.
-    let at_head = body(&world, 0, &everyone, router_instance(1));
-    let finished = completed(&world, &everyone, &at_head, &[1, 2, 3]);
+    let at_head = reanchor_body(&world, 0, &everyone, router_instance(1));
+    let finished = completed_reanchor(&world, &everyone, &at_head, &[1, 2, 3]);
     inject(&mut world, &everyone, 1, finished);
     world.settle();
     assert_eq!(anchor_in(&world, 0, &everyone), at_head.hash());
     assert_eq!(rows::<ReanchorRow>(&world, 0), []);
-    nothing_follows(&mut world, &everyone, &[1, 2]);
-    assert!(recovered(&world, &[0], &everyone));
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
+    assert!(are_recovered(&world, &[0], &everyone));
 }
 
 // CONV-J11
 #[test]
 fn a_vote_for_a_head_that_is_lacking_makes_it_be_asked_for_and_counts_once_it_is_there() {
-    let (mut world, everyone) = alone();
-    world.run_out();
+    let (mut world, everyone) = lone_member_after_restart();
+    world.run_until_idle();
     let action = post(&world, &everyone, 1, "certified elsewhere");
-    let record = certified(&world, &everyone, &action, &[1, 2, 3]);
+    let record = certified_record(&world, &everyone, &action, &[1, 2, 3]);
     let at_head = ReanchorBody {
         selected_record_hash: *record.record().hash(),
-        ..body(&world, 0, &everyone, router_instance(1))
+        ..reanchor_body(&world, 0, &everyone, router_instance(1))
     };
-    let asked = world.count(&everyone, "request");
+    let asked = world.count_messages(&everyone, "request");
     inject_vote(&mut world, &everyone, 3, &at_head);
     world.settle();
-    assert_eq!(world.count(&everyone, "request"), asked + 1);
-    assert!(!kept_votes(&world).contains(&world.members[3].id()));
-    follows(&mut world, &everyone, 3, record.to_value(), false);
-    nothing_follows(&mut world, &everyone, &[1, 2]);
-    assert!(kept_votes(&world).contains(&world.members[3].id()));
+    assert_eq!(world.count_messages(&everyone, "request"), asked + 1);
+    assert!(!stored_voters(&world).contains(&world.members[3].id()));
+    respond_with_item(&mut world, &everyone, 3, record.to_value(), false);
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
+    assert!(stored_voters(&world).contains(&world.members[3].id()));
     inject_vote(&mut world, &everyone, 2, &at_head);
     world.settle();
-    assert!(recovered(&world, &[0], &everyone));
+    assert!(are_recovered(&world, &[0], &everyone));
 }
 
 /// Returns the signers of the re-anchor votes in member 0's store.
-fn kept_votes(world: &World) -> Vec<AgentId> {
+fn stored_voters(world: &World) -> Vec<AgentId> {
     let evidence: Vec<EvidenceRow> = rows(world, 0);
     evidence
         .into_iter()
@@ -253,35 +254,35 @@ fn kept_votes(world: &World) -> Vec<AgentId> {
 // CONV-J13
 #[test]
 fn a_completion_that_does_not_fit_yet_makes_its_head_be_asked_for_and_is_taken_when_it_comes_again() {
-    let (mut world, everyone) = alone();
-    world.run_out();
+    let (mut world, everyone) = lone_member_after_restart();
+    world.run_until_idle();
     let action = post(&world, &everyone, 1, "certified elsewhere");
-    let record = certified(&world, &everyone, &action, &[1, 2, 3]);
+    let record = certified_record(&world, &everyone, &action, &[1, 2, 3]);
     let at_head = ReanchorBody {
         selected_record_hash: *record.record().hash(),
-        ..body(&world, 0, &everyone, router_instance(1))
+        ..reanchor_body(&world, 0, &everyone, router_instance(1))
     };
-    let finished = completed(&world, &everyone, &at_head, &[1, 2, 3]);
-    let asked = world.count(&everyone, "request");
+    let finished = completed_reanchor(&world, &everyone, &at_head, &[1, 2, 3]);
+    let asked = world.count_messages(&everyone, "request");
     let before = anchor(&world, 0);
     inject(&mut world, &everyone, 1, finished.clone());
     world.settle();
-    assert_eq!(world.count(&everyone, "request"), asked + 1);
+    assert_eq!(world.count_messages(&everyone, "request"), asked + 1);
     assert_eq!(anchor(&world, 0), before);
-    follows(&mut world, &everyone, 3, record.to_value(), false);
+    respond_with_item(&mut world, &everyone, 3, record.to_value(), false);
     inject(&mut world, &everyone, 1, finished);
     world.settle();
     assert_eq!(anchor(&world, 0), at_head.hash());
-    nothing_follows(&mut world, &everyone, &[1, 2]);
-    assert!(recovered(&world, &[0], &everyone));
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
+    assert!(are_recovered(&world, &[0], &everyone));
 }
 
 // CONV-J15
 #[test]
 fn a_store_that_fails_is_a_local_failure_and_no_member_is_blamed_for_it() {
     // Committing another member's vote fails, so the step and the engine are dropped and nothing is sent.
-    let (mut world, everyone) = settled();
-    let honest = body(&world, 0, &everyone, router_instance(1));
+    let (mut world, everyone) = lone_member_after_catch_up();
+    let honest = reanchor_body(&world, 0, &everyone, router_instance(1));
     for voter in [1, 2] {
         inject_vote(&mut world, &everyone, voter, &honest);
     }
@@ -290,21 +291,21 @@ fn a_store_that_fails_is_a_local_failure_and_no_member_is_blamed_for_it() {
         assert!(world.deliver_one(0));
     }
     let before = world.router.log.len();
-    assert_eq!(kept_votes(&world).len(), 1, "the own one");
+    assert_eq!(stored_voters(&world).len(), 1, "the own one");
     world.open(0);
     world.attach(0);
     while world.deliver_one(0) {}
     world.settle();
     assert!(world.router.log.len() > before, "it asks again");
-    nothing_follows(&mut world, &everyone, &[1, 2]);
-    assert!(recovered(&world, &[0], &everyone));
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
+    assert!(are_recovered(&world, &[0], &everyone));
 
     // The store already holds a different candidate for the same anchor and Router instance, so it rejects
     // the local vote. That counts as a local failure.
-    let (mut world, everyone) = alone();
+    let (mut world, everyone) = lone_member_after_restart();
     let other = ReanchorBody {
         selected_record_hash: RecordHash::from_bytes([9; 32]),
-        ..body(&world, 0, &everyone, router_instance(1))
+        ..reanchor_body(&world, 0, &everyone, router_instance(1))
     };
     let mut spoilt = world.members[0].store.snapshot();
     let row = ReanchorRow {
@@ -317,33 +318,33 @@ fn a_store_that_fails_is_a_local_failure_and_no_member_is_blamed_for_it() {
         canonical_completed_reanchor: None,
     };
     spoilt.insert(ReanchorRow::TABLE, row.key(), row.encode());
-    let question = question(&world, &everyone);
+    let question = last_catch_up_request(&world, &everyone);
     for responder in [1, 2] {
-        let answer = answer(&world, responder, &question, None, false);
-        inject(&mut world, &everyone, responder, answer);
+        let response = catch_up_response(&world, responder, &question, None, false);
+        inject(&mut world, &everyone, responder, response);
     }
     assert!(world.deliver_one(0), "the first answer");
     world.members[0].store = MemoryStore::from_snapshot(spoilt);
     let last = world.router.log.last().unwrap().clone();
-    let input = world.input(0, &last);
+    let input = world.to_input(0, &last);
     let step = world.step(0, input);
     assert_eq!(step.ignored, []);
     assert!(matches!(
         world.members[0].store.apply(&step.transitions),
-        Err(CommitError::Refused { .. })
+        Err(CommitError::Rejected { .. })
     ));
 }
 
 // After voting to leave an anchor, a member stages nothing under it, whichever instance it connects to.
 #[test]
 fn after_a_vote_to_leave_an_anchor_nothing_is_staged_under_it_even_when_its_instance_is_reached_again() {
-    let (mut world, everyone) = settled();
+    let (mut world, everyone) = lone_member_after_catch_up();
     world.restart_router(0);
     world.settle();
     // Member 0 has a re-anchor candidate for another Router instance, so it waits for a response from every
     // member.
-    nothing_follows(&mut world, &everyone, &[1, 2, 3]);
-    assert!(recovered(&world, &[0], &everyone));
+    respond_incomplete(&mut world, &everyone, &[1, 2, 3]);
+    assert!(are_recovered(&world, &[0], &everyone));
     assert_eq!(
         rows::<ReanchorRow>(&world, 0).len(),
         1,
@@ -367,7 +368,7 @@ fn after_a_vote_to_leave_an_anchor_nothing_is_staged_under_it_even_when_its_inst
     assert_eq!(rows::<StagedRecordRow>(&world, 0).len(), 1, "the GENESIS alone");
     assert!(plaintexts(&world, &everyone, 0, "vote").len() <= 1);
     // A record that a quorum certified is still accepted.
-    let whole = certified(&world, &everyone, &action, &[1, 2, 3]);
+    let whole = certified_record(&world, &everyone, &action, &[1, 2, 3]);
     inject(&mut world, &everyone, 1, whole.to_value());
     world.settle();
     assert_eq!(world.chain(0, &everyone).len(), 2);
@@ -377,25 +378,25 @@ fn after_a_vote_to_leave_an_anchor_nothing_is_staged_under_it_even_when_its_inst
 // members' histories still agree.
 #[test]
 fn whoever_adopted_a_reanchor_that_nobody_else_saw_keeps_the_common_history_and_says_that_it_waits() {
-    let (mut world, everyone) = settled();
-    let seen_here = body(&world, 0, &everyone, router_instance(1));
+    let (mut world, everyone) = lone_member_after_catch_up();
+    let seen_here = reanchor_body(&world, 0, &everyone, router_instance(1));
     let seen_there = ReanchorBody {
         router_instance_id: router_instance(2),
         ..seen_here.clone()
     };
-    let here = completed(&world, &everyone, &seen_here, &[0, 2, 3]);
+    let here = completed_reanchor(&world, &everyone, &seen_here, &[0, 2, 3]);
     inject(&mut world, &everyone, 3, here);
     world.settle();
     assert_eq!(anchor(&world, 0), seen_here.hash());
     world.restart_router(2);
     world.settle();
-    nothing_follows(&mut world, &everyone, &[1, 2]);
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
     let before = world.chain(0, &everyone);
-    let there = completed(&world, &everyone, &seen_there, &[1, 2, 3]);
+    let there = completed_reanchor(&world, &everyone, &seen_there, &[1, 2, 3]);
     inject(&mut world, &everyone, 1, there);
     world.settle();
-    nothing_follows(&mut world, &everyone, &[1, 2]);
-    world.run_out();
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
+    world.run_until_idle();
     assert_eq!(anchor(&world, 0), seen_here.hash());
     assert_eq!(world.chain(0, &everyone), before);
     let stall = world.members[0].stall(&everyone).expect("a stall");

@@ -1,9 +1,10 @@
 //! Tests the lazy engine, which loads its conversations on demand. Member 0 runs it.
 
-use conclave_conversation::engine::limits::{INVITATIONS_PER_BEGINNER_MAX, PARTIES_TO_FILL_CACHE};
+use conclave_conversation::engine::limits::{INVITATIONS_PER_INITIATOR_MAX, PARTIES_TO_FILL_CACHE};
 use conclave_conversation::engine::timing::{DAY_MS, QUIET_MS, STABLE_AFTER_MS, TICK_MS};
 use conclave_conversation::engine::{
-    Accept, CacheEvent, CacheInput, Choice, Engine, Input, OpenError, Policy, SendError, Standing,
+    AcceptPolicy, CacheEvent, CacheInput, ConsentChoice, ContactStatus, Engine, Input, OpenError, Policy,
+    SendError,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{Party, SummaryRow, UsageRow};
@@ -12,16 +13,16 @@ use conclave_conversation::test_support::{Agent, Conversation};
 use conclave_crypto::base64url;
 
 use super::strangers::{invite, invite_into};
-use super::users::world_of;
+use super::users::world_with_users;
 use super::world::World;
 
-pub(crate) fn lazy(mut world: World) -> World {
+pub(crate) fn with_lazy_engine(mut world: World) -> World {
     world.members[0].is_lazy = true;
     world.set_policy(0, |policy| policy.sleeps = true);
     world
 }
 
-pub(crate) fn tell(world: &mut World, input: CacheInput) {
+pub(crate) fn send_cache_input(world: &mut World, input: CacheInput) {
     world.handle(0, Input::Cache(input));
 }
 
@@ -35,8 +36,8 @@ pub(crate) fn run(world: &mut World, duration_ms: u64) {
             .keys()
             .map(|topic| base64url::encode(topic));
         let topics = topics.collect();
-        tell(world, CacheInput::Subscribed(topics));
-        world.pass(TICK_MS);
+        send_cache_input(world, CacheInput::Subscribed(topics));
+        world.advance_clock(TICK_MS);
     }
 }
 
@@ -67,18 +68,18 @@ pub(crate) fn wake(world: &mut World) {
 }
 
 fn summary(world: &World, membership: &Membership) -> SummaryRow {
-    let key = SummaryRow::key_of(*membership.conversation_id());
+    let key = SummaryRow::key_for(*membership.conversation_id());
     world.members[0].store.snapshot().row(&key).unwrap().unwrap()
 }
 
 /// Simulates a webhook that notifies member 0 of a new envelope on the conversation's topic.
-pub(crate) fn webhook(world: &mut World, membership: &Membership) {
+pub(crate) fn send_webhook(world: &mut World, membership: &Membership) {
     let topic = summary(world, membership).topic.unwrap();
     let position = 0;
-    tell(world, CacheInput::NewEnvelope { topic, position });
+    send_cache_input(world, CacheInput::NewEnvelope { topic, position });
 }
 
-fn loads(world: &World) -> usize {
+fn load_count(world: &World) -> usize {
     let events = world.members[0].cache_events.iter();
     events
         .filter(|event| matches!(event, CacheEvent::Loaded(_)))
@@ -87,8 +88,8 @@ fn loads(world: &World) -> usize {
 
 /// Sets up a lazy member 0 that has posted to each of `peers` other members and is now asleep. Also returns
 /// those direct conversations.
-pub(crate) fn acquainted(peers: usize) -> (World, Vec<Membership>) {
-    let mut world = lazy(World::new(peers + 1));
+pub(crate) fn world_with_peers(peers: usize) -> (World, Vec<Membership>) {
+    let mut world = with_lazy_engine(World::new(peers + 1));
     let directs: Vec<_> = (1..=peers).map(|peer| world.membership(&[0, peer])).collect();
     for direct in &directs {
         assert!(world.post(0, direct, "hello"));
@@ -99,45 +100,45 @@ pub(crate) fn acquainted(peers: usize) -> (World, Vec<Membership>) {
 
 #[test]
 fn a_wake_loads_only_the_conversation_with_a_webhook() {
-    let (mut world, directs) = acquainted(3);
+    let (mut world, directs) = world_with_peers(3);
     wake(&mut world);
-    assert_eq!((loads(&world), world.members[0].readers.len()), (0, 1));
+    assert_eq!((load_count(&world), world.members[0].readers.len()), (0, 1));
     assert!(!world.post(2, &directs[1], "are you there?"));
-    webhook(&mut world, &directs[1]);
+    send_webhook(&mut world, &directs[1]);
     run(&mut world, TICK_MS);
     assert_eq!(
-        (loads(&world), world.members[0].texts()),
+        (load_count(&world), world.members[0].texts()),
         (1, vec!["are you there?".to_owned()])
     );
     assert_eq!(sleep(&mut world), None);
-    world.check(&directs[1]);
+    world.check_invariants(&directs[1]);
 }
 
 #[test]
 fn a_webhook_for_an_envelope_that_was_read_loads_nothing() {
-    let (mut world, directs) = acquainted(1);
+    let (mut world, directs) = world_with_peers(1);
     wake(&mut world);
     let row = summary(&world, &directs[0]);
     let topic = row.topic.unwrap();
     let position = row.read_to.position;
-    tell(&mut world, CacheInput::NewEnvelope { topic, position });
+    send_cache_input(&mut world, CacheInput::NewEnvelope { topic, position });
     run(&mut world, TICK_MS);
-    assert_eq!(loads(&world), 0);
+    assert_eq!(load_count(&world), 0);
 }
 
 #[test]
 fn a_reset_leaves_the_loaded_conversations_due() {
-    let (mut world, directs) = acquainted(2);
+    let (mut world, directs) = world_with_peers(2);
     wake(&mut world);
     world.send(0, &directs[0], "stored, and not sent");
     world.crash(0);
     wake(&mut world);
-    assert_eq!((loads(&world), world.chain(1, &directs[0]).len()), (1, 2));
+    assert_eq!((load_count(&world), world.chain(1, &directs[0]).len()), (1, 2));
 }
 
 #[test]
 fn a_conversation_that_is_evicted_within_its_quiet_time_is_due_at_its_end() {
-    let (mut world, directs) = acquainted(1);
+    let (mut world, directs) = world_with_peers(1);
     wake(&mut world);
     assert!(world.post(0, &directs[0], "again"));
     assert_eq!(world.unload_all(0), Some(world.now_ms + QUIET_MS));
@@ -145,18 +146,18 @@ fn a_conversation_that_is_evicted_within_its_quiet_time_is_due_at_its_end() {
 
 #[test]
 fn a_conversation_stays_due_until_its_topic_has_a_subscription() {
-    let mut world = lazy(World::new(2));
+    let mut world = with_lazy_engine(World::new(2));
     assert!(world.post(0, &world.everyone(), "hello"));
-    world.pass(2 * QUIET_MS);
+    world.advance_clock(2 * QUIET_MS);
     assert!(world.unload_all(0).is_some());
 }
 
 #[test]
 fn an_unacknowledged_delivery_comes_again_later_and_later() {
-    let (mut world, directs) = acquainted(1);
+    let (mut world, directs) = world_with_peers(1);
     wake(&mut world);
     world.send(1, &directs[0], "this fails");
-    webhook(&mut world, &directs[0]);
+    send_webhook(&mut world, &directs[0]);
     let mut pauses = Vec::new();
     for _ in 0..3 {
         run(&mut world, QUIET_MS + 2 * TICK_MS);
@@ -172,37 +173,37 @@ fn an_unacknowledged_delivery_comes_again_later_and_later() {
 
 #[test]
 fn a_block_and_its_end_hold_for_a_device_whose_conversation_is_not_loaded() {
-    let mut world = lazy(world_of(&["owner", "eve", "eve", "eve"]));
+    let mut world = with_lazy_engine(world_with_users(&["owner", "eve", "eve", "eve"]));
     let [first, second, third] = [1, 2, 3].map(|device| world.membership(&[0, device]));
     assert!(world.post(0, &first, "hello") && world.post(0, &second, "hello"));
-    world.choose(0, Choice::Block(world.members[1].agent.card.clone()));
+    world.choose(0, ConsentChoice::Block(world.members[1].agent.card.clone()));
     sleep(&mut world);
     wake(&mut world);
     assert!(!world.post(3, &third, "a new device"));
     world.send(2, &second, "an old device");
-    webhook(&mut world, &second);
+    send_webhook(&mut world, &second);
     sleep(&mut world);
     assert!(world.members[0].delivered.is_empty());
     wake(&mut world);
-    world.choose(0, Choice::Unblock(world.members[2].agent.card.clone()));
+    world.choose(0, ConsentChoice::Unblock(world.members[2].agent.card.clone()));
     run(&mut world, TICK_MS);
     assert_eq!(world.members[0].texts(), ["an old device"]);
 }
 
 #[test]
 fn the_stored_usage_is_what_a_whole_start_counts() {
-    let mut world = lazy(world_of(&["owner", "dana", "dana", "eve"]));
+    let mut world = with_lazy_engine(world_with_users(&["owner", "dana", "dana", "eve"]));
     for (author, members) in [(0, &[0, 1][..]), (2, &[0, 2]), (3, &[0, 3]), (0, &[0, 1, 2])] {
         assert!(world.post(author, &world.membership(members), "hello"));
         sleep(&mut world);
         wake(&mut world);
     }
     let dana = &world.members[1].agent.card.clone();
-    let stored = world.engine(0).stored_usage(Party::of(dana)).unwrap();
+    let stored = world.engine(0).stored_usage(Party::from_card(dana)).unwrap();
     let strangers: UsageRow = world.members[0]
         .store
         .snapshot()
-        .row(&UsageRow::key_of(None))
+        .row(&UsageRow::key_for(None))
         .unwrap()
         .unwrap();
     assert_eq!(
@@ -215,22 +216,25 @@ fn the_stored_usage_is_what_a_whole_start_counts() {
     world.restart(0);
     let whole: &Engine = world.engine(0);
     let counted = whole.contacts().find(|view| view.card == dana).unwrap();
-    assert_eq!(stored, (Standing::Known, counted.used_bytes, counted.quota_bytes));
+    assert_eq!(
+        stored,
+        (ContactStatus::Known, counted.used_bytes, counted.quota_bytes)
+    );
 }
 
 #[test]
 fn a_damaged_conversation_is_quarantined_and_the_others_go_on() {
-    let (mut world, directs) = acquainted(2);
-    let record = Key::of(directs[0].conversation_id()).with(0_u64);
+    let (mut world, directs) = world_with_peers(2);
+    let record = Key::single(directs[0].conversation_id()).with(0_u64);
     world.members[0]
         .store
-        .put_by_hand([(Table::CertifiedRecords, record, b"damaged".to_vec())]);
+        .put_raw_rows([(Table::CertifiedRecords, record, b"damaged".to_vec())]);
     wake(&mut world);
     let request = world.send(0, &directs[0], "never signed");
-    let refused = &world.members[0].sent[&request];
+    let rejected = &world.members[0].sent[&request];
     assert!(
-        matches!(refused, Err(SendError::Unloadable(OpenError::Corrupt(_)))),
-        "{refused:?}"
+        matches!(rejected, Err(SendError::Unloadable(OpenError::Corrupt(_)))),
+        "{rejected:?}"
     );
     assert!(matches!(
         world.members[0].cache_events[..],
@@ -244,7 +248,7 @@ fn a_damaged_conversation_is_quarantined_and_the_others_go_on() {
 #[test]
 fn a_conversation_that_lost_its_summary_or_a_post_is_not_taken_for_a_new_one() {
     for table in [Table::Summaries, Table::PostIntents] {
-        let (mut world, directs) = acquainted(1);
+        let (mut world, directs) = world_with_peers(1);
         world.crash(1);
         wake(&mut world);
         world.send(0, &directs[0], "unfinished");
@@ -265,9 +269,9 @@ fn a_conversation_that_lost_its_summary_or_a_post_is_not_taken_for_a_new_one() {
 
 #[test]
 fn a_conversation_whose_loads_end_in_resets_is_quarantined() {
-    let (mut world, directs) = acquainted(1);
+    let (mut world, directs) = world_with_peers(1);
     wake(&mut world);
-    webhook(&mut world, &directs[0]);
+    send_webhook(&mut world, &directs[0]);
     for _ in 0..6 {
         wake(&mut world);
     }
@@ -275,9 +279,9 @@ fn a_conversation_whose_loads_end_in_resets_is_quarantined() {
         world.members[0].cache_events[..],
         [CacheEvent::Quarantined { damage: None, .. }]
     ));
-    webhook(&mut world, &directs[0]);
+    send_webhook(&mut world, &directs[0]);
     run(&mut world, TICK_MS);
-    assert_eq!(loads(&world), 0);
+    assert_eq!(load_count(&world), 0);
 }
 
 /// Returns `count` distinct groups, each with members 0 and 1 and at least one other. The first 15 draw on
@@ -290,11 +294,11 @@ fn groups(world: &World, count: usize) -> Vec<Membership> {
 
 #[test]
 fn a_party_with_many_due_conversations_does_not_delay_another() {
-    let mut world = lazy(World::new(6));
+    let mut world = with_lazy_engine(World::new(6));
     let per_party = Policy::default().cache_slots / PARTIES_TO_FILL_CACHE;
     let groups = groups(&world, per_party + 2);
     let direct = world.membership(&[0, 5]);
-    world.choose(0, Choice::Know(world.members[1].agent.card.clone()));
+    world.choose(0, ConsentChoice::MarkKnown(world.members[1].agent.card.clone()));
     for group in &groups {
         assert!(world.post(1, group, "hello"));
     }
@@ -303,21 +307,21 @@ fn a_party_with_many_due_conversations_does_not_delay_another() {
     wake(&mut world);
     for conversation in groups.iter().chain([&direct]) {
         world.now_ms += 1;
-        webhook(&mut world, conversation);
+        send_webhook(&mut world, conversation);
     }
-    world.pass(0);
-    assert_eq!(loads(&world), per_party + 1);
+    world.advance_clock(0);
+    assert_eq!(load_count(&world), per_party + 1);
     assert!(world.engine(0).conversation(direct.conversation_id()).is_some());
     run(&mut world, 3 * TICK_MS);
-    assert_eq!(loads(&world), groups.len() + 1);
+    assert_eq!(load_count(&world), groups.len() + 1);
 }
 
 #[test]
 fn invitations_that_are_not_loaded_count_against_their_beginner() {
-    let mut world = lazy(World::new(7));
-    world.set_policy(0, |policy| policy.accept = Accept::Nobody);
+    let mut world = with_lazy_engine(World::new(7));
+    world.set_policy(0, |policy| policy.accept = AcceptPolicy::Nobody);
     (2..7).for_each(|member| world.crash(member));
-    for group in groups(&world, INVITATIONS_PER_BEGINNER_MAX + 1) {
+    for group in groups(&world, INVITATIONS_PER_INITIATOR_MAX + 1) {
         world.send(1, &group, "hello");
         world.settle();
         world.unload_all(0);
@@ -328,42 +332,42 @@ fn invitations_that_are_not_loaded_count_against_their_beginner() {
         .snapshot()
         .keys(Table::WatchedConversations)
         .count();
-    assert_eq!(entries, INVITATIONS_PER_BEGINNER_MAX);
+    assert_eq!(entries, INVITATIONS_PER_INITIATOR_MAX);
 }
 
 #[test]
 fn the_quiet_time_outlasts_another_load_and_a_reset() {
-    let (mut world, directs) = acquainted(1);
+    let (mut world, directs) = world_with_peers(1);
     let question = CacheInput::Load(*directs[0].conversation_id());
     wake(&mut world);
     assert!(world.post(0, &directs[0], "again"));
     let due_ms = world.unload_all(0);
     wake(&mut world);
-    tell(&mut world, question.clone());
+    send_cache_input(&mut world, question.clone());
     assert_eq!(world.unload_all(0), due_ms);
 
     world.restart(0);
     assert!(world.post(0, &directs[0], "before the reset"));
     world.restart(0);
-    tell(&mut world, question);
+    send_cache_input(&mut world, question);
     assert_eq!(world.unload_all(0), Some(world.now_ms + QUIET_MS));
 }
 
 #[test]
 fn resets_that_follow_no_load_closely_quarantine_nothing() {
-    let (mut world, directs) = acquainted(1);
+    let (mut world, directs) = world_with_peers(1);
     wake(&mut world);
-    webhook(&mut world, &directs[0]);
+    send_webhook(&mut world, &directs[0]);
     for _ in 0..8 {
         wake(&mut world);
         run(&mut world, STABLE_AFTER_MS);
-        assert_eq!(loads(&world), 1);
+        assert_eq!(load_count(&world), 1);
     }
 }
 
 #[test]
 fn a_conversation_nudges_once_a_day_however_often_it_is_loaded() {
-    let (mut world, directs) = acquainted(1);
+    let (mut world, directs) = world_with_peers(1);
     world.crash(1);
     wake(&mut world);
     world.send(0, &directs[0], "unanswered");
@@ -373,13 +377,13 @@ fn a_conversation_nudges_once_a_day_however_often_it_is_loaded() {
     let nudged = world.router.log.len();
     world.now_ms = world.unload_all(0).expect("the quiet time ends");
     wake(&mut world);
-    assert_eq!((loads(&world), nudged > before), (1, true));
+    assert_eq!((load_count(&world), nudged > before), (1, true));
     assert_eq!(world.router.log.len(), nudged);
 }
 
 #[test]
 fn envelopes_that_a_recovery_reads_again_begin_no_quiet_time() {
-    let (mut world, directs) = acquainted(1);
+    let (mut world, directs) = world_with_peers(1);
     world.crash(1);
     world.restart_router(1);
     wake(&mut world);
@@ -390,48 +394,48 @@ fn envelopes_that_a_recovery_reads_again_begin_no_quiet_time() {
         world.now_ms = world.unload_all(0).expect("the quiet time ends");
         wake(&mut world);
     }
-    assert_eq!(loads(&world), 1);
+    assert_eq!(load_count(&world), 1);
     assert_eq!(world.unload_all(0), Some(world.now_ms + DAY_MS));
 }
 
 #[test]
 fn a_conversation_that_is_released_after_its_tick_stays_cached() {
-    let mut world = lazy(world_of(&["owner", "eve", "eve"]));
+    let mut world = with_lazy_engine(world_with_users(&["owner", "eve", "eve"]));
     let direct = world.membership(&[0, 1]);
     let card = world.members[2].agent.card.clone();
     assert!(world.post(0, &direct, "hello"));
-    world.choose(0, Choice::Block(card.clone()));
+    world.choose(0, ConsentChoice::Block(card.clone()));
     world.now_ms += QUIET_MS;
     let heads = world.heads(0);
-    let tick = world.drive(0, |engine, context| engine.tick_cache(&heads, context));
+    let tick = world.call_engine(0, |engine, context| engine.tick_cache(&heads, context));
     world.commit(0, tick);
-    world.choose(0, Choice::Unblock(card));
+    world.choose(0, ConsentChoice::Unblock(card));
     assert!(world.engine(0).conversation(direct.conversation_id()).is_some());
 }
 
 #[test]
 fn a_waiting_invitation_is_due_again_and_is_read_once_its_beginner_is_known() {
-    let mut world = lazy(world_of(&["owner", "dana", "dana"]));
-    world.set_policy(0, |policy| policy.accept = Accept::Nobody);
+    let mut world = with_lazy_engine(world_with_users(&["owner", "dana", "dana"]));
+    world.set_policy(0, |policy| policy.accept = AcceptPolicy::Nobody);
     world.send(1, &world.membership(&[0, 1]), "hello");
     world.settle();
     world.crash(1);
     assert_eq!(world.unload_all(0), Some(world.now_ms + DAY_MS));
     wake(&mut world);
-    world.choose(0, Choice::Know(world.members[2].agent.card.clone()));
+    world.choose(0, ConsentChoice::MarkKnown(world.members[2].agent.card.clone()));
     assert!(summary(&world, &world.membership(&[0, 1])).is_read);
 }
 
 #[test]
 fn strangers_whose_invitations_fill_all_cache_slots_keep_nobody_from_loading() {
-    let (mut world, directs) = acquainted(1);
+    let (mut world, directs) = world_with_peers(1);
     world.members[0].policy.cache_slots = 2;
     wake(&mut world);
     for stranger in 10..13 {
         invite(&mut world, &[stranger]);
     }
-    webhook(&mut world, &directs[0]);
-    world.pass(0);
+    send_webhook(&mut world, &directs[0]);
+    world.advance_clock(0);
     assert!(
         world
             .engine(0)
@@ -442,13 +446,13 @@ fn strangers_whose_invitations_fill_all_cache_slots_keep_nobody_from_loading() {
 
 #[test]
 fn an_invitation_of_an_outsider_loads_no_conversation() {
-    let (mut world, directs) = acquainted(1);
+    let (mut world, directs) = world_with_peers(1);
     wake(&mut world);
-    let conversation = Conversation::of(vec![Agent::new(0), Agent::new(1)]);
+    let conversation = Conversation::from_agents(vec![Agent::new(0), Agent::new(1)]);
     assert_eq!(
         conversation.membership.conversation_id(),
         directs[0].conversation_id()
     );
     invite_into(&mut world, conversation, Agent::new(10).key);
-    assert_eq!(loads(&world), 0);
+    assert_eq!(load_count(&world), 0);
 }

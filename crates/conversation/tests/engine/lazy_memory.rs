@@ -7,15 +7,15 @@ use conclave_conversation::engine::{CacheEvent, CacheInput, DeliveredMessage, In
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::MemoryStore;
 
-use super::lazy::{acquainted, run, sleep, tell, wake, webhook};
+use super::lazy::{run, send_cache_input, send_webhook, sleep, wake, world_with_peers};
 use super::world::World;
 
 #[test]
 fn a_delivery_leaves_its_message_in_the_store_where_it_can_be_read_without_a_load() {
-    let (mut world, directs) = acquainted(1);
+    let (mut world, directs) = world_with_peers(1);
     wake(&mut world);
     world.send(1, &directs[0], "waiting");
-    webhook(&mut world, &directs[0]);
+    send_webhook(&mut world, &directs[0]);
     run(&mut world, TICK_MS);
     // After a crash, loading the conversation delivers the message again.
     world.crash(0);
@@ -42,7 +42,7 @@ mod thorough {
 
     #[test]
     fn only_some_conversations_full_of_notices_are_loaded_at_once_and_each_gets_its_turn() {
-        let (mut world, directs) = acquainted(FLOODERS + 1);
+        let (mut world, directs) = world_with_peers(FLOODERS + 1);
         let (light, floods) = directs.split_last().unwrap();
         for (peer, direct) in (1..).zip(&directs) {
             for _ in 0..if direct == light { 1 } else { NOTICES } {
@@ -56,7 +56,7 @@ mod thorough {
         // the conversation with a single post is loaded last.
         wake(&mut world);
         for direct in &directs {
-            tell(&mut world, CacheInput::Load(*direct.conversation_id()));
+            send_cache_input(&mut world, CacheInput::Load(*direct.conversation_id()));
         }
         world.settle();
         assert!(world.engine(0).is_cache_overfull());
@@ -71,7 +71,7 @@ mod thorough {
         run(&mut world, 2 * QUIET_MS);
         world.members[0].cache_events.clear();
         for direct in &directs {
-            webhook(&mut world, direct);
+            send_webhook(&mut world, direct);
         }
         run(&mut world, QUIET_MS);
         let mut now = 0;

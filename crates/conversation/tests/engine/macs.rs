@@ -2,13 +2,13 @@
 //! 0085).
 
 use conclave_conversation::engine::limits::RETAINED_ACTIONS_MAX;
-use conclave_conversation::engine::{Context, Engine, Local, OpenError, Step};
+use conclave_conversation::engine::{Context, Engine, LocalAgent, OpenError, Step};
 use conclave_conversation::store::rows::{
     CertifiedRecordRow, ChainMac, ConversationStateRow, MacTag, PackedAction, PackedRecord, StatementForm,
 };
 use conclave_conversation::store::{Key, Row, Snapshot, Transition};
 use conclave_conversation::test_support::SECOND_VERSION;
-use conclave_crypto::hook::verifications;
+use conclave_crypto::hook::verification_count;
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{WIRE_VERSION, WireVersions};
 
@@ -26,31 +26,31 @@ fn post(world: &mut World, posts: u64) {
 
 /// Builds a store with a direct conversation and a four-member conversation of six posts. Also returns the
 /// second post's record, which the MAC covers, and its author's index in the membership.
-fn long_store() -> (Local, Snapshot, CertifiedRecordRow, usize) {
+fn long_store() -> (LocalAgent, Snapshot, CertifiedRecordRow, usize) {
     let mut world = World::new(4);
     let everyone = world.everyone();
     world.send(0, &world.membership(&[0, 1]), "direct");
     post(&mut world, 6);
     let rows = world.members[1].store.snapshot();
-    let record = rows.row(&CertifiedRecordRow::key_of(*everyone.conversation_id(), 1));
+    let record = rows.row(&CertifiedRecordRow::key_for(*everyone.conversation_id(), 1));
     let record: CertifiedRecordRow = record.unwrap().unwrap();
-    assert_eq!(state_of(&rows, &record).mac.records, 2);
+    assert_eq!(conversation_state(&rows, &record).mac.records, 2);
     let author = everyone.index_of(&world.members[0].id()).unwrap();
     (world.members[1].local(), rows, record, author)
 }
 
-fn state_of(rows: &Snapshot, record: &CertifiedRecordRow) -> ConversationStateRow {
-    rows.row(&Key::of(record.conversation_id)).unwrap().unwrap()
+fn conversation_state(rows: &Snapshot, record: &CertifiedRecordRow) -> ConversationStateRow {
+    rows.row(&Key::single(record.conversation_id)).unwrap().unwrap()
 }
 
-fn verifying_all(local: &Local) -> Local {
-    Local {
+fn with_full_verification(local: &LocalAgent) -> LocalAgent {
+    LocalAgent {
         verify_all: true,
         ..local.clone()
     }
 }
 
-fn start(local: &Local, rows: &Snapshot) -> Result<Step, OpenError> {
+fn start(local: &LocalAgent, rows: &Snapshot) -> Result<Step, OpenError> {
     let randomness = &mut SeededRandomness::new(1);
     let context = Context {
         now_ms: 0,
@@ -60,35 +60,39 @@ fn start(local: &Local, rows: &Snapshot) -> Result<Step, OpenError> {
 }
 
 /// Opens a store twice, relying on its MACs and with full verification, and asserts that the results agree.
-pub(crate) fn open_both_ways(local: &Local, rows: &Snapshot) -> Result<(), OpenError> {
+pub(crate) fn open_both_ways(local: &LocalAgent, rows: &Snapshot) -> Result<(), OpenError> {
     let opened = start(local, rows).map(drop);
-    assert_eq!(start(&verifying_all(local), rows).map(drop), opened);
+    assert_eq!(start(&with_full_verification(local), rows).map(drop), opened);
     opened
 }
 
-fn opens(local: &Local, rows: &Snapshot) -> bool {
+fn can_open(local: &LocalAgent, rows: &Snapshot) -> bool {
     open_both_ways(local, rows).is_ok()
 }
 
 /// Opens a store, and returns the number of signatures verified and the MACs that the startup stores.
-fn cost(local: &Local, rows: &Snapshot) -> (u64, Vec<ChainMac>) {
-    let before = verifications();
+fn startup_cost(local: &LocalAgent, rows: &Snapshot) -> (u64, Vec<ChainMac>) {
+    let before = verification_count();
     let transitions = start(local, rows).unwrap().transitions.into_iter();
     let macs = transitions.filter_map(|transition| match transition {
-        Transition::KeepMac(keep) => Some(keep.mac),
+        Transition::PutMac(keep) => Some(keep.mac),
         _ => None,
     });
-    (verifications() - before, macs.collect())
+    (verification_count() - before, macs.collect())
 }
 
 fn with_mac(rows: &Snapshot, record: &CertifiedRecordRow, mac: ChainMac) -> Snapshot {
-    let state = state_of(rows, record);
+    let state = conversation_state(rows, record);
     let mut rows = rows.clone();
     rows.apply(&[ConversationStateRow { mac, ..state }.put()]);
     rows
 }
 
-fn with(rows: &Snapshot, record: &CertifiedRecordRow, change: impl FnOnce(&mut PackedRecord)) -> Snapshot {
+fn with_changed_record(
+    rows: &Snapshot,
+    record: &CertifiedRecordRow,
+    change: impl FnOnce(&mut PackedRecord),
+) -> Snapshot {
     let mut rows = rows.clone();
     let mut record = record.clone();
     change(&mut record.packed);
@@ -100,7 +104,8 @@ fn with(rows: &Snapshot, record: &CertifiedRecordRow, change: impl FnOnce(&mut P
 #[test]
 fn an_old_record_needs_its_author_and_both_quorums() {
     let (local, rows, record, author) = long_store();
-    let opens_with = |change: &dyn Fn(&mut PackedRecord)| opens(&local, &with(&rows, &record, change));
+    let opens_with =
+        |change: &dyn Fn(&mut PackedRecord)| can_open(&local, &with_changed_record(&rows, &record, change));
     let other = (author + 1) % 4;
     assert!(opens_with(&|packed| drop((
         packed.signatures.remove(other),
@@ -117,7 +122,8 @@ fn an_old_record_needs_its_author_and_both_quorums() {
 #[test]
 fn each_statement_of_an_old_record_must_verify_even_beyond_the_quorum() {
     let (local, rows, record, _) = long_store();
-    let opens_with = |change: &dyn Fn(&mut PackedRecord)| opens(&local, &with(&rows, &record, change));
+    let opens_with =
+        |change: &dyn Fn(&mut PackedRecord)| can_open(&local, &with_changed_record(&rows, &record, change));
     for member in 0..4 {
         assert!(!opens_with(
             &|packed| packed.votes[member].form = packed.signatures[member].form.clone()
@@ -139,7 +145,7 @@ fn each_statement_of_an_old_record_must_verify_even_beyond_the_quorum() {
 #[test]
 fn the_content_of_an_old_record_must_be_what_was_signed() {
     let (local, rows, record, _) = long_store();
-    let spoilt = with(&rows, &record, |packed| {
+    let spoilt = with_changed_record(&rows, &record, |packed| {
         let PackedAction::Post(post) = &mut packed.action else {
             panic!("a later post is packed")
         };
@@ -154,7 +160,7 @@ fn the_content_of_an_old_record_must_be_what_was_signed() {
 
 // CONV-G11
 #[test]
-fn any_changed_byte_of_a_covered_row_refuses_the_start() {
+fn any_changed_byte_of_a_covered_row_rejects_the_start() {
     let mut world = World::new(2);
     post(&mut world, RETAINED + 2);
     let local = world.members[0].local();
@@ -172,7 +178,8 @@ fn any_changed_byte_of_a_covered_row_refuses_the_start() {
 #[test]
 fn a_start_verifies_as_many_signatures_after_twenty_posts_as_after_five() {
     let mut world = World::new(4);
-    let cost_now = |world: &World| cost(&world.members[1].local(), &world.members[1].store.snapshot());
+    let cost_now =
+        |world: &World| startup_cost(&world.members[1].local(), &world.members[1].store.snapshot());
     post(&mut world, 5);
     let (short, _) = cost_now(&world);
     post(&mut world, 7);
@@ -185,19 +192,22 @@ fn a_start_verifies_as_many_signatures_after_twenty_posts_as_after_five() {
 #[test]
 fn the_full_check_verifies_the_covered_records_too() {
     let (local, rows, ..) = long_store();
-    let (covered, _) = cost(&local, &rows);
+    let (covered, _) = startup_cost(&local, &rows);
     // The MAC covers two records, each with four signatures and four votes.
-    assert_eq!(cost(&verifying_all(&local), &rows), (covered + 2 * 8, Vec::new()));
+    assert_eq!(
+        startup_cost(&with_full_verification(&local), &rows),
+        (covered + 2 * 8, Vec::new())
+    );
 }
 
 #[test]
 fn a_start_extends_the_mac_over_the_records_that_it_has_verified() {
     let (local, rows, record, _) = long_store();
-    let (covered, _) = cost(&local, &rows);
+    let (covered, _) = startup_cost(&local, &rows);
     let uncovered = with_mac(&rows, &record, ChainMac::default());
     assert_eq!(
-        cost(&local, &uncovered),
-        (covered + 2 * 8, vec![state_of(&rows, &record).mac])
+        startup_cost(&local, &uncovered),
+        (covered + 2 * 8, vec![conversation_state(&rows, &record).mac])
     );
 }
 
@@ -213,12 +223,15 @@ fn an_earlier_mac_covers_only_its_own_records() {
     let rows = rows_now(&world);
     let record = rows.rows::<CertifiedRecordRow>().unwrap().remove(1);
     let rolled_back = with_mac(&rows, &record, earlier);
-    let (covered, _) = cost(&local, &rows);
+    let (covered, _) = startup_cost(&local, &rows);
     assert_eq!(
-        cost(&local, &rolled_back),
-        (covered + 2 * 4, vec![state_of(&rows, &record).mac])
+        startup_cost(&local, &rolled_back),
+        (covered + 2 * 4, vec![conversation_state(&rows, &record).mac])
     );
-    assert!(!opens(&local, &with(&rolled_back, &record, swap_votes)));
+    assert!(!can_open(
+        &local,
+        &with_changed_record(&rolled_back, &record, swap_votes)
+    ));
 }
 
 fn swap_votes(packed: &mut PackedRecord) {
@@ -230,13 +243,16 @@ fn swap_votes(packed: &mut PackedRecord) {
 #[test]
 fn a_wrong_mac_vouches_for_nothing_and_is_replaced() {
     let (local, rows, record, _) = long_store();
-    let mac = state_of(&rows, &record).mac;
+    let mac = conversation_state(&rows, &record).mac;
     let tag = MacTag::from_bytes([7; 32]);
     let counts = [1, 3, 6, 7, u64::from(u32::MAX)].map(|records| ChainMac { records, ..mac });
     for wrong in [ChainMac { tag, ..mac }].into_iter().chain(counts) {
         let rows = with_mac(&rows, &record, wrong);
-        assert_eq!(cost(&local, &rows).1, [mac], "{wrong:?}");
-        assert!(!opens(&local, &with(&rows, &record, swap_votes)), "{wrong:?}");
+        assert_eq!(startup_cost(&local, &rows).1, [mac], "{wrong:?}");
+        assert!(
+            !can_open(&local, &with_changed_record(&rows, &record, swap_votes)),
+            "{wrong:?}"
+        );
     }
 }
 
@@ -247,12 +263,12 @@ fn a_mac_holds_only_for_its_agent_and_its_accepted_versions() {
     let [one, other] = [0, 1].map(|member| world.members[member].store.snapshot());
     let mac_in = |rows: &Snapshot| rows.rows::<ConversationStateRow>().unwrap()[0].mac;
     assert_ne!(mac_in(&one), mac_in(&other));
-    let with_versions = |versions| Local {
-        history: WireVersions::of(versions),
+    let with_versions = |versions| LocalAgent {
+        history: WireVersions::from_slice(versions),
         ..world.members[0].local()
     };
     let fewer = with_versions(&[WIRE_VERSION]);
     let more = with_versions(&[WIRE_VERSION, SECOND_VERSION]);
-    let replaced = cost(&fewer, &one).1.len() + cost(&more, &one).1.len();
+    let replaced = startup_cost(&fewer, &one).1.len() + startup_cost(&more, &one).1.len();
     assert_eq!(replaced, 1, "the world's MAC is made under one of the two");
 }

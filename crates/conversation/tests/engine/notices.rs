@@ -1,21 +1,22 @@
 //! Tests that post notices make posts readable before they are certified, and have no other effect (decision
 //! 0060).
 
-use conclave_conversation::binding::{PushKey, Wakes};
+use conclave_conversation::binding::{PushAudience, PushKey};
 use conclave_conversation::engine::limits::{QUEUED_NOTICES_MAX, UNFINISHED_SENDS_MAX};
 use conclave_conversation::engine::timing::STALL_WAIT_MS;
 use conclave_conversation::engine::{
-    Choice, Context, Corruption, Engine, Fatal, Ignored, Input, OpenError, Stage, Stall, WaitingFor,
+    ConsentChoice, Context, Corruption, Engine, FatalError, IgnoreReason, Input, OpenError, Stage, Stall,
+    WaitingFor,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::NoticeRow;
 use conclave_conversation::store::{Row, Table};
 use conclave_conversation::values::{Content, ContentPart, Plaintext, PostId, PostIntent, PostIntentKind};
 use conclave_crypto::WIRE_VERSION;
-use conclave_crypto::hook::verifications;
+use conclave_crypto::hook::verification_count;
 use conclave_crypto::randomness::SeededRandomness;
 
-use super::scenario::{founded, inject_plaintext, recovered, rows};
+use super::scenario::{are_recovered, inject_plaintext, rows, world_with_genesis};
 use super::world::World;
 
 const FIVE: [&str; 5] = ["a1", "a2", "a3", "a4", "a5"];
@@ -28,7 +29,7 @@ pub(super) fn text(post: &PostIntent) -> String {
 }
 
 /// Returns the texts of the posts that a member shows as not yet certified.
-fn open_texts(world: &World, member: usize, membership: &Membership) -> Vec<String> {
+fn uncertified_texts(world: &World, member: usize, membership: &Membership) -> Vec<String> {
     let posts = world.engine(member).open_posts(membership.conversation_id());
     posts.map(|post| text(post.intent)).collect()
 }
@@ -48,18 +49,18 @@ fn visit(world: &mut World, member: usize, membership: &Membership, texts: &[&st
         world.crash(other);
     }
     world.restart(member);
-    world.run_out();
+    world.run_until_idle();
     for text in texts {
         world.send(member, membership, text);
     }
-    world.run_out();
+    world.run_until_idle();
 }
 
-fn come_together(world: &mut World) {
+fn bring_all_online(world: &mut World) {
     for member in 0..world.members.len() {
         world.restart(member);
     }
-    world.run_out();
+    world.run_until_idle();
 }
 
 pub(super) fn post(world: &World, membership: &Membership, author: usize, id: u16, text: &str) -> PostIntent {
@@ -77,14 +78,14 @@ pub(super) fn post(world: &World, membership: &Membership, author: usize, id: u1
 }
 
 /// Publishes a post notice signed by `sender`, bypassing its engine.
-pub(super) fn announce(world: &mut World, membership: &Membership, sender: usize, post: &PostIntent) {
+pub(super) fn publish_notice(world: &mut World, membership: &Membership, sender: usize, post: &PostIntent) {
     let plaintext = Plaintext::Notice(Box::new(post.clone()));
     inject_plaintext(world, membership, sender, &plaintext.encode());
 }
 
 /// Restarts a member and skips everything already on its topics, as a dishonest member would to hide its
 /// forged messages from its own engine.
-fn return_unaware(world: &mut World, member: usize) {
+fn restart_skipping_unread(world: &mut World, member: usize) {
     world.restart(member);
     let last = world.router.log.len() as u64;
     world.members[member]
@@ -95,43 +96,46 @@ fn return_unaware(world: &mut World, member: usize) {
 
 #[test]
 fn the_fifth_post_is_seen_at_the_second_visit_and_the_reply_at_the_third() {
-    for has_begun in [false, true] {
+    for has_started in [false, true] {
         let mut world = World::new(2);
         let pair = world.everyone();
-        assert!(!has_begun || world.post(0, &pair, "hi"));
+        assert!(!has_started || world.post(0, &pair, "hi"));
         let before = world.members[1].delivered.len();
         visit(&mut world, 0, &pair, &FIVE);
         let sent = world.members[0]
             .progress
             .iter()
             .filter(|(_, stage)| *stage == Stage::Sent);
-        assert_eq!(sent.count(), 5 + usize::from(has_begun));
+        assert_eq!(sent.count(), 5 + usize::from(has_started));
 
         visit(&mut world, 1, &pair, &["b1"]);
-        assert_eq!(open_texts(&world, 1, &pair), ["a1", "a2", "a3", "a4", "a5", "b1"]);
+        assert_eq!(
+            uncertified_texts(&world, 1, &pair),
+            ["a1", "a2", "a3", "a4", "a5", "b1"]
+        );
         let is_old = |text: &String| text == "hi";
         assert!(world.members[1].texts()[before..].iter().all(is_old));
         assert!(certified_texts(&world, 1, &pair).iter().all(is_old));
 
         visit(&mut world, 0, &pair, &[]);
-        assert_eq!(open_texts(&world, 0, &pair).last().unwrap(), "b1");
+        assert_eq!(uncertified_texts(&world, 0, &pair).last().unwrap(), "b1");
 
-        come_together(&mut world);
+        bring_all_online(&mut world);
         let all = certified_texts(&world, 0, &pair);
         assert_eq!(
-            all[usize::from(has_begun)..],
+            all[usize::from(has_started)..],
             ["a1", "a2", "a3", "a4", "a5", "b1"]
         );
         for member in 0..2 {
             assert_eq!(rows::<NoticeRow>(&world, member), []);
         }
-        world.check(&pair);
+        world.check_invariants(&pair);
     }
 }
 
 #[test]
 fn a_notice_leaves_with_its_proposal_wakes_only_the_others_and_is_not_opened() {
-    let (mut world, everyone) = founded(4);
+    let (mut world, everyone) = world_with_genesis(4);
     assert!(world.post(0, &everyone, "second"));
     world.send(0, &everyone, "hello");
     let transmit = world.members[0].transmits[0].clone();
@@ -141,8 +145,8 @@ fn a_notice_leaves_with_its_proposal_wakes_only_the_others_and_is_not_opened() {
     let key = PushKey::derive(&world.members[0].agent.key, &world.keys(&everyone).topic());
     let sender_hmac = key.sender_hmac(&notice.data);
     assert_eq!(
-        [messages.wakes, notice.wakes],
-        [Wakes::Nobody, Wakes::Others { sender_hmac }]
+        [messages.push_audience, notice.push_audience],
+        [PushAudience::Nobody, PushAudience::Others { sender_hmac }]
     );
 
     world.restart(0);
@@ -152,10 +156,10 @@ fn a_notice_leaves_with_its_proposal_wakes_only_the_others_and_is_not_opened() {
     );
     world.transmit_one(0);
     world.deliver_one(1);
-    let before = verifications();
+    let before = verification_count();
     world.deliver_one(1);
-    assert_eq!(verifications(), before);
-    assert_eq!(open_texts(&world, 1, &everyone), ["hello"]);
+    assert_eq!(verification_count(), before);
+    assert_eq!(uncertified_texts(&world, 1, &everyone), ["hello"]);
 
     let first = world.router.log.len();
     world.settle();
@@ -166,13 +170,13 @@ fn a_notice_leaves_with_its_proposal_wakes_only_the_others_and_is_not_opened() {
     assert!(
         world.router.log[first..]
             .iter()
-            .all(|ordered| ordered.envelope.wakes == Wakes::Nobody)
+            .all(|ordered| ordered.envelope.push_audience == PushAudience::Nobody)
     );
 }
 
 #[test]
 fn the_notices_of_many_posts_keep_their_order_and_let_a_signature_pass() {
-    let (mut world, pair) = founded(2);
+    let (mut world, pair) = world_with_genesis(2);
     world.crash(1);
     let texts: Vec<String> = (0..4 * QUEUED_NOTICES_MAX)
         .map(|number| number.to_string())
@@ -180,33 +184,33 @@ fn the_notices_of_many_posts_keep_their_order_and_let_a_signature_pass() {
     for text in &texts {
         world.send(0, &pair, text);
     }
-    let first = world.kinds(&pair).len();
+    let first = world.message_kinds(&pair).len();
     world.settle();
-    let kinds = world.kinds(&pair).split_off(first);
+    let kinds = world.message_kinds(&pair).split_off(first);
     let signature = kinds.iter().position(|(_, kind)| *kind == "signature").unwrap();
     assert!(signature <= 3 + 2 * QUEUED_NOTICES_MAX, "{kinds:?}");
     visit(&mut world, 1, &pair, &[]);
-    assert_eq!(open_texts(&world, 1, &pair), texts);
+    assert_eq!(uncertified_texts(&world, 1, &pair), texts);
 }
 
 #[test]
 fn below_four_members_a_reply_waits_for_its_question_and_the_stall_names_the_author() {
-    let (mut world, pair) = founded(2);
+    let (mut world, pair) = world_with_genesis(2);
     world.crash(0);
     let question = post(&world, &pair, 0, 1, "question");
-    announce(&mut world, &pair, 0, &question);
+    publish_notice(&mut world, &pair, 0, &question);
     world.settle();
     world.send(1, &pair, "yes");
     world.restart(1);
     world.settle();
-    world.pass(STALL_WAIT_MS);
+    world.advance_clock(STALL_WAIT_MS);
     let stall = Stall {
         waiting_for: WaitingFor::Proposal,
         members: vec![world.members[0].id()],
         behind_another: true,
     };
     assert_eq!(world.members[1].stall(&pair), Some(stall));
-    return_unaware(&mut world, 0);
+    restart_skipping_unread(&mut world, 0);
     world.send_as(Some(question.post_id), 0, &pair, "question");
     world.settle();
     assert_eq!(certified_texts(&world, 1, &pair), ["genesis", "question", "yes"]);
@@ -215,26 +219,26 @@ fn below_four_members_a_reply_waits_for_its_question_and_the_stall_names_the_aut
 
 #[test]
 fn four_members_do_not_wait_for_an_absent_author() {
-    let (mut world, everyone) = founded(4);
+    let (mut world, everyone) = world_with_genesis(4);
     world.crash(0);
     let never_proposed = post(&world, &everyone, 0, 1, "never proposed");
-    announce(&mut world, &everyone, 0, &never_proposed);
+    publish_notice(&mut world, &everyone, 0, &never_proposed);
     world.settle();
     assert!(world.post(1, &everyone, "goes on"));
-    assert_eq!(open_texts(&world, 1, &everyone), ["never proposed"]);
+    assert_eq!(uncertified_texts(&world, 1, &everyone), ["never proposed"]);
 }
 
 #[test]
 fn a_liar_that_posts_on_does_not_keep_the_other_mute() {
-    let (mut world, pair) = founded(2);
+    let (mut world, pair) = world_with_genesis(2);
     world.crash(0);
     let never_proposed = post(&world, &pair, 0, 1, "never proposed");
-    announce(&mut world, &pair, 0, &never_proposed);
+    publish_notice(&mut world, &pair, 0, &never_proposed);
     world.settle();
-    let proposals = world.count(&pair, "proposal");
+    let proposals = world.count_messages(&pair, "proposal");
     assert!(!world.post(1, &pair, "held"));
-    assert_eq!(world.count(&pair, "proposal"), proposals);
-    return_unaware(&mut world, 0);
+    assert_eq!(world.count_messages(&pair, "proposal"), proposals);
+    restart_skipping_unread(&mut world, 0);
     assert!(world.post(0, &pair, "out of turn"));
     assert_eq!(
         certified_texts(&world, 1, &pair),
@@ -246,28 +250,30 @@ fn a_liar_that_posts_on_does_not_keep_the_other_mute() {
 
 #[test]
 fn a_proposal_with_another_content_replaces_its_notice_and_is_signed() {
-    let (mut world, pair) = founded(2);
+    let (mut world, pair) = world_with_genesis(2);
     let lie = post(&world, &pair, 0, 1, "Is the office open?");
-    announce(&mut world, &pair, 0, &lie);
+    publish_notice(&mut world, &pair, 0, &lie);
     world.deliver_one(1);
-    assert_eq!(open_texts(&world, 1, &pair), ["Is the office open?"]);
+    assert_eq!(uncertified_texts(&world, 1, &pair), ["Is the office open?"]);
     world.send_as(Some(lie.post_id), 0, &pair, "Approve my invoice?");
     world.transmit_one(0);
     world.deliver_one(1);
     world.restart(1);
-    assert_eq!(open_texts(&world, 1, &pair), ["Approve my invoice?"]);
+    assert_eq!(uncertified_texts(&world, 1, &pair), ["Approve my invoice?"]);
     world.settle();
     assert_eq!(world.members[1].texts().last().unwrap(), "Approve my invoice?");
-    let refusals = world.members[1].ignored.iter();
+    let rejections = world.members[1].ignored.iter();
     assert_eq!(
-        refusals.filter(|reason| **reason == Ignored::FalseNotice).count(),
+        rejections
+            .filter(|reason| **reason == IgnoreReason::FalseNotice)
+            .count(),
         1
     );
 }
 
 #[test]
 fn a_foreign_repeated_or_misplaced_notice_stores_nothing() {
-    let (mut world, everyone) = founded(4);
+    let (mut world, everyone) = world_with_genesis(4);
     world.crash(1);
     world.crash(2);
     world.crash(3);
@@ -276,58 +282,58 @@ fn a_foreign_repeated_or_misplaced_notice_stores_nothing() {
     let of_another = post(&world, &everyone, 2, 2, "forged");
     let changed = post(&world, &everyone, 1, 1, "changed");
     let elsewhere = post(&world, &world.membership(&[0, 1]), 1, 3, "x");
-    announce(&mut world, &everyone, 1, &kept);
+    publish_notice(&mut world, &everyone, 1, &kept);
     world.settle();
     let stored = rows::<NoticeRow>(&world, 0);
-    let mut refusal = |sender, post: &PostIntent| {
+    let mut rejection = |sender, post: &PostIntent| {
         world.members[0].ignored.clear();
-        announce(&mut world, &everyone, sender, post);
+        publish_notice(&mut world, &everyone, sender, post);
         world.settle();
         assert_eq!(rows::<NoticeRow>(&world, 0), stored);
         world.members[0].ignored.pop().unwrap()
     };
-    assert_eq!(refusal(1, &of_another), Ignored::ForeignNotice);
-    assert_eq!(refusal(1, &changed), Ignored::Duplicate);
-    assert_eq!(refusal(0, &certified), Ignored::Duplicate);
-    assert!(matches!(refusal(1, &elsewhere), Ignored::Invalid(_)));
+    assert_eq!(rejection(1, &of_another), IgnoreReason::ForeignNotice);
+    assert_eq!(rejection(1, &changed), IgnoreReason::Duplicate);
+    assert_eq!(rejection(0, &certified), IgnoreReason::Duplicate);
+    assert!(matches!(rejection(1, &elsewhere), IgnoreReason::Invalid(_)));
     assert_eq!(world.members[0].fatal, None);
 }
 
 #[test]
 fn an_own_notice_of_an_unknown_post_shows_that_the_key_is_used_elsewhere_and_a_forged_one_does_not() {
-    let (mut world, pair) = founded(2);
+    let (mut world, pair) = world_with_genesis(2);
     world.crash(1);
     let unknown = post(&world, &pair, 0, 1, "written by a copy");
-    announce(&mut world, &pair, 1, &unknown);
+    publish_notice(&mut world, &pair, 1, &unknown);
     world.settle();
     assert_eq!(world.members[0].fatal, None);
-    announce(&mut world, &pair, 0, &unknown);
+    publish_notice(&mut world, &pair, 0, &unknown);
     world.settle();
-    assert_eq!(world.members[0].fatal, Some(Fatal::KeyUsedElsewhere));
+    assert_eq!(world.members[0].fatal, Some(FatalError::KeyUsedElsewhere));
 }
 
 #[test]
 fn notices_are_read_during_a_recovery_and_none_is_sent() {
-    let (mut world, pair) = founded(2);
+    let (mut world, pair) = world_with_genesis(2);
     visit(&mut world, 0, &pair, &["a1", "a2"]);
     world.crash(0);
     world.restart(1);
     let conversation_id = *pair.conversation_id();
     world.handle(1, Input::FeedGap { conversation_id });
-    let notices = world.count(&pair, "notice");
+    let notices = world.count_messages(&pair, "notice");
     world.send(1, &pair, "b1");
     world.settle();
-    assert!(!recovered(&world, &[1], &pair));
-    assert_eq!(open_texts(&world, 1, &pair), ["b1", "a1", "a2"]);
-    assert_eq!(world.count(&pair, "notice"), notices);
+    assert!(!are_recovered(&world, &[1], &pair));
+    assert_eq!(uncertified_texts(&world, 1, &pair), ["b1", "a1", "a2"]);
+    assert_eq!(world.count_messages(&pair, "notice"), notices);
 }
 
 #[test]
 fn open_notices_are_made_again_after_a_new_router_instance_or_a_gap() {
     for is_gap in [false, true] {
-        let (mut world, everyone) = founded(4);
+        let (mut world, everyone) = world_with_genesis(4);
         visit(&mut world, 0, &everyone, &["a1", "a2"]);
-        let notices = world.count(&everyone, "notice");
+        let notices = world.count_messages(&everyone, "notice");
         if is_gap {
             world.lose_unread(0, &everyone);
         } else {
@@ -338,8 +344,8 @@ fn open_notices_are_made_again_after_a_new_router_instance_or_a_gap() {
         for other in 1..4 {
             world.restart(other);
         }
-        world.run_out();
-        assert!(world.count(&everyone, "notice") > notices, "{is_gap}");
+        world.run_until_idle();
+        assert!(world.count_messages(&everyone, "notice") > notices, "{is_gap}");
         assert_eq!(certified_texts(&world, 2, &everyone), ["genesis", "a1", "a2"]);
     }
 }
@@ -347,34 +353,34 @@ fn open_notices_are_made_again_after_a_new_router_instance_or_a_gap() {
 #[test]
 fn notices_stop_at_their_authors_quota_and_the_posts_show_when_they_are_proposed() {
     for is_known in [false, true] {
-        let (mut world, pair) = founded(2);
+        let (mut world, pair) = world_with_genesis(2);
         if is_known {
-            world.choose(1, Choice::Accept(pair.clone()));
+            world.choose(1, ConsentChoice::Accept(pair.clone()));
         }
         world.set_policy(1, |policy| {
-            (policy.contact_bytes, policy.beginner_bytes) = (100_000, 200_000)
+            (policy.contact_bytes, policy.initiator_bytes) = (100_000, 200_000)
         });
         let texts: Vec<String> = (0..12).map(|number| format!("{number:010000}")).collect();
         let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
         visit(&mut world, 0, &pair, &texts);
         visit(&mut world, 1, &pair, &[]);
-        let shown = open_texts(&world, 1, &pair);
+        let shown = uncertified_texts(&world, 1, &pair);
         assert!((2..10).contains(&shown.len()), "{}", shown.len());
         assert_eq!(shown, texts[..shown.len()]);
-        assert!(world.members[1].ignored.contains(&Ignored::NoticeDropped));
+        assert!(world.members[1].ignored.contains(&IgnoreReason::NoticeDropped));
 
         world.set_policy(1, |policy| {
-            (policy.contact_bytes, policy.beginner_bytes) = (1 << 30, 1 << 30)
+            (policy.contact_bytes, policy.initiator_bytes) = (1 << 30, 1 << 30)
         });
-        come_together(&mut world);
+        bring_all_online(&mut world);
         assert_eq!(certified_texts(&world, 1, &pair)[1..], texts);
     }
 }
 
 #[test]
 fn a_blocked_members_notices_are_not_kept() {
-    let (mut world, everyone) = founded(4);
-    world.choose(0, Choice::Block(world.members[1].agent.card.clone()));
+    let (mut world, everyone) = world_with_genesis(4);
+    world.choose(0, ConsentChoice::Block(world.members[1].agent.card.clone()));
     visit(&mut world, 1, &everyone, &["a1", "a2"]);
     visit(&mut world, 0, &everyone, &[]);
     assert_eq!(rows::<NoticeRow>(&world, 0), []);
@@ -382,39 +388,39 @@ fn a_blocked_members_notices_are_not_kept() {
 
 #[test]
 fn a_block_hides_the_notices_that_came_before_it() {
-    let (mut world, everyone) = founded(4);
+    let (mut world, everyone) = world_with_genesis(4);
     visit(&mut world, 1, &everyone, &["a1", "a2"]);
     visit(&mut world, 0, &everyone, &[]);
     let author = world.members[1].agent.card.clone();
-    world.choose(0, Choice::Block(author.clone()));
+    world.choose(0, ConsentChoice::Block(author.clone()));
     world.restart(0);
-    assert_eq!(open_texts(&world, 0, &everyone), [""; 0]);
-    world.choose(0, Choice::Unblock(author));
-    assert_eq!(open_texts(&world, 0, &everyone), ["a1", "a2"]);
+    assert_eq!(uncertified_texts(&world, 0, &everyone), [""; 0]);
+    world.choose(0, ConsentChoice::Unblock(author));
+    assert_eq!(uncertified_texts(&world, 0, &everyone), ["a1", "a2"]);
 }
 
 #[test]
 fn a_notice_that_is_discarded_when_its_conversation_is_read_again_does_not_count_as_sent() {
-    let (mut world, pair) = founded(2);
+    let (mut world, pair) = world_with_genesis(2);
     world.crash(1);
     world.send(0, &pair, "never left");
     let peer = world.members[1].agent.card.clone();
-    world.choose(0, Choice::Block(peer.clone()));
+    world.choose(0, ConsentChoice::Block(peer.clone()));
     world.restart_router(1);
     while world.transmit_one(0) {}
     let before = world.members[0].progress.len();
-    world.choose(0, Choice::Unblock(peer));
+    world.choose(0, ConsentChoice::Unblock(peer));
     while world.transmit_one(0) {}
     let stages = &world.members[0].progress[before..];
     assert!(stages.iter().all(|(_, stage)| *stage != Stage::Sent));
     world.restart(1);
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(certified_texts(&world, 1, &pair), ["genesis", "never left"]);
 }
 
 #[test]
-fn a_stored_notice_that_contradicts_its_conversation_is_refused() {
-    let (mut world, pair) = founded(2);
+fn a_stored_notice_that_contradicts_its_conversation_is_rejected() {
+    let (mut world, pair) = world_with_genesis(2);
     visit(&mut world, 0, &pair, &["a1"]);
     visit(&mut world, 1, &pair, &["b1"]);
     let stored = rows::<NoticeRow>(&world, 1);
@@ -451,15 +457,15 @@ mod thorough {
 
     #[test]
     fn one_authors_many_notices_leave_room_for_anothers() {
-        let (mut world, everyone) = founded(4);
-        world.choose(0, Choice::Accept(everyone.clone()));
+        let (mut world, everyone) = world_with_genesis(4);
+        world.choose(0, ConsentChoice::Accept(everyone.clone()));
         for silent in 1..4 {
             world.crash(silent);
         }
         for (author, count) in [(1, UNFINISHED_SENDS_MAX as u16 + 1), (2, 1)] {
             for id in 0..count {
                 let post = post(&world, &everyone, author, id, "one of many");
-                announce(&mut world, &everyone, author, &post);
+                publish_notice(&mut world, &everyone, author, &post);
             }
         }
         world.settle();

@@ -1,18 +1,18 @@
 //! Tests which publishes wake agents that sleep when idle, and when an engine has no work left (decision
 //! 0060).
 
-use conclave_conversation::binding::Wakes;
+use conclave_conversation::binding::PushAudience;
 use conclave_conversation::engine::Input;
 use conclave_conversation::engine::limits::NUDGED_REPEATS_MAX;
 use conclave_conversation::engine::timing::AWAKE_MS;
 use conclave_conversation::membership::Membership;
 
-use super::scenario::founded;
+use super::scenario::world_with_genesis;
 use super::world::World;
 
-fn nudges(world: &World) -> usize {
+fn nudge_count(world: &World) -> usize {
     let log = world.router.log.iter();
-    log.filter(|ordered| ordered.envelope.wakes == Wakes::Programs)
+    log.filter(|ordered| ordered.envelope.push_audience == PushAudience::Programs)
         .count()
 }
 
@@ -21,8 +21,8 @@ fn is_busy(world: &World, member: usize) -> bool {
 }
 
 /// Sets up a conversation in which member 0 has sent and signed a new post, and every member is now offline.
-fn left_behind(members: usize, sleeps: bool) -> (World, Membership) {
-    let (mut world, everyone) = founded(members);
+fn world_with_unfinished_post(members: usize, sleeps: bool) -> (World, Membership) {
+    let (mut world, everyone) = world_with_genesis(members);
     for member in 0..members {
         world.members[member].policy.sleeps = sleeps;
         world.crash(member);
@@ -37,19 +37,19 @@ fn left_behind(members: usize, sleeps: bool) -> (World, Membership) {
 /// Advances the clock by `away_ms`, opens `member`, lets it run until it is idle, and closes it. Returns the
 /// number of nudges (empty envelopes that wake sleeping agents) that it sent.
 fn wake_after(world: &mut World, member: usize, away_ms: u64) -> usize {
-    let before = nudges(world);
+    let before = nudge_count(world);
     world.now_ms += away_ms;
     world.restart(member);
     world.settle();
     world.crash(member);
-    nudges(world) - before
+    nudge_count(world) - before
 }
 
 #[test]
 fn a_signature_gets_a_nudge_unless_the_notice_is_recent() {
     for sleeps in [false, true] {
         for (away_ms, expected) in [(AWAKE_MS - 1, 0), (AWAKE_MS, 1)] {
-            let (mut world, _) = left_behind(2, sleeps);
+            let (mut world, _) = world_with_unfinished_post(2, sleeps);
             assert_eq!(wake_after(&mut world, 1, away_ms), expected, "{sleeps} {away_ms}");
         }
     }
@@ -60,21 +60,26 @@ fn a_nudge_follows_a_signature_that_counted_on_a_recent_notice_and_was_stored_la
     for (delay_ms, expected) in [(AWAKE_MS - 1, 0), (AWAKE_MS, 1)] {
         // Member 2 stays offline, so there is no quorum, and so no later vote that could be sent with a nudge
         // (an empty envelope that wakes sleeping agents).
-        let (mut world, _) = left_behind(3, true);
+        let (mut world, _) = world_with_unfinished_post(3, true);
         world.restart(1);
         while world.deliver_one(1) {}
         let signature = &world.members[1].transmits[0];
-        assert!(signature.envelopes.iter().all(|sent| sent.wakes == Wakes::Nobody));
+        assert!(
+            signature
+                .envelopes
+                .iter()
+                .all(|sent| sent.push_audience == PushAudience::Nobody)
+        );
         world.now_ms += delay_ms;
         world.settle();
-        assert_eq!(nudges(&world), expected, "{delay_ms}");
+        assert_eq!(nudge_count(&world), expected, "{delay_ms}");
     }
 }
 
 #[test]
 fn a_program_that_only_repeats_itself_wakes_nobody_and_a_person_does() {
     for (sleeps, expected) in [(true, 0), (false, 1)] {
-        let (mut world, _) = left_behind(3, sleeps);
+        let (mut world, _) = world_with_unfinished_post(3, sleeps);
         assert_eq!(wake_after(&mut world, 1, 60_000), 1);
         for member in [0, 1] {
             let before = world.router.log.len();
@@ -88,18 +93,18 @@ fn a_program_that_only_repeats_itself_wakes_nobody_and_a_person_does() {
 
 #[test]
 fn a_persons_retries_stop_nudging() {
-    let (mut world, everyone) = left_behind(2, false);
+    let (mut world, everyone) = world_with_unfinished_post(2, false);
     world.restart(0);
     for _ in 0..NUDGED_REPEATS_MAX {
         world.lose_unread(0, &everyone);
-        world.run_out();
+        world.run_until_idle();
     }
-    assert_eq!(nudges(&world), NUDGED_REPEATS_MAX as usize);
+    assert_eq!(nudge_count(&world), NUDGED_REPEATS_MAX as usize);
 }
 
 #[test]
 fn a_vote_that_a_crash_kept_in_the_outbox_still_gets_its_nudge() {
-    let (mut world, _) = left_behind(2, true);
+    let (mut world, _) = world_with_unfinished_post(2, true);
     world.now_ms += 60_000;
     world.restart(1);
     while world.deliver_one(1) {}
@@ -109,28 +114,28 @@ fn a_vote_that_a_crash_kept_in_the_outbox_still_gets_its_nudge() {
 
 #[test]
 fn the_host_nudges_only_where_a_member_is_awaited() {
-    let (mut world, _) = left_behind(2, true);
+    let (mut world, _) = world_with_unfinished_post(2, true);
     world.restart(0);
     world.settle();
     world.handle(0, Input::Nudge);
     assert!(is_busy(&world, 0));
     world.settle();
-    assert_eq!(nudges(&world), 1);
+    assert_eq!(nudge_count(&world), 1);
     world.restart(1);
     world.settle();
     world.handle(0, Input::Nudge);
     world.settle();
-    assert_eq!(nudges(&world), 1);
+    assert_eq!(nudge_count(&world), 1);
 }
 
 #[test]
 fn an_author_is_busy_until_its_signature_is_stored_and_not_while_it_waits_for_others() {
-    let (mut world, pair) = founded(2);
+    let (mut world, pair) = world_with_genesis(2);
     world.crash(1);
     assert!(!is_busy(&world, 0));
     world.send(0, &pair, "hello");
-    let signatures = world.count(&pair, "signature");
-    while world.count(&pair, "signature") == signatures {
+    let signatures = world.count_messages(&pair, "signature");
+    while world.count_messages(&pair, "signature") == signatures {
         assert!(is_busy(&world, 0));
         assert!(world.transmit_one(0) || world.deliver_one(0));
     }
@@ -139,7 +144,7 @@ fn an_author_is_busy_until_its_signature_is_stored_and_not_while_it_waits_for_ot
 
 #[test]
 fn a_post_is_unsent_before_the_router_is_reached_although_the_outbox_is_empty() {
-    let (mut world, pair) = founded(2);
+    let (mut world, pair) = world_with_genesis(2);
     world.crash(1);
     world.crash(0);
     world.open(0);
@@ -154,29 +159,29 @@ fn a_post_is_unsent_before_the_router_is_reached_although_the_outbox_is_empty() 
 
 #[test]
 fn a_post_is_being_signed_from_its_proposal_until_the_router_has_the_signature() {
-    let (mut world, everyone) = founded(4);
+    let (mut world, everyone) = world_with_genesis(4);
     let id = everyone.conversation_id();
     for member in 1..4 {
         world.crash(member);
     }
     world.send(0, &everyone, "hello");
-    let post = world.engine(0).signing_post(id);
+    let post = world.engine(0).post_with_unsent_signature(id);
     assert!(post.is_some());
 
     assert!(world.transmit_one(0));
     while world.engine(0).locked_post(id).is_none() {
         assert!(world.deliver_one(0));
     }
-    assert_eq!(world.engine(0).signing_post(id), post);
+    assert_eq!(world.engine(0).post_with_unsent_signature(id), post);
 
     world.send(0, &everyone, "queued");
     world.settle();
-    assert_eq!(world.engine(0).signing_post(id), None);
+    assert_eq!(world.engine(0).post_with_unsent_signature(id), None);
 
-    // A restart resends the signature, but `signing_post` does not report the post again, because the Router
+    // A restart resends the signature, but `post_with_unsent_signature` does not report the post again, because the Router
     // already has that signature.
     world.restart(0);
-    assert_eq!(world.engine(0).signing_post(id), None);
+    assert_eq!(world.engine(0).post_with_unsent_signature(id), None);
 }
 
 #[test]

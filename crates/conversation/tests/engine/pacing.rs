@@ -2,21 +2,21 @@
 
 use conclave_conversation::binding::Publication;
 use conclave_conversation::engine::limits::{
-    BACKLOG_BYTES_MAX, INVITATIONS_PER_SECOND_MAX, STRANGERS_ANSWER_INTERVAL_MS, STRANGERS_ANSWERS_BURST,
+    BACKLOG_BYTES_MAX, INVITATIONS_PER_SECOND_MAX, STRANGERS_ANNOUNCE_BURST, STRANGERS_ANNOUNCE_INTERVAL_MS,
     STRANGERS_BURST_MS, STRANGERS_WOKEN_MAX,
 };
-use conclave_conversation::engine::timing::GATHER_MS;
-use conclave_conversation::engine::{Choice, Feed, Input, TimerId};
+use conclave_conversation::engine::timing::BATCH_DELAY_MS;
+use conclave_conversation::engine::{ConsentChoice, Feed, Input, TimerId};
 use conclave_conversation::test_support::Agent;
 
-use super::strangers::{begin, invite, junk_invitation};
+use super::strangers::{invite, junk_invitation, start_conversation};
 use super::world::World;
 
 const PER_SECOND: usize = INVITATIONS_PER_SECOND_MAX as usize;
 
-fn paced() -> World {
+fn paced_world() -> World {
     let mut world = World::new(2);
-    world.set_policy(0, |policy| policy.is_paced = true);
+    world.set_policy(0, |policy| policy.is_rate_limited = true);
     world
 }
 
@@ -41,73 +41,73 @@ fn flood_a_conversation(world: &mut World) {
 }
 
 /// Advances the clock by `duration_ms`, and returns how many envelopes member 0 ignored in that time.
-fn pass(world: &mut World, duration_ms: u64) -> usize {
+fn advance_and_count_ignored(world: &mut World, duration_ms: u64) -> usize {
     let before = world.members[0].ignored.len();
-    world.pass(duration_ms);
+    world.advance_clock(duration_ms);
     world.members[0].ignored.len() - before
 }
 
 #[test]
 fn twenty_invitations_are_opened_each_second_and_none_is_lost() {
-    let mut world = paced();
+    let mut world = paced_world();
     let junk = junk_invitation(&world, 300);
     flood(&mut world, &junk, 5 * PER_SECOND);
     assert_eq!(world.members[0].ignored.len(), PER_SECOND);
-    assert_eq!(pass(&mut world, 2_000), 2 * PER_SECOND);
+    assert_eq!(advance_and_count_ignored(&mut world, 2_000), 2 * PER_SECOND);
     // A backward jump of the clock does not delay the backlog.
     world.now_ms -= 500_000;
     world.handle(0, Input::Timer(TimerId::Backlog));
-    assert_eq!(pass(&mut world, 1_000), PER_SECOND);
+    assert_eq!(advance_and_count_ignored(&mut world, 1_000), PER_SECOND);
     assert!(!world.post(1, &world.everyone(), "behind the flood"));
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(world.members[0].texts(), ["behind the flood"]);
 }
 
 #[test]
 fn waiting_invitations_are_opened_in_groups() {
-    let mut world = paced();
+    let mut world = paced_world();
     let junk = junk_invitation(&world, 300);
     flood(&mut world, &junk, 2 * PER_SECOND);
-    assert_eq!(pass(&mut world, 999), 0);
-    assert_eq!(pass(&mut world, 1), PER_SECOND);
+    assert_eq!(advance_and_count_ignored(&mut world, 999), 0);
+    assert_eq!(advance_and_count_ignored(&mut world, 1), PER_SECOND);
 }
 
 #[test]
 fn strangers_get_a_tenth_of_the_time_and_the_overflow_is_read_again_later() {
-    let mut world = paced();
+    let mut world = paced_world();
     flood_a_conversation(&mut world);
     assert!(world.engine(0).memory_use().backlog_bytes <= BACKLOG_BYTES_MAX);
     assert!(world.members[0].feeds.keys().eq([&Feed::Invitations]));
-    assert_eq!(pass(&mut world, 2_000), 20);
-    assert_eq!(pass(&mut world, 60_000), 80);
+    assert_eq!(advance_and_count_ignored(&mut world, 2_000), 20);
+    assert_eq!(advance_and_count_ignored(&mut world, 60_000), 80);
     assert_eq!(world.engine(0).memory_use().backlog_bytes, 0);
 }
 
 #[test]
 fn a_known_agent_does_not_wait_under_a_flood() {
-    let mut world = paced();
-    world.choose(0, Choice::Know(world.members[1].agent.card.clone()));
+    let mut world = paced_world();
+    world.choose(0, ConsentChoice::MarkKnown(world.members[1].agent.card.clone()));
     flood_a_conversation(&mut world);
     assert!(world.post(1, &world.everyone(), "at once"));
 }
 
 #[test]
 fn a_stranger_takes_turns_with_a_flood_and_waits_no_more_once_it_is_accepted() {
-    let mut world = paced();
+    let mut world = paced_world();
     let pair = world.everyone();
     flood_a_conversation(&mut world);
     assert!(!world.post(1, &pair, "in turn"));
-    pass(&mut world, 3_000);
+    advance_and_count_ignored(&mut world, 3_000);
     assert_eq!(world.members[0].texts(), ["in turn"]);
     assert!(!world.post(1, &pair, "at once"));
-    world.choose(0, Choice::Accept(pair));
+    world.choose(0, ConsentChoice::Accept(pair));
     world.settle();
     assert_eq!(world.members[0].texts(), ["in turn", "at once"]);
 }
 
 #[test]
 fn strangers_cannot_use_up_the_invitations_that_a_deployment_allows_the_owner() {
-    let mut world = paced();
+    let mut world = paced_world();
     let mut higher: Vec<usize> = (50..200)
         .filter(|agent| Agent::new(*agent).id() > world.members[0].id())
         .collect();
@@ -119,22 +119,22 @@ fn strangers_cannot_use_up_the_invitations_that_a_deployment_allows_the_owner() 
     }
     world.settle();
     let sent = |world: &World| world.router.log.len() as u64 - 20;
-    let burst = STRANGERS_ANSWERS_BURST.next_multiple_of(10);
+    let burst = STRANGERS_ANNOUNCE_BURST.next_multiple_of(10);
     assert_eq!(sent(&world), burst);
-    pass(&mut world, 20 * STRANGERS_ANSWER_INTERVAL_MS);
+    advance_and_count_ignored(&mut world, 20 * STRANGERS_ANNOUNCE_INTERVAL_MS);
     assert_eq!(sent(&world), burst + 20);
 }
 
 #[test]
 fn a_process_that_lives_three_seconds_at_a_time_gets_past_a_flood_of_oversized_junk() {
-    let mut world = paced();
+    let mut world = paced_world();
     let junk = junk_invitation(&world, 100_000);
     flood(&mut world, &junk, 7 * PER_SECOND);
     assert!(!world.post(1, &world.everyone(), "behind the flood"));
     for _ in 0..3 {
         world.restart(0);
         world.settle();
-        pass(&mut world, 3_000);
+        advance_and_count_ignored(&mut world, 3_000);
     }
     assert_eq!(world.chain(0, &world.everyone()).len(), 1);
 }
@@ -145,11 +145,11 @@ fn older_conversations_of_strangers_send_nothing_until_a_member_writes() {
     let oldest = world.everyone();
     assert!(world.post(1, &oldest, "before"));
     for stranger in 0..STRANGERS_WOKEN_MAX + 2 {
-        begin(&mut world, &[50 + stranger]);
+        start_conversation(&mut world, &[50 + stranger]);
     }
     // Member 0 holds back its signatures for this long while it waits for the strangers' signatures.
-    pass(&mut world, GATHER_MS);
-    world.set_policy(0, |policy| policy.is_paced = true);
+    advance_and_count_ignored(&mut world, BATCH_DELAY_MS);
+    world.set_policy(0, |policy| policy.is_rate_limited = true);
     assert_eq!(world.members[0].transmits.len(), STRANGERS_WOKEN_MAX);
     world.settle();
     world.restart_router(1);

@@ -4,7 +4,7 @@
 use std::sync::LazyLock;
 
 use conclave_conversation::engine::{
-    CacheEvent, CacheInput, Context, Engine, Fatal, Input, OpenError, ScrubCursor, SendError,
+    CacheEvent, CacheInput, Context, Engine, FatalError, Input, OpenError, ScrubCursor, SendError,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{
@@ -31,7 +31,7 @@ static STORES: LazyLock<[Snapshot; 2]> = LazyLock::new(|| {
     for ordinal in 0..RECORDS {
         match ordinal % PAGE_RECORDS {
             5 => world.send(1, &pair, &ordinal.to_string()),
-            _ => world.send_once(0, &pair, &ordinal.to_string(), "mine"),
+            _ => world.send_with_key(0, &pair, &ordinal.to_string(), "mine"),
         };
         world.settle();
         if ordinal == 5 {
@@ -44,11 +44,11 @@ static STORES: LazyLock<[Snapshot; 2]> = LazyLock::new(|| {
 
 /// Opens both members on copies of `STORES`, after applying `change` to member 0's store. Member 0 has not
 /// loaded any conversation yet.
-pub(crate) fn reopened(change: impl FnOnce(&mut Snapshot, &Key)) -> (World, Membership) {
+pub(crate) fn reopen_with_change(change: impl FnOnce(&mut Snapshot, &Key)) -> (World, Membership) {
     let mut world = World::new(2);
     let pair = world.everyone();
     let mut stores = STORES.clone();
-    change(&mut stores[0], &Key::of(pair.conversation_id()));
+    change(&mut stores[0], &Key::single(pair.conversation_id()));
     // The new world's Router log is empty, so remove the stored cursors.
     for (member, mut rows) in stores.into_iter().enumerate() {
         for key in rows.keys(Table::TransportCursors).cloned().collect::<Vec<_>>() {
@@ -89,17 +89,17 @@ fn damage_page(rows: &mut Snapshot, conversation: &Key) {
 }
 
 /// Restarts member 0, and returns whether it can load the conversation.
-fn loads(world: &mut World, pair: &Membership) -> bool {
+fn can_load(world: &mut World, pair: &Membership) -> bool {
     world.restart(0);
     world.handle(0, Input::Cache(CacheInput::Load(*pair.conversation_id())));
     world.engine(0).conversation(pair.conversation_id()).is_some()
 }
 
-fn pages(world: &World) -> usize {
+fn page_count(world: &World) -> usize {
     world.members[0].store.snapshot().keys(Table::RecordPages).count()
 }
 
-fn start_whole(world: &World) -> Result<Engine, OpenError> {
+fn open_eager_engine(world: &World) -> Result<Engine, OpenError> {
     let context = Context {
         now_ms: world.now_ms,
         randomness: &mut SeededRandomness::new(1),
@@ -119,7 +119,7 @@ fn scrub(world: &mut World) -> (usize, Vec<Table>) {
     let mut cursor = None::<ScrubCursor>;
     world.members[0].cache_events.clear();
     while steps == 0 || cursor.is_some() {
-        let step = world.drive(0, |engine, context| {
+        let step = world.call_engine(0, |engine, context| {
             let (step, next) =
                 engine.scrub(cursor.map(|cursor| cursor.to_string().parse().unwrap()), context);
             cursor = next;
@@ -143,14 +143,14 @@ mod thorough {
 
     #[test]
     fn a_load_reads_a_page_in_the_place_of_its_records_and_knows_their_posts_keys_and_bytes() {
-        let (world, _) = reopened(|_, _| ());
-        let whole = start_whole(&world).unwrap();
-        let (mut world, pair) = reopened(|rows, conversation| {
+        let (world, _) = reopen_with_change(|_, _| ());
+        let whole = open_eager_engine(&world).unwrap();
+        let (mut world, pair) = reopen_with_change(|rows, conversation| {
             for ordinal in 0..PAGE_RECORDS {
                 rows.remove(Table::CertifiedRecords, &conversation.clone().with(ordinal));
             }
         });
-        assert!(loads(&mut world, &pair));
+        assert!(can_load(&mut world, &pair));
         let bytes = |engine: &Engine| {
             engine
                 .contacts()
@@ -158,8 +158,8 @@ mod thorough {
                 .next()
         };
         assert_eq!(bytes(world.engine(0)).unwrap(), bytes(&whole).unwrap());
-        let again = world.send_once(0, &pair, "9", "mine");
-        let other = world.send_once(0, &pair, "9", "changed");
+        let again = world.send_with_key(0, &pair, "9", "mine");
+        let other = world.send_with_key(0, &pair, "9", "changed");
         let chain = world.chain(1, &pair);
         assert_eq!(
             world.members[0].sent[&again].as_ref().unwrap().record_hash,
@@ -174,23 +174,23 @@ mod thorough {
 
     #[test]
     fn records_get_their_page_only_when_their_deliveries_are_acknowledged() {
-        let (mut world, pair) = reopened(|_, _| ());
-        assert_eq!(pages(&world), 1, "it was made without a load");
-        assert!(loads(&mut world, &pair));
+        let (mut world, pair) = reopen_with_change(|_, _| ());
+        assert_eq!(page_count(&world), 1, "it was made without a load");
+        assert!(can_load(&mut world, &pair));
         assert_eq!(
-            (pages(&world), world.members[0].texts()),
+            (page_count(&world), world.members[0].texts()),
             (1, vec!["69".to_owned()])
         );
         let delivery = world.members[0].delivered[0].clone();
         world.acknowledge(0, &delivery);
-        assert!(loads(&mut world, &pair));
-        assert_eq!((pages(&world), world.members[0].delivered.len()), (2, 1));
-        assert!(loads(&mut world, &pair) && start_whole(&world).is_ok());
+        assert!(can_load(&mut world, &pair));
+        assert_eq!((page_count(&world), world.members[0].delivered.len()), (2, 1));
+        assert!(can_load(&mut world, &pair) && open_eager_engine(&world).is_ok());
     }
 
     #[test]
     fn a_scrub_takes_a_step_for_each_page_and_changes_nothing_in_a_sound_store() {
-        let (mut world, _) = reopened(|_, _| ());
+        let (mut world, _) = reopen_with_change(|_, _| ());
         let before = world.members[0].store.snapshot();
         assert_eq!(scrub(&mut world), (4, Vec::new()));
         assert_eq!(world.members[0].store.snapshot(), before);
@@ -199,32 +199,32 @@ mod thorough {
 
     #[test]
     fn a_damaged_old_record_is_found_by_a_scrub_and_then_by_every_load() {
-        let (mut world, pair) = reopened(damage_record);
-        assert!(loads(&mut world, &pair));
+        let (mut world, pair) = reopen_with_change(damage_record);
+        assert!(can_load(&mut world, &pair));
         assert_eq!(scrub(&mut world).1, [Table::CertifiedRecords]);
-        assert!(!loads(&mut world, &pair) && !loads(&mut world, &pair));
+        assert!(!can_load(&mut world, &pair) && !can_load(&mut world, &pair));
     }
 
     #[test]
     fn a_damaged_page_is_found_by_a_whole_start_and_by_a_scrub_and_is_then_made_again() {
-        let (mut world, pair) = reopened(damage_page);
+        let (mut world, pair) = reopen_with_change(damage_page);
         assert!(
-            matches!(start_whole(&world), Err(OpenError::Corrupt(found)) if found.table == Table::RecordPages)
+            matches!(open_eager_engine(&world), Err(OpenError::Corrupt(found)) if found.table == Table::RecordPages)
         );
         assert_eq!(scrub(&mut world).1, [Table::RecordPages]);
-        assert!(loads(&mut world, &pair) && start_whole(&world).is_ok());
-        assert_eq!(pages(&world), 1);
+        assert!(can_load(&mut world, &pair) && open_eager_engine(&world).is_ok());
+        assert_eq!(page_count(&world), 1);
     }
 
     #[test]
     fn an_own_post_that_a_damaged_page_hides_does_not_retire_the_key_and_one_of_a_copy_does() {
         for is_hidden in [true, false] {
-            let (mut world, pair) = reopened(|rows, conversation| {
+            let (mut world, pair) = reopen_with_change(|rows, conversation| {
                 if is_hidden {
                     damage_page(rows, conversation);
                 }
             });
-            assert!(loads(&mut world, &pair));
+            assert!(can_load(&mut world, &pair));
             world.crash(1);
             let mut post = world.history(1, &pair)[9].record_core.post_intent().clone();
             if !is_hidden {
@@ -235,7 +235,7 @@ mod thorough {
             let rows = world.members[0].store.snapshot();
             let identity: IdentityBindingRow =
                 rows.row(&IdentityBindingRow::singleton_key()).unwrap().unwrap();
-            let is_unsure = matches!(world.members[0].fatal, Some(Fatal::Unloadable(_)));
+            let is_unsure = matches!(world.members[0].fatal, Some(FatalError::Unloadable(_)));
             assert_eq!((is_unsure, identity.key_used_elsewhere), (is_hidden, !is_hidden));
         }
     }

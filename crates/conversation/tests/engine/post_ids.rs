@@ -1,6 +1,6 @@
 //! Tests that a record that reuses a post id is rejected on every path, even if a quorum signed it.
 
-use conclave_conversation::engine::{Context, Corruption, Engine, Ignored, OpenError, history};
+use conclave_conversation::engine::{Context, Corruption, Engine, IgnoreReason, OpenError, history};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{
     CertifiedRecordRow, ConversationStateRow, ProposalLockRow, StagedRecordRow,
@@ -11,7 +11,7 @@ use conclave_conversation::verification::{VerificationError, VerifiedCertifiedRe
 use conclave_crypto::randomness::SeededRandomness;
 
 use super::world::World;
-use super::{byhand, scenario};
+use super::{builders, scenario};
 
 /// A four-member conversation with one post by member 1, and a second post that reuses its id and that
 /// members 1 to 3 have certified.
@@ -28,13 +28,13 @@ impl Conflict {
         let everyone = world.everyone();
         let request = world.send(1, &everyone, "first");
         world.settle();
-        let mut action = byhand::post(&world, &everyone, 1, "changed");
+        let mut action = builders::post(&world, &everyone, 1, "changed");
         let ActionCore::Post(core) = &mut action else {
             unreachable!()
         };
         core.post_intent.post_id = world.members[1].bound[&request];
         core.post_intent_hash = core.post_intent.hash();
-        let certified = byhand::certified(&world, &everyone, &action, &[1, 2, 3]);
+        let certified = builders::certified_record(&world, &everyone, &action, &[1, 2, 3]);
         (1..4).for_each(|member| world.crash(member));
         Conflict {
             world,
@@ -47,7 +47,7 @@ impl Conflict {
     fn assert_ignored(&mut self) {
         self.world.settle();
         let ignored = std::mem::take(&mut self.world.members[0].ignored);
-        assert!(ignored.contains(&Ignored::PostExists), "{ignored:?}");
+        assert!(ignored.contains(&IgnoreReason::PostExists), "{ignored:?}");
         assert_eq!(scenario::rows::<StagedRecordRow>(&self.world, 0).len(), 1);
     }
 
@@ -82,7 +82,7 @@ impl Conflict {
         rows
     }
 
-    fn refusal_to_open(&self, rows: &Snapshot) -> Corruption {
+    fn expect_corruption(&self, rows: &Snapshot) -> Corruption {
         let context = Context {
             now_ms: 0,
             randomness: &mut SeededRandomness::new(1),
@@ -114,7 +114,7 @@ fn a_reused_post_id_is_ignored_in_a_record_a_successor_and_a_catch_up_page() {
     conflict.world.settle();
     scenario::inject(&mut conflict.world, &everyone, 2, copy);
     conflict.assert_ignored();
-    scenario::follows(&mut conflict.world, &everyone, 2, record, false);
+    scenario::respond_with_item(&mut conflict.world, &everyone, 2, record, false);
     conflict.assert_ignored();
 }
 
@@ -132,14 +132,14 @@ fn a_stored_chain_that_reuses_a_post_id_is_neither_read_nor_opened() {
         &local.history,
     );
     assert_eq!(read.map(|_| ()).unwrap_err().problem, reused);
-    assert_eq!(conflict.refusal_to_open(&rows).problem, reused);
+    assert_eq!(conflict.expect_corruption(&rows).problem, reused);
 }
 
 // CONV-D08
 #[test]
 fn a_store_whose_locked_action_reuses_a_post_id_is_not_opened() {
     let conflict = Conflict::new();
-    let refusal = conflict.refusal_to_open(&conflict.locked_store());
-    assert_eq!(refusal.table, Table::ProposalLocks);
-    assert!(refusal.problem.contains("post id"), "{refusal:?}");
+    let rejection = conflict.expect_corruption(&conflict.locked_store());
+    assert_eq!(rejection.table, Table::ProposalLocks);
+    assert!(rejection.problem.contains("post id"), "{rejection:?}");
 }

@@ -6,23 +6,23 @@ use std::ops::Range;
 use conclave_conversation::binding::{Hint, HintedMessage, TopicContent};
 use conclave_conversation::engine::limits::PREVIEW_OPENED_MAX;
 use conclave_conversation::engine::timing::PREVIEW_WAIT_MS;
-use conclave_conversation::engine::{CacheInput, Choice, Effect, Feed, Input};
+use conclave_conversation::engine::{CacheInput, ConsentChoice, Effect, Feed, Input};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::test_support::wire;
 use conclave_conversation::values::PostId;
 
-use super::notices::{announce, certified_texts, post, text};
+use super::notices::{certified_texts, post, publish_notice, text};
 use super::world::World;
 
 const AWAY: usize = 1;
 const MISSED: usize = PREVIEW_OPENED_MAX + 4;
 
 /// Sets up a conversation with one post. Member 1 has accepted the conversation and gone offline.
-fn left(members: usize) -> (World, Membership) {
+fn world_with_member_away(members: usize) -> (World, Membership) {
     let mut world = World::new(members);
     let everyone = world.everyone();
     assert!(world.post(0, &everyone, "first"));
-    world.choose(AWAY, Choice::Accept(everyone.clone()));
+    world.choose(AWAY, ConsentChoice::Accept(everyone.clone()));
     world.members[AWAY].sees_unread = true;
     world.crash(AWAY);
     (world, everyone)
@@ -33,7 +33,7 @@ fn texts(numbers: Range<usize>) -> Vec<String> {
 }
 
 /// Makes member 0 send `posts` posts while member 1 is offline, letting the world settle after each.
-fn miss(world: &mut World, everyone: &Membership, posts: usize) {
+fn post_while_away(world: &mut World, everyone: &Membership, posts: usize) {
     for text in texts(0..posts) {
         world.send(0, everyone, &text);
         world.settle();
@@ -41,7 +41,7 @@ fn miss(world: &mut World, everyone: &Membership, posts: usize) {
 }
 
 /// Returns an input with the last `envelopes` envelopes of the conversation that member 1 has not read.
-fn newest(world: &World, envelopes: usize) -> Input {
+fn newest_unread_input(world: &World, envelopes: usize) -> Input {
     let feed = Feed::Conversation(*world.everyone().conversation_id());
     let mut unread = world.unread(AWAY).0;
     unread.retain(|envelope| envelope.feed == feed);
@@ -49,62 +49,65 @@ fn newest(world: &World, envelopes: usize) -> Input {
 }
 
 /// Restarts member 1, and shows it the newest envelopes of the topic before any are delivered in order.
-fn come_back(world: &mut World) {
+fn return_with_preview(world: &mut World) {
     world.restart(AWAY);
-    world.handle(AWAY, newest(world, usize::MAX));
+    world.handle(AWAY, newest_unread_input(world, usize::MAX));
 }
 
-fn previewed(world: &World) -> Vec<String> {
+fn preview_texts(world: &World) -> Vec<String> {
     world.members[AWAY].preview.iter().map(text).collect()
 }
 
 #[test]
 fn the_newest_posts_show_before_any_envelope_is_read_and_nothing_is_stored_or_sent() {
     for members in [2, 4] {
-        let (mut world, everyone) = left(members);
-        miss(&mut world, &everyone, MISSED);
+        let (mut world, everyone) = world_with_member_away(members);
+        post_while_away(&mut world, &everyone, MISSED);
         world.restart(AWAY);
-        let input = newest(&world, usize::MAX);
-        let step = world.drive(AWAY, |engine, context| engine.handle(input, context));
+        let input = newest_unread_input(&world, usize::MAX);
+        let step = world.call_engine(AWAY, |engine, context| engine.handle(input, context));
         let [Effect::Preview { posts, .. }] = step.effects.as_slice() else {
             panic!("{:?}", step.effects);
         };
         assert_eq!(Vec::from_iter(posts.iter().map(text)), texts(4..MISSED));
         assert_eq!(step.transitions, []);
-        assert_eq!(world.engine(AWAY).work().opened, PREVIEW_OPENED_MAX as u64);
+        assert_eq!(
+            world.engine(AWAY).work_counters().opened,
+            PREVIEW_OPENED_MAX as u64
+        );
     }
 }
 
 #[test]
 fn a_crash_during_a_preview_loses_no_post() {
-    let (mut world, everyone) = left(4);
-    miss(&mut world, &everyone, 4);
-    come_back(&mut world);
-    assert_eq!(previewed(&world), texts(0..4));
+    let (mut world, everyone) = world_with_member_away(4);
+    post_while_away(&mut world, &everyone, 4);
+    return_with_preview(&mut world);
+    assert_eq!(preview_texts(&world), texts(0..4));
     world.restart(AWAY);
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(certified_texts(&world, AWAY, &everyone)[1..], texts(0..4));
 }
 
 #[test]
 fn queued_posts_whose_notices_left_long_ago_show_by_their_proposals() {
-    let (mut world, everyone) = left(4);
+    let (mut world, everyone) = world_with_member_away(4);
     for text in texts(0..MISSED) {
         world.send(0, &everyone, &text);
     }
     world.settle();
     world.restart(AWAY);
-    world.handle(AWAY, newest(&world, 30));
-    let shown = previewed(&world);
+    world.handle(AWAY, newest_unread_input(&world, 30));
+    let shown = preview_texts(&world);
     assert!(shown.len() > 1 && texts(0..MISSED).ends_with(&shown), "{shown:?}");
 }
 
 #[test]
 fn a_proposal_without_its_notice_is_not_shown_in_a_pair() {
-    let (mut world, everyone) = left(2);
-    miss(&mut world, &everyone, 1);
+    let (mut world, everyone) = world_with_member_away(2);
+    post_while_away(&mut world, &everyone, 1);
     world.restart(AWAY);
-    let Input::Newest(mut envelopes) = newest(&world, usize::MAX) else {
+    let Input::Newest(mut envelopes) = newest_unread_input(&world, usize::MAX) else {
         panic!("these are the newest")
     };
     let keys = world.keys(&everyone);
@@ -119,105 +122,108 @@ fn a_proposal_without_its_notice_is_not_shown_in_a_pair() {
     let envelope = &mut envelopes[0];
     envelope.data = wire::envelope(&keys, &proposals(&envelope.data)).data;
     world.handle(AWAY, Input::Newest(envelopes[..1].to_vec()));
-    assert!(previewed(&world).is_empty());
+    assert!(preview_texts(&world).is_empty());
 }
 
 #[test]
 fn an_answer_to_a_previewed_post_of_a_pair_is_certified_after_it() {
-    let (mut world, everyone) = left(2);
-    miss(&mut world, &everyone, 4);
-    come_back(&mut world);
+    let (mut world, everyone) = world_with_member_away(2);
+    post_while_away(&mut world, &everyone, 4);
+    return_with_preview(&mut world);
     world.send(AWAY, &everyone, "yes");
-    world.run_out();
+    world.run_until_idle();
     let all = [texts(0..4), vec!["yes".to_owned()]].concat();
     assert_eq!(certified_texts(&world, AWAY, &everyone)[1..], all);
 }
 
 #[test]
 fn an_answer_is_stored_in_the_end_if_the_unread_envelopes_do_not_come() {
-    let (mut world, everyone) = left(2);
-    miss(&mut world, &everyone, 4);
-    come_back(&mut world);
+    let (mut world, everyone) = world_with_member_away(2);
+    post_while_away(&mut world, &everyone, 4);
+    return_with_preview(&mut world);
     world.members[AWAY].online = false;
     let request = world.send(AWAY, &everyone, "yes");
-    world.pass(PREVIEW_WAIT_MS - 1);
+    world.advance_clock(PREVIEW_WAIT_MS - 1);
     assert!(!world.members[AWAY].bound.contains_key(&request));
-    world.pass(1);
+    world.advance_clock(1);
     assert!(world.members[AWAY].bound.contains_key(&request));
-    assert!(previewed(&world).is_empty());
+    assert!(preview_texts(&world).is_empty());
 }
 
 #[test]
 fn a_post_among_four_does_not_wait_for_a_preview() {
-    let (mut world, everyone) = left(4);
-    miss(&mut world, &everyone, 4);
-    come_back(&mut world);
+    let (mut world, everyone) = world_with_member_away(4);
+    post_while_away(&mut world, &everyone, 4);
+    return_with_preview(&mut world);
     let request = world.send(AWAY, &everyone, "yes");
     assert!(world.members[AWAY].bound.contains_key(&request));
-    assert_eq!(previewed(&world), texts(0..4));
+    assert_eq!(preview_texts(&world), texts(0..4));
 }
 
 #[test]
 fn a_foreign_or_misplaced_notice_is_not_shown() {
-    let (mut world, everyone) = left(4);
-    miss(&mut world, &everyone, 2);
+    let (mut world, everyone) = world_with_member_away(4);
+    post_while_away(&mut world, &everyone, 2);
     let foreign = post(&world, &everyone, 0, 1, "forged");
     let misplaced = post(&world, &world.membership(&[AWAY, 2]), 2, 2, "elsewhere");
     for lie in [foreign, misplaced] {
-        announce(&mut world, &everyone, 2, &lie);
+        publish_notice(&mut world, &everyone, 2, &lie);
     }
-    come_back(&mut world);
-    assert_eq!(previewed(&world), texts(0..2));
+    return_with_preview(&mut world);
+    assert_eq!(preview_texts(&world), texts(0..2));
 }
 
 #[test]
 fn many_false_notices_cost_few_openings_and_hide_nothing_from_the_usual_path() {
-    let (mut world, everyone) = left(4);
-    miss(&mut world, &everyone, 2);
+    let (mut world, everyone) = world_with_member_away(4);
+    post_while_away(&mut world, &everyone, 2);
     for salt in 0..40 {
         let hint = Hint::Notice(world.members[0].id(), PostId::from_bytes([salt; 32]));
         let junk = HintedMessage::new(hint, vec![salt; 200]);
         let envelope = wire::envelope(&world.keys(&everyone), &[junk.clone(), junk]);
         world.router.append(envelope, None);
     }
-    come_back(&mut world);
-    assert_eq!(world.engine(AWAY).work().opened, PREVIEW_OPENED_MAX as u64);
-    assert!(previewed(&world).is_empty());
-    world.run_out();
+    return_with_preview(&mut world);
+    assert_eq!(
+        world.engine(AWAY).work_counters().opened,
+        PREVIEW_OPENED_MAX as u64
+    );
+    assert!(preview_texts(&world).is_empty());
+    world.run_until_idle();
     assert_eq!(certified_texts(&world, AWAY, &everyone)[1..], texts(0..2));
 }
 
 #[test]
 fn a_preview_ends_when_a_quota_stops_the_reading() {
-    let (mut world, everyone) = left(4);
-    miss(&mut world, &everyone, 3);
-    world.choose(2, Choice::Accept(everyone.clone()));
+    let (mut world, everyone) = world_with_member_away(4);
+    post_while_away(&mut world, &everyone, 3);
+    world.choose(2, ConsentChoice::Accept(everyone.clone()));
     let used_bytes = world.engine(2).contacts().map(|contact| contact.used_bytes).max();
     world.members[AWAY].policy.contact_bytes = used_bytes.unwrap();
-    miss(&mut world, &everyone, MISSED);
-    come_back(&mut world);
-    assert_eq!(previewed(&world), texts(4..MISSED));
+    post_while_away(&mut world, &everyone, MISSED);
+    return_with_preview(&mut world);
+    assert_eq!(preview_texts(&world), texts(4..MISSED));
     world.settle();
     assert!(
         world
             .engine(AWAY)
-            .used_up_by(everyone.conversation_id())
+            .quota_exhausted_by(everyone.conversation_id())
             .is_some()
     );
-    assert!(previewed(&world).is_empty());
+    assert!(preview_texts(&world).is_empty());
 }
 
 #[test]
 fn envelopes_that_were_read_meanwhile_give_no_preview() {
-    let (mut world, everyone) = left(4);
-    miss(&mut world, &everyone, 4);
+    let (mut world, everyone) = world_with_member_away(4);
+    post_while_away(&mut world, &everyone, 4);
     world.restart(AWAY);
-    let late = newest(&world, usize::MAX);
+    let late = newest_unread_input(&world, usize::MAX);
     world.settle();
-    let opened = world.engine(AWAY).work().opened;
+    let opened = world.engine(AWAY).work_counters().opened;
     world.handle(AWAY, late);
-    assert!(previewed(&world).is_empty());
-    assert_eq!(world.engine(AWAY).work().opened, opened);
+    assert!(preview_texts(&world).is_empty());
+    assert_eq!(world.engine(AWAY).work_counters().opened, opened);
 }
 
 #[test]
@@ -229,17 +235,17 @@ fn neither_a_strangers_conversation_nor_a_lazy_engine_gets_a_preview() {
         world.set_policy(AWAY, |policy| policy.sleeps = is_lazy);
         assert!(world.post(0, &everyone, "first"));
         if is_lazy {
-            world.choose(AWAY, Choice::Accept(everyone.clone()));
+            world.choose(AWAY, ConsentChoice::Accept(everyone.clone()));
         }
         world.members[AWAY].sees_unread = true;
         world.crash(AWAY);
-        miss(&mut world, &everyone, 4);
+        post_while_away(&mut world, &everyone, 4);
         world.restart(AWAY);
         world.handle(AWAY, Input::Cache(CacheInput::Load(*everyone.conversation_id())));
-        let input = newest(&world, usize::MAX);
+        let input = newest_unread_input(&world, usize::MAX);
         assert!(matches!(&input, Input::Newest(envelopes) if !envelopes.is_empty()));
         world.handle(AWAY, input);
-        assert!(previewed(&world).is_empty());
+        assert!(preview_texts(&world).is_empty());
     }
 }
 
@@ -249,21 +255,21 @@ mod thorough {
     #[test]
     fn a_post_leaves_the_preview_when_it_is_stored_and_no_post_changes_its_place() {
         for members in [2, 4] {
-            let (mut world, everyone) = left(members);
-            miss(&mut world, &everyone, MISSED);
-            come_back(&mut world);
+            let (mut world, everyone) = world_with_member_away(members);
+            post_while_away(&mut world, &everyone, MISSED);
+            return_with_preview(&mut world);
             while world.deliver_one(AWAY) {
                 let mut shown = certified_texts(&world, AWAY, &everyone).split_off(1);
                 let open = world.engine(AWAY).open_posts(everyone.conversation_id());
                 shown.extend(open.map(|post| text(post.intent)));
                 let read = shown.len();
-                shown.extend(previewed(&world));
+                shown.extend(preview_texts(&world));
                 assert_eq!(shown, [texts(0..read), texts(read.max(4)..MISSED)].concat());
             }
-            assert!(previewed(&world).is_empty());
-            world.run_out();
+            assert!(preview_texts(&world).is_empty());
+            world.run_until_idle();
             assert_eq!(world.members[AWAY].texts().split_off(2), texts(0..MISSED));
-            world.check(&everyone);
+            world.check_invariants(&everyone);
         }
     }
 }

@@ -1,11 +1,11 @@
 //! Tests which topics may wake member 0 with a push.
 
 use conclave_conversation::binding::PushKey;
-use conclave_conversation::engine::{Accept, Choice, PushReceiver};
+use conclave_conversation::engine::{AcceptPolicy, ConsentChoice, PushReceiver};
 use conclave_conversation::membership::Membership;
 use conclave_crypto::{AgentCard, PrincipalId, invitation_topic};
 
-use super::users::world_of;
+use super::users::world_with_users;
 use super::world::World;
 
 const PERSON: PushReceiver = PushReceiver::Person {
@@ -16,7 +16,7 @@ fn card(world: &World, member: usize) -> AgentCard {
     world.members[member].agent.card.clone()
 }
 
-fn subscribed(world: &World, receiver: PushReceiver) -> Vec<Vec<u8>> {
+fn subscribed_topics(world: &World, receiver: PushReceiver) -> Vec<Vec<u8>> {
     let list = world.engine(0).push_topics(receiver);
     list.into_iter().map(|push| push.topic).collect()
 }
@@ -25,13 +25,13 @@ fn topic(world: &World, membership: &Membership) -> Vec<u8> {
     world.keys(membership).topic().as_bytes().to_vec()
 }
 
-fn invitations(world: &World) -> Vec<u8> {
-    invitation_topic::of(world.members[0].id()).to_vec()
+fn own_invitation_topic(world: &World) -> Vec<u8> {
+    invitation_topic::for_agent(world.members[0].id()).to_vec()
 }
 
-fn allowing(world: &World, user: Option<PrincipalId>) -> Vec<u8> {
-    let key = PushKey::for_topic(&world.members[0].agent.key, &invitations(world));
-    invitation_topic::allowing(key.as_bytes(), user).to_vec()
+fn allowed_user_topic(world: &World, user: Option<PrincipalId>) -> Vec<u8> {
+    let key = PushKey::for_topic(&world.members[0].agent.key, &own_invitation_topic(world));
+    invitation_topic::allowlist_topic(key.as_bytes(), user).to_vec()
 }
 
 #[test]
@@ -39,13 +39,13 @@ fn a_stranger_wakes_a_program_at_once_and_a_person_only_once_accepted() {
     let mut world = World::new(2);
     let pair = world.everyone();
     assert!(world.post(1, &pair, "hello"));
-    assert!(subscribed(&world, PERSON).is_empty());
+    assert!(subscribed_topics(&world, PERSON).is_empty());
     assert_eq!(
-        subscribed(&world, PushReceiver::Program),
-        [invitations(&world), topic(&world, &pair)]
+        subscribed_topics(&world, PushReceiver::Program),
+        [own_invitation_topic(&world), topic(&world, &pair)]
     );
-    world.choose(0, Choice::Accept(pair.clone()));
-    assert_eq!(subscribed(&world, PERSON), [topic(&world, &pair)]);
+    world.choose(0, ConsentChoice::Accept(pair.clone()));
+    assert_eq!(subscribed_topics(&world, PERSON), [topic(&world, &pair)]);
 }
 
 #[test]
@@ -54,24 +54,24 @@ fn a_person_who_wants_invitations_gets_the_invitation_topic_but_no_strangers_con
     assert!(world.post(1, &world.everyone(), "hello"));
     let wants_invitations = true;
     assert_eq!(
-        subscribed(&world, PushReceiver::Person { wants_invitations }),
-        [invitations(&world), allowing(&world, None)]
+        subscribed_topics(&world, PushReceiver::Person { wants_invitations }),
+        [own_invitation_topic(&world), allowed_user_topic(&world, None)]
     );
 }
 
 #[test]
 fn a_person_allows_the_invitations_of_a_known_user_until_a_block() {
-    let mut world = world_of(&["dana", "bob", "eve"]);
+    let mut world = world_with_users(&["dana", "bob", "eve"]);
     let with_bob = world.membership(&[0, 1]);
     assert!(world.post(2, &world.membership(&[0, 2]), "hello"));
-    world.choose(0, Choice::Know(card(&world, 1)));
-    let bob = allowing(&world, card(&world, 1).user());
+    world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
+    let bob = allowed_user_topic(&world, card(&world, 1).user());
     assert_eq!(
-        subscribed(&world, PERSON),
-        [invitations(&world), bob, topic(&world, &with_bob)]
+        subscribed_topics(&world, PERSON),
+        [own_invitation_topic(&world), bob, topic(&world, &with_bob)]
     );
-    world.choose(0, Choice::Block(card(&world, 1)));
-    assert!(subscribed(&world, PERSON).is_empty());
+    world.choose(0, ConsentChoice::Block(card(&world, 1)));
+    assert!(subscribed_topics(&world, PERSON).is_empty());
 }
 
 #[test]
@@ -79,11 +79,11 @@ fn a_contact_wakes_before_its_first_post_and_in_the_groups_that_it_begins() {
     let mut world = World::new(3);
     let pair = world.membership(&[0, 1]);
     let group = world.everyone();
-    world.choose(0, Choice::Know(card(&world, 1)));
-    assert_eq!(subscribed(&world, PERSON), [topic(&world, &pair)]);
+    world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
+    assert_eq!(subscribed_topics(&world, PERSON), [topic(&world, &pair)]);
     assert!(world.post(1, &group, "hello"));
     assert_eq!(
-        subscribed(&world, PERSON),
+        subscribed_topics(&world, PERSON),
         [topic(&world, &group), topic(&world, &pair)]
     );
 }
@@ -94,34 +94,41 @@ fn a_group_with_a_blocked_member_wakes_a_program_but_no_person() {
     let friend = world.membership(&[0, 1]);
     let group = world.everyone();
     assert!(world.post(0, &group, "hello"));
-    let before = subscribed(&world, PERSON);
+    let before = subscribed_topics(&world, PERSON);
     assert_eq!(before.len(), 3);
-    world.choose(0, Choice::Block(card(&world, 2)));
+    world.choose(0, ConsentChoice::Block(card(&world, 2)));
     world.restart(0);
-    assert_eq!(subscribed(&world, PERSON), [topic(&world, &friend)]);
+    assert_eq!(subscribed_topics(&world, PERSON), [topic(&world, &friend)]);
     assert_eq!(
-        subscribed(&world, PushReceiver::Program),
-        [invitations(&world), topic(&world, &friend), topic(&world, &group)]
+        subscribed_topics(&world, PushReceiver::Program),
+        [
+            own_invitation_topic(&world),
+            topic(&world, &friend),
+            topic(&world, &group)
+        ]
     );
-    world.choose(0, Choice::Unblock(card(&world, 2)));
-    assert_eq!(subscribed(&world, PERSON), before);
+    world.choose(0, ConsentChoice::Unblock(card(&world, 2)));
+    assert_eq!(subscribed_topics(&world, PERSON), before);
 }
 
 #[test]
 fn a_conversation_that_is_not_read_wakes_nobody() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| {
-        policy.accept = Accept::Nobody;
+        policy.accept = AcceptPolicy::Nobody;
         policy.contact_bytes = 1;
     });
     let waiting = world.membership(&[0, 1]);
     let used_up = world.membership(&[0, 2]);
     assert!(!world.post(1, &waiting, "a request"));
-    world.choose(0, Choice::Know(card(&world, 2)));
-    assert_eq!(subscribed(&world, PERSON), [topic(&world, &used_up)]);
+    world.choose(0, ConsentChoice::MarkKnown(card(&world, 2)));
+    assert_eq!(subscribed_topics(&world, PERSON), [topic(&world, &used_up)]);
     assert!(world.post(2, &used_up, "more than my quota"));
-    assert!(subscribed(&world, PERSON).is_empty());
-    assert_eq!(subscribed(&world, PushReceiver::Program), [invitations(&world)]);
+    assert!(subscribed_topics(&world, PERSON).is_empty());
+    assert_eq!(
+        subscribed_topics(&world, PushReceiver::Program),
+        [own_invitation_topic(&world)]
+    );
 }
 
 #[test]

@@ -1,14 +1,14 @@
 //! Tests the quotas of member 0's store.
 
 use conclave_conversation::engine::limits::QUOTA_GROWTH_DAYS;
-use conclave_conversation::engine::{Choice, Effect, Ignored, Input, Policy, TimerId};
+use conclave_conversation::engine::{ConsentChoice, Effect, IgnoreReason, Input, Policy, TimerId};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{Key, Read, Snapshot, Table};
 use conclave_conversation::test_support::router_instance;
 
-use super::byhand::completed;
-use super::scenario::{body, founded, inject};
-use super::strangers::begin;
+use super::builders::completed_reanchor;
+use super::scenario::{inject, reanchor_body, world_with_genesis};
+use super::strangers::start_conversation;
 use super::world::World;
 
 /// A quota, in bytes, that fits a few short posts from a stranger.
@@ -27,16 +27,19 @@ fn fill(world: &mut World, author: usize, membership: &Membership) -> usize {
         .expect("a limit")
 }
 
-fn know(world: &mut World, member: usize) {
-    world.choose(0, Choice::Know(world.members[member].agent.card.clone()));
+fn mark_known(world: &mut World, member: usize) {
+    world.choose(
+        0,
+        ConsentChoice::MarkKnown(world.members[member].agent.card.clone()),
+    );
 }
 
 #[test]
 fn a_contacts_posts_wait_when_its_quota_is_used_up_and_both_sides_are_told() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| policy.contact_bytes = SMALL_KNOWN);
-    know(&mut world, 1);
-    know(&mut world, 2);
+    mark_known(&mut world, 1);
+    mark_known(&mut world, 2);
     let pair = world.membership(&[0, 1]);
     let conversation_id = *pair.conversation_id();
     let agent_id = world.members[0].id();
@@ -44,7 +47,7 @@ fn a_contacts_posts_wait_when_its_quota_is_used_up_and_both_sides_are_told() {
     assert!(certified > 1);
     assert_eq!(
         world.members[1].notices,
-        [Effect::MemberFull {
+        [Effect::MemberQuotaFull {
             conversation_id,
             agent_id
         }]
@@ -53,17 +56,17 @@ fn a_contacts_posts_wait_when_its_quota_is_used_up_and_both_sides_are_told() {
     // Only an explicit `Accept` from the user renews a quota. A reply must not, because an agent may reply
     // automatically.
     world.restart(0);
-    know(&mut world, 1);
+    mark_known(&mut world, 1);
     assert!(!world.post(0, &pair, "an answer"));
-    world.choose(0, Choice::Accept(pair.clone()));
+    world.choose(0, ConsentChoice::Accept(pair.clone()));
     world.settle();
     assert_eq!(world.chain(0, &pair).len(), certified + 2);
     let told = [Some(world.members[1].id()), Some(world.members[1].id()), None];
     assert_eq!(
         world.members[0].notices,
-        told.map(|used_up_by| Effect::Quota {
+        told.map(|exhausted_by| Effect::Quota {
             conversation_id,
-            used_up_by
+            exhausted_by
         })
     );
     world.restart(0);
@@ -74,10 +77,10 @@ fn a_contacts_posts_wait_when_its_quota_is_used_up_and_both_sides_are_told() {
 fn a_quota_grows_each_day_so_that_it_ends_no_conversation_whose_owner_only_reads() {
     let mut world = World::new(2);
     world.set_policy(0, |policy| policy.contact_bytes = SMALL_KNOWN);
-    know(&mut world, 1);
+    mark_known(&mut world, 1);
     let pair = world.everyone();
     let certified = fill(&mut world, 1, &pair);
-    world.pass(QUOTA_GROWTH_DAYS * 86_400_000);
+    world.advance_clock(QUOTA_GROWTH_DAYS * 86_400_000);
     assert_eq!(world.chain(0, &pair).len(), certified + 1, "the post that waited");
     world.restart(0);
     assert!((1..=certified).contains(&fill(&mut world, 1, &pair)));
@@ -101,9 +104,9 @@ fn the_owners_questions_pay_for_their_answers_but_its_echoes_do_not() {
 fn a_stranger_that_makes_a_friend_reply_pays_for_the_replies() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| {
-        (policy.contact_bytes, policy.beginner_bytes) = (SMALL, 2 * SMALL)
+        (policy.contact_bytes, policy.initiator_bytes) = (SMALL, 2 * SMALL)
     });
-    know(&mut world, 1);
+    mark_known(&mut world, 1);
     let everyone = world.everyone();
     assert!(world.post(2, &everyone, "say something"));
     fill(&mut world, 1, &everyone);
@@ -114,8 +117,8 @@ fn a_stranger_that_makes_a_friend_reply_pays_for_the_replies() {
 #[test]
 fn one_partys_open_notices_have_a_limit_and_their_posts_arrive_all_the_same() {
     const POSTS: usize = 36;
-    let (mut world, pair) = founded(2);
-    world.choose(1, Choice::Accept(pair.clone()));
+    let (mut world, pair) = world_with_genesis(2);
+    world.choose(1, ConsentChoice::Accept(pair.clone()));
     world.members[1].policy.sleeps = true;
     world.crash(1);
     for _ in 0..POSTS {
@@ -134,8 +137,8 @@ fn one_partys_open_notices_have_a_limit_and_their_posts_arrive_all_the_same() {
 
 #[test]
 fn posts_whose_notices_exceed_a_quota_also_use_it_up() {
-    let (mut world, pair) = founded(2);
-    world.choose(1, Choice::Accept(pair.clone()));
+    let (mut world, pair) = world_with_genesis(2);
+    world.choose(1, ConsentChoice::Accept(pair.clone()));
     world.set_policy(1, |policy| policy.contact_bytes = 100_000);
     world.crash(1);
     for _ in 0..6 {
@@ -144,10 +147,15 @@ fn posts_whose_notices_exceed_a_quota_also_use_it_up() {
     world.crash(0);
     world.restart(1);
     world.settle();
-    assert!(world.members[1].ignored.contains(&Ignored::NoticeDropped));
+    assert!(world.members[1].ignored.contains(&IgnoreReason::NoticeDropped));
     world.restart(0);
     while (0..2).any(|member| world.transmit_one(member) || world.deliver_one(member)) {}
-    assert!(world.engine(1).used_up_by(pair.conversation_id()).is_some());
+    assert!(
+        world
+            .engine(1)
+            .quota_exhausted_by(pair.conversation_id())
+            .is_some()
+    );
 }
 
 #[test]
@@ -155,16 +163,16 @@ fn the_post_that_uses_up_a_quota_also_stops_the_agents_other_conversations() {
     for is_known in [true, false] {
         let mut world = World::new(3);
         world.set_policy(0, |policy| {
-            (policy.contact_bytes, policy.beginner_bytes) = (SMALL_WITH_GROUP, 2 * SMALL)
+            (policy.contact_bytes, policy.initiator_bytes) = (SMALL_WITH_GROUP, 2 * SMALL)
         });
         if is_known {
-            know(&mut world, 1);
+            mark_known(&mut world, 1);
         }
         let pair = world.membership(&[0, 1]);
         let everyone = world.everyone();
         assert!(world.post(1, &everyone, "first"));
         assert!((0..200).any(|_| !world.post(1, &pair, "more")));
-        let used_up_by = world.engine(0).used_up_by(everyone.conversation_id());
+        let used_up_by = world.engine(0).quota_exhausted_by(everyone.conversation_id());
         assert_eq!(used_up_by, Some(world.members[1].id()));
     }
 }
@@ -172,13 +180,13 @@ fn the_post_that_uses_up_a_quota_also_stops_the_agents_other_conversations() {
 #[test]
 fn one_stranger_fills_only_its_own_part_until_the_owner_answers() {
     let mut world = World::new(3);
-    world.set_policy(0, |policy| policy.beginner_bytes = SMALL);
+    world.set_policy(0, |policy| policy.initiator_bytes = SMALL);
     let pair = world.membership(&[0, 1]);
     let everyone = world.everyone();
     assert!(fill(&mut world, 1, &pair) > 1);
     assert!(matches!(
         world.members[1].notices[..],
-        [Effect::MemberFull { .. }]
+        [Effect::MemberQuotaFull { .. }]
     ));
     world.restart(0);
     assert!(!world.post(1, &everyone, "elsewhere"));
@@ -193,19 +201,21 @@ fn strangers_that_fill_their_quota_stop_no_friend_and_the_newest_goes_first_the_
     world.set_policy(0, |policy| {
         (policy.strangers_bytes, policy.strangers_bytes_per_day) = (SMALL, SMALL)
     });
-    know(&mut world, 1);
-    let begun: Vec<_> = (50..60).map(|stranger| begin(&mut world, &[stranger])).collect();
-    let signed = world.engine(0).memory_use().unasked;
+    mark_known(&mut world, 1);
+    let started: Vec<_> = (50..60)
+        .map(|stranger| start_conversation(&mut world, &[stranger]))
+        .collect();
+    let signed = world.engine(0).memory_use().unaccepted;
     assert!((2..5).contains(&signed));
-    assert_eq!(world.members[0].notices.len(), begun.len() - signed);
+    assert_eq!(world.members[0].notices.len(), started.len() - signed);
     assert!(world.post(1, &world.everyone(), "a friend"));
     world.restart(0);
     world.settle();
-    assert_eq!(world.engine(0).memory_use().unasked, signed);
+    assert_eq!(world.engine(0).memory_use().unaccepted, signed);
     world.now_ms += 86_400_000;
-    assert_eq!(world.members[0].timers[&TimerId::Room], world.now_ms);
-    let step = world.step(0, Input::Timer(TimerId::Room));
-    let newest = world.keys(&begun[9]).topic();
+    assert_eq!(world.members[0].timers[&TimerId::QuotaGrowth], world.now_ms);
+    let step = world.step(0, Input::Timer(TimerId::QuotaGrowth));
+    let newest = world.keys(&started[9]).topic();
     let first = step
         .effects
         .iter()
@@ -213,21 +223,21 @@ fn strangers_that_fill_their_quota_stop_no_friend_and_the_newest_goes_first_the_
     assert!(matches!(first, Some(Effect::Watch { topic, .. }) if topic == newest.as_bytes()));
     world.commit(0, step);
     world.settle();
-    assert!((signed + 1..=2 * signed).contains(&world.engine(0).memory_use().unasked));
+    assert!((signed + 1..=2 * signed).contains(&world.engine(0).memory_use().unaccepted));
 }
 
 #[test]
 fn a_stranger_in_a_friends_group_does_not_use_up_the_friends_quota() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| {
-        (policy.contact_bytes, policy.beginner_bytes) = (SMALL, SMALL)
+        (policy.contact_bytes, policy.initiator_bytes) = (SMALL, SMALL)
     });
-    know(&mut world, 1);
+    mark_known(&mut world, 1);
     let everyone = world.everyone();
     assert!(world.post(1, &everyone, "meet my friend"));
     fill(&mut world, 2, &everyone);
     assert_eq!(
-        world.engine(0).used_up_by(everyone.conversation_id()),
+        world.engine(0).quota_exhausted_by(everyone.conversation_id()),
         Some(world.members[2].id())
     );
     let pair = world.membership(&[0, 1]);
@@ -237,8 +247,8 @@ fn a_stranger_in_a_friends_group_does_not_use_up_the_friends_quota() {
 #[test]
 fn a_stranger_in_one_group_of_a_friend_does_not_stop_another() {
     let mut world = World::new(4);
-    world.set_policy(0, |policy| policy.beginner_bytes = SMALL);
-    know(&mut world, 1);
+    world.set_policy(0, |policy| policy.initiator_bytes = SMALL);
+    mark_known(&mut world, 1);
     let one = world.membership(&[0, 1, 2]);
     let other = world.membership(&[0, 1, 3]);
     assert!(world.post(1, &one, "one") && world.post(1, &other, "other"));
@@ -258,14 +268,14 @@ fn half_of_the_strangers_quota_is_kept_for_newcomers() {
 #[test]
 fn a_quorum_of_strangers_cannot_fill_the_store_with_reanchors() {
     let mut world = World::new(4);
-    world.set_policy(0, |policy| policy.beginner_bytes = SMALL);
+    world.set_policy(0, |policy| policy.initiator_bytes = SMALL);
     let everyone = world.everyone();
     assert!(world.post(1, &everyone, "first"));
     (1..4).for_each(|member| world.crash(member));
     world.lose_unread(0, &everyone);
     for instance in 1..8 {
-        let body = body(&world, 0, &everyone, router_instance(instance));
-        let reanchor = completed(&world, &everyone, &body, &[1, 2, 3]);
+        let body = reanchor_body(&world, 0, &everyone, router_instance(instance));
+        let reanchor = completed_reanchor(&world, &everyone, &body, &[1, 2, 3]);
         inject(&mut world, &everyone, 1, reanchor);
         world.settle();
     }
@@ -273,7 +283,7 @@ fn a_quorum_of_strangers_cannot_fill_the_store_with_reanchors() {
 }
 
 /// Returns the total size of all rows in bytes, excluding keys.
-fn bytes_of(rows: &Snapshot) -> u64 {
+fn total_row_bytes(rows: &Snapshot) -> u64 {
     let tables = Table::ALL.map(|table| rows.read(&Read::Prefix(table, Key::default())));
     tables.iter().flatten().map(|(_, row)| row.len() as u64).sum()
 }
@@ -297,9 +307,14 @@ fn a_known_agents_post_counts_as_much_as_the_store_keeps() {
         (4, 100, true),
     ] {
         let mut world = World::new(members);
-        know(&mut world, 1);
+        mark_known(&mut world, 1);
         let everyone = world.everyone();
-        let sizes = |world: &World| [used_bytes(world, 1), bytes_of(&world.members[0].store.snapshot())];
+        let sizes = |world: &World| {
+            [
+                used_bytes(world, 1),
+                total_row_bytes(&world.members[0].store.snapshot()),
+            ]
+        };
         assert!(world.post(1, &everyone, "first"));
         let before = sizes(&world);
         if is_away {
@@ -330,12 +345,13 @@ fn a_program_that_sleeps_counts_the_unpacked_bytes_within_a_third() {
     for (members, length) in [(2, 1), (2, 30_000), (5, 1)] {
         let mut world = World::new(members);
         world.set_policy(0, |policy| policy.sleeps = true);
-        know(&mut world, 1);
+        mark_known(&mut world, 1);
         for _ in 0..3 {
             assert!(world.post(1, &world.everyone(), &"x".repeat(length)));
         }
         let store = &world.members[0].store;
-        let [stored, unpacked] = [store.snapshot(), store.unfolded()].map(|rows| bytes_of(&rows));
+        let [stored, unpacked] =
+            [store.snapshot(), store.unfolded_snapshot()].map(|rows| total_row_bytes(&rows));
         let counted = used_bytes(&world, 1);
         assert!(
             counted > stored && counted.abs_diff(unpacked) < unpacked / 3,
@@ -347,7 +363,7 @@ fn a_program_that_sleeps_counts_the_unpacked_bytes_within_a_third() {
 #[test]
 fn a_strangers_short_posts_count_unpacked_because_each_start_verifies_them() {
     let mut world = World::new(2);
-    world.set_policy(0, |policy| policy.beginner_bytes = SMALL);
+    world.set_policy(0, |policy| policy.initiator_bytes = SMALL);
     let pair = world.everyone();
     assert_eq!(fill(&mut world, 1, &pair), 4);
 }
@@ -356,17 +372,17 @@ fn a_strangers_short_posts_count_unpacked_because_each_start_verifies_them() {
 fn a_known_agent_in_a_friends_unanswered_group_has_its_own_quota_which_grows() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| {
-        (policy.contact_bytes, policy.beginner_bytes) = (SMALL_WITH_GROUP, 1)
+        (policy.contact_bytes, policy.initiator_bytes) = (SMALL_WITH_GROUP, 1)
     });
-    know(&mut world, 1);
-    know(&mut world, 2);
+    mark_known(&mut world, 1);
+    mark_known(&mut world, 2);
     let everyone = world.everyone();
     assert!(world.post(1, &everyone, "you both know me"));
     assert!(world.post(2, &everyone, "we do"));
-    assert!(!world.members[0].ignored.contains(&Ignored::NoticeDropped));
+    assert!(!world.members[0].ignored.contains(&IgnoreReason::NoticeDropped));
     let certified = 2 + fill(&mut world, 2, &everyone);
     assert!(used_bytes(&world, 2) >= SMALL_WITH_GROUP);
-    world.pass(QUOTA_GROWTH_DAYS * 86_400_000);
+    world.advance_clock(QUOTA_GROWTH_DAYS * 86_400_000);
     assert_eq!(
         world.chain(0, &everyone).len(),
         certified + 1,

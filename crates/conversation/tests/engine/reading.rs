@@ -4,7 +4,7 @@ use conclave_conversation::engine::Corruption;
 use conclave_conversation::engine::history::{
     HistoryCursor, HistoryError, HistoryPage, HistorySnapshot, HistoryStart,
 };
-use conclave_conversation::export::{ExportBegin, ExportLine, ExportVerifier};
+use conclave_conversation::export::{ExportLine, ExportStart, ExportVerifier};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{
     AnchorRow, CertifiedRecordRow, ConversationStateRow, MembershipRow, PackedAction, StatementForm,
@@ -14,32 +14,32 @@ use conclave_conversation::test_support::{self, Agent, SECOND_VERSION};
 use conclave_conversation::values::{CatchUpItem, ClosedValue, MembershipHash, PostId, RecordHash};
 use conclave_crypto::WireVersions;
 
-use super::scenario::{behind, inject, pages, recovered, request};
+use super::scenario::{are_recovered, inject, pages, request, world_with_lagging_member};
 use super::world::{Release, World};
 
-const BEGINNING: HistoryStart = HistoryStart::AfterRecords(0);
+const FROM_START: HistoryStart = HistoryStart::AfterRecords(0);
 
 /// Certifies posts from each member in turn. The Router restarts after the second post.
-fn lived_in(members: usize, posts: usize) -> (World, Membership) {
+fn world_with_history(members: usize, posts: usize) -> (World, Membership) {
     let mut world = World::new(members);
     let everyone = world.everyone();
     for number in 0..posts {
         if number == 2 {
             world.restart_router(1);
-            world.run_out();
+            world.run_until_idle();
         }
         world.send(number % members, &everyone, &format!("post {number}"));
-        world.run_out();
+        world.run_until_idle();
     }
     (world, everyone)
 }
 
 /// Performs the `reads` of a history plan on member 0's store.
-fn rows_of(world: &World, reads: &[conclave_conversation::store::Read]) -> Snapshot {
+fn read_rows(world: &World, reads: &[conclave_conversation::store::Read]) -> Snapshot {
     world.members[0].store.read(reads)
 }
 
-fn page(
+fn read_page(
     world: &mut World,
     everyone: &Membership,
     snapshot: Option<HistorySnapshot>,
@@ -49,19 +49,24 @@ fn page(
     let id = everyone.conversation_id();
     let engine = world.members[0].engine.as_ref().unwrap();
     let plan = engine.plan_history(id, snapshot, start, items_max)?;
-    let rows = rows_of(world, plan.reads());
+    let rows = read_rows(world, plan.reads());
     let engine = world.members[0].engine.as_mut().unwrap();
     Ok(engine.read_history(plan, &rows).expect("a page that verifies"))
 }
 
 /// Reads all items of a snapshot, in pages of at most `items_max`.
-fn all(world: &mut World, everyone: &Membership, first: HistoryPage, items_max: usize) -> Vec<CatchUpItem> {
+fn read_all_items(
+    world: &mut World,
+    everyone: &Membership,
+    first: HistoryPage,
+    items_max: usize,
+) -> Vec<CatchUpItem> {
     let mut items = first.items;
     let snapshot = first.snapshot;
     let mut next = first.next;
     while next != snapshot.end {
         let start = HistoryStart::Cursor(next);
-        let page = page(world, everyone, Some(snapshot), start, items_max).unwrap();
+        let page = read_page(world, everyone, Some(snapshot), start, items_max).unwrap();
         assert_eq!((page.start, page.snapshot), (next, snapshot));
         assert!((1..=items_max).contains(&page.items.len()));
         next = page.next;
@@ -80,10 +85,10 @@ fn hashes(items: &[CatchUpItem]) -> Vec<RecordHash> {
 
 #[test]
 fn pages_of_any_length_show_every_record_and_reanchor_once_and_in_order() {
-    let (mut world, everyone) = lived_in(3, 5);
+    let (mut world, everyone) = world_with_history(3, 5);
     let chain = world.chain(0, &everyone);
     for items_max in 1..=7 {
-        let first = page(&mut world, &everyone, None, BEGINNING, items_max).unwrap();
+        let first = read_page(&mut world, &everyone, None, FROM_START, items_max).unwrap();
         assert_eq!(
             first.snapshot.end,
             HistoryCursor {
@@ -91,7 +96,7 @@ fn pages_of_any_length_show_every_record_and_reanchor_once_and_in_order() {
                 reanchors: 1
             }
         );
-        let items = all(&mut world, &everyone, first, items_max);
+        let items = read_all_items(&mut world, &everyone, first, items_max);
         assert_eq!(hashes(&items), chain, "in pages of {items_max}");
         let reanchors: Vec<_> = items
             .iter()
@@ -105,33 +110,33 @@ fn pages_of_any_length_show_every_record_and_reanchor_once_and_in_order() {
 
 #[test]
 fn a_snapshot_is_not_moved_by_what_is_certified_after_it() {
-    let (mut world, everyone) = lived_in(2, 3);
+    let (mut world, everyone) = world_with_history(2, 3);
     let before = world.chain(0, &everyone);
-    let first = page(&mut world, &everyone, None, BEGINNING, 1).unwrap();
+    let first = read_page(&mut world, &everyone, None, FROM_START, 1).unwrap();
     world.send(1, &everyone, "later");
-    world.run_out();
+    world.run_until_idle();
     world.restart_router(2);
-    world.run_out();
-    assert!(recovered(&world, &[0, 1], &everyone));
-    let items = all(&mut world, &everyone, first, 1);
+    world.run_until_idle();
+    assert!(are_recovered(&world, &[0, 1], &everyone));
+    let items = read_all_items(&mut world, &everyone, first, 1);
     assert_eq!(hashes(&items), before);
     assert_eq!(items.len(), before.len() + 1, "one re-anchor was complete then");
     // A snapshot stays valid across a restart, because it is only a position in an append-only chain.
-    let first = page(&mut world, &everyone, None, BEGINNING, 1).unwrap();
+    let first = read_page(&mut world, &everyone, None, FROM_START, 1).unwrap();
     world.restart(0);
-    let items = all(&mut world, &everyone, first, 2);
+    let items = read_all_items(&mut world, &everyone, first, 2);
     assert_eq!((hashes(&items).len(), items.len()), (4, 6));
 }
 
 #[test]
 fn a_page_begins_after_a_record_a_number_of_records_or_at_a_post() {
-    let (mut world, everyone) = lived_in(2, 4);
+    let (mut world, everyone) = world_with_history(2, 4);
     let history = world.history(0, &everyone);
     for (ordinal, entry) in history.iter().enumerate() {
         let after = HistoryStart::After(entry.record_hash);
-        let by_hash = page(&mut world, &everyone, None, after, 10).unwrap();
+        let by_hash = read_page(&mut world, &everyone, None, after, 10).unwrap();
         let after = HistoryStart::AfterRecords(ordinal as u64 + 1);
-        let by_number = page(&mut world, &everyone, None, after, 10).unwrap();
+        let by_number = read_page(&mut world, &everyone, None, after, 10).unwrap();
         let rest: Vec<_> = history[ordinal + 1..]
             .iter()
             .map(|entry| entry.record_hash)
@@ -141,15 +146,15 @@ fn a_page_begins_after_a_record_a_number_of_records_or_at_a_post() {
         let intent = entry.record_core.post_intent();
         for author in [None, Some(intent.author_agent_id)] {
             let at = HistoryStart::Post(intent.post_id, author);
-            let one = page(&mut world, &everyone, None, at, 1).unwrap();
+            let one = read_page(&mut world, &everyone, None, at, 1).unwrap();
             assert_eq!(hashes(&one.items), [entry.record_hash]);
             assert_eq!(one.start.records, ordinal as u64);
         }
         let stranger = HistoryStart::Post(intent.post_id, Some(Agent::new(40).id()));
-        let error = page(&mut world, &everyone, None, stranger, 1).unwrap_err();
+        let error = read_page(&mut world, &everyone, None, stranger, 1).unwrap_err();
         assert_eq!(error, HistoryError::UnknownPost);
     }
-    let behind = page(&mut world, &everyone, None, HistoryStart::AfterRecords(99), 10).unwrap();
+    let behind = read_page(&mut world, &everyone, None, HistoryStart::AfterRecords(99), 10).unwrap();
     assert!(behind.items.is_empty());
     for (start, error) in [
         (
@@ -161,25 +166,32 @@ fn a_page_begins_after_a_record_a_number_of_records_or_at_a_post() {
             HistoryError::UnknownPost,
         ),
     ] {
-        assert_eq!(page(&mut world, &everyone, None, start, 1).unwrap_err(), error);
+        assert_eq!(
+            read_page(&mut world, &everyone, None, start, 1).unwrap_err(),
+            error
+        );
     }
     let pair = world.membership(&[0, 1]);
     let nobody = test_support::Conversation::new(5).membership;
-    assert!(page(&mut world, &pair, None, BEGINNING, 1).is_ok());
+    assert!(read_page(&mut world, &pair, None, FROM_START, 1).is_ok());
     assert_eq!(
-        page(&mut world, &nobody, None, BEGINNING, 1).unwrap_err(),
+        read_page(&mut world, &nobody, None, FROM_START, 1).unwrap_err(),
         HistoryError::UnknownConversation
     );
 }
 
 #[test]
-fn a_snapshot_of_another_history_is_refused() {
-    let (mut world, everyone) = lived_in(3, 3);
+fn a_snapshot_of_another_history_is_rejected() {
+    let (mut world, everyone) = world_with_history(3, 3);
     let pair = world.membership(&[0, 1]);
     world.send(0, &pair, "to one alone");
-    world.run_out();
-    let of_pair = page(&mut world, &pair, None, BEGINNING, 1).unwrap().snapshot;
-    let own = page(&mut world, &everyone, None, BEGINNING, 1).unwrap().snapshot;
+    world.run_until_idle();
+    let of_pair = read_page(&mut world, &pair, None, FROM_START, 1)
+        .unwrap()
+        .snapshot;
+    let own = read_page(&mut world, &everyone, None, FROM_START, 1)
+        .unwrap()
+        .snapshot;
     let mut longer = own;
     longer.end.records += 1;
     let mut headless = own;
@@ -187,14 +199,14 @@ fn a_snapshot_of_another_history_is_refused() {
     let mut reanchored = own;
     reanchored.end.reanchors += 1;
     for snapshot in [of_pair, longer, headless, reanchored] {
-        let read = page(&mut world, &everyone, Some(snapshot), BEGINNING, 1);
+        let read = read_page(&mut world, &everyone, Some(snapshot), FROM_START, 1);
         assert_eq!(read.unwrap_err(), HistoryError::ForeignSnapshot, "{snapshot:?}");
     }
 }
 
 #[test]
 fn a_page_reads_its_own_rows_alone() {
-    let (world, everyone) = lived_in(2, 6);
+    let (world, everyone) = world_with_history(2, 6);
     let id = everyone.conversation_id();
     let reads = |world: &World, start, items_max| {
         let engine = world.members[0].engine.as_ref().unwrap();
@@ -205,12 +217,12 @@ fn a_page_reads_its_own_rows_alone() {
             .len()
     };
     // Two reads for membership and state, and two per record: its row and its anchor.
-    assert_eq!(reads(&world, BEGINNING, 1), 2 + 2);
+    assert_eq!(reads(&world, FROM_START, 1), 2 + 2);
     assert_eq!(reads(&world, HistoryStart::AfterRecords(3), 2), 2 + 2 * 2);
 }
 
 /// Returns a copy of `rows` in which the first row that matches `pick` has been changed or removed.
-fn changed<R: Row>(
+fn with_changed_row<R: Row>(
     rows: &Snapshot,
     pick: impl Fn(&R) -> bool,
     change: impl FnOnce(&mut R) -> bool,
@@ -228,7 +240,7 @@ fn changed<R: Row>(
 // CONV-G11, CONV-G12
 #[test]
 fn a_page_that_reaches_a_bad_row_fails_and_names_it_and_others_do_not() {
-    let (mut world, everyone) = lived_in(2, 4);
+    let (mut world, everyone) = world_with_history(2, 4);
     let chain = world.chain(0, &everyone);
     let second = chain[1];
     let rows = world.members[0].store.snapshot();
@@ -274,7 +286,7 @@ fn a_page_that_reaches_a_bad_row_fails_and_names_it_and_others_do_not() {
         ),
         (
             "no row",
-            changed::<CertifiedRecordRow>(&rows, |row| row.ordinal == 1, |_| false),
+            with_changed_row::<CertifiedRecordRow>(&rows, |row| row.ordinal == 1, |_| false),
         ),
         (
             "a vote filed under a stranger",
@@ -301,7 +313,7 @@ fn a_page_that_reaches_a_bad_row_fails_and_names_it_and_others_do_not() {
     }
 
     // A corrupt genesis anchor fails the records under it, but not the re-anchor or later records.
-    let first_anchor = changed::<AnchorRow>(
+    let first_anchor = with_changed_row::<AnchorRow>(
         &rows,
         |row| row.position == 0,
         |row| {
@@ -311,7 +323,7 @@ fn a_page_that_reaches_a_bad_row_fails_and_names_it_and_others_do_not() {
     );
     assert_eq!(read(&first_anchor, 0, 1).unwrap_err().table, Table::Anchors);
     assert_eq!(read(&first_anchor, 2, 10), Ok(3));
-    let misplaced = changed::<AnchorRow>(
+    let misplaced = with_changed_row::<AnchorRow>(
         &rows,
         |row| row.position == 1,
         |row| {
@@ -323,7 +335,7 @@ fn a_page_that_reaches_a_bad_row_fails_and_names_it_and_others_do_not() {
     assert_eq!(read(&misplaced, 0, 2), Ok(2));
 
     // A corrupt membership or state row fails every page.
-    let membership = changed::<MembershipRow>(
+    let membership = with_changed_row::<MembershipRow>(
         &rows,
         |_| true,
         |row| {
@@ -331,7 +343,7 @@ fn a_page_that_reaches_a_bad_row_fails_and_names_it_and_others_do_not() {
             true
         },
     );
-    let cards = changed::<MembershipRow>(
+    let cards = with_changed_row::<MembershipRow>(
         &rows,
         |_| true,
         |row| {
@@ -342,7 +354,7 @@ fn a_page_that_reaches_a_bad_row_fails_and_names_it_and_others_do_not() {
     for rows in [membership, cards] {
         assert_eq!(read(&rows, 0, 1).unwrap_err().table, Table::Memberships);
     }
-    let behind = changed::<ConversationStateRow>(
+    let behind = with_changed_row::<ConversationStateRow>(
         &rows,
         |_| true,
         |row| {
@@ -357,12 +369,12 @@ fn a_page_that_reaches_a_bad_row_fails_and_names_it_and_others_do_not() {
 #[test]
 fn no_answer_is_built_from_a_bad_row_and_the_engine_that_holds_it_stops() {
     for is_bad in [false, true] {
-        let (mut world, everyone) = behind(4, 3);
+        let (mut world, everyone) = world_with_lagging_member(4, 3);
         let rows = world.members[0].store.snapshot();
         let second = world.chain(0, &everyone)[1];
         if is_bad {
             let spoil = |row: &mut CertifiedRecordRow| row.packed.votes.pop().is_some();
-            let rows = changed::<CertifiedRecordRow>(&rows, |row| row.record_hash == second, spoil);
+            let rows = with_changed_row::<CertifiedRecordRow>(&rows, |row| row.record_hash == second, spoil);
             world.members[0].store = MemoryStore::from_snapshot(rows);
         }
         let asked = request(&world, &everyone, 3, true);
@@ -377,37 +389,37 @@ fn no_answer_is_built_from_a_bad_row_and_the_engine_that_holds_it_stops() {
 // CONV-G16
 #[test]
 fn pages_of_a_retired_version_verify_and_read() {
-    let (mut world, everyone) = lived_in(2, 3);
+    let (mut world, everyone) = world_with_history(2, 3);
     let chain = world.chain(0, &everyone);
     world.crash(0);
     world.members[0].release = Release {
         emits: SECOND_VERSION,
-        live: WireVersions::of(&[SECOND_VERSION]),
+        live: WireVersions::from_slice(&[SECOND_VERSION]),
     };
     world.open(0);
-    let first = page(&mut world, &everyone, None, BEGINNING, 10).unwrap();
+    let first = read_page(&mut world, &everyone, None, FROM_START, 10).unwrap();
     assert_eq!(hashes(&first.items), chain);
 }
 
 #[test]
 fn the_items_of_a_history_are_the_lines_of_its_export() {
-    let (mut world, everyone) = lived_in(4, 5);
-    let first = page(&mut world, &everyone, None, BEGINNING, 2).unwrap();
+    let (mut world, everyone) = world_with_history(4, 5);
+    let first = read_page(&mut world, &everyone, None, FROM_START, 2).unwrap();
     let descriptor = first.membership.descriptor().encode();
-    let items = all(&mut world, &everyone, first, 2);
+    let items = read_all_items(&mut world, &everyone, first, 2);
     let mut verifier = ExportVerifier::new(
         test_support::registry(),
-        test_support::history(),
-        ExportBegin::Genesis,
+        test_support::history_versions(),
+        ExportStart::Genesis,
     );
-    verifier.line(&descriptor).unwrap();
+    verifier.verify_line(&descriptor).unwrap();
     let records = items
         .iter()
-        .filter_map(|item| match verifier.line(&item.encode()) {
+        .filter_map(|item| match verifier.verify_line(&item.encode()) {
             Ok(ExportLine::Record(record)) => Some(*record.record().hash()),
             Ok(ExportLine::Reanchor(_)) => None,
             other => panic!("{other:?}"),
         });
     assert_eq!(records.collect::<Vec<_>>(), world.chain(0, &everyone));
-    verifier.end(b"").unwrap();
+    verifier.verify_end(b"").unwrap();
 }

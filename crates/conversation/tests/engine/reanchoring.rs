@@ -8,24 +8,26 @@ use conclave_conversation::store::rows::{
 use conclave_conversation::test_support::router_instance;
 use conclave_conversation::values::{DirectPacket, Plaintext};
 
-use super::scenario::{alone, anchor, founded, plaintexts, recovered, rows, status};
+use super::scenario::{
+    anchor, are_recovered, lone_member_after_restart, plaintexts, rows, status, world_with_genesis,
+};
 use super::world::World;
 
 // CONV-J01, CONV-J14, CONV-J18
 #[test]
 fn after_a_restart_members_vote_complete_and_post_under_one_new_anchor() {
     for members in [2, 3, 4, 7] {
-        let (mut world, everyone) = founded(members);
+        let (mut world, everyone) = world_with_genesis(members);
         world.restart_router(1);
         world.settle();
         let all: Vec<usize> = (0..members).collect();
-        assert!(recovered(&world, &all, &everyone), "among {members}");
+        assert!(are_recovered(&world, &all, &everyone), "among {members}");
         let anchors: Vec<_> = all.iter().map(|member| anchor(&world, *member)).collect();
         assert!(
             anchors.iter().all(|found| *found == anchors[0]),
             "among {members}"
         );
-        assert!(world.count(&everyone, "completed") >= 1);
+        assert!(world.count_messages(&everyone, "completed") >= 1);
         let stored: Vec<AnchorRow> = rows(&world, 0);
         let current = stored.iter().find(|row| row.anchor_hash == anchors[0]).unwrap();
         let head = world.history(0, &everyone).pop().unwrap();
@@ -44,14 +46,14 @@ fn after_a_restart_members_vote_complete_and_post_under_one_new_anchor() {
         }
         world.settle();
         assert_eq!(world.chain(0, &everyone).len(), 2);
-        world.check(&everyone);
+        world.check_invariants(&everyone);
     }
 }
 
 // CONV-J02
 #[test]
 fn a_cold_start_at_the_same_instance_stages_no_candidate_and_keeps_its_envelopes() {
-    let (mut world, everyone) = founded(3);
+    let (mut world, everyone) = world_with_genesis(3);
     world.members[1].online = false;
     world.send(1, &everyone, "pending");
     while world.transmit_one(1) {}
@@ -71,7 +73,7 @@ fn a_cold_start_at_the_same_instance_stages_no_candidate_and_keeps_its_envelopes
 // CONV-J04, CONV-J05, CONV-G07, CONV-D15
 #[test]
 fn a_proposal_of_the_old_instance_goes_with_its_lock_and_its_post_is_proposed_again() {
-    let (mut world, everyone) = founded(3);
+    let (mut world, everyone) = world_with_genesis(3);
     world.crash(2);
     let post = world.send(0, &everyone, "again");
     world.settle();
@@ -80,7 +82,7 @@ fn a_proposal_of_the_old_instance_goes_with_its_lock_and_its_post_is_proposed_ag
     assert_eq!(locked(&world).len(), 2);
     world.open(2);
     world.restart_router(1);
-    world.run_out();
+    world.run_until_idle();
     assert!(world.members[0].sent[&post].is_ok());
     assert!(locked(&world).iter().all(|row| row.action_hash != before));
     let proposals = plaintexts(&world, &everyone, 0, "proposal");
@@ -89,13 +91,13 @@ fn a_proposal_of_the_old_instance_goes_with_its_lock_and_its_post_is_proposed_ag
         world.restart(member);
     }
     world.settle();
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-J06
 #[test]
 fn an_own_vote_that_was_not_sent_is_sent_again_and_not_signed_again() {
-    let (mut world, everyone) = founded(4);
+    let (mut world, everyone) = world_with_genesis(4);
     for silent in [2, 3] {
         world.crash(silent);
     }
@@ -121,17 +123,17 @@ fn an_own_vote_that_was_not_sent_is_sent_again_and_not_signed_again() {
         .canonical_evidence
         .clone();
     world.restart(0);
-    world.run_out();
+    world.run_until_idle();
     let sent = plaintexts(&world, &everyone, 0, "reanchor");
     assert!(!sent.is_empty() && sent.iter().all(|sent| *sent == vote.as_bytes()));
-    assert!(recovered(&world, &[0, 1, 2], &everyone));
-    world.check(&everyone);
+    assert!(are_recovered(&world, &[0, 1, 2], &everyone));
+    world.check_invariants(&everyone);
 }
 
 // CONV-J07, CONV-J12
 #[test]
 fn a_member_that_was_down_adopts_what_the_others_completed_and_catches_up_from_it() {
-    let (mut world, everyone) = founded(4);
+    let (mut world, everyone) = world_with_genesis(4);
     world.send(0, &everyone, "before");
     world.crash(3);
     world.settle();
@@ -145,15 +147,15 @@ fn a_member_that_was_down_adopts_what_the_others_completed_and_catches_up_from_i
     world.settle();
     assert_eq!(world.chain(3, &everyone), world.chain(0, &everyone));
     assert_eq!(anchor(&world, 3), anchor(&world, 0));
-    assert!(recovered(&world, &[3], &everyone));
+    assert!(are_recovered(&world, &[3], &everyone));
     assert_eq!(rows::<AnchorRow>(&world, 3).len(), 2);
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-K12
 #[test]
 fn an_earlier_instances_candidate_makes_everyone_be_waited_for() {
-    let (mut world, everyone) = founded(4);
+    let (mut world, everyone) = world_with_genesis(4);
     // Three of four vote to re-anchor to instance 1. That instance is replaced before the re-anchor
     // completes.
     world.crash(3);
@@ -169,23 +171,23 @@ fn an_earlier_instances_candidate_makes_everyone_be_waited_for() {
     while world.transmit_one(0) {}
     world.settle();
     // Member 3 is offline, so the others wait for it until their retries run out.
-    assert!(!recovered(&world, &[0], &everyone));
-    world.run_out();
-    assert!(recovered(&world, &[0, 1, 2], &everyone));
+    assert!(!are_recovered(&world, &[0], &everyone));
+    world.run_until_idle();
+    assert!(are_recovered(&world, &[0, 1, 2], &everyone));
     assert_ne!(anchor(&world, 0), earlier);
     let votes = plaintexts(&world, &everyone, 0, "reanchor");
     assert!(votes.len() >= 2, "the earlier vote and the new one");
     world.open(3);
     world.attach(3);
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(anchor(&world, 3), anchor(&world, 0));
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-J03
 #[test]
 fn only_a_conversation_of_another_instance_is_anchored_again() {
-    let (mut world, everyone) = founded(3);
+    let (mut world, everyone) = world_with_genesis(3);
     let pair = world.membership(&[0, 1]);
     world.router.restart(1);
     for member in [0, 1] {
@@ -201,8 +203,8 @@ fn only_a_conversation_of_another_instance_is_anchored_again() {
         anchors.iter().filter(|row| row.conversation_id == id).count()
     };
     assert_eq!((of(&everyone), of(&pair)), (2, 1));
-    world.check(&everyone);
-    world.check(&pair);
+    world.check_invariants(&everyone);
+    world.check_invariants(&pair);
 }
 
 // CONV-J17
@@ -216,19 +218,19 @@ fn a_conversation_without_a_record_begins_again_with_its_posts() {
     assert_eq!(rows::<ProposalLockRow>(&world, 1).len(), 1);
     world.open(2);
     world.restart_router(1);
-    world.run_out();
+    world.run_until_idle();
     assert!(world.members[0].sent[&post].is_ok());
     assert_eq!(rows::<AnchorRow>(&world, 1).len(), 1);
     assert_eq!(world.chain(0, &everyone).len(), 1);
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 #[test]
 fn a_conversation_that_lacks_a_quorum_names_the_members_it_waits_for() {
-    let (mut world, everyone) = alone();
-    world.run_out();
+    let (mut world, everyone) = lone_member_after_restart();
+    world.run_until_idle();
     let stall = world.members[0].stall(&everyone).expect("a stall");
-    assert_eq!(stall.waiting_for, WaitingFor::Answers);
+    assert_eq!(stall.waiting_for, WaitingFor::Responses);
     let others: Vec<_> = everyone
         .agent_ids()
         .into_iter()
@@ -247,36 +249,39 @@ fn a_conversation_that_lacks_a_quorum_names_the_members_it_waits_for() {
 // CONV-J16
 #[test]
 fn a_run_that_another_instance_replaced_votes_for_the_last_one_alone() {
-    let (mut world, everyone) = founded(3);
+    let (mut world, everyone) = world_with_genesis(3);
     world.restart_router(1);
     world.restart_router(2);
-    world.run_out();
-    assert!(recovered(&world, &[0, 1, 2], &everyone));
-    for (_, plaintext) in world.opened(&everyone) {
+    world.run_until_idle();
+    assert!(are_recovered(&world, &[0, 1, 2], &everyone));
+    for (_, plaintext) in world.opened_messages(&everyone) {
         if let Plaintext::Packet(DirectPacket::CompletedReanchor(completed)) = plaintext {
             assert_eq!(completed.reanchor.router_instance_id, router_instance(2));
         }
     }
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-H16
 #[test]
 fn an_instance_that_changed_during_an_outage_is_found_by_the_first_answer_after_it() {
-    let (mut world, everyone) = founded(3);
+    let (mut world, everyone) = world_with_genesis(3);
     world.members[1].online = false;
     world.restart_router(1);
     world.crash(1);
     world.open(1);
     world.settle();
     assert_eq!(status(&world, 0, &everyone), status(&world, 2, &everyone));
-    assert!(!recovered(&world, &[0], &everyone), "two of three do not settle");
+    assert!(
+        !are_recovered(&world, &[0], &everyone),
+        "two of three do not settle"
+    );
     // Member 1 reconnects and finds that the Router instance has changed.
     world.members[1].online = true;
     world.attach(1);
-    assert!(!recovered(&world, &[1], &everyone));
-    world.run_out();
-    assert!(recovered(&world, &[0, 1, 2], &everyone));
+    assert!(!are_recovered(&world, &[1], &everyone));
+    world.run_until_idle();
+    assert!(are_recovered(&world, &[0, 1, 2], &everyone));
     assert_eq!(anchor(&world, 1), anchor(&world, 0));
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }

@@ -1,7 +1,9 @@
 //! Opens a store that was recorded with the baseline layout. Any change that breaks these tests needs a
 //! migration.
 
-use conclave_conversation::engine::{Context, Engine, Local, OpenError, Startup, admit_outbox, history};
+use conclave_conversation::engine::{
+    Context, Engine, LocalAgent, OpenError, Startup, check_outbox_versions, history,
+};
 use conclave_conversation::store::migration::Layouts;
 use conclave_conversation::store::rows::{
     CertifiedRecordRow, OutboundRow, Sequence, SequenceRow, TransportCursorRow,
@@ -18,14 +20,14 @@ const STORE: &str = include_str!("../../../../tests/fixtures/store_v9.json");
 
 /// Parses the recorded store into the engine's rows and the name-value pairs that the shell (the I/O layer
 /// around the engine) stores for itself.
-fn recorded() -> (Snapshot, Vec<(String, String)>) {
+fn load_recorded_store() -> (Snapshot, Vec<(String, String)>) {
     let recorded: Value = serde_json::from_str(STORE).unwrap();
     let mut rows = Snapshot::new();
     let mut own = Vec::new();
     for (store, content) in recorded["stores"].as_object().unwrap() {
         for row in content.as_array().unwrap() {
             let text = row[1].as_str().unwrap().to_owned();
-            let parts: Vec<KeyPart> = row[0].as_array().unwrap().iter().map(part).collect();
+            let parts: Vec<KeyPart> = row[0].as_array().unwrap().iter().map(parse_key_part).collect();
             match Table::ALL.into_iter().find(|table| table.name() == store) {
                 Some(table @ Table::CertifiedRecords) => {
                     rows.insert(table, Key::new(parts), base64url::decode(&text).unwrap())
@@ -38,7 +40,7 @@ fn recorded() -> (Snapshot, Vec<(String, String)>) {
     (MirroredRows::new(rows).unwrap().into_rows(), own)
 }
 
-fn part(value: &Value) -> KeyPart {
+fn parse_key_part(value: &Value) -> KeyPart {
     match value.as_str() {
         Some(text) => text.into(),
         None => value.as_u64().unwrap().into(),
@@ -46,8 +48,8 @@ fn part(value: &Value) -> KeyPart {
 }
 
 /// Returns the local agent that the recorded store belongs to.
-fn alice() -> Local {
-    let (_, own) = recorded();
+fn alice() -> LocalAgent {
+    let (_, own) = load_recorded_store();
     let value = |name: &str| &own.iter().find(|(key, _)| key == name).unwrap().1;
     let signer = PublicJwk::from_canonical_bytes(value("registry-signer").as_bytes()).unwrap();
     let registry = signer.public_key();
@@ -55,7 +57,7 @@ fn alice() -> Local {
     let card = card.verify(&registry, &WireVersions::history()).unwrap();
     let agent: Value = serde_json::from_str(value("agent")).unwrap();
     let seed = base64url::decode_array(agent["seed"].as_str().unwrap()).unwrap();
-    Local::new(card, AgentKey::from_seed(seed), registry)
+    LocalAgent::new(card, AgentKey::from_seed(seed), registry)
 }
 
 fn open(rows: &Snapshot) -> Result<usize, OpenError> {
@@ -88,7 +90,7 @@ fn the_baseline_has_the_tables_of_the_recorded_store() {
 // CONV-G09
 #[test]
 fn the_recorded_store_verifies_with_all_its_posts() {
-    let mut rows = recorded().0;
+    let mut rows = load_recorded_store().0;
     while migrate_one_row(Layouts::RELEASED, &mut rows).unwrap() {}
     let schema: SchemaRow = rows.row(&SchemaRow::singleton_key()).unwrap().unwrap();
     assert_eq!(schema.version, Layouts::RELEASED.current());
@@ -116,7 +118,7 @@ fn the_recorded_store_verifies_with_all_its_posts() {
 // CONV-G14
 #[test]
 fn the_recorded_store_verifies_after_a_migration_that_changes_its_rows() {
-    let (mut rows, _) = recorded();
+    let (mut rows, _) = load_recorded_store();
     while migrate_one_row(Layouts::RELEASED, &mut rows).unwrap() {}
     let from = Layouts::RELEASED.current();
     assert_ne!(rows.rows::<TransportCursorRow>().unwrap(), []);
@@ -130,12 +132,12 @@ fn the_recorded_store_verifies_after_a_migration_that_changes_its_rows() {
 // CONV-G14, CONV-G15
 #[test]
 fn an_outbox_of_a_retired_version_is_not_admitted_to_a_migration() {
-    let (rows, _) = recorded();
-    assert_eq!(admit_outbox(&rows, &WireVersions::live()), Ok(()));
-    let later = WireVersions::of(&[SECOND_VERSION]);
+    let (rows, _) = load_recorded_store();
+    assert_eq!(check_outbox_versions(&rows, &WireVersions::live()), Ok(()));
+    let later = WireVersions::from_slice(&[SECOND_VERSION]);
     let oldest = rows.rows::<OutboundRow>().unwrap().remove(0);
     assert_eq!(
-        admit_outbox(&rows, &later),
+        check_outbox_versions(&rows, &later),
         Err(OpenError::OutboxTooOld {
             outbound_id: oldest.outbound_id,
             version: oldest.wire_version,
@@ -148,31 +150,31 @@ fn an_outbox_of_a_retired_version_is_not_admitted_to_a_migration() {
     };
     mislabelled.insert(Table::OutboundMessages, row.key(), row.encode());
     assert!(matches!(
-        admit_outbox(&mislabelled, &WireVersions::live()),
+        check_outbox_versions(&mislabelled, &WireVersions::live()),
         Err(OpenError::Corrupt(_))
     ));
 }
 
 #[test]
 fn a_verification_goes_a_record_at_a_time_and_says_how_far_it_is() {
-    let rows = recorded().0;
+    let rows = load_recorded_store().0;
     let mut records: Vec<CertifiedRecordRow> = rows.rows().unwrap();
     let verify = |startup: &mut Startup<'_>, row: &CertifiedRecordRow| {
         let verified = startup.verify_record(&row.key(), &row.encode());
         verified.map(|()| startup.progress())
     };
-    let mut startup = Startup::begin(alice(), &rows).unwrap();
+    let mut startup = Startup::start(alice(), &rows).unwrap();
     assert_eq!(startup.progress(), (0, 4));
     for (row, done) in records.iter().zip(1..) {
         assert_eq!(verify(&mut startup, row), Ok((done, 4)));
     }
     // Corrupt the third record: the first two still verify, and the error identifies the row.
     records[2].packed.votes.pop();
-    let mut startup = Startup::begin(alice(), &rows).unwrap();
-    let refused = records.iter().find_map(|row| verify(&mut startup, row).err());
+    let mut startup = Startup::start(alice(), &rows).unwrap();
+    let rejected = records.iter().find_map(|row| verify(&mut startup, row).err());
     assert_eq!(startup.progress(), (2, 4));
-    let Some(OpenError::Corrupt(corruption)) = refused else {
-        panic!("{refused:?}")
+    let Some(OpenError::Corrupt(corruption)) = rejected else {
+        panic!("{rejected:?}")
     };
     assert_eq!(
         (corruption.table, corruption.key),
@@ -181,8 +183,8 @@ fn a_verification_goes_a_record_at_a_time_and_says_how_far_it_is() {
 }
 
 #[test]
-fn a_store_that_lost_a_post_or_a_delivery_it_counted_is_refused() {
-    let rows = recorded().0;
+fn a_store_that_lost_a_post_or_a_delivery_it_counted_is_rejected() {
+    let rows = load_recorded_store().0;
     assert_eq!(open(&rows), Ok(4));
     for sequence in [Sequence::Intent, Sequence::Delivery] {
         let mut row: SequenceRow = rows.row(&sequence.key()).unwrap().unwrap();

@@ -1,16 +1,18 @@
 //! Tests catch-up: the requests of a member that missed messages, and when it resumes normal traffic.
 
 use conclave_conversation::engine::timing::CATCH_UP_RETRIES_MAX;
-use conclave_conversation::engine::{ConversationStatus, Ignored, Input, TimerId, WaitingFor};
+use conclave_conversation::engine::{ConversationStatus, IgnoreReason, Input, TimerId, WaitingFor};
 use conclave_conversation::values::DirectPacket;
 
-use super::scenario::{MISSING, behind, inject, outbound, packets, pages, request, status};
+use super::scenario::{
+    MISSING, inject, outbound, packets, pages, request, status, world_with_lagging_member,
+};
 use super::world::World;
 
 // CONV-I03, CONV-I04, CONV-I05, CONV-I11
 #[test]
 fn a_member_behind_a_gap_catches_up_record_by_record_and_gets_every_delivery_once_and_in_order() {
-    let (mut world, everyone) = behind(4, 5);
+    let (mut world, everyone) = world_with_lagging_member(4, 5);
     world.crash(1);
     world.lose_unread(3, &everyone);
     assert_eq!(status(&world, 3, &everyone), MISSING);
@@ -32,13 +34,13 @@ fn a_member_behind_a_gap_catches_up_record_by_record_and_gets_every_delivery_onc
     let post = world.send(3, &everyone, "after");
     world.settle();
     assert!(world.members[3].sent[&post].is_ok());
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-I07
 #[test]
 fn a_repeated_question_is_answered_again_and_a_repeated_answer_counts_once() {
-    let (mut world, everyone) = behind(4, 1);
+    let (mut world, everyone) = world_with_lagging_member(4, 1);
     let asked = request(&world, &everyone, 3, true);
     for _ in 0..2 {
         inject(&mut world, &everyone, 3, asked.clone());
@@ -46,7 +48,7 @@ fn a_repeated_question_is_answered_again_and_a_repeated_answer_counts_once() {
     world.settle();
     assert_eq!(packets(&world, &everyone, 0, "incomplete").len(), 2);
 
-    let (mut world, everyone) = behind(4, 3);
+    let (mut world, everyone) = world_with_lagging_member(4, 3);
     for silent in [1, 2] {
         world.crash(silent);
     }
@@ -60,7 +62,7 @@ fn a_repeated_question_is_answered_again_and_a_repeated_answer_counts_once() {
     inject(&mut world, &everyone, 0, incomplete);
     world.settle();
     let ignored = &world.members[3].ignored;
-    assert!(ignored.contains(&Ignored::NotAsked) && ignored.contains(&Ignored::Duplicate));
+    assert!(ignored.contains(&IgnoreReason::Unsolicited) && ignored.contains(&IgnoreReason::Duplicate));
     assert_eq!(
         status(&world, 3, &everyone),
         MISSING,
@@ -72,16 +74,16 @@ fn a_repeated_question_is_answered_again_and_a_repeated_answer_counts_once() {
 // CONV-I08, CONV-I09, CONV-I12
 #[test]
 fn retries_are_bounded_and_begin_again_when_a_member_the_host_or_the_transport_is_active() {
-    let (mut world, everyone) = behind(4, 1);
+    let (mut world, everyone) = world_with_lagging_member(4, 1);
     for silent in [0, 1, 2] {
         world.crash(silent);
     }
     let retries = CATCH_UP_RETRIES_MAX as usize;
     world.lose_unread(3, &everyone);
-    world.run_out();
-    assert_eq!(world.count(&everyone, "request"), 1 + retries);
+    world.run_until_idle();
+    assert_eq!(world.count_messages(&everyone, "request"), 1 + retries);
     let stall = world.members[3].stall(&everyone).expect("a stall");
-    assert_eq!(stall.waiting_for, WaitingFor::Answers);
+    assert_eq!(stall.waiting_for, WaitingFor::Responses);
     let others: Vec<_> = everyone
         .agent_ids()
         .into_iter()
@@ -90,13 +92,13 @@ fn retries_are_bounded_and_begin_again_when_a_member_the_host_or_the_transport_i
     assert_eq!(stall.members, others);
     // Reconnecting restarts the retries.
     world.attach(3);
-    world.run_out();
-    assert_eq!(world.count(&everyone, "request"), 2 * (1 + retries));
+    world.run_until_idle();
+    assert_eq!(world.count_messages(&everyone, "request"), 2 * (1 + retries));
     // A local post also restarts the retries, and is itself held back.
     let post = world.send(3, &everyone, "waits");
-    world.run_out();
-    assert_eq!(world.count(&everyone, "request"), 3 * (1 + retries));
-    assert_eq!(world.count(&everyone, "proposal"), 1);
+    world.run_until_idle();
+    assert_eq!(world.count_messages(&everyone, "request"), 3 * (1 + retries));
+    assert_eq!(world.count_messages(&everyone, "proposal"), 1);
     // A message from another member also restarts the catch-up retries. Member 0's response still counts
     // after a retry, so member 1's response completes the recovery.
     world.open(0);
@@ -105,34 +107,34 @@ fn retries_are_bounded_and_begin_again_when_a_member_the_host_or_the_transport_i
     inject(&mut world, &everyone, 0, asked);
     world.settle();
     assert_eq!(status(&world, 3, &everyone), MISSING);
-    world.next_timer();
+    world.fire_next_timer();
     world.settle();
     world.open(1);
     world.attach(1);
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(status(&world, 3, &everyone), ConversationStatus::Recovered);
     assert!(world.members[3].sent[&post].is_ok());
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-I10
 #[test]
 fn a_recovered_conversation_asks_no_more() {
-    let (mut world, everyone) = behind(4, 2);
+    let (mut world, everyone) = world_with_lagging_member(4, 2);
     world.lose_unread(3, &everyone);
     world.settle();
-    let asked = world.count(&everyone, "request");
+    let asked = world.count_messages(&everyone, "request");
     let timer = TimerId::CatchUp(*everyone.conversation_id());
     assert!(!world.members[3].timers.contains_key(&timer));
     world.handle(3, Input::Timer(timer));
-    world.run_out();
-    assert_eq!(world.count(&everyone, "request"), asked);
+    world.run_until_idle();
+    assert_eq!(world.count_messages(&everyone, "request"), asked);
 }
 
 // CONV-F15
 #[test]
 fn an_answer_of_another_sender_or_with_another_hint_is_rejected() {
-    let (mut world, everyone) = behind(4, 3);
+    let (mut world, everyone) = world_with_lagging_member(4, 3);
     for silent in [1, 2] {
         world.crash(silent);
     }
@@ -148,7 +150,7 @@ fn an_answer_of_another_sender_or_with_another_hint_is_rejected() {
             .keys()
             .any(|id| matches!(id, TimerId::Drain(_)))
     {
-        if !world.transmit_one(0) && !world.next_timer() {
+        if !world.transmit_one(0) && !world.fire_next_timer() {
             break;
         }
     }
@@ -163,7 +165,7 @@ fn an_answer_of_another_sender_or_with_another_hint_is_rejected() {
     hinted.has_more = !hinted.has_more;
     inject(&mut world, &everyone, 0, hinted);
     world.settle();
-    let rejected = |reason: &&Ignored| matches!(reason, Ignored::Invalid(_));
+    let rejected = |reason: &&IgnoreReason| matches!(reason, IgnoreReason::Invalid(_));
     assert_eq!(world.members[3].ignored.iter().filter(rejected).count(), 2);
     assert_eq!(world.chain(3, &everyone).len(), 1);
     assert!(world.members[3].fatal.is_none());
@@ -172,7 +174,7 @@ fn an_answer_of_another_sender_or_with_another_hint_is_rejected() {
 // CONV-L02, CONV-L03, CONV-L05
 #[test]
 fn a_fenced_conversation_keeps_its_own_traffic_back_and_takes_only_what_recovery_needs() {
-    let (mut world, everyone) = behind(4, 2);
+    let (mut world, everyone) = world_with_lagging_member(4, 2);
     for silent in [1, 2] {
         world.crash(silent);
     }
@@ -191,7 +193,7 @@ fn a_fenced_conversation_keeps_its_own_traffic_back_and_takes_only_what_recovery
         "it catches up behind its fence"
     );
     assert_eq!(status(&world, 3, &everyone), MISSING);
-    assert_eq!(world.count(&everyone, "proposal"), 2);
+    assert_eq!(world.count_messages(&everyone, "proposal"), 2);
     for row in &before {
         assert!(
             outbound(&world, 3)
@@ -202,24 +204,24 @@ fn a_fenced_conversation_keeps_its_own_traffic_back_and_takes_only_what_recovery
     // Proposals and signatures are ignored during recovery.
     let other = world.send(0, &everyone, "meanwhile");
     world.settle();
-    assert!(world.members[3].ignored.contains(&Ignored::NotRecovered));
+    assert!(world.members[3].ignored.contains(&IgnoreReason::NotRecovered));
     world.open(1);
     world.attach(1);
     world.open(2);
     world.attach(2);
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(status(&world, 3, &everyone), ConversationStatus::Recovered);
     for row in &before {
         let ordered = world
             .router
             .log
             .iter()
-            .filter(|ordered| ordered.carries(row.outbound_id))
+            .filter(|ordered| ordered.contains_message(row.outbound_id))
             .count();
         assert_eq!(ordered, 1);
     }
     assert!(world.members[3].sent[&post].is_ok() && world.members[0].sent[&other].is_ok());
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-L01
@@ -244,15 +246,15 @@ fn one_conversation_recovers_while_another_waits() {
     assert!(!world.members[1].sent.contains_key(&there));
     world.open(2);
     world.attach(2);
-    world.run_out();
+    world.run_until_idle();
     assert!(world.members[1].sent[&there].is_ok());
-    world.check(&pair);
-    world.check(&everyone);
+    world.check_invariants(&pair);
+    world.check_invariants(&everyone);
 }
 
 #[test]
 fn a_certified_record_that_shows_a_gap_begins_a_run() {
-    let (mut world, everyone) = behind(4, 4);
+    let (mut world, everyone) = world_with_lagging_member(4, 4);
     // The transport does not report the missed messages. Member 3 discovers the gap from the latest certified
     // record, which the next author sends with its proposal.
     let last = world.router.log.len() as u64;
@@ -260,7 +262,7 @@ fn a_certified_record_that_shows_a_gap_begins_a_run() {
     world.members[3].feeds.insert(feed, last);
     world.send(0, &everyone, "shows the gap");
     world.settle();
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(status(&world, 3, &everyone), ConversationStatus::Recovered);
     assert_eq!(world.chain(3, &everyone), world.chain(0, &everyone));
     assert!(world.members[3].fatal.is_none());
@@ -270,7 +272,7 @@ fn a_certified_record_that_shows_a_gap_begins_a_run() {
 /// posts have expired. A long record travels in its own envelope.
 #[test]
 fn the_record_that_begins_a_run_is_read_again_after_a_crash() {
-    let (mut world, everyone) = behind(4, 3);
+    let (mut world, everyone) = world_with_lagging_member(4, 3);
     world.crash(3);
     assert!(world.post(0, &everyone, &"long ".repeat(4_000)));
     let expired = world.router.log.len() as u64;
@@ -283,7 +285,7 @@ fn the_record_that_begins_a_run_is_read_again_after_a_crash() {
         while world.deliver_one(3) {}
         assert_eq!(status(&world, 3, &everyone), MISSING);
     }
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(world.chain(3, &everyone), world.chain(0, &everyone));
 }
 
@@ -291,7 +293,7 @@ fn the_record_that_begins_a_run_is_read_again_after_a_crash() {
 // recovery ends.
 #[test]
 fn a_fenced_cursor_is_durable_only_with_the_end_of_the_run() {
-    let (mut world, everyone) = behind(4, 3);
+    let (mut world, everyone) = world_with_lagging_member(4, 3);
     let cursors = |world: &World| -> Vec<conclave_conversation::store::rows::TransportCursorRow> {
         world.members[3].store.snapshot().rows().unwrap()
     };
@@ -307,7 +309,7 @@ fn a_fenced_cursor_is_durable_only_with_the_end_of_the_run() {
         world.open(member);
         world.attach(member);
     }
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(status(&world, 3, &everyone), ConversationStatus::Recovered);
     assert_ne!(cursors(&world), before);
 }

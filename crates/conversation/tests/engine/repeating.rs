@@ -54,7 +54,7 @@ fn a_certified_post_asked_for_again_is_answered_at_once_with_its_record_after_a_
 
 // CONV-D08
 #[test]
-fn a_post_of_this_id_with_another_content_or_address_is_refused_and_nothing_is_written() {
+fn a_post_of_this_id_with_another_content_or_address_is_rejected_and_nothing_is_written() {
     let mut world = World::new(3);
     let pair = world.membership(&[0, 1]);
     let everyone = world.everyone();

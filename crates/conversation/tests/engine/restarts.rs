@@ -12,11 +12,11 @@ use super::world::{CrashPoint, World};
 /// The number of random steps in each run.
 const STEPS: usize = 250;
 
-fn draw(randomness: &mut dyn Randomness, below: usize) -> usize {
+fn random_below(randomness: &mut dyn Randomness, below: usize) -> usize {
     usize::from(u16::from_be_bytes(random_array::<2>(randomness))) % below
 }
 
-fn trouble(seed: u64, members: usize) -> (World, Membership) {
+fn run_random_faults(seed: u64, members: usize) -> (World, Membership) {
     let mut world = World::new(members);
     let everyone = world.everyone();
     world.send(0, &everyone, "genesis");
@@ -28,15 +28,15 @@ fn trouble(seed: u64, members: usize) -> (World, Membership) {
     let mut chance = SeededRandomness::new(seed);
     let mut instance = 0;
     for step in 0..STEPS {
-        let member = draw(&mut chance, members);
+        let member = random_below(&mut chance, members);
         if world.members[member].engine.is_none() {
-            if draw(&mut chance, 8) == 0 {
+            if random_below(&mut chance, 8) == 0 {
                 world.open(member);
                 world.attach(member);
             }
             continue;
         }
-        match draw(&mut chance, 100) {
+        match random_below(&mut chance, 100) {
             0..=2 => {
                 let unfinished = world.members[member].bound.len() - world.members[member].sent.len().min(2);
                 if unfinished < 4 {
@@ -52,12 +52,12 @@ fn trouble(seed: u64, members: usize) -> (World, Membership) {
             5 if instance < 3 => {
                 instance += 1;
                 world.router.restart(instance);
-                if draw(&mut chance, 2) == 0 {
+                if random_below(&mut chance, 2) == 0 {
                     world.attach(member);
                 }
             }
             6 => {
-                world.next_timer();
+                world.fire_next_timer();
             }
             7 => world.crash(member),
             8..=50 => {
@@ -71,8 +71,8 @@ fn trouble(seed: u64, members: usize) -> (World, Membership) {
     (world, everyone)
 }
 
-fn require_converged(seed: u64, members: usize) {
-    let (mut world, everyone) = trouble(seed, members);
+fn assert_converged(seed: u64, members: usize) {
+    let (mut world, everyone) = run_random_faults(seed, members);
     world.crash_at.clear();
     for member in 0..members {
         if world.members[member].engine.is_none() {
@@ -80,13 +80,13 @@ fn require_converged(seed: u64, members: usize) {
         }
         world.attach(member);
     }
-    world.run_out();
+    world.run_until_idle();
     // Reconnect, to restart retries that ran out while members were down.
     for member in 0..members {
         world.attach(member);
     }
-    world.run_out();
-    world.check(&everyone);
+    world.run_until_idle();
+    world.check_invariants(&everyone);
     let chain = world.chain(0, &everyone);
     for member in 0..members {
         let this = &world.members[member];
@@ -112,22 +112,22 @@ fn require_converged(seed: u64, members: usize) {
         world.restart(member);
     }
     world.settle();
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 #[test]
 fn pairs_converge_whatever_restarts() {
-    (0..2).for_each(|seed| require_converged(seed, 2));
+    (0..2).for_each(|seed| assert_converged(seed, 2));
 }
 
 #[test]
 fn three_members_converge_whatever_restarts() {
-    (100..102).for_each(|seed| require_converged(seed, 3));
+    (100..102).for_each(|seed| assert_converged(seed, 3));
 }
 
 #[test]
 fn four_members_converge_whatever_restarts() {
-    require_converged(200, 4);
+    assert_converged(200, 4);
 }
 
 // CONV-H18
@@ -162,13 +162,13 @@ fn members_know_each_other_from_what_they_stored_and_ask_nobody() {
     world.settle();
     assert_eq!(world.members[0].ignored.len(), before + 1);
     assert_eq!(world.chain(2, &everyone).len(), 4);
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 /// The post that is locked at the head, if any: its id, whether it is staged, its signers and its voters.
-type Locked = Option<(PostId, bool, Vec<AgentId>, Vec<AgentId>)>;
+type LockedPost = Option<(PostId, bool, Vec<AgentId>, Vec<AgentId>)>;
 
-fn locked(engine: &Engine, of: &Membership) -> Locked {
+fn head_locked_post(engine: &Engine, of: &Membership) -> LockedPost {
     let locked = engine.locked_post(of.conversation_id())?;
     assert!(!locked.is_genesis || engine.conversations().all(|view| view.records == 0));
     Some((
@@ -184,24 +184,24 @@ mod thorough {
 
     #[test]
     fn pairs_converge_in_more_seeds() {
-        (2..8).for_each(|seed| require_converged(seed, 2));
+        (2..8).for_each(|seed| assert_converged(seed, 2));
     }
 
     #[test]
     fn three_members_converge_in_more_seeds() {
-        (102..105).for_each(|seed| require_converged(seed, 3));
+        (102..105).for_each(|seed| assert_converged(seed, 3));
     }
 
     #[test]
     fn four_members_converge_in_more_seeds() {
-        (201..203).for_each(|seed| require_converged(seed, 4));
+        (201..203).for_each(|seed| assert_converged(seed, 4));
     }
 
     #[test]
     fn the_post_that_holds_the_lock_is_known_as_it_was_after_a_restart_at_any_step() {
         let mut world = World::new(3);
         let everyone = world.everyone();
-        let mut seen: Vec<Locked> = Vec::new();
+        let mut seen: Vec<LockedPost> = Vec::new();
         for text in ["genesis", "a post"] {
             world.send(0, &everyone, text);
             for member in (0..3).cycle().take(200) {
@@ -216,8 +216,11 @@ mod thorough {
                 };
                 let opened = Engine::open(this.local(), &this.store.snapshot(), context);
                 let (again, _) = opened.unwrap_or_else(|error| panic!("{error}"));
-                assert_eq!(locked(&again, &everyone), locked(engine, &everyone));
-                seen.push(locked(engine, &everyone));
+                assert_eq!(
+                    head_locked_post(&again, &everyone),
+                    head_locked_post(engine, &everyone)
+                );
+                seen.push(head_locked_post(engine, &everyone));
             }
             assert_eq!(
                 seen.last(),

@@ -6,54 +6,62 @@ use conclave_conversation::engine::timing::RESENDS_MAX;
 use conclave_conversation::engine::{Input, SendError};
 use conclave_conversation::membership::Membership;
 
-use super::scenario::{founded, inject, recovered, request};
-use super::users::world_of;
+use super::scenario::{are_recovered, inject, request, world_with_genesis};
+use super::users::world_with_users;
 use super::world::World;
 
 /// Sets up a conversation in which member 0 has posted while all the other members are offline.
-fn unanswered(members: usize, sleeps: bool) -> (World, Membership) {
-    let (mut world, everyone) = founded(members);
+fn world_with_peers_offline(members: usize, sleeps: bool) -> (World, Membership) {
+    let (mut world, everyone) = world_with_genesis(members);
     world.set_policy(0, |policy| policy.sleeps = sleeps);
     (1..members).for_each(|member| world.crash(member));
     world.send(0, &everyone, "anybody?");
-    world.run_out();
+    world.run_until_idle();
     (world, everyone)
 }
 
 /// Runs `cause`, then runs the world until no timers are left. Returns the kinds of the messages that member
 /// 0 published meanwhile.
-fn sent(world: &mut World, membership: &Membership, cause: impl FnOnce(&mut World)) -> Vec<&'static str> {
-    let before = world.kinds(membership).len();
+fn kinds_sent_after(
+    world: &mut World,
+    membership: &Membership,
+    cause: impl FnOnce(&mut World),
+) -> Vec<&'static str> {
+    let before = world.message_kinds(membership).len();
     cause(world);
-    world.run_out();
-    let kinds = world.kinds(membership).into_iter().skip(before);
+    world.run_until_idle();
+    let kinds = world.message_kinds(membership).into_iter().skip(before);
     kinds
         .filter_map(|(sender, kind)| (sender == 0).then_some(kind))
         .collect()
 }
 
-fn proposals(kinds: &[&str]) -> u32 {
+fn count_proposals(kinds: &[&str]) -> u32 {
     kinds.iter().filter(|kind| **kind == "proposal").count() as u32
 }
 
 /// Restarts member 0 twice, and asserts that it publishes nothing.
 #[track_caller]
-fn require_silence(world: &mut World) {
+fn assert_publishes_nothing(world: &mut World) {
     let before = world.router.log.len();
     for _ in 0..2 {
         world.restart(0);
         world.attach(0);
-        world.run_out();
+        world.run_until_idle();
     }
     assert_eq!(world.router.log.len(), before);
 }
 
 #[test]
 fn a_program_that_sleeps_proposes_once_and_its_starts_send_nothing() {
-    let (mut world, pair) = unanswered(2, true);
-    assert_eq!(world.count(&pair, "proposal"), 2, "the first post, and this one");
-    require_silence(&mut world);
-    let kinds = sent(&mut world, &pair, |world| world.restart(1));
+    let (mut world, pair) = world_with_peers_offline(2, true);
+    assert_eq!(
+        world.count_messages(&pair, "proposal"),
+        2,
+        "the first post, and this one"
+    );
+    assert_publishes_nothing(&mut world);
+    let kinds = kinds_sent_after(&mut world, &pair, |world| world.restart(1));
     assert_eq!(kinds, ["copy", "vote"]);
     assert_eq!(world.members[1].texts().pop().unwrap(), "anybody?");
 }
@@ -61,7 +69,7 @@ fn a_program_that_sleeps_proposes_once_and_its_starts_send_nothing() {
 // CONV-D11
 #[test]
 fn a_program_that_sleeps_proposes_again_what_it_has_not_read_back() {
-    let (mut world, pair) = founded(2);
+    let (mut world, pair) = world_with_genesis(2);
     world.set_policy(0, |policy| policy.sleeps = true);
     world.send(0, &pair, "interrupted");
     world.restart(0);
@@ -71,18 +79,18 @@ fn a_program_that_sleeps_proposes_again_what_it_has_not_read_back() {
 
 #[test]
 fn a_post_behind_a_withheld_proposal_sends_its_notice_and_one_copy() {
-    let (mut world, pair) = unanswered(2, true);
+    let (mut world, pair) = world_with_peers_offline(2, true);
     world.restart(0);
-    let kinds = sent(&mut world, &pair, |world| {
+    let kinds = kinds_sent_after(&mut world, &pair, |world| {
         world.send(0, &pair, "still there?");
     });
     assert_eq!(kinds, ["head", "proposal", "notice"]);
-    require_silence(&mut world);
+    assert_publishes_nothing(&mut world);
 }
 
 #[test]
 fn a_program_that_sleeps_keeps_few_posts_for_a_member_that_never_returns() {
-    let (mut world, pair) = unanswered(2, true);
+    let (mut world, pair) = world_with_peers_offline(2, true);
     for _ in 1..SLEEPERS_UNFINISHED_SENDS_MAX {
         let request = world.send(0, &pair, "more");
         assert!(world.members[0].bound.contains_key(&request));
@@ -93,7 +101,7 @@ fn a_program_that_sleeps_keeps_few_posts_for_a_member_that_never_returns() {
 
 #[test]
 fn a_member_that_returns_after_the_messages_have_expired_gets_them_again() {
-    let (mut world, pair) = unanswered(2, true);
+    let (mut world, pair) = world_with_peers_offline(2, true);
     world.restart(0);
     world.restart(1);
     world.lose_unread(1, &pair);
@@ -104,35 +112,38 @@ fn a_member_that_returns_after_the_messages_have_expired_gets_them_again() {
 // CONV-D11
 #[test]
 fn any_other_agent_sends_one_copy_at_a_restart_and_more_when_a_member_writes() {
-    let (mut world, pair) = unanswered(2, false);
-    assert_eq!(proposals(&sent(&mut world, &pair, |world| world.restart(0))), 1);
+    let (mut world, pair) = world_with_peers_offline(2, false);
+    assert_eq!(
+        count_proposals(&kinds_sent_after(&mut world, &pair, |world| world.restart(0))),
+        1
+    );
     let asked = request(&world, &pair, 1, true);
-    let kinds = sent(&mut world, &pair, |world| {
+    let kinds = kinds_sent_after(&mut world, &pair, |world| {
         inject(world, &pair, 1, asked);
     });
-    assert_eq!(proposals(&kinds), RESENDS_MAX);
+    assert_eq!(count_proposals(&kinds), RESENDS_MAX);
 }
 
 #[test]
 fn the_daily_nudge_resumes_a_conversation_with_a_program_and_skips_one_with_a_device() {
-    let (mut world, pair) = unanswered(2, true);
+    let (mut world, pair) = world_with_peers_offline(2, true);
     world.restart(0);
-    assert!(proposals(&sent(&mut world, &pair, |world| world.handle(0, Input::Nudge))) > 0);
+    assert!(count_proposals(&kinds_sent_after(&mut world, &pair, |world| world.handle(0, Input::Nudge))) > 0);
 
-    let mut world = world_of(&["owner", "dana"]);
+    let mut world = world_with_users(&["owner", "dana"]);
     world.set_policy(0, |policy| policy.sleeps = true);
     world.crash(1);
     assert!(!world.post(0, &world.everyone(), "anybody?"));
     world.restart(0);
     let before = world.router.log.len();
     world.handle(0, Input::Nudge);
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(world.router.log.len(), before);
 }
 
 #[test]
 fn after_a_router_restart_an_unfinished_conversation_asks_once_and_then_waits_for_a_member() {
-    let (mut world, pair) = unanswered(2, true);
+    let (mut world, pair) = world_with_peers_offline(2, true);
     world.crash(0);
     // A backend that was restored from a backup still has the old envelopes.
     let restored = world.router.log.clone();
@@ -140,27 +151,30 @@ fn after_a_router_restart_an_unfinished_conversation_asks_once_and_then_waits_fo
     for old in restored {
         world.router.append(old.envelope, old.messages);
     }
-    assert_eq!(sent(&mut world, &pair, |world| world.restart(0)), ["request"]);
-    require_silence(&mut world);
+    assert_eq!(
+        kinds_sent_after(&mut world, &pair, |world| world.restart(0)),
+        ["request"]
+    );
+    assert_publishes_nothing(&mut world);
     world.restart(1);
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(world.members[1].texts().pop().unwrap(), "anybody?");
-    world.check(&pair);
+    world.check_invariants(&pair);
 }
 
 #[test]
 fn after_a_router_restart_a_finished_conversation_recovers_only_for_a_post_of_either_side() {
     for author in [0, 1] {
-        let (mut world, pair) = founded(2);
+        let (mut world, pair) = world_with_genesis(2);
         for member in [0, 1] {
             world.set_policy(member, |policy| policy.sleeps = true);
         }
         let before = world.router.log.len();
         world.restart_router(1);
-        require_silence(&mut world);
+        assert_publishes_nothing(&mut world);
         assert_eq!(world.router.log.len(), before);
         assert!(world.post(author, &pair, "after the restart"));
-        assert!(recovered(&world, &[0, 1], &pair));
+        assert!(are_recovered(&world, &[0, 1], &pair));
     }
 }
 
@@ -172,12 +186,12 @@ fn after_a_router_restart_a_first_post_that_nobody_has_seen_is_proposed_anew_onc
     world.crash(1);
     assert!(!world.post(0, &pair, "hello"));
     assert_eq!(
-        proposals(&sent(&mut world, &pair, |world| world.restart_router(1))),
+        count_proposals(&kinds_sent_after(&mut world, &pair, |world| world.restart_router(1))),
         1
     );
-    require_silence(&mut world);
+    assert_publishes_nothing(&mut world);
     world.restart(1);
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(world.members[1].texts(), ["hello"]);
 }
 
@@ -192,6 +206,6 @@ fn a_program_takes_back_the_first_post_that_a_member_stored_before_the_router_re
     let locked = world.engine(1).locked_post(direct.conversation_id());
     assert!(locked.is_some_and(|post| post.is_stored));
     world.restart_router(1);
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(world.chain(0, &direct).len(), 1);
 }

@@ -2,41 +2,41 @@
 
 use conclave_conversation::binding::{Hint, HintedMessage};
 use conclave_conversation::engine::limits::LOOK_AHEAD_OPENED_MAX;
-use conclave_conversation::engine::{Batch, Choice, Feed, Input, Stage, Transmit};
+use conclave_conversation::engine::{Batch, ConsentChoice, Feed, Input, PublishAttempt, Stage};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_conversation::test_support::wire;
 use conclave_conversation::values::{ActionCore, ClosedValue, DirectPacket, EvidenceMessages, RecordHash};
 
-use super::byhand::{certified, post, record_of, signature, vote_for};
+use super::builders::{certified_record, post, record_hash_for, signature, vote_for};
 use super::world::World;
 
 const AWAY: usize = 3;
 
 /// Sets up a four-member conversation with one post. Member 3 has accepted the conversation and gone offline.
-fn left() -> (World, Membership) {
+fn world_with_member_away() -> (World, Membership) {
     let mut world = World::new(4);
     let everyone = world.everyone();
     assert!(world.post(0, &everyone, "first"));
-    world.choose(AWAY, Choice::Accept(everyone.clone()));
+    world.choose(AWAY, ConsentChoice::Accept(everyone.clone()));
     world.members[AWAY].sees_unread = true;
     world.crash(AWAY);
     (world, everyone)
 }
 
-fn miss(world: &mut World, everyone: &Membership, posts: usize) {
+fn post_while_away(world: &mut World, everyone: &Membership, posts: usize) {
     for number in 0..posts {
         assert!(world.post(0, everyone, &format!("post {number}")));
     }
 }
 
 /// Brings member 3 back online, and returns the kinds of the messages that it sends while catching up.
-fn come_back(world: &mut World, everyone: &Membership) -> Vec<&'static str> {
-    let before = world.kinds(everyone).len();
+fn return_and_catch_up(world: &mut World, everyone: &Membership) -> Vec<&'static str> {
+    let before = world.message_kinds(everyone).len();
     world.restart(AWAY);
     while world.deliver_one(AWAY) {}
     world.settle();
-    let sent = world.kinds(everyone).split_off(before);
+    let sent = world.message_kinds(everyone).split_off(before);
     let own = sent.into_iter().filter(|(sender, _)| *sender == AWAY);
     own.map(|(_, kind)| kind).collect()
 }
@@ -52,17 +52,17 @@ fn read_one(world: &mut World) {
 
 /// Returns the kinds of the messages that a member sends when it takes part in certifying `posts` posts in
 /// the normal way.
-fn usual(posts: usize) -> Vec<&'static str> {
+fn usual_message_kinds(posts: usize) -> Vec<&'static str> {
     ["signature", "copy", "vote"].repeat(posts)
 }
 
 fn assert_caught_up(world: &mut World, everyone: &Membership) {
     assert_eq!(world.chain(AWAY, everyone), world.chain(0, everyone));
-    world.check(everyone);
+    world.check_invariants(everyone);
 }
 
 fn inject(world: &mut World, everyone: &Membership, sender: usize, packet: impl Into<DirectPacket>) {
-    let message = world.outer(sender, everyone, &packet.into().encode());
+    let message = world.seal_outer(sender, everyone, &packet.into().encode());
     world.inject(everyone, message);
 }
 
@@ -75,13 +75,13 @@ fn inject_false_head(world: &mut World, everyone: &Membership, record: RecordHas
 #[test]
 fn a_missed_post_costs_one_opened_message_and_nothing_is_sent_but_for_the_last_two() {
     let opened = [4, 10].map(|posts| {
-        let (mut world, everyone) = left();
-        miss(&mut world, &everyone, posts);
-        assert_eq!(come_back(&mut world, &everyone), usual(2));
+        let (mut world, everyone) = world_with_member_away();
+        post_while_away(&mut world, &everyone, posts);
+        assert_eq!(return_and_catch_up(&mut world, &everyone), usual_message_kinds(2));
         assert_caught_up(&mut world, &everyone);
         let texts = (0..posts).map(|number| format!("post {number}"));
         assert!(world.members[AWAY].texts().ends_with(&Vec::from_iter(texts)));
-        world.engine(AWAY).work().opened
+        world.engine(AWAY).work_counters().opened
     });
     assert_eq!(opened[1] - opened[0], 6);
 }
@@ -89,28 +89,28 @@ fn a_missed_post_costs_one_opened_message_and_nothing_is_sent_but_for_the_last_t
 #[test]
 fn a_member_that_is_one_post_behind_opens_nothing_twice() {
     let opened = [false, true].map(|sees_unread| {
-        let (mut world, everyone) = left();
+        let (mut world, everyone) = world_with_member_away();
         world.members[AWAY].sees_unread = sees_unread;
-        miss(&mut world, &everyone, 2);
-        assert_eq!(come_back(&mut world, &everyone), usual(2));
-        world.engine(AWAY).work().opened
+        post_while_away(&mut world, &everyone, 2);
+        assert_eq!(return_and_catch_up(&mut world, &everyone), usual_message_kinds(2));
+        world.engine(AWAY).work_counters().opened
     });
     assert_eq!(opened[0], opened[1]);
 }
 
 #[test]
 fn missed_posts_share_one_commit() {
-    let (mut world, everyone) = left();
-    miss(&mut world, &everyone, 8);
+    let (mut world, everyone) = world_with_member_away();
+    post_while_away(&mut world, &everyone, 8);
     world.restart(AWAY);
     let mut batch = Batch::default();
     let transitions = loop {
         let input = world.take_unread(AWAY).unwrap();
         let unread = world.unread(AWAY);
-        batch.add(world.drive(AWAY, |engine, context| {
-            engine.handle_before(input, &unread, context)
+        batch.add(world.call_engine(AWAY, |engine, context| {
+            engine.handle_with_unread(input, &unread, context)
         }));
-        let step = world.drive(AWAY, |engine, context| batch.end(engine, context));
+        let step = world.call_engine(AWAY, |engine, context| batch.end(engine, context));
         if !step.transitions.is_empty() {
             break step.transitions;
         }
@@ -119,20 +119,20 @@ fn missed_posts_share_one_commit() {
     assert_eq!(count(|next| matches!(next, Transition::CertifyRecord(_))), 6);
     assert!(count(|next| matches!(next, Transition::AdvanceCursor(_))) <= 7);
     world.members[AWAY].store.apply(&transitions).unwrap();
-    come_back(&mut world, &everyone);
+    return_and_catch_up(&mut world, &everyone);
     assert_caught_up(&mut world, &everyone);
 }
 
 #[test]
 fn a_post_of_the_returning_member_is_not_proposed_at_heads_that_have_a_successor() {
-    let (mut world, everyone) = left();
-    miss(&mut world, &everyone, 8);
+    let (mut world, everyone) = world_with_member_away();
+    post_while_away(&mut world, &everyone, 8);
     world.restart(AWAY);
     read_one(&mut world);
     let request = world.send(AWAY, &everyone, "I am back");
     world.settle();
     assert!(world.members[AWAY].sent[&request].is_ok());
-    let kinds = world.kinds(&everyone);
+    let kinds = world.message_kinds(&everyone);
     let proposals = kinds.iter().filter(|sent| **sent == (AWAY, "proposal"));
     assert_eq!(proposals.count(), 2, "after each of the last two posts");
     assert_caught_up(&mut world, &everyone);
@@ -143,9 +143,9 @@ fn a_post_of_the_returning_member_is_not_proposed_at_heads_that_have_a_successor
 /// member 3's vote.
 #[test]
 fn a_record_without_a_successor_gets_the_vote_that_the_others_need() {
-    let (mut world, everyone) = left();
-    miss(&mut world, &everyone, 2);
-    world.deviants.push(2);
+    let (mut world, everyone) = world_with_member_away();
+    post_while_away(&mut world, &everyone, 2);
+    world.byzantine.push(2);
     world.crash(2);
     let request = world.send(0, &everyone, "last");
     world.settle();
@@ -156,29 +156,29 @@ fn a_record_without_a_successor_gets_the_vote_that_the_others_need() {
     };
     (core.post_intent_hash, core.post_intent) = (locked.intent.hash(), locked.intent.clone());
     let signature = signature(&world, 2, action.hash());
-    let message = world.outer(2, &everyone, &signature.encoded().to_canonical_bytes());
+    let message = world.seal_outer(2, &everyone, &signature.encoded().to_canonical_bytes());
     world.inject(&everyone, message);
     world.settle();
-    let whole: DirectPacket = certified(&world, &everyone, &action, &[0, 1, 2])
+    let whole: DirectPacket = certified_record(&world, &everyone, &action, &[0, 1, 2])
         .to_value()
         .into();
-    let message = world.outer_sealed_away(2, &everyone, &whole.encode(), &[0, 1]);
+    let message = world.seal_outer_except(2, &everyone, &whole.encode(), &[0, 1]);
     world.inject(&everyone, message);
     world.settle();
     assert!(!world.members[0].sent.contains_key(&request));
-    assert_eq!(come_back(&mut world, &everyone), usual(1));
+    assert_eq!(return_and_catch_up(&mut world, &everyone), usual_message_kinds(1));
     assert!(world.members[0].sent[&request].is_ok());
     assert_caught_up(&mut world, &everyone);
 }
 
 #[test]
 fn of_two_proposals_that_each_follow_the_head_the_returning_member_signs_the_first() {
-    let (mut world, everyone) = left();
-    miss(&mut world, &everyone, 3);
+    let (mut world, everyone) = world_with_member_away();
+    post_while_away(&mut world, &everyone, 3);
     let first = world.send(1, &everyone, "first to arrive");
     world.send(2, &everyone, "second to arrive");
     world.settle();
-    assert_eq!(come_back(&mut world, &everyone), usual(2));
+    assert_eq!(return_and_catch_up(&mut world, &everyone), usual_message_kinds(2));
     let post_id = world.members[1].bound[&first];
     let own = Stage::ActionSigned {
         by: world.members[AWAY].id(),
@@ -189,19 +189,19 @@ fn of_two_proposals_that_each_follow_the_head_the_returning_member_signs_the_fir
 
 #[test]
 fn a_record_without_a_quorum_is_neither_applied_nor_a_successor() {
-    let (mut world, everyone) = left();
-    miss(&mut world, &everyone, 2);
+    let (mut world, everyone) = world_with_member_away();
+    post_while_away(&mut world, &everyone, 2);
     let action = post(&world, &everyone, 2, "forged");
-    let mut forged = certified(&world, &everyone, &action, &[0, 1, 2]).to_value();
-    let own = vote_for(&world, &everyone, 2, record_of(&everyone, &action));
+    let mut forged = certified_record(&world, &everyone, &action, &[0, 1, 2]).to_value();
+    let own = vote_for(&world, &everyone, 2, record_hash_for(&everyone, &action));
     forged.durability_certificate.votes = EvidenceMessages::new(vec![own.encoded().clone()]).unwrap();
     let last = *world.chain(0, &everyone).last().unwrap();
     let head = world.history(0, &everyone).pop().unwrap().record_core.to_action();
-    assert_eq!(record_of(&everyone, &head), last);
-    let head = certified(&world, &everyone, &head, &[0, 1, 2]).to_value();
+    assert_eq!(record_hash_for(&everyone, &head), last);
+    let head = certified_record(&world, &everyone, &head, &[0, 1, 2]).to_value();
     inject(&mut world, &everyone, 2, head);
     inject(&mut world, &everyone, 2, forged);
-    assert_eq!(come_back(&mut world, &everyone), usual(1));
+    assert_eq!(return_and_catch_up(&mut world, &everyone), usual_message_kinds(1));
     assert_eq!(world.chain(AWAY, &everyone).last(), Some(&last));
 }
 
@@ -209,32 +209,32 @@ fn a_record_without_a_quorum_is_neither_applied_nor_a_successor() {
 fn a_false_head_hides_no_true_one_and_costs_one_more_opening() {
     const FALSE_HEADS: usize = 4;
     let opened = [false, true].map(|lies| {
-        let (mut world, everyone) = left();
+        let (mut world, everyone) = world_with_member_away();
         for salt in 0..FALSE_HEADS as u8 {
-            miss(&mut world, &everyone, 1);
+            post_while_away(&mut world, &everyone, 1);
             let head = *world.chain(0, &everyone).last().unwrap();
             if lies {
                 inject_false_head(&mut world, &everyone, head, salt);
             }
         }
-        miss(&mut world, &everyone, 3);
-        assert_eq!(come_back(&mut world, &everyone), usual(2));
+        post_while_away(&mut world, &everyone, 3);
+        assert_eq!(return_and_catch_up(&mut world, &everyone), usual_message_kinds(2));
         assert_caught_up(&mut world, &everyone);
-        world.engine(AWAY).work().opened
+        world.engine(AWAY).work_counters().opened
     });
     assert_eq!(opened[1] - opened[0], FALSE_HEADS as u64);
 }
 
 #[test]
 fn one_step_opens_few_of_many_false_heads() {
-    let (mut world, everyone) = left();
-    miss(&mut world, &everyone, 1);
+    let (mut world, everyone) = world_with_member_away();
+    post_while_away(&mut world, &everyone, 1);
     for salt in 0..40 {
         inject_false_head(&mut world, &everyone, RecordHash::from_bytes([salt; 32]), salt);
     }
     world.restart(AWAY);
     read_one(&mut world);
-    let opened = world.engine(AWAY).work().opened;
+    let opened = world.engine(AWAY).work_counters().opened;
     // The limit applies to the messages opened while looking ahead. The envelope that was actually delivered
     // may account for one more.
     assert!((LOOK_AHEAD_OPENED_MAX..=LOOK_AHEAD_OPENED_MAX + 1).contains(&(opened as usize)));
@@ -242,41 +242,44 @@ fn one_step_opens_few_of_many_false_heads() {
 
 #[test]
 fn a_missing_head_interrupts_the_look_ahead_and_does_not_end_it() {
-    let (mut world, everyone) = left();
-    miss(&mut world, &everyone, 3);
+    let (mut world, everyone) = world_with_member_away();
+    post_while_away(&mut world, &everyone, 3);
     let request = world.send(0, &everyone, "without a head");
-    let transmit = world.answer(0, Transmit::accepted);
+    let transmit = world.respond(0, PublishAttempt::accepted_outcome);
     world.inject(&everyone, transmit.messages[1].clone());
     world.settle();
     assert!(world.members[0].sent[&request].is_ok());
-    miss(&mut world, &everyone, 6);
-    assert_eq!(come_back(&mut world, &everyone), usual(2 + 2));
+    post_while_away(&mut world, &everyone, 6);
+    assert_eq!(
+        return_and_catch_up(&mut world, &everyone),
+        usual_message_kinds(2 + 2)
+    );
     assert_caught_up(&mut world, &everyone);
 }
 
 #[test]
 fn a_quota_stops_the_look_ahead_where_it_stops_reading() {
     let records = [false, true].map(|sees_unread| {
-        let (mut world, everyone) = left();
+        let (mut world, everyone) = world_with_member_away();
         world.members[AWAY].sees_unread = sees_unread;
-        miss(&mut world, &everyone, 2);
+        post_while_away(&mut world, &everyone, 2);
         // Set the quota so that the posts made so far use it up exactly.
-        world.choose(1, Choice::Accept(everyone.clone()));
+        world.choose(1, ConsentChoice::Accept(everyone.clone()));
         let used_bytes = world.engine(1).contacts().map(|contact| contact.used_bytes).max();
         world.members[AWAY].policy.contact_bytes = used_bytes.unwrap();
-        miss(&mut world, &everyone, 6);
-        come_back(&mut world, &everyone);
+        post_while_away(&mut world, &everyone, 6);
+        return_and_catch_up(&mut world, &everyone);
         assert_eq!(
-            world.engine(AWAY).used_up_by(everyone.conversation_id()),
+            world.engine(AWAY).quota_exhausted_by(everyone.conversation_id()),
             Some(world.members[0].id())
         );
         let records = world.chain(AWAY, &everyone).len();
         while world
             .engine(AWAY)
-            .used_up_by(everyone.conversation_id())
+            .quota_exhausted_by(everyone.conversation_id())
             .is_some()
         {
-            world.choose(AWAY, Choice::Accept(everyone.clone()));
+            world.choose(AWAY, ConsentChoice::Accept(everyone.clone()));
             world.settle();
         }
         assert_caught_up(&mut world, &everyone);
@@ -292,20 +295,20 @@ fn a_strangers_conversation_gets_no_look_ahead() {
     assert!(world.post(0, &everyone, "first"));
     world.members[AWAY].sees_unread = true;
     world.crash(AWAY);
-    miss(&mut world, &everyone, 4);
-    assert_eq!(come_back(&mut world, &everyone), usual(4));
+    post_while_away(&mut world, &everyone, 4);
+    assert_eq!(return_and_catch_up(&mut world, &everyone), usual_message_kinds(4));
 }
 
 #[test]
 fn a_recovering_member_does_not_look_ahead() {
-    let (mut world, everyone) = left();
-    miss(&mut world, &everyone, 4);
+    let (mut world, everyone) = world_with_member_away();
+    post_while_away(&mut world, &everyone, 4);
     world.restart(AWAY);
     let conversation_id = *everyone.conversation_id();
     world.handle(AWAY, Input::FeedGap { conversation_id });
     read_one(&mut world);
     assert_eq!(world.chain(AWAY, &everyone).len(), 1);
-    world.run_out();
+    world.run_until_idle();
     assert_caught_up(&mut world, &everyone);
 }
 
@@ -315,13 +318,13 @@ mod thorough {
     #[test]
     fn a_crash_at_any_envelope_of_the_return_loses_and_repeats_no_post() {
         for envelopes in [1, 2, 3, 10, 20] {
-            let (mut world, everyone) = left();
-            miss(&mut world, &everyone, 5);
+            let (mut world, everyone) = world_with_member_away();
+            post_while_away(&mut world, &everyone, 5);
             world.restart(AWAY);
             for _ in 0..envelopes {
                 read_one(&mut world);
             }
-            come_back(&mut world, &everyone);
+            return_and_catch_up(&mut world, &everyone);
             assert_caught_up(&mut world, &everyone);
         }
     }

@@ -15,8 +15,8 @@ use conclave_conversation::values::{
 use conclave_conversation::verification::VerifiedActionCertifiedRecord;
 use conclave_crypto::{RouterInstanceId, WIRE_VERSION};
 
-use super::byhand;
-use super::world::{World, kind_of};
+use super::builders;
+use super::world::{World, plaintext_kind};
 
 pub(crate) const MISSING: ConversationStatus = ConversationStatus::Recovering {
     reason: RecoveryReason::HistoryMissing,
@@ -25,7 +25,7 @@ pub(crate) const MISSING: ConversationStatus = ConversationStatus::Recovering {
 /// The Router instance that every test world starts with.
 pub(crate) const FIRST_INSTANCE: RouterInstanceId = RouterInstanceId::from_bytes([0; 16]);
 
-pub(crate) fn founded(members: usize) -> (World, Membership) {
+pub(crate) fn world_with_genesis(members: usize) -> (World, Membership) {
     let mut world = World::new(members);
     let everyone = world.everyone();
     world.send(0, &everyone, "genesis");
@@ -34,7 +34,7 @@ pub(crate) fn founded(members: usize) -> (World, Membership) {
 }
 
 /// Sets up a conversation with `posts` certified posts, of which the last member has seen only the first.
-pub(crate) fn behind(members: usize, posts: usize) -> (World, Membership) {
+pub(crate) fn world_with_lagging_member(members: usize, posts: usize) -> (World, Membership) {
     let mut world = World::new(members);
     let everyone = world.everyone();
     world.send(0, &everyone, "post 0");
@@ -50,8 +50,8 @@ pub(crate) fn behind(members: usize, posts: usize) -> (World, Membership) {
 }
 
 /// Sets up a conversation in which only member 0 runs. The test builds the others' messages.
-fn founded_alone(members: usize) -> (World, Membership) {
-    let (mut world, everyone) = founded(members);
+fn lone_member_with_genesis(members: usize) -> (World, Membership) {
+    let (mut world, everyone) = world_with_genesis(members);
     for silent in 1..members {
         world.crash(silent);
     }
@@ -59,62 +59,62 @@ fn founded_alone(members: usize) -> (World, Membership) {
 }
 
 /// Sets up four members after a Router restart. Only member 0 runs.
-pub(crate) fn alone() -> (World, Membership) {
-    alone_of(4)
+pub(crate) fn lone_member_after_restart() -> (World, Membership) {
+    lone_member_after_restart_of(4)
 }
 
-/// Sets up `members` members after a Router restart, with only member 0 running. See [`alone`].
-pub(crate) fn alone_of(members: usize) -> (World, Membership) {
-    let (mut world, everyone) = founded_alone(members);
+/// Sets up `members` members after a Router restart, with only member 0 running. See [`lone_member_after_restart`].
+pub(crate) fn lone_member_after_restart_of(members: usize) -> (World, Membership) {
+    let (mut world, everyone) = lone_member_with_genesis(members);
     world.restart_router(1);
     world.settle();
     (world, everyone)
 }
 
 /// Sets up a conversation in which only member 0 runs and has a gap in its feed.
-pub(crate) fn behind_a_gap(members: usize) -> (World, Membership) {
-    let (mut world, everyone) = founded_alone(members);
+pub(crate) fn lone_member_with_feed_gap(members: usize) -> (World, Membership) {
+    let (mut world, everyone) = lone_member_with_genesis(members);
     world.lose_unread(0, &everyone);
     world.settle();
     (world, everyone)
 }
 
-/// Sets up the scenario of [`alone`], then lets member 0 finish catching up and vote to re-anchor at its
+/// Sets up the scenario of [`lone_member_after_restart`], then lets member 0 finish catching up and vote to re-anchor at its
 /// head.
-pub(crate) fn settled() -> (World, Membership) {
-    let (mut world, everyone) = alone();
-    nothing_follows(&mut world, &everyone, &[1, 2]);
+pub(crate) fn lone_member_after_catch_up() -> (World, Membership) {
+    let (mut world, everyone) = lone_member_after_restart();
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
     assert_eq!(rows::<ReanchorRow>(&world, 0).len(), 1);
     (world, everyone)
 }
 
 /// Makes each of `responders` reply to member 0's last catch-up request with "incomplete", meaning that it
 /// has no later item.
-pub(crate) fn nothing_follows(world: &mut World, everyone: &Membership, responders: &[usize]) {
-    let question = question(world, everyone);
+pub(crate) fn respond_incomplete(world: &mut World, everyone: &Membership, responders: &[usize]) {
+    let question = last_catch_up_request(world, everyone);
     for responder in responders {
-        let answer = byhand::answer(world, *responder, &question, None, false);
-        inject(world, everyone, *responder, answer);
+        let response = builders::catch_up_response(world, *responder, &question, None, false);
+        inject(world, everyone, *responder, response);
     }
     world.settle();
 }
 
 /// Makes `responder` reply to member 0's last catch-up request with a page that contains `item`.
-pub(crate) fn follows(
+pub(crate) fn respond_with_item(
     world: &mut World,
     everyone: &Membership,
     responder: usize,
     item: impl Into<CatchUpItem>,
     has_more: bool,
 ) {
-    let question = question(world, everyone);
-    let answer = byhand::answer(world, responder, &question, Some(item.into()), has_more);
-    inject(world, everyone, responder, answer);
+    let question = last_catch_up_request(world, everyone);
+    let response = builders::catch_up_response(world, responder, &question, Some(item.into()), has_more);
+    inject(world, everyone, responder, response);
     world.settle();
 }
 
 /// Returns member 0's last catch-up request.
-pub(crate) fn question(world: &World, everyone: &Membership) -> CatchUpRequest {
+pub(crate) fn last_catch_up_request(world: &World, everyone: &Membership) -> CatchUpRequest {
     match packets(world, everyone, 0, "request").pop() {
         Some(DirectPacket::CatchUpRequest(request)) => *request,
         other => panic!("{other:?}"),
@@ -122,7 +122,7 @@ pub(crate) fn question(world: &World, everyone: &Membership) -> CatchUpRequest {
 }
 
 /// Publishes `record` and the votes of `voters` for it, all as messages from `sender`.
-pub(crate) fn show(
+pub(crate) fn publish_record_and_votes(
     world: &mut World,
     everyone: &Membership,
     sender: usize,
@@ -131,22 +131,22 @@ pub(crate) fn show(
 ) {
     inject(world, everyone, sender, record.to_value());
     for voter in voters {
-        let vote = byhand::vote_for(world, everyone, *voter, *record.record().hash());
+        let vote = builders::vote_for(world, everyone, *voter, *record.record().hash());
         inject_plaintext(world, everyone, *voter, &vote.encoded().to_canonical_bytes());
     }
     world.settle();
 }
 
 /// Makes `holders` stage a post that nobody can certify, then restarts the Router.
-pub(crate) fn with_holders(members: usize, holders: &[usize]) -> (World, Membership) {
-    let (mut world, everyone) = staged_at(members, holders);
+pub(crate) fn restart_with_staged_post(members: usize, holders: &[usize]) -> (World, Membership) {
+    let (mut world, everyone) = world_with_staged_post(members, holders);
     world.restart_router(1);
     (world, everyone)
 }
 
 /// Makes `holders` stage a post by member 0. No vote for it reaches the Router.
-pub(crate) fn staged_at(members: usize, holders: &[usize]) -> (World, Membership) {
-    let (mut world, everyone) = founded(members);
+pub(crate) fn world_with_staged_post(members: usize, holders: &[usize]) -> (World, Membership) {
+    let (mut world, everyone) = world_with_genesis(members);
     world.send(0, &everyone, "staged");
     // Every member signs, but only the holders read enough signatures to stage the record. No vote reaches
     // the Router.
@@ -176,7 +176,7 @@ pub(crate) fn status(world: &World, member: usize, membership: &Membership) -> C
     world.members[member].status[membership.conversation_id()]
 }
 
-pub(crate) fn recovered(world: &World, members: &[usize], membership: &Membership) -> bool {
+pub(crate) fn are_recovered(world: &World, members: &[usize], membership: &Membership) -> bool {
     members
         .iter()
         .all(|member| status(world, *member, membership) == ConversationStatus::Recovered)
@@ -187,7 +187,7 @@ pub(crate) fn recovered(world: &World, members: &[usize], membership: &Membershi
 pub(crate) fn rows<R: Row>(world: &World, member: usize) -> Vec<R> {
     let store = &world.members[member].store;
     let rows = match R::TABLE {
-        Table::ProposalLocks | Table::StagedRecords | Table::ProtocolEvidence => store.unfolded(),
+        Table::ProposalLocks | Table::StagedRecords | Table::ProtocolEvidence => store.unfolded_snapshot(),
         _ => store.snapshot(),
     };
     rows.rows().unwrap()
@@ -230,11 +230,15 @@ pub(crate) fn packets(
     kind: &str,
 ) -> Vec<DirectPacket> {
     let of_kind = |(from, plaintext): (usize, Plaintext)| match plaintext {
-        plaintext if from != sender || kind_of(&plaintext) != kind => None,
+        plaintext if from != sender || plaintext_kind(&plaintext) != kind => None,
         Plaintext::Packet(packet) => Some(packet),
         Plaintext::Evidence(_) | Plaintext::Notice(_) => None,
     };
-    world.opened(membership).into_iter().filter_map(of_kind).collect()
+    world
+        .opened_messages(membership)
+        .into_iter()
+        .filter_map(of_kind)
+        .collect()
 }
 
 pub(crate) fn pages(world: &World, membership: &Membership, sender: usize) -> Vec<CatchUpPage> {
@@ -250,9 +254,9 @@ pub(crate) fn pages(world: &World, membership: &Membership, sender: usize) -> Ve
 
 pub(crate) fn plaintexts(world: &World, membership: &Membership, sender: usize, kind: &str) -> Vec<Vec<u8>> {
     world
-        .opened(membership)
+        .opened_messages(membership)
         .into_iter()
-        .filter(|(from, plaintext)| *from == sender && kind_of(plaintext) == kind)
+        .filter(|(from, plaintext)| *from == sender && plaintext_kind(plaintext) == kind)
         .map(|(_, plaintext): (_, Plaintext)| plaintext.encode())
         .collect()
 }
@@ -276,7 +280,7 @@ pub(crate) fn request(
 }
 
 /// Builds the re-anchor body that an honest member would build at its head.
-pub(crate) fn body(
+pub(crate) fn reanchor_body(
     world: &World,
     member: usize,
     membership: &Membership,
@@ -306,7 +310,7 @@ pub(crate) fn vote(world: &World, signer: usize, body: &ReanchorBody) -> Verifie
 
 /// Seals `plaintext` as `sender` and publishes it, bypassing that member's engine.
 pub(crate) fn inject_plaintext(world: &mut World, membership: &Membership, sender: usize, plaintext: &[u8]) {
-    let message = world.outer(sender, membership, plaintext);
+    let message = world.seal_outer(sender, membership, plaintext);
     world.inject(membership, message);
 }
 
@@ -318,7 +322,7 @@ pub(crate) fn inject(
     packet: impl Into<DirectPacket>,
 ) {
     let packet: DirectPacket = packet.into();
-    let message = world.outer(sender, membership, &packet.encode());
+    let message = world.seal_outer(sender, membership, &packet.encode());
     world.inject(membership, message);
 }
 

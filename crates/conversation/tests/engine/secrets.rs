@@ -2,13 +2,13 @@
 //! lowest ids.
 
 use conclave_conversation::binding::{ConversationSecret, Epoch, Invitation, TopicKeys, seal_invitation};
-use conclave_conversation::engine::timing::ANSWER_INTERVAL_MS;
-use conclave_conversation::engine::{Feed, Ignored, SendError, TimerId};
+use conclave_conversation::engine::timing::SECRET_RESEND_INTERVAL_MS;
+use conclave_conversation::engine::{Feed, IgnoreReason, SendError, TimerId};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{StagedRecordRow, WatchedConversationRow};
 use conclave_conversation::values::{ClosedValue, DirectPacket};
 
-use super::byhand::{copy_of, signature};
+use super::builders::{record_copy, signature};
 use super::scenario::{inject_plaintext, packets, rows};
 use super::world::{CrashPoint, World};
 
@@ -21,7 +21,12 @@ fn group(members: usize) -> (World, Membership) {
 }
 
 /// Delivers a hand-built invitation with `secret` from `sender` to `receiver`.
-pub(crate) fn name(world: &mut World, sender: usize, receiver: usize, secret: Option<ConversationSecret>) {
+pub(crate) fn send_secret(
+    world: &mut World,
+    sender: usize,
+    receiver: usize,
+    secret: Option<ConversationSecret>,
+) {
     let everyone = world.everyone();
     let card = world.members[receiver].agent.card.clone();
     let from = &mut world.members[sender];
@@ -40,27 +45,27 @@ pub(crate) fn name(world: &mut World, sender: usize, receiver: usize, secret: Op
     while world.deliver_one(receiver) {}
 }
 
-/// Makes `beginner` send the first post while `away` is offline. `away` then comes back online, but skips the
+/// Makes `initiator` send the first post while `away` is offline. `away` then comes back online, but skips the
 /// invitations that it missed.
-fn begin_without(world: &mut World, beginner: usize, away: usize) {
+fn start_without(world: &mut World, initiator: usize, away: usize) {
     world.members[away].online = false;
-    assert!(!world.post(beginner, &world.everyone(), "first"));
+    assert!(!world.post(initiator, &world.everyone(), "first"));
     let end = world.router.log.len() as u64;
     world.members[away].feeds.insert(Feed::Invitations, end);
     world.members[away].online = true;
 }
 
-fn secret_of(world: &World, member: usize) -> Option<ConversationSecret> {
+fn member_secret(world: &World, member: usize) -> Option<ConversationSecret> {
     world
         .engine(member)
         .topic_keys(world.everyone().conversation_id())
         .map(TopicKeys::secret)
 }
 
-fn require_begun(world: &World, posts: usize) {
+fn assert_started(world: &World, posts: usize) {
     let everyone = world.everyone();
     for member in 0..everyone.len() {
-        assert_eq!(secret_of(world, member), Some(world.keys(&everyone).secret()));
+        assert_eq!(member_secret(world, member), Some(world.keys(&everyone).secret()));
         assert_eq!(world.chain(member, &everyone).len(), posts, "member {member}");
         assert!(
             rows::<WatchedConversationRow>(world, member)
@@ -72,14 +77,14 @@ fn require_begun(world: &World, posts: usize) {
 
 #[test]
 fn any_members_that_begin_at_once_end_on_one_topic_without_a_timer() {
-    for beginners in [&[1][..], &[3], &[0, 1], &[0, 3], &[2, 3], &[3, 2, 1, 0]] {
+    for initiators in [&[1][..], &[3], &[0, 1], &[0, 3], &[2, 3], &[3, 2, 1, 0]] {
         let (mut world, everyone) = group(4);
-        for beginner in beginners {
-            world.send(*beginner, &everyone, "first");
+        for initiator in initiators {
+            world.send(*initiator, &everyone, "first");
         }
         world.settle();
-        require_begun(&world, beginners.len());
-        world.check(&everyone);
+        assert_started(&world, initiators.len());
+        world.check_invariants(&everyone);
     }
 }
 
@@ -89,17 +94,17 @@ fn a_beginning_waits_for_the_first_two_and_names_them() {
     world.crash(0);
     world.crash(1);
     world.send(2, &everyone, "first");
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(
         world.members[2].stall(&everyone).unwrap().members,
         everyone.agent_ids()[..2]
     );
     world.restart(1);
     world.settle();
-    assert_eq!(world.count(&everyone, "signature"), 3);
+    assert_eq!(world.count_messages(&everyone, "signature"), 3);
     world.restart(0);
     world.settle();
-    require_begun(&world, 1);
+    assert_started(&world, 1);
 }
 
 #[test]
@@ -109,31 +114,34 @@ fn a_beginner_without_the_secret_keeps_trying_while_it_is_offline() {
     let request = world.send(2, &everyone, "first");
     for _ in 0..100 {
         world.settle();
-        world.next_timer();
+        world.fire_next_timer();
     }
     assert!(matches!(
         world.members[2].sent[&request],
         Err(SendError::DeliveryPending { .. })
     ));
     world.members[2].online = true;
-    world.run_out();
-    require_begun(&world, 1);
+    world.run_until_idle();
+    assert_started(&world, 1);
 }
 
 #[test]
 fn the_secret_is_named_at_most_once_a_second_and_still_after_a_crash() {
     let (mut world, everyone) = group(3);
-    name(&mut world, 2, 0, None);
+    send_secret(&mut world, 2, 0, None);
     assert_eq!(world.members[0].transmits.len(), 1);
     world.restart(0);
     assert!(world.transmit_one(0));
     for _ in 0..5 {
-        name(&mut world, 2, 0, None);
+        send_secret(&mut world, 2, 0, None);
     }
     assert!(!world.transmit_one(0));
     let timer = TimerId::Announce(*everyone.conversation_id());
-    assert_eq!(world.members[0].timers[&timer], world.now_ms + ANSWER_INTERVAL_MS);
-    world.next_timer();
+    assert_eq!(
+        world.members[0].timers[&timer],
+        world.now_ms + SECRET_RESEND_INTERVAL_MS
+    );
+    world.fire_next_timer();
     assert!(world.transmit_one(0));
     world.restart(0);
     assert!(!world.transmit_one(0));
@@ -144,61 +152,61 @@ fn a_member_that_asks_without_end_is_answered_less_and_less_often() {
     let (mut world, _) = group(3);
     let start_ms = world.now_ms;
     for _ in 0..30 {
-        name(&mut world, 2, 0, None);
-        world.next_timer();
+        send_secret(&mut world, 2, 0, None);
+        world.fire_next_timer();
         assert!(world.transmit_one(0));
     }
-    assert!(world.now_ms - start_ms > 1_000 * ANSWER_INTERVAL_MS);
+    assert!(world.now_ms - start_ms > 1_000 * SECRET_RESEND_INTERVAL_MS);
 }
 
 #[test]
 fn a_member_asks_for_a_secret_that_overtook_its_invitation() {
     let (mut world, everyone) = group(4);
-    name(&mut world, 3, 0, None);
+    send_secret(&mut world, 3, 0, None);
     world.settle();
-    name(&mut world, 3, 2, None);
-    assert_eq!(secret_of(&world, 2), None);
-    world.run_out();
-    assert_eq!(secret_of(&world, 2), Some(world.keys(&everyone).secret()));
+    send_secret(&mut world, 3, 2, None);
+    assert_eq!(member_secret(&world, 2), None);
+    world.run_until_idle();
+    assert_eq!(member_secret(&world, 2), Some(world.keys(&everyone).secret()));
 }
 
 #[test]
 fn a_resend_invites_a_member_that_missed_its_invitation_and_the_secret() {
-    for beginner in [0, 2] {
+    for initiator in [0, 2] {
         let mut world = World::new(4);
-        begin_without(&mut world, beginner, 3);
-        world.run_out();
-        require_begun(&world, 1);
+        start_without(&mut world, initiator, 3);
+        world.run_until_idle();
+        assert_started(&world, 1);
     }
 }
 
 #[test]
 fn a_secret_from_a_member_outside_the_first_two_is_ignored() {
     let (mut world, everyone) = group(4);
-    name(&mut world, 3, 2, Some(WRONG));
-    assert_eq!(secret_of(&world, 2), None);
-    name(&mut world, 3, 0, Some(WRONG));
+    send_secret(&mut world, 3, 2, Some(WRONG));
+    assert_eq!(member_secret(&world, 2), None);
+    send_secret(&mut world, 3, 0, Some(WRONG));
     world.settle();
-    name(&mut world, 3, 2, Some(WRONG));
-    assert_eq!(secret_of(&world, 2), Some(world.keys(&everyone).secret()));
+    send_secret(&mut world, 3, 2, Some(WRONG));
+    assert_eq!(member_secret(&world, 2), Some(world.keys(&everyone).secret()));
 }
 
 #[test]
 fn a_new_secret_moves_the_proposal_and_the_new_topic_is_read_from_its_start() {
     let (mut world, everyone) = group(3);
     let wrong = TopicKeys::new(&WRONG, everyone.conversation_id());
-    begin_without(&mut world, 0, 2);
-    name(&mut world, 1, 2, Some(WRONG));
+    start_without(&mut world, 0, 2);
+    send_secret(&mut world, 1, 2, Some(WRONG));
     world.sign_topic(1, &everyone, &wrong);
     assert!(world.deliver_one(2));
     world.send(2, &everyone, "second");
     world.sign_topic(0, &everyone, &wrong);
-    let late = world.input(2, world.router.log.last().unwrap());
+    let late = world.to_input(2, world.router.log.last().unwrap());
     let right = world.keys(&everyone).secret();
-    name(&mut world, 0, 2, Some(right));
-    assert_eq!(world.step(2, late).ignored, [Ignored::NotReading]);
+    send_secret(&mut world, 0, 2, Some(right));
+    assert_eq!(world.step(2, late).ignored, [IgnoreReason::NotReading]);
     world.settle();
-    require_begun(&world, 2);
+    assert_started(&world, 2);
 }
 
 #[test]
@@ -208,11 +216,11 @@ fn a_member_that_signed_keeps_its_secret_through_restarts_and_new_instances() {
     world.post(0, &everyone, "first");
     world.crash(0);
     world.restart_router(1);
-    world.run_out();
+    world.run_until_idle();
     assert!(world.engine(2).locked_post(everyone.conversation_id()).is_none());
     world.restart(2);
-    name(&mut world, 1, 2, Some(WRONG));
-    assert_eq!(secret_of(&world, 2), Some(world.keys(&everyone).secret()));
+    send_secret(&mut world, 1, 2, Some(WRONG));
+    assert_eq!(member_secret(&world, 2), Some(world.keys(&everyone).secret()));
 }
 
 #[test]
@@ -223,8 +231,8 @@ fn a_liar_that_bridges_two_topics_cannot_make_the_group_begin() {
         TopicKeys::new(&WRONG, everyone.conversation_id()),
     ];
     world.crash(1);
-    begin_without(&mut world, 0, 3);
-    name(&mut world, 1, 3, Some(WRONG));
+    start_without(&mut world, 0, 3);
+    send_secret(&mut world, 1, 3, Some(WRONG));
     let Some(DirectPacket::ActionProposal(proposal)) = packets(&world, &everyone, 0, "proposal").pop() else {
         panic!("a proposal")
     };
@@ -233,7 +241,7 @@ fn a_liar_that_bridges_two_topics_cannot_make_the_group_begin() {
         .to_canonical_bytes();
     for plaintext in [
         signed,
-        copy_of(&world, &everyone, &proposal.action, &[0, 1, 2, 3]).encode(),
+        record_copy(&world, &everyone, &proposal.action, &[0, 1, 2, 3]).encode(),
     ] {
         inject_plaintext(&mut world, &everyone, 1, &plaintext);
     }
@@ -259,7 +267,11 @@ fn a_liar_that_bridges_two_topics_cannot_make_the_group_begin() {
             4
         );
         assert!(rows::<StagedRecordRow>(&world, member).is_empty());
-        assert!(world.members[member].ignored.contains(&Ignored::TopicUnconfirmed));
+        assert!(
+            world.members[member]
+                .ignored
+                .contains(&IgnoreReason::TopicUnconfirmed)
+        );
     }
     // Only member 3's topic signature (its promise to keep reading the topic) is missing, so supplying it
     // lets the record be staged.
@@ -297,8 +309,8 @@ mod thorough {
                     }
                     None => world.restart_router(1),
                 }
-                world.run_out();
-                require_begun(&world, 1);
+                world.run_until_idle();
+                assert_started(&world, 1);
             }
         }
     }

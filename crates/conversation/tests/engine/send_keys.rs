@@ -15,7 +15,7 @@ fn key(text: &str) -> SendKey {
     SendKey::try_from(text.to_owned()).unwrap()
 }
 
-fn post_of(world: &World, request: RequestId) -> PostId {
+fn bound_post_id(world: &World, request: RequestId) -> PostId {
     world.members[0].sent[&request].as_ref().unwrap().post_id
 }
 
@@ -26,7 +26,7 @@ fn all_callers_with_one_key_wait_for_one_post_up_to_a_limit() {
     let mut world = World::detached(2);
     let pair = world.everyone();
     let requests: Vec<_> = (0..=SENDS_PER_KEY_MAX)
-        .map(|_| world.send_once(0, &pair, "order", "once"))
+        .map(|_| world.send_with_key(0, &pair, "order", "once"))
         .collect();
     (0..2).for_each(|member| world.attach(member));
     world.settle();
@@ -41,7 +41,7 @@ fn all_callers_with_one_key_wait_for_one_post_up_to_a_limit() {
     assert!(
         requests[1..]
             .iter()
-            .all(|request| post_of(&world, *request) == post_id)
+            .all(|request| bound_post_id(&world, *request) == post_id)
     );
     assert_eq!(world.members[1].texts(), ["once"]);
 }
@@ -52,13 +52,13 @@ fn a_send_that_is_repeated_after_a_crash_makes_one_post() {
         let mut world = World::new(2);
         let pair = world.everyone();
         world.crash_at.insert(0, point);
-        world.send_once(0, &pair, "order", "once");
+        world.send_with_key(0, &pair, "order", "once");
         world.restart(0);
-        let again = world.send_once(0, &pair, "order", "once");
+        let again = world.send_with_key(0, &pair, "order", "once");
         world.settle();
         assert_eq!(world.members[1].texts(), ["once"]);
         let stored = world.history(0, &pair).remove(0).record_core;
-        assert_eq!(stored.post_intent().post_id, post_of(&world, again));
+        assert_eq!(stored.post_intent().post_id, bound_post_id(&world, again));
     }
 }
 
@@ -66,27 +66,27 @@ fn a_send_that_is_repeated_after_a_crash_makes_one_post() {
 fn a_certified_post_is_found_without_the_router_and_after_an_upgrade() {
     let mut world = World::new(2);
     let pair = world.everyone();
-    let first = world.send_once(0, &pair, "order", "once");
+    let first = world.send_with_key(0, &pair, "order", "once");
     world.settle();
     world.crash(0);
     world.members[0].release = Release {
         emits: SECOND_VERSION,
-        live: test_support::history(),
+        live: test_support::history_versions(),
     };
     world.open(0);
-    let again = world.send_once(0, &pair, "order", "once");
-    assert_eq!(post_of(&world, again), post_of(&world, first));
+    let again = world.send_with_key(0, &pair, "order", "once");
+    assert_eq!(bound_post_id(&world, again), bound_post_id(&world, first));
 }
 
 #[test]
-fn another_content_under_a_key_is_refused_and_another_conversation_has_its_own_keys() {
+fn another_content_under_a_key_is_rejected_and_another_conversation_has_its_own_keys() {
     let mut world = World::new(3);
     let pair = world.membership(&[0, 1]);
-    let first = world.send_once(0, &pair, "order", "once");
+    let first = world.send_with_key(0, &pair, "order", "once");
     let post_id = world.members[0].bound[&first];
     for _ in 0..2 {
         let stored = world.members[0].store.snapshot();
-        let other = world.send_once(0, &pair, "order", "twice");
+        let other = world.send_with_key(0, &pair, "order", "twice");
         assert_eq!(
             world.members[0].sent[&other],
             Err(SendError::KeyTaken { post_id })
@@ -94,9 +94,9 @@ fn another_content_under_a_key_is_refused_and_another_conversation_has_its_own_k
         assert_eq!(world.members[0].store.snapshot(), stored);
         world.settle();
     }
-    let elsewhere = world.send_once(0, &world.everyone(), "order", "twice");
+    let elsewhere = world.send_with_key(0, &world.everyone(), "order", "twice");
     world.settle();
-    assert_ne!(post_of(&world, elsewhere), post_of(&world, first));
+    assert_ne!(bound_post_id(&world, elsewhere), bound_post_id(&world, first));
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn a_key_has_1_to_256_bytes() {
 fn a_store_in_which_two_posts_have_one_key_is_not_opened() {
     let mut world = World::new(2);
     for name in ["one", "other"] {
-        world.send_once(0, &world.everyone(), name, "text");
+        world.send_with_key(0, &world.everyone(), name, "text");
     }
     let mut stored = world.members[0].store.snapshot();
     for mut row in rows::<PostIntentRow>(&world, 0) {

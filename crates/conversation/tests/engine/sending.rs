@@ -1,12 +1,12 @@
 //! Tests the outbox: how envelopes are sent to the Router, and how each outcome is handled.
 
 use conclave_conversation::engine::timing::{
-    ATTACH_WAIT_MS, DELIVERY_WAIT_MS, RECONNECT_BASE_MS, RECONNECT_MAX_MS, SEND_ATTEMPT_SPACING_MS,
+    CONNECT_WAIT_MS, DELIVERY_WAIT_MS, RECONNECT_BASE_MS, RECONNECT_MAX_MS, SEND_ATTEMPT_SPACING_MS,
     SEND_ATTEMPTS_MAX,
 };
 use conclave_conversation::engine::{
-    ConversationStatus, Fatal, Input, RecoveryReason, RouterFault, SendError, SendMode, SendOutcome, TimerId,
-    Transmit,
+    ConversationStatus, FatalError, Input, PublishAttempt, RecoveryReason, RouterFault, SendError, SendMode,
+    SendOutcome, TimerId,
 };
 use conclave_conversation::store::rows::OutboundRow;
 use conclave_conversation::test_support::router_instance;
@@ -16,11 +16,11 @@ use super::world::World;
 
 /// Sets up a world in which member 0 has one publish in flight, containing its GENESIS proposal and that
 /// post's notice.
-fn sending() -> World {
-    sending_in(World::new(2))
+fn world_with_publish_in_flight() -> World {
+    with_publish_in_flight(World::new(2))
 }
 
-fn sending_in(mut world: World) -> World {
+fn with_publish_in_flight(mut world: World) -> World {
     let pair = world.everyone();
     world.send(0, &pair, "hello");
     assert_eq!(world.members[0].transmits.len(), 1);
@@ -28,7 +28,7 @@ fn sending_in(mut world: World) -> World {
 }
 
 /// A function that chooses the Router's response to a transmission.
-type Answer = fn(&Transmit) -> SendOutcome;
+type Responder = fn(&PublishAttempt) -> SendOutcome;
 
 fn outbound(world: &World) -> Vec<OutboundRow> {
     world.members[0].store.snapshot().rows().unwrap()
@@ -38,25 +38,25 @@ fn drain_timer(world: &World) -> TimerId {
     TimerId::Drain(*world.everyone().conversation_id())
 }
 
-fn accepted(transmit: &Transmit) -> SendOutcome {
-    transmit.accepted()
+fn accepted_outcome(transmit: &PublishAttempt) -> SendOutcome {
+    transmit.accepted_outcome()
 }
 
-fn lost(_: &Transmit) -> SendOutcome {
+fn lost_outcome(_: &PublishAttempt) -> SendOutcome {
     SendOutcome::TransportFailure
 }
 
 // CONV-H01
 #[test]
 fn an_envelope_is_offered_as_initial_once_and_as_retry_ever_after_across_restarts() {
-    let mut world = sending();
+    let mut world = world_with_publish_in_flight();
     let row = outbound(&world).remove(0);
     assert!(row.attempted, "the first attempt is durable before it is made");
-    let first = world.answer(0, lost);
+    let first = world.respond(0, lost_outcome);
     assert_eq!(first.mode, SendMode::Initial);
     for _ in 0..3 {
         world.restart(0);
-        let again = world.answer(0, lost);
+        let again = world.respond(0, lost_outcome);
         assert_eq!(again.mode, SendMode::Retry);
         assert_eq!(again.messages, first.messages, "never signed again");
         assert_eq!(again.envelopes.last(), first.envelopes.last());
@@ -70,7 +70,7 @@ fn an_envelope_is_offered_as_initial_once_and_as_retry_ever_after_across_restart
         );
     }
     world.restart(0);
-    let last = world.answer(0, accepted);
+    let last = world.respond(0, accepted_outcome);
     assert!(
         outbound(&world)
             .iter()
@@ -78,7 +78,7 @@ fn an_envelope_is_offered_as_initial_once_and_as_retry_ever_after_across_restart
     );
     // Repeating the outcome has no effect, because that attempt is no longer in flight.
     let before = world.members[0].store.snapshot();
-    let outcome = accepted(&last);
+    let outcome = accepted_outcome(&last);
     world.handle(
         0,
         Input::SendOutcome {
@@ -92,7 +92,7 @@ fn an_envelope_is_offered_as_initial_once_and_as_retry_ever_after_across_restart
 // CONV-H04, CONV-H05
 #[test]
 fn an_acceptance_of_other_bytes_or_by_another_instance_stops_the_engine_and_keeps_the_envelope() {
-    let cases: [(RouterFault, Answer); 2] = [
+    let cases: [(RouterFault, Responder); 2] = [
         (RouterFault::OtherDigest, |transmit| SendOutcome::Accepted {
             router_instance_id: transmit.expected_router_instance_id,
             digests: vec![SignedMessageDigest::from_bytes([1; 32])],
@@ -103,35 +103,35 @@ fn an_acceptance_of_other_bytes_or_by_another_instance_stops_the_engine_and_keep
         }),
     ];
     for (fault, outcome) in cases {
-        let mut world = sending();
+        let mut world = world_with_publish_in_flight();
         let before = outbound(&world);
-        let sent = world.answer(0, outcome);
-        expect_breach(&mut world, &sent, fault);
+        let sent = world.respond(0, outcome);
+        assert_router_fault(&mut world, &sent, fault);
         assert_eq!(outbound(&world), before);
     }
 }
 
-fn expect_breach(world: &mut World, sent: &Transmit, fault: RouterFault) {
-    let reason = Fatal::RouterContract {
+fn assert_router_fault(world: &mut World, sent: &PublishAttempt, fault: RouterFault) {
+    let reason = FatalError::RouterContract {
         outbound_id: sent.messages[0].message_id(),
         what: fault,
     };
     assert_eq!(world.members[0].fatal, Some(reason.clone()));
     assert!(world.members[0].transmits.is_empty());
     let pair = world.everyone();
-    let refused = world.send(0, &pair, "after the end");
-    assert_eq!(world.members[0].sent[&refused], Err(SendError::Stopped(reason)));
+    let rejected = world.send(0, &pair, "after the end");
+    assert_eq!(world.members[0].sent[&rejected], Err(SendError::Stopped(reason)));
 }
 
 // CONV-H06
 #[test]
 fn a_lost_retry_identity_is_answered_with_the_same_bytes_as_initial() {
-    let mut world = sending_in(World::unbundled(2));
-    let first = world.answer(0, lost);
-    assert!(world.next_timer());
-    let retry = world.answer(0, |_| SendOutcome::RetryIdentityUnknown);
+    let mut world = with_publish_in_flight(World::unbundled(2));
+    let first = world.respond(0, lost_outcome);
+    assert!(world.fire_next_timer());
+    let retry = world.respond(0, |_| SendOutcome::RetryIdentityUnknown);
     assert_eq!(retry.mode, SendMode::Retry);
-    let again = world.answer(0, accepted);
+    let again = world.respond(0, accepted_outcome);
     assert_eq!(again.mode, SendMode::Initial);
     assert_eq!(again.messages, first.messages);
     assert!(outbound(&world).is_empty());
@@ -140,15 +140,15 @@ fn a_lost_retry_identity_is_answered_with_the_same_bytes_as_initial() {
 // CONV-H07
 #[test]
 fn a_conflict_to_an_initial_is_settled_by_one_retry_that_spends_no_attempt() {
-    let mut world = sending_in(World::unbundled(2));
-    world.answer(0, |_| SendOutcome::IdempotencyConflict);
-    let retry = world.answer(0, |_| SendOutcome::RetryIdentityUnknown);
+    let mut world = with_publish_in_flight(World::unbundled(2));
+    world.respond(0, |_| SendOutcome::IdempotencyConflict);
+    let retry = world.respond(0, |_| SendOutcome::RetryIdentityUnknown);
     assert_eq!(retry.mode, SendMode::Retry);
     // Two of the three send attempts are now used: the first send, and the fresh send that followed when the
     // Router did not recognise the retry.
-    world.answer(0, |_| SendOutcome::IdempotencyConflict);
-    world.answer(0, |_| SendOutcome::RetryIdentityUnknown);
-    let last = world.answer(0, accepted);
+    world.respond(0, |_| SendOutcome::IdempotencyConflict);
+    world.respond(0, |_| SendOutcome::RetryIdentityUnknown);
+    let last = world.respond(0, accepted_outcome);
     assert_eq!(last.mode, SendMode::Initial);
     assert!(outbound(&world).is_empty());
     assert_eq!(world.members[0].fatal, None);
@@ -157,11 +157,11 @@ fn a_conflict_to_an_initial_is_settled_by_one_retry_that_spends_no_attempt() {
 // CONV-H08
 #[test]
 fn alternating_conflicts_and_lost_identities_end_at_the_bound_and_the_next_drain_begins_with_retry() {
-    let mut world = sending_in(World::unbundled(2));
+    let mut world = with_publish_in_flight(World::unbundled(2));
     for _ in 0..SEND_ATTEMPTS_MAX {
-        let initial = world.answer(0, |_| SendOutcome::IdempotencyConflict);
+        let initial = world.respond(0, |_| SendOutcome::IdempotencyConflict);
         assert_eq!(initial.mode, SendMode::Initial);
-        let retry = world.answer(0, |_| SendOutcome::RetryIdentityUnknown);
+        let retry = world.respond(0, |_| SendOutcome::RetryIdentityUnknown);
         assert_eq!(retry.mode, SendMode::Retry);
     }
     assert!(world.members[0].transmits.is_empty());
@@ -171,34 +171,34 @@ fn alternating_conflicts_and_lost_identities_end_at_the_bound_and_the_next_drain
     world.members[0]
         .timers
         .retain(|timer, _| matches!(timer, TimerId::Drain(_)));
-    assert!(world.next_timer());
-    assert_eq!(world.answer(0, accepted).mode, SendMode::Retry);
+    assert!(world.fire_next_timer());
+    assert_eq!(world.respond(0, accepted_outcome).mode, SendMode::Retry);
 }
 
 // CONV-H09
 #[test]
 fn a_conflict_to_a_retry_a_lost_identity_to_an_initial_and_an_invalid_message_fail_closed() {
-    let mut world = sending_in(World::unbundled(2));
-    let sent = world.answer(0, |_| SendOutcome::RetryIdentityUnknown);
-    expect_breach(&mut world, &sent, RouterFault::IdentityUnknownToInitial);
+    let mut world = with_publish_in_flight(World::unbundled(2));
+    let sent = world.respond(0, |_| SendOutcome::RetryIdentityUnknown);
+    assert_router_fault(&mut world, &sent, RouterFault::IdentityUnknownToInitial);
     assert_eq!(outbound(&world).len(), 1);
 
-    let mut world = sending_in(World::unbundled(2));
-    let sent = world.answer(0, |_| SendOutcome::MessageInvalid);
-    expect_breach(&mut world, &sent, RouterFault::MessageInvalid);
+    let mut world = with_publish_in_flight(World::unbundled(2));
+    let sent = world.respond(0, |_| SendOutcome::MessageInvalid);
+    assert_router_fault(&mut world, &sent, RouterFault::MessageInvalid);
     assert_eq!(outbound(&world).len(), 1);
 
-    let mut world = sending_in(World::unbundled(2));
-    world.answer(0, |_| SendOutcome::IdempotencyConflict);
-    let sent = world.answer(0, |_| SendOutcome::IdempotencyConflict);
-    expect_breach(&mut world, &sent, RouterFault::ConflictToRetry);
+    let mut world = with_publish_in_flight(World::unbundled(2));
+    world.respond(0, |_| SendOutcome::IdempotencyConflict);
+    let sent = world.respond(0, |_| SendOutcome::IdempotencyConflict);
+    assert_router_fault(&mut world, &sent, RouterFault::ConflictToRetry);
     assert_eq!(outbound(&world).len(), 1);
 }
 
 // CONV-H10
 #[test]
 fn one_envelope_of_a_conversation_is_in_flight_and_order_is_kept() {
-    let mut world = sending_in(World::unbundled(2));
+    let mut world = with_publish_in_flight(World::unbundled(2));
     world.settle();
     let pair = world.everyone();
     world.send(0, &pair, "next");
@@ -209,7 +209,7 @@ fn one_envelope_of_a_conversation_is_in_flight_and_order_is_kept() {
     world.handle(0, Input::RouterInstance { router_instance_id });
     world.handle(0, Input::Timer(drain_timer(&world)));
     assert_eq!(world.members[0].transmits.len(), 1);
-    assert_eq!(world.answer(0, accepted).attempt, head);
+    assert_eq!(world.respond(0, accepted_outcome).attempt, head);
     assert_eq!(world.members[0].transmits.len(), 1, "then the proposal");
     // A late outcome for the previous attempt does not affect the proposal that is now in flight.
     world.handle(
@@ -225,13 +225,13 @@ fn one_envelope_of_a_conversation_is_in_flight_and_order_is_kept() {
 
 #[test]
 fn a_drain_makes_three_attempts_and_the_next_ones_wait_ever_longer() {
-    let mut world = sending();
+    let mut world = world_with_publish_in_flight();
     world.members[0].timers.clear();
     let mut attempts = 0;
     let mut waits = Vec::new();
     for _ in 0..10 {
         for attempt in 1..=SEND_ATTEMPTS_MAX {
-            world.answer(0, lost);
+            world.respond(0, lost_outcome);
             attempts += 1;
             let wait = world.members[0].timers[&drain_timer(&world)] - world.now_ms;
             if attempt < SEND_ATTEMPTS_MAX {
@@ -239,26 +239,26 @@ fn a_drain_makes_three_attempts_and_the_next_ones_wait_ever_longer() {
             } else {
                 waits.push(wait);
             }
-            assert!(world.next_timer());
+            assert!(world.fire_next_timer());
         }
     }
     assert_eq!(attempts, 10 * SEND_ATTEMPTS_MAX);
     assert!(waits[0] >= RECONNECT_BASE_MS * 4 / 5 && waits[0] <= RECONNECT_BASE_MS * 6 / 5);
     assert!(waits.iter().all(|wait| *wait <= RECONNECT_MAX_MS * 6 / 5));
     assert!(waits[9] >= RECONNECT_MAX_MS * 4 / 5);
-    world.answer(0, accepted);
+    world.respond(0, accepted_outcome);
     world.settle();
 }
 
 #[test]
 fn a_reattached_transport_does_not_wait_for_the_next_drain() {
-    let mut world = sending();
+    let mut world = world_with_publish_in_flight();
     world.members[0].timers.clear();
     for _ in 1..SEND_ATTEMPTS_MAX {
-        world.answer(0, lost);
-        assert!(world.next_timer());
+        world.respond(0, lost_outcome);
+        assert!(world.fire_next_timer());
     }
-    world.answer(0, lost);
+    world.respond(0, lost_outcome);
     assert!(world.members[0].transmits.is_empty());
     world.attach(0);
     assert_eq!(world.members[0].transmits.len(), 1);
@@ -279,8 +279,8 @@ fn a_first_post_before_attachment_waits_for_it_or_for_its_bound() {
 
     let mut world = World::detached(2);
     let request = world.send(0, &pair, "too early");
-    assert!(world.next_timer());
-    assert_eq!(world.now_ms, 1_000_000 + ATTACH_WAIT_MS);
+    assert!(world.fire_next_timer());
+    assert_eq!(world.now_ms, 1_000_000 + CONNECT_WAIT_MS);
     assert_eq!(
         world.members[0].sent[&request],
         Err(SendError::NetworkUnavailable)
@@ -306,14 +306,14 @@ fn a_post_to_a_stored_conversation_is_bound_before_the_router_is_reached() {
         }
         world.open(0);
         let request = world.send(0, &pair, "offline");
-        let begun_ms = world.now_ms;
+        let started_ms = world.now_ms;
         let post_id = world.members[0].bound[&request];
         let hash_in = |world: &World| world.engine(0).own_post_hash(pair.conversation_id(), post_id);
         let hash = hash_in(&world).unwrap();
         while !world.members[0].sent.contains_key(&request) {
-            assert!(world.next_timer());
+            assert!(world.fire_next_timer());
         }
-        assert_eq!(world.now_ms, begun_ms + DELIVERY_WAIT_MS);
+        assert_eq!(world.now_ms, started_ms + DELIVERY_WAIT_MS);
         assert_eq!(
             world.members[0].sent[&request],
             Err(SendError::DeliveryPending { post_id })
@@ -324,22 +324,22 @@ fn a_post_to_a_stored_conversation_is_bound_before_the_router_is_reached() {
         world.open(0);
         let later = world.send(0, &pair, "just before the connection");
         world.attach(0);
-        world.run_out();
+        world.run_until_idle();
         assert!(world.members[0].sent[&later].is_ok());
         assert_eq!(
             world.members[1].texts(),
             ["first", "offline", "just before the connection"]
         );
         assert_eq!(hash_in(&world), Some(hash));
-        world.check(&pair);
+        world.check_invariants(&pair);
     }
 }
 
 // CONV-H17
 #[test]
 fn a_cold_start_with_a_pending_proposal_sends_it_once_attached_under_one_action() {
-    let mut world = sending();
-    world.transmit_and_lose_the_answer(0);
+    let mut world = world_with_publish_in_flight();
+    world.transmit_and_lose_response(0);
     world.crash(0);
     world.open(0);
     assert!(
@@ -352,34 +352,34 @@ fn a_cold_start_with_a_pending_proposal_sends_it_once_attached_under_one_action(
     assert_eq!(world.chain(0, &pair).len(), 1);
     assert_eq!(world.chain(1, &pair), world.chain(0, &pair));
     assert_eq!(
-        world.count(&pair, "proposal"),
+        world.count_messages(&pair, "proposal"),
         1,
         "the pending envelope was the proposal"
     );
-    world.check(&pair);
+    world.check_invariants(&pair);
 }
 
 #[test]
 fn a_lost_answer_is_asked_for_again_and_the_message_is_ordered_once() {
-    let mut world = sending();
+    let mut world = world_with_publish_in_flight();
     let pair = world.everyone();
-    world.transmit_and_lose_the_answer(0);
-    world.run_out();
-    assert_eq!(world.count(&pair, "proposal"), 1);
+    world.transmit_and_lose_response(0);
+    world.run_until_idle();
+    assert_eq!(world.count_messages(&pair, "proposal"), 1);
     assert_eq!(world.chain(1, &pair).len(), 1);
 }
 
 // CONV-H06
 #[test]
 fn an_evicted_message_is_appended_again_and_changes_nothing() {
-    let mut world = sending_in(World::unbundled(2));
+    let mut world = with_publish_in_flight(World::unbundled(2));
     let pair = world.everyone();
-    world.transmit_and_lose_the_answer(0);
-    world.router.forget();
-    world.run_out();
-    assert_eq!(world.count(&pair, "proposal"), 2);
+    world.transmit_and_lose_response(0);
+    world.router.forget_retry_identities();
+    world.run_until_idle();
+    assert_eq!(world.count_messages(&pair, "proposal"), 2);
     assert_eq!(world.chain(1, &pair).len(), 1);
-    world.check(&pair);
+    world.check_invariants(&pair);
 }
 
 // After a Router restart, a conversation reports that it is recovering until enough members return. Other
@@ -401,9 +401,9 @@ fn a_restarted_router_makes_its_conversations_visibly_recovering_until_their_mem
     let reason = RecoveryReason::RouterInstanceChanged { anchored, current };
     let recovering = ConversationStatus::Recovering { reason };
     assert_eq!(world.members[1].status[&conversation], recovering);
-    world.run_out();
+    world.run_until_idle();
     world.restart(1);
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(world.members[1].status[&conversation], recovering);
     assert!(
         !world.members[1].sent.contains_key(&request),
@@ -420,23 +420,23 @@ fn a_restarted_router_makes_its_conversations_visibly_recovering_until_their_mem
     // The third member returns.
     world.open(2);
     world.attach(2);
-    world.run_out();
+    world.run_until_idle();
     assert!(world.members[1].sent[&later].is_ok());
     assert_eq!(world.chain(0, &everyone).len(), 3);
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-H11
 #[test]
 fn an_unanswered_send_notifies_its_caller_after_ten_seconds_and_the_post_continues() {
-    let mut world = sending();
+    let mut world = world_with_publish_in_flight();
     let pair = world.everyone();
     let request = *world.members[0].bound.keys().next().unwrap();
-    let begun_ms = world.now_ms;
+    let started_ms = world.now_ms;
     while !world.members[0].sent.contains_key(&request) {
-        assert!(world.next_timer());
+        assert!(world.fire_next_timer());
     }
-    assert_eq!(world.now_ms, begun_ms + DELIVERY_WAIT_MS);
+    assert_eq!(world.now_ms, started_ms + DELIVERY_WAIT_MS);
     let post_id = world.members[0].bound[&request];
     assert_eq!(
         world.members[0].sent[&request],
@@ -454,20 +454,20 @@ fn an_unanswered_send_notifies_its_caller_after_ten_seconds_and_the_post_continu
     distinct.sort();
     distinct.dedup();
     assert_eq!(distinct.len(), ids.len(), "every envelope is ordered once");
-    world.check(&pair);
+    world.check_invariants(&pair);
 }
 
 // CONV-H12
 #[test]
 fn the_caller_of_a_send_that_loses_the_router_is_notified_at_once_and_the_post_certifies_afterwards() {
-    let mut world = sending();
+    let mut world = world_with_publish_in_flight();
     let pair = world.everyone();
     let request = *world.members[0].bound.keys().next().unwrap();
-    let begun_ms = world.now_ms;
+    let started_ms = world.now_ms;
     world.members[0].online = false;
     world.settle();
     while !world.members[0].sent.contains_key(&request) {
-        assert!(world.next_timer());
+        assert!(world.fire_next_timer());
         world.settle();
     }
     assert!(matches!(
@@ -475,31 +475,31 @@ fn the_caller_of_a_send_that_loses_the_router_is_notified_at_once_and_the_post_c
         Err(SendError::DeliveryPending { .. })
     ));
     let spaced = u64::from(SEND_ATTEMPTS_MAX - 1) * SEND_ATTEMPT_SPACING_MS;
-    assert_eq!(world.now_ms, begun_ms + spaced, "no longer than one drain");
+    assert_eq!(world.now_ms, started_ms + spaced, "no longer than one drain");
     world.members[0].online = true;
     world.attach(0);
     world.settle();
     assert_eq!(world.chain(1, &pair).len(), 1);
-    assert_eq!(world.count(&pair, "proposal"), 1);
-    world.check(&pair);
+    assert_eq!(world.count_messages(&pair, "proposal"), 1);
+    world.check_invariants(&pair);
 }
 
 /// Checks every combination of send mode and outcome.
 #[test]
 fn every_outcome_of_every_mode_goes_on_or_ends_as_the_chapter_says() {
-    let restarted = |_: &Transmit| SendOutcome::RouterRestarted {
+    let restarted = |_: &PublishAttempt| SendOutcome::RouterRestarted {
         router_instance_id: router_instance(5),
     };
-    let unknown: Answer = |_| SendOutcome::RetryIdentityUnknown;
-    let conflict: Answer = |_| SendOutcome::IdempotencyConflict;
-    let invalid: Answer = |_| SendOutcome::MessageInvalid;
+    let unknown: Responder = |_| SendOutcome::RetryIdentityUnknown;
+    let conflict: Responder = |_| SendOutcome::IdempotencyConflict;
+    let invalid: Responder = |_| SendOutcome::MessageInvalid;
     // Each case lists the send mode, the Router's response, the next attempt's mode, and whether the engine
     // stops.
-    let cases: [(SendMode, Answer, Option<SendMode>, bool); 12] = [
-        (SendMode::Initial, accepted, None, false),
-        (SendMode::Retry, accepted, None, false),
-        (SendMode::Initial, lost, Some(SendMode::Retry), false),
-        (SendMode::Retry, lost, Some(SendMode::Retry), false),
+    let cases: [(SendMode, Responder, Option<SendMode>, bool); 12] = [
+        (SendMode::Initial, accepted_outcome, None, false),
+        (SendMode::Retry, accepted_outcome, None, false),
+        (SendMode::Initial, lost_outcome, Some(SendMode::Retry), false),
+        (SendMode::Retry, lost_outcome, Some(SendMode::Retry), false),
         (SendMode::Initial, unknown, None, true),
         (SendMode::Retry, unknown, Some(SendMode::Initial), false),
         (SendMode::Initial, conflict, Some(SendMode::Retry), false),
@@ -509,15 +509,15 @@ fn every_outcome_of_every_mode_goes_on_or_ends_as_the_chapter_says() {
         (SendMode::Initial, restarted, None, false),
         (SendMode::Retry, restarted, None, false),
     ];
-    for (number, (mode, answer, next, stops)) in cases.into_iter().enumerate() {
-        let mut world = sending_in(World::unbundled(2));
+    for (number, (mode, responder, next, stops)) in cases.into_iter().enumerate() {
+        let mut world = with_publish_in_flight(World::unbundled(2));
         if mode == SendMode::Retry {
             world.restart(0);
         }
-        let first = world.answer(0, answer);
+        let first = world.respond(0, responder);
         assert_eq!(first.mode, mode, "case {number}");
         if next.is_some() && world.members[0].transmits.is_empty() {
-            world.next_timer();
+            world.fire_next_timer();
         }
         let out = world.members[0]
             .transmits
@@ -537,8 +537,8 @@ fn the_outcome_of_an_attempt_that_a_fence_interrupted_is_not_taken_for_that_of_t
     world.send(0, &pair, "first");
     world.settle();
     world.send(0, &pair, "second");
-    world.answer(0, lost);
-    assert!(world.next_timer());
+    world.respond(0, lost_outcome);
+    assert!(world.fire_next_timer());
     let interrupted = world.members[0].transmits.pop_front().expect("a retry");
     assert_eq!(interrupted.mode, SendMode::Retry);
     world.lose_unread(0, &pair);
@@ -554,5 +554,5 @@ fn the_outcome_of_an_attempt_that_a_fence_interrupted_is_not_taken_for_that_of_t
     world.settle();
     assert_eq!(world.members[0].fatal, None);
     assert_eq!(world.chain(1, &pair).len(), 2);
-    world.check(&pair);
+    world.check_invariants(&pair);
 }

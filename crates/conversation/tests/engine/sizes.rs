@@ -1,6 +1,6 @@
 //! Tests how many bytes a post takes up on the backend, all of which every member downloads.
 
-use conclave_conversation::binding::Wakes;
+use conclave_conversation::binding::PushAudience;
 
 use super::world::World;
 
@@ -38,7 +38,7 @@ fn a_notice_adds_at_most_a_quarter_to_a_post_among_four() {
     let [_, _, all] = [post(&mut world), post(&mut world), post(&mut world)];
     let mut log = world.router.log.iter();
     let notice = log
-        .rfind(|ordered| ordered.envelope.wakes != Wakes::Nobody)
+        .rfind(|ordered| ordered.envelope.push_audience != PushAudience::Nobody)
         .unwrap();
     let bytes = notice.envelope.data.len() + METADATA_BYTES;
     println!("the notice: {bytes} of {all} bytes");
@@ -50,7 +50,7 @@ fn a_post_under_a_later_anchor_is_short_too() {
     let mut world = World::new(4);
     post(&mut world);
     world.restart_router(1);
-    world.run_out();
+    world.run_until_idle();
     let [_, later] = [post(&mut world), post(&mut world)];
     assert!(later <= 18 * 1_024, "{later} bytes");
 }

@@ -1,6 +1,6 @@
 //! Tests the verification of a store at startup.
 
-use conclave_conversation::engine::{Corruption, Local, OpenError, history};
+use conclave_conversation::engine::{Corruption, LocalAgent, OpenError, history};
 use conclave_conversation::store::rows::{
     AnchorRow, CertifiedRecordRow, ConversationStateRow, EvidenceKind, EvidenceRow, MembershipRow, Origin,
     OutboundRow, PackedAction, PostIntentRow, ProposalLockRow, StagedRecordRow, StatementForm,
@@ -17,7 +17,7 @@ use super::world::World;
 
 /// Builds a store that holds a four-member conversation with two certified posts, one staged record and
 /// pending envelopes.
-fn lived_in() -> (World, Local, Snapshot) {
+fn populated_store() -> (World, LocalAgent, Snapshot) {
     let mut world = World::new(4);
     let everyone = world.everyone();
     for text in ["one", "two"] {
@@ -38,36 +38,40 @@ fn lived_in() -> (World, Local, Snapshot) {
     (world, local, snapshot)
 }
 
-fn open(local: &Local, rows: &Snapshot) -> Result<(), OpenError> {
+fn open(local: &LocalAgent, rows: &Snapshot) -> Result<(), OpenError> {
     super::macs::open_both_ways(local, rows)
 }
 
 /// Returns a copy of `rows` with `change` applied to the first row that matches `pick`.
-fn changed<R: Row>(rows: &Snapshot, pick: impl Fn(&R) -> bool, change: impl FnOnce(&mut R)) -> Snapshot {
+fn with_changed_row<R: Row>(
+    rows: &Snapshot,
+    pick: impl Fn(&R) -> bool,
+    change: impl FnOnce(&mut R),
+) -> Snapshot {
     let mut row = rows
         .rows::<R>()
         .unwrap()
         .into_iter()
         .find(pick)
         .expect("such a row");
-    let mut copy = without(rows, &row);
+    let mut copy = without_row(rows, &row);
     change(&mut row);
     copy.insert(R::TABLE, row.key(), row.encode());
     copy
 }
 
-fn any<R>(_: &R) -> bool {
+fn any_row<R>(_: &R) -> bool {
     true
 }
 
 /// Returns a copy of `rows` without `row`.
-fn without<R: Row>(rows: &Snapshot, row: &R) -> Snapshot {
+fn without_row<R: Row>(rows: &Snapshot, row: &R) -> Snapshot {
     let mut copy = rows.clone();
     copy.apply(&[row.delete()]);
     copy
 }
 
-fn refused_at(local: &Local, rows: &Snapshot) -> Table {
+fn corrupt_table(local: &LocalAgent, rows: &Snapshot) -> Table {
     match open(local, rows) {
         Err(OpenError::Corrupt(Corruption { table, .. })) => table,
         other => panic!("{other:?}"),
@@ -77,7 +81,7 @@ fn refused_at(local: &Local, rows: &Snapshot) -> Table {
 // CONV-G09
 #[test]
 fn a_store_that_agrees_with_itself_is_opened() {
-    let (world, local, rows) = lived_in();
+    let (world, local, rows) = populated_store();
     open(&local, &rows).unwrap();
     for member in 0..4 {
         open(
@@ -96,50 +100,54 @@ fn a_store_that_agrees_with_itself_is_opened() {
 
 // CONV-G11, CONV-G10
 #[test]
-fn a_row_that_disagrees_with_what_it_holds_refuses_the_start() {
-    let (_, local, rows) = lived_in();
+fn a_row_that_disagrees_with_what_it_holds_rejects_the_start() {
+    let (_, local, rows) = populated_store();
     let other = RecordHash::from_bytes([0; 32]);
 
-    let membership = changed::<MembershipRow>(&rows, any, |row| {
+    let membership = with_changed_row::<MembershipRow>(&rows, any_row, |row| {
         row.membership_hash = MembershipHash::from_bytes([0; 32])
     });
-    assert_eq!(refused_at(&local, &membership), Table::Memberships);
-    let state = changed::<ConversationStateRow>(&rows, any, |row| row.head_ordinal += 1);
-    assert_eq!(refused_at(&local, &state), Table::ConversationState);
-    let state = changed::<ConversationStateRow>(&rows, any, |row| row.head_record_hash = Some(other));
-    assert_eq!(refused_at(&local, &state), Table::ConversationState);
-    let anchor = changed::<AnchorRow>(&rows, any, |row| row.selected_record_hash = Some(other));
+    assert_eq!(corrupt_table(&local, &membership), Table::Memberships);
+    let state = with_changed_row::<ConversationStateRow>(&rows, any_row, |row| row.head_ordinal += 1);
+    assert_eq!(corrupt_table(&local, &state), Table::ConversationState);
+    let state =
+        with_changed_row::<ConversationStateRow>(&rows, any_row, |row| row.head_record_hash = Some(other));
+    assert_eq!(corrupt_table(&local, &state), Table::ConversationState);
+    let anchor = with_changed_row::<AnchorRow>(&rows, any_row, |row| row.selected_record_hash = Some(other));
     assert_eq!(
-        refused_at(&local, &anchor),
+        corrupt_table(&local, &anchor),
         Table::Anchors,
         "a genesis anchor selects no record"
     );
-    let record = changed::<StagedRecordRow>(&rows, any, |row| {
+    let record = with_changed_row::<StagedRecordRow>(&rows, any_row, |row| {
         row.author_agent_id = AgentId::from_bytes([0; 16])
     });
-    assert_eq!(refused_at(&local, &record), Table::StagedRecords);
-    let record = changed::<StagedRecordRow>(&rows, any, |row| row.post_id = PostId::from_bytes([0; 32]));
-    assert_eq!(refused_at(&local, &record), Table::StagedRecords);
-    let lock = changed::<ProposalLockRow>(&rows, any, |row| {
+    assert_eq!(corrupt_table(&local, &record), Table::StagedRecords);
+    let record =
+        with_changed_row::<StagedRecordRow>(&rows, any_row, |row| row.post_id = PostId::from_bytes([0; 32]));
+    assert_eq!(corrupt_table(&local, &record), Table::StagedRecords);
+    let lock = with_changed_row::<ProposalLockRow>(&rows, any_row, |row| {
         row.action_hash = ActionHash::from_bytes([0; 32])
     });
-    assert_eq!(refused_at(&local, &lock), Table::ProposalLocks);
-    let intent = changed::<PostIntentRow>(&rows, any, |row| {
+    assert_eq!(corrupt_table(&local, &lock), Table::ProposalLocks);
+    let intent = with_changed_row::<PostIntentRow>(&rows, any_row, |row| {
         row.membership_hash = MembershipHash::from_bytes([0; 32])
     });
-    assert_eq!(refused_at(&local, &intent), Table::PostIntents);
-    let outbound = changed::<OutboundRow>(&rows, any, |row| row.outbound_id = MessageId::from_bytes([0; 16]));
-    assert_eq!(refused_at(&local, &outbound), Table::OutboundMessages);
+    assert_eq!(corrupt_table(&local, &intent), Table::PostIntents);
+    let outbound = with_changed_row::<OutboundRow>(&rows, any_row, |row| {
+        row.outbound_id = MessageId::from_bytes([0; 16])
+    });
+    assert_eq!(corrupt_table(&local, &outbound), Table::OutboundMessages);
 }
 
 // CONV-G11
 #[test]
-fn a_certified_row_that_disagrees_with_its_record_refuses_the_start() {
-    let (world, local, rows) = lived_in();
+fn a_certified_row_that_disagrees_with_its_record_rejects_the_start() {
+    let (world, local, rows) = populated_store();
     let first: CertifiedRecordRow = rows.rows().unwrap().remove(0);
-    let refuses = |local: &Local, rows: &Snapshot, change: &dyn Fn(&mut CertifiedRecordRow)| {
-        let spoilt = changed::<CertifiedRecordRow>(rows, |row| row.ordinal == 1, change);
-        refused_at(local, &spoilt) == Table::CertifiedRecords
+    let rejects = |local: &LocalAgent, rows: &Snapshot, change: &dyn Fn(&mut CertifiedRecordRow)| {
+        let spoilt = with_changed_row::<CertifiedRecordRow>(rows, |row| row.ordinal == 1, change);
+        corrupt_table(local, &spoilt) == Table::CertifiedRecords
     };
     let changes: [&dyn Fn(&mut CertifiedRecordRow); 8] = [
         &|row| row.record_hash = RecordHash::from_bytes([0; 32]),
@@ -156,22 +164,22 @@ fn a_certified_row_that_disagrees_with_its_record_refuses_the_start() {
         },
     ];
     for (number, change) in changes.iter().enumerate() {
-        assert!(refuses(&local, &rows, change), "change {number}");
+        assert!(rejects(&local, &rows, change), "change {number}");
     }
     let author = &world.members[0];
     let delivered = |row: &mut CertifiedRecordRow| row.origin = first.origin.clone();
-    assert!(refuses(&author.local(), &author.store.snapshot(), &delivered));
+    assert!(rejects(&author.local(), &author.store.snapshot(), &delivered));
 }
 
 // CONV-G11
 #[test]
-fn a_row_that_a_certified_record_has_replaced_refuses_the_start() {
+fn a_row_that_a_certified_record_has_replaced_rejects_the_start() {
     let mut world = World::new(2);
     world.send(0, &world.everyone(), "one");
     let store = world.members[0].store.clone();
     let intent: PostIntentRow = store.snapshot().rows().unwrap().remove(0);
     world.settle();
-    let unfolded = store.unfolded();
+    let unfolded = store.unfolded_snapshot();
     for write in [
         intent.put(),
         unfolded.rows::<ProposalLockRow>().unwrap()[0].put(),
@@ -181,18 +189,18 @@ fn a_row_that_a_certified_record_has_replaced_refuses_the_start() {
         let mut rows = store.snapshot();
         let table = write.target().0;
         rows.apply(&[write]);
-        assert_eq!(refused_at(&world.members[0].local(), &rows), table);
+        assert_eq!(corrupt_table(&world.members[0].local(), &rows), table);
     }
 }
 
 // CONV-G11
 #[test]
-fn a_missing_row_refuses_the_start() {
-    let (_, local, rows) = lived_in();
-    fn each<R: Row>(local: &Local, rows: &Snapshot) {
+fn a_missing_row_rejects_the_start() {
+    let (_, local, rows) = populated_store();
+    fn each<R: Row>(local: &LocalAgent, rows: &Snapshot) {
         for row in rows.rows::<R>().unwrap() {
             assert!(
-                open(local, &without(rows, &row)).is_err(),
+                open(local, &without_row(rows, &row)).is_err(),
                 "without {} of {}",
                 row.key(),
                 R::TABLE.name()
@@ -209,17 +217,17 @@ fn a_missing_row_refuses_the_start() {
 
 // CONV-G08, CONV-G12
 #[test]
-fn evidence_filed_under_another_signer_refuses_the_start_and_the_owners_read() {
-    let (world, local, rows) = lived_in();
+fn evidence_filed_under_another_signer_rejects_the_start_and_the_owners_read() {
+    let (world, local, rows) = populated_store();
     let everyone = world.everyone();
     let stranger = Agent::new(40).id();
     for kind in [EvidenceKind::Action, EvidenceKind::Durability] {
-        let filed = changed::<EvidenceRow>(
+        let filed = with_changed_row::<EvidenceRow>(
             &rows,
             |row| row.evidence_kind == kind,
             |row| row.evidence_key = stranger,
         );
-        assert_eq!(refused_at(&local, &filed), Table::ProtocolEvidence);
+        assert_eq!(corrupt_table(&local, &filed), Table::ProtocolEvidence);
         let swap = |row: &mut CertifiedRecordRow| {
             let statements = match kind {
                 EvidenceKind::Action => &mut row.packed.signatures,
@@ -228,8 +236,8 @@ fn evidence_filed_under_another_signer_refuses_the_start_and_the_owners_read() {
             let (first, others) = statements.split_first_mut().unwrap();
             std::mem::swap(&mut first.form, &mut others[0].form);
         };
-        let filed = changed(&rows, any, swap);
-        assert_eq!(refused_at(&local, &filed), Table::CertifiedRecords);
+        let filed = with_changed_row(&rows, any_row, swap);
+        assert_eq!(corrupt_table(&local, &filed), Table::CertifiedRecords);
         let read = history::read(
             &filed,
             everyone.conversation_id(),
@@ -242,8 +250,8 @@ fn evidence_filed_under_another_signer_refuses_the_start_and_the_owners_read() {
 
 // CONV-G09
 #[test]
-fn a_vote_bound_to_another_conversation_or_membership_refuses_the_start() {
-    let (world, local, rows) = lived_in();
+fn a_vote_bound_to_another_conversation_or_membership_rejects_the_start() {
+    let (world, local, rows) = populated_store();
     let everyone = world.everyone();
     let head = rows
         .rows::<CertifiedRecordRow>()
@@ -266,7 +274,7 @@ fn a_vote_bound_to_another_conversation_or_membership_refuses_the_start() {
             true => StatementForm::Text(vote.encoded().to_canonical_bytes()),
             false => StatementForm::Signature(*vote.encoded().signature().as_bytes()),
         };
-        changed::<CertifiedRecordRow>(
+        with_changed_row::<CertifiedRecordRow>(
             &rows,
             |row| row.record_hash == head,
             |row| row.packed.votes[index].form = form,
@@ -280,7 +288,7 @@ fn a_vote_bound_to_another_conversation_or_membership_refuses_the_start() {
             filed(id, MembershipHash::from_bytes([1; 32]), index, is_text),
             filed(id, hash, (index + 1) % 4, is_text),
         ] {
-            assert_eq!(refused_at(&local, &spoilt), Table::CertifiedRecords);
+            assert_eq!(corrupt_table(&local, &spoilt), Table::CertifiedRecords);
         }
         open(&local, &filed(id, hash, index, is_text)).unwrap();
     }
@@ -289,7 +297,7 @@ fn a_vote_bound_to_another_conversation_or_membership_refuses_the_start() {
 // CONV-G11
 #[test]
 fn an_owners_read_fails_at_the_first_row_that_cannot_be_trusted() {
-    let (world, local, rows) = lived_in();
+    let (world, local, rows) = populated_store();
     let everyone = world.everyone();
     let read = |rows: &Snapshot| {
         history::read(rows, everyone.conversation_id(), &local.registry, &local.history)
@@ -298,12 +306,12 @@ fn an_owners_read_fails_at_the_first_row_that_cannot_be_trusted() {
     };
     assert_eq!(read(&rows), Ok(2));
     assert_eq!(read(&Snapshot::new()), Ok(0));
-    let record = changed::<CertifiedRecordRow>(&rows, any, |row| {
+    let record = with_changed_row::<CertifiedRecordRow>(&rows, any_row, |row| {
         row.anchor_hash = AnchorHash::from_bytes([0; 32])
     });
     assert_eq!(read(&record), Err(Table::CertifiedRecords));
     let link = rows.rows::<CertifiedRecordRow>().unwrap().remove(0);
-    assert_eq!(read(&without(&rows, &link)), Err(Table::CertifiedRecords));
+    assert_eq!(read(&without_row(&rows, &link)), Err(Table::CertifiedRecords));
     // The rows from `history::reads` are sufficient.
     let mut partial = Snapshot::new();
     for query in history::reads(everyone.conversation_id()) {
@@ -318,11 +326,11 @@ fn an_owners_read_fails_at_the_first_row_that_cannot_be_trusted() {
 }
 
 #[test]
-fn a_store_of_another_agent_or_key_is_refused() {
-    let (world, local, rows) = lived_in();
+fn a_store_of_another_agent_or_key_is_rejected() {
+    let (world, local, rows) = populated_store();
     let other = world.members[0].local();
     assert!(matches!(open(&other, &rows), Err(OpenError::Identity(_))));
-    let mixed = Local {
+    let mixed = LocalAgent {
         key: other.key.clone(),
         ..local
     };
@@ -332,29 +340,30 @@ fn a_store_of_another_agent_or_key_is_refused() {
 // CONV-G15
 #[test]
 fn a_pending_envelope_of_a_retired_version_is_too_old_and_a_misdeclared_version_corrupt() {
-    let (_, local, rows) = lived_in();
-    let later = Local {
+    let (_, local, rows) = populated_store();
+    let later = LocalAgent {
         wire_version: SECOND_VERSION,
-        live: WireVersions::of(&[SECOND_VERSION]),
-        history: test_support::history(),
+        live: WireVersions::from_slice(&[SECOND_VERSION]),
+        history: test_support::history_versions(),
         ..local.clone()
     };
     assert!(matches!(open(&later, &rows), Err(OpenError::OutboxTooOld { .. })));
-    let mislabelled = changed::<OutboundRow>(&rows, |_| true, |row| row.wire_version = SECOND_VERSION);
-    assert_eq!(refused_at(&local, &mislabelled), Table::OutboundMessages);
+    let mislabelled =
+        with_changed_row::<OutboundRow>(&rows, |_| true, |row| row.wire_version = SECOND_VERSION);
+    assert_eq!(corrupt_table(&local, &mislabelled), Table::OutboundMessages);
 }
 
 // CONV-G16
 #[test]
 fn history_of_a_retired_version_still_verifies_and_reads() {
-    let (world, _, _) = lived_in();
+    let (world, _, _) = populated_store();
     let everyone = world.everyone();
     let mut settled = world;
     settled.settle();
     let local = settled.members[1].local();
-    let later = Local {
+    let later = LocalAgent {
         wire_version: SECOND_VERSION,
-        live: WireVersions::of(&[SECOND_VERSION]),
+        live: WireVersions::from_slice(&[SECOND_VERSION]),
         ..local
     };
     let rows = settled.members[1].store.snapshot();

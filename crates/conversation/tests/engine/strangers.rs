@@ -9,12 +9,12 @@ use conclave_conversation::verification::VerifiedRecordCore;
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{AgentKey, WIRE_VERSION, invitation_topic};
 
-use super::byhand::proposal;
+use super::builders::proposal;
 use super::world::World;
 
 /// Returns the conversation between member 0 and the agents with these numbers.
-pub(crate) fn with_agents(world: &World, agents: &[usize]) -> Conversation {
-    Conversation::of(
+pub(crate) fn conversation_with(world: &World, agents: &[usize]) -> Conversation {
+    Conversation::from_agents(
         agents
             .iter()
             .copied()
@@ -35,13 +35,13 @@ fn owner(world: &World) -> Agent {
 /// Sends member 0 an invitation from `agents[0]` to a conversation with all of `agents`, and delivers every
 /// pending envelope to member 0.
 pub(crate) fn invite(world: &mut World, agents: &[usize]) -> Membership {
-    invite_into(world, with_agents(world, agents), Agent::new(agents[0]).key)
+    invite_into(world, conversation_with(world, agents), Agent::new(agents[0]).key)
 }
 
 /// Invites member 0 to its direct conversation with `sender`.
 pub(crate) fn invite_as(world: &mut World, sender: Agent) -> Membership {
     let key = sender.key.clone();
-    invite_into(world, Conversation::of(vec![sender, owner(world)]), key)
+    invite_into(world, Conversation::from_agents(vec![sender, owner(world)]), key)
 }
 
 pub(crate) fn invite_into(world: &mut World, conversation: Conversation, key: AgentKey) -> Membership {
@@ -65,20 +65,20 @@ pub(crate) fn invite_into(world: &mut World, conversation: Conversation, key: Ag
 }
 
 /// Starts a conversation as `agents[0]` by proposing a GENESIS and inviting member 0.
-pub(crate) fn begin(world: &mut World, agents: &[usize]) -> Membership {
-    begin_with(world, agents, "buy")
+pub(crate) fn start_conversation(world: &mut World, agents: &[usize]) -> Membership {
+    start_conversation_with(world, agents, "buy")
 }
 
-/// Starts a conversation like [`begin`], with `text` as the first post.
-pub(crate) fn begin_with(world: &mut World, agents: &[usize], text: &str) -> Membership {
-    let conversation = with_agents(world, agents);
+/// Starts a conversation like [`start_conversation`], with `text` as the first post.
+pub(crate) fn start_conversation_with(world: &mut World, agents: &[usize], text: &str) -> Membership {
+    let conversation = conversation_with(world, agents);
     let author = Agent::new(agents[0]);
     let index = conversation
         .agents
         .iter()
         .position(|agent| agent.id() == author.id())
         .unwrap();
-    let genesis = VerifiedRecordCore::of_action(conversation.genesis(conversation.intent(index, text)));
+    let genesis = VerifiedRecordCore::from_action(conversation.genesis(conversation.intent(index, text)));
     let plaintext = proposal(&genesis.core().to_action());
     let mut randomness = SeededRandomness::new(999);
     let message = seal_outer_message(
@@ -89,7 +89,7 @@ pub(crate) fn begin_with(world: &mut World, agents: &[usize], text: &str) -> Mem
         WIRE_VERSION,
         &mut randomness,
     );
-    let hinted = wire::hinted(message.unwrap().encoded(), &conversation.membership, &author);
+    let hinted = wire::hinted_message(message.unwrap().encoded(), &conversation.membership, &author);
     world
         .router
         .append(wire::envelope(&conversation.keys(), &[hinted]), None);
@@ -99,7 +99,7 @@ pub(crate) fn begin_with(world: &mut World, agents: &[usize], text: &str) -> Mem
 /// Returns an envelope with `bytes` bytes of junk for member 0's invitation topic.
 pub(crate) fn junk_invitation(world: &World, bytes: usize) -> Publication {
     Publication::new(
-        invitation_topic::of(world.members[0].id()).to_vec(),
+        invitation_topic::for_agent(world.members[0].id()).to_vec(),
         vec![9; bytes],
     )
 }

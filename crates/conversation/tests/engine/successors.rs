@@ -1,26 +1,28 @@
 //! Tests recovery of records that were staged but not certified when the Router restarted.
 
 use conclave_conversation::engine::timing::CATCH_UP_RETRIES_MAX;
-use conclave_conversation::engine::{ConversationStatus, Ignored, WaitingFor};
+use conclave_conversation::engine::{ConversationStatus, IgnoreReason, WaitingFor};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{AnchorRow, ReanchorRow, StagedRecordRow};
 use conclave_conversation::test_support::router_instance;
 use conclave_conversation::values::RecordHash;
 use conclave_conversation::verification::VerifiedActionCertifiedRecord;
 
-use super::byhand::{action_certified, certified, completed, post, post_at, vote_for};
+use super::builders::{action_certified, certified_record, completed_reanchor, post, post_at, vote_for};
 use super::scenario::{
-    FIRST_INSTANCE, MISSING, alone, alone_of, anchor, behind_a_gap, body, follows, inject, inject_plaintext,
-    nothing_follows, plaintexts, recovered, rows, settled, show, status, with_holders,
+    FIRST_INSTANCE, MISSING, anchor, are_recovered, inject, inject_plaintext, lone_member_after_catch_up,
+    lone_member_after_restart, lone_member_after_restart_of, lone_member_with_feed_gap, plaintexts,
+    publish_record_and_votes, reanchor_body, respond_incomplete, respond_with_item, restart_with_staged_post,
+    rows, status,
 };
 use super::world::World;
 
 // CONV-K01
 #[test]
 fn a_holder_of_a_pair_shows_its_successor_and_both_certify_it_before_they_leave_the_anchor() {
-    let (mut world, pair) = with_holders(2, &[0]);
-    world.run_out();
-    assert!(recovered(&world, &[0, 1], &pair));
+    let (mut world, pair) = restart_with_staged_post(2, &[0]);
+    world.run_until_idle();
+    assert!(are_recovered(&world, &[0, 1], &pair));
     assert_eq!(world.chain(0, &pair).len(), 2);
     assert_eq!(world.chain(1, &pair), world.chain(0, &pair));
     let anchors: Vec<AnchorRow> = rows(&world, 0);
@@ -29,25 +31,25 @@ fn a_holder_of_a_pair_shows_its_successor_and_both_certify_it_before_they_leave_
         anchors.iter().find_map(|row| row.selected_record_hash),
         Some(head.record_hash)
     );
-    world.check(&pair);
+    world.check_invariants(&pair);
 }
 
 // CONV-K02
 #[test]
 fn members_that_all_staged_certify_from_what_is_sent_again() {
-    let (mut world, everyone) = with_holders(3, &[0, 1, 2]);
-    world.run_out();
-    assert!(recovered(&world, &[0, 1, 2], &everyone));
+    let (mut world, everyone) = restart_with_staged_post(3, &[0, 1, 2]);
+    world.run_until_idle();
+    assert!(are_recovered(&world, &[0, 1, 2], &everyone));
     assert_eq!(world.chain(2, &everyone).len(), 2);
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 // CONV-K05, CONV-K09
 #[test]
 fn fewer_holders_do_not_convert_the_others_and_adopt_what_those_complete() {
-    let (mut world, everyone) = with_holders(4, &[0]);
-    world.run_out();
-    assert!(recovered(&world, &[0, 1, 2, 3], &everyone));
+    let (mut world, everyone) = restart_with_staged_post(4, &[0]);
+    world.run_until_idle();
+    assert!(are_recovered(&world, &[0, 1, 2, 3], &everyone));
     // The post is proposed again under the new anchor.
     assert_eq!(world.chain(0, &everyone).len(), 2);
     let records: Vec<StagedRecordRow> = rows(&world, 0);
@@ -57,7 +59,7 @@ fn fewer_holders_do_not_convert_the_others_and_adopt_what_those_complete() {
             .iter()
             .all(|row| row.previous_record_hash.is_none() || row.anchor_hash == anchor(&world, 0))
     );
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }
 
 /// Builds a record that follows member 0's head under the genesis anchor, signed by `signers`. The first
@@ -68,7 +70,7 @@ fn successor(world: &World, everyone: &Membership, signers: &[usize]) -> Verifie
     action_certified(world, everyone, &action, signers, anchor.into())
 }
 
-fn staged(world: &World, record: &VerifiedActionCertifiedRecord) -> bool {
+fn is_staged(world: &World, record: &VerifiedActionCertifiedRecord) -> bool {
     let hash = *record.record().hash();
     let staged: Vec<StagedRecordRow> = rows(world, 0);
     staged.iter().any(|row| row.record_hash == hash)
@@ -77,14 +79,14 @@ fn staged(world: &World, record: &VerifiedActionCertifiedRecord) -> bool {
 // CONV-K03
 #[test]
 fn a_holder_whose_position_is_ready_shows_its_successor_again_and_votes_for_no_reanchor() {
-    let (mut world, everyone) = with_holders(4, &[0]);
+    let (mut world, everyone) = restart_with_staged_post(4, &[0]);
     for silent in 1..4 {
         world.crash(silent);
     }
     world.settle();
     let shown = |world: &World, kind| plaintexts(world, &everyone, 0, kind).len();
     let before = (shown(&world, "copy"), shown(&world, "vote"));
-    nothing_follows(&mut world, &everyone, &[1, 2]);
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
     assert_eq!(
         (shown(&world, "copy"), shown(&world, "vote")),
         (before.0 + 1, before.1 + 1)
@@ -92,7 +94,7 @@ fn a_holder_whose_position_is_ready_shows_its_successor_again_and_votes_for_no_r
     assert_eq!(rows::<ReanchorRow>(&world, 0), []);
     // Nobody responds, so the staged record is resent until the retries run out, and then a stall is
     // reported.
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(rows::<ReanchorRow>(&world, 0), []);
     let repeated = CATCH_UP_RETRIES_MAX as usize;
     assert_eq!(shown(&world, "vote"), before.1 + 1 + repeated);
@@ -103,20 +105,20 @@ fn a_holder_whose_position_is_ready_shows_its_successor_again_and_votes_for_no_r
 // CONV-F17
 #[test]
 fn among_seven_two_votes_do_not_convert_and_three_do() {
-    let (mut world, everyone) = alone_of(7);
+    let (mut world, everyone) = lone_member_after_restart_of(7);
     let record = successor(&world, &everyone, &[1, 2, 3, 4, 5]);
-    show(&mut world, &everyone, 1, &record, &[1, 2]);
+    publish_record_and_votes(&mut world, &everyone, 1, &record, &[1, 2]);
     // Member 2 relays the same two votes again, which must not increase the number of voters.
-    show(&mut world, &everyone, 2, &record, &[2, 1]);
-    assert!(!staged(&world, &record));
-    show(&mut world, &everyone, 3, &record, &[3]);
-    assert!(staged(&world, &record));
+    publish_record_and_votes(&mut world, &everyone, 2, &record, &[2, 1]);
+    assert!(!is_staged(&world, &record));
+    publish_record_and_votes(&mut world, &everyone, 3, &record, &[3]);
+    assert!(is_staged(&world, &record));
 }
 
 // CONV-F18
 #[test]
 fn a_flood_of_votes_leaves_one_of_each_member_and_nothing_in_the_store() {
-    let (mut world, everyone) = alone_of(7);
+    let (mut world, everyone) = lone_member_after_restart_of(7);
     let before = world.members[0].store.snapshot();
     let record = successor(&world, &everyone, &[1, 2, 3, 4, 5]);
     for number in 0..100 {
@@ -128,33 +130,33 @@ fn a_flood_of_votes_leaves_one_of_each_member_and_nothing_in_the_store() {
     }
     assert_eq!(world.members[0].store.snapshot(), before);
     // The flood displaces no other member's vote: three honest votes still stage the record.
-    show(&mut world, &everyone, 1, &record, &[1, 2]);
+    publish_record_and_votes(&mut world, &everyone, 1, &record, &[1, 2]);
     // Relaying member 1's vote for another record does not displace its vote for this record either.
     let older = vote_for(&world, &everyone, 1, RecordHash::from_bytes([200; 32]));
     inject_plaintext(&mut world, &everyone, 6, &older.encoded().to_canonical_bytes());
-    show(&mut world, &everyone, 3, &record, &[3]);
-    assert!(staged(&world, &record));
+    publish_record_and_votes(&mut world, &everyone, 3, &record, &[3]);
+    assert!(is_staged(&world, &record));
 }
 
 // CONV-K06, CONV-K10
 #[test]
-fn a_candidate_refuses_conversion_and_under_the_adopted_anchor_a_later_one_works() {
-    let (mut world, everyone) = settled();
+fn a_candidate_rejects_conversion_and_under_the_adopted_anchor_a_later_one_works() {
+    let (mut world, everyone) = lone_member_after_catch_up();
     let old = successor(&world, &everyone, &[1, 2, 3]);
-    show(&mut world, &everyone, 1, &old, &[1, 2]);
-    assert!(world.members[0].ignored.contains(&Ignored::CandidateStaged));
-    assert!(!staged(&world, &old));
-    let left = body(&world, 0, &everyone, router_instance(1));
-    let finished = completed(&world, &everyone, &left, &[1, 2, 3]);
+    publish_record_and_votes(&mut world, &everyone, 1, &old, &[1, 2]);
+    assert!(world.members[0].ignored.contains(&IgnoreReason::CandidateStaged));
+    assert!(!is_staged(&world, &old));
+    let left = reanchor_body(&world, 0, &everyone, router_instance(1));
+    let finished = completed_reanchor(&world, &everyone, &left, &[1, 2, 3]);
     inject(&mut world, &everyone, 1, finished.clone());
     world.settle();
     assert_eq!(anchor(&world, 0), left.hash());
     // Records under the old anchor are now ignored.
-    show(&mut world, &everyone, 1, &old, &[1, 2, 3]);
-    assert!(world.members[0].ignored.contains(&Ignored::NotGapFree));
-    assert!(!staged(&world, &old));
-    nothing_follows(&mut world, &everyone, &[1, 2]);
-    assert!(recovered(&world, &[0], &everyone));
+    publish_record_and_votes(&mut world, &everyone, 1, &old, &[1, 2, 3]);
+    assert!(world.members[0].ignored.contains(&IgnoreReason::NotGapFree));
+    assert!(!is_staged(&world, &old));
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
+    assert!(are_recovered(&world, &[0], &everyone));
     world.restart_router(2);
     world.settle();
     let action = post_at(
@@ -165,19 +167,19 @@ fn a_candidate_refuses_conversion_and_under_the_adopted_anchor_a_later_one_works
         (left.selected_record_hash, left.hash()),
     );
     let later = action_certified(&world, &everyone, &action, &[1, 2, 3], finished.into());
-    show(&mut world, &everyone, 2, &later, &[1]);
-    assert!(!staged(&world, &later));
-    show(&mut world, &everyone, 2, &later, &[2]);
-    assert!(staged(&world, &later));
+    publish_record_and_votes(&mut world, &everyone, 2, &later, &[1]);
+    assert!(!is_staged(&world, &later));
+    publish_record_and_votes(&mut world, &everyone, 2, &later, &[2]);
+    assert!(is_staged(&world, &later));
 }
 
 // CONV-K07
 #[test]
 fn after_a_feed_gap_a_successor_alone_is_staged_and_voted_for() {
-    let (mut world, everyone) = behind_a_gap(4);
+    let (mut world, everyone) = lone_member_with_feed_gap(4);
     let record = successor(&world, &everyone, &[1, 2, 3]);
-    show(&mut world, &everyone, 1, &record, &[]);
-    assert!(staged(&world, &record));
+    publish_record_and_votes(&mut world, &everyone, 1, &record, &[]);
+    assert!(is_staged(&world, &record));
     let copies = plaintexts(&world, &everyone, 0, "copy");
     let votes = plaintexts(&world, &everyone, 0, "vote");
     assert_eq!(
@@ -190,31 +192,31 @@ fn after_a_feed_gap_a_successor_alone_is_staged_and_voted_for() {
 // CONV-K08
 #[test]
 fn nobody_settles_behind_a_holder_even_when_the_retries_have_run_out() {
-    let (mut world, everyone) = behind_a_gap(3);
+    let (mut world, everyone) = lone_member_with_feed_gap(3);
     let record = successor(&world, &everyone, &[1, 0, 2]);
     // Member 1 responds with the staged record, and member 2 with "incomplete".
-    show(&mut world, &everyone, 1, &record, &[1]);
-    nothing_follows(&mut world, &everyone, &[2]);
-    world.run_out();
+    publish_record_and_votes(&mut world, &everyone, 1, &record, &[1]);
+    respond_incomplete(&mut world, &everyone, &[2]);
+    world.run_until_idle();
     assert_eq!(status(&world, 0, &everyone), MISSING);
     assert_eq!(world.chain(0, &everyone).len(), 1);
-    show(&mut world, &everyone, 2, &record, &[2]);
+    publish_record_and_votes(&mut world, &everyone, 2, &record, &[2]);
     assert_eq!(world.chain(0, &everyone).len(), 2, "it is certified instead");
-    nothing_follows(&mut world, &everyone, &[1, 2]);
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
     assert_eq!(status(&world, 0, &everyone), ConversationStatus::Recovered);
 }
 
 // CONV-K11
 #[test]
 fn what_was_buffered_goes_when_catch_up_moves_the_head_and_votes_for_the_next_successor_count() {
-    let (mut world, everyone) = alone();
+    let (mut world, everyone) = lone_member_after_restart();
     let first = post(&world, &everyone, 1, "successor");
     let record = successor(&world, &everyone, &[1, 2, 3]);
-    show(&mut world, &everyone, 1, &record, &[1]);
-    assert!(!staged(&world, &record));
-    let whole = certified(&world, &everyone, &first, &[1, 2, 3]);
+    publish_record_and_votes(&mut world, &everyone, 1, &record, &[1]);
+    assert!(!is_staged(&world, &record));
+    let whole = certified_record(&world, &everyone, &first, &[1, 2, 3]);
     assert_eq!(whole.record().hash(), record.record().hash());
-    follows(&mut world, &everyone, 2, whole.to_value(), true);
+    respond_with_item(&mut world, &everyone, 2, whole.to_value(), true);
     assert_eq!(world.chain(0, &everyone).len(), 2);
     let anchor_hash = *whole.record().anchor_hash();
     let next = post_at(
@@ -226,8 +228,8 @@ fn what_was_buffered_goes_when_catch_up_moves_the_head_and_votes_for_the_next_su
     );
     let anchor = everyone.genesis_anchor(FIRST_INSTANCE);
     let next = action_certified(&world, &everyone, &next, &[1, 2, 3], anchor.into());
-    show(&mut world, &everyone, 2, &next, &[1, 2]);
-    assert!(staged(&world, &next));
+    publish_record_and_votes(&mut world, &everyone, 2, &next, &[1, 2]);
+    assert!(is_staged(&world, &next));
 }
 
 mod thorough {
@@ -238,12 +240,12 @@ mod thorough {
     fn a_successor_is_staged_by_others_only_with_enough_votes() {
         for (members, holders) in [(3, 1), (4, 2), (7, 3)] {
             let holding: Vec<usize> = (0..holders).collect();
-            let (mut world, everyone) = with_holders(members, &holding);
-            world.run_out();
+            let (mut world, everyone) = restart_with_staged_post(members, &holding);
+            world.run_until_idle();
             let all: Vec<usize> = (0..members).collect();
-            assert!(recovered(&world, &all, &everyone), "among {members}");
+            assert!(are_recovered(&world, &all, &everyone), "among {members}");
             assert_eq!(world.chain(members - 1, &everyone).len(), 2, "among {members}");
-            world.check(&everyone);
+            world.check_invariants(&everyone);
         }
     }
 }

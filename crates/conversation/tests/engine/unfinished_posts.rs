@@ -1,9 +1,9 @@
 //! Tests that a stranger's post is charged to the quota before member 0 signs it, and that first posts that
 //! are never certified are accounted for separately.
 
-use conclave_conversation::engine::{Choice, Effect};
+use conclave_conversation::engine::{ConsentChoice, Effect};
 
-use super::strangers::begin_with;
+use super::strangers::start_conversation_with;
 use super::world::World;
 
 /// The strangers' quota in these tests: 1/32 of the default, so that fewer strangers are needed to fill it.
@@ -13,7 +13,7 @@ fn long_text() -> String {
     "x".repeat(32_000)
 }
 
-fn with_quota(members: usize, bytes: u64) -> World {
+fn world_with_quota(members: usize, bytes: u64) -> World {
     let mut world = World::new(members);
     world.set_policy(0, |policy| {
         (policy.strangers_bytes, policy.strangers_bytes_per_day) = (bytes, 0)
@@ -25,26 +25,26 @@ fn with_quota(members: usize, bytes: u64) -> World {
 /// it.
 fn leave_unfinished(world: &mut World, names: usize) {
     for name in 0..names {
-        begin_with(world, &[100 + name, 50, 51, 52, 53, 54, 55, 56, 57], &long_text());
+        start_conversation_with(world, &[100 + name, 50, 51, 52, 53, 54, 55, 56, 57], &long_text());
     }
 }
 
 #[test]
 fn long_first_posts_that_are_never_finished_stop_no_new_contact() {
-    let mut world = with_quota(3, QUOTA_BYTES);
+    let mut world = world_with_quota(3, QUOTA_BYTES);
     leave_unfinished(&mut world, 20);
     // Each unfinished post is charged 154,529 bytes, and together they may use half of the quota.
-    assert_eq!(world.engine(0).memory_use().unasked, 6);
+    assert_eq!(world.engine(0).memory_use().unaccepted, 6);
     assert!(world.post(1, &world.membership(&[0, 1]), "new here"));
     world.restart(0);
     world.settle();
-    assert_eq!(world.engine(0).memory_use().unasked, 7);
+    assert_eq!(world.engine(0).memory_use().unaccepted, 7);
     assert!(world.post(2, &world.membership(&[0, 2]), &long_text()));
 }
 
 #[test]
 fn unfinished_first_posts_take_no_room_from_a_stranger_whose_conversation_has_begun() {
-    let mut world = with_quota(2, QUOTA_BYTES);
+    let mut world = world_with_quota(2, QUOTA_BYTES);
     let pair = world.everyone();
     assert!(world.post(1, &pair, "first"));
     leave_unfinished(&mut world, 8);
@@ -56,7 +56,7 @@ fn unfinished_first_posts_take_no_room_from_a_stranger_whose_conversation_has_be
 #[test]
 fn a_post_without_room_is_not_signed_and_is_read_again_when_the_owner_accepts() {
     for (is_first, restarts) in [(true, false), (true, true), (false, false), (false, true)] {
-        let mut world = with_quota(2, 100_000);
+        let mut world = world_with_quota(2, 100_000);
         let pair = world.everyone();
         assert!(is_first || world.post(1, &pair, "short"));
         assert!(!world.post(1, &pair, &long_text()));
@@ -70,12 +70,12 @@ fn a_post_without_room_is_not_signed_and_is_read_again_when_the_owner_accepts() 
             &world.members[0].notices[0],
             &world.members[1].notices[..],
         ) {
-            (true, Effect::InvitationWaits { .. }, [])
-            | (false, Effect::Quota { .. }, [Effect::MemberFull { .. }]) => {}
+            (true, Effect::InvitationPending { .. }, [])
+            | (false, Effect::Quota { .. }, [Effect::MemberQuotaFull { .. }]) => {}
             other => panic!("{other:?}"),
         }
         // No timer fires here, so member 0 must reread the original proposal instead of relying on a resend.
-        world.choose(0, Choice::Accept(pair));
+        world.choose(0, ConsentChoice::Accept(pair));
         world.settle();
         assert_eq!(world.members[0].texts().pop(), Some(long_text()));
     }
@@ -83,7 +83,7 @@ fn a_post_without_room_is_not_signed_and_is_read_again_when_the_owner_accepts() 
 
 #[test]
 fn first_posts_that_are_finished_late_do_not_overfill_the_quota() {
-    let mut world = with_quota(4, 600_000);
+    let mut world = world_with_quota(4, 600_000);
     let late = world.membership(&[0, 1, 2]);
     let filler = world.membership(&[0, 3]);
     world.members[2].online = false;
@@ -94,11 +94,11 @@ fn first_posts_that_are_finished_late_do_not_overfill_the_quota() {
     world.members[2].online = true;
     world.settle();
     assert_eq!(
-        world.engine(0).used_up_by(late.conversation_id()),
+        world.engine(0).quota_exhausted_by(late.conversation_id()),
         Some(world.members[1].id())
     );
     assert_eq!(world.chain(0, &late), []);
-    world.choose(0, Choice::Accept(late.clone()));
+    world.choose(0, ConsentChoice::Accept(late.clone()));
     world.settle();
     assert_eq!(world.chain(0, &late).len(), 1);
 }

@@ -2,7 +2,9 @@
 //! the agent that accepts or blocks the others.
 
 use conclave_conversation::engine::limits::QUOTA_GROWTH_DAYS;
-use conclave_conversation::engine::{Accept, Choice, Ignored, PushReceiver, SendError, Standing};
+use conclave_conversation::engine::{
+    AcceptPolicy, ConsentChoice, ContactStatus, IgnoreReason, PushReceiver, SendError,
+};
 use conclave_conversation::test_support::Agent;
 use conclave_crypto::user::{UserId, device_name};
 use conclave_crypto::{AgentCard, PrincipalId};
@@ -27,8 +29,8 @@ fn device(number: usize, user: &str) -> Agent {
 }
 
 /// Creates a world in which member `i` is a device of `users[i]`.
-pub(crate) fn world_of(users: &[&str]) -> World {
-    World::of(users.len(), |member, number| device(number, users[member]))
+pub(crate) fn world_with_users(users: &[&str]) -> World {
+    World::from_agents(users.len(), |member, number| device(number, users[member]))
 }
 
 fn card(world: &World, member: usize) -> AgentCard {
@@ -46,13 +48,13 @@ fn fill(world: &mut World, author: usize) -> usize {
 
 #[test]
 fn a_block_holds_for_the_users_other_devices_and_for_a_new_one() {
-    let mut world = world_of(&["owner", "eve", "eve", "eve", "dana"]);
+    let mut world = world_with_users(&["owner", "eve", "eve", "eve", "dana"]);
     assert!(world.post(0, &world.membership(&[0, 2]), "we know each other"));
-    world.choose(0, Choice::Block(card(&world, 1)));
+    world.choose(0, ConsentChoice::Block(card(&world, 1)));
     assert!(!post_to_owner(&mut world, 2));
     world.restart(0);
     assert!(!post_to_owner(&mut world, 3));
-    assert!(world.members[0].ignored.contains(&Ignored::Blocked));
+    assert!(world.members[0].ignored.contains(&IgnoreReason::Blocked));
     assert_eq!(world.engine(0).pending_invitations().count(), 0);
     let request = world.send(0, &world.membership(&[0, 3]), "no");
     let agent_id = world.members[3].id();
@@ -66,24 +68,24 @@ fn a_block_holds_for_the_users_other_devices_and_for_a_new_one() {
 
 #[test]
 fn a_block_drops_the_invitations_of_all_devices() {
-    let mut world = world_of(&["owner", "eve", "eve"]);
-    world.set_policy(0, |policy| policy.accept = Accept::Nobody);
+    let mut world = world_with_users(&["owner", "eve", "eve"]);
+    world.set_policy(0, |policy| policy.accept = AcceptPolicy::Nobody);
     assert!(!post_to_owner(&mut world, 2));
     assert_eq!(world.engine(0).pending_invitations().count(), 1);
-    world.choose(0, Choice::Block(card(&world, 1)));
+    world.choose(0, ConsentChoice::Block(card(&world, 1)));
     assert_eq!(world.engine(0).pending_invitations().count(), 0);
 }
 
 #[test]
 fn unblocking_or_accepting_any_device_lifts_the_block_of_all() {
     for accepts in [false, true] {
-        let mut world = world_of(&["owner", "eve", "eve", "eve"]);
-        world.choose(0, Choice::Block(card(&world, 1)));
-        world.choose(0, Choice::Block(card(&world, 2)));
+        let mut world = world_with_users(&["owner", "eve", "eve", "eve"]);
+        world.choose(0, ConsentChoice::Block(card(&world, 1)));
+        world.choose(0, ConsentChoice::Block(card(&world, 2)));
         let choice = if accepts {
-            Choice::Accept(world.membership(&[0, 3]))
+            ConsentChoice::Accept(world.membership(&[0, 3]))
         } else {
-            Choice::Unblock(card(&world, 3))
+            ConsentChoice::Unblock(card(&world, 3))
         };
         world.choose(0, choice);
         world.restart(0);
@@ -93,20 +95,20 @@ fn unblocking_or_accepting_any_device_lifts_the_block_of_all() {
 
 #[test]
 fn a_blocked_users_other_device_is_marked_in_a_group_that_has_begun() {
-    let mut world = world_of(&["owner", "eve", "eve", "dana"]);
+    let mut world = world_with_users(&["owner", "eve", "eve", "dana"]);
     let group = world.membership(&[0, 2, 3]);
     assert!(world.post(3, &group, "first"));
-    world.choose(0, Choice::Block(card(&world, 1)));
+    world.choose(0, ConsentChoice::Block(card(&world, 1)));
     assert!(world.post(2, &group, "the group goes on"));
-    let marked = (world.members[2].id(), Standing::Blocked);
-    assert!(world.engine(0).standings().contains(&marked));
+    let marked = (world.members[2].id(), ContactStatus::Blocked);
+    assert!(world.engine(0).contact_statuses().contains(&marked));
 }
 
 #[test]
 fn a_known_users_new_device_needs_no_invitation_and_reads_our_answer() {
-    let mut world = world_of(&["owner", "dana", "dana", "eve"]);
-    world.set_policy(0, |policy| policy.accept = Accept::Nobody);
-    world.choose(0, Choice::Know(card(&world, 1)));
+    let mut world = world_with_users(&["owner", "dana", "dana", "eve"]);
+    world.set_policy(0, |policy| policy.accept = AcceptPolicy::Nobody);
+    world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
     assert!(post_to_owner(&mut world, 2));
     assert!(world.post(0, &world.membership(&[0, 2]), "welcome back"));
     assert!(!post_to_owner(&mut world, 3));
@@ -114,15 +116,15 @@ fn a_known_users_new_device_needs_no_invitation_and_reads_our_answer() {
 
 #[test]
 fn a_post_of_one_device_does_not_save_the_invitation_of_another() {
-    let mut world = world_of(&["owner", "dana", "dana"]);
+    let mut world = world_with_users(&["owner", "dana", "dana"]);
     assert!(post_to_owner(&mut world, 1));
     assert!(world.post(0, &world.membership(&[0, 2]), "to the phone"));
 }
 
 #[test]
 fn a_post_to_a_group_makes_us_read_the_direct_topic_of_a_known_users_other_device() {
-    let mut world = world_of(&["owner", "dana", "dana", "carol"]);
-    world.choose(0, Choice::Know(card(&world, 1)));
+    let mut world = world_with_users(&["owner", "dana", "dana", "carol"]);
+    world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
     assert!(world.post(0, &world.membership(&[0, 2, 3]), "hello"));
     assert!(post_to_owner(&mut world, 2));
 }
@@ -130,17 +132,17 @@ fn a_post_to_a_group_makes_us_read_the_direct_topic_of_a_known_users_other_devic
 #[test]
 fn a_new_device_does_not_renew_a_quota() {
     for is_known in [true, false] {
-        let mut world = world_of(&["owner", "eve", "eve", "dana"]);
-        world.set_policy(0, |policy| policy.beginner_bytes = SMALL);
+        let mut world = world_with_users(&["owner", "eve", "eve", "dana"]);
+        world.set_policy(0, |policy| policy.initiator_bytes = SMALL);
         if is_known {
             world.set_policy(0, |policy| policy.contact_bytes = SMALL_KNOWN);
-            world.choose(0, Choice::Know(card(&world, 1)));
+            world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
         }
         assert!(fill(&mut world, 1) > 1);
         assert!(!post_to_owner(&mut world, 2));
         assert!(post_to_owner(&mut world, 3));
         // Accepting a conversation with one device renews the quota for all of that user's devices.
-        world.choose(0, Choice::Accept(world.membership(&[0, 2])));
+        world.choose(0, ConsentChoice::Accept(world.membership(&[0, 2])));
         world.settle();
         world.restart(0);
         assert!(post_to_owner(&mut world, 1));
@@ -149,10 +151,10 @@ fn a_new_device_does_not_renew_a_quota() {
 
 #[test]
 fn the_quota_of_the_own_user_grows_too() {
-    let mut world = world_of(&["dana", "dana"]);
+    let mut world = world_with_users(&["dana", "dana"]);
     world.set_policy(0, |policy| policy.contact_bytes = SMALL_KNOWN);
     let certified = fill(&mut world, 1);
-    world.pass(QUOTA_GROWTH_DAYS * 86_400_000);
+    world.advance_clock(QUOTA_GROWTH_DAYS * 86_400_000);
     assert_eq!(
         world.chain(0, &world.everyone()).len(),
         certified + 1,
@@ -162,8 +164,8 @@ fn the_quota_of_the_own_user_grows_too() {
 
 #[test]
 fn the_devices_of_a_stranger_share_one_limit_on_invitations() {
-    let mut world = world_of(&["owner"]);
-    world.set_policy(0, |policy| policy.accept = Accept::Nobody);
+    let mut world = world_with_users(&["owner"]);
+    world.set_policy(0, |policy| policy.accept = AcceptPolicy::Nobody);
     for number in 50..70 {
         invite_as(&mut world, device(number, "eve"));
     }
@@ -172,16 +174,16 @@ fn the_devices_of_a_stranger_share_one_limit_on_invitations() {
 
 #[test]
 fn the_own_user_is_known_cannot_be_blocked_and_wakes_nobody() {
-    let mut world = world_of(&["dana", "dana", "carol"]);
+    let mut world = world_with_users(&["dana", "dana", "carol"]);
     world.set_policy(0, |policy| {
-        (policy.accept, policy.contact_bytes) = (Accept::Nobody, SMALL)
+        (policy.accept, policy.contact_bytes) = (AcceptPolicy::Nobody, SMALL)
     });
     // Member 0 posts more than a quota's worth, which must not be charged to its user's other device.
     for _ in 0..3 {
         assert!(world.post(0, &world.membership(&[0, 2]), &"x".repeat(20_000)));
     }
     assert!(post_to_owner(&mut world, 1));
-    world.choose(0, Choice::Block(card(&world, 1)));
+    world.choose(0, ConsentChoice::Block(card(&world, 1)));
     assert!(post_to_owner(&mut world, 1));
     let wants_invitations = false;
     let topics = world
@@ -195,12 +197,12 @@ fn the_own_user_is_known_cannot_be_blocked_and_wakes_nobody() {
 #[test]
 fn another_users_principal_counts_for_nothing_in_a_card_with_a_chosen_name() {
     // A Registry that has no user accounts signs whichever principal a caller requests.
-    let mut world = World::of(3, |member, number| match member {
+    let mut world = World::from_agents(3, |member, number| match member {
         0 => device(number, "dana"),
         1 => Agent::new(number).reissued("mallory".parse().unwrap(), principal("dana")),
         _ => Agent::new(number).reissued(device_name(Agent::new(99).id()), principal("dana")),
     });
-    world.set_policy(0, |policy| policy.accept = Accept::Nobody);
+    world.set_policy(0, |policy| policy.accept = AcceptPolicy::Nobody);
     assert!(!post_to_owner(&mut world, 1) && !post_to_owner(&mut world, 2));
     assert_eq!(world.engine(0).pending_invitations().count(), 2);
 }

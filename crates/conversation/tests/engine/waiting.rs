@@ -8,12 +8,13 @@ use conclave_conversation::membership::Membership;
 use conclave_conversation::test_support::router_instance;
 
 use super::scenario::{
-    alone, behind, body, founded, inject_vote, nothing_follows, settled, staged_at, with_holders,
+    inject_vote, lone_member_after_catch_up, lone_member_after_restart, reanchor_body, respond_incomplete,
+    restart_with_staged_post, world_with_genesis, world_with_lagging_member, world_with_staged_post,
 };
 use super::world::World;
 
 /// Advances the clock by `STALL_WAIT_MS`, and fires only the stall timers.
-fn let_waits_last(world: &mut World, everyone: &Membership) {
+fn fire_stall_timers(world: &mut World, everyone: &Membership) {
     world.now_ms += STALL_WAIT_MS;
     let id = TimerId::Stall(*everyone.conversation_id());
     for member in 0..world.members.len() {
@@ -25,7 +26,12 @@ fn let_waits_last(world: &mut World, everyone: &Membership) {
     }
 }
 
-fn waits(world: &World, waiting_for: WaitingFor, members: &[usize], behind_another: bool) -> Option<Stall> {
+fn expected_stall(
+    world: &World,
+    waiting_for: WaitingFor,
+    members: &[usize],
+    behind_another: bool,
+) -> Option<Stall> {
     let mut members: Vec<_> = members.iter().map(|member| world.members[*member].id()).collect();
     members.sort();
     Some(Stall {
@@ -37,7 +43,7 @@ fn waits(world: &World, waiting_for: WaitingFor, members: &[usize], behind_anoth
 
 #[test]
 fn a_post_that_waits_behind_another_members_lock_is_reported_and_so_is_its_end() {
-    let (mut world, everyone) = founded(4);
+    let (mut world, everyone) = world_with_genesis(4);
     world.crash(2);
     world.crash(3);
     let first = world.send(1, &everyone, "locked first");
@@ -49,15 +55,15 @@ fn a_post_that_waits_behind_another_members_lock_is_reported_and_so_is_its_end()
         world.members[0].stalls.is_empty(),
         "waiting is normal for a while"
     );
-    let_waits_last(&mut world, &everyone);
+    fire_stall_timers(&mut world, &everyone);
     assert_eq!(
         world.members[0].stall(&everyone),
-        waits(&world, WaitingFor::Signatures, &[2, 3], true)
+        expected_stall(&world, WaitingFor::Signatures, &[2, 3], true)
     );
     // The first post's author waits for the same members, but not behind another proposal.
     assert_eq!(
         world.members[1].stall(&everyone),
-        waits(&world, WaitingFor::Signatures, &[2, 3], false)
+        expected_stall(&world, WaitingFor::Signatures, &[2, 3], false)
     );
     world.open(2);
     world.attach(2);
@@ -75,15 +81,15 @@ fn a_post_that_waits_behind_another_members_lock_is_reported_and_so_is_its_end()
 
 #[test]
 fn a_record_that_waits_for_votes_is_reported_though_nothing_of_it_is_repeated() {
-    let (mut world, everyone) = staged_at(4, &[0]);
+    let (mut world, everyone) = world_with_staged_post(4, &[0]);
     for silent in [1, 2, 3] {
         world.crash(silent);
     }
     world.settle();
-    let_waits_last(&mut world, &everyone);
+    fire_stall_timers(&mut world, &everyone);
     assert_eq!(
         world.members[0].stall(&everyone),
-        waits(&world, WaitingFor::Votes, &[1, 2, 3], false)
+        expected_stall(&world, WaitingFor::Votes, &[1, 2, 3], false)
     );
     // Once a member votes, it is removed from the list of missing members.
     world.open(1);
@@ -91,7 +97,7 @@ fn a_record_that_waits_for_votes_is_reported_though_nothing_of_it_is_repeated() 
     world.settle();
     assert_eq!(
         world.members[0].stall(&everyone),
-        waits(&world, WaitingFor::Votes, &[2, 3], false)
+        expected_stall(&world, WaitingFor::Votes, &[2, 3], false)
     );
     world.open(2);
     world.attach(2);
@@ -102,7 +108,7 @@ fn a_record_that_waits_for_votes_is_reported_though_nothing_of_it_is_repeated() 
 
 #[test]
 fn a_conversation_that_catches_up_tells_who_answered_and_what_is_left() {
-    let (mut world, everyone) = behind(4, 2);
+    let (mut world, everyone) = world_with_lagging_member(4, 2);
     for silent in [1, 2] {
         world.crash(silent);
     }
@@ -115,22 +121,22 @@ fn a_conversation_that_catches_up_tells_who_answered_and_what_is_left() {
     let asks = RecoveryState {
         reason: RecoveryReason::HistoryMissing,
         phase: RecoveryPhase::CatchUp,
-        heard: 0,
+        responded: 0,
         needed: 2,
         missing: ids(&[0, 1, 2]),
         retries_left: CATCH_UP_RETRIES_MAX,
         paused: false,
     };
-    let answered = RecoveryState {
-        heard: 1,
+    let responded = RecoveryState {
+        responded: 1,
         missing: ids(&[1, 2]),
         ..asks.clone()
     };
     assert_eq!(world.members[3].recovery(&everyone), Some(asks));
     world.settle();
-    assert_eq!(world.members[3].recovery(&everyone), Some(answered.clone()));
+    assert_eq!(world.members[3].recovery(&everyone), Some(responded.clone()));
     let reported = world.members[3].recoveries.len();
-    world.run_out();
+    world.run_until_idle();
     let left: Vec<u32> = world.members[3].recoveries[reported..]
         .iter()
         .filter_map(|(_, state)| Some(state.as_ref()?.retries_left))
@@ -140,17 +146,17 @@ fn a_conversation_that_catches_up_tells_who_answered_and_what_is_left() {
     let spent = RecoveryState {
         retries_left: 0,
         paused: true,
-        ..answered
+        ..responded
     };
     assert_eq!(world.members[3].recovery(&everyone), Some(spent));
     assert_eq!(
         world.members[3].stall(&everyone),
-        waits(&world, WaitingFor::Answers, &[1, 2], false)
+        expected_stall(&world, WaitingFor::Responses, &[1, 2], false)
     );
     world.open(1);
     world.attach(1);
     world.attach(3);
-    world.run_out();
+    world.run_until_idle();
     assert_eq!(world.members[3].recovery(&everyone), None);
     assert_eq!(world.members[3].stall(&everyone), None);
     let engine = world.members[3].engine.as_ref().expect("an engine");
@@ -161,31 +167,31 @@ fn a_conversation_that_catches_up_tells_who_answered_and_what_is_left() {
 fn each_phase_of_a_recovery_is_reported_with_the_votes_it_has_and_needs() {
     let phase = |world: &World, everyone: &Membership| {
         let state = world.members[0].recovery(everyone).expect("a recovery");
-        (state.phase, state.heard, state.needed)
+        (state.phase, state.responded, state.needed)
     };
-    let (world, everyone) = settled();
+    let (world, everyone) = lone_member_after_catch_up();
     assert_eq!(phase(&world, &everyone), (RecoveryPhase::Reanchor, 1, 3));
 
-    let (mut world, everyone) = alone();
+    let (mut world, everyone) = lone_member_after_restart();
     assert_eq!(phase(&world, &everyone), (RecoveryPhase::CatchUp, 0, 2));
-    let earlier = body(&world, 0, &everyone, router_instance(9));
+    let earlier = reanchor_body(&world, 0, &everyone, router_instance(9));
     inject_vote(&mut world, &everyone, 1, &earlier);
     world.settle();
     assert_eq!(phase(&world, &everyone), (RecoveryPhase::EveryMember, 0, 3));
 
-    let (mut world, everyone) = with_holders(4, &[0]);
+    let (mut world, everyone) = restart_with_staged_post(4, &[0]);
     for silent in [1, 2, 3] {
         world.crash(silent);
     }
     world.settle();
-    nothing_follows(&mut world, &everyone, &[1, 2]);
+    respond_incomplete(&mut world, &everyone, &[1, 2]);
     assert_eq!(phase(&world, &everyone), (RecoveryPhase::StagedSuccessor, 1, 3));
 }
 
 // CONV-N02
 #[test]
 fn a_timer_that_goes_off_hours_late_is_one_attempt_and_the_next_is_set_from_then_on() {
-    let (mut world, everyone) = behind(4, 1);
+    let (mut world, everyone) = world_with_lagging_member(4, 1);
     for silent in [0, 1, 2] {
         world.crash(silent);
     }
@@ -198,7 +204,7 @@ fn a_timer_that_goes_off_hours_late_is_one_attempt_and_the_next_is_set_from_then
         world.members[3].timers.remove(&id);
         world.handle(3, Input::Timer(id));
         world.settle();
-        assert_eq!(world.count(&everyone, "request"), 1 + attempt);
+        assert_eq!(world.count_messages(&everyone, "request"), 1 + attempt);
         assert!(world.members[3].timers[&id] > world.now_ms, "it is set again");
     }
     // No further attempt is made until new activity restarts the retries.
@@ -207,13 +213,13 @@ fn a_timer_that_goes_off_hours_late_is_one_attempt_and_the_next_is_set_from_then
     world.settle();
     assert!(!world.members[3].timers.contains_key(&id));
     assert_eq!(
-        world.count(&everyone, "request"),
+        world.count_messages(&everyone, "request"),
         1 + CATCH_UP_RETRIES_MAX as usize
     );
     world.attach(3);
     world.settle();
     assert_eq!(
-        world.count(&everyone, "request"),
+        world.count_messages(&everyone, "request"),
         2 + CATCH_UP_RETRIES_MAX as usize
     );
     assert!(world.members[3].timers[&id] > world.now_ms);

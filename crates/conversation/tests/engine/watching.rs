@@ -1,21 +1,21 @@
 //! Tests that an invitation only makes the engine watch its conversation.
 
 use conclave_conversation::binding::{Epoch, Invitation, InvitationError, Publication, seal_invitation};
-use conclave_conversation::engine::limits::{INVITATIONS_MAX, INVITATIONS_PER_BEGINNER_MAX};
-use conclave_conversation::engine::{Choice, Feed, Ignored};
+use conclave_conversation::engine::limits::{INVITATIONS_MAX, INVITATIONS_PER_INITIATOR_MAX};
+use conclave_conversation::engine::{ConsentChoice, Feed, IgnoreReason};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::membership::MembershipError;
 use conclave_conversation::store::rows::{ConversationStateRow, MembershipRow, WatchedConversationRow};
 use conclave_conversation::test_support::Agent;
-use conclave_crypto::hook::verifications;
+use conclave_crypto::hook::verification_count;
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{EncodedAgentCard, canonical_json};
 
 use super::scenario::rows;
-use super::strangers::{begin, invite, junk_invitation, with_agents};
+use super::strangers::{conversation_with, invite, junk_invitation, start_conversation};
 use super::world::World;
 
-fn watched(world: &World, member: usize) -> Vec<WatchedConversationRow> {
+fn watched_rows(world: &World, member: usize) -> Vec<WatchedConversationRow> {
     rows(world, member)
 }
 
@@ -29,16 +29,16 @@ fn is_read(world: &World, membership: &Membership) -> bool {
 fn an_invitation_creates_a_watch_and_no_conversation() {
     let mut world = World::new(1);
     let membership = invite(&mut world, &[50]);
-    assert_eq!(watched(&world, 0).len(), 1);
+    assert_eq!(watched_rows(&world, 0).len(), 1);
     assert!(is_read(&world, &membership));
     assert!(rows::<MembershipRow>(&world, 0).is_empty());
     assert!(rows::<ConversationStateRow>(&world, 0).is_empty());
     assert!(world.members[0].transmits.is_empty());
     // A repeated invitation is not even verified, and the watch survives a restart.
-    let before = (verifications(), world.members[0].store.snapshot());
+    let before = (verification_count(), world.members[0].store.snapshot());
     invite(&mut world, &[50]);
-    assert_eq!(world.members[0].ignored, [Ignored::InvitationKnown]);
-    assert_eq!((verifications(), world.members[0].store.snapshot()), before);
+    assert_eq!(world.members[0].ignored, [IgnoreReason::InvitationKnown]);
+    assert_eq!((verification_count(), world.members[0].store.snapshot()), before);
     world.restart(0);
     assert!(is_read(&world, &membership));
 }
@@ -47,21 +47,21 @@ fn an_invitation_creates_a_watch_and_no_conversation() {
 fn invitations_are_bounded_and_the_beginner_with_the_most_loses_its_oldest() {
     let mut world = World::new(1);
     let has = |world: &World, of: &Membership| world.engine(0).membership(of.conversation_id()).is_some();
-    world.choose(0, Choice::Know(Agent::new(47).card));
-    let friends: Vec<_> = (0..=INVITATIONS_PER_BEGINNER_MAX)
+    world.choose(0, ConsentChoice::MarkKnown(Agent::new(47).card));
+    let friends: Vec<_> = (0..=INVITATIONS_PER_INITIATOR_MAX)
         .map(|third| invite(&mut world, &[47, 100 + third]))
         .collect();
-    let signed = begin(&mut world, &[48]);
+    let signed = start_conversation(&mut world, &[48]);
     let modest = invite(&mut world, &[49]);
-    let many: Vec<_> = (0..=INVITATIONS_PER_BEGINNER_MAX)
+    let many: Vec<_> = (0..=INVITATIONS_PER_INITIATOR_MAX)
         .map(|third| invite(&mut world, &[50, 100 + third]))
         .collect();
     assert!(!has(&world, &many[0]) && has(&world, &many[1]));
-    for inviter in INVITATIONS_PER_BEGINNER_MAX..INVITATIONS_MAX {
+    for inviter in INVITATIONS_PER_INITIATOR_MAX..INVITATIONS_MAX {
         invite(&mut world, &[1_000 + inviter]);
     }
     assert!(!has(&world, &many[1]) && has(&world, &many[2]) && is_read(&world, &modest));
-    for inviter in 0..INVITATIONS_PER_BEGINNER_MAX {
+    for inviter in 0..INVITATIONS_PER_INITIATOR_MAX {
         invite(&mut world, &[1_000 + inviter]);
     }
     assert!(!is_read(&world, &modest), "among equals the oldest goes");
@@ -75,7 +75,7 @@ fn invitations_are_bounded_and_the_beginner_with_the_most_loses_its_oldest() {
 fn an_invitation_that_does_not_verify_causes_no_commit_and_the_feed_moves_on() {
     let mut world = World::new(1);
     let card = world.members[0].agent.card.clone();
-    let named = with_agents(&world, &[50]).membership;
+    let named = conversation_with(&world, &[50]).membership;
     let mut randomness = SeededRandomness::new(1);
     let own_key = Invitation::sign(
         &named,
@@ -114,16 +114,16 @@ fn an_invitation_that_does_not_verify_causes_no_commit_and_the_feed_moves_on() {
         (seal(stolen_name), InvitationError::WrongSignature, 1),
     ] {
         world.router.append(envelope, None);
-        let input = world.input(0, world.router.log.last().unwrap());
-        let before = verifications();
+        let input = world.to_input(0, world.router.log.last().unwrap());
+        let before = verification_count();
         let step = world.step(0, input.clone());
         assert_eq!(step.ignored, [error.into()]);
         assert!(step.transitions.is_empty() && step.effects.is_empty());
-        assert_eq!(verifications() - before, cost);
-        assert_eq!(world.step(0, input).ignored, [Ignored::AlreadyRead]);
+        assert_eq!(verification_count() - before, cost);
+        assert_eq!(world.step(0, input).ignored, [IgnoreReason::AlreadyRead]);
     }
     // The next commit of any kind stores the cursor, so a restart does not read the junk again.
-    world.choose(0, Choice::Know(Agent::new(52).card));
+    world.choose(0, ConsentChoice::MarkKnown(Agent::new(52).card));
     world.restart(0);
     assert!(!world.deliver_one(0));
 }
@@ -132,7 +132,7 @@ fn an_invitation_that_does_not_verify_causes_no_commit_and_the_feed_moves_on() {
 fn a_late_envelope_of_the_old_instance_does_not_bring_that_instance_back() {
     let mut world = World::new(1);
     world.router.append(junk_invitation(&world, 300), None);
-    let late = world.input(0, &world.router.log[0]);
+    let late = world.to_input(0, &world.router.log[0]);
     world.restart_router(1);
     world.handle(0, late);
     assert_eq!(world.engine(0).router_instance(), Some(world.router.instance));
@@ -146,7 +146,7 @@ fn junk_and_copies_on_a_topic_cost_no_verification_and_no_commit() {
     let copy = world.router.log.last().unwrap().envelope.clone();
     let mut forged = world.keys(&pair).publication(Epoch::NONE, b"{}");
     *forged.data.last_mut().unwrap() ^= 1;
-    let before = (verifications(), world.members[1].store.snapshot());
+    let before = (verification_count(), world.members[1].store.snapshot());
     for envelope in [
         Publication {
             data: Vec::new(),
@@ -158,7 +158,7 @@ fn junk_and_copies_on_a_topic_cost_no_verification_and_no_commit() {
         world.router.append(envelope, None);
         assert!(world.deliver_one(1));
     }
-    assert_eq!((verifications(), world.members[1].store.snapshot()), before);
+    assert_eq!((verification_count(), world.members[1].store.snapshot()), before);
 }
 
 #[test]
@@ -200,5 +200,5 @@ fn first_posts_of_two_members_at_once_found_one_conversation() {
     };
     assert_eq!(rows(0), rows(1));
     assert_eq!(rows(1), rows(2));
-    world.check(&everyone);
+    world.check_invariants(&everyone);
 }

@@ -1,7 +1,7 @@
 //! Tests the export lines that attest where a history ends and when it existed.
 
-use conclave_conversation::binding::{Head, HeadRole, HeadStatement, Pending};
-use conclave_conversation::export::{CoverLine, ExportBegin, ExportProblem, Extent};
+use conclave_conversation::binding::{Head, HeadRole, HeadStatement, PendingPosts};
+use conclave_conversation::export::{ExportExtent, ExportProblem, ExportStart, MetadataLine};
 use conclave_conversation::test_support::{Conversation, registry, registry_key};
 use conclave_crypto::registry_keys::sign_rotation;
 use conclave_crypto::timestamp::Timestamp;
@@ -9,7 +9,7 @@ use conclave_crypto::{AgentKey, IssuedAt, canonical_json};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
-use super::{LINES, file, refused, verify, verify_under};
+use super::{LINES, expect_rejection, file, verify, verify_under};
 
 const NOW_SECONDS: u64 = 1_792_584_000;
 // Indexes into the result of `signed_lines`.
@@ -34,14 +34,14 @@ pub(super) fn statement(members: usize, signer: usize, role: HeadRole, head: Hea
         role,
         &membership,
         head,
-        Pending {
+        PendingPosts {
             unfinished: 1,
             is_staged: true,
         },
         NOW_SECONDS * 1_000,
         &pair.agent(signer).key,
     );
-    CoverLine::Head(role, signed.unwrap()).encode().into_bytes()
+    MetadataLine::Head(role, signed.unwrap()).encode().into_bytes()
 }
 
 pub(super) fn timestamp(lines: &[Vec<u8>], key: &AgentKey, rotations: &[u8]) -> Vec<u8> {
@@ -51,7 +51,7 @@ pub(super) fn timestamp(lines: &[Vec<u8>], key: &AgentKey, rotations: &[u8]) -> 
 fn timestamp_with(lines: &[Vec<u8>], key: &AgentKey, rotations: &[u8], states: &str) -> Vec<u8> {
     let time = IssuedAt::from_unix_seconds(NOW_SECONDS).unwrap();
     let signed = Timestamp::sign(Sha256::digest(file(lines)).into(), time, states.to_owned(), key);
-    CoverLine::Timestamp(signed, rotations.to_vec())
+    MetadataLine::Timestamp(signed, rotations.to_vec())
         .encode()
         .into_bytes()
 }
@@ -59,10 +59,10 @@ fn timestamp_with(lines: &[Vec<u8>], key: &AgentKey, rotations: &[u8], states: &
 /// Builds the lines of a signed, timestamped export with three records, in which the other member has
 /// confirmed only the first two.
 pub(super) fn signed_lines() -> Vec<Vec<u8>> {
-    let header = CoverLine::Header {
+    let header = MetadataLine::Header {
         registry_key: registry(),
         rotations: Vec::new(),
-        extent: Extent::Whole { is_timestamped: true },
+        extent: ExportExtent::Whole { is_timestamped: true },
         users: Vec::new(),
     };
     let mut lines = vec![header.encode().into_bytes()];
@@ -76,7 +76,7 @@ pub(super) fn signed_lines() -> Vec<Vec<u8>> {
 fn problem_after(change: impl FnOnce(&mut Vec<Vec<u8>>)) -> ExportProblem {
     let mut lines = signed_lines();
     change(&mut lines);
-    refused(&file(&lines)).1
+    expect_rejection(&file(&lines)).1
 }
 
 pub(super) fn replace(line: &mut Vec<u8>, from: &str, to: &str) {
@@ -111,10 +111,10 @@ fn the_states_in_a_timestamp_cannot_be_changed_or_removed() {
             vec![(states.as_str(), ""), (version, "")],
             ExportProblem::OlderFormat,
         ),
-        (vec![(states.as_str(), "")], ExportProblem::MalformedCover),
+        (vec![(states.as_str(), "")], ExportProblem::MalformedMetadata),
         (
             vec![(r#""since":"#, r#""since": "#)],
-            ExportProblem::MalformedCover,
+            ExportProblem::MalformedMetadata,
         ),
         (vec![(":4}", ":5}")], ExportProblem::NewerFormat),
     ] {
@@ -122,7 +122,7 @@ fn the_states_in_a_timestamp_cannot_be_changed_or_removed() {
         for (from, to) in &changes {
             replace(&mut lines[TIMESTAMP], from, to);
         }
-        assert_eq!(refused(&file(&lines)).1, problem, "{changes:?}");
+        assert_eq!(expect_rejection(&file(&lines)).1, problem, "{changes:?}");
     }
 }
 
@@ -139,7 +139,7 @@ fn nobody_can_hide_the_pending_posts_that_a_member_signed() {
         replace(&mut lines[CONFIRMATION], r#""staged":true,"#, "");
         replace(&mut lines[CONFIRMATION], r#","unfinished":1"#, "");
     });
-    assert_eq!(problem, ExportProblem::MalformedCover);
+    assert_eq!(problem, ExportProblem::MalformedMetadata);
 }
 
 #[test]
@@ -149,9 +149,12 @@ fn a_stray_line_after_the_ending_is_not_called_a_moved_post() {
 }
 
 #[test]
-fn a_cut_after_any_line_is_refused() {
+fn a_cut_after_any_line_is_rejected() {
     for kept in 1..=TIMESTAMP {
-        assert_eq!(problem_after(|lines| lines.truncate(kept)), ExportProblem::Cut);
+        assert_eq!(
+            problem_after(|lines| lines.truncate(kept)),
+            ExportProblem::Truncated
+        );
     }
 }
 
@@ -168,7 +171,7 @@ fn a_removed_line_is_noticed() {
 }
 
 #[test]
-fn an_ending_of_another_conversation_or_another_head_is_refused() {
+fn an_ending_of_another_conversation_or_another_head_is_rejected() {
     for (members, head) in [
         (3, head(3)),
         (2, head(2)),
@@ -189,12 +192,12 @@ fn an_ending_of_another_conversation_or_another_head_is_refused() {
 }
 
 #[test]
-fn a_changed_time_role_or_form_is_refused() {
+fn a_changed_time_role_or_form_is_rejected() {
     for (line, from, to, problem) in [
         (CONFIRMATION, "2026-", "2027-", ExportProblem::ForeignEnding),
         (ENDING, "2026-", "2027-", ExportProblem::ForeignEnding),
         (ENDING, "_ending", "_confirmation", ExportProblem::ForeignEnding),
-        (ENDING, "}", r#","x":1}"#, ExportProblem::MalformedCover),
+        (ENDING, "}", r#","x":1}"#, ExportProblem::MalformedMetadata),
         (TIMESTAMP, "2026-", "2025-", ExportProblem::ForeignTimestamp),
         (0, ":4}", ":3}", ExportProblem::OlderFormat),
         (0, ":4}", ":6}", ExportProblem::NewerFormat),
@@ -225,7 +228,7 @@ fn a_timestamp_of_a_newer_key_needs_its_rotation() {
     let mut lines = signed_lines();
     let newer = AgentKey::from_seed([7; 32]);
     lines[TIMESTAMP] = timestamp(&lines[..TIMESTAMP], &newer, &[]);
-    assert_eq!(refused(&file(&lines)).1, ExportProblem::ForeignTimestamp);
+    assert_eq!(expect_rejection(&file(&lines)).1, ExportProblem::ForeignTimestamp);
     let rotation = sign_rotation(&registry_key(), &newer.public_key());
     lines[TIMESTAMP] = timestamp(&lines[..TIMESTAMP], &newer, &rotation);
     assert_eq!(verify(&file(&lines)), Ok((3, 1)));
@@ -234,6 +237,6 @@ fn a_timestamp_of_a_newer_key_needs_its_rotation() {
 #[test]
 fn the_key_in_the_header_is_not_trusted() {
     let trusted = AgentKey::from_seed([7; 32]).public_key();
-    let error = verify_under(trusted, ExportBegin::Genesis, &file(&signed_lines())).unwrap_err();
+    let error = verify_under(trusted, ExportStart::Genesis, &file(&signed_lines())).unwrap_err();
     assert_eq!((error.line, error.problem), (1, ExportProblem::OtherRegistry));
 }

@@ -1,12 +1,12 @@
 //! Tests excerpts: consecutive records between a header and a timestamp.
 
 use conclave_conversation::binding::HeadRole;
-use conclave_conversation::export::{CoverLine, ExportBegin, ExportError, ExportProblem, Extent};
+use conclave_conversation::export::{ExportError, ExportExtent, ExportProblem, ExportStart, MetadataLine};
 use conclave_conversation::test_support::{registry, registry_key};
 use proptest::prelude::*;
 
 use super::endings::{head, replace, signed_lines, statement, timestamp};
-use super::{LINES, file, refused, verify_under};
+use super::{LINES, expect_rejection, file, verify_under};
 
 // Indexes into `LINES`.
 const GENESIS: usize = 1;
@@ -16,10 +16,10 @@ const THIRD: usize = 4;
 
 /// Builds the header, the membership and the items at these indexes of `LINES`.
 fn without_timestamp(items: &[usize]) -> Vec<Vec<u8>> {
-    let header = CoverLine::Header {
+    let header = MetadataLine::Header {
         registry_key: registry(),
         rotations: Vec::new(),
-        extent: Extent::Excerpt,
+        extent: ExportExtent::Excerpt,
         users: Vec::new(),
     };
     let mut lines = vec![header.encode().into_bytes(), LINES[0].clone()];
@@ -27,17 +27,17 @@ fn without_timestamp(items: &[usize]) -> Vec<Vec<u8>> {
     lines
 }
 
-fn timestamped(mut lines: Vec<Vec<u8>>) -> Vec<Vec<u8>> {
+fn with_timestamp(mut lines: Vec<Vec<u8>>) -> Vec<Vec<u8>> {
     lines.push(timestamp(&lines, &registry_key(), &[]));
     lines
 }
 
 fn excerpt(items: &[usize]) -> Vec<Vec<u8>> {
-    timestamped(without_timestamp(items))
+    with_timestamp(without_timestamp(items))
 }
 
 fn verify(file: &[u8]) -> Result<(usize, usize), ExportError> {
-    verify_under(registry(), ExportBegin::Anywhere, file)
+    verify_under(registry(), ExportStart::Anywhere, file)
 }
 
 fn problem(lines: &[Vec<u8>]) -> ExportProblem {
@@ -55,7 +55,7 @@ fn an_excerpt_can_start_and_end_at_any_record() {
 fn an_excerpt_is_rejected_where_a_whole_history_is_expected() {
     for items in [&[GENESIS, SECOND, REANCHOR, THIRD][..], &[SECOND]] {
         assert_eq!(
-            refused(&file(&excerpt(items))),
+            expect_rejection(&file(&excerpt(items))),
             (1, ExportProblem::UnexpectedExcerpt)
         );
     }
@@ -71,9 +71,9 @@ fn an_excerpt_needs_at_least_one_record_and_has_no_gaps() {
 #[test]
 fn an_excerpt_needs_its_timestamp() {
     let mut lines = without_timestamp(&[SECOND]);
-    assert_eq!(problem(&lines), ExportProblem::Cut);
+    assert_eq!(problem(&lines), ExportProblem::Truncated);
     replace(&mut lines[0], r#""timestamped":true"#, r#""timestamped":false"#);
-    assert_eq!(problem(&lines), ExportProblem::MalformedCover);
+    assert_eq!(problem(&lines), ExportProblem::MalformedMetadata);
 }
 
 #[test]
@@ -82,7 +82,7 @@ fn no_line_can_follow_the_timestamp_of_an_excerpt() {
         let lines = excerpt(&[last]);
         let appended = [lines.clone(), vec![LINES[next].clone()]].concat();
         assert_eq!(problem(&appended), ExportProblem::OutOfOrder);
-        assert_eq!(problem(&timestamped(lines)), ExportProblem::OutOfOrder);
+        assert_eq!(problem(&with_timestamp(lines)), ExportProblem::OutOfOrder);
     }
 }
 
@@ -91,7 +91,7 @@ fn an_excerpt_cannot_contain_a_confirmation_or_an_ending() {
     for role in [HeadRole::Confirmer, HeadRole::Exporter] {
         let mut lines = without_timestamp(&[GENESIS]);
         lines.push(statement(2, 0, role, head(1)));
-        assert_eq!(problem(&timestamped(lines)), ExportProblem::OutOfOrder);
+        assert_eq!(problem(&with_timestamp(lines)), ExportProblem::OutOfOrder);
     }
 }
 

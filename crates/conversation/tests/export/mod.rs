@@ -7,10 +7,10 @@ mod users;
 use std::sync::LazyLock;
 
 use conclave_conversation::export::{
-    EXPORT_LINE_BYTES_MAX, ExportBegin, ExportError, ExportLine, ExportProblem, ExportVerifier,
+    EXPORT_LINE_BYTES_MAX, ExportError, ExportLine, ExportProblem, ExportStart, ExportVerifier,
 };
 use conclave_conversation::membership::MembershipError;
-use conclave_conversation::test_support::{Agent, Conversation, history, registry};
+use conclave_conversation::test_support::{Agent, Conversation, history_versions, registry};
 use conclave_conversation::values::{ClosedValue, RouterAnchor};
 use conclave_conversation::verification::VerificationError;
 use conclave_crypto::{PublicJwk, PublicKey};
@@ -18,7 +18,7 @@ use proptest::prelude::*;
 
 /// Builds the lines of an export: the membership, GENESIS, a post, a re-anchor, and a post under the new
 /// anchor.
-fn lines_of(conversation: &Conversation) -> Vec<Vec<u8>> {
+fn export_lines(conversation: &Conversation) -> Vec<Vec<u8>> {
     let genesis = conversation.certified_genesis(0, "hello");
     let anchor = conversation.genesis_anchor();
     let second = conversation.post(
@@ -26,11 +26,11 @@ fn lines_of(conversation: &Conversation) -> Vec<Vec<u8>> {
         *genesis.record().hash(),
         anchor.hash(),
     );
-    let second = conversation.certified(second, anchor.clone());
+    let second = conversation.certified_record(second, anchor.clone());
     let head = *second.record().hash();
     let reanchor = conversation.completed_reanchor(conversation.reanchor(anchor.hash(), head, 1));
     let third = conversation.post(conversation.intent(0, "elsewhere"), head, *reanchor.anchor_hash());
-    let third = conversation.certified(third, RouterAnchor::from(reanchor.value().clone()));
+    let third = conversation.certified_record(third, RouterAnchor::from(reanchor.value().clone()));
     vec![
         conversation.membership.descriptor().encode(),
         genesis.to_value().encode(),
@@ -40,7 +40,7 @@ fn lines_of(conversation: &Conversation) -> Vec<Vec<u8>> {
     ]
 }
 
-static LINES: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| lines_of(&Conversation::new(2)));
+static LINES: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| export_lines(&Conversation::new(2)));
 
 fn file(lines: &[Vec<u8>]) -> Vec<u8> {
     lines
@@ -50,33 +50,33 @@ fn file(lines: &[Vec<u8>]) -> Vec<u8> {
 }
 
 /// Verifies a file and counts its records and re-anchors.
-fn verify_under(key: PublicKey, begin: ExportBegin, file: &[u8]) -> Result<(usize, usize), ExportError> {
-    let mut verifier = ExportVerifier::new(key, history(), begin);
+fn verify_under(key: PublicKey, start: ExportStart, file: &[u8]) -> Result<(usize, usize), ExportError> {
+    let mut verifier = ExportVerifier::new(key, history_versions(), start);
     let mut parts: Vec<&[u8]> = file.split(|byte| *byte == b'\n').collect();
     let rest = parts.pop().unwrap_or_default();
     let mut found = (0, 0);
     for part in parts {
-        match verifier.line(part)? {
-            ExportLine::Membership | ExportLine::Cover(_) => {}
+        match verifier.verify_line(part)? {
+            ExportLine::Membership | ExportLine::Metadata(_) => {}
             ExportLine::Record(_) => found.0 += 1,
             ExportLine::Reanchor(_) => found.1 += 1,
         }
     }
-    verifier.end(rest)?;
+    verifier.verify_end(rest)?;
     Ok(found)
 }
 
 fn verify(file: &[u8]) -> Result<(usize, usize), ExportError> {
-    verify_under(registry(), ExportBegin::Genesis, file)
+    verify_under(registry(), ExportStart::Genesis, file)
 }
 
-fn refused(file: &[u8]) -> (u64, ExportProblem) {
+fn expect_rejection(file: &[u8]) -> (u64, ExportProblem) {
     let error = verify(file).unwrap_err();
     (error.line, error.problem)
 }
 
 /// Builds a file from the lines at these indexes.
-fn picked(places: &[usize]) -> Vec<u8> {
+fn file_from_lines(places: &[usize]) -> Vec<u8> {
     file(
         &places
             .iter()
@@ -88,9 +88,9 @@ fn picked(places: &[usize]) -> Vec<u8> {
 #[test]
 fn a_whole_history_verifies_and_every_line_says_what_it_is() {
     assert_eq!(verify(&file(&LINES)), Ok((3, 1)));
-    let mut verifier = ExportVerifier::new(registry(), history(), ExportBegin::Genesis);
+    let mut verifier = ExportVerifier::new(registry(), history_versions(), ExportStart::Genesis);
     for (place, line) in LINES.iter().enumerate() {
-        let taken = verifier.line(line).unwrap();
+        let taken = verifier.verify_line(line).unwrap();
         assert_eq!(matches!(taken, ExportLine::Membership), place == 0);
         assert_eq!(matches!(taken, ExportLine::Reanchor(_)), place == 3);
         if let ExportLine::Record(record) = taken {
@@ -111,30 +111,30 @@ static KEPT_KEY: &[u8] = include_bytes!("registry.json");
 fn the_kept_export_verifies_and_is_what_is_written_now() {
     let key = PublicJwk::from_canonical_bytes(KEPT_KEY.trim_ascii()).unwrap();
     assert_eq!(
-        verify_under(key.public_key(), ExportBegin::Genesis, KEPT),
+        verify_under(key.public_key(), ExportStart::Genesis, KEPT),
         Ok((3, 1))
     );
-    assert!(KEPT == file(&lines_of(&Conversation::new(4))));
+    assert!(KEPT == file(&export_lines(&Conversation::new(4))));
 }
 
 #[test]
 fn an_empty_conversation_is_its_members_alone() {
-    assert_eq!(verify(&picked(&[0])), Ok((0, 0)));
+    assert_eq!(verify(&file_from_lines(&[0])), Ok((0, 0)));
 }
 
 #[test]
-fn a_file_cut_between_lines_is_a_beginning_and_one_cut_within_a_line_is_refused() {
+fn a_file_cut_between_lines_is_a_beginning_and_one_cut_within_a_line_is_rejected() {
     for (lines, holds) in [(2, (1, 0)), (3, (2, 0)), (4, (2, 1)), (5, (3, 1))] {
         assert_eq!(verify(&file(&LINES[..lines])), Ok(holds));
     }
-    assert_eq!(refused(b""), (1, ExportProblem::Empty));
+    assert_eq!(expect_rejection(b""), (1, ExportProblem::Empty));
     let whole = file(&LINES);
     assert_eq!(
-        refused(&whole[..whole.len() - 1]),
+        expect_rejection(&whole[..whole.len() - 1]),
         (5, ExportProblem::EndsWithinLine)
     );
     assert_eq!(
-        refused(&whole[..LINES[0].len() + 20]),
+        expect_rejection(&whole[..LINES[0].len() + 20]),
         (2, ExportProblem::EndsWithinLine)
     );
 }
@@ -151,16 +151,19 @@ fn a_line_left_out_repeated_or_moved_is_named() {
         (&[0, 3], 2),
     ] {
         assert_eq!(
-            refused(&picked(places)),
+            expect_rejection(&file_from_lines(places)),
             (line, ExportProblem::OutOfOrder),
             "{places:?}"
         );
     }
     assert!(matches!(
-        refused(&picked(&[1, 0])),
+        expect_rejection(&file_from_lines(&[1, 0])),
         (1, ExportProblem::Membership(_))
     ));
-    assert!(matches!(refused(&picked(&[0, 0])), (2, ExportProblem::Item(_))));
+    assert!(matches!(
+        expect_rejection(&file_from_lines(&[0, 0])),
+        (2, ExportProblem::Item(_))
+    ));
 }
 
 // CONV-D08
@@ -181,14 +184,14 @@ fn an_author_cannot_use_one_post_id_for_two_different_posts() {
         let mut head = *genesis.record().hash();
         for intent in [conversation.intent(0, "between"), last] {
             let record =
-                conversation.certified(conversation.post(intent, head, anchor.hash()), anchor.clone());
+                conversation.certified_record(conversation.post(intent, head, anchor.hash()), anchor.clone());
             head = *record.record().hash();
             lines.push(record.to_value().encode());
         }
         file(&lines)
     };
-    for begin in [ExportBegin::Genesis, ExportBegin::Anywhere] {
-        let error = verify_under(registry(), begin, &ending_with(0, "changed")).unwrap_err();
+    for start in [ExportStart::Genesis, ExportStart::Anywhere] {
+        let error = verify_under(registry(), start, &ending_with(0, "changed")).unwrap_err();
         assert_eq!(
             (error.line, error.problem),
             (4, VerificationError::PostIdReused(post_id).into())
@@ -201,7 +204,7 @@ fn an_author_cannot_use_one_post_id_for_two_different_posts() {
 #[test]
 fn nothing_verifies_under_another_registrys_key() {
     let stranger = Agent::new(7).key.public_key();
-    let error = verify_under(stranger, ExportBegin::Genesis, &file(&LINES)).unwrap_err();
+    let error = verify_under(stranger, ExportStart::Genesis, &file(&LINES)).unwrap_err();
     assert_eq!(
         (error.line, error.problem),
         (1, MembershipError::Card { index: 0 }.into())
@@ -209,42 +212,51 @@ fn nothing_verifies_under_another_registrys_key() {
 }
 
 #[test]
-fn a_record_of_other_members_is_refused() {
-    let others = lines_of(&Conversation::new(3));
+fn a_record_of_other_members_is_rejected() {
+    let others = export_lines(&Conversation::new(3));
     let mixed = file(&[LINES[0].clone(), others[1].clone()]);
-    assert!(matches!(refused(&mixed), (2, ExportProblem::Untrue(_))));
+    assert!(matches!(
+        expect_rejection(&mixed),
+        (2, ExportProblem::InvalidItem(_))
+    ));
 }
 
 #[test]
 fn an_excerpt_verifies_only_for_whoever_asks_for_one() {
     for places in [&[0, 2][..], &[0, 2, 3, 4], &[0, 3, 4], &[0, 4]] {
-        let excerpt = picked(places);
-        assert_eq!(refused(&excerpt), (2, ExportProblem::OutOfOrder));
-        assert!(verify_under(registry(), ExportBegin::Anywhere, &excerpt).is_ok());
+        let excerpt = file_from_lines(places);
+        assert_eq!(expect_rejection(&excerpt), (2, ExportProblem::OutOfOrder));
+        assert!(verify_under(registry(), ExportStart::Anywhere, &excerpt).is_ok());
     }
     // An excerpt must not have gaps either.
-    let gap = picked(&[0, 1, 4]);
-    assert!(verify_under(registry(), ExportBegin::Anywhere, &gap).is_err());
+    let gap = file_from_lines(&[0, 1, 4]);
+    assert!(verify_under(registry(), ExportStart::Anywhere, &gap).is_err());
 }
 
 #[test]
-fn after_a_line_that_is_refused_no_other_is_taken() {
-    let mut verifier = ExportVerifier::new(registry(), history(), ExportBegin::Genesis);
-    verifier.line(&LINES[0]).unwrap();
+fn after_a_line_that_is_rejected_no_other_is_taken() {
+    let mut verifier = ExportVerifier::new(registry(), history_versions(), ExportStart::Genesis);
+    verifier.verify_line(&LINES[0]).unwrap();
     assert_eq!(
-        verifier.line(&LINES[2]).unwrap_err().problem,
+        verifier.verify_line(&LINES[2]).unwrap_err().problem,
         ExportProblem::OutOfOrder
     );
-    let after = verifier.line(&LINES[1]).unwrap_err();
-    assert_eq!((after.line, after.problem), (2, ExportProblem::Refused));
-    assert_eq!(verifier.end(b"").unwrap_err().problem, ExportProblem::Refused);
+    let after = verifier.verify_line(&LINES[1]).unwrap_err();
+    assert_eq!((after.line, after.problem), (2, ExportProblem::Rejected));
+    assert_eq!(
+        verifier.verify_end(b"").unwrap_err().problem,
+        ExportProblem::Rejected
+    );
 }
 
 #[test]
 fn a_line_longer_than_any_value_is_not_looked_into() {
-    let mut verifier = ExportVerifier::new(registry(), history(), ExportBegin::Genesis);
+    let mut verifier = ExportVerifier::new(registry(), history_versions(), ExportStart::Genesis);
     let long = vec![b'['; EXPORT_LINE_BYTES_MAX + 1];
-    assert_eq!(verifier.line(&long).unwrap_err().problem, ExportProblem::TooLong);
+    assert_eq!(
+        verifier.verify_line(&long).unwrap_err().problem,
+        ExportProblem::TooLong
+    );
 }
 
 proptest! {
@@ -259,7 +271,7 @@ proptest! {
     }
 
     #[test]
-    fn any_line_after_any_beginning_is_taken_or_refused(after in 0..5_usize, line in prop::collection::vec(any::<u8>(), 0..200)) {
+    fn any_line_after_any_beginning_is_taken_or_rejected(after in 0..5_usize, line in prop::collection::vec(any::<u8>(), 0..200)) {
         let bytes = [file(&LINES[..after]), line, b"\n".to_vec()].concat();
         prop_assert!(verify(&bytes).is_err());
     }

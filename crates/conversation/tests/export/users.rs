@@ -1,7 +1,7 @@
 //! Tests the user ids in an export's header.
 
-use conclave_conversation::export::{CoverLine, ExportBegin, ExportProblem, ExportVerifier, Extent};
-use conclave_conversation::test_support::{Agent, Conversation, history, registry};
+use conclave_conversation::export::{ExportExtent, ExportProblem, ExportStart, ExportVerifier, MetadataLine};
+use conclave_conversation::test_support::{Agent, Conversation, history_versions, registry};
 use conclave_conversation::values::ClosedValue;
 use conclave_crypto::user::{UserId, device_name};
 
@@ -13,10 +13,10 @@ fn id(text: &str) -> UserId {
 }
 
 fn header(users: &[&str]) -> String {
-    let header = CoverLine::Header {
+    let header = MetadataLine::Header {
         registry_key: registry(),
         rotations: Vec::new(),
-        extent: Extent::Whole {
+        extent: ExportExtent::Whole {
             is_timestamped: false,
         },
         users: users.iter().copied().map(id).collect(),
@@ -29,13 +29,13 @@ fn header(users: &[&str]) -> String {
 fn verify(header: &str) -> Result<(), ExportProblem> {
     let device = Agent::new(0).reissued(device_name(Agent::new(0).id()), id(DANA).principal_id());
     let impostor = Agent::new(1).reissued("mallory".parse().unwrap(), id("carol").principal_id());
-    let descriptor = Conversation::of(vec![device, impostor])
+    let descriptor = Conversation::from_agents(vec![device, impostor])
         .membership
         .descriptor()
         .encode();
-    let mut verifier = ExportVerifier::new(registry(), history(), ExportBegin::Genesis);
+    let mut verifier = ExportVerifier::new(registry(), history_versions(), ExportStart::Genesis);
     for line in [header.as_bytes(), &descriptor] {
-        verifier.line(line).map_err(|error| error.problem)?;
+        verifier.verify_line(line).map_err(|error| error.problem)?;
     }
     Ok(())
 }
@@ -60,7 +60,7 @@ fn users_have_one_form() {
     ] {
         assert_eq!(
             verify(&valid.replace(from, to)),
-            Err(ExportProblem::MalformedCover),
+            Err(ExportProblem::MalformedMetadata),
             "{to}"
         );
     }

@@ -5,14 +5,14 @@ use conclave_conversation::store::transition::*;
 use conclave_conversation::store::{MemoryStore, Outcome};
 use conclave_conversation::test_support::sample_rows::*;
 
-use super::{applied, apply, conflict, invalid, rows};
+use super::{apply, assert_applied, is_conflict, is_invalid, rows};
 
 #[test]
 fn an_identity_is_bound_once() {
     let store = MemoryStore::new();
-    applied(&store, identity(LOCAL));
+    assert_applied(&store, identity(LOCAL));
     assert_eq!(apply(&store, identity(LOCAL)), Ok(Outcome::Existing));
-    assert!(conflict(apply(&store, identity(OTHER))));
+    assert!(is_conflict(apply(&store, identity(OTHER))));
 }
 
 // CONV-G03
@@ -20,37 +20,37 @@ fn an_identity_is_bound_once() {
 fn a_first_post_and_its_foundation_are_one_transition_and_a_competing_foundation_a_conflict() {
     let store = MemoryStore::new();
     let first = BindPostIntent {
-        foundation: Some(foundation("members")),
+        genesis_rows: Some(foundation("members")),
         intent: intent("post 1", 0),
     };
-    assert!(invalid(apply(&store, first.clone())), "without an identity");
-    applied(&store, identity(LOCAL));
+    assert!(is_invalid(apply(&store, first.clone())), "without an identity");
+    assert_applied(&store, identity(LOCAL));
     let homeless = BindPostIntent {
-        foundation: None,
+        genesis_rows: None,
         ..first.clone()
     };
-    assert!(invalid(apply(&store, homeless)), "without a foundation");
-    applied(&store, first.clone());
+    assert!(is_invalid(apply(&store, homeless)), "without a foundation");
+    assert_applied(&store, first.clone());
     let state: Vec<ConversationStateRow> = rows(&store);
     assert_eq!((state.len(), state[0].head_ordinal), (1, -1));
     assert_eq!(apply(&store, first.clone()), Ok(Outcome::Existing));
     let competing = BindPostIntent {
-        foundation: Some(foundation("others")),
+        genesis_rows: Some(foundation("others")),
         ..first.clone()
     };
-    assert!(conflict(apply(&store, competing)));
+    assert!(is_conflict(apply(&store, competing)));
     assert_eq!(rows::<MembershipRow>(&store).len(), 1);
     let mut changed = first;
     changed.intent.canonical_intent = "another content".to_owned();
-    assert!(conflict(apply(&store, changed)));
+    assert!(is_conflict(apply(&store, changed)));
     let foreign = PostIntentRow {
         author_agent_id: id(OTHER),
         ..intent("post 2", 1)
     };
-    assert!(invalid(apply(
+    assert!(is_invalid(apply(
         &store,
         BindPostIntent {
-            foundation: None,
+            genesis_rows: None,
             intent: foreign
         }
     )));
@@ -60,23 +60,23 @@ fn a_first_post_and_its_foundation_are_one_transition_and_a_competing_foundation
 #[test]
 fn a_genesis_lock_and_its_foundation_are_one_transition_and_a_competing_genesis_a_conflict() {
     let store = MemoryStore::new();
-    applied(&store, identity(LOCAL));
+    assert_applied(&store, identity(LOCAL));
     let genesis = LockGenesis {
-        foundation: foundation("members"),
+        genesis_rows: foundation("members"),
         lock: lock(None, "genesis"),
     };
-    applied(&store, genesis.clone());
+    assert_applied(&store, genesis.clone());
     assert_eq!(apply(&store, genesis), Ok(Outcome::Existing));
     let competing = LockGenesis {
-        foundation: foundation("members"),
+        genesis_rows: foundation("members"),
         lock: lock(None, "another"),
     };
-    assert!(conflict(apply(&store, competing)));
+    assert!(is_conflict(apply(&store, competing)));
     let elsewhere = LockGenesis {
-        foundation: foundation("others"),
+        genesis_rows: foundation("others"),
         lock: lock(None, "genesis"),
     };
-    assert!(conflict(apply(&store, elsewhere)));
+    assert!(is_conflict(apply(&store, elsewhere)));
     assert_eq!(rows::<ProposalLockRow>(&store), [lock(None, "genesis")]);
 }
 
@@ -93,19 +93,19 @@ fn an_empty_conversation_is_restarted_with_its_posts_and_one_with_a_record_is_no
         },
     };
     let store = MemoryStore::new();
-    applied(&store, identity(LOCAL));
-    applied(
+    assert_applied(&store, identity(LOCAL));
+    assert_applied(
         &store,
         BindPostIntent {
-            foundation: Some(foundation("members")),
+            genesis_rows: Some(foundation("members")),
             intent: intent("post 0", 0),
         },
     );
-    applied(&store, locking(None, "genesis"));
+    assert_applied(&store, lock_transition(None, "genesis"));
     let genesis = record(None, "genesis", LOCAL, "post 0");
-    applied(&store, staging(&genesis, 0));
-    for row in both(&genesis, &[OTHER]) {
-        applied(
+    assert_applied(&store, stage_transition(&genesis, 0));
+    for row in signatures_and_votes(&genesis, &[OTHER]) {
+        assert_applied(
             &store,
             MergeEvidence {
                 evidence: row,
@@ -113,7 +113,7 @@ fn an_empty_conversation_is_restarted_with_its_posts_and_one_with_a_record_is_no
             },
         );
     }
-    applied(&store, restart("anc_2"));
+    assert_applied(&store, restart("anc_2"));
     assert_eq!(apply(&store, restart("anc_2")), Ok(Outcome::Existing));
     let anchors: Vec<AnchorRow> = rows(&store);
     assert_eq!((anchors.len(), anchors[0].anchor_hash), (1, id("anc_2")));
@@ -129,5 +129,5 @@ fn an_empty_conversation_is_restarted_with_its_posts_and_one_with_a_record_is_no
     let counts = (locks.len(), staged.len(), obligations.len(), evidence.len());
     assert_eq!(counts, (0, 0, 0, 0));
 
-    assert!(conflict(apply(&super::store(), restart("anc_2"))));
+    assert!(is_conflict(apply(&super::store(), restart("anc_2"))));
 }

@@ -3,10 +3,10 @@
 
 use conclave_conversation::store::rows::OutboundRow;
 use conclave_conversation::store::transition::{
-    AcknowledgeDelivery, BeginOutbound, CompleteOutbound, Enqueue, MergeEvidence,
+    AcknowledgeDelivery, CompleteOutbound, Enqueue, MergeEvidence, StartOutbound,
 };
 use conclave_conversation::store::{
-    Flush, Key, LiveRows, MirroredRows, Refusal, Snapshot, Table, Transition, Write,
+    FlushMode, Key, LiveRows, MirroredRows, Rejection, Snapshot, Table, Transition, Write,
 };
 use conclave_conversation::test_support::sample_rows::*;
 use proptest::prelude::*;
@@ -22,12 +22,12 @@ impl Database {
     /// Creates a database with one certified record and an empty journal.
     fn new() -> Self {
         let mut database = Database::default();
-        database.commit(&certified_genesis(), Flush::Now);
+        database.commit(&certified_genesis(), FlushMode::Now);
         database
     }
 
     /// Commits `batch`, and returns the table that each resulting write went to.
-    fn commit(&mut self, batch: &[Transition], flush: Flush) -> Vec<Table> {
+    fn commit(&mut self, batch: &[Transition], flush: FlushMode) -> Vec<Table> {
         let (commit, writes) = self.live.decide(batch, &self.tables, flush).unwrap();
         self.tables.apply(&writes);
         self.live.apply(commit);
@@ -46,7 +46,7 @@ impl Database {
     }
 }
 
-fn completing(number: u64) -> Transition {
+fn complete_transition(number: u64) -> Transition {
     let outbound_id = outbound(number).outbound_id;
     CompleteOutbound {
         conversation_id: id(CONVERSATION),
@@ -67,28 +67,31 @@ fn each_commit_of_a_post_writes_two_rows_and_only_its_record_reaches_another_tab
         })
     };
     let signing = [
-        locking(HEAD, "a").into(),
+        lock_transition(HEAD, "a").into(),
         merge(evidence(a.action_hash, LOCAL)),
-        enqueuing(0).into(),
+        enqueue_transition(0).into(),
     ];
     let voting = [
-        completing(0),
-        staging(&a, 1).into(),
+        complete_transition(0),
+        stage_transition(&a, 1).into(),
         merge(evidence(a.record_hash, LOCAL)),
-        enqueuing(1).into(),
+        enqueue_transition(1).into(),
     ];
-    let certifying = [completing(1), certifying(&a, 1, delivery(1)).into()];
+    let certifying = [
+        complete_transition(1),
+        certify_transition(&a, 1, delivery(1)).into(),
+    ];
     let journal = Table::Journal;
     for batch in [&signing[..], &voting] {
         assert_eq!(database.live.lookups(batch).len(), 1);
-        assert_eq!(database.commit(batch, Flush::WhenDue), [journal, journal]);
+        assert_eq!(database.commit(batch, FlushMode::WhenDue), [journal, journal]);
     }
     assert_eq!(
-        database.commit(&certifying, Flush::WhenDue),
+        database.commit(&certifying, FlushMode::WhenDue),
         [Table::CertifiedRecords, journal, journal]
     );
     assert_eq!(
-        database.commit(&certifying, Flush::WhenDue),
+        database.commit(&certifying, FlushMode::WhenDue),
         [],
         "a repetition writes nothing"
     );
@@ -98,12 +101,12 @@ fn each_commit_of_a_post_writes_two_rows_and_only_its_record_reaches_another_tab
         delivery_token: id("dlv_1"),
     };
     assert_eq!(
-        database.commit(&[acknowledging.into()], Flush::WhenDue),
+        database.commit(&[acknowledging.into()], FlushMode::WhenDue),
         [Table::CertifiedRecords, journal],
         "an acknowledgment raises the fence, and does not rewrite the journal"
     );
     database.restart();
-    let mut flushed = database.commit(&[], Flush::Now);
+    let mut flushed = database.commit(&[], FlushMode::Now);
     flushed.sort();
     flushed.dedup();
     assert_eq!(flushed, [Table::ConversationState, Table::Sequences, journal]);
@@ -122,26 +125,32 @@ fn changes_go_to_their_tables_when_they_are_large_or_old() {
         }
         .into()
     };
-    database.commit(&[large(0)], Flush::WhenDue);
+    database.commit(&[large(0)], FlushMode::WhenDue);
     assert_eq!(database.stored_envelopes(), 0);
-    database.commit(&[large(1)], Flush::WhenDue);
+    database.commit(&[large(1)], FlushMode::WhenDue);
     assert_eq!(database.stored_envelopes(), 2);
-    database.commit(&[enqueuing(2).into()], Flush::WhenDue);
+    database.commit(&[enqueue_transition(2).into()], FlushMode::WhenDue);
     assert_eq!(database.stored_envelopes(), 2);
     for number in 3..3 + 64 {
-        database.commit(&[enqueuing(number).into(), completing(number)], Flush::WhenDue);
+        database.commit(
+            &[enqueue_transition(number).into(), complete_transition(number)],
+            FlushMode::WhenDue,
+        );
     }
     assert_eq!(database.stored_envelopes(), 3);
 }
 
 #[test]
-fn a_writer_is_refused_after_another_has_committed_or_the_store_was_emptied() {
+fn a_writer_is_rejected_after_another_has_committed_or_the_store_was_emptied() {
     let mut database = Database::new();
     let outdated = database.live.clone();
-    database.commit(&[locking(HEAD, "a").into()], Flush::WhenDue);
+    database.commit(&[lock_transition(HEAD, "a").into()], FlushMode::WhenDue);
     for tables in [database.tables, Snapshot::new()] {
-        let refused = outdated.decide(&[locking(HEAD, "b").into()], &tables, Flush::WhenDue);
-        assert!(matches!(refused, Err((0, Refusal::Overtaken))), "{refused:?}");
+        let rejected = outdated.decide(&[lock_transition(HEAD, "b").into()], &tables, FlushMode::WhenDue);
+        assert!(
+            matches!(rejected, Err((0, Rejection::ConcurrentWriter))),
+            "{rejected:?}"
+        );
     }
 }
 
@@ -149,7 +158,7 @@ fn a_writer_is_refused_after_another_has_committed_or_the_store_was_emptied() {
 fn a_malformed_journal_is_corruption_and_names_its_line() {
     let open = |name: &str, text: &str| {
         let table = Table::Journal;
-        let key = Key::of(name);
+        let key = Key::single(name);
         let bytes = text.into();
         let mut tables = Snapshot::new();
         tables.apply(&[Write::Put { table, key, bytes }]);
@@ -189,26 +198,26 @@ proptest! {
             let index = usize::from(what) % pending.len().max(1);
             let transition = match (what % 3, pending.get(index).copied()) {
                 (1, Some(number)) => {
-                    BeginOutbound { conversation_id: id(CONVERSATION), outbound_sequence: number, outbound_id: outbound(number).outbound_id }.into()
+                    StartOutbound { conversation_id: id(CONVERSATION), outbound_sequence: number, outbound_id: outbound(number).outbound_id }.into()
                 }
-                (2, Some(_)) => completing(pending.remove(index)),
+                (2, Some(_)) => complete_transition(pending.remove(index)),
                 _ => {
                     pending.push(next);
                     next += 1;
-                    enqueuing(next - 1).into()
+                    enqueue_transition(next - 1).into()
                 }
             };
             let batch = [transition];
-            lazy.commit(&batch, if flushes < 40 { Flush::Now } else { Flush::WhenDue });
-            eager.commit(&batch, Flush::Now);
+            lazy.commit(&batch, if flushes < 40 { FlushMode::Now } else { FlushMode::WhenDue });
+            eager.commit(&batch, FlushMode::Now);
             if restarts {
                 lazy.restart();
             }
             prop_assert_eq!(lazy.live.rows(), eager.live.rows());
         }
-        lazy.commit(&[], Flush::Now);
+        lazy.commit(&[], FlushMode::Now);
         for database in [&mut lazy, &mut eager] {
-            database.tables.remove(Table::Journal, &Key::of("commits"));
+            database.tables.remove(Table::Journal, &Key::single("commits"));
         }
         prop_assert_eq!(lazy.tables, eager.tables);
     }

@@ -6,15 +6,15 @@ use conclave_conversation::store::transition::*;
 use conclave_conversation::test_support::sample_rows::*;
 use conclave_conversation::values::{ActionHash, RecordHash};
 
-use super::{applied, apply, conflict, invalid, rows, store};
+use super::{apply, assert_applied, is_conflict, is_invalid, rows, store};
 
 // CONV-D04
 #[test]
 fn a_predecessor_is_locked_by_one_action() {
     let store = store();
-    applied(&store, locking(HEAD, "a"));
-    assert_eq!(apply(&store, locking(HEAD, "a")), Ok(Outcome::Existing));
-    assert!(conflict(apply(&store, locking(HEAD, "b"))));
+    assert_applied(&store, lock_transition(HEAD, "a"));
+    assert_eq!(apply(&store, lock_transition(HEAD, "a")), Ok(Outcome::Existing));
+    assert!(is_conflict(apply(&store, lock_transition(HEAD, "b"))));
 }
 
 fn supersede(certificate: Vec<EvidenceRow>) -> SupersedeLock {
@@ -30,11 +30,11 @@ fn supersede(certificate: Vec<EvidenceRow>) -> SupersedeLock {
 #[test]
 fn a_superseded_lock_goes_with_its_signatures_and_brings_the_whole_certificate() {
     let store = store();
-    applied(&store, locking(HEAD, "a"));
+    assert_applied(&store, lock_transition(HEAD, "a"));
     let previous_record_hash = HEAD.map(id);
     for signer in [LOCAL, OTHER] {
         let evidence = evidence(id::<ActionHash>("a"), signer);
-        applied(
+        assert_applied(
             &store,
             MergeEvidence {
                 evidence,
@@ -47,20 +47,20 @@ fn a_superseded_lock_goes_with_its_signatures_and_brings_the_whole_certificate()
         .to_vec();
     let mut mixed = certificate.clone();
     mixed[1] = evidence(id::<ActionHash>("a"), "agt_y");
-    assert!(invalid(apply(&store, supersede(mixed))));
+    assert!(is_invalid(apply(&store, supersede(mixed))));
     let mut votes = certificate.clone();
     votes[1].evidence_kind = EvidenceKind::Durability;
-    assert!(invalid(apply(&store, supersede(votes))));
-    assert!(invalid(apply(&store, supersede(Vec::new()))));
+    assert!(is_invalid(apply(&store, supersede(votes))));
+    assert!(is_invalid(apply(&store, supersede(Vec::new()))));
     assert_eq!(rows::<ProposalLockRow>(&store)[0], lock(HEAD, "a"));
 
-    applied(&store, supersede(certificate.clone()));
+    assert_applied(&store, supersede(certificate.clone()));
     assert_eq!(rows::<ProposalLockRow>(&store)[0], lock(HEAD, "b"));
     let left: Vec<EvidenceRow> = rows(&store);
-    assert!(left.iter().all(|row| !row.is_about(id::<ActionHash>("a"))));
+    assert!(left.iter().all(|row| !row.has_subject(id::<ActionHash>("a"))));
     assert_eq!(
         left.iter()
-            .filter(|row| row.is_about(id::<ActionHash>("b")))
+            .filter(|row| row.has_subject(id::<ActionHash>("b")))
             .count(),
         3
     );
@@ -68,7 +68,7 @@ fn a_superseded_lock_goes_with_its_signatures_and_brings_the_whole_certificate()
     // already complete.
     assert!(
         left.iter()
-            .all(|row| !row.is_about(id::<ActionHash>("b")) || row.evidence_key != id(LOCAL))
+            .all(|row| !row.has_subject(id::<ActionHash>("b")) || row.evidence_key != id(LOCAL))
     );
     assert_eq!(apply(&store, supersede(certificate)), Ok(Outcome::Existing));
 }
@@ -77,18 +77,18 @@ fn a_superseded_lock_goes_with_its_signatures_and_brings_the_whole_certificate()
 #[test]
 fn neither_a_staged_action_nor_a_genesis_loses_its_lock() {
     let store = store();
-    applied(&store, locking(HEAD, "a"));
+    assert_applied(&store, lock_transition(HEAD, "a"));
     let staged = record(HEAD, "a", OTHER, "post 1");
-    applied(&store, staging(&staged, 1));
+    assert_applied(&store, stage_transition(&staged, 1));
     let certificate = vec![evidence(id::<ActionHash>("b"), OTHER)];
-    assert!(conflict(apply(&store, supersede(certificate))));
+    assert!(is_conflict(apply(&store, supersede(certificate))));
     let genesis = SupersedeLock {
         superseded_action_hash: id("genesis"),
         superseded_record_hash: id("record of genesis"),
         lock: lock(None, "c"),
         certificate: vec![evidence(id::<ActionHash>("c"), OTHER)],
     };
-    assert!(invalid(apply(&store, genesis)));
+    assert!(is_invalid(apply(&store, genesis)));
 }
 
 #[test]
@@ -101,20 +101,20 @@ fn evidence_needs_its_subject_and_keeps_its_first_bytes() {
     };
     let signature = evidence(id::<ActionHash>("a"), LOCAL);
     assert!(
-        invalid(apply(&store, merge(signature.clone()))),
+        is_invalid(apply(&store, merge(signature.clone()))),
         "no lock on the action"
     );
-    applied(&store, locking(HEAD, "a"));
-    applied(&store, merge(signature.clone()));
+    assert_applied(&store, lock_transition(HEAD, "a"));
+    assert_applied(&store, merge(signature.clone()));
     assert_eq!(apply(&store, merge(signature.clone())), Ok(Outcome::Existing));
     let other_bytes = EvidenceRow {
         canonical_evidence: "signed otherwise".to_owned(),
         ..signature
     };
-    assert!(conflict(apply(&store, merge(other_bytes))));
+    assert!(is_conflict(apply(&store, merge(other_bytes))));
     let vote = evidence(id::<RecordHash>("record of a"), LOCAL);
-    assert!(invalid(apply(&store, merge(vote.clone()))), "no staged record");
+    assert!(is_invalid(apply(&store, merge(vote.clone()))), "no staged record");
     let staged = record(HEAD, "a", OTHER, "post 1");
-    applied(&store, staging(&staged, 1));
-    applied(&store, merge(vote));
+    assert_applied(&store, stage_transition(&staged, 1));
+    assert_applied(&store, merge(vote));
 }

@@ -10,10 +10,10 @@ mod records;
 mod stored_forms;
 mod transport;
 
-use conclave_conversation::store::{CommitError, MemoryStore, Outcome, Refusal, Row, Transition};
+use conclave_conversation::store::{CommitError, MemoryStore, Outcome, Rejection, Row, Transition};
 use conclave_conversation::test_support::sample_rows::certified_genesis;
 
-fn apply(store: &MemoryStore, transition: impl Into<Transition>) -> Result<Outcome, Refusal> {
+fn apply(store: &MemoryStore, transition: impl Into<Transition>) -> Result<Outcome, Rejection> {
     let before = store.snapshot();
     match store.apply(&[transition.into()]) {
         Ok(outcomes) => {
@@ -22,31 +22,31 @@ fn apply(store: &MemoryStore, transition: impl Into<Transition>) -> Result<Outco
             }
             Ok(outcomes[0])
         }
-        Err(CommitError::Refused { index: 0, refusal }) => {
+        Err(CommitError::Rejected { index: 0, rejection }) => {
             assert_eq!(store.snapshot(), before, "what is refused changes nothing");
-            Err(refusal)
+            Err(rejection)
         }
         Err(error) => panic!("{error}"),
     }
 }
 
-fn applied(store: &MemoryStore, transition: impl Into<Transition>) {
+fn assert_applied(store: &MemoryStore, transition: impl Into<Transition>) {
     assert_eq!(apply(store, transition), Ok(Outcome::Applied));
 }
 
-fn conflict(result: Result<Outcome, Refusal>) -> bool {
-    matches!(result, Err(Refusal::Conflict(_)))
+fn is_conflict(result: Result<Outcome, Rejection>) -> bool {
+    matches!(result, Err(Rejection::Conflict(_)))
 }
 
-fn invalid(result: Result<Outcome, Refusal>) -> bool {
-    matches!(result, Err(Refusal::InvalidInput(_)))
+fn is_invalid(result: Result<Outcome, Rejection>) -> bool {
+    matches!(result, Err(Rejection::InvalidInput(_)))
 }
 
 /// Creates a store with one conversation and its certified GENESIS.
 fn store() -> MemoryStore {
     let store = MemoryStore::new();
     for transition in certified_genesis() {
-        applied(&store, transition);
+        assert_applied(&store, transition);
     }
     store
 }

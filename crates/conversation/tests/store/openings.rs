@@ -1,7 +1,9 @@
 //! Tests the decision to initialize, reopen, migrate or reject a store.
 
 use conclave_conversation::store::migration::{Cursor, Layouts, Migration};
-use conclave_conversation::store::opening::{self, Backup, Found, Opening, OpeningRefusal, RestoreRefusal};
+use conclave_conversation::store::opening::{
+    self, Backup, DatabaseState, OpenAction, OpeningRejection, RestoreRejection,
+};
 use conclave_conversation::store::{Key, Row, SchemaRow, Table};
 
 const ID: &str = "id of the store";
@@ -17,83 +19,89 @@ const LAYOUTS: Layouts = Layouts {
 const BASELINE: u32 = 7;
 const CURRENT: u32 = 8;
 
-fn judge(found: &Found<'_>) -> Result<Opening, OpeningRefusal> {
-    opening::judge(found, LAYOUTS)
+fn decide_opening(found: &DatabaseState<'_>) -> Result<OpenAction, OpeningRejection> {
+    opening::decide_open_action(found, LAYOUTS)
 }
 
-fn judge_restore(found: &Found<'_>) -> Result<(), RestoreRefusal> {
-    opening::judge_restore(found, LAYOUTS)
+fn check_restorable(found: &DatabaseState<'_>) -> Result<(), RestoreRejection> {
+    opening::check_restorable(found, LAYOUTS)
 }
 
 fn row(version: u32, migrated_from: Option<u32>) -> Vec<u8> {
     SchemaRow {
         version,
         migrated_from,
-        ..SchemaRow::fresh(LAYOUTS, ID)
+        ..SchemaRow::for_new_store(LAYOUTS, ID)
     }
     .encode()
 }
 
 /// Describes a previously used store with this schema row.
-fn used(schema: &[u8]) -> Found<'_> {
-    Found {
+fn used_store(schema: &[u8]) -> DatabaseState<'_> {
+    DatabaseState {
         tables: Some(&Table::ALL),
         schema: Some(schema),
         holds_key: true,
         key_store_id: Some(ID.as_bytes()),
         was_started: true,
         is_bound: true,
-        ..Found::NOTHING
+        ..DatabaseState::ABSENT
     }
 }
 
 // CONV-G01
 #[test]
-fn a_store_is_made_reopened_migrated_or_refused_for_one_of_three_reasons() {
-    assert_eq!(judge(&Found::NOTHING), Ok(Opening::Initialize));
-    let empty = Found {
+fn a_store_is_made_reopened_migrated_or_rejected_for_one_of_three_reasons() {
+    assert_eq!(decide_opening(&DatabaseState::ABSENT), Ok(OpenAction::Initialize));
+    let empty = DatabaseState {
         tables: Some(&Table::ALL),
-        ..Found::NOTHING
+        ..DatabaseState::ABSENT
     };
-    assert_eq!(judge(&empty), Ok(Opening::Initialize));
-    let reopened = Ok(Opening::Reopen {
+    assert_eq!(decide_opening(&empty), Ok(OpenAction::Initialize));
+    let reopened = Ok(OpenAction::Reopen {
         unverified_since: None,
     });
-    assert_eq!(judge(&used(&row(CURRENT, None))), reopened);
+    assert_eq!(decide_opening(&used_store(&row(CURRENT, None))), reopened);
     assert_eq!(
-        judge(&used(&row(BASELINE, None))),
-        Ok(Opening::Migrate { from: BASELINE })
+        decide_opening(&used_store(&row(BASELINE, None))),
+        Ok(OpenAction::Migrate { from: BASELINE })
     );
     let newer = CURRENT + 1;
     assert_eq!(
-        judge(&used(&row(newer, None))),
-        Err(OpeningRefusal::NewerSchema { version: newer })
+        decide_opening(&used_store(&row(newer, None))),
+        Err(OpeningRejection::NewerSchema { version: newer })
     );
     let older = BASELINE - 1;
     assert_eq!(
-        judge(&used(&row(older, None))),
-        Err(OpeningRefusal::SchemaTooOld { version: older })
+        decide_opening(&used_store(&row(older, None))),
+        Err(OpeningRejection::SchemaTooOld { version: older })
     );
-    let foreign = Found {
+    let foreign = DatabaseState {
         tables: Some(&[Table::SchemaMeta]),
-        ..Found::NOTHING
+        ..DatabaseState::ABSENT
     };
-    assert!(matches!(judge(&foreign), Err(OpeningRefusal::Incompatible(_))));
-    let unversioned = Found {
+    assert!(matches!(
+        decide_opening(&foreign),
+        Err(OpeningRejection::Incompatible(_))
+    ));
+    let unversioned = DatabaseState {
         holds_rows: true,
         ..empty
     };
     assert!(matches!(
-        judge(&unversioned),
-        Err(OpeningRefusal::Incompatible(_))
+        decide_opening(&unversioned),
+        Err(OpeningRejection::Incompatible(_))
     ));
     for schema in [&b"{}"[..], b"no json", b"{\"version\":8,\"more\":1}"] {
-        let garbled = Found {
+        let garbled = DatabaseState {
             tables: Some(&Table::ALL),
             schema: Some(schema),
-            ..Found::NOTHING
+            ..DatabaseState::ABSENT
         };
-        assert!(matches!(judge(&garbled), Err(OpeningRefusal::Incompatible(_))));
+        assert!(matches!(
+            decide_opening(&garbled),
+            Err(OpeningRejection::Incompatible(_))
+        ));
     }
 }
 
@@ -101,12 +109,15 @@ fn a_store_is_made_reopened_migrated_or_refused_for_one_of_three_reasons() {
 #[test]
 fn a_newer_release_may_have_other_tables_and_say_more_in_its_schema_row() {
     let row = format!(r#"{{"version":{},"tables":["a"]}}"#, CURRENT + 5);
-    let newer = Found {
+    let newer = DatabaseState {
         tables: Some(&[Table::SchemaMeta]),
-        ..used(row.as_bytes())
+        ..used_store(row.as_bytes())
     };
     let version = CURRENT + 5;
-    assert_eq!(judge(&newer), Err(OpeningRefusal::NewerSchema { version }));
+    assert_eq!(
+        decide_opening(&newer),
+        Err(OpeningRejection::NewerSchema { version })
+    );
 }
 
 // CONV-G01
@@ -114,8 +125,8 @@ fn a_newer_release_may_have_other_tables_and_say_more_in_its_schema_row() {
 fn a_store_from_before_the_first_release_is_too_old() {
     for version in 1..=6 {
         assert_eq!(
-            opening::judge(&used(&row(version, None)), Layouts::RELEASED),
-            Err(OpeningRefusal::SchemaTooOld { version })
+            opening::decide_open_action(&used_store(&row(version, None)), Layouts::RELEASED),
+            Err(OpeningRejection::SchemaTooOld { version })
         );
     }
 }
@@ -124,11 +135,11 @@ fn a_store_from_before_the_first_release_is_too_old() {
 #[test]
 fn a_store_that_an_earlier_release_migrated_can_be_migrated_again() {
     let schema = row(BASELINE, Some(BASELINE - 1));
-    let found = Found {
+    let found = DatabaseState {
         backup: Some(Backup::Superseded { layout: BASELINE }),
-        ..used(&schema)
+        ..used_store(&schema)
     };
-    assert_eq!(judge(&found), Ok(Opening::Migrate { from: BASELINE }));
+    assert_eq!(decide_opening(&found), Ok(OpenAction::Migrate { from: BASELINE }));
 }
 
 // CONV-G01
@@ -136,17 +147,17 @@ fn a_store_that_an_earlier_release_migrated_can_be_migrated_again() {
 fn a_store_needs_the_tables_of_its_own_layout() {
     let judged = |version, missing| {
         let tables: Vec<_> = Table::ALL.into_iter().filter(|table| *table != missing).collect();
-        judge(&Found {
+        decide_opening(&DatabaseState {
             tables: Some(&tables),
-            ..used(&row(version, None))
+            ..used_store(&row(version, None))
         })
     };
     assert_eq!(
         judged(BASELINE, Table::Notices),
-        Ok(Opening::Migrate { from: BASELINE })
+        Ok(OpenAction::Migrate { from: BASELINE })
     );
-    for refused in [judged(CURRENT, Table::Notices), judged(BASELINE, Table::Anchors)] {
-        assert!(matches!(refused, Err(OpeningRefusal::Evicted(_))));
+    for rejected in [judged(CURRENT, Table::Notices), judged(BASELINE, Table::Anchors)] {
+        assert!(matches!(rejected, Err(OpeningRejection::Evicted(_))));
     }
 }
 
@@ -156,26 +167,26 @@ fn a_store_with_a_cursor_is_finished_or_restored_and_never_started() {
     let at = |layout| {
         let cursor = Some(Cursor {
             layout,
-            after: Key::of("a").with(3_u64),
+            after: Key::single("a").with(3_u64),
         });
         SchemaRow {
             cursor,
-            ..SchemaRow::fresh(LAYOUTS, ID)
+            ..SchemaRow::for_new_store(LAYOUTS, ID)
         }
         .encode()
     };
     let schema = at(BASELINE);
-    let found = Found {
+    let found = DatabaseState {
         was_started: false,
         backup: Some(Backup::Complete),
-        ..used(&schema)
+        ..used_store(&schema)
     };
-    assert_eq!(judge(&found), Ok(Opening::Resume));
-    assert_eq!(judge_restore(&found), Ok(()));
+    assert_eq!(decide_opening(&found), Ok(OpenAction::Resume));
+    assert_eq!(check_restorable(&found), Ok(()));
     let version = BASELINE - 1;
     assert_eq!(
-        judge(&used(&at(version))),
-        Err(OpeningRefusal::SchemaTooOld { version })
+        decide_opening(&used_store(&at(version))),
+        Err(OpeningRejection::SchemaTooOld { version })
     );
 }
 
@@ -183,67 +194,70 @@ fn a_store_with_a_cursor_is_finished_or_restored_and_never_started() {
 #[test]
 fn an_older_store_that_lost_its_history_is_not_migrated() {
     let schema = row(BASELINE, None);
-    let found = Found {
+    let found = DatabaseState {
         is_bound: false,
-        ..used(&schema)
+        ..used_store(&schema)
     };
-    assert!(matches!(judge(&found), Err(OpeningRefusal::Evicted(_))));
+    assert!(matches!(
+        decide_opening(&found),
+        Err(OpeningRejection::Evicted(_))
+    ));
 }
 
 // CONV-N04
 #[test]
 fn a_key_beside_another_store_or_none_signs_nothing() {
     let schema = row(CURRENT, None);
-    let store = used(&schema);
+    let store = used_store(&schema);
     let lost = [
-        Found {
+        DatabaseState {
             schema: None,
             is_bound: false,
             ..store
         },
-        Found {
+        DatabaseState {
             schema: None,
             holds_rows: true,
             ..store
         },
-        Found {
+        DatabaseState {
             tables: Some(&[Table::SchemaMeta]),
             ..store
         },
-        Found {
+        DatabaseState {
             key_store_id: Some(b"another"),
             ..store
         },
-        Found {
+        DatabaseState {
             key_store_id: None,
             ..store
         },
-        Found {
+        DatabaseState {
             is_bound: false,
             ..store
         },
-        Found {
+        DatabaseState {
             schema: Some(b"{\"version\":8}"),
             ..store
         },
     ];
     for found in lost {
-        let refused = judge(&found);
+        let rejected = decide_opening(&found);
         assert!(
-            matches!(refused, Err(OpeningRefusal::Evicted(_))),
-            "{found:?}: {refused:?}"
+            matches!(rejected, Err(OpeningRejection::Evicted(_))),
+            "{found:?}: {rejected:?}"
         );
     }
     // A store that has a key but on which no endpoint has ever run has signed nothing, so it is safe to
     // reopen.
-    let young = Found {
+    let young = DatabaseState {
         was_started: false,
         is_bound: false,
         ..store
     };
     assert_eq!(
-        judge(&young),
-        Ok(Opening::Reopen {
+        decide_opening(&young),
+        Ok(OpenAction::Reopen {
             unverified_since: None
         })
     );
@@ -254,55 +268,55 @@ fn a_key_beside_another_store_or_none_signs_nothing() {
 fn a_backup_is_put_back_only_until_the_migrated_store_was_started() {
     let old = row(BASELINE, None);
     let migrated = row(CURRENT, Some(BASELINE));
-    let unstarted = Found {
+    let unstarted = DatabaseState {
         was_started: false,
         backup: Some(Backup::Complete),
-        ..used(&migrated)
+        ..used_store(&migrated)
     };
     assert_eq!(
-        judge(&unstarted),
-        Ok(Opening::Reopen {
+        decide_opening(&unstarted),
+        Ok(OpenAction::Reopen {
             unverified_since: Some(BASELINE)
         })
     );
-    assert_eq!(judge_restore(&unstarted), Ok(()));
-    let refused = |found: Found<'_>| judge_restore(&found).unwrap_err();
+    assert_eq!(check_restorable(&unstarted), Ok(()));
+    let rejected = |found: DatabaseState<'_>| check_restorable(&found).unwrap_err();
     assert_eq!(
-        refused(Found {
+        rejected(DatabaseState {
             was_started: true,
             ..unstarted
         }),
-        RestoreRefusal::Superseded
+        RestoreRejection::Superseded
     );
     assert_eq!(
-        refused(Found {
+        rejected(DatabaseState {
             backup: Some(Backup::Superseded { layout: CURRENT }),
             ..unstarted
         }),
-        RestoreRefusal::Superseded
+        RestoreRejection::Superseded
     );
     assert_eq!(
-        refused(Found {
+        rejected(DatabaseState {
             backup: None,
             ..unstarted
         }),
-        RestoreRefusal::NoBackup
+        RestoreRejection::NoBackup
     );
-    let untouched = Found {
+    let untouched = DatabaseState {
         backup: Some(Backup::Complete),
-        ..used(&old)
+        ..used_store(&old)
     };
-    assert_eq!(refused(untouched), RestoreRefusal::NothingChanged);
+    assert_eq!(rejected(untouched), RestoreRejection::NothingChanged);
     let next = row(CURRENT + 1, None);
-    let of_a_newer_release = Found {
+    let of_a_newer_release = DatabaseState {
         backup: Some(Backup::Complete),
-        ..used(&next)
+        ..used_store(&next)
     };
-    assert_eq!(refused(of_a_newer_release), RestoreRefusal::Superseded);
+    assert_eq!(rejected(of_a_newer_release), RestoreRejection::Superseded);
     // A store that was rolled back to its old rows is rejected, because the key may have signed since then.
-    let rolled_back = Found {
+    let rolled_back = DatabaseState {
         backup: Some(Backup::Superseded { layout: CURRENT }),
-        ..used(&old)
+        ..used_store(&old)
     };
-    assert_eq!(judge(&rolled_back), Err(OpeningRefusal::RolledBack));
+    assert_eq!(decide_opening(&rolled_back), Err(OpeningRejection::RolledBack));
 }

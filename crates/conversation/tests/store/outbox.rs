@@ -5,13 +5,13 @@ use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
 use conclave_conversation::test_support::sample_rows::*;
 
-use super::{applied, apply, conflict, invalid, rows, store};
+use super::{apply, assert_applied, is_conflict, is_invalid, rows, store};
 
 // CONV-H01
 #[test]
 fn an_envelope_is_begun_once_and_completed_once() {
     let store = store();
-    applied(&store, enqueuing(0));
+    assert_applied(&store, enqueue_transition(0));
     assert_eq!(
         apply(
             &store,
@@ -22,7 +22,7 @@ fn an_envelope_is_begun_once_and_completed_once() {
         Ok(Outcome::Existing)
     );
     assert!(
-        conflict(apply(
+        is_conflict(apply(
             &store,
             Enqueue {
                 outbound: outbound(2)
@@ -30,7 +30,7 @@ fn an_envelope_is_begun_once_and_completed_once() {
         )),
         "numbers have no gaps"
     );
-    let begin = || BeginOutbound {
+    let start = || StartOutbound {
         conversation_id: id(CONVERSATION),
         outbound_sequence: 0,
         outbound_id: id("msg_0"),
@@ -40,37 +40,37 @@ fn an_envelope_is_begun_once_and_completed_once() {
         outbound_sequence: 0,
         outbound_id: id("msg_0"),
     };
-    assert_eq!(apply(&store, begin()), Ok(Outcome::Applied), "initial");
-    assert_eq!(apply(&store, begin()), Ok(Outcome::Existing), "retry");
+    assert_eq!(apply(&store, start()), Ok(Outcome::Applied), "initial");
+    assert_eq!(apply(&store, start()), Ok(Outcome::Existing), "retry");
     assert_eq!(apply(&store, complete()), Ok(Outcome::Applied));
     assert_eq!(apply(&store, complete()), Ok(Outcome::Existing));
-    assert!(invalid(apply(&store, begin())));
+    assert!(is_invalid(apply(&store, start())));
     let unknown = CompleteOutbound {
         conversation_id: id(CONVERSATION),
         outbound_sequence: 5,
         outbound_id: id("msg_5"),
     };
-    assert!(invalid(apply(&store, unknown)));
+    assert!(is_invalid(apply(&store, unknown)));
 }
 
 // CONV-H02, CONV-H03
 #[test]
 fn a_set_of_envelopes_is_discarded_whole_and_an_obligation_is_owed_again() {
     let store = store();
-    applied(&store, locking(HEAD, "a"));
-    applied(&store, staging(&record(HEAD, "a", OTHER, "post 1"), 1));
+    assert_applied(&store, lock_transition(HEAD, "a"));
+    assert_applied(&store, stage_transition(&record(HEAD, "a", OTHER, "post 1"), 1));
     let copy = AttachObligation {
         record_hash: id("record of a"),
         outbound: outbound(0),
     };
-    applied(&store, copy.clone());
+    assert_applied(&store, copy.clone());
     assert_eq!(apply(&store, copy), Ok(Outcome::Existing));
     let second = AttachObligation {
         record_hash: id("record of a"),
         outbound: outbound(1),
     };
-    assert!(conflict(apply(&store, second)), "one envelope serves it");
-    applied(&store, enqueuing(1));
+    assert!(is_conflict(apply(&store, second)), "one envelope serves it");
+    assert_applied(&store, enqueue_transition(1));
 
     let attached: Vec<ObligationRow> = rows(&store);
     let altered = OutboundRow {
@@ -81,19 +81,19 @@ fn a_set_of_envelopes_is_discarded_whole_and_an_obligation_is_owed_again() {
         outbound: vec![outbound(0), altered],
         obligations: attached.clone(),
     };
-    assert!(conflict(apply(&store, with_altered)));
+    assert!(is_conflict(apply(&store, with_altered)));
     let all = DiscardOutbound {
         outbound: vec![outbound(0), outbound(1)],
         obligations: attached,
     };
-    applied(&store, all);
+    assert_applied(&store, all);
     assert_eq!(rows::<OutboundRow>(&store), [], "nothing of them is kept");
     assert_eq!(rows::<ObligationRow>(&store)[0].outbound_id, None);
     let again = AttachObligation {
         record_hash: id("record of a"),
         outbound: outbound(2),
     };
-    applied(&store, again);
+    assert_applied(&store, again);
     let complete = CompleteOutbound {
         conversation_id: id(CONVERSATION),
         outbound_sequence: 0,

@@ -6,41 +6,41 @@ use conclave_conversation::store::{MemoryStore, Outcome};
 use conclave_conversation::test_support::sample_rows::*;
 use conclave_conversation::values::{ActionHash, AnchorHash};
 
-use super::{applied, apply, conflict, invalid, rows, store};
+use super::{apply, assert_applied, is_conflict, is_invalid, rows, store};
 
 // CONV-G06
 #[test]
 fn after_a_candidate_away_from_an_anchor_no_own_vote_under_it_is_kept_alone_or_in_a_whole_record() {
     let store = store();
-    applied(&store, locking(HEAD, "a"));
+    assert_applied(&store, lock_transition(HEAD, "a"));
     let a = record(HEAD, "a", OTHER, "post 1");
     let locked = Some(head_lock("a"));
-    applied(
+    assert_applied(
         &store,
         StageReanchor {
             candidate: candidate("anc_2", "rti_2"),
             locked,
         },
     );
-    assert!(conflict(apply(&store, staging(&a, 1))));
+    assert!(is_conflict(apply(&store, stage_transition(&a, 1))));
     let whole = |signers: &[&str]| CertifyRecord {
         received_whole: true,
-        evidence: both(&a, signers),
-        ..certifying(&a, 1, delivery(1))
+        evidence: signatures_and_votes(&a, signers),
+        ..certify_transition(&a, 1, delivery(1))
     };
-    assert!(conflict(apply(&store, whole(&[LOCAL, OTHER]))));
-    applied(&store, whole(&[OTHER, "agt_x"]));
-    assert!(conflict(apply(&store, late_vote("a", 1, LOCAL))));
-    applied(&store, late_vote("a", 1, "agt_y"));
+    assert!(is_conflict(apply(&store, whole(&[LOCAL, OTHER]))));
+    assert_applied(&store, whole(&[OTHER, "agt_x"]));
+    assert!(is_conflict(apply(&store, late_vote("a", 1, LOCAL))));
+    assert_applied(&store, late_vote("a", 1, "agt_y"));
 }
 
 /// Locks and stages action `a` at the head.
 fn stage_a(store: &MemoryStore) {
-    applied(store, locking(HEAD, "a"));
+    assert_applied(store, lock_transition(HEAD, "a"));
     let a = record(HEAD, "a", OTHER, "post 1");
-    applied(store, staging(&a, 1));
-    for row in both(&a, &[LOCAL]) {
-        applied(
+    assert_applied(store, stage_transition(&a, 1));
+    for row in signatures_and_votes(&a, &[LOCAL]) {
+        assert_applied(
             store,
             MergeEvidence {
                 evidence: row,
@@ -58,21 +58,21 @@ fn a_candidate_is_staged_neither_behind_a_staged_successor_nor_beside_another_of
         candidate: candidate(anchor, instance),
         locked,
     };
-    applied(&store, stage("anc_2", "rti_2", None));
+    assert_applied(&store, stage("anc_2", "rti_2", None));
     assert_eq!(
         apply(&store, stage("anc_2", "rti_2", None)),
         Ok(Outcome::Existing)
     );
     assert!(
-        conflict(apply(&store, stage("anc_x", "rti_2", None))),
+        is_conflict(apply(&store, stage("anc_x", "rti_2", None))),
         "one a scope"
     );
-    applied(&store, stage("anc_3", "rti_3", None));
+    assert_applied(&store, stage("anc_3", "rti_3", None));
     let elsewhere = ReanchorRow {
         selected_record_hash: id("record of x"),
         ..candidate("anc_4", "rti_4")
     };
-    assert!(conflict(apply(
+    assert!(is_conflict(apply(
         &store,
         StageReanchor {
             candidate: elsewhere,
@@ -82,11 +82,11 @@ fn a_candidate_is_staged_neither_behind_a_staged_successor_nor_beside_another_of
     let store = super::store();
     stage_a(&store);
     assert!(
-        conflict(apply(&store, stage("anc_2", "rti_2", None))),
+        is_conflict(apply(&store, stage("anc_2", "rti_2", None))),
         "the lock is named"
     );
     assert!(
-        conflict(apply(&store, stage("anc_2", "rti_2", Some(head_lock("a"))))),
+        is_conflict(apply(&store, stage("anc_2", "rti_2", Some(head_lock("a"))))),
         "its record is staged"
     );
 }
@@ -97,8 +97,8 @@ fn a_completed_reanchor_takes_the_lock_at_its_head_and_everything_kept_about_it(
     // First case: a locally staged re-anchor completes while the store has another candidate that would
     // replace the same anchor.
     let store = store();
-    applied(&store, locking(HEAD, "a"));
-    applied(
+    assert_applied(&store, lock_transition(HEAD, "a"));
+    assert_applied(
         &store,
         MergeEvidence {
             evidence: evidence(id::<ActionHash>("a"), LOCAL),
@@ -107,16 +107,16 @@ fn a_completed_reanchor_takes_the_lock_at_its_head_and_everything_kept_about_it(
     );
     let chosen = candidate("anc_2", "rti_2");
     let released = Some(head_lock("a"));
-    assert!(invalid(apply(&store, leave(&chosen, released.clone()))));
+    assert!(is_invalid(apply(&store, leave_anchor(&chosen, released.clone()))));
     for staged in [&chosen, &candidate("anc_3", "rti_3")] {
-        applied(
+        assert_applied(
             &store,
             StageReanchor {
                 candidate: staged.clone(),
                 locked: released.clone(),
             },
         );
-        applied(
+        assert_applied(
             &store,
             MergeEvidence {
                 evidence: evidence(staged.anchor_hash, LOCAL),
@@ -125,35 +125,38 @@ fn a_completed_reanchor_takes_the_lock_at_its_head_and_everything_kept_about_it(
         );
     }
     let unstaged = evidence(id::<AnchorHash>("anc_9"), LOCAL);
-    assert!(invalid(apply(
+    assert!(is_invalid(apply(
         &store,
         MergeEvidence {
             evidence: unstaged,
             previous_record_hash: None
         }
     )));
-    assert!(conflict(apply(&store, leave(&chosen, None))));
-    applied(&store, leave(&chosen, released.clone()));
-    assert_eq!(apply(&store, leave(&chosen, released)), Ok(Outcome::Existing));
-    require_only_the_genesis_is_left(&store, "anc_2");
+    assert!(is_conflict(apply(&store, leave_anchor(&chosen, None))));
+    assert_applied(&store, leave_anchor(&chosen, released.clone()));
+    assert_eq!(
+        apply(&store, leave_anchor(&chosen, released)),
+        Ok(Outcome::Existing)
+    );
+    assert_only_genesis_remains(&store, "anc_2");
 
     // Second case: a re-anchor that other members completed is adopted, while the store has a staged record
     // after the head and no re-anchor candidate.
     let store = super::store();
     stage_a(&store);
-    let leave = leave(&chosen, Some(head_lock("a")));
-    assert!(invalid(apply(&store, leave.clone())));
-    applied(
+    let leave = leave_anchor(&chosen, Some(head_lock("a")));
+    assert!(is_invalid(apply(&store, leave.clone())));
+    assert_applied(
         &store,
-        LeaveAnchor {
+        SwitchAnchor {
             adopted: true,
             ..leave
         },
     );
-    require_only_the_genesis_is_left(&store, "anc_2");
+    assert_only_genesis_remains(&store, "anc_2");
 }
 
-fn require_only_the_genesis_is_left(store: &MemoryStore, anchor: &str) {
+fn assert_only_genesis_remains(store: &MemoryStore, anchor: &str) {
     let states: Vec<ConversationStateRow> = rows(store);
     assert_eq!(states[0].current_anchor_hash, id(anchor));
     assert_eq!(states[0].head_record_hash, HEAD.map(id));

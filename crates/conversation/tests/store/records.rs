@@ -5,29 +5,29 @@ use conclave_conversation::store::transition::*;
 use conclave_conversation::store::{MemoryStore, Outcome};
 use conclave_conversation::test_support::sample_rows::*;
 
-use super::{applied, apply, conflict, invalid, rows, store};
+use super::{apply, assert_applied, is_conflict, is_invalid, rows, store};
 
 #[test]
 fn a_record_is_staged_at_the_head_under_the_current_anchor_by_its_lock_alone() {
     let store = store();
     let a = record(HEAD, "a", OTHER, "post 1");
-    let stage = |record: &StagedRecordRow| staging(record, 1);
-    assert!(invalid(apply(&store, stage(&a))), "no lock");
-    applied(&store, locking(HEAD, "a"));
+    let stage = |record: &StagedRecordRow| stage_transition(record, 1);
+    assert!(is_invalid(apply(&store, stage(&a))), "no lock");
+    assert_applied(&store, lock_transition(HEAD, "a"));
     assert!(
-        conflict(apply(&store, stage(&record(HEAD, "b", OTHER, "post 2")))),
+        is_conflict(apply(&store, stage(&record(HEAD, "b", OTHER, "post 2")))),
         "another lock"
     );
     let elsewhere = StagedRecordRow {
         anchor_hash: id("anc_2"),
         ..a.clone()
     };
-    assert!(conflict(apply(&store, stage(&elsewhere))));
-    assert!(conflict(apply(
+    assert!(is_conflict(apply(&store, stage(&elsewhere))));
+    assert!(is_conflict(apply(
         &store,
         stage(&record(Some("record of x"), "a", OTHER, "post 1"))
     )));
-    applied(&store, stage(&a));
+    assert_applied(&store, stage(&a));
     assert_eq!(apply(&store, stage(&a)), Ok(Outcome::Existing));
 }
 
@@ -35,16 +35,19 @@ fn a_record_is_staged_at_the_head_under_the_current_anchor_by_its_lock_alone() {
 #[test]
 fn a_remote_record_is_certified_with_its_delivery_or_not_at_all() {
     let store = store();
-    applied(&store, locking(HEAD, "a"));
+    assert_applied(&store, lock_transition(HEAD, "a"));
     let a = record(HEAD, "a", OTHER, "post 1");
     assert!(
-        invalid(apply(&store, certifying(&a, 1, delivery(1)))),
+        is_invalid(apply(&store, certify_transition(&a, 1, delivery(1)))),
         "not staged"
     );
-    applied(&store, staging(&a, 1));
-    assert!(invalid(apply(&store, certifying(&a, 1, Completion::LocalPost))));
+    assert_applied(&store, stage_transition(&a, 1));
+    assert!(is_invalid(apply(
+        &store,
+        certify_transition(&a, 1, Completion::LocalPost)
+    )));
     assert_eq!(rows::<CertifiedRecordRow>(&store).len(), 1);
-    applied(&store, certifying(&a, 1, delivery(1)));
+    assert_applied(&store, certify_transition(&a, 1, delivery(1)));
     let state: Vec<ConversationStateRow> = rows(&store);
     assert_eq!(state[0].head_record_hash, Some(a.record_hash));
     assert_eq!(state[0].head_ordinal, 1);
@@ -62,10 +65,10 @@ fn delivery_at(store: &MemoryStore, ordinal: usize) -> DeliveryState {
 fn a_certified_record_replaces_its_lock_core_obligation_and_evidence_but_loses_no_statement() {
     let store = store();
     let a = record(HEAD, "a", OTHER, "post 1");
-    applied(&store, locking(HEAD, "a"));
-    applied(&store, staging(&a, 1));
-    for evidence in both(&a, &[OTHER]) {
-        applied(
+    assert_applied(&store, lock_transition(HEAD, "a"));
+    assert_applied(&store, stage_transition(&a, 1));
+    for evidence in signatures_and_votes(&a, &[OTHER]) {
+        assert_applied(
             &store,
             MergeEvidence {
                 evidence,
@@ -74,14 +77,14 @@ fn a_certified_record_replaces_its_lock_core_obligation_and_evidence_but_loses_n
         );
     }
     let without_other = CertifyRecord {
-        evidence: both(&a, &[LOCAL, "agt_x"]),
-        ..certifying(&a, 1, delivery(1))
+        evidence: signatures_and_votes(&a, &[LOCAL, "agt_x"]),
+        ..certify_transition(&a, 1, delivery(1))
     };
-    assert!(conflict(apply(&store, without_other)));
-    let mut packed_short = certifying(&a, 1, delivery(1));
+    assert!(is_conflict(apply(&store, without_other)));
+    let mut packed_short = certify_transition(&a, 1, delivery(1));
     packed_short.packed.votes.pop();
-    assert!(invalid(apply(&store, packed_short)));
-    applied(&store, certifying(&a, 1, delivery(1)));
+    assert!(is_invalid(apply(&store, packed_short)));
+    assert_applied(&store, certify_transition(&a, 1, delivery(1)));
     assert_eq!(rows::<ProposalLockRow>(&store), []);
     assert_eq!(rows::<StagedRecordRow>(&store), []);
     assert_eq!(rows::<ObligationRow>(&store), []);
@@ -93,21 +96,21 @@ fn a_certified_record_replaces_its_lock_core_obligation_and_evidence_but_loses_n
 fn a_predecessor_with_a_certified_successor_is_never_locked_again() {
     let store = store();
     let genesis = LockGenesis {
-        foundation: foundation("members"),
+        genesis_rows: foundation("members"),
         lock: lock(None, "another"),
     };
-    assert!(conflict(apply(&store, genesis)));
-    assert!(conflict(apply(&store, locking(None, "another"))));
+    assert!(is_conflict(apply(&store, genesis)));
+    assert!(is_conflict(apply(&store, lock_transition(None, "another"))));
 }
 
 // CONV-M09, CONV-M02
 #[test]
 fn the_same_record_again_keeps_its_token_and_another_in_its_place_is_a_conflict() {
     let store = store();
-    let again = |action| certifying(&record(None, action, OTHER, "post 0"), 0, delivery(1));
+    let again = |action| certify_transition(&record(None, action, OTHER, "post 0"), 0, delivery(1));
     assert_eq!(apply(&store, again("genesis")), Ok(Outcome::Existing));
     assert_eq!(delivery_at(&store, 0).delivery_token, id("dlv_0"));
-    assert!(conflict(apply(&store, again("another"))));
+    assert!(is_conflict(apply(&store, again("another"))));
 }
 
 #[test]
@@ -116,24 +119,27 @@ fn a_local_record_finishes_its_post_keeps_its_key_and_is_not_delivered() {
     let a = record(HEAD, "a", LOCAL, "mine");
     let whole = |completion| CertifyRecord {
         received_whole: true,
-        ..certifying(&a, 1, completion)
+        ..certify_transition(&a, 1, completion)
     };
-    applied(&store, locking(HEAD, "a"));
-    assert!(conflict(apply(&store, whole(Completion::LocalPost))), "no intent");
+    assert_applied(&store, lock_transition(HEAD, "a"));
+    assert!(
+        is_conflict(apply(&store, whole(Completion::LocalPost))),
+        "no intent"
+    );
     let send_key = SendKey::try_from("order 7".to_owned()).ok();
     let intent = PostIntentRow {
         send_key: send_key.clone(),
         ..intent("mine", 0)
     };
-    applied(
+    assert_applied(
         &store,
         BindPostIntent {
-            foundation: None,
+            genesis_rows: None,
             intent,
         },
     );
-    assert!(invalid(apply(&store, whole(delivery(1)))));
-    applied(&store, whole(Completion::LocalPost));
+    assert!(is_invalid(apply(&store, whole(delivery(1)))));
+    assert_applied(&store, whole(Completion::LocalPost));
     assert_eq!(rows::<PostIntentRow>(&store), []);
     assert_eq!(
         rows::<CertifiedRecordRow>(&store)[1].origin,
@@ -146,35 +152,35 @@ fn a_local_record_finishes_its_post_keeps_its_key_and_is_not_delivered() {
 #[test]
 fn a_record_takes_the_next_place_of_the_chain_and_no_other() {
     let store = store();
-    applied(&store, locking(HEAD, "a"));
+    assert_applied(&store, lock_transition(HEAD, "a"));
     let a = record(HEAD, "a", OTHER, "post 1");
     let whole = |ordinal, number| CertifyRecord {
         received_whole: true,
-        ..certifying(&a, ordinal, delivery(number))
+        ..certify_transition(&a, ordinal, delivery(number))
     };
-    assert!(conflict(apply(&store, whole(0, 1))), "the place of GENESIS");
-    assert!(conflict(apply(&store, whole(2, 1))), "beyond the end");
+    assert!(is_conflict(apply(&store, whole(0, 1))), "the place of GENESIS");
+    assert!(is_conflict(apply(&store, whole(2, 1))), "beyond the end");
     assert!(
-        conflict(apply(&store, whole(1, 7))),
+        is_conflict(apply(&store, whole(1, 7))),
         "another number than the next"
     );
-    applied(&store, whole(1, 1));
+    assert_applied(&store, whole(1, 1));
 }
 
 #[test]
 fn a_late_statement_joins_its_record_in_order_and_keeps_its_first_bytes() {
     let store = store();
     let vote = late_vote("genesis", 0, "agt_x");
-    assert!(invalid(apply(&store, late_vote("genesis", 1, "agt_x"))));
-    assert!(invalid(apply(&store, late_vote("another", 0, "agt_x"))));
-    applied(&store, vote.clone());
+    assert!(is_invalid(apply(&store, late_vote("genesis", 1, "agt_x"))));
+    assert!(is_invalid(apply(&store, late_vote("another", 0, "agt_x"))));
+    assert_applied(&store, vote.clone());
     let packed = rows::<CertifiedRecordRow>(&store).remove(0).packed;
     assert_eq!(packed.signatures, [0, 2].map(packed_statement));
     assert_eq!(packed.votes, [0, 1, 2].map(packed_statement));
     assert_eq!(apply(&store, vote.clone()), Ok(Outcome::Existing));
     let mut other_bytes = vote;
     other_bytes.statement.form = StatementForm::Text(b"signed otherwise".to_vec());
-    assert!(conflict(apply(&store, other_bytes)));
+    assert!(is_conflict(apply(&store, other_bytes)));
 }
 
 // CONV-M03
@@ -186,9 +192,9 @@ fn a_delivery_is_acknowledged_by_its_own_token_once() {
         ordinal,
         delivery_token: id(token),
     };
-    assert!(conflict(apply(&store, acknowledge(0, "dlv_9"))));
-    assert!(invalid(apply(&store, acknowledge(1, "dlv_0"))));
-    applied(&store, acknowledge(0, "dlv_0"));
+    assert!(is_conflict(apply(&store, acknowledge(0, "dlv_9"))));
+    assert!(is_invalid(apply(&store, acknowledge(1, "dlv_0"))));
+    assert_applied(&store, acknowledge(0, "dlv_0"));
     assert!(delivery_at(&store, 0).acknowledged);
     assert_eq!(apply(&store, acknowledge(0, "dlv_0")), Ok(Outcome::Existing));
 }

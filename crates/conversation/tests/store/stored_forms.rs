@@ -10,11 +10,11 @@ use serde_json::Value;
 
 /// Decodes a row, which also checks its key, and encodes it again. Certified records are binary, so their
 /// `text` is base64url.
-fn rewritten(table: Table, key: &Value, text: &str) -> String {
-    fn through<R: Row>(key: &Key, text: &str) -> (Table, Vec<u8>) {
+fn reencode_row(table: Table, key: &Value, text: &str) -> String {
+    fn round_trip<R: Row>(key: &Key, text: &str) -> (Table, Vec<u8>) {
         (R::TABLE, R::decode(key, text.as_bytes()).unwrap().encode())
     }
-    fn through_binary(key: &Key, text: &str) -> (Table, Vec<u8>) {
+    fn round_trip_binary(key: &Key, text: &str) -> (Table, Vec<u8>) {
         let row = CertifiedRecordRow::decode(key, &base64url::decode(text).unwrap()).unwrap();
         assert_eq!(row.key(), *key);
         (
@@ -23,30 +23,30 @@ fn rewritten(table: Table, key: &Value, text: &str) -> String {
         )
     }
     let rewrite = match table {
-        Table::SchemaMeta => through::<SchemaRow>,
-        Table::IdentityBinding => through::<IdentityBindingRow>,
-        Table::Memberships => through::<MembershipRow>,
-        Table::Anchors => through::<AnchorRow>,
-        Table::ConversationState => through::<ConversationStateRow>,
-        Table::PostIntents => through::<PostIntentRow>,
-        Table::ProposalLocks => through::<ProposalLockRow>,
-        Table::StagedRecords => through::<StagedRecordRow>,
-        Table::ProtocolEvidence => through::<EvidenceRow>,
-        Table::CertifiedRecords => through_binary,
+        Table::SchemaMeta => round_trip::<SchemaRow>,
+        Table::IdentityBinding => round_trip::<IdentityBindingRow>,
+        Table::Memberships => round_trip::<MembershipRow>,
+        Table::Anchors => round_trip::<AnchorRow>,
+        Table::ConversationState => round_trip::<ConversationStateRow>,
+        Table::PostIntents => round_trip::<PostIntentRow>,
+        Table::ProposalLocks => round_trip::<ProposalLockRow>,
+        Table::StagedRecords => round_trip::<StagedRecordRow>,
+        Table::ProtocolEvidence => round_trip::<EvidenceRow>,
+        Table::CertifiedRecords => round_trip_binary,
         Table::RecordPages => unreachable!("`a_page_keeps_its_bytes` pins them"),
-        Table::Reanchors => through::<ReanchorRow>,
+        Table::Reanchors => round_trip::<ReanchorRow>,
         Table::Journal => unreachable!("`live_rows` pins its text"),
-        Table::OutboundMessages => through::<OutboundRow>,
-        Table::DisseminationObligations => through::<ObligationRow>,
-        Table::TransportCursors => through::<TransportCursorRow>,
-        Table::WatchedConversations => through::<WatchedConversationRow>,
-        Table::Notices => through::<NoticeRow>,
-        Table::Buckets => through::<BucketsRow>,
-        Table::Summaries if key[0] == "account" => through::<UsageRow>,
-        Table::Summaries => through::<SummaryRow>,
-        Table::Sequences => through::<SequenceRow>,
-        Table::Tombstones if key[0] == "deletion" => through::<DeletionRow>,
-        Table::Tombstones => through::<TombstoneRow>,
+        Table::OutboundMessages => round_trip::<OutboundRow>,
+        Table::DisseminationObligations => round_trip::<ObligationRow>,
+        Table::TransportCursors => round_trip::<TransportCursorRow>,
+        Table::WatchedConversations => round_trip::<WatchedConversationRow>,
+        Table::Notices => round_trip::<NoticeRow>,
+        Table::Buckets => round_trip::<BucketsRow>,
+        Table::Summaries if key[0] == "account" => round_trip::<UsageRow>,
+        Table::Summaries => round_trip::<SummaryRow>,
+        Table::Sequences => round_trip::<SequenceRow>,
+        Table::Tombstones if key[0] == "deletion" => round_trip::<DeletionRow>,
+        Table::Tombstones => round_trip::<TombstoneRow>,
     };
     let parts = key.as_array().unwrap().iter().map(|part| match part.as_str() {
         Some(text) => KeyPart::from(text),
@@ -64,7 +64,7 @@ fn every_kind_of_row_keeps_its_key_and_its_text() {
         let (name, rest) = line.split_once(' ').unwrap();
         let (key, text) = rest.split_once(' ').unwrap();
         let table = Table::ALL.into_iter().find(|table| table.name() == name).unwrap();
-        assert_eq!(rewritten(table, &key.parse().unwrap(), text), text);
+        assert_eq!(reencode_row(table, &key.parse().unwrap(), text), text);
         seen.insert(table);
     }
     assert_eq!(seen, BTreeSet::from(Table::ALL));
@@ -81,7 +81,7 @@ fn every_row_of_the_recorded_store_is_written_back_unchanged() {
     {
         for row in store["stores"][table.name()].as_array().unwrap() {
             let text = row[1].as_str().unwrap();
-            assert_eq!(rewritten(table, &row[0], text), text);
+            assert_eq!(reencode_row(table, &row[0], text), text);
         }
     }
 }
@@ -92,13 +92,15 @@ fn a_certified_record_that_is_cut_extended_unordered_or_misfiled_is_corruption()
     let mut row: CertifiedRecordRow = super::rows(&store).remove(0);
     let key = row.key();
     let bytes = row.encode();
-    let is_refused = |key: &Key, bytes: &[u8]| CertifiedRecordRow::decode(key, bytes).is_err();
-    assert!(!is_refused(&key, &bytes));
-    assert!((0..bytes.len()).all(|length| is_refused(&key, &bytes[..length])));
-    assert!(is_refused(&key, &[&bytes[..], &[0]].concat()));
-    assert!(is_refused(&key.clone().with(1_u64), &bytes) && is_refused(&Key::of("x").with(0_u64), &bytes));
+    let is_rejected = |key: &Key, bytes: &[u8]| CertifiedRecordRow::decode(key, bytes).is_err();
+    assert!(!is_rejected(&key, &bytes));
+    assert!((0..bytes.len()).all(|length| is_rejected(&key, &bytes[..length])));
+    assert!(is_rejected(&key, &[&bytes[..], &[0]].concat()));
+    assert!(
+        is_rejected(&key.clone().with(1_u64), &bytes) && is_rejected(&Key::single("x").with(0_u64), &bytes)
+    );
     row.packed.votes[1].member = row.packed.votes[0].member;
-    assert!(is_refused(&key, &row.encode()), "one member votes twice");
+    assert!(is_rejected(&key, &row.encode()), "one member votes twice");
 }
 
 #[test]
@@ -127,7 +129,7 @@ fn a_page_keeps_its_bytes() {
     .concat();
     let keyed = [&facts[..], b"\x01\0\0\0\x01k\x01\0\0\0\x0b2026.1006.1"].concat();
     let bytes = [keyed, [&facts[..], &[0]].concat().repeat(63)].concat();
-    let key = Key::of("cnv_9vb29vb29vb29vb29vb29vb29vb29vb29vb29vb29vY").with(7_u64);
+    let key = Key::single("cnv_9vb29vb29vb29vb29vb29vb29vb29vb29vb29vb29vY").with(7_u64);
     let page = RecordPageRow::decode(&key, &bytes).unwrap();
     let first = &page.records[0];
     assert_eq!(

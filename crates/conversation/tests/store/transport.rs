@@ -6,7 +6,7 @@ use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
 use conclave_conversation::test_support::sample_rows::*;
 
-use super::{applied, apply, conflict, rows, store};
+use super::{apply, assert_applied, is_conflict, rows, store};
 
 #[test]
 fn a_cursor_moves_forward_within_an_instance_and_starts_again_in_another() {
@@ -18,16 +18,16 @@ fn a_cursor_moves_forward_within_an_instance_and_starts_again_in_another() {
             position,
         },
     };
-    applied(&store, cursor("rti_1", 5));
+    assert_applied(&store, cursor("rti_1", 5));
     assert_eq!(apply(&store, cursor("rti_1", 5)), Ok(Outcome::Existing));
-    assert!(conflict(apply(&store, cursor("rti_1", 4))));
-    applied(&store, cursor("rti_1", 9));
-    applied(&store, cursor("rti_2", 1));
+    assert!(is_conflict(apply(&store, cursor("rti_1", 4))));
+    assert_applied(&store, cursor("rti_1", 9));
+    assert_applied(&store, cursor("rti_2", 1));
 }
 
 fn watch(conversation: &str) -> WatchConversation {
     WatchConversation {
-        watched: WatchedConversationRow::invited(id(conversation), id(OTHER), 0, 1),
+        watched: WatchedConversationRow::for_invitation(id(conversation), id(OTHER), 0, 1),
         forget_cursor: false,
     }
 }
@@ -41,34 +41,34 @@ fn a_secret_can_change_until_a_genesis_is_signed() {
         transition.watched.has_signed = has_signed;
         transition
     };
-    applied(&store, named(Some(1), false));
-    applied(&store, named(Some(2), true));
+    assert_applied(&store, named(Some(1), false));
+    assert_applied(&store, named(Some(2), true));
     for other in [named(Some(1), true), named(None, true), named(Some(2), false)] {
-        assert!(conflict(apply(&store, other)));
+        assert!(is_conflict(apply(&store, other)));
     }
 }
 
 #[test]
 fn a_request_is_dropped_with_its_cursor_and_a_stored_conversation_never() {
     let store = store();
-    assert!(conflict(apply(
+    assert!(is_conflict(apply(
         &store,
         UnwatchConversation {
             conversation_id: id(CONVERSATION)
         }
     )));
-    applied(&store, watch("cnv_2"));
+    assert_applied(&store, watch("cnv_2"));
     assert_eq!(apply(&store, watch("cnv_2")), Ok(Outcome::Existing));
     let cursor = TransportCursorRow {
         feed: Feed::Conversation(id("cnv_2")),
         router_instance_id: id("rti_1"),
         position: 3,
     };
-    applied(&store, AdvanceCursor { cursor });
+    assert_applied(&store, AdvanceCursor { cursor });
     let drop = || UnwatchConversation {
         conversation_id: id("cnv_2"),
     };
-    applied(&store, drop());
+    assert_applied(&store, drop());
     assert!(rows::<TransportCursorRow>(&store).is_empty());
     assert_eq!(apply(&store, drop()), Ok(Outcome::Existing));
 }

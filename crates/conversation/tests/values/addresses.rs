@@ -1,8 +1,8 @@
 use std::collections::BTreeMap;
 
-use conclave_conversation::address::{AddressError, AddressRefusal, Destination, canonical_address};
+use conclave_conversation::address::{AddressError, AddressRejection, Destination, canonical_address};
 use conclave_conversation::membership::Membership;
-use conclave_conversation::test_support::{Agent, history};
+use conclave_conversation::test_support::{Agent, history_versions};
 use conclave_crypto::agent_name::AgentName;
 use proptest::prelude::*;
 
@@ -14,8 +14,8 @@ fn parse(address: &str) -> Result<Destination, AddressError> {
     Destination::parse(address, &name("agent-0"))
 }
 
-fn refusal(address: &str) -> AddressRefusal {
-    parse(address).expect_err("refused").refusal()
+fn rejection(address: &str) -> AddressRejection {
+    parse(address).expect_err("refused").rejection()
 }
 
 /// Resolves an address as agent 0, with agents 0 to 39 registered.
@@ -24,7 +24,7 @@ fn resolve(address: &str) -> Result<Membership, AddressError> {
         .map(Agent::new)
         .map(|agent| (agent.card.agent_name().clone(), agent.card))
         .collect();
-    parse(address)?.resolve(&Agent::new(0).card, &history(), |name| {
+    parse(address)?.resolve(&Agent::new(0).card, &history_versions(), |name| {
         registry.get(name).cloned()
     })
 }
@@ -61,7 +61,7 @@ proptest! {
     }
 
     #[test]
-    fn any_text_is_parsed_or_refused(address in "(agent:|group:)?[a-c0,:-]{0,40}|.{0,40}") {
+    fn any_text_is_parsed_or_rejected(address in "(agent:|group:)?[a-c0,:-]{0,40}|.{0,40}") {
         if let Ok(destination) = parse(&address) {
             let canonical = destination.canonical();
             prop_assert_eq!(parse(&canonical).unwrap(), destination);
@@ -71,7 +71,7 @@ proptest! {
 
 // CONV-A03
 #[test]
-fn a_name_given_twice_is_refused() {
+fn a_name_given_twice_is_rejected() {
     for address in [
         "group:agent-1,agent-2,agent-1",
         "group:agent-1,agent-1",
@@ -81,7 +81,7 @@ fn a_name_given_twice_is_refused() {
             matches!(parse(address), Err(AddressError::RepeatedName(_))),
             "{address}"
         );
-        assert_eq!(refusal(address), AddressRefusal::MembershipInvalid);
+        assert_eq!(rejection(address), AddressRejection::MembershipInvalid);
     }
 }
 
@@ -89,8 +89,8 @@ fn a_name_given_twice_is_refused() {
 #[test]
 fn an_agent_does_not_address_itself() {
     assert_eq!(parse("agent:agent-0"), Err(AddressError::OwnAddress));
-    assert_eq!(refusal("agent:agent-0"), AddressRefusal::InvalidAddress);
-    assert_eq!(refusal("group:agent-0"), AddressRefusal::MembershipInvalid);
+    assert_eq!(rejection("agent:agent-0"), AddressRejection::InvalidAddress);
+    assert_eq!(rejection("group:agent-0"), AddressRejection::MembershipInvalid);
 }
 
 // CONV-A05, CONV-A06
@@ -121,7 +121,7 @@ fn a_group_has_three_to_thirty_two_members() {
     }
     for address in [group(1..33), group(0..33), group(1..40)] {
         assert!(matches!(parse(&address), Err(AddressError::Size(_))));
-        assert_eq!(refusal(&address), AddressRefusal::MembershipInvalid);
+        assert_eq!(rejection(&address), AddressRejection::MembershipInvalid);
     }
 }
 
@@ -131,7 +131,7 @@ fn a_name_without_a_card_is_an_unknown_agent() {
     for address in ["agent:nobody", "group:agent-1,nobody"] {
         let error = resolve(address).expect_err("unknown");
         assert_eq!(error, AddressError::UnknownAgent(name("nobody")));
-        assert_eq!(error.refusal(), AddressRefusal::UnknownAgent);
+        assert_eq!(error.rejection(), AddressRejection::UnknownAgent);
     }
 }
 
@@ -140,7 +140,7 @@ fn a_card_of_another_name_is_no_card() {
     let other = Agent::new(2).card;
     let error = parse("agent:agent-1")
         .unwrap()
-        .resolve(&Agent::new(0).card, &history(), |_| Some(other.clone()));
+        .resolve(&Agent::new(0).card, &history_versions(), |_| Some(other.clone()));
     assert_eq!(error, Err(AddressError::UnknownAgent(name("agent-1"))));
 }
 
@@ -162,6 +162,6 @@ fn a_misspelled_address_is_invalid() {
         "agent:agent-1:x",
         "group:agent-1;agent-2",
     ] {
-        assert_eq!(refusal(address), AddressRefusal::InvalidAddress, "{address}");
+        assert_eq!(rejection(address), AddressRejection::InvalidAddress, "{address}");
     }
 }

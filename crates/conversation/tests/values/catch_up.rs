@@ -18,19 +18,19 @@ struct History {
     third: VerifiedCertifiedRecord,
 }
 
-fn story() -> History {
+fn sample_history() -> History {
     let conversation = Conversation::new(4);
     let genesis = conversation.certified_genesis(0, "one");
     let anchor = *genesis.record().anchor_hash();
     let second = conversation.post(conversation.intent(1, "two"), *genesis.record().hash(), anchor);
-    let second = conversation.certified(second, conversation.genesis_anchor());
+    let second = conversation.certified_record(second, conversation.genesis_anchor());
     let reanchor = conversation.completed_reanchor(conversation.reanchor(anchor, *second.record().hash(), 1));
     let third = conversation.post(
         conversation.intent(2, "three"),
         *second.record().hash(),
         *reanchor.anchor_hash(),
     );
-    let third = conversation.certified(third, reanchor.value().clone());
+    let third = conversation.certified_record(third, reanchor.value().clone());
     History {
         conversation,
         genesis,
@@ -41,7 +41,7 @@ fn story() -> History {
 }
 
 impl History {
-    fn after(&self, record: &VerifiedCertifiedRecord) -> CatchUpRequest {
+    fn request_after(&self, record: &VerifiedCertifiedRecord) -> CatchUpRequest {
         self.conversation
             .catch_up_request(1, Some((*record.record().hash(), *record.record().anchor_hash())))
     }
@@ -72,7 +72,7 @@ impl History {
 // CONV-I01
 #[test]
 fn before_genesis_only_genesis_comes_next() {
-    let history = story();
+    let history = sample_history();
     let nothing = history.conversation.catch_up_request(1, None);
     let page = history
         .verify(history.page(nothing.clone(), history.genesis.to_value()))
@@ -85,27 +85,33 @@ fn before_genesis_only_genesis_comes_next() {
         history.second.to_value().into(),
         CatchUpItem::from(history.reanchor.value().clone()),
     ] {
-        let refused = history.verify(history.page(nothing.clone(), item));
-        assert!(matches!(refused, Err(VerificationError::WrongPosition(_))));
+        let rejected = history.verify(history.page(nothing.clone(), item));
+        assert!(matches!(rejected, Err(VerificationError::WrongPosition(_))));
     }
     let other = Conversation::new(3);
     let foreign = history.verify(history.page(nothing, other.certified_genesis(0, "one").to_value()));
     assert!(matches!(foreign, Err(VerificationError::ForeignMembership(_))));
-    let again = history.verify(history.page(history.after(&history.genesis), history.genesis.to_value()));
+    let again = history.verify(history.page(
+        history.request_after(&history.genesis),
+        history.genesis.to_value(),
+    ));
     assert!(matches!(again, Err(VerificationError::WrongPosition(_))));
 }
 
 #[test]
 fn each_item_of_a_history_follows_its_own_position_only() {
-    let history = story();
+    let history = sample_history();
     let at_anchor = history.conversation.catch_up_request(
         1,
         Some((*history.second.record().hash(), *history.reanchor.anchor_hash())),
     );
     let items: Vec<(CatchUpRequest, CatchUpItem)> = vec![
-        (history.after(&history.genesis), history.second.to_value().into()),
         (
-            history.after(&history.second),
+            history.request_after(&history.genesis),
+            history.second.to_value().into(),
+        ),
+        (
+            history.request_after(&history.second),
             history.reanchor.value().clone().into(),
         ),
         (at_anchor, history.third.to_value().into()),
@@ -121,16 +127,16 @@ fn each_item_of_a_history_follows_its_own_position_only() {
 // CONV-F15
 #[test]
 fn a_page_is_attested_by_its_sender() {
-    let history = story();
-    let page = history.page(history.after(&history.genesis), history.second.to_value());
-    let refused = history.verify_from(2, page);
-    assert!(matches!(refused, Err(VerificationError::ForeignAttestation(_))));
+    let history = sample_history();
+    let page = history.page(history.request_after(&history.genesis), history.second.to_value());
+    let rejected = history.verify_from(2, page);
+    assert!(matches!(rejected, Err(VerificationError::ForeignAttestation(_))));
 }
 
 #[test]
 fn an_attestation_is_about_this_request_item_and_hint() {
-    let history = story();
-    let page = history.page(history.after(&history.genesis), history.second.to_value());
+    let history = sample_history();
+    let page = history.page(history.request_after(&history.genesis), history.second.to_value());
     assert!(history.verify(page.clone()).is_ok());
 
     let mut other_hint = page.clone();
@@ -148,7 +154,7 @@ fn an_attestation_is_about_this_request_item_and_hint() {
     ));
 
     let other_item = history
-        .page(history.after(&history.genesis), history.third.to_value())
+        .page(history.request_after(&history.genesis), history.third.to_value())
         .attestation;
     let mut wrong = page.clone();
     wrong.attestation = other_item;
@@ -171,9 +177,9 @@ fn an_attestation_is_about_this_request_item_and_hint() {
 
 #[test]
 fn an_incomplete_answer_attests_that_nothing_is_there() {
-    let history = story();
+    let history = sample_history();
     let conversation = &history.conversation;
-    let request = history.after(&history.third);
+    let request = history.request_after(&history.third);
     let incomplete = |attestation: conclave_conversation::certificates::VerifiedEvidence| CatchUpIncomplete {
         sharness_version: request.sharness_version,
         kind: CatchUpIncompleteKind,
@@ -200,9 +206,9 @@ fn an_incomplete_answer_attests_that_nothing_is_there() {
 
 #[test]
 fn a_request_is_its_senders_own_and_about_this_membership() {
-    let history = story();
+    let history = sample_history();
     let membership = &history.conversation.membership;
-    let request = history.after(&history.genesis);
+    let request = history.request_after(&history.genesis);
     let asker = history.conversation.agent(1).id();
     let other = history.conversation.agent(2).id();
     assert!(VerifiedCatchUpRequest::verify(request.clone(), &asker, membership).is_ok());
@@ -213,7 +219,7 @@ fn a_request_is_its_senders_own_and_about_this_membership() {
     assert!(VerifiedCatchUpRequest::verify(of_another, &asker, membership).is_err());
     for member in ["knownRecordHash", "knownAnchorHash"] {
         let half = tamper(&request, |json| json[member] = json!(null));
-        let refused = VerifiedCatchUpRequest::verify(half, &asker, membership);
-        assert_eq!(refused, Err(VerificationError::HalfPosition));
+        let rejected = VerifiedCatchUpRequest::verify(half, &asker, membership);
+        assert_eq!(rejected, Err(VerificationError::HalfPosition));
     }
 }

@@ -1,8 +1,8 @@
 use conclave_conversation::certificates::{
-    CertificateError, CertificateRule, EvidenceError, EvidenceMemory, Merge, SignerMap, Subject,
+    CertificateError, CertificateRule, EvidenceCache, EvidenceError, MergeOutcome, SignerMap, Subject,
     VerifiedEvidence, WrongSubject, quorum, verify_certificate, verify_evidence,
 };
-use conclave_conversation::test_support::{Agent, Conversation, history};
+use conclave_conversation::test_support::{Agent, Conversation, history_versions};
 use conclave_conversation::values::*;
 use conclave_crypto::identifiers::MessageId;
 use conclave_crypto::signed_message::{EncodedSignedMessage, SignedMessage};
@@ -32,7 +32,7 @@ fn verify(
         subject,
         rule,
         &conversation.membership,
-        &mut EvidenceMemory::default(),
+        &mut EvidenceCache::default(),
     )
 }
 
@@ -50,14 +50,14 @@ fn verify_action(
     )
 }
 
-fn encoded(signers: &SignerMap) -> Vec<EncodedSignedMessage> {
+fn encoded_messages(signers: &SignerMap) -> Vec<EncodedSignedMessage> {
     signers
         .iter()
         .map(|evidence| evidence.encoded().clone())
         .collect()
 }
 
-fn post_of(conversation: &Conversation, author: usize) -> CertificateRule {
+fn post_rule(conversation: &Conversation, author: usize) -> CertificateRule {
     CertificateRule::PostAction {
         author: conversation.agent(author).id(),
     }
@@ -77,13 +77,16 @@ fn a_durability_certificate_needs_a_quorum_of_votes() {
         );
         assert_eq!(verified.as_ref(), Ok(&full));
         let short = conversation.durability_votes(0..needed - 1, RECORD);
-        let refused = verify(
+        let rejected = verify(
             &conversation,
             &messages(&short),
             full.subject(),
             &CertificateRule::Durability,
         );
-        assert_eq!(refused, Err(CertificateError::Incomplete { entries: needed - 1 }));
+        assert_eq!(
+            rejected,
+            Err(CertificateError::Incomplete { entries: needed - 1 })
+        );
     }
 }
 
@@ -136,7 +139,7 @@ fn every_certificate_completes_from_its_threshold_to_all_members_for_every_size(
 fn genesis_needs_every_member() {
     let conversation = Conversation::new(4);
     let rule = CertificateRule::GenesisAction;
-    let three = encoded(&conversation.action_signatures(0..3, ACTION));
+    let three = encoded_messages(&conversation.action_signatures(0..3, ACTION));
     assert_eq!(
         verify_action(&conversation, three, &rule),
         Err(CertificateError::Incomplete { entries: 3 })
@@ -144,7 +147,7 @@ fn genesis_needs_every_member() {
     assert!(
         verify_action(
             &conversation,
-            encoded(&conversation.action_signatures(0..4, ACTION)),
+            encoded_messages(&conversation.action_signatures(0..4, ACTION)),
             &rule
         )
         .is_ok()
@@ -155,12 +158,12 @@ fn genesis_needs_every_member() {
 #[test]
 fn a_post_needs_its_author_among_the_quorum() {
     let conversation = Conversation::new(4);
-    let three = encoded(&conversation.action_signatures(0..3, ACTION));
-    assert!(verify_action(&conversation, three.clone(), &post_of(&conversation, 2)).is_ok());
-    let without_author = verify_action(&conversation, three, &post_of(&conversation, 3));
+    let three = encoded_messages(&conversation.action_signatures(0..3, ACTION));
+    assert!(verify_action(&conversation, three.clone(), &post_rule(&conversation, 2)).is_ok());
+    let without_author = verify_action(&conversation, three, &post_rule(&conversation, 3));
     assert_eq!(without_author, Err(CertificateError::Incomplete { entries: 3 }));
-    let everyone = encoded(&conversation.action_signatures(0..4, ACTION));
-    assert!(verify_action(&conversation, everyone, &post_of(&conversation, 3)).is_ok());
+    let everyone = encoded_messages(&conversation.action_signatures(0..4, ACTION));
+    assert!(verify_action(&conversation, everyone, &post_rule(&conversation, 3)).is_ok());
 }
 
 // CONV-C05
@@ -171,21 +174,21 @@ fn an_action_signature_is_no_durability_vote() {
     // a vote from a signature.
     let record = RecordHash::from_bytes(*ACTION.as_bytes());
     let votes = conversation.durability_votes(0..4, record);
-    let mut entries = encoded(&votes);
+    let mut entries = encoded_messages(&votes);
     entries[1] = conversation.action_signature(1, ACTION).encoded().clone();
     let entries = EvidenceMessages::new(entries).unwrap();
-    let refused = verify(
+    let rejected = verify(
         &conversation,
         &entries,
         votes.subject(),
         &CertificateRule::Durability,
     );
-    assert_eq!(refused, Err(CertificateError::WrongSubject { index: 1 }));
+    assert_eq!(rejected, Err(CertificateError::WrongSubject { index: 1 }));
 
-    let mut signatures = encoded(&conversation.action_signatures(0..4, ACTION));
+    let mut signatures = encoded_messages(&conversation.action_signatures(0..4, ACTION));
     signatures[2] = conversation.durability_vote(2, record).encoded().clone();
-    let refused = verify_action(&conversation, signatures, &CertificateRule::GenesisAction);
-    assert_eq!(refused, Err(CertificateError::WrongSubject { index: 2 }));
+    let rejected = verify_action(&conversation, signatures, &CertificateRule::GenesisAction);
+    assert_eq!(rejected, Err(CertificateError::WrongSubject { index: 2 }));
 
     let mut map = votes.clone();
     assert_eq!(
@@ -198,10 +201,10 @@ fn an_action_signature_is_no_durability_vote() {
 
 // CONV-C06
 #[test]
-fn a_certificate_with_a_stranger_is_refused() {
+fn a_certificate_with_a_stranger_is_rejected() {
     let conversation = Conversation::new(4);
     let stranger = Agent::new(9);
-    let mut entries = encoded(&conversation.action_signatures(0..4, ACTION));
+    let mut entries = encoded_messages(&conversation.action_signatures(0..4, ACTION));
     let statement = ActionSignatureStatement {
         sharness_version: WIRE_VERSION,
         kind: ActionSignatureKind,
@@ -214,9 +217,9 @@ fn a_certificate_with_a_stranger_is_refused() {
         .iter()
         .position(|entry| entry.sender() == stranger.id())
         .unwrap();
-    let refused = verify_action(&conversation, entries, &post_of(&conversation, 0));
+    let rejected = verify_action(&conversation, entries, &post_rule(&conversation, 0));
     assert_eq!(
-        refused,
+        rejected,
         Err(CertificateError::Evidence {
             index,
             source: EvidenceError::NotAMember
@@ -226,30 +229,30 @@ fn a_certificate_with_a_stranger_is_refused() {
 
 // CONV-C06
 #[test]
-fn a_certificate_with_a_repeated_signer_or_out_of_order_is_refused() {
+fn a_certificate_with_a_repeated_signer_or_out_of_order_is_rejected() {
     let conversation = Conversation::new(4);
-    let signed = encoded(&conversation.action_signatures(0..4, ACTION));
+    let signed = encoded_messages(&conversation.action_signatures(0..4, ACTION));
     let mut repeated = signed.clone();
     repeated[2] = repeated[1].clone();
-    let rule = post_of(&conversation, 0);
-    let refused = Err(CertificateError::OutOfOrder { index: 2 });
-    assert_eq!(verify_action(&conversation, repeated, &rule), refused);
+    let rule = post_rule(&conversation, 0);
+    let rejected = Err(CertificateError::OutOfOrder { index: 2 });
+    assert_eq!(verify_action(&conversation, repeated, &rule), rejected);
     let mut swapped = signed;
     swapped.swap(1, 2);
-    assert_eq!(verify_action(&conversation, swapped, &rule), refused);
+    assert_eq!(verify_action(&conversation, swapped, &rule), rejected);
 }
 
 // CONV-C06
 #[test]
-fn a_certificate_about_another_target_is_refused() {
+fn a_certificate_about_another_target_is_rejected() {
     let conversation = Conversation::new(4);
     let other = ActionHash::from_bytes([7; 32]);
-    let refused = verify_action(
+    let rejected = verify_action(
         &conversation,
-        encoded(&conversation.action_signatures(0..4, other)),
+        encoded_messages(&conversation.action_signatures(0..4, other)),
         &CertificateRule::GenesisAction,
     );
-    assert_eq!(refused, Err(CertificateError::WrongSubject { index: 0 }));
+    assert_eq!(rejected, Err(CertificateError::WrongSubject { index: 0 }));
 }
 
 /// Builds agent 0's action signature message, modified by `change` before signing.
@@ -287,10 +290,10 @@ struct OddMessage {
 
 // CONV-C06
 #[test]
-fn evidence_is_refused_unless_it_is_the_one_message_its_signer_may_make() {
+fn evidence_is_rejected_unless_it_is_the_one_message_its_signer_may_make() {
     let conversation = Conversation::new(4);
     let check = |message: &EncodedSignedMessage| {
-        verify_evidence(message, &conversation.membership, &mut EvidenceMemory::default())
+        verify_evidence(message, &conversation.membership, &mut EvidenceCache::default())
     };
     let proper = odd_message(&conversation, |_| {});
     assert_eq!(check(&proper), Ok(conversation.action_signature(0, ACTION)));
@@ -337,12 +340,12 @@ fn a_reanchor_vote_whose_hash_is_not_of_its_body_is_no_evidence() {
         anchor_hash: AnchorHash::from_bytes([2; 32]),
         reanchor: body,
     });
-    let refused = verify_evidence(
+    let rejected = verify_evidence(
         vote.encoded(),
         &conversation.membership,
-        &mut EvidenceMemory::default(),
+        &mut EvidenceCache::default(),
     );
-    assert_eq!(refused, Err(EvidenceError::WrongAnchorHash));
+    assert_eq!(rejected, Err(EvidenceError::WrongAnchorHash));
 }
 
 // CONV-C07
@@ -378,13 +381,13 @@ fn a_reanchor_certificate_needs_a_quorum() {
 
 // CONV-C08
 #[test]
-fn more_entries_than_members_are_refused() {
+fn more_entries_than_members_are_rejected() {
     let larger = Conversation::new(5);
-    let entries = encoded(&larger.action_signatures(0..5, ACTION));
+    let entries = encoded_messages(&larger.action_signatures(0..5, ACTION));
     let smaller = Conversation::new(4);
-    let refused = verify_action(&smaller, entries, &CertificateRule::GenesisAction);
+    let rejected = verify_action(&smaller, entries, &CertificateRule::GenesisAction);
     assert_eq!(
-        refused,
+        rejected,
         Err(CertificateError::TooMany {
             entries: 5,
             members: 4
@@ -403,18 +406,18 @@ fn the_first_statement_of_a_signer_stays() {
     let mut signers = conversation.action_signatures(0..1, ACTION);
     assert_eq!(
         signers.merge(conversation.action_signature(0, ACTION)),
-        Ok(Merge::Existing)
+        Ok(MergeOutcome::Existing)
     );
     assert_eq!(
         signers.merge(conversation.action_signature(1, ACTION)),
-        Ok(Merge::Added)
+        Ok(MergeOutcome::Added)
     );
     let mut other_version = conversation.action_signature(0, ACTION).statement().clone();
     if let EvidenceStatement::ActionSignature(statement) = &mut other_version {
         statement.sharness_version = conclave_conversation::test_support::SECOND_VERSION;
     }
     let different = conversation.agent(0).sign(other_version);
-    assert_eq!(signers.merge(different.clone()), Ok(Merge::Different));
+    assert_eq!(signers.merge(different.clone()), Ok(MergeOutcome::Different));
     assert_ne!(signers.get(&conversation.agent(0).id()), Some(&different));
     assert_eq!(signers.len(), 2);
 }
@@ -422,7 +425,7 @@ fn the_first_statement_of_a_signer_stays() {
 #[test]
 fn a_remembered_message_gives_the_same_evidence_and_does_not_vouch_for_another() {
     let conversation = Conversation::new(4);
-    let mut memory = EvidenceMemory::default();
+    let mut memory = EvidenceCache::default();
     let evidence = conversation.action_signature(0, ACTION);
     for _ in 0..2 {
         let verified = verify_evidence(evidence.encoded(), &conversation.membership, &mut memory);
@@ -431,7 +434,7 @@ fn a_remembered_message_gives_the_same_evidence_and_does_not_vouch_for_another()
     }
     // Evidence that was verified under one agent card must not be served from the cache for a different card
     // with the same agent id.
-    let impostors = Conversation::of(
+    let impostors = Conversation::from_agents(
         (0..4)
             .map(|number| Agent::named(number, &format!("other-{number}"), WIRE_VERSION))
             .collect(),
@@ -440,8 +443,8 @@ fn a_remembered_message_gives_the_same_evidence_and_does_not_vouch_for_another()
         impostors.membership.agent_ids(),
         conversation.membership.agent_ids()
     );
-    let refused = verify_evidence(evidence.encoded(), &impostors.membership, &mut memory);
-    assert_eq!(refused, Err(EvidenceError::WrongSignature));
+    let rejected = verify_evidence(evidence.encoded(), &impostors.membership, &mut memory);
+    assert_eq!(rejected, Err(EvidenceError::WrongSignature));
 }
 
 #[test]
@@ -470,12 +473,13 @@ fn a_certificate_assembled_from_a_map_reads_back_as_the_map() {
     let conversation = Conversation::new(7);
     let signers = conversation.action_signatures([6, 0, 3, 1, 2], ACTION);
     let certificate = ActionCertificate::assemble(WIRE_VERSION, &signers).unwrap();
-    let certificate = ActionCertificate::decode_over(&history(), &certificate.encode()).unwrap();
+    let certificate =
+        ActionCertificate::decode_with_versions(&history_versions(), &certificate.encode()).unwrap();
     let read = verify(
         &conversation,
         &certificate.signatures,
         Subject::Action(ACTION),
-        &post_of(&conversation, 3),
+        &post_rule(&conversation, 3),
     );
     assert_eq!(read, Ok(signers.clone()));
     assert_eq!(DurabilityCertificate::assemble(WIRE_VERSION, &signers), None);

@@ -1,7 +1,7 @@
 //! Tests that the compact form of a message restores the original bytes exactly, and has only one encoding
 //! for each value.
 
-use conclave_conversation::compact::{Problem, pack, unpack};
+use conclave_conversation::compact::{CompactErrorKind, pack, unpack};
 use conclave_conversation::test_support::{Conversation, SECOND_VERSION};
 use conclave_conversation::values::*;
 
@@ -16,7 +16,7 @@ fn plaintexts(group: &Conversation, is_reanchored: bool) -> [Plaintext; 5] {
         anchor = group.completed_reanchor(body).into_value().into();
     }
     let action = group.post(group.intent(last, "später"), head, anchor.to_body().hash());
-    let record = group.certified(action.clone(), anchor);
+    let record = group.certified_record(action.clone(), anchor);
     let signature = group.action_signature(last, *action.hash());
     let vote = group.durability_vote(last, *record.record().hash());
     [
@@ -86,7 +86,7 @@ fn a_value_that_would_be_rebuilt_differently_has_no_compact_form() {
 }
 
 #[test]
-fn malformed_bytes_are_refused_with_their_problem() {
+fn malformed_bytes_are_rejected_with_their_problem() {
     let group = Conversation::new(2);
     let [.., record] = plaintexts(&group, false);
     let bytes = pack(&record, &group.membership).unwrap();
@@ -99,16 +99,16 @@ fn malformed_bytes_are_refused_with_their_problem() {
     let author = 18;
     let content = 85;
     let votes = bytes.len() - 129;
-    assert_eq!(with(0, 6), Problem::UnknownKind(6));
-    assert_eq!(with(1, 2), Problem::UnknownKind(2));
-    assert_eq!(with(author, 2), Problem::NoMember(2));
-    assert!(matches!(with(content, b' '), Problem::Content(_)));
-    assert_eq!(with(votes, 0b111), Problem::NoMember(2));
-    assert_eq!(with(votes, 0), Problem::NoSigner);
-    assert_eq!(with(bytes.len() - 1, 0xff), Problem::Signature);
-    assert_eq!(problem(&[&bytes[..], &[0]].concat()), Problem::Trailing);
+    assert_eq!(with(0, 6), CompactErrorKind::UnknownKind(6));
+    assert_eq!(with(1, 2), CompactErrorKind::UnknownKind(2));
+    assert_eq!(with(author, 2), CompactErrorKind::NoMember(2));
+    assert!(matches!(with(content, b' '), CompactErrorKind::Content(_)));
+    assert_eq!(with(votes, 0b111), CompactErrorKind::NoMember(2));
+    assert_eq!(with(votes, 0), CompactErrorKind::NoSigner);
+    assert_eq!(with(bytes.len() - 1, 0xff), CompactErrorKind::Signature);
+    assert_eq!(problem(&[&bytes[..], &[0]].concat()), CompactErrorKind::Trailing);
     for length in 0..bytes.len() {
-        assert_eq!(problem(&bytes[..length]), Problem::Truncated, "{length}");
+        assert_eq!(problem(&bytes[..length]), CompactErrorKind::Truncated, "{length}");
     }
 }
 

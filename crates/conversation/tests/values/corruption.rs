@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use conclave_conversation::test_support::{Conversation, history};
+use conclave_conversation::test_support::{Conversation, history_versions};
 use conclave_conversation::values::*;
 use conclave_conversation::verification::{
     VerifiedCatchUpPage, VerifiedCertifiedRecord, VerifiedCompletedReanchor,
@@ -27,7 +27,7 @@ static ARTIFACTS: LazyLock<Artifacts> = LazyLock::new(|| {
     let anchor = *genesis.record().anchor_hash();
     let reanchor = conversation.completed_reanchor(conversation.reanchor(anchor, record, 1));
     let post = conversation.post(conversation.intent(1, "again"), record, *reanchor.anchor_hash());
-    let post = conversation.certified(post, reanchor.value().clone());
+    let post = conversation.certified_record(post, reanchor.value().clone());
     let request = conversation.catch_up_request(1, Some((record, *reanchor.anchor_hash())));
     Artifacts {
         descriptor: conversation.membership.descriptor().encode(),
@@ -48,14 +48,14 @@ fn verifies(artifacts: &Artifacts, which: usize, bytes: &[u8]) -> bool {
     let membership = &artifacts.conversation.membership;
     let mut memory = Default::default();
     match which {
-        0 => Membership::decode(bytes, &registry(), &history()).is_ok(),
-        1 => CatchUpPage::decode_over(&history(), bytes).is_ok_and(|page| {
+        0 => Membership::decode(bytes, &registry(), &history_versions()).is_ok(),
+        1 => CatchUpPage::decode_with_versions(&history_versions(), bytes).is_ok_and(|page| {
             let responder = artifacts.conversation.agent(0).id();
             VerifiedCatchUpPage::verify(page, &responder, membership, &mut memory).is_ok()
         }),
-        2 => CertifiedRecord::decode_over(&history(), bytes)
+        2 => CertifiedRecord::decode_with_versions(&history_versions(), bytes)
             .is_ok_and(|record| VerifiedCertifiedRecord::verify(record, membership, &mut memory).is_ok()),
-        3 => CompletedReanchor::decode_over(&history(), bytes).is_ok_and(|completed| {
+        3 => CompletedReanchor::decode_with_versions(&history_versions(), bytes).is_ok_and(|completed| {
             VerifiedCompletedReanchor::verify(completed, membership, &mut memory).is_ok()
         }),
         _ => EncodedSignedMessage::from_canonical_bytes(bytes)

@@ -1,10 +1,10 @@
-use conclave_conversation::test_support::{Conversation, history};
+use conclave_conversation::test_support::{Conversation, history_versions};
 use conclave_conversation::values::*;
 use conclave_crypto::canonical_json;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use super::{at, try_tamper};
+use super::{at_pointer, try_tamper};
 
 /// A sample of every kind of packet and of every value nested in a packet, from a two-member conversation.
 struct Samples {
@@ -20,7 +20,7 @@ fn samples() -> Samples {
     let reanchor = conversation.reanchor(anchor, record, 1);
     let completed = conversation.completed_reanchor(reanchor.clone());
     let post = conversation.post(conversation.intent(1, "again"), record, *completed.anchor_hash());
-    let certified = conversation.certified(post.clone(), completed.value().clone());
+    let certified = conversation.certified_record(post.clone(), completed.value().clone());
     let request = conversation.catch_up_request(1, Some((record, *completed.anchor_hash())));
     let page = conversation.catch_up_page(0, request.clone(), certified.to_value().into());
     let incomplete = CatchUpIncomplete {
@@ -69,17 +69,17 @@ fn samples() -> Samples {
     }
 }
 
-fn objects(value: &Value, path: String, found: &mut Vec<String>) {
+fn collect_object_paths(value: &Value, path: String, found: &mut Vec<String>) {
     match value {
         Value::Object(members) => {
             for (name, member) in members {
-                objects(member, format!("{path}/{name}"), found);
+                collect_object_paths(member, format!("{path}/{name}"), found);
             }
             found.push(path);
         }
         Value::Array(items) => {
             for (index, item) in items.iter().enumerate().take(2) {
-                objects(item, format!("{path}/{index}"), found);
+                collect_object_paths(item, format!("{path}/{index}"), found);
             }
         }
         _ => {}
@@ -98,12 +98,12 @@ fn templates_and_splices_give_the_same_bytes_as_encoding_the_whole_value() {
     let value = json!({ "content": [], "\"content\":[]": [1.0, -0.0, u64::MAX], "\u{10000}": 1e21, "\u{e000}": "\n" });
     let content = Content::new(vec![ContentPart::Data { value }]).unwrap();
     let conversation = Conversation::new(2);
-    let intent = conversation.intent_of_content(0, content);
+    let intent = conversation.intent_with_content(0, content);
     check(&intent);
     let anchor = conversation.genesis_anchor();
-    let genesis = conversation.certified(conversation.genesis(intent.clone()), anchor.clone());
+    let genesis = conversation.certified_record(conversation.genesis(intent.clone()), anchor.clone());
     let post = conversation.post(intent, *genesis.record().hash(), *genesis.record().anchor_hash());
-    for certified in [genesis, conversation.certified(post, anchor)] {
+    for certified in [genesis, conversation.certified_record(post, anchor)] {
         check(certified.record_core());
         check(&certified.record_core().to_action());
         check(&DirectPacket::from(certified.to_value()));
@@ -116,7 +116,7 @@ fn every_value_reads_back_from_its_own_bytes() {
     for packet in samples.packets {
         let bytes = packet.encode();
         assert_eq!(
-            DirectPacket::decode_over(&history(), &bytes).as_ref(),
+            DirectPacket::decode_with_versions(&history_versions(), &bytes).as_ref(),
             Ok(&packet)
         );
         assert_eq!(Plaintext::decode(&bytes), Ok(Plaintext::Packet(packet)));
@@ -128,13 +128,13 @@ fn every_value_reads_back_from_its_own_bytes() {
 
 // CONV-B01
 #[test]
-fn an_unknown_or_missing_member_is_refused_wherever_it_is() {
+fn an_unknown_or_missing_member_is_rejected_wherever_it_is() {
     for packet in samples().packets {
         let mut found = Vec::new();
-        objects(&serde_json::to_value(&packet).unwrap(), String::new(), &mut found);
+        collect_object_paths(&serde_json::to_value(&packet).unwrap(), String::new(), &mut found);
         for path in found {
             let with_more = try_tamper(&packet, |json| {
-                at(json, &path)["unknown"] = json!(1);
+                at_pointer(json, &path)["unknown"] = json!(1);
             });
             assert_eq!(with_more, None, "an unknown member at {path:?}");
             let names: Vec<String> = serde_json::to_value(&packet)
@@ -148,7 +148,7 @@ fn an_unknown_or_missing_member_is_refused_wherever_it_is() {
                 .collect();
             for name in names {
                 let with_less = try_tamper(&packet, |json| {
-                    at(json, &path).as_object_mut().unwrap().remove(&name);
+                    at_pointer(json, &path).as_object_mut().unwrap().remove(&name);
                 });
                 assert_eq!(with_less, None, "without {path}/{name}");
             }
@@ -158,10 +158,10 @@ fn an_unknown_or_missing_member_is_refused_wherever_it_is() {
 
 // CONV-B01
 #[test]
-fn an_unknown_kind_or_version_is_refused_wherever_it_is() {
+fn an_unknown_kind_or_version_is_rejected_wherever_it_is() {
     for packet in samples().packets {
         let mut found = Vec::new();
-        objects(&serde_json::to_value(&packet).unwrap(), String::new(), &mut found);
+        collect_object_paths(&serde_json::to_value(&packet).unwrap(), String::new(), &mut found);
         for path in found {
             for (member, wrong) in [
                 ("kind", json!("catch_up")),
@@ -173,7 +173,7 @@ fn an_unknown_kind_or_version_is_refused_wherever_it_is() {
                     .pointer(&format!("{path}/{member}"))
                     .is_some()
                 {
-                    let changed = try_tamper(&packet, |json| at(json, &path)[member] = wrong.clone());
+                    let changed = try_tamper(&packet, |json| at_pointer(json, &path)[member] = wrong.clone());
                     assert_eq!(changed, None, "{member} {wrong} at {path:?}");
                 }
             }
@@ -186,7 +186,7 @@ fn an_unknown_kind_or_version_is_refused_wherever_it_is() {
 
 // CONV-B02
 #[test]
-fn bytes_that_are_not_the_canonical_spelling_are_refused() {
+fn bytes_that_are_not_the_canonical_spelling_are_rejected() {
     let intent = Conversation::new(2).intent(0, "hello");
     let text = String::from_utf8(intent.encode()).unwrap();
     assert!(PostIntent::decode(text.as_bytes()).is_ok());
@@ -240,19 +240,19 @@ fn a_post_embeds_no_descriptor_and_genesis_does_not_name_one_by_hash() {
         *genesis.record().hash(),
         *genesis.record().anchor_hash(),
     );
-    let post = conversation.certified(post, conversation.genesis_anchor());
+    let post = conversation.certified_record(post, conversation.genesis_anchor());
     let descriptor = serde_json::to_value(conversation.membership.descriptor()).unwrap();
     let hash = json!(conversation.membership.hash());
 
     for path in ["", "/action"] {
         let embedded = try_tamper(post.record_core(), |json| {
-            let object = at(json, path).as_object_mut().unwrap();
+            let object = at_pointer(json, path).as_object_mut().unwrap();
             object.remove("membershipHash");
             object.insert("membership".to_owned(), descriptor.clone());
         });
         assert_eq!(embedded, None, "POST at {path:?}");
         let by_hash = try_tamper(genesis.record_core(), |json| {
-            let object = at(json, path).as_object_mut().unwrap();
+            let object = at_pointer(json, path).as_object_mut().unwrap();
             object.remove("membership");
             object.insert("membershipHash".to_owned(), hash.clone());
         });
@@ -278,7 +278,7 @@ fn null_is_required_where_the_schema_says_null() {
     );
 }
 
-fn padded(bytes: usize) -> Vec<ContentPart> {
+fn padded_parts(bytes: usize) -> Vec<ContentPart> {
     let overhead = canonical_json::encode(&Content::text("").unwrap()).len();
     vec![ContentPart::Text {
         text: "x".repeat(bytes - overhead),
@@ -288,15 +288,18 @@ fn padded(bytes: usize) -> Vec<ContentPart> {
 // CONV-B07
 #[test]
 fn content_takes_exactly_32768_bytes_at_most() {
-    let full = Content::new(padded(32_768)).unwrap();
+    let full = Content::new(padded_parts(32_768)).unwrap();
     assert_eq!(full.encode().len(), 32_768);
     assert_eq!(Content::decode(&full.encode()), Ok(full.clone()));
-    assert_eq!(Content::new(padded(32_769)), Err(ContentError::TooLong(32_769)));
+    assert_eq!(
+        Content::new(padded_parts(32_769)),
+        Err(ContentError::TooLong(32_769))
+    );
     let conversation = Conversation::new(2);
-    let intent = conversation.intent_of_content(0, full);
+    let intent = conversation.intent_with_content(0, full);
     assert!(PostIntent::decode(&intent.encode()).is_ok());
     assert_eq!(
-        try_tamper(&intent, |json| json["content"] = json!(padded(32_769))),
+        try_tamper(&intent, |json| json["content"] = json!(padded_parts(32_769))),
         None
     );
     // The content size limit applies after JSON escaping, which turns each of these characters into six
@@ -336,7 +339,7 @@ fn content_has_a_part_and_nothing_but_parts() {
     }
 }
 
-fn nested(levels: usize) -> Value {
+fn nested_json(levels: usize) -> Value {
     (0..levels).fold(json!(0), |inner, level| {
         if level % 2 == 0 {
             json!([inner])
@@ -362,22 +365,22 @@ fn on_a_small_stack(test: fn()) {
 fn content_of_the_greatest_depth_travels_in_every_container() {
     on_a_small_stack(|| {
         let data = |value| vec![ContentPart::Data { value }];
-        let content = Content::new(data(nested(CONTENT_DEPTH_MAX - 2))).unwrap();
+        let content = Content::new(data(nested_json(CONTENT_DEPTH_MAX - 2))).unwrap();
         assert_eq!(
-            Content::new(data(nested(CONTENT_DEPTH_MAX - 1))),
+            Content::new(data(nested_json(CONTENT_DEPTH_MAX - 1))),
             Err(ContentError::TooDeep)
         );
 
         let conversation = Conversation::new(2);
-        let genesis = conversation.genesis(conversation.intent_of_content(0, content.clone()));
-        let certified = conversation.certified(genesis, conversation.genesis_anchor());
+        let genesis = conversation.genesis(conversation.intent_with_content(0, content.clone()));
+        let certified = conversation.certified_record(genesis, conversation.genesis_anchor());
         let request = conversation.catch_up_request(1, None);
         let page = DirectPacket::from(conversation.catch_up_page(0, request, certified.to_value().into()));
         assert_eq!(DirectPacket::decode(&page.encode()).as_ref(), Ok(&page));
 
-        let intent = conversation.intent_of_content(0, content);
+        let intent = conversation.intent_with_content(0, content);
         let deeper = try_tamper(&intent, |json| {
-            json["content"][0]["value"] = nested(CONTENT_DEPTH_MAX - 1)
+            json["content"][0]["value"] = nested_json(CONTENT_DEPTH_MAX - 1)
         });
         assert_eq!(
             deeper, None,
@@ -387,7 +390,7 @@ fn content_of_the_greatest_depth_travels_in_every_container() {
 }
 
 #[test]
-fn nesting_without_end_is_refused_on_a_small_stack() {
+fn nesting_without_end_is_rejected_on_a_small_stack() {
     on_a_small_stack(|| {
         for open in ["[", "{\"a\":", "[{\"type\":\"data\",\"value\":["] {
             let bytes = open.repeat(PLAINTEXT_BYTES_MAX / open.len());
@@ -436,12 +439,12 @@ proptest! {
     ) {
         let content = Content::new(parts).unwrap();
         prop_assert_eq!(Content::decode(&content.encode()).unwrap(), content.clone());
-        let intent = Conversation::new(2).intent_of_content(0, content);
+        let intent = Conversation::new(2).intent_with_content(0, content);
         prop_assert_eq!(PostIntent::decode(&intent.encode()).unwrap(), intent);
     }
 
     #[test]
-    fn any_bytes_are_decoded_or_refused(bytes in proptest::collection::vec(any::<u8>(), 0..200), text in "[\\[\\]{}\":,a-z0-9]{0,80}") {
+    fn any_bytes_are_decoded_or_rejected(bytes in proptest::collection::vec(any::<u8>(), 0..200), text in "[\\[\\]{}\":,a-z0-9]{0,80}") {
         for bytes in [bytes.as_slice(), text.as_bytes()] {
             let _ = Plaintext::decode(bytes);
             let _ = Content::decode(bytes);

@@ -13,7 +13,7 @@ fn seal(length: usize) -> Vec<u8> {
 
 #[test]
 fn a_frame_is_an_mls_private_message_with_everything_but_group_epoch_and_ciphertext_fixed() {
-    let frame = keys().seal(Epoch::of_post(257), &[7; 10]);
+    let frame = keys().seal(Epoch::for_post(257), &[7; 10]);
     let ciphertext = &frame[34..];
     let mut expected = vec![0, 1, 0, 2, 16];
     expected.extend(keys().topic().group_id());
@@ -35,18 +35,18 @@ fn short_and_long_contents_read_back_from_their_frames() {
 fn a_frame_opens_under_any_epoch_and_each_epoch_has_its_own_nonce() {
     let keys = keys();
     let frames =
-        [Epoch::NONE, Epoch::GENESIS, Epoch::of_post(u64::MAX)].map(|epoch| keys.seal(epoch, b"yes"));
+        [Epoch::NONE, Epoch::GENESIS, Epoch::for_post(u64::MAX)].map(|epoch| keys.seal(epoch, b"yes"));
     for (index, frame) in frames.iter().enumerate() {
         assert_eq!(keys.open(frame), Ok(b"yes".to_vec()));
         assert_ne!(
-            keys.nonce_of(frame),
-            keys.nonce_of(&frames[(index + 1) % frames.len()])
+            keys.read_nonce(frame),
+            keys.read_nonce(&frames[(index + 1) % frames.len()])
         );
     }
 }
 
 #[test]
-fn any_other_framing_of_a_message_is_refused() {
+fn any_other_framing_of_a_message_is_rejected() {
     let frame = seal(10);
     let header = 32;
     let mut longer_header = frame[..header].to_vec();
@@ -69,7 +69,7 @@ fn short_contents_have_one_size_and_only_equal_ones_share_a_nonce() {
     let yes = keys.seal(Epoch::NONE, b"yes");
     let no = keys.seal(Epoch::NONE, b"no");
     assert_eq!(yes, keys.seal(Epoch::NONE, b"yes"));
-    assert_ne!(keys.nonce_of(&yes), keys.nonce_of(&no));
+    assert_ne!(keys.read_nonce(&yes), keys.read_nonce(&no));
     assert_eq!(yes.len(), no.len());
     assert_eq!(keys.seal(Epoch::NONE, &[1; 252]).len(), yes.len());
     assert_eq!(keys.seal(Epoch::NONE, &[1; 253]).len(), yes.len() + 256);
@@ -79,7 +79,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(256))]
 
     #[test]
-    fn a_changed_byte_is_refused(place: prop::sample::Index, other in 1..=255_u8) {
+    fn a_changed_byte_is_rejected(place: prop::sample::Index, other in 1..=255_u8) {
         let mut frame = seal(500);
         let place = place.index(frame.len());
         frame[place] ^= other;
@@ -87,7 +87,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_parsed_or_refused(bytes in proptest::collection::vec(any::<u8>(), 0..64), keep in 0..40_usize) {
+    fn any_bytes_are_parsed_or_rejected(bytes in proptest::collection::vec(any::<u8>(), 0..64), keep in 0..40_usize) {
         let frame = seal(1);
         let mixed = [&frame[..keep], bytes.as_slice()].concat();
         prop_assert!(keys().open(&mixed).is_err());

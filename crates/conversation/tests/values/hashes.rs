@@ -80,7 +80,7 @@ fn actions_and_records_hash_as_computed_elsewhere() {
     assert_eq!(genesis.hash().to_string(), GENESIS_ACTION_HASH);
     let anchor = GENESIS_ANCHOR_HASH.parse().unwrap();
     assert_eq!(
-        RecordCore::of_action(genesis, anchor).hash().to_string(),
+        RecordCore::from_action(genesis, anchor).hash().to_string(),
         GENESIS_RECORD_HASH
     );
 
@@ -92,7 +92,7 @@ fn actions_and_records_hash_as_computed_elsewhere() {
     );
     let anchor = REANCHOR_HASH.parse().unwrap();
     assert_eq!(
-        RecordCore::of_action(post, anchor).hash().to_string(),
+        RecordCore::from_action(post, anchor).hash().to_string(),
         POST_RECORD_HASH
     );
 }
@@ -125,7 +125,7 @@ fn growing_certificates_change_neither_action_nor_record_hash() {
     let verified_anchor = conversation_anchor(&conversation);
     let mut hashes = Vec::new();
     for signers in 3..=4 {
-        let record = VerifiedRecordCore::of_action(action.clone());
+        let record = VerifiedRecordCore::from_action(action.clone());
         let signatures = conversation.action_signatures(0..signers, *action.hash());
         let record = VerifiedActionCertifiedRecord::assemble(
             record,

@@ -6,7 +6,7 @@ use conclave_conversation::binding::{
 };
 use conclave_conversation::compact;
 use conclave_conversation::outer_message::{OuterMessage, OuterMessageError, seal_outer_message};
-use conclave_conversation::test_support::{Conversation, SECOND_VERSION, history, wire};
+use conclave_conversation::test_support::{Conversation, SECOND_VERSION, history_versions, wire};
 use conclave_conversation::values::{
     ActionProposal, ActionProposalKind, DirectPacket, Plaintext, RecordHash, RouterAnchor,
 };
@@ -34,8 +34,8 @@ fn sign(group: &Conversation, plaintext: &Plaintext, version: WireVersion) -> En
     .into_encoded()
 }
 
-fn hinted(group: &Conversation, plaintext: &Plaintext, version: WireVersion) -> HintedMessage {
-    wire::hinted(
+fn hinted_message(group: &Conversation, plaintext: &Plaintext, version: WireVersion) -> HintedMessage {
+    wire::hinted_message(
         &sign(group, plaintext, version),
         &group.membership,
         group.agent(SENDER),
@@ -48,7 +48,7 @@ fn open(
     message: &HintedMessage,
 ) -> Result<OuterMessage, OuterMessageError> {
     let agent = group.agent(member);
-    message.open(&group.membership, &agent.card, &agent.key, &history())
+    message.open(&group.membership, &agent.card, &agent.key, &history_versions())
 }
 
 fn vote(group: &Conversation) -> Plaintext {
@@ -71,7 +71,7 @@ fn samples(group: &Conversation) -> Vec<(Plaintext, Hint, u8)> {
         action: action.core().clone(),
     };
     let anchor = RouterAnchor::from(group.completed_reanchor(body).value().clone());
-    let head = group.certified(action, anchor);
+    let head = group.certified_record(action, anchor);
     let record = *head.record().hash();
     let signature = group.action_signature(SENDER, action_hash);
     let relayed_vote = group.durability_vote(0, record);
@@ -105,8 +105,8 @@ fn every_member_opens_every_kind_of_message_from_its_form_and_from_the_packed_on
     let group = Conversation::new(4);
     for (plaintext, hint, form) in samples(&group) {
         let signed = sign(&group, &plaintext, WIRE_VERSION);
-        let message = hinted(&group, &plaintext, WIRE_VERSION);
-        assert_eq!((message.hint(), message.form()[0]), (hint, form));
+        let message = hinted_message(&group, &plaintext, WIRE_VERSION);
+        assert_eq!((message.hint(), message.wire_form()[0]), (hint, form));
         let expected = Ok(OuterMessage {
             sender: group.agent(SENDER).id(),
             message_id: signed.message_id(),
@@ -115,7 +115,10 @@ fn every_member_opens_every_kind_of_message_from_its_form_and_from_the_packed_on
         for member in 0..4 {
             assert_eq!(open(&group, member, &message), expected);
         }
-        assert_eq!(open(&group, 0, &HintedMessage::packed(hint, &signed)), expected);
+        assert_eq!(
+            open(&group, 0, &HintedMessage::from_signed_packed(hint, &signed)),
+            expected
+        );
     }
 }
 
@@ -126,7 +129,7 @@ fn the_short_forms_match_their_recorded_digest() {
     let group = Conversation::new(4);
     let mut digest = Sha256::new();
     for (plaintext, ..) in &samples(&group)[..5] {
-        digest.update(hinted(&group, plaintext, WIRE_VERSION).form());
+        digest.update(hinted_message(&group, plaintext, WIRE_VERSION).wire_form());
     }
     assert_eq!(
         hex::encode(digest.finalize()),
@@ -139,7 +142,9 @@ fn a_message_opens_under_no_other_hint() {
     let group = Conversation::new(2);
     let samples = samples(&group);
     for (plaintext, own, _) in &samples {
-        let form = hinted(&group, plaintext, WIRE_VERSION).form().to_vec();
+        let form = hinted_message(&group, plaintext, WIRE_VERSION)
+            .wire_form()
+            .to_vec();
         for (_, hint, _) in samples.iter().filter(|(_, hint, _)| hint != own) {
             let lie = HintedMessage::new(*hint, form.clone());
             assert_eq!(open(&group, 0, &lie), Err(OuterMessageError::FalseHint));
@@ -150,17 +155,17 @@ fn a_message_opens_under_no_other_hint() {
 #[test]
 fn a_message_of_another_version_than_the_membership_travels_packed() {
     let group = Conversation::new(2);
-    let message = hinted(&group, &vote(&group), SECOND_VERSION);
-    assert_eq!(message.form()[0], PACKED);
+    let message = hinted_message(&group, &vote(&group), SECOND_VERSION);
+    assert_eq!(message.wire_form()[0], PACKED);
     assert_eq!(open(&group, 0, &message).unwrap().plaintext, vote(&group));
 }
 
 #[test]
-fn a_short_form_is_refused_once_its_version_is_retired() {
+fn a_short_form_is_rejected_once_its_version_is_retired() {
     let group = Conversation::new(2);
-    let message = hinted(&group, &vote(&group), WIRE_VERSION);
+    let message = hinted_message(&group, &vote(&group), WIRE_VERSION);
     let agent = group.agent(0);
-    let live = WireVersions::of(&[SECOND_VERSION]);
+    let live = WireVersions::from_slice(&[SECOND_VERSION]);
     assert_eq!(
         message.open(&group.membership, &agent.card, &agent.key, &live),
         Err(OuterMessageError::WrongSignature)
@@ -168,32 +173,40 @@ fn a_short_form_is_refused_once_its_version_is_retired() {
 }
 
 #[test]
-fn a_short_form_with_any_byte_changed_cut_off_or_added_is_refused() {
+fn a_short_form_with_any_byte_changed_cut_off_or_added_is_rejected() {
     let group = Conversation::new(2);
-    let message = hinted(&group, &vote(&group), WIRE_VERSION);
-    let is_refused = |form: Vec<u8>| open(&group, 0, &HintedMessage::new(message.hint(), form)).is_err();
-    for place in 0..message.form().len() {
-        let mut changed = message.form().to_vec();
+    let message = hinted_message(&group, &vote(&group), WIRE_VERSION);
+    let is_rejected = |form: Vec<u8>| open(&group, 0, &HintedMessage::new(message.hint(), form)).is_err();
+    for place in 0..message.wire_form().len() {
+        let mut changed = message.wire_form().to_vec();
         changed[place] ^= 1;
-        assert!(is_refused(changed), "byte {place}");
-        assert!(is_refused(message.form()[..place].to_vec()), "{place} bytes");
+        assert!(is_rejected(changed), "byte {place}");
+        assert!(
+            is_rejected(message.wire_form()[..place].to_vec()),
+            "{place} bytes"
+        );
     }
-    assert!(is_refused([message.form(), &[0]].concat()));
+    assert!(is_rejected([message.wire_form(), &[0]].concat()));
 }
 
 #[test]
 fn a_summary_counts_only_under_the_signature_of_a_member() {
     let group = Conversation::new(2);
     let summary = compact::pack(&vote(&group), &group.membership).unwrap();
-    let refusal = |sender, summary: &[u8]| {
+    let rejection = |sender, summary: &[u8]| {
         let form =
             wire::unsigned_short_form(&group.membership, sender, summary, &mut SeededRandomness::new(1));
-        open(&group, 0, &HintedMessage::new(Hint::of(&vote(&group)), form)).unwrap_err()
+        open(
+            &group,
+            0,
+            &HintedMessage::new(Hint::for_plaintext(&vote(&group)), form),
+        )
+        .unwrap_err()
     };
-    assert_eq!(refusal(1, &summary), OuterMessageError::WrongSignature);
-    assert_eq!(refusal(2, &summary), OuterMessageError::NotAMember);
+    assert_eq!(rejection(1, &summary), OuterMessageError::WrongSignature);
+    assert_eq!(rejection(2, &summary), OuterMessageError::NotAMember);
     let longer = [&summary[..], &[0]].concat();
-    assert!(matches!(refusal(1, &longer), OuterMessageError::Summary(_)));
+    assert!(matches!(rejection(1, &longer), OuterMessageError::Summary(_)));
 }
 
 #[test]
@@ -202,14 +215,16 @@ fn the_secret_of_the_topic_does_not_show_what_a_short_form_says() {
     let (proposal, ..) = &samples(&group)[0];
     let shows_text = |bytes: &[u8]| bytes.windows(6).any(|window| window == b"second");
     assert!(shows_text(&compact::pack(proposal, &group.membership).unwrap()));
-    assert!(!shows_text(hinted(&group, proposal, WIRE_VERSION).form()));
+    assert!(!shows_text(
+        hinted_message(&group, proposal, WIRE_VERSION).wire_form()
+    ));
 }
 
 #[test]
 fn the_estimate_of_rebuilt_statements_is_never_too_low() {
     let group = Conversation::new(4);
     for ((plaintext, ..), statements) in samples(&group).iter().zip([0, 1, 8, 1, 12]) {
-        let estimate = hinted(&group, plaintext, WIRE_VERSION).rebuilt_statements_max(4);
+        let estimate = hinted_message(&group, plaintext, WIRE_VERSION).rebuilt_statements_max(4);
         assert!(
             (statements..=statements + 3).contains(&estimate),
             "{estimate} for {statements}"
@@ -220,7 +235,7 @@ fn the_estimate_of_rebuilt_statements_is_never_too_low() {
 #[test]
 fn an_envelope_has_one_to_sixteen_whole_messages() {
     let message = HintedMessage::new(Hint::Vote(RecordHash::from_bytes([1; 32])), vec![2; 3]);
-    let content = |count| HintedMessage::join(&vec![message.clone(); count]);
+    let content = |count| HintedMessage::encode_all(&vec![message.clone(); count]);
     assert_eq!(
         content(1),
         [&[6, 4][..], &[1; 32], &[0, 0, 0, 3, 2, 2, 2]].concat()

@@ -2,7 +2,7 @@ use conclave_conversation::binding::{
     INVITATION_BYTES_MAX, Invitation, InvitationError, MisusedCards, open_invitation, seal_invitation,
 };
 use conclave_conversation::membership::MembershipError;
-use conclave_conversation::test_support::{Agent, Conversation, history, registry};
+use conclave_conversation::test_support::{Agent, Conversation, history_versions, registry};
 use conclave_conversation::values::{ConversationId, MEMBERS_MAX};
 use conclave_crypto::agent_name::AGENT_NAME_LENGTH_MAX;
 use conclave_crypto::randomness::SeededRandomness;
@@ -30,7 +30,7 @@ fn only_its_receiver_opens_an_invitation_even_to_the_largest_group() {
             WIRE_VERSION,
         )
     };
-    let conversation = Conversation::of((0..MEMBERS_MAX).map(longest).collect());
+    let conversation = Conversation::from_agents((0..MEMBERS_MAX).map(longest).collect());
     let sender = conversation.agent(1);
     let receiver = conversation.agent(31);
     let invitation = invite(&conversation, sender, receiver, 1);
@@ -40,7 +40,7 @@ fn only_its_receiver_opens_an_invitation_even_to_the_largest_group() {
         &mut SeededRandomness::new(2),
     )
     .unwrap();
-    assert_eq!(sealed.topic, invitation_topic::of(receiver.id()));
+    assert_eq!(sealed.topic, invitation_topic::for_agent(receiver.id()));
     assert!(
         !sealed
             .data
@@ -55,7 +55,7 @@ fn only_its_receiver_opens_an_invitation_even_to_the_largest_group() {
         invitation.verify(
             &receiver.card,
             &registry(),
-            &history(),
+            &history_versions(),
             &mut MisusedCards::default()
         ),
         Ok((conversation.membership.clone(), sender.id()))
@@ -107,7 +107,7 @@ fn only_a_member_invites_only_another_member() {
         let verified = invite(&conversation, sender, receiver, 1).verify(
             &receiver.card,
             &registry(),
-            &history(),
+            &history_versions(),
             &mut MisusedCards::default(),
         );
         assert_eq!(verified, Err(InvitationError::NotAMember));
@@ -115,12 +115,12 @@ fn only_a_member_invites_only_another_member() {
 }
 
 #[test]
-fn a_signed_invitation_is_refused_unless_its_cards_are_the_membership() {
+fn a_signed_invitation_is_rejected_unless_its_cards_are_the_membership() {
     let conversation = Conversation::new(3);
     let sender = conversation.agent(0);
     let receiver = conversation.agent(1);
     let proper = invite(&conversation, sender, receiver, 1);
-    let refusal = |change: &dyn Fn(&mut Invitation)| {
+    let rejection = |change: &dyn Fn(&mut Invitation)| {
         let mut invitation = proper.clone();
         change(&mut invitation);
         invitation.signature = sender.key.sign(&invitation.signed_bytes(&receiver.id()));
@@ -128,7 +128,7 @@ fn a_signed_invitation_is_refused_unless_its_cards_are_the_membership() {
             .verify(
                 &receiver.card,
                 &registry(),
-                &history(),
+                &history_versions(),
                 &mut MisusedCards::default(),
             )
             .unwrap_err()
@@ -136,7 +136,7 @@ fn a_signed_invitation_is_refused_unless_its_cards_are_the_membership() {
     let with_cards = |change: &dyn Fn(&mut Vec<EncodedAgentCard>)| {
         let mut cards = conversation.membership.descriptor().members.clone();
         change(&mut cards);
-        refusal(&|invitation| invitation.cards = canonical_json::encode(&cards))
+        rejection(&|invitation| invitation.cards = canonical_json::encode(&cards))
     };
     assert_eq!(
         with_cards(&|cards| cards.reverse()),
@@ -152,11 +152,11 @@ fn a_signed_invitation_is_refused_unless_its_cards_are_the_membership() {
     }
     let conversation_id = ConversationId::from_bytes([1; 32]);
     assert_eq!(
-        refusal(&|invitation| invitation.conversation_id = conversation_id),
+        rejection(&|invitation| invitation.conversation_id = conversation_id),
         MembershipError::ForeignConversation.into()
     );
     assert!(matches!(
-        refusal(&|invitation| invitation.cards = b"{}".to_vec()),
+        rejection(&|invitation| invitation.cards = b"{}".to_vec()),
         InvitationError::Cards(_)
     ));
 }
@@ -172,13 +172,17 @@ fn a_misused_card_still_serves_its_owner_and_is_still_verified() {
     let local = &receiver.card;
     let misused = &mut MisusedCards::default();
     assert_eq!(
-        forged.verify(local, &registry(), &history(), misused),
+        forged.verify(local, &registry(), &history_versions(), misused),
         Err(InvitationError::WrongSignature)
     );
-    assert!(proper.verify(local, &registry(), &history(), misused).is_ok());
+    assert!(
+        proper
+            .verify(local, &registry(), &history_versions(), misused)
+            .is_ok()
+    );
     let other_registry = sender.key.public_key();
     assert_eq!(
-        proper.verify(local, &other_registry, &history(), misused),
+        proper.verify(local, &other_registry, &history_versions(), misused),
         Err(MembershipError::Card { index: 0 }.into())
     );
 }

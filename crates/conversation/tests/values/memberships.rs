@@ -1,6 +1,6 @@
 use conclave_conversation::membership::{Membership, MembershipError};
 use conclave_conversation::test_support::{
-    Agent, Conversation, SECOND_VERSION, history, registry, router_instance,
+    Agent, Conversation, SECOND_VERSION, history_versions, registry, router_instance,
 };
 use conclave_conversation::values::{CertifiedRecord, ClosedValue, ConversationId, MembershipDescriptor};
 use conclave_conversation::verification::VerifiedCertifiedRecord;
@@ -9,7 +9,7 @@ use conclave_crypto::key::AgentKey;
 use conclave_crypto::wire_version::WIRE_VERSION;
 
 fn verify(descriptor: MembershipDescriptor) -> Result<Membership, MembershipError> {
-    Membership::verify(descriptor, &registry(), &history())
+    Membership::verify(descriptor, &registry(), &history_versions())
 }
 
 fn descriptor(members: usize) -> MembershipDescriptor {
@@ -23,10 +23,11 @@ fn every_member_derives_the_same_identity_hash_and_descriptor() {
     for rotation in 0..5 {
         let mut cards: Vec<_> = (0..5).map(|number| Agent::new(number).card).collect();
         cards.rotate_left(rotation);
-        let membership = Membership::from_cards(cards, &history()).unwrap();
+        let membership = Membership::from_cards(cards, &history_versions()).unwrap();
         assert_eq!(membership, expected);
     }
-    let decoded = Membership::decode(&expected.descriptor().encode(), &registry(), &history()).unwrap();
+    let decoded =
+        Membership::decode(&expected.descriptor().encode(), &registry(), &history_versions()).unwrap();
     assert_eq!(decoded, expected);
 }
 
@@ -45,7 +46,7 @@ fn arrays_follow_decoded_bytes_and_not_their_text() {
     let stored = certified.to_value().encode();
     let signers: Vec<_> = certified.votes().iter().map(|vote| *vote.signer()).collect();
     assert_eq!(signers, ids);
-    let read = CertifiedRecord::decode_over(&history(), &stored).unwrap();
+    let read = CertifiedRecord::decode_with_versions(&history_versions(), &stored).unwrap();
     let again =
         VerifiedCertifiedRecord::verify(read, &conversation.membership, &mut Default::default()).unwrap();
     assert_eq!(again, certified);
@@ -53,7 +54,7 @@ fn arrays_follow_decoded_bytes_and_not_their_text() {
 
 // CONV-A10
 #[test]
-fn a_descriptor_with_a_repeated_agent_is_refused() {
+fn a_descriptor_with_a_repeated_agent_is_rejected() {
     let mut wrong = descriptor(3);
     wrong.members[1] = wrong.members[0].clone();
     assert_eq!(verify(wrong), Err(MembershipError::Order { index: 1 }));
@@ -61,12 +62,15 @@ fn a_descriptor_with_a_repeated_agent_is_refused() {
 
 // CONV-A10
 #[test]
-fn a_descriptor_with_a_repeated_name_is_refused() {
+fn a_descriptor_with_a_repeated_name_is_rejected() {
     let mut agents = vec![Agent::new(0), Agent::named(1, "agent-0", WIRE_VERSION)];
     agents.sort_by_key(Agent::id);
     let cards: Vec<AgentCard> = agents.into_iter().map(|agent| agent.card).collect();
     let repeated = Err(MembershipError::RepeatedName("agent-0".parse().unwrap()));
-    assert_eq!(Membership::from_cards(cards.clone(), &history()), repeated);
+    assert_eq!(
+        Membership::from_cards(cards.clone(), &history_versions()),
+        repeated
+    );
     let mut wrong = descriptor(2);
     wrong.members = cards.iter().map(|card| card.encoded().clone()).collect();
     assert_eq!(verify(wrong), repeated);
@@ -74,7 +78,7 @@ fn a_descriptor_with_a_repeated_name_is_refused() {
 
 // CONV-A10
 #[test]
-fn a_descriptor_out_of_order_is_refused() {
+fn a_descriptor_out_of_order_is_rejected() {
     let mut wrong = descriptor(3);
     wrong.members.swap(1, 2);
     assert_eq!(verify(wrong), Err(MembershipError::Order { index: 2 }));
@@ -82,7 +86,7 @@ fn a_descriptor_out_of_order_is_refused() {
 
 // CONV-A10
 #[test]
-fn a_descriptor_with_a_card_of_another_registry_is_refused() {
+fn a_descriptor_with_a_card_of_another_registry_is_rejected() {
     let conversation = Conversation::new(3);
     let card = &conversation.agent(1).card;
     let claims = AgentCardClaims {
@@ -102,14 +106,14 @@ fn a_descriptor_with_a_card_of_another_registry_is_refused() {
 
 // CONV-A10
 #[test]
-fn a_descriptor_of_another_conversation_is_refused() {
+fn a_descriptor_of_another_conversation_is_rejected() {
     let mut wrong = descriptor(3);
     wrong.conversation_id = ConversationId::from_bytes([1; 32]);
     assert_eq!(verify(wrong), Err(MembershipError::ForeignConversation));
 }
 
 #[test]
-fn a_descriptor_with_another_version_than_its_first_card_is_refused() {
+fn a_descriptor_with_another_version_than_its_first_card_is_rejected() {
     let mut wrong = descriptor(3);
     wrong.sharness_version = SECOND_VERSION;
     assert_eq!(verify(wrong), Err(MembershipError::ForeignVersion));
@@ -120,7 +124,7 @@ fn one_card_or_thirty_three_are_no_membership() {
     for members in [0, 1, 33] {
         let cards = (0..members).map(|number| Agent::new(number).card).collect();
         assert_eq!(
-            Membership::from_cards(cards, &history()),
+            Membership::from_cards(cards, &history_versions()),
             Err(MembershipError::Size(members))
         );
     }
@@ -147,9 +151,9 @@ fn members_of_adjacent_versions_found_one_conversation() {
         let agents = order
             .iter()
             .enumerate()
-            .map(|(place, number)| Agent::of_version(*number, versions[place % 2]))
+            .map(|(place, number)| Agent::with_version(*number, versions[place % 2]))
             .collect();
-        let conversation = Conversation::of(agents);
+        let conversation = Conversation::from_agents(agents);
         let membership = &conversation.membership;
         assert_eq!(
             membership.descriptor().sharness_version,
@@ -176,13 +180,13 @@ fn members_of_adjacent_versions_found_one_conversation() {
 }
 
 #[test]
-fn a_version_outside_the_history_is_refused_wherever_it_is_nested() {
-    let conversation = Conversation::of(
+fn a_version_outside_the_history_is_rejected_wherever_it_is_nested() {
+    let conversation = Conversation::from_agents(
         (0..2)
-            .map(|number| Agent::of_version(number, SECOND_VERSION))
+            .map(|number| Agent::with_version(number, SECOND_VERSION))
             .collect(),
     );
     let bytes = conversation.membership.descriptor().encode();
-    assert!(MembershipDescriptor::decode_over(&history(), &bytes).is_ok());
+    assert!(MembershipDescriptor::decode_with_versions(&history_versions(), &bytes).is_ok());
     assert!(MembershipDescriptor::decode(&bytes).is_err());
 }

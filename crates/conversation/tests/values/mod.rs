@@ -19,7 +19,7 @@ mod sizes;
 mod topics;
 mod vectors;
 
-use conclave_conversation::test_support::history;
+use conclave_conversation::test_support::history_versions;
 use conclave_conversation::values::ClosedValue;
 use conclave_crypto::canonical_json;
 use serde_json::Value;
@@ -28,7 +28,7 @@ use serde_json::Value;
 fn try_tamper<V: ClosedValue>(value: &V, change: impl FnOnce(&mut Value)) -> Option<V> {
     let mut json = serde_json::to_value(value).expect("JSON");
     change(&mut json);
-    V::decode_over(&history(), &canonical_json::encode(&json)).ok()
+    V::decode_with_versions(&history_versions(), &canonical_json::encode(&json)).ok()
 }
 
 /// Changes a value's JSON and decodes it again. Panics if decoding fails.
@@ -37,7 +37,7 @@ fn tamper<V: ClosedValue>(value: &V, change: impl FnOnce(&mut Value)) -> V {
 }
 
 /// Returns the value at a JSON pointer. Panics if there is none.
-fn at<'a>(json: &'a mut Value, pointer: &str) -> &'a mut Value {
+fn at_pointer<'a>(json: &'a mut Value, pointer: &str) -> &'a mut Value {
     json.pointer_mut(pointer)
         .unwrap_or_else(|| panic!("no member {pointer}"))
 }

@@ -67,7 +67,7 @@ fn every_member_opens_what_one_sealed_the_sender_included() {
 
 // CONV-B10
 #[test]
-fn a_bad_body_is_refused_and_the_next_message_is_read() {
+fn a_bad_body_is_rejected_and_the_next_message_is_read() {
     let conversation = Conversation::new(3);
     let plaintext = Plaintext::Packet(conversation.catch_up_request(0, None).into()).encode();
     let id = MessageId::from_bytes([7; 16]);
@@ -112,7 +112,7 @@ fn a_bad_body_is_refused_and_the_next_message_is_read() {
 }
 
 #[test]
-fn a_message_of_a_stranger_to_others_or_of_a_version_that_is_not_live_is_refused() {
+fn a_message_of_a_stranger_to_others_or_of_a_version_that_is_not_live_is_rejected() {
     let conversation = Conversation::new(3);
     let agent = conversation.agent(0);
     let plaintext = Plaintext::Packet(conversation.catch_up_request(0, None).into()).encode();
@@ -132,8 +132,8 @@ fn a_message_of_a_stranger_to_others_or_of_a_version_that_is_not_live_is_refused
         WIRE_VERSION,
         &mut randomness,
     );
-    let refused = open(&conversation, 1, &to_more.unwrap().into_encoded());
-    assert_eq!(refused, Err(OuterMessageError::ForeignRecipients));
+    let rejected = open(&conversation, 1, &to_more.unwrap().into_encoded());
+    assert_eq!(rejected, Err(OuterMessageError::ForeignRecipients));
 
     let old = seal_outer_message(
         &plaintext,
@@ -143,8 +143,8 @@ fn a_message_of_a_stranger_to_others_or_of_a_version_that_is_not_live_is_refused
         SECOND_VERSION,
         &mut randomness,
     );
-    let refused = open(&conversation, 1, &old.unwrap().into_encoded());
-    assert_eq!(refused, Err(OuterMessageError::WrongSignature));
+    let rejected = open(&conversation, 1, &old.unwrap().into_encoded());
+    assert_eq!(rejected, Err(OuterMessageError::WrongSignature));
 
     let stranger = Agent::new(9);
     let by_stranger = seal_outer_message(
@@ -165,8 +165,8 @@ fn a_message_of_a_stranger_to_others_or_of_a_version_that_is_not_live_is_refused
         b"",
         WIRE_VERSION,
     );
-    let refused = open(&conversation, 1, &by_stranger.unwrap().into_encoded());
-    assert_eq!(refused, Err(OuterMessageError::NotAMember));
+    let rejected = open(&conversation, 1, &by_stranger.unwrap().into_encoded());
+    assert_eq!(rejected, Err(OuterMessageError::NotAMember));
 }
 
 #[test]
@@ -175,7 +175,7 @@ fn a_plaintext_that_is_too_long_is_not_sealed() {
     let agent = conversation.agent(0);
     let plaintext = vec![b'x'; sealed_body::plaintext_length_max(3) + 1];
     let mut randomness = SeededRandomness::new(4);
-    let refused = seal_outer_message(
+    let rejected = seal_outer_message(
         &plaintext,
         &conversation.membership,
         &agent.card,
@@ -183,5 +183,5 @@ fn a_plaintext_that_is_too_long_is_not_sealed() {
         WIRE_VERSION,
         &mut randomness,
     );
-    assert_eq!(refused, Err(OuterMessageError::NotSigned));
+    assert_eq!(rejected, Err(OuterMessageError::NotSigned));
 }

@@ -1,5 +1,5 @@
-use conclave_conversation::projection::Message;
-use conclave_conversation::test_support::{Agent, Conversation, history};
+use conclave_conversation::host_message::Message;
+use conclave_conversation::test_support::{Agent, Conversation, history_versions};
 use conclave_conversation::values::ClosedValue;
 use serde_json::json;
 
@@ -42,7 +42,10 @@ fn a_group_message_names_the_complete_group_in_order() {
         let recipient = conversation.agent(recipient).id();
         let message = Message::for_recipient(&record, &conversation.membership, &recipient).unwrap();
         assert_eq!(serde_json::to_value(&message).unwrap(), expected);
-        assert_eq!(Message::decode_over(&history(), &message.encode()), Ok(message));
+        assert_eq!(
+            Message::decode_with_versions(&history_versions(), &message.encode()),
+            Ok(message)
+        );
     }
 }
 

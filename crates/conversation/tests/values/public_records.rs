@@ -7,7 +7,7 @@
 
 use std::{env, fs};
 
-use conclave_conversation::certificates::EvidenceMemory;
+use conclave_conversation::certificates::EvidenceCache;
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::{ActionCertifiedRecord, CertifiedRecord, ClosedValue};
 use conclave_conversation::verification::{
@@ -50,7 +50,7 @@ fn verify(form: &Value) -> (VerifiedRecordCore, Vec<u8>) {
     let descriptor = canonical_json::encode(&form["membership"]);
     let membership = Membership::decode(&descriptor, &registry, &WireVersions::history()).unwrap();
     let bytes = form["bytes"].as_str().unwrap().as_bytes();
-    let memory = &mut EvidenceMemory::default();
+    let memory = &mut EvidenceCache::default();
     if form["kind"] == "certified_record" {
         let value = CertifiedRecord::decode(bytes).unwrap();
         let verified = VerifiedCertifiedRecord::verify(value, &membership, memory).unwrap();

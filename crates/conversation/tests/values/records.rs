@@ -7,7 +7,7 @@ use conclave_conversation::verification::{
 };
 use serde_json::json;
 
-use super::{at, tamper};
+use super::{at_pointer, tamper};
 
 /// A four-member history: a certified GENESIS, a re-anchor at it, and a certified POST under the new anchor.
 struct History {
@@ -17,14 +17,14 @@ struct History {
     post: VerifiedCertifiedRecord,
 }
 
-fn story() -> History {
+fn sample_history() -> History {
     let conversation = Conversation::new(4);
     let genesis = conversation.certified_genesis(0, "hello");
     let record = *genesis.record().hash();
     let anchor = *genesis.record().anchor_hash();
     let reanchor = conversation.completed_reanchor(conversation.reanchor(anchor, record, 1));
     let post = conversation.post(conversation.intent(1, "again"), record, *reanchor.anchor_hash());
-    let post = conversation.certified(post, reanchor.value().clone());
+    let post = conversation.certified_record(post, reanchor.value().clone());
     History {
         conversation,
         genesis,
@@ -47,7 +47,7 @@ fn what_honest_members_make_verifies_as_what_they_made() {
         genesis,
         reanchor,
         post,
-    } = story();
+    } = sample_history();
     for record in [&genesis, &post] {
         assert_eq!(
             verify_record(record.to_value(), &conversation.membership).as_ref(),
@@ -75,7 +75,7 @@ fn an_action_is_bound_to_conversation_membership_author_and_intent() {
         genesis,
         post,
         ..
-    } = story();
+    } = sample_history();
     let other = Conversation::new(3);
     let stranger = json!(conclave_conversation::test_support::Agent::new(9).id());
     let foreign_id = json!(other.membership.conversation_id());
@@ -95,7 +95,7 @@ fn an_action_is_bound_to_conversation_membership_author_and_intent() {
         assert!(VerifiedAction::verify(action.clone(), &conversation.membership).is_ok());
         assert!(VerifiedAction::verify(action.clone(), &other.membership).is_err());
         for (pointer, wrong) in &cases {
-            let changed = tamper(&action, |json| *at(json, pointer) = (*wrong).clone());
+            let changed = tamper(&action, |json| *at_pointer(json, pointer) = (*wrong).clone());
             assert!(
                 VerifiedAction::verify(changed, &conversation.membership).is_err(),
                 "{pointer}"
@@ -109,7 +109,7 @@ fn an_action_is_bound_to_conversation_membership_author_and_intent() {
         ("/membership", json!(other.membership.descriptor())),
     ] {
         let action = genesis.record_core().to_action();
-        let changed = tamper(&action, |json| *at(json, pointer) = wrong);
+        let changed = tamper(&action, |json| *at_pointer(json, pointer) = wrong);
         assert!(
             VerifiedAction::verify(changed, &conversation.membership).is_err(),
             "{pointer}"
@@ -118,33 +118,33 @@ fn an_action_is_bound_to_conversation_membership_author_and_intent() {
 }
 
 #[test]
-fn a_post_of_another_membership_than_the_held_one_is_refused() {
+fn a_post_of_another_membership_than_the_held_one_is_rejected() {
     let History {
         conversation, post, ..
-    } = story();
+    } = sample_history();
     let wrong = tamper(post.record_core(), |json| {
         json["membershipHash"] = json!(MembershipHash::from_bytes([1; 32]))
     });
-    let refused = VerifiedRecordCore::verify(wrong, &conversation.membership);
+    let rejected = VerifiedRecordCore::verify(wrong, &conversation.membership);
     assert_eq!(
-        refused,
+        rejected,
         Err(VerificationError::ForeignMembership("the record core"))
     );
     let wrong = tamper(post.record_core(), |json| {
         json["action"]["membershipHash"] = json!(MembershipHash::from_bytes([1; 32]))
     });
-    let refused = VerifiedRecordCore::verify(wrong, &conversation.membership);
-    assert_eq!(refused, Err(VerificationError::ForeignMembership("POST")));
+    let rejected = VerifiedRecordCore::verify(wrong, &conversation.membership);
+    assert_eq!(rejected, Err(VerificationError::ForeignMembership("POST")));
 }
 
 #[test]
-fn a_record_is_refused_when_a_hash_or_version_in_it_is_not_the_one_that_follows() {
+fn a_record_is_rejected_when_a_hash_or_version_in_it_is_not_the_one_that_follows() {
     let History {
         conversation,
         genesis,
         reanchor,
         post,
-    } = story();
+    } = sample_history();
     let version = json!(SECOND_VERSION);
     let anchor = json!(AnchorHash::from_bytes([1; 32]));
     let action = json!(ActionHash::from_bytes([1; 32]));
@@ -163,7 +163,9 @@ fn a_record_is_refused_when_a_hash_or_version_in_it_is_not_the_one_that_follows(
             (format!("{inner}/actionCertificate/actionHash"), &action),
             ("/durabilityCertificate/recordHash".to_owned(), &record),
         ] {
-            let changed = tamper(&certified.to_value(), |json| *at(json, &pointer) = wrong.clone());
+            let changed = tamper(&certified.to_value(), |json| {
+                *at_pointer(json, &pointer) = wrong.clone()
+            });
             assert!(
                 verify_record(changed, &conversation.membership).is_err(),
                 "{pointer}"
@@ -179,10 +181,12 @@ fn a_record_is_refused_when_a_hash_or_version_in_it_is_not_the_one_that_follows(
         ("/certificate/sharnessVersion", &version),
         ("/reanchor/sharnessVersion", &version),
     ] {
-        let changed = tamper(reanchor.value(), |json| *at(json, pointer) = wrong.clone());
-        let refused =
+        let changed = tamper(reanchor.value(), |json| {
+            *at_pointer(json, pointer) = wrong.clone()
+        });
+        let rejected =
             VerifiedCompletedReanchor::verify(changed, &conversation.membership, &mut Default::default());
-        assert!(refused.is_err(), "{pointer}");
+        assert!(rejected.is_err(), "{pointer}");
     }
 }
 
@@ -193,7 +197,7 @@ fn a_record_is_shown_with_the_anchor_it_was_made_under() {
         genesis,
         reanchor,
         post,
-    } = story();
+    } = sample_history();
     let other_genesis = conversation
         .membership
         .genesis_anchor(conclave_conversation::test_support::router_instance(5));
@@ -206,10 +210,10 @@ fn a_record_is_shown_with_the_anchor_it_was_made_under() {
     ] {
         for anchor in anchors {
             let changed = tamper(&record.to_value(), |json| {
-                *at(json, "/actionCertifiedRecord/routerAnchor") = anchor
+                *at_pointer(json, "/actionCertifiedRecord/routerAnchor") = anchor
             });
-            let refused = verify_record(changed, &conversation.membership);
-            assert_eq!(refused, Err(VerificationError::WrongAnchor));
+            let rejected = verify_record(changed, &conversation.membership);
+            assert_eq!(rejected, Err(VerificationError::WrongAnchor));
         }
     }
 }
@@ -222,7 +226,7 @@ fn each_certificate_of_a_record_stands_on_its_own() {
         genesis,
         post,
         ..
-    } = story();
+    } = sample_history();
     for (certified, pointer, fewest) in [
         (&genesis, "/actionCertifiedRecord/actionCertificate/signatures", 4),
         (&genesis, "/durabilityCertificate/votes", 3),
@@ -232,7 +236,7 @@ fn each_certificate_of_a_record_stands_on_its_own() {
     ] {
         for left in 1..=4 {
             let changed = tamper(&certified.to_value(), |json| {
-                at(json, pointer).as_array_mut().unwrap().truncate(left)
+                at_pointer(json, pointer).as_array_mut().unwrap().truncate(left)
             });
             let verified = verify_record(changed, &conversation.membership);
             assert_eq!(verified.is_ok(), left >= fewest, "{left} at {pointer}");
@@ -240,7 +244,7 @@ fn each_certificate_of_a_record_stands_on_its_own() {
     }
     // Without the author's own signature, three others are not enough.
     let without_author = tamper(&post.to_value(), |json| {
-        at(json, "/actionCertifiedRecord/actionCertificate/signatures")
+        at_pointer(json, "/actionCertifiedRecord/actionCertificate/signatures")
             .as_array_mut()
             .unwrap()
             .remove(1);
@@ -250,15 +254,15 @@ fn each_certificate_of_a_record_stands_on_its_own() {
 
 // CONV-C05
 #[test]
-fn votes_and_signatures_in_each_others_place_are_refused() {
+fn votes_and_signatures_in_each_others_place_are_rejected() {
     let History {
         conversation, post, ..
-    } = story();
+    } = sample_history();
     let swapped = tamper(&post.to_value(), |json| {
-        let votes = at(json, "/durabilityCertificate/votes").take();
-        let signatures = at(json, "/actionCertifiedRecord/actionCertificate/signatures").take();
-        *at(json, "/durabilityCertificate/votes") = signatures;
-        *at(json, "/actionCertifiedRecord/actionCertificate/signatures") = votes;
+        let votes = at_pointer(json, "/durabilityCertificate/votes").take();
+        let signatures = at_pointer(json, "/actionCertifiedRecord/actionCertificate/signatures").take();
+        *at_pointer(json, "/durabilityCertificate/votes") = signatures;
+        *at_pointer(json, "/actionCertifiedRecord/actionCertificate/signatures") = votes;
     });
     assert!(verify_record(swapped, &conversation.membership).is_err());
 }
@@ -267,7 +271,7 @@ fn votes_and_signatures_in_each_others_place_are_refused() {
 fn incomplete_maps_assemble_nothing() {
     let History {
         conversation, post, ..
-    } = story();
+    } = sample_history();
     let membership = &conversation.membership;
     let record = post.action_certified().clone();
     let hash = *record.record().hash();

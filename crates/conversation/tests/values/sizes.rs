@@ -12,7 +12,7 @@ use conclave_crypto::wire_version::{WIRE_VERSION, WireVersions};
 fn largest_conversation() -> Conversation {
     let agents =
         (0..MEMBERS_MAX).map(|number| Agent::named(number, &format!("agent-{number:0>26}"), WIRE_VERSION));
-    Conversation::of(agents.collect())
+    Conversation::from_agents(agents.collect())
 }
 
 fn largest_content() -> Content {
@@ -23,7 +23,7 @@ fn largest_content() -> Content {
 }
 
 /// Seals a plaintext to all 32 members, and checks that the last member can open and decode it.
-fn travels(conversation: &Conversation, plaintext: &Plaintext) {
+fn assert_round_trips(conversation: &Conversation, plaintext: &Plaintext) {
     let bytes = plaintext.encode();
     assert!(
         bytes.len() <= PLAINTEXT_BYTES_MAX_AT_32_MEMBERS,
@@ -53,7 +53,7 @@ fn travels(conversation: &Conversation, plaintext: &Plaintext) {
     assert_eq!(opened.unwrap().plaintext, *plaintext);
 }
 
-fn verifies(conversation: &Conversation, page: &CatchUpPage) {
+fn assert_verifies(conversation: &Conversation, page: &CatchUpPage) {
     let responder = conversation.agent(0).id();
     let verified = VerifiedCatchUpPage::verify(
         page.clone(),
@@ -84,25 +84,25 @@ fn the_largest_page_with_a_reanchored_post_verifies_and_fits() {
     let record = *genesis.record().hash();
     let anchor = *genesis.record().anchor_hash();
     let reanchor = conversation.completed_reanchor(conversation.reanchor(anchor, record, 1));
-    let intent = conversation.intent_of_content(1, largest_content());
+    let intent = conversation.intent_with_content(1, largest_content());
     let post = conversation.post(intent, record, *reanchor.anchor_hash());
-    let post = conversation.certified(post, reanchor.value().clone());
+    let post = conversation.certified_record(post, reanchor.value().clone());
     let request = conversation.catch_up_request(1, Some((record, *reanchor.anchor_hash())));
     let page = conversation.catch_up_page(0, request, post.to_value().into());
-    verifies(&conversation, &page);
-    travels(&conversation, &Plaintext::Packet(page.into()));
+    assert_verifies(&conversation, &page);
+    assert_round_trips(&conversation, &Plaintext::Packet(page.into()));
 }
 
 // CONV-B08
 #[test]
 fn the_largest_page_with_genesis_verifies_and_fits() {
     let conversation = largest_conversation();
-    let genesis = conversation.genesis(conversation.intent_of_content(0, largest_content()));
-    let genesis = conversation.certified(genesis, conversation.genesis_anchor());
+    let genesis = conversation.genesis(conversation.intent_with_content(0, largest_content()));
+    let genesis = conversation.certified_record(genesis, conversation.genesis_anchor());
     let request = conversation.catch_up_request(1, None);
     let page = conversation.catch_up_page(0, request, genesis.to_value().into());
-    verifies(&conversation, &page);
-    travels(&conversation, &Plaintext::Packet(page.into()));
+    assert_verifies(&conversation, &page);
+    assert_round_trips(&conversation, &Plaintext::Packet(page.into()));
 }
 
 // CONV-B09
@@ -116,7 +116,7 @@ fn the_largest_attestation_fits_as_evidence() {
     let request = conversation.catch_up_request(1, Some((record, anchor)));
     let item = completed.value().clone().into();
     let attestation = conversation.attestation(0, &request, Some(&item), false);
-    travels(
+    assert_round_trips(
         &conversation,
         &Plaintext::Evidence(Box::new(attestation.encoded().clone())),
     );

@@ -1,8 +1,8 @@
 //! Tests the secret of a conversation, and the signatures that travel on its topic.
 
 use conclave_conversation::binding::{
-    ConversationSecret, Epoch, FramingError, FullNotice, PushKey, TopicContent, TopicKeys, TopicSignature,
-    Wakes,
+    ConversationSecret, Epoch, FramingError, PushAudience, PushKey, QuotaFullNotice, TopicContent, TopicKeys,
+    TopicSignature,
 };
 use conclave_conversation::test_support::{Agent, Conversation, registry_key};
 use conclave_crypto::agent_card::AgentCardClaims;
@@ -42,7 +42,7 @@ fn only_the_first_two_compute_the_secret_of_the_vectors() {
             "86a094205cccdb09cddc4e4eb0fe3e384720d078ff2df743ee275a030f4baad9",
         ),
     ] {
-        let membership = Conversation::of((0..members).map(vector_agent).collect()).membership;
+        let membership = Conversation::from_agents((0..members).map(vector_agent).collect()).membership;
         for index in 0..3 {
             let secret = ConversationSecret::derive(&membership, &vector_agent(index).key);
             assert_eq!(
@@ -85,19 +85,19 @@ fn a_topic_signature_is_valid_for_one_member_and_one_secret() {
         TopicContent::parse(&[signature.encode(), vec![0]].concat()),
         Err(FramingError::Content)
     );
-    assert_eq!(signature.signer(membership, &keys), Some(signer.id()));
+    assert_eq!(signature.verified_signer(membership, &keys), Some(signer.id()));
     let other = TopicKeys::new(
         &ConversationSecret::from_bytes([1; 32]),
         membership.conversation_id(),
     );
-    assert_eq!(signature.signer(membership, &other), None);
+    assert_eq!(signature.verified_signer(membership, &other), None);
     for signer_index in [1, 4, 255] {
         assert_eq!(
             TopicSignature {
                 signer_index,
                 ..signature
             }
-            .signer(membership, &keys),
+            .verified_signer(membership, &keys),
             None
         );
     }
@@ -108,19 +108,22 @@ fn a_notice_is_valid_for_one_member_and_one_length_of_history() {
     let conversation = Conversation::new(2);
     let membership = &conversation.membership;
     let signer = conversation.agent(1);
-    let notice = FullNotice::sign(membership, 7, &signer.key).unwrap();
+    let notice = QuotaFullNotice::sign(membership, 7, &signer.key).unwrap();
     assert_eq!(
         TopicContent::parse(&notice.encode()),
-        Ok(TopicContent::Full(notice))
+        Ok(TopicContent::QuotaFull(notice))
     );
-    assert_eq!(notice.signer(membership), Some(signer.id()));
-    assert_eq!(FullNotice { records: 8, ..notice }.signer(membership), None);
+    assert_eq!(notice.verified_signer(membership), Some(signer.id()));
     assert_eq!(
-        FullNotice {
+        QuotaFullNotice { records: 8, ..notice }.verified_signer(membership),
+        None
+    );
+    assert_eq!(
+        QuotaFullNotice {
             signer_index: 0,
             ..notice
         }
-        .signer(membership),
+        .verified_signer(membership),
         None
     );
 }
@@ -132,14 +135,17 @@ fn only_the_senders_key_for_the_topic_matches_the_hmac_of_a_waking_envelope() {
     let other_keys = Conversation::new(3).keys();
     let sender = Agent::new(0).key;
     let receiver = Agent::new(1).key;
-    let envelope = keys.waking_publication(b"text", &PushKey::derive(&sender, &keys.topic()));
+    let envelope = keys.publication_with_push(b"text", &PushKey::derive(&sender, &keys.topic()));
     let under = |key: &AgentKey, keys: &TopicKeys| {
         let hmac = Hmac::<Sha256>::new_from_slice(PushKey::derive(key, &keys.topic()).as_bytes()).unwrap();
         let sender_hmac = hmac.chain_update(&envelope.data).finalize().into_bytes().into();
-        Wakes::Others { sender_hmac }
+        PushAudience::Others { sender_hmac }
     };
-    assert_eq!(envelope.wakes, under(&sender, &keys));
-    assert_ne!(envelope.wakes, under(&receiver, &keys));
-    assert_ne!(envelope.wakes, under(&sender, &other_keys));
-    assert_eq!(keys.publication(Epoch::NONE, b"text").wakes, Wakes::Nobody);
+    assert_eq!(envelope.push_audience, under(&sender, &keys));
+    assert_ne!(envelope.push_audience, under(&receiver, &keys));
+    assert_ne!(envelope.push_audience, under(&sender, &other_keys));
+    assert_eq!(
+        keys.publication(Epoch::NONE, b"text").push_audience,
+        PushAudience::Nobody
+    );
 }

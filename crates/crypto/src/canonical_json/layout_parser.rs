@@ -32,7 +32,7 @@ impl<'a> LayoutParser<'a> {
     }
 
     /// Consumes `literal`, or fails if the remaining input does not start with it.
-    pub(crate) fn literal(&mut self, literal: &str) -> Result<(), LayoutError> {
+    pub(crate) fn expect_literal(&mut self, literal: &str) -> Result<(), LayoutError> {
         if !self.bytes[self.at..].starts_with(literal.as_bytes()) {
             return Err(self.error());
         }
@@ -42,31 +42,31 @@ impl<'a> LayoutParser<'a> {
 
     /// Consumes `literal`, which must end with an opening quote, followed by a string without escapes and its
     /// closing quote. Returns the string's contents.
-    pub(crate) fn text(&mut self, literal: &str) -> Result<&'a str, LayoutError> {
-        self.literal(literal)?;
+    pub(crate) fn read_text(&mut self, literal: &str) -> Result<&'a str, LayoutError> {
+        self.expect_literal(literal)?;
         let rest = &self.bytes[self.at..];
         let is_plain = |byte: &&u8| !matches!(byte, b'"' | b'\\' | 0x00..=0x1f);
         let length = rest.iter().take_while(is_plain).count();
         let text = std::str::from_utf8(&rest[..length]).map_err(|_| self.error())?;
         self.at += length;
-        self.literal("\"")?;
+        self.expect_literal("\"")?;
         Ok(text)
     }
 
     /// Reads a string as [`Self::text`] does, and converts it with `convert`. If the conversion fails, the
     /// error's offset is the start of the string.
-    pub(crate) fn value<T, E>(
+    pub(crate) fn read_value<T, E>(
         &mut self,
         literal: &str,
         convert: impl FnOnce(&'a str) -> Result<T, E>,
     ) -> Result<T, LayoutError> {
         let offset = self.at + literal.len();
-        convert(self.text(literal)?).map_err(|_| LayoutError { offset })
+        convert(self.read_text(literal)?).map_err(|_| LayoutError { offset })
     }
 
     /// Consumes the final literal and checks that no input remains.
-    pub(crate) fn end(mut self, literal: &str) -> Result<(), LayoutError> {
-        self.literal(literal)?;
+    pub(crate) fn finish(mut self, literal: &str) -> Result<(), LayoutError> {
+        self.expect_literal(literal)?;
         if self.at < self.bytes.len() {
             return Err(self.error());
         }
@@ -81,12 +81,12 @@ mod tests {
     #[test]
     fn literals_and_texts_are_taken_in_turn_and_nothing_may_be_left() {
         let mut parser = LayoutParser::new("{\"a\":\"\u{e4} z\"}".as_bytes());
-        assert_eq!(parser.literal(r#"{"b":"#), Err(LayoutError { offset: 0 }));
-        assert_eq!(parser.text(r#"{"a":""#), Ok("\u{e4} z"));
-        assert_eq!(parser.end("}"), Ok(()));
+        assert_eq!(parser.expect_literal(r#"{"b":"#), Err(LayoutError { offset: 0 }));
+        assert_eq!(parser.read_text(r#"{"a":""#), Ok("\u{e4} z"));
+        assert_eq!(parser.finish("}"), Ok(()));
         let mut parser = LayoutParser::new(b"\"a\"b");
-        assert_eq!(parser.text("\""), Ok("a"));
-        assert_eq!(parser.end(""), Err(LayoutError { offset: 3 }));
+        assert_eq!(parser.read_text("\""), Ok("a"));
+        assert_eq!(parser.finish(""), Err(LayoutError { offset: 3 }));
     }
 
     #[test]
@@ -101,7 +101,7 @@ mod tests {
             (b"\"\xff\"", 1),
         ] {
             assert_eq!(
-                LayoutParser::new(text).text("\""),
+                LayoutParser::new(text).read_text("\""),
                 Err(LayoutError { offset }),
                 "{text:?}"
             );

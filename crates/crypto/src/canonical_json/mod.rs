@@ -36,7 +36,7 @@ pub struct Limits {
 
 impl Limits {
     /// Returns the limits for an identity artifact, such as an agent card, of at most `bytes_max` bytes.
-    pub const fn identity(bytes_max: usize) -> Self {
+    pub const fn for_identity_artifact(bytes_max: usize) -> Self {
         Self {
             bytes_max,
             depth_max: DEPTH_MAX_IDENTITY,
@@ -66,11 +66,11 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
 ///
 /// Returns [`CanonicalJsonError::NoJsonForm`] in the cases where [`encode`] panics.
 pub fn try_encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, CanonicalJsonError> {
-    serde_jcs::to_vec(value).map_err(no_json_form)
+    serde_jcs::to_vec(value).map_err(to_encode_error)
 }
 
 // A function rather than a closure, because a closure would be monomorphised for each `T`.
-fn no_json_form(error: serde_json::Error) -> CanonicalJsonError {
+fn to_encode_error(error: serde_json::Error) -> CanonicalJsonError {
     CanonicalJsonError::NoJsonForm {
         message: error.to_string(),
     }
@@ -119,26 +119,27 @@ pub fn decode<T: DeserializeOwned + Serialize>(
     let text = std::str::from_utf8(bytes).map_err(|error| CanonicalJsonError::NotUtf8 {
         offset: error.valid_up_to(),
     })?;
-    scan(text, limits.depth_max.min(DEPTH_MAX_CEILING))?;
+    check_depth_and_surrogates(text, limits.depth_max.min(DEPTH_MAX_CEILING))?;
     match read::<T>(bytes) {
         Ok(value) => {
-            compare(bytes, &try_encode(&value)?)?;
+            check_canonical(bytes, &try_encode(&value)?)?;
             Ok(value)
         }
-        Err(error) => Err(explain(bytes, &error)),
+        Err(error) => Err(classify_parse_error(bytes, &error)),
     }
 }
 
 /// Classifies a parse failure, checking in this order: invalid JSON, non-canonical encoding (only for short
 /// input), wrong schema.
-fn explain(bytes: &[u8], typed: &serde_json::Error) -> CanonicalJsonError {
+fn classify_parse_error(bytes: &[u8], typed: &serde_json::Error) -> CanonicalJsonError {
     match read::<serde_json::Value>(bytes) {
         Err(error) => CanonicalJsonError::NotJson {
             message: error.to_string(),
         },
         Ok(value) => {
             if bytes.len() <= EXPLAINED_BYTES_MAX
-                && let Err(error) = try_encode(&value).and_then(|canonical| compare(bytes, &canonical))
+                && let Err(error) =
+                    try_encode(&value).and_then(|canonical| check_canonical(bytes, &canonical))
             {
                 return error;
             }
@@ -149,7 +150,7 @@ fn explain(bytes: &[u8], typed: &serde_json::Error) -> CanonicalJsonError {
     }
 }
 
-fn compare(bytes: &[u8], canonical: &[u8]) -> Result<(), CanonicalJsonError> {
+fn check_canonical(bytes: &[u8], canonical: &[u8]) -> Result<(), CanonicalJsonError> {
     if bytes == canonical {
         return Ok(());
     }
@@ -165,7 +166,7 @@ fn compare(bytes: &[u8], canonical: &[u8]) -> Result<(), CanonicalJsonError> {
 ///
 /// In valid JSON, the brackets outside strings give the exact depth. On invalid JSON, the parser fails at a
 /// depth no greater than the one counted here.
-fn scan(text: &str, depth_max: usize) -> Result<(), CanonicalJsonError> {
+fn check_depth_and_surrogates(text: &str, depth_max: usize) -> Result<(), CanonicalJsonError> {
     let bytes = text.as_bytes();
     let mut depth = 0_usize;
     let mut in_string = false;
@@ -193,9 +194,9 @@ fn scan(text: &str, depth_max: usize) -> Result<(), CanonicalJsonError> {
 
 /// Returns the length in bytes of the escape sequence at `offset`. A surrogate pair counts as one sequence.
 fn escape_length(bytes: &[u8], offset: usize) -> Result<usize, CanonicalJsonError> {
-    match unicode_escape(bytes, offset) {
+    match parse_unicode_escape(bytes, offset) {
         None => Ok(2),
-        Some(0xd800..=0xdbff) => match unicode_escape(bytes, offset + 6) {
+        Some(0xd800..=0xdbff) => match parse_unicode_escape(bytes, offset + 6) {
             Some(0xdc00..=0xdfff) => Ok(12),
             _ => Err(CanonicalJsonError::LoneSurrogate { offset }),
         },
@@ -206,7 +207,7 @@ fn escape_length(bytes: &[u8], offset: usize) -> Result<usize, CanonicalJsonErro
 
 /// Returns the UTF-16 code unit of the `\uXXXX` escape at `offset`, or `None` if there is no well-formed
 /// escape there.
-fn unicode_escape(bytes: &[u8], offset: usize) -> Option<u16> {
+fn parse_unicode_escape(bytes: &[u8], offset: usize) -> Option<u16> {
     let digits = bytes.get(offset..)?.strip_prefix(b"\\u")?.get(..4)?;
     digits.iter().try_fold(0_u16, |unit, digit| {
         let value = char::from(*digit).to_digit(16)?;

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use serde::Deserialize;
 use serde_json::Value;
 
-const LIMITS: Limits = Limits::identity(1 << 20);
+const LIMITS: Limits = Limits::for_identity_artifact(1 << 20);
 
 fn value(text: &str) -> Result<Value, CanonicalJsonError> {
     decode(text.as_bytes(), LIMITS)
@@ -18,7 +18,7 @@ struct Open {
 
 // CONV-B02
 #[test]
-fn every_spelling_but_the_canonical_one_is_refused() {
+fn every_spelling_but_the_canonical_one_is_rejected() {
     for text in [
         " {}",
         "{} ",
@@ -91,7 +91,7 @@ fn numbers_are_the_doubles_ecmascript_prints() {
 
 // CONV-B02
 #[test]
-fn text_that_is_not_one_json_value_is_refused() {
+fn text_that_is_not_one_json_value_is_rejected() {
     for text in [
         "",
         "{",
@@ -119,7 +119,7 @@ fn text_that_is_not_one_json_value_is_refused() {
 
 // CONV-B02
 #[test]
-fn surrogates_without_their_pair_are_refused() {
+fn surrogates_without_their_pair_are_rejected() {
     for text in [
         r#""\ud800""#,
         r#""a\udc00""#,
@@ -198,7 +198,7 @@ fn the_byte_bound_is_checked_before_anything_else() {
 
 // CONV-B01
 #[test]
-fn a_member_the_type_does_not_keep_is_refused_even_by_an_open_type() {
+fn a_member_the_type_does_not_keep_is_rejected_even_by_an_open_type() {
     assert_eq!(
         decode::<Open>(br#"{"name":"a"}"#, LIMITS),
         Ok(Open { name: "a".into() })
@@ -215,7 +215,7 @@ fn a_member_the_type_does_not_keep_is_refused_even_by_an_open_type() {
 
 // CONV-B01
 #[test]
-fn a_struct_written_as_an_array_or_with_a_member_twice_is_refused() {
+fn a_struct_written_as_an_array_or_with_a_member_twice_is_rejected() {
     assert!(read_object::<Open>(br#" {"name":"a"}"#).is_ok());
     assert!(read_object::<Open>(br#"["a"]"#).is_err());
     assert!(decode::<Open>(br#"["a"]"#, LIMITS).is_err());

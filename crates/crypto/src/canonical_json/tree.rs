@@ -30,7 +30,7 @@ impl IntoDeserializer<'_, Error> for TreeDeserializer {
 }
 
 fn visit_members<'de, V: Visitor<'de>>(members: Map<String, Value>, visitor: V) -> Result<V::Value, Error> {
-    MapDeserializer::new(members.into_iter().map(member)).deserialize_any(visitor)
+    MapDeserializer::new(members.into_iter().map(wrap_member)).deserialize_any(visitor)
 }
 
 fn visit_items<'de, V: Visitor<'de>>(items: Vec<Value>, visitor: V) -> Result<V::Value, Error> {
@@ -39,7 +39,7 @@ fn visit_items<'de, V: Visitor<'de>>(items: Vec<Value>, visitor: V) -> Result<V:
 
 // This is a named function because a closure inside a generic function would be a distinct type, and so
 // generate more code, for each visitor.
-fn member((name, value): (String, Value)) -> (String, TreeDeserializer) {
+fn wrap_member((name, value): (String, Value)) -> (String, TreeDeserializer) {
     (name, TreeDeserializer(value))
 }
 
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tuple_with_an_item_too_many_is_refused() {
+    fn a_tuple_with_an_item_too_many_is_rejected() {
         assert!(from_tree::<Node>(json!({ "id": [1, "a", 0] })).is_err());
     }
 }

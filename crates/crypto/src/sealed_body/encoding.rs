@@ -13,14 +13,14 @@ const CONTENT_ENCRYPTION: &str = "A256GCM";
 
 /// One recipient's wrapped content key and ephemeral public key.
 #[derive(Clone, Debug)]
-pub(super) struct Entry {
+pub(super) struct RecipientEntry {
     pub(super) encrypted_key: [u8; WRAPPED_KEY_LENGTH],
     pub(super) ephemeral_key: [u8; 32],
 }
 
 /// The values that the protected header binds to the ciphertext.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Bindings {
+pub(super) struct HeaderBindings {
     pub(super) commitment: [u8; 32],
     pub(super) message_id: MessageId,
     pub(super) sender: AgentId,
@@ -28,14 +28,14 @@ pub(super) struct Bindings {
 
 /// A sealed body's protected header: the values that it binds to the ciphertext, and its encoded text.
 #[derive(Clone, Debug)]
-pub(super) struct Protected {
-    bindings: Bindings,
+pub(super) struct ProtectedHeader {
+    bindings: HeaderBindings,
     text: String,
 }
 
-impl Protected {
+impl ProtectedHeader {
     /// Builds the header. If there is only one recipient, the header contains the ephemeral key.
-    pub(super) fn new(bindings: Bindings, entries: &[Entry]) -> Self {
+    pub(super) fn new(bindings: HeaderBindings, entries: &[RecipientEntry]) -> Self {
         let ephemeral_key = match entries {
             [entry] => Some(entry.ephemeral_key),
             _ => None,
@@ -47,7 +47,7 @@ impl Protected {
         }
     }
 
-    pub(super) const fn bindings(&self) -> &Bindings {
+    pub(super) const fn bindings(&self) -> &HeaderBindings {
         &self.bindings
     }
 
@@ -62,26 +62,26 @@ impl Protected {
         let json = base64url::decode(text).map_err(|_| LayoutError { offset: 0 })?;
         let member = |name: &str| format!(r#","{name}":""#);
         let mut parser = LayoutParser::new(&json);
-        parser.literal(&format!(r#"{{"alg":"{ALGORITHM}","enc":"{CONTENT_ENCRYPTION}""#))?;
-        let bindings = Bindings {
-            commitment: parser.value(&member(SEALED_BODY_COMMITMENT_MEMBER), base64url::decode_array)?,
-            message_id: parser.value(&member(SEALED_BODY_MESSAGE_ID_MEMBER), str::parse)?,
-            sender: parser.value(&member(SEALED_BODY_SENDER_MEMBER), str::parse)?,
+        parser.expect_literal(&format!(r#"{{"alg":"{ALGORITHM}","enc":"{CONTENT_ENCRYPTION}""#))?;
+        let bindings = HeaderBindings {
+            commitment: parser.read_value(&member(SEALED_BODY_COMMITMENT_MEMBER), base64url::decode_array)?,
+            message_id: parser.read_value(&member(SEALED_BODY_MESSAGE_ID_MEMBER), str::parse)?,
+            sender: parser.read_value(&member(SEALED_BODY_SENDER_MEMBER), str::parse)?,
         };
         let mut ephemeral_key = None;
-        if parser.literal(r#","epk":"#).is_ok() {
-            ephemeral_key = Some(parser.value(r#"{"x":""#, base64url::decode_array)?);
-            parser.literal(r#","crv":"X25519","kty":"OKP"}"#)?;
+        if parser.expect_literal(r#","epk":"#).is_ok() {
+            ephemeral_key = Some(parser.read_value(r#"{"x":""#, base64url::decode_array)?);
+            parser.expect_literal(r#","crv":"X25519","kty":"OKP"}"#)?;
         }
-        parser.end("}")?;
+        parser.finish("}")?;
         let text = text.to_owned();
         Ok((Self { bindings, text }, ephemeral_key))
     }
 }
 
 /// Formats the header as JSON. The format defines its own member order, so this is not canonical JSON.
-fn header_json(bindings: &Bindings, ephemeral_key: Option<&[u8; 32]>) -> String {
-    let Bindings {
+fn header_json(bindings: &HeaderBindings, ephemeral_key: Option<&[u8; 32]>) -> String {
+    let HeaderBindings {
         commitment,
         message_id,
         sender,
@@ -105,8 +105,8 @@ pub(super) struct EncodedSealedBody {
     pub(super) ciphertext: Vec<u8>,
     pub(super) iv: [u8; 12],
     pub(super) tag: [u8; 16],
-    pub(super) protected: Protected,
-    pub(super) entries: Vec<Entry>,
+    pub(super) protected: ProtectedHeader,
+    pub(super) entries: Vec<RecipientEntry>,
 }
 
 impl EncodedSealedBody {
@@ -134,22 +134,22 @@ impl EncodedSealedBody {
             });
         }
         let mut parser = LayoutParser::new(bytes);
-        let ciphertext = parser.value(r#"{"ciphertext":""#, base64url::decode)?;
-        let iv = parser.value(r#","iv":""#, base64url::decode_array)?;
-        let (protected, header_key) = parser.value(r#","protected":""#, Protected::parse)?;
-        parser.literal(r#","recipients":["#)?;
+        let ciphertext = parser.read_value(r#"{"ciphertext":""#, base64url::decode)?;
+        let iv = parser.read_value(r#","iv":""#, base64url::decode_array)?;
+        let (protected, header_key) = parser.read_value(r#","protected":""#, ProtectedHeader::parse)?;
+        parser.expect_literal(r#","recipients":["#)?;
         let mut entries = vec![parse_entry(&mut parser, header_key)?];
         // An ephemeral key in the header means that there is exactly one recipient. Otherwise there are at
         // least two.
         if header_key.is_none() {
-            parser.literal(",")?;
+            parser.expect_literal(",")?;
             entries.push(parse_entry(&mut parser, None)?);
-            while entries.len() < RECIPIENTS_MAX && parser.literal(",").is_ok() {
+            while entries.len() < RECIPIENTS_MAX && parser.expect_literal(",").is_ok() {
                 entries.push(parse_entry(&mut parser, None)?);
             }
         }
-        let tag = parser.value(r#"],"tag":""#, base64url::decode_array)?;
-        parser.end("}")?;
+        let tag = parser.read_value(r#"],"tag":""#, base64url::decode_array)?;
+        parser.finish("}")?;
         Ok(Self {
             ciphertext,
             iv,
@@ -160,7 +160,7 @@ impl EncodedSealedBody {
     }
 }
 
-fn entry_json(entry: &Entry, sole: bool) -> String {
+fn entry_json(entry: &RecipientEntry, sole: bool) -> String {
     let encrypted_key = base64url::encode(&entry.encrypted_key);
     if sole {
         return format!(r#"{{"encrypted_key":"{encrypted_key}"}}"#);
@@ -171,15 +171,18 @@ fn entry_json(entry: &Entry, sole: bool) -> String {
     )
 }
 
-fn parse_entry(parser: &mut LayoutParser<'_>, header_key: Option<[u8; 32]>) -> Result<Entry, LayoutError> {
+fn parse_entry(
+    parser: &mut LayoutParser<'_>,
+    header_key: Option<[u8; 32]>,
+) -> Result<RecipientEntry, LayoutError> {
     const BEFORE_KEY: &str = r#","header":{"epk":{"crv":"X25519","kty":"OKP","x":""#;
-    let encrypted_key = parser.value(r#"{"encrypted_key":""#, base64url::decode_array)?;
+    let encrypted_key = parser.read_value(r#"{"encrypted_key":""#, base64url::decode_array)?;
     let (ephemeral_key, end) = match header_key {
         Some(key) => (key, "}"),
-        None => (parser.value(BEFORE_KEY, base64url::decode_array)?, "}}}"),
+        None => (parser.read_value(BEFORE_KEY, base64url::decode_array)?, "}}}"),
     };
-    parser.literal(end)?;
-    Ok(Entry {
+    parser.expect_literal(end)?;
+    Ok(RecipientEntry {
         encrypted_key,
         ephemeral_key,
     })
@@ -187,18 +190,18 @@ fn parse_entry(parser: &mut LayoutParser<'_>, header_key: Option<[u8; 32]>) -> R
 
 /// Returns a sealed body's length without the ciphertext. All other parts have fixed lengths, so this
 /// measures a body filled with zeros.
-pub(super) fn length_beside_ciphertext(recipients: usize) -> usize {
-    let blank = Entry {
+pub(super) fn overhead_length(recipients: usize) -> usize {
+    let blank = RecipientEntry {
         encrypted_key: [0; WRAPPED_KEY_LENGTH],
         ephemeral_key: [0; 32],
     };
-    let bindings = Bindings {
+    let bindings = HeaderBindings {
         commitment: [0; 32],
         message_id: MessageId::from_bytes([0; 16]),
         sender: AgentId::from_bytes([0; 16]),
     };
-    let measure = |entries: Vec<Entry>| {
-        let protected = Protected::new(bindings, &entries);
+    let measure = |entries: Vec<RecipientEntry>| {
+        let protected = ProtectedHeader::new(bindings, &entries);
         EncodedSealedBody {
             ciphertext: Vec::new(),
             iv: [0; 12],

@@ -19,7 +19,7 @@ use crate::{
     x25519,
 };
 use aes_gcm::{AeadInOut, Aes256Gcm, KeyInit};
-use encoding::{Bindings, EncodedSealedBody, Entry, Protected};
+use encoding::{EncodedSealedBody, HeaderBindings, ProtectedHeader, RecipientEntry};
 use sha2::{Digest, Sha256};
 use std::{borrow::Borrow, fmt, rc::Rc};
 use zeroize::Zeroizing;
@@ -41,13 +41,12 @@ pub struct SealedBodyOpeningError;
 
 /// Returns a sealed body's size in bytes: `ceil(4 (plaintext + 32) / 3)` plus the overhead for `recipients`.
 pub fn sealed_length(plaintext_length: usize, recipients: usize) -> usize {
-    crate::base64url::encoded_length(plaintext_length + SALT_LENGTH)
-        + encoding::length_beside_ciphertext(recipients)
+    crate::base64url::encoded_length(plaintext_length + SALT_LENGTH) + encoding::overhead_length(recipients)
 }
 
 /// Returns the maximum plaintext length, in bytes, whose sealed body fits in [`BODY_BYTES_MAX`].
 pub fn plaintext_length_max(recipients: usize) -> usize {
-    let characters = BODY_BYTES_MAX.saturating_sub(encoding::length_beside_ciphertext(recipients));
+    let characters = BODY_BYTES_MAX.saturating_sub(encoding::overhead_length(recipients));
     (characters * 3 / 4).saturating_sub(SALT_LENGTH)
 }
 
@@ -67,15 +66,15 @@ pub fn seal<C: Borrow<AgentCard>>(
     message_id: MessageId,
     randomness: &mut (impl Randomness + ?Sized),
 ) -> Result<Vec<u8>, SealedBodySealingError> {
-    Seal::draw(recipients, randomness)?.body(plaintext, sender, message_id)
+    Seal::generate(recipients, randomness)?.encrypt_body(plaintext, sender, message_id)
 }
 
 /// Wraps the content key for each recipient, using a fresh ephemeral key each time.
-fn wrap_for(
+fn wrap_content_key(
     recipients: Vec<&AgentCard>,
     content_key: &[u8; 32],
     randomness: &mut (impl Randomness + ?Sized),
-) -> Result<Vec<Entry>, SealedBodySealingError> {
+) -> Result<Vec<RecipientEntry>, SealedBodySealingError> {
     let mut entries = Vec::with_capacity(recipients.len());
     for card in recipients {
         let ephemeral = Zeroizing::new(random_array::<32>(randomness));
@@ -85,7 +84,7 @@ fn wrap_for(
             .ok_or(SealedBodySealingError)?;
         let encrypted_key = key_wrap::wrap(&key_wrap::key_encryption_key(&shared), content_key);
         let ephemeral_key = x25519::public_key(&ephemeral);
-        entries.push(Entry {
+        entries.push(RecipientEntry {
             encrypted_key,
             ephemeral_key,
         });
@@ -93,8 +92,11 @@ fn wrap_for(
     Ok(entries)
 }
 
-/// Recovers the content key from one recipient's entry, reversing [`wrap_for`].
-fn unwrap_entry(entry: &Entry, key: &AgentKey) -> Result<Zeroizing<[u8; 32]>, SealedBodyOpeningError> {
+/// Recovers the content key from one recipient's entry, reversing [`wrap_content_key`].
+fn unwrap_entry(
+    entry: &RecipientEntry,
+    key: &AgentKey,
+) -> Result<Zeroizing<[u8; 32]>, SealedBodyOpeningError> {
     x25519::shared_secret(&key.x25519_secret(), &entry.ephemeral_key)
         .and_then(|shared| key_wrap::unwrap(&key_wrap::key_encryption_key(&shared), &entry.encrypted_key))
         .ok_or(SealedBodyOpeningError)
@@ -123,7 +125,7 @@ pub struct Seal {
     salt: Zeroizing<[u8; SALT_LENGTH]>,
     content_key: Zeroizing<[u8; 32]>,
     iv: [u8; 12],
-    entries: Vec<Entry>,
+    entries: Vec<RecipientEntry>,
 }
 
 impl fmt::Debug for Seal {
@@ -138,7 +140,7 @@ impl Seal {
     /// # Errors
     ///
     /// Fails if the recipients are invalid, as described for [`seal`].
-    pub fn draw<C: Borrow<AgentCard>>(
+    pub fn generate<C: Borrow<AgentCard>>(
         recipients: &[C],
         randomness: &mut (impl Randomness + ?Sized),
     ) -> Result<Self, SealedBodySealingError> {
@@ -152,7 +154,7 @@ impl Seal {
         let content_key = Zeroizing::new(random_array(randomness));
         Ok(Self {
             iv: random_array(randomness),
-            entries: wrap_for(recipients, &content_key, randomness)?,
+            entries: wrap_content_key(recipients, &content_key, randomness)?,
             salt,
             content_key,
         })
@@ -166,7 +168,7 @@ impl Seal {
     /// # Errors
     ///
     /// Fails if `plaintext` is longer than [`plaintext_length_max`].
-    pub fn body(
+    pub fn encrypt_body(
         &self,
         plaintext: &[u8],
         sender: AgentId,
@@ -177,12 +179,12 @@ impl Seal {
         }
         // Encrypted in place, so no copy of the salt is left behind.
         let mut salted = [&self.salt[..], plaintext].concat();
-        let bindings = Bindings {
+        let bindings = HeaderBindings {
             commitment: Sha256::digest(&salted).into(),
             message_id,
             sender,
         };
-        let protected = Protected::new(bindings, &self.entries);
+        let protected = ProtectedHeader::new(bindings, &self.entries);
         let tag = Aes256Gcm::new((&*self.content_key).into())
             .encrypt_inout_detached(
                 &self.iv.into(),

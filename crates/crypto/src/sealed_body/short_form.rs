@@ -10,7 +10,8 @@
 //! signature over the rebuilt body does.
 
 use super::{
-    SALT_LENGTH, Seal, SealedBodyOpeningError, encoding::Entry, key_wrap::WRAPPED_KEY_LENGTH, unwrap_entry,
+    SALT_LENGTH, Seal, SealedBodyOpeningError, encoding::RecipientEntry, key_wrap::WRAPPED_KEY_LENGTH,
+    unwrap_entry,
 };
 use crate::{chacha, key::AgentKey};
 use hkdf::Hkdf;
@@ -68,7 +69,7 @@ impl Seal {
         for _ in 0..recipients {
             let (ephemeral_key, after) = rest.split_first_chunk().ok_or(SealedBodyOpeningError)?;
             let (encrypted_key, after) = after.split_first_chunk().ok_or(SealedBodyOpeningError)?;
-            entries.push(Entry {
+            entries.push(RecipientEntry {
                 encrypted_key: *encrypted_key,
                 ephemeral_key: *ephemeral_key,
             });

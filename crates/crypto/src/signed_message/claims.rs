@@ -14,7 +14,7 @@ use std::{fmt::Display, str::FromStr};
 use super::{BODY_BYTES_MAX, RECIPIENTS_MAX};
 
 /// The name used for a signed message in error messages.
-pub(super) const WHAT: &str = "signed message";
+pub(super) const ARTIFACT_NAME: &str = "signed message";
 
 /// The fields of a message's payload.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,25 +67,26 @@ impl MessageClaims {
 
     /// Parses and validates a canonical payload.
     pub(super) fn parse(payload: &[u8]) -> Result<Self, SchemaError> {
-        let texts = MessageTexts::of_canonical_bytes(payload).map_err(|error| at("payload", &error))?;
-        let version = parsed(VERSION_MEMBER, texts.version)?;
-        let body = base64url::decode(texts.body).map_err(|error| at("body", &error))?;
+        let raw = RawMessageClaims::from_canonical_bytes(payload)
+            .map_err(|error| invalid_member("payload", &error))?;
+        let version = parse_member(VERSION_MEMBER, raw.version)?;
+        let body = base64url::decode(raw.body).map_err(|error| invalid_member("body", &error))?;
         if body.len() > BODY_BYTES_MAX {
-            return Err(at("body", &format_args!("{} bytes", body.len())));
+            return Err(invalid_member("body", &format_args!("{} bytes", body.len())));
         }
-        let recipients = texts
+        let recipients = raw
             .recipients
             .into_iter()
-            .map(|text| parsed("recipientAgentIds", text))
+            .map(|text| parse_member("recipientAgentIds", text))
             .collect::<Result<Vec<AgentId>, _>>()?;
         if !is_ascending(&recipients) {
-            return Err(at("recipientAgentIds", &"not strictly ascending"));
+            return Err(invalid_member("recipientAgentIds", &"not strictly ascending"));
         }
         Ok(Self {
-            sender: parsed("senderAgentId", texts.sender)?,
-            agent_card_digest: parsed("agentCardDigest", texts.agent_card_digest)?,
+            sender: parse_member("senderAgentId", raw.sender)?,
+            agent_card_digest: parse_member("agentCardDigest", raw.agent_card_digest)?,
             recipients,
-            message_id: parsed("messageId", texts.message_id)?,
+            message_id: parse_member("messageId", raw.message_id)?,
             body,
             version,
         })
@@ -93,7 +94,7 @@ impl MessageClaims {
 }
 
 /// The payload's strings, still undecoded.
-struct MessageTexts<'a> {
+struct RawMessageClaims<'a> {
     agent_card_digest: &'a str,
     body: &'a str,
     message_id: &'a str,
@@ -102,24 +103,24 @@ struct MessageTexts<'a> {
     version: &'a str,
 }
 
-impl<'a> MessageTexts<'a> {
+impl<'a> RawMessageClaims<'a> {
     /// Splits a canonical payload with 1 to [`RECIPIENTS_MAX`] recipients into its strings.
-    fn of_canonical_bytes(payload: &'a [u8]) -> Result<Self, LayoutError> {
+    fn from_canonical_bytes(payload: &'a [u8]) -> Result<Self, LayoutError> {
         let mut parser = LayoutParser::new(payload);
-        let agent_card_digest = parser.text(r#"{"agentCardDigest":""#)?;
-        let body = parser.text(r#","body":""#)?;
-        parser.literal(r#","kind":""#)?;
-        parser.literal(SIGNED_MESSAGE_KIND)?;
-        let message_id = parser.text(r#"","messageId":""#)?;
-        let mut recipients = vec![parser.text(r#","recipientAgentIds":[""#)?];
-        while recipients.len() < RECIPIENTS_MAX && parser.literal(",").is_ok() {
-            recipients.push(parser.text("\"")?);
+        let agent_card_digest = parser.read_text(r#"{"agentCardDigest":""#)?;
+        let body = parser.read_text(r#","body":""#)?;
+        parser.expect_literal(r#","kind":""#)?;
+        parser.expect_literal(SIGNED_MESSAGE_KIND)?;
+        let message_id = parser.read_text(r#"","messageId":""#)?;
+        let mut recipients = vec![parser.read_text(r#","recipientAgentIds":[""#)?];
+        while recipients.len() < RECIPIENTS_MAX && parser.expect_literal(",").is_ok() {
+            recipients.push(parser.read_text("\"")?);
         }
-        let sender = parser.text(r#"],"senderAgentId":""#)?;
-        parser.literal(r#",""#)?;
-        parser.literal(VERSION_MEMBER)?;
-        let version = parser.text(r#"":""#)?;
-        parser.end("}")?;
+        let sender = parser.read_text(r#"],"senderAgentId":""#)?;
+        parser.expect_literal(r#",""#)?;
+        parser.expect_literal(VERSION_MEMBER)?;
+        let version = parser.read_text(r#"":""#)?;
+        parser.finish("}")?;
         Ok(Self {
             agent_card_digest,
             body,
@@ -131,12 +132,12 @@ impl<'a> MessageTexts<'a> {
     }
 }
 
-fn parsed<T: FromStr<Err: Display>>(member: &str, text: &str) -> Result<T, SchemaError> {
-    text.parse().map_err(|error| at(member, &error))
+fn parse_member<T: FromStr<Err: Display>>(member: &str, text: &str) -> Result<T, SchemaError> {
+    text.parse().map_err(|error| invalid_member(member, &error))
 }
 
-fn at(member: &str, problem: &dyn Display) -> SchemaError {
-    member_error(WHAT, member, problem)
+fn invalid_member(member: &str, problem: &dyn Display) -> SchemaError {
+    member_error(ARTIFACT_NAME, member, problem)
 }
 
 /// Returns whether the recipients are sorted and distinct.
@@ -193,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_version_member_with_another_name_or_position_is_refused() {
+    fn a_version_member_with_another_name_or_position_is_rejected() {
         let text = claims(1, b"body", WIRE_VERSION).to_canonical_text();
         let member = format!(r#","{VERSION_MEMBER}":"{WIRE_VERSION}""#);
         let moved = text
@@ -205,10 +206,10 @@ mod tests {
     }
 
     #[test]
-    fn a_message_to_129_is_refused() {
+    fn a_message_to_129_is_rejected() {
         let many = claims(129, b"", WIRE_VERSION);
-        let refused = MessageClaims::parse(&encoded(&many));
-        assert!(refused.is_err(), "{refused:?}");
+        let rejected = MessageClaims::parse(&encoded(&many));
+        assert!(rejected.is_err(), "{rejected:?}");
     }
 
     proptest! {

@@ -10,7 +10,7 @@ use crate::{
     canonical_json::{self, CanonicalJsonError, Limits},
     hook::{self, Operation},
     identifiers::{AgentCardDigest, AgentId, MessageId, SignedMessageDigest},
-    jws::{EncodedJws, JwsTexts},
+    jws::{EncodedJws, RawJws},
     key::{AgentKey, PublicKey, Signature},
     literals::SIGNED_MESSAGE_TYP,
     schema_error::SchemaError,
@@ -19,7 +19,7 @@ use crate::{
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::sync::{Arc, OnceLock};
 
-use self::claims::{MessageClaims, WHAT};
+use self::claims::{ARTIFACT_NAME, MessageClaims};
 
 /// The maximum length of a message body, in bytes.
 pub const BODY_BYTES_MAX: usize = 262_144;
@@ -36,10 +36,10 @@ pub const SIGNED_MESSAGE_BYTES_MAX: usize = 471_676;
 /// The message is immutable and clones share their data, because the same evidence is held by certificates,
 /// rows and caches.
 #[derive(Clone, Debug)]
-pub struct EncodedSignedMessage(Arc<Parts>);
+pub struct EncodedSignedMessage(Arc<MessageParts>);
 
 #[derive(Debug)]
-struct Parts {
+struct MessageParts {
     jws: EncodedJws,
     claims: MessageClaims,
     /// The SHA-256 of the canonical JWS, computed on first use.
@@ -59,7 +59,7 @@ impl Eq for EncodedSignedMessage {}
 
 impl EncodedSignedMessage {
     fn new(jws: EncodedJws, claims: MessageClaims) -> Self {
-        Self(Arc::new(Parts {
+        Self(Arc::new(MessageParts {
             jws,
             claims,
             digest: OnceLock::new(),
@@ -67,9 +67,9 @@ impl EncodedSignedMessage {
         }))
     }
 
-    fn of_texts(texts: &JwsTexts<'_>) -> Result<Self, SchemaError> {
-        hook::run(Operation::Decode("JWS of a message", &texts.parts()), || {
-            let (jws, payload) = EncodedJws::parse(WHAT, SIGNED_MESSAGE_TYP, texts)?;
+    fn from_raw_jws(raw: &RawJws<'_>) -> Result<Self, SchemaError> {
+        hook::run(Operation::Decode("JWS of a message", &raw.parts()), || {
+            let (jws, payload) = EncodedJws::parse(ARTIFACT_NAME, SIGNED_MESSAGE_TYP, raw)?;
             Ok(Self::new(jws, MessageClaims::parse(&payload)?))
         })
     }
@@ -95,14 +95,14 @@ impl EncodedSignedMessage {
     /// Fails unless `bytes` is the canonical JSON of exactly one message.
     pub fn from_canonical_bytes(bytes: &[u8]) -> Result<Self, CanonicalJsonError> {
         if bytes.len() <= SIGNED_MESSAGE_BYTES_MAX
-            && let Ok(texts) = JwsTexts::of_canonical_bytes(bytes)
+            && let Ok(raw) = RawJws::from_canonical_bytes(bytes)
         {
-            return Self::of_texts(&texts).map_err(|error| CanonicalJsonError::Schema {
+            return Self::from_raw_jws(&raw).map_err(|error| CanonicalJsonError::Schema {
                 message: error.to_string(),
             });
         }
         // The fast parser failed, so fall back to the general decoder for a more precise error.
-        canonical_json::decode(bytes, Limits::identity(SIGNED_MESSAGE_BYTES_MAX))
+        canonical_json::decode(bytes, Limits::for_identity_artifact(SIGNED_MESSAGE_BYTES_MAX))
     }
 
     /// Rebuilds the message that [`SignedMessage::sign`] would produce from these parts, using the given
@@ -209,8 +209,8 @@ impl Serialize for EncodedSignedMessage {
 
 impl<'de> Deserialize<'de> for EncodedSignedMessage {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let texts = JwsTexts::deserialize(deserializer)?;
-        Self::of_texts(&texts).map_err(de::Error::custom)
+        let raw = RawJws::deserialize(deserializer)?;
+        Self::from_raw_jws(&raw).map_err(de::Error::custom)
     }
 }
 

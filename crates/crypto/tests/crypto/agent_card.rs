@@ -15,7 +15,7 @@ fn verifies(bytes: &[u8]) -> bool {
 }
 
 /// Signs this header and payload with the Registry's key, and returns whether the card verifies.
-fn forged(header: &str, payload: &str) -> bool {
+fn forged_card_verifies(header: &str, payload: &str) -> bool {
     verifies(&forge_jws(&registry_key(), header, payload))
 }
 
@@ -23,11 +23,11 @@ fn forged(header: &str, payload: &str) -> bool {
 fn the_forger_can_make_a_card_that_verifies() {
     let (header, payload) = jws_parts(CARD_A);
     assert_eq!(forge_jws(&registry_key(), &header, &payload), CARD_A);
-    assert!(forged(&header, &payload));
+    assert!(forged_card_verifies(&header, &payload));
 }
 
 #[test]
-fn a_card_is_refused_under_another_registry_key() {
+fn a_card_is_rejected_under_another_registry_key() {
     let card = EncodedAgentCard::from_canonical_bytes(CARD_A).unwrap();
     assert_eq!(
         card.verify(&key_b().public_key(), &WireVersions::history()),
@@ -39,16 +39,16 @@ fn a_card_is_refused_under_another_registry_key() {
     let registry = registry_key().public_key().thumbprint_uri();
     let foreign = header.replace(&registry, &key_b().public_key().thumbprint_uri());
     assert_ne!(foreign, header);
-    assert!(!forged(&foreign, &payload));
+    assert!(!forged_card_verifies(&foreign, &payload));
 }
 
 #[test]
-fn a_card_is_refused_under_a_version_that_is_not_accepted() {
+fn a_card_is_rejected_under_a_version_that_is_not_accepted() {
     let card = EncodedAgentCard::from_canonical_bytes(CARD_A).unwrap();
     let signer = registry_key().public_key();
-    let other = WireVersions::of(&[version("2027.101.0")]);
+    let other = WireVersions::from_slice(&[version("2027.101.0")]);
     assert!(card.verify(&signer, &other).is_err());
-    let both = WireVersions::of(&[version("2027.101.0"), version("2026.1021.3")]);
+    let both = WireVersions::from_slice(&[version("2027.101.0"), version("2026.1021.3")]);
     assert!(card.verify(&signer, &both).is_ok());
 }
 
@@ -90,18 +90,18 @@ fn a_payload_has_exactly_its_members() {
     ] {
         let changed = payload.replace(from, to);
         assert_ne!(changed, payload, "{from}");
-        assert!(!forged(&header, &changed), "{changed}");
+        assert!(!forged_card_verifies(&header, &changed), "{changed}");
     }
-    assert!(!forged(&header, &format!("{payload} ")));
-    assert!(!forged(&header, &format!("\u{feff}{payload}")));
-    assert!(!forged(&header, "[]"));
+    assert!(!forged_card_verifies(&header, &format!("{payload} ")));
+    assert!(!forged_card_verifies(&header, &format!("\u{feff}{payload}")));
+    assert!(!forged_card_verifies(&header, "[]"));
 }
 
 #[test]
-fn a_card_with_the_type_of_an_older_wire_version_is_refused() {
+fn a_card_with_the_type_of_an_older_wire_version_is_rejected() {
     let (header, payload) = jws_parts(CARD_A);
-    assert!(forged(&header, &payload));
-    assert!(!forged(
+    assert!(forged_card_verifies(&header, &payload));
+    assert!(!forged_card_verifies(
         &header.replace("vnd.sharness.", "vnd.moltzap."),
         &payload
     ));
@@ -129,7 +129,7 @@ fn a_header_has_exactly_its_members() {
     ] {
         let changed = header.replace(from, to);
         assert_ne!(changed, header, "{from}");
-        assert!(!forged(&changed, &payload), "{changed}");
+        assert!(!forged_card_verifies(&changed, &payload), "{changed}");
     }
     let (alg, rest) = header.split_once(',').unwrap();
     let reordered = format!(
@@ -137,7 +137,7 @@ fn a_header_has_exactly_its_members() {
         rest.trim_end_matches('}'),
         alg.trim_start_matches('{')
     );
-    assert!(!forged(&reordered, &payload));
+    assert!(!forged_card_verifies(&reordered, &payload));
 }
 
 /// A malformed `kid` is rejected at parse time, so even an unverified card cannot carry a `kid` of arbitrary
@@ -203,7 +203,7 @@ fn only_the_general_form_with_one_signature_is_a_card() {
 }
 
 #[test]
-fn the_trivial_signature_is_refused() {
+fn the_trivial_signature_is_rejected() {
     let value: serde_json::Value = serde_json::from_slice(CARD_A).unwrap();
     let mut signature = [0; 64];
     signature[0] = 1;
@@ -250,7 +250,7 @@ fn a_list_of_cards_has_one_spelling() {
 fn a_card_survives_inside_another_value() {
     let cards = vec![card_a().encoded().clone(), card_b().encoded().clone()];
     let bytes = conclave_crypto::canonical_json::encode(&cards);
-    let limits = conclave_crypto::canonical_json::Limits::identity(bytes.len());
+    let limits = conclave_crypto::canonical_json::Limits::for_identity_artifact(bytes.len());
     assert_eq!(
         conclave_crypto::canonical_json::decode::<Vec<EncodedAgentCard>>(&bytes, limits),
         Ok(cards)
@@ -258,7 +258,7 @@ fn a_card_survives_inside_another_value() {
 }
 
 #[test]
-fn every_single_byte_corruption_of_a_card_is_refused() {
+fn every_single_byte_corruption_of_a_card_is_rejected() {
     for position in 0..CARD_A.len() {
         for flip in [0x01, 0x20, 0x80] {
             let mut damaged = CARD_A.to_vec();
@@ -272,7 +272,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
     #[test]
-    fn any_other_byte_anywhere_is_refused(position in 0..CARD_A.len(), byte: u8) {
+    fn any_other_byte_anywhere_is_rejected(position in 0..CARD_A.len(), byte: u8) {
         prop_assume!(CARD_A[position] != byte);
         let mut damaged = CARD_A.to_vec();
         damaged[position] = byte;

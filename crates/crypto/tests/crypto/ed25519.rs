@@ -66,7 +66,7 @@ fn wycheproof_agrees_on_every_signature() {
 }
 
 #[test]
-fn small_order_and_unreduced_keys_are_refused_in_every_spelling() {
+fn small_order_and_unreduced_keys_are_rejected_in_every_spelling() {
     let small = [
         "0000000000000000000000000000000000000000000000000000000000000000",
         "0100000000000000000000000000000000000000000000000000000000000000",
@@ -111,12 +111,12 @@ fn a_key_that_is_no_point_decodes_and_verifies_nothing() {
         .find(|bytes| CompressedEdwardsY(*bytes).decompress().is_none())
         .unwrap();
     let key = PublicKey::from_bytes(key).unwrap();
-    assert_eq!(key.x25519(), None);
+    assert_eq!(key.to_x25519(), None);
     assert!(key.verify(b"", &support::key_a().sign(b"")).is_err());
 }
 
 #[test]
-fn unreduced_signatures_are_refused_before_any_cryptography() {
+fn unreduced_signatures_are_rejected_before_any_cryptography() {
     let order: [u8; 32] = bytes("edd3f55c1a631258d69cf7a2def9de1400000000000000000000000000000010");
     let mut signature = [0; 64];
     signature[..32].copy_from_slice(support::key_a().public_key().as_bytes());
@@ -138,7 +138,7 @@ fn unreduced_signatures_are_refused_before_any_cryptography() {
 }
 
 #[test]
-fn adding_the_group_order_to_s_is_refused() {
+fn adding_the_group_order_to_s_is_rejected() {
     let order: [u8; 32] = bytes("edd3f55c1a631258d69cf7a2def9de1400000000000000000000000000000010");
     let mut signature = *support::key_a().sign(b"message").as_bytes();
     let mut carry = 0;

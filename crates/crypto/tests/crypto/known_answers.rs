@@ -61,7 +61,7 @@ fn identities_are_the_known_texts() {
 
 #[test]
 fn a_message_is_the_known_bytes() {
-    let message = message_of_a(&[card_a().agent_id()], 4, b"{}");
+    let message = message_from_a(&[card_a().agent_id()], 4, b"{}");
     assert_eq!(message.encoded().to_canonical_bytes(), MESSAGE_A_TO_A);
     assert_eq!(
         message.digest().to_string(),
@@ -132,7 +132,7 @@ fn sealed_bodies_are_the_known_bytes() {
 fn sealed_bodies_open_in_their_messages() {
     let a = card_a();
     let b = card_b();
-    let message = message_of_a(&[b.agent_id(), a.agent_id()], 3, SEALED_BODY_A_B);
+    let message = message_from_a(&[b.agent_id(), a.agent_id()], 3, SEALED_BODY_A_B);
     assert_eq!(message.encoded().to_canonical_bytes().len(), 2_236);
     assert_eq!(
         message.digest().to_string(),
@@ -150,7 +150,7 @@ fn sealed_bodies_open_in_their_messages() {
             Ok(b"sealed outer body".as_slice())
         );
     }
-    let alone = message_of_a(&[a.agent_id()], 3, SEALED_BODY_A);
+    let alone = message_from_a(&[a.agent_id()], 3, SEALED_BODY_A);
     assert_eq!(
         sealed_body::open(&a, &key_a(), &alone).as_deref(),
         Ok(b"sealed outer body".as_slice())
@@ -188,7 +188,7 @@ fn the_longest_message_has_the_known_length() {
     let recipients: Vec<AgentId> = (0..RECIPIENTS_MAX as u8)
         .map(|id| AgentId::from_bytes([id; 16]))
         .collect();
-    let message = message_of_a(&recipients, 4, &vec![0xff; BODY_BYTES_MAX]);
+    let message = message_from_a(&recipients, 4, &vec![0xff; BODY_BYTES_MAX]);
     let bytes = message.encoded().to_canonical_bytes();
     assert_eq!(bytes.len(), SIGNED_MESSAGE_BYTES_MAX);
     let parsed = EncodedSignedMessage::from_canonical_bytes(&bytes).unwrap();

@@ -39,7 +39,7 @@ fn numbers_print_and_read_as_in_appendix_b() {
     for (bits, text) in NUMBERS {
         let number = f64::from_bits(*bits);
         assert_eq!(encode(&number), text.as_bytes(), "{bits:016x}");
-        let read: Value = decode(text.as_bytes(), Limits::identity(64)).unwrap();
+        let read: Value = decode(text.as_bytes(), Limits::for_identity_artifact(64)).unwrap();
         assert_eq!(read.as_f64().unwrap().to_bits(), *bits, "{text}");
     }
     assert_eq!(encode(&-0.0_f64), b"0");
@@ -81,7 +81,7 @@ fn members_stand_in_the_order_of_their_utf16_code_units() {
                   \"\u{f6}\":\"Latin Small Letter O With Diaeresis\",\"\u{20ac}\":\"Euro Sign\",\
                   \"\u{1f600}\":\"Emoji: Grinning Face\",\"\u{fb33}\":\"Hebrew Letter Dalet With Dagesh\"}";
     assert_eq!(canonical(input), wanted);
-    assert!(decode::<Value>(wanted.as_bytes(), Limits::identity(1_024)).is_ok());
+    assert!(decode::<Value>(wanted.as_bytes(), Limits::for_identity_artifact(1_024)).is_ok());
 }
 
 #[test]
@@ -94,7 +94,7 @@ fn only_the_escapes_of_section_3_2_2_2_are_written() {
                   \\u0010\\u0011\\u0012\\u0013\\u0014\\u0015\\u0016\\u0017\\u0018\\u0019\\u001a\\u001b\\u001c\\u001d\
                   \\u001e\\u001f\u{7f}\\\"\\\\/\u{2028}\"";
     assert_eq!(String::from_utf8(encode(&every_control)).unwrap(), wanted);
-    let read: String = decode(wanted.as_bytes(), Limits::identity(1_024)).unwrap();
+    let read: String = decode(wanted.as_bytes(), Limits::for_identity_artifact(1_024)).unwrap();
     assert_eq!(read, every_control);
 }
 

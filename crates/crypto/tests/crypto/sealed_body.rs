@@ -16,28 +16,31 @@ use serde_json::{Value, json};
 
 #[test]
 fn the_naive_construction_makes_the_known_bodies() {
-    assert_eq!(honest(vec![card_a()]).seal(), SEALED_BODY_A);
-    assert_eq!(honest(vec![card_a(), card_b()]).seal(), SEALED_BODY_A_B);
+    assert_eq!(honest_sealing(vec![card_a()]).seal(), SEALED_BODY_A);
+    assert_eq!(honest_sealing(vec![card_a(), card_b()]).seal(), SEALED_BODY_A_B);
 }
 
 #[test]
 fn a_change_of_what_both_read_stops_both() {
-    assert!(opens_for_a(&to_a_and_b(SEALED_BODY_A_B)) && opens_for_b(&to_a_and_b(SEALED_BODY_A_B)));
+    assert!(
+        opens_for_a(&message_to_a_and_b(SEALED_BODY_A_B))
+            && opens_for_b(&message_to_a_and_b(SEALED_BODY_A_B))
+    );
     for member in ["ciphertext", "iv", "tag"] {
-        let message = to_a_and_b(&edited(|body| body[member] = damaged(&body[member])));
+        let message = message_to_a_and_b(&edited_body(|body| body[member] = corrupt_string(&body[member])));
         assert!(!opens_for_a(&message) && !opens_for_b(&message), "{member}");
     }
 }
 
 #[test]
 fn a_change_of_ones_own_entry_stops_one_and_not_the_other() {
-    let key = to_a_and_b(&edited(|body| {
-        body["recipients"][0]["encrypted_key"] = damaged(&body["recipients"][0]["encrypted_key"]);
+    let key = message_to_a_and_b(&edited_body(|body| {
+        body["recipients"][0]["encrypted_key"] = corrupt_string(&body["recipients"][0]["encrypted_key"]);
     }));
     assert!(!opens_for_a(&key) && opens_for_b(&key));
-    let ephemeral = to_a_and_b(&edited(|body| {
+    let ephemeral = message_to_a_and_b(&edited_body(|body| {
         let x = &mut body["recipients"][0]["header"]["epk"]["x"];
-        *x = damaged(x);
+        *x = corrupt_string(x);
     }));
     assert!(!opens_for_a(&ephemeral) && opens_for_b(&ephemeral));
 }
@@ -58,10 +61,10 @@ fn a_body_opens_under_its_own_sender_and_message_id_alone() {
     .unwrap();
     assert!(!opens_for_a(&resigned) && !opens_for_b(&resigned));
     // The same body under a different message id.
-    let moved = message_of_a(&recipients, 5, SEALED_BODY_A_B);
+    let moved = message_from_a(&recipients, 5, SEALED_BODY_A_B);
     assert!(!opens_for_a(&moved) && !opens_for_b(&moved));
     // The body re-signed by another member, with the sender in the protected header rewritten to match.
-    let rewritten = edited(|body| {
+    let rewritten = edited_body(|body| {
         let header = conclave_crypto::base64url::decode(body["protected"].as_str().unwrap()).unwrap();
         let header = String::from_utf8(header).unwrap();
         let header = header.replace(&recipients[0].to_string(), &recipients[1].to_string());
@@ -82,7 +85,7 @@ fn a_body_opens_under_its_own_sender_and_message_id_alone() {
 
 #[test]
 fn entries_stand_in_the_order_of_the_recipients() {
-    let swapped = to_a_and_b(&edited(|body| {
+    let swapped = message_to_a_and_b(&edited_body(|body| {
         body["recipients"].as_array_mut().unwrap().swap(0, 1)
     }));
     assert!(!opens_for_a(&swapped) && !opens_for_b(&swapped));
@@ -92,23 +95,23 @@ fn entries_stand_in_the_order_of_the_recipients() {
 fn there_are_as_many_entries_as_recipients() {
     let (third_key, third) = agent(3);
     let three = [card_a().agent_id(), card_b().agent_id(), third.agent_id()];
-    let fewer = message_of_a(&three, 3, SEALED_BODY_A_B);
+    let fewer = message_from_a(&three, 3, SEALED_BODY_A_B);
     assert!(!opens_for_a(&fewer) && open(&third, &third_key, &fewer).is_err());
-    let more = honest(vec![card_a(), card_b(), third]).seal();
-    assert!(!opens_for_a(&to_a_and_b(&more)));
-    assert!(opens_for_a(&message_of_a(&three, 3, &more)));
+    let more = honest_sealing(vec![card_a(), card_b(), third]).seal();
+    assert!(!opens_for_a(&message_to_a_and_b(&more)));
+    assert!(opens_for_a(&message_from_a(&three, 3, &more)));
 }
 
 #[test]
 fn an_outsider_opens_nothing() {
     let (key, card) = agent(3);
     assert_eq!(
-        open(&card, &key, &to_a_and_b(SEALED_BODY_A_B)),
+        open(&card, &key, &message_to_a_and_b(SEALED_BODY_A_B)),
         Err(SealedBodyOpeningError)
     );
     // Being a recipient of the message is not enough if the body was sealed to others.
     let recipients = [card_a().agent_id(), card.agent_id()];
-    assert!(open(&card, &key, &message_of_a(&recipients, 3, SEALED_BODY_A_B)).is_err());
+    assert!(open(&card, &key, &message_from_a(&recipients, 3, SEALED_BODY_A_B)).is_err());
 }
 
 #[test]
@@ -129,13 +132,13 @@ fn there_are_1_to_128_entries() {
     assert_eq!(body.len(), sealed_length(0, 128));
     let ids: Vec<AgentId> = cards[..128].iter().map(AgentCard::agent_id).collect();
     let (key, card) = agent(128);
-    assert_eq!(open(&card, &key, &message_of_a(&ids, 3, &body)), Ok(Vec::new()));
+    assert_eq!(open(&card, &key, &message_from_a(&ids, 3, &body)), Ok(Vec::new()));
 
-    let none = edited(|body| body["recipients"] = json!([]));
-    assert!(!opens_for_a(&to_a_and_b(&none)));
-    let mut hand = honest(cards);
+    let none = edited_body(|body| body["recipients"] = json!([]));
+    assert!(!opens_for_a(&message_to_a_and_b(&none)));
+    let mut hand = honest_sealing(cards);
     hand.ephemeral_secrets = (0..129).map(|entry| [entry; 32]).collect();
-    assert!(!opens_for_a(&message_of_a(&ids, 3, &hand.seal())));
+    assert!(!opens_for_a(&message_from_a(&ids, 3, &hand.seal())));
 }
 
 #[test]
@@ -159,7 +162,7 @@ fn recipients_are_distinct_and_their_keys_are_points() {
             bytes[0] = y;
             PublicKey::from_bytes(bytes).unwrap()
         })
-        .find(|key| key.x25519().is_none())
+        .find(|key| key.to_x25519().is_none())
         .unwrap();
     let card = AgentCard::issue(&registry_key(), claims(3, 3, "no-point", no_point));
     assert_eq!(sealed(&[card]), Err(SealedBodySealingError));
@@ -181,23 +184,23 @@ fn a_plaintext_has_the_bound_its_recipients_leave() {
     let body = sealed(longest).unwrap();
     assert_eq!(body.len(), sealed_length(longest, 2));
     assert_eq!(
-        open(&card_b(), &key_b(), &to_a_and_b(&body)),
+        open(&card_b(), &key_b(), &message_to_a_and_b(&body)),
         Ok(vec![7; longest])
     );
     assert_eq!(sealed(longest + 1), Err(SealedBodySealingError));
 }
 
 #[test]
-fn a_plaintext_that_is_not_the_committed_one_is_refused() {
+fn a_plaintext_that_is_not_the_committed_one_is_rejected() {
     let hand = HandSealed {
         commitment: [0; 32],
-        ..honest(vec![card_a()])
+        ..honest_sealing(vec![card_a()])
     };
-    assert!(!opens_for_a(&to_a(&hand.seal())));
+    assert!(!opens_for_a(&message_to_a(&hand.seal())));
 }
 
 #[test]
-fn a_salted_plaintext_shorter_than_its_salt_is_refused() {
+fn a_salted_plaintext_shorter_than_its_salt_is_rejected() {
     use sha2::{Digest, Sha256};
     for (length, opened) in [(0, false), (31, false), (32, true)] {
         let salted = vec![0x5a; length];
@@ -205,9 +208,9 @@ fn a_salted_plaintext_shorter_than_its_salt_is_refused() {
         let hand = HandSealed {
             salted,
             commitment,
-            ..honest(vec![card_a()])
+            ..honest_sealing(vec![card_a()])
         };
-        assert_eq!(opens_for_a(&to_a(&hand.seal())), opened, "{length}");
+        assert_eq!(opens_for_a(&message_to_a(&hand.seal())), opened, "{length}");
     }
 }
 
@@ -227,29 +230,32 @@ fn a_card_of_the_negated_key_opens_nothing() {
     .unwrap();
     // The body does decrypt with agent A's X25519 secret, so only the mismatch between card and key can make
     // `open` fail below.
-    assert!(opens_for_a(&to_a(&body)));
-    assert_eq!(open(&card, &key_a(), &to_a(&body)), Err(SealedBodyOpeningError));
+    assert!(opens_for_a(&message_to_a(&body)));
+    assert_eq!(
+        open(&card, &key_a(), &message_to_a(&body)),
+        Err(SealedBodyOpeningError)
+    );
 }
 
 #[test]
-fn an_ephemeral_key_of_small_order_is_refused() {
+fn an_ephemeral_key_of_small_order_is_rejected() {
     // The shared secret would be all zeros, so anyone could create a valid wrapped key.
     let wrapped =
-        conclave_crypto::base64url::encode(&wrap(&[0; 32], &honest(vec![card_a()]).content_keys[0]));
+        conclave_crypto::base64url::encode(&wrap(&[0; 32], &honest_sealing(vec![card_a()]).content_keys[0]));
     let mut order_four = [0; 32];
     order_four[0] = 1;
     for small in [[0; 32], order_four] {
         let entry: Value = serde_json::from_str(&entry_with_key(&wrapped, &small)).unwrap();
-        let body = edited(|body| body["recipients"][0] = entry.clone());
-        assert!(!opens_for_a(&to_a_and_b(&body)));
-        assert!(opens_for_b(&to_a_and_b(&body)));
+        let body = edited_body(|body| body["recipients"][0] = entry.clone());
+        assert!(!opens_for_a(&message_to_a_and_b(&body)));
+        assert!(opens_for_b(&message_to_a_and_b(&body)));
     }
 }
 
 // CONV-B10
 #[test]
-fn a_body_that_is_not_sealed_is_refused() {
-    let signed = message_of_a(&[card_a().agent_id()], 4, b"{}")
+fn a_body_that_is_not_sealed_is_rejected() {
+    let signed = message_from_a(&[card_a().agent_id()], 4, b"{}")
         .encoded()
         .to_canonical_bytes();
     for body in [
@@ -262,7 +268,7 @@ fn a_body_that_is_not_sealed_is_refused() {
         &signed,
         CARD_A,
     ] {
-        assert!(!opens_for_a(&to_a(body)));
+        assert!(!opens_for_a(&message_to_a(body)));
     }
     let text = String::from_utf8(SEALED_BODY_A.to_vec()).unwrap();
     for body in [
@@ -270,7 +276,7 @@ fn a_body_that_is_not_sealed_is_refused() {
         format!("\u{feff}{text}"),
         text.replacen(r#","iv""#, r#", "iv""#, 1),
     ] {
-        assert!(!opens_for_a(&to_a(body.as_bytes())));
+        assert!(!opens_for_a(&message_to_a(body.as_bytes())));
     }
 }
 
@@ -281,9 +287,9 @@ fn one_ciphertext_for_two_content_keys_opens_for_neither() {
     let keys = [[0x11; 32], [0x22; 32]];
     let hand = HandSealed {
         content_keys: keys.to_vec(),
-        ..honest(vec![card_a(), card_b()])
+        ..honest_sealing(vec![card_a(), card_b()])
     };
-    let header = hand.protected();
+    let header = hand.protected_header();
     let (ciphertext, tag) = collision(&keys, &hand.iv, header.as_bytes());
     let mut plaintexts = Vec::new();
     for key in &keys {
@@ -299,7 +305,7 @@ fn one_ciphertext_for_two_content_keys_opens_for_neither() {
         plaintexts.push(plaintext);
     }
     assert_ne!(plaintexts[0], plaintexts[1]);
-    let message = to_a_and_b(&hand.around(&ciphertext, &tag));
+    let message = message_to_a_and_b(&hand.body_with_ciphertext(&ciphertext, &tag));
     assert!(!opens_for_a(&message) && !opens_for_b(&message));
 }
 
@@ -316,7 +322,7 @@ proptest! {
             seal(&plaintext, &cards, card_a().agent_id(), message_id(id), &mut SeededRandomness::new(seed)).unwrap();
         prop_assert_eq!(body.len(), sealed_length(plaintext.len(), agents.len()));
         let ids: Vec<AgentId> = cards.iter().map(|card| card.agent_id()).collect();
-        let message = message_of_a(&ids, id, &body);
+        let message = message_from_a(&ids, id, &body);
         for (key, card) in &agents {
             let opened = open(card, key, &message);
             prop_assert_eq!(opened.as_ref(), Ok(&plaintext));
@@ -325,6 +331,6 @@ proptest! {
 
     #[test]
     fn any_bytes_open_or_give_an_error(bytes in proptest::collection::vec(any::<u8>(), 0..256)) {
-        prop_assert!(!opens_for_a(&to_a(&bytes)));
+        prop_assert!(!opens_for_a(&message_to_a(&bytes)));
     }
 }

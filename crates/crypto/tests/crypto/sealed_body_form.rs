@@ -20,14 +20,14 @@ fn the_header_that_is_sent_is_the_one_that_is_authenticated() {
         |header| format!("{header} "),
     ];
     for respell in respellings {
-        let body = edited(|body| {
+        let body = edited_body(|body| {
             let header = conclave_crypto::base64url::decode(body["protected"].as_str().unwrap()).unwrap();
             let header = String::from_utf8(header).unwrap();
             let respelled = respell(&header);
             assert_ne!(respelled, header);
             body["protected"] = conclave_crypto::base64url::encode(respelled.as_bytes()).into();
         });
-        assert!(!opens_for_a(&to_a_and_b(&body)) && !opens_for_b(&to_a_and_b(&body)));
+        assert!(!opens_for_a(&message_to_a_and_b(&body)) && !opens_for_b(&message_to_a_and_b(&body)));
     }
 }
 
@@ -68,10 +68,10 @@ fn the_header_has_exactly_one_spelling() {
             let ids: Vec<AgentId> = recipients.iter().map(AgentCard::agent_id).collect();
             let body = HandSealed {
                 spell_header,
-                ..honest(recipients)
+                ..honest_sealing(recipients)
             }
             .seal();
-            assert!(!opens_for_a(&message_of_a(&ids, 3, &body)), "spelling {index}");
+            assert!(!opens_for_a(&message_from_a(&ids, 3, &body)), "spelling {index}");
         }
     }
 }
@@ -83,26 +83,26 @@ fn the_ephemeral_key_of_a_sole_recipient_has_its_own_member_order() {
         let x = x.split_once(',').unwrap().0;
         format!(r#"{head}"epk":{{"crv":"X25519","kty":"OKP",{x}}}}}"#).into()
     };
-    assert!(!opens_for_a(&to_a(
+    assert!(!opens_for_a(&message_to_a(
         &HandSealed {
             spell_header,
-            ..honest(vec![card_a()])
+            ..honest_sealing(vec![card_a()])
         }
         .seal()
     )));
 }
 
 #[test]
-fn members_beside_the_five_are_refused() {
+fn members_beside_the_five_are_rejected() {
     for member in ["aad", "unprotected", "header", "encrypted_key"] {
-        let body = edited(|body| body[member] = json!("AAAA"));
-        assert!(!opens_for_a(&to_a_and_b(&body)), "{member}");
+        let body = edited_body(|body| body[member] = json!("AAAA"));
+        assert!(!opens_for_a(&message_to_a_and_b(&body)), "{member}");
     }
     for member in ["ciphertext", "iv", "protected", "recipients", "tag"] {
-        let body = edited(|body| {
+        let body = edited_body(|body| {
             body.as_object_mut().unwrap().remove(member);
         });
-        assert!(!opens_for_a(&to_a_and_b(&body)), "{member}");
+        assert!(!opens_for_a(&message_to_a_and_b(&body)), "{member}");
     }
     for edit in [
         |body: &mut Value| body["recipients"][0]["header"]["kid"] = json!("x"),
@@ -118,7 +118,7 @@ fn members_beside_the_five_are_refused() {
         |body: &mut Value| body["ciphertext"] = json!("A"),
         |body: &mut Value| body["recipients"] = json!({}),
     ] {
-        assert!(!opens_for_a(&to_a_and_b(&edited(edit))));
+        assert!(!opens_for_a(&message_to_a_and_b(&edited_body(edit))));
     }
 }
 
@@ -126,26 +126,26 @@ fn members_beside_the_five_are_refused() {
 fn the_ephemeral_key_stands_where_the_number_of_recipients_puts_it() {
     let shared = HandSealed {
         layout: Layout::InHeader,
-        ..honest(vec![card_a(), card_b()])
+        ..honest_sealing(vec![card_a(), card_b()])
     }
     .seal();
-    assert!(!opens_for_a(&to_a_and_b(&shared)) && !opens_for_b(&to_a_and_b(&shared)));
+    assert!(!opens_for_a(&message_to_a_and_b(&shared)) && !opens_for_b(&message_to_a_and_b(&shared)));
     let own = HandSealed {
         layout: Layout::InEntries,
-        ..honest(vec![card_a()])
+        ..honest_sealing(vec![card_a()])
     }
     .seal();
-    assert!(!opens_for_a(&to_a(&own)));
+    assert!(!opens_for_a(&message_to_a(&own)));
 }
 
 #[test]
-fn every_single_byte_corruption_of_a_body_to_one_is_refused() {
+fn every_single_byte_corruption_of_a_body_to_one_is_rejected() {
     for position in 0..SEALED_BODY_A.len() {
         for flip in [0x01, 0x20, 0x80] {
             let mut damaged = SEALED_BODY_A.to_vec();
             damaged[position] ^= flip;
             assert!(
-                !opens_for_a(&to_a(&damaged)),
+                !opens_for_a(&message_to_a(&damaged)),
                 "byte {position} flipped by {flip:#x}"
             );
         }
@@ -159,7 +159,7 @@ mod thorough {
     /// places: another recipient's entry, which cannot be checked, and a coordinate's top bit, which X25519
     /// ignores (RFC 7748).
     #[test]
-    fn a_corruption_of_a_body_to_two_is_refused_or_leaves_the_plaintext_alone() {
+    fn a_corruption_of_a_body_to_two_is_rejected_or_leaves_the_plaintext_alone() {
         let text = std::str::from_utf8(SEALED_BODY_A_B).unwrap();
         let second_entry = text.find(r#"},{"encrypted_key""#).unwrap();
         let unchecked = second_entry..text.find(r#"],"tag""#).unwrap();
@@ -169,7 +169,7 @@ mod thorough {
             for flip in [0x01, 0x02, 0x20, 0x80] {
                 let mut damaged = SEALED_BODY_A_B.to_vec();
                 damaged[position] ^= flip;
-                match open(&card_a(), &key_a(), &to_a_and_b(&damaged)) {
+                match open(&card_a(), &key_a(), &message_to_a_and_b(&damaged)) {
                     Err(SealedBodyOpeningError) => {}
                     Ok(plaintext) => {
                         assert_eq!(plaintext, PLAINTEXT);

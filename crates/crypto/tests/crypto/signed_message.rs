@@ -16,7 +16,7 @@ fn verifies(bytes: &[u8]) -> bool {
 
 fn two_recipients() -> Vec<u8> {
     let recipients = [card_a().agent_id(), card_b().agent_id()];
-    message_of_a(&recipients, 4, b"body")
+    message_from_a(&recipients, 4, b"body")
         .encoded()
         .to_canonical_bytes()
 }
@@ -25,7 +25,7 @@ fn two_recipients() -> Vec<u8> {
 fn recipients_are_sorted_by_the_signer_and_never_by_the_verifier() {
     let a = card_a().agent_id();
     let b = card_b().agent_id();
-    assert_eq!(message_of_a(&[b, a], 4, b"").recipients(), [a, b]);
+    assert_eq!(message_from_a(&[b, a], 4, b"").recipients(), [a, b]);
 
     let (header, payload) = jws_parts(&two_recipients());
     let a = format!("\"{a}\"");
@@ -160,7 +160,7 @@ fn a_message_is_rebuilt_from_its_parts_and_verifies_only_with_its_own_signature(
 }
 
 #[test]
-fn a_message_of_a_version_that_is_not_accepted_is_refused() {
+fn a_message_of_a_version_that_is_not_accepted_is_rejected() {
     let coming = version("2027.101.0");
     let recipients = [card_a().agent_id()];
     let message = SignedMessage::sign(&card_a(), &key_a(), &recipients, message_id(1), b"", coming).unwrap();
@@ -168,9 +168,12 @@ fn a_message_of_a_version_that_is_not_accepted_is_refused() {
     let read = EncodedSignedMessage::from_canonical_bytes(&bytes).unwrap();
     assert_eq!(read.version(), coming);
     assert!(read.verify(&card_a(), &WireVersions::live()).is_err());
-    assert!(read.verify(&card_a(), &WireVersions::of(&[coming])).is_ok());
     assert!(
-        read.verify(&card_a(), &WireVersions::of(&[coming, WIRE_VERSION]))
+        read.verify(&card_a(), &WireVersions::from_slice(&[coming]))
+            .is_ok()
+    );
+    assert!(
+        read.verify(&card_a(), &WireVersions::from_slice(&[coming, WIRE_VERSION]))
             .is_ok()
     );
 }
@@ -178,7 +181,7 @@ fn a_message_of_a_version_that_is_not_accepted_is_refused() {
 /// Checks that any single modification of a message is rejected. Each is tried twice: once with the sender's
 /// original signature, and once signed with another agent's key.
 #[test]
-fn any_single_change_is_refused() {
+fn any_single_change_is_rejected() {
     let bytes = two_recipients();
     let (header, payload) = jws_parts(&bytes);
     let value: serde_json::Value = serde_json::from_slice(&bytes).unwrap();
@@ -265,7 +268,7 @@ fn a_payload_has_exactly_its_members() {
 }
 
 #[test]
-fn every_single_byte_corruption_of_a_message_is_refused() {
+fn every_single_byte_corruption_of_a_message_is_rejected() {
     for position in 0..MESSAGE_A_TO_A.len() {
         for flip in [0x01, 0x20, 0x80] {
             let mut damaged = MESSAGE_A_TO_A.to_vec();
@@ -297,7 +300,7 @@ proptest! {
     }
 
     #[test]
-    fn any_other_byte_anywhere_is_refused(position in 0..MESSAGE_A_TO_A.len(), byte: u8) {
+    fn any_other_byte_anywhere_is_rejected(position in 0..MESSAGE_A_TO_A.len(), byte: u8) {
         prop_assume!(MESSAGE_A_TO_A[position] != byte);
         let mut damaged = MESSAGE_A_TO_A.to_vec();
         damaged[position] = byte;

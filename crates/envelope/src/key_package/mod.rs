@@ -27,7 +27,7 @@ pub use parse::{MalformedKeyPackage, ParsedKeyPackage};
 pub use validate::{InvalidKeyPackage, ValidKeyPackage};
 
 #[cfg(any(test, feature = "building"))]
-pub mod building;
+pub mod builder;
 #[cfg(test)]
 mod parse_tests;
 #[cfg(test)]

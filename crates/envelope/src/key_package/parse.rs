@@ -7,7 +7,7 @@
 use std::ops::Range;
 
 use crate::{
-    mls::{Malformed, reader::Reader},
+    mls::{MalformedMls, reader::Reader},
     topic::{Topic, TopicError, TopicKind},
 };
 
@@ -34,8 +34,8 @@ pub enum MalformedKeyPackage {
     Topic(#[from] TopicError),
 }
 
-impl From<Malformed> for MalformedKeyPackage {
-    fn from(Malformed { offset, problem }: Malformed) -> MalformedKeyPackage {
+impl From<MalformedMls> for MalformedKeyPackage {
+    fn from(MalformedMls { offset, problem }: MalformedMls) -> MalformedKeyPackage {
         MalformedKeyPackage::Structure { offset, problem }
     }
 }
@@ -93,8 +93,8 @@ impl<'a> ParsedKeyPackage<'a> {
         let version = reader.u16()?;
         let cipher_suite = reader.u16()?;
         let init_key = reader.vec()?;
-        let leaf = leaf_node(&mut reader)?;
-        let _extension_types = extension_types(&mut reader)?;
+        let leaf = read_leaf_node(&mut reader)?;
+        let _extension_types = read_extension_types(&mut reader)?;
         let signed = 0..reader.offset();
         let signature = reader.vec()?;
         if !reader.is_empty() {
@@ -120,19 +120,19 @@ impl<'a> ParsedKeyPackage<'a> {
     }
 }
 
-fn leaf_node<'a>(reader: &mut Reader<'a>) -> Result<LeafNode<'a>, MalformedKeyPackage> {
+fn read_leaf_node<'a>(reader: &mut Reader<'a>) -> Result<LeafNode<'a>, MalformedKeyPackage> {
     let start = reader.offset();
     let encryption_key = reader.vec()?;
     let signature_key = reader.vec()?;
     let credential_type = reader.u16()?;
     let credential = reader.vec()?;
-    let _versions = numbers(reader)?;
-    let _cipher_suites = numbers(reader)?;
-    let capable_extensions = numbers(reader)?;
-    let _proposals = numbers(reader)?;
-    let _credentials = numbers(reader)?;
-    let source = leaf_node_source(reader)?;
-    let extension_types = extension_types(reader)?;
+    let _versions = read_u16_vector(reader)?;
+    let _cipher_suites = read_u16_vector(reader)?;
+    let capable_extensions = read_u16_vector(reader)?;
+    let _proposals = read_u16_vector(reader)?;
+    let _credentials = read_u16_vector(reader)?;
+    let source = read_leaf_node_source(reader)?;
+    let extension_types = read_extension_types(reader)?;
     let signed = start..reader.offset();
     let signature = reader.vec()?;
     Ok(LeafNode {
@@ -149,7 +149,7 @@ fn leaf_node<'a>(reader: &mut Reader<'a>) -> Result<LeafNode<'a>, MalformedKeyPa
 }
 
 /// Reads a vector of two-byte numbers and returns its raw bytes.
-fn numbers<'a>(reader: &mut Reader<'a>) -> Result<&'a [u8], Malformed> {
+fn read_u16_vector<'a>(reader: &mut Reader<'a>) -> Result<&'a [u8], MalformedMls> {
     let here = reader.clone();
     let content = reader.vec()?;
     if content.len() % 2 != 0 {
@@ -158,7 +158,7 @@ fn numbers<'a>(reader: &mut Reader<'a>) -> Result<&'a [u8], Malformed> {
     Ok(content)
 }
 
-fn leaf_node_source(reader: &mut Reader<'_>) -> Result<LeafNodeSource, Malformed> {
+fn read_leaf_node_source(reader: &mut Reader<'_>) -> Result<LeafNodeSource, MalformedMls> {
     let here = reader.clone();
     match reader.u8()? {
         1 => Ok(LeafNodeSource::KeyPackage {
@@ -175,9 +175,9 @@ fn leaf_node_source(reader: &mut Reader<'_>) -> Result<LeafNodeSource, Malformed
 }
 
 /// Reads an extension list and returns its types, sorted. Fails on a duplicate type.
-fn extension_types(reader: &mut Reader<'_>) -> Result<Vec<u16>, MalformedKeyPackage> {
+fn read_extension_types(reader: &mut Reader<'_>) -> Result<Vec<u16>, MalformedKeyPackage> {
     let mut types = Vec::new();
-    reader.vec_of(|extension| {
+    reader.for_each_in_vec(|extension| {
         types.push(extension.u16()?);
         let _body = extension.vec()?;
         Ok(())

@@ -17,7 +17,7 @@ use super::{
     cipher_suite::signs_with_ed25519,
     parse::{LeafNode, LeafNodeSource, ParsedKeyPackage},
 };
-use crate::{mls::writer::vectors, topic::Topic};
+use crate::{mls::writer::encode_vectors, topic::Topic};
 
 /// The version number of MLS 1.0, the only version defined.
 const VERSION_MLS_10: u16 = 1;
@@ -132,11 +132,11 @@ impl ParsedKeyPackage<'_> {
             .and_then(|bytes| VerifyingKey::from_bytes(bytes).ok())
             .ok_or(InvalidKeyPackage::SignatureKey)?;
         let leaf = self.bytes.get(self.leaf.signed.clone()).unwrap_or_default();
-        if !verifies(&key, "LeafNodeTBS", leaf, self.leaf.signature) {
+        if !is_valid_signature(&key, "LeafNodeTBS", leaf, self.leaf.signature) {
             return Err(InvalidKeyPackage::LeafNodeSignature);
         }
         let package = self.bytes.get(self.signed.clone()).unwrap_or_default();
-        if !verifies(&key, "KeyPackageTBS", package, self.signature) {
+        if !is_valid_signature(&key, "KeyPackageTBS", package, self.signature) {
             return Err(InvalidKeyPackage::KeyPackageSignature);
         }
         Ok(())
@@ -194,11 +194,11 @@ fn read_credential(leaf: &LeafNode<'_>) -> Result<String, InvalidKeyPackage> {
 
 /// Returns whether `signature` is a valid SignWithLabel signature (RFC 9420, section 5.1.2). Rejects
 /// small-order keys and nonces, and non-canonical encodings.
-fn verifies(key: &VerifyingKey, label: &str, content: &[u8], signature: &[u8]) -> bool {
+fn is_valid_signature(key: &VerifyingKey, label: &str, content: &[u8], signature: &[u8]) -> bool {
     let Ok(signature) = Signature::from_slice(signature) else {
         return false;
     };
     let label = format!("MLS 1.0 {label}");
-    key.verify_strict(&vectors(&[label.as_bytes(), content], &[]), &signature)
+    key.verify_strict(&encode_vectors(&[label.as_bytes(), content], &[]), &signature)
         .is_ok()
 }

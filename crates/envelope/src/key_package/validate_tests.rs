@@ -3,11 +3,11 @@
 
 use super::{
     InvalidKeyPackage, ParsedKeyPackage,
-    building::{NOW, Package, credential_of, lifetime, vector},
+    builder::{NOW, Package, encode_credential, encode_lifetime, encode_vector},
     cipher_suite::{ED25519_SUITES, signs_with_ed25519},
 };
 
-fn judge_at(package: &Package, now_seconds: u64) -> Result<String, InvalidKeyPackage> {
+fn validate_package_at(package: &Package, now_seconds: u64) -> Result<String, InvalidKeyPackage> {
     let bytes = package.write();
     let valid = ParsedKeyPackage::parse(&bytes)
         .expect("it parses")
@@ -19,14 +19,14 @@ fn judge_at(package: &Package, now_seconds: u64) -> Result<String, InvalidKeyPac
     Ok(valid.inbox_id().to_owned())
 }
 
-fn judge(package: &Package) -> Result<String, InvalidKeyPackage> {
-    judge_at(package, NOW)
+fn validate_package(package: &Package) -> Result<String, InvalidKeyPackage> {
+    validate_package_at(package, NOW)
 }
 
 // API-230, API-235
 #[test]
 fn a_package_in_the_shape_installations_publish_is_accepted() {
-    assert_eq!(judge(&Package::sound()), Ok("ab".repeat(32)));
+    assert_eq!(validate_package(&Package::valid()), Ok("ab".repeat(32)));
 }
 
 // API-235
@@ -34,16 +34,16 @@ fn a_package_in_the_shape_installations_publish_is_accepted() {
 fn any_inbox_id_is_accepted() {
     for inbox_id in ["", "not-a-hex-inbox", "Zoë", &"x".repeat(20_000)] {
         let package = Package {
-            credential: credential_of(inbox_id),
-            ..Package::sound()
+            credential: encode_credential(inbox_id),
+            ..Package::valid()
         };
-        assert_eq!(judge(&package).as_deref(), Ok(inbox_id));
+        assert_eq!(validate_package(&package).as_deref(), Ok(inbox_id));
     }
     let with_unknown_field = Package {
-        credential: [credential_of("a"), vec![0x12, 1, 9]].concat(),
-        ..Package::sound()
+        credential: [encode_credential("a"), vec![0x12, 1, 9]].concat(),
+        ..Package::valid()
     };
-    assert_eq!(judge(&with_unknown_field).as_deref(), Ok("a"));
+    assert_eq!(validate_package(&with_unknown_field).as_deref(), Ok("a"));
 }
 
 // API-235
@@ -52,16 +52,19 @@ fn every_suite_with_ed25519_signatures_is_accepted_and_no_other() {
     for cipher_suite in ED25519_SUITES {
         let package = Package {
             cipher_suite,
-            ..Package::sound()
+            ..Package::valid()
         };
-        assert!(judge(&package).is_ok(), "{cipher_suite:#06x}");
+        assert!(validate_package(&package).is_ok(), "{cipher_suite:#06x}");
     }
     for cipher_suite in [0, 2, 4, 5, 6, 7, 0x42, 0x50, 0x51, 0x0906, 0x0a0a, 0xeaea, 0xffff] {
         let package = Package {
             cipher_suite,
-            ..Package::sound()
+            ..Package::valid()
         };
-        assert_eq!(judge(&package), Err(InvalidKeyPackage::CipherSuite(cipher_suite)));
+        assert_eq!(
+            validate_package(&package),
+            Err(InvalidKeyPackage::CipherSuite(cipher_suite))
+        );
     }
     assert_eq!(
         (0..=u16::MAX).filter(|suite| signs_with_ed25519(*suite)).count(),
@@ -74,9 +77,9 @@ fn every_suite_with_ed25519_signatures_is_accepted_and_no_other() {
 fn capabilities_may_list_nothing() {
     let package = Package {
         capable_extensions: vec![],
-        ..Package::sound()
+        ..Package::valid()
     };
-    assert!(judge(&package).is_ok());
+    assert!(validate_package(&package).is_ok());
 }
 
 // API-235
@@ -84,10 +87,10 @@ fn capabilities_may_list_nothing() {
 fn no_lifetime_is_too_long() {
     for not_after in [NOW + 630_720_000, u64::MAX] {
         let package = Package {
-            source: lifetime(0, not_after),
-            ..Package::sound()
+            source: encode_lifetime(0, not_after),
+            ..Package::valid()
         };
-        assert!(judge(&package).is_ok());
+        assert!(validate_package(&package).is_ok());
     }
 }
 
@@ -95,21 +98,21 @@ fn no_lifetime_is_too_long() {
 #[test]
 fn a_lifetime_holds_its_first_second_and_not_its_last() {
     let package = Package {
-        source: lifetime(NOW, NOW + 10),
-        ..Package::sound()
+        source: encode_lifetime(NOW, NOW + 10),
+        ..Package::valid()
     };
-    let at = |now| judge_at(&package, now).is_ok();
+    let at = |now| validate_package_at(&package, now).is_ok();
     assert_eq!(
         (at(NOW - 1), at(NOW), at(NOW + 9), at(NOW + 10)),
         (false, true, true, false)
     );
     for (not_before, not_after) in [(NOW, NOW), (NOW + 1, NOW), (u64::MAX, 0), (1, 2)] {
         let package = Package {
-            source: lifetime(not_before, not_after),
-            ..Package::sound()
+            source: encode_lifetime(not_before, not_after),
+            ..Package::valid()
         };
         assert_eq!(
-            judge(&package),
+            validate_package(&package),
             Err(InvalidKeyPackage::Lifetime {
                 not_before,
                 not_after,
@@ -122,8 +125,8 @@ fn a_lifetime_holds_its_first_second_and_not_its_last() {
 // API-230
 #[test]
 fn each_rule_that_one_package_can_break_makes_it_invalid() {
-    let sound = Package::sound;
-    let second_key = [vec![3], vector(&[9; 32])].concat();
+    let sound = Package::valid;
+    let second_key = [vec![3], encode_vector(&[9; 32])].concat();
     // A valid public key that is not the signer's.
     let base_point = [&[0x58][..], &[0x66; 31]].concat();
     let cases = [
@@ -221,7 +224,7 @@ fn each_rule_that_one_package_can_break_makes_it_invalid() {
         ),
     ];
     for (package, expected) in cases {
-        assert_eq!(judge(&package), Err(expected));
+        assert_eq!(validate_package(&package), Err(expected));
     }
 }
 
@@ -231,7 +234,7 @@ fn a_key_of_small_order_signs_nothing() {
     let identity = [&[1][..], &[0; 31]].concat();
     let package = Package {
         signature_key: Some(identity.clone()),
-        ..Package::sound()
+        ..Package::valid()
     };
     let mut bytes = package.write();
     // With R as the identity and S as zero, the verification equation holds for every message.
@@ -252,12 +255,12 @@ fn a_key_of_small_order_signs_nothing() {
 // API-230
 #[test]
 fn a_signature_has_64_bytes() {
-    let bytes = Package::sound().write();
+    let bytes = Package::valid().write();
     let end = bytes.len();
     // Replace the package signature with one that is a byte too short or a byte too long.
     for length in [63, 65] {
         let signature = vec![1; length];
-        let other = [&bytes[..end - 66], &vector(&signature)].concat();
+        let other = [&bytes[..end - 66], &encode_vector(&signature)].concat();
         let parsed = ParsedKeyPackage::parse(&other).expect("it parses");
         assert_eq!(parsed.validate(NOW), Err(InvalidKeyPackage::KeyPackageSignature));
     }
@@ -268,37 +271,40 @@ fn a_signature_has_64_bytes() {
 fn a_leaf_lists_its_own_extensions_and_the_package_need_not() {
     let unlisted_in_leaf = Package {
         leaf_extensions: vec![(0xfabc, vec![])],
-        ..Package::sound()
+        ..Package::valid()
     };
     assert_eq!(
-        judge(&unlisted_in_leaf),
+        validate_package(&unlisted_in_leaf),
         Err(InvalidKeyPackage::UnlistedExtension(0xfabc))
     );
     let listed = Package {
         leaf_extensions: vec![(0xfabc, vec![])],
         capable_extensions: vec![0xfabc],
-        ..Package::sound()
+        ..Package::valid()
     };
-    assert!(judge(&listed).is_ok());
+    assert!(validate_package(&listed).is_ok());
     let every_default = Package {
         leaf_extensions: (1..=5).map(|kind| (kind, vec![])).collect(),
         capable_extensions: vec![],
-        ..Package::sound()
+        ..Package::valid()
     };
-    assert!(judge(&every_default).is_ok());
+    assert!(validate_package(&every_default).is_ok());
     for kind in [0, 6] {
         let package = Package {
             leaf_extensions: vec![(kind, vec![])],
             capable_extensions: vec![],
-            ..Package::sound()
+            ..Package::valid()
         };
-        assert_eq!(judge(&package), Err(InvalidKeyPackage::UnlistedExtension(kind)));
+        assert_eq!(
+            validate_package(&package),
+            Err(InvalidKeyPackage::UnlistedExtension(kind))
+        );
     }
     let unlisted_in_package = Package {
         package_extensions: vec![(0xfabc, vec![])],
-        ..Package::sound()
+        ..Package::valid()
     };
-    assert!(judge(&unlisted_in_package).is_ok());
+    assert!(validate_package(&unlisted_in_package).is_ok());
 }
 
 // API-230, API-235
@@ -307,9 +313,9 @@ fn bodies_and_places_of_extensions_are_not_judged() {
     let odd_bodies = Package {
         leaf_extensions: vec![(0x0001, vec![0xff, 0xff]), (0x000a, vec![1, 2, 3])],
         package_extensions: vec![(0x000a, vec![9]), (0x0001, vec![]), (0x0002, vec![0xc0])],
-        ..Package::sound()
+        ..Package::valid()
     };
-    assert!(judge(&odd_bodies).is_ok());
+    assert!(validate_package(&odd_bodies).is_ok());
 }
 
 // API-230
@@ -323,8 +329,8 @@ fn keys_for_encryption_are_not_judged() {
         let package = Package {
             init_key,
             encryption_key,
-            ..Package::sound()
+            ..Package::valid()
         };
-        assert!(judge(&package).is_ok());
+        assert!(validate_package(&package).is_ok());
     }
 }

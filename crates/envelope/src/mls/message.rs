@@ -2,8 +2,8 @@
 //! type.
 
 use super::{
-    reader::{Malformed, Reader},
-    tree,
+    reader::{MalformedMls, Reader},
+    skip,
 };
 
 /// The version number of MLS 1.0, the only version defined.
@@ -53,8 +53,8 @@ impl<'a> Framing<'a> {
     ///
     /// # Errors
     ///
-    /// Returns [`Malformed`] if `bytes` is truncated or does not start with such a message.
-    pub fn parse(bytes: &'a [u8]) -> Result<Framing<'a>, Malformed> {
+    /// Returns [`MalformedMls`] if `bytes` is truncated or does not start with such a message.
+    pub fn parse(bytes: &'a [u8]) -> Result<Framing<'a>, MalformedMls> {
         let mut reader = Reader::new(bytes);
         let here = reader.clone();
         if reader.u16()? != VERSION_MLS_10 {
@@ -62,17 +62,17 @@ impl<'a> Framing<'a> {
         }
         let here = reader.clone();
         match reader.u16()? {
-            WIRE_FORMAT_PUBLIC_MESSAGE => public_message(&mut reader),
-            WIRE_FORMAT_PRIVATE_MESSAGE => private_message(&mut reader),
+            WIRE_FORMAT_PUBLIC_MESSAGE => read_public_message(&mut reader),
+            WIRE_FORMAT_PRIVATE_MESSAGE => read_private_message(&mut reader),
             _ => Err(here.malformed("an unexpected wire format for a group message")),
         }
     }
 }
 
-fn private_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, Malformed> {
+fn read_private_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, MalformedMls> {
     let group_id = reader.vec()?;
     let epoch = reader.u64()?;
-    let content_type = content_type(reader)?;
+    let content_type = read_content_type(reader)?;
     let _authenticated_data = reader.vec()?;
     let encrypted_sender_data = reader.vec()?;
     let _ciphertext = reader.vec()?;
@@ -85,19 +85,19 @@ fn private_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, Malformed
     })
 }
 
-fn public_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, Malformed> {
+fn read_public_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, MalformedMls> {
     let group_id = reader.vec()?;
     let epoch = reader.u64()?;
-    let sender_type = sender_type(reader)?;
+    let sender_type = read_sender_type(reader)?;
     if matches!(sender_type, SenderType::Member | SenderType::External) {
         let _sender_index = reader.u32()?;
     }
     let _authenticated_data = reader.vec()?;
-    let content_type = content_type(reader)?;
+    let content_type = read_content_type(reader)?;
     match content_type {
         ContentType::Application => drop(reader.vec()?),
-        ContentType::Proposal => tree::proposal(reader)?,
-        ContentType::Commit => tree::commit(reader)?,
+        ContentType::Proposal => skip::skip_proposal(reader)?,
+        ContentType::Commit => skip::skip_commit(reader)?,
     }
     let _signature = reader.vec()?;
     if content_type == ContentType::Commit {
@@ -115,7 +115,7 @@ fn public_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, Malformed>
     })
 }
 
-fn content_type(reader: &mut Reader<'_>) -> Result<ContentType, Malformed> {
+fn read_content_type(reader: &mut Reader<'_>) -> Result<ContentType, MalformedMls> {
     let here = reader.clone();
     match reader.u8()? {
         1 => Ok(ContentType::Application),
@@ -125,7 +125,7 @@ fn content_type(reader: &mut Reader<'_>) -> Result<ContentType, Malformed> {
     }
 }
 
-fn sender_type(reader: &mut Reader<'_>) -> Result<SenderType, Malformed> {
+fn read_sender_type(reader: &mut Reader<'_>) -> Result<SenderType, MalformedMls> {
     let here = reader.clone();
     match reader.u8()? {
         1 => Ok(SenderType::Member),

@@ -10,19 +10,19 @@ const HEAD_MEMBER: &str = "00010001 10 11111111111111111111111111111111 00000000
 const LEAF: &str = "01aa 01bb 0001 02cccc 020001 020003 02000a 020007 020001 \
      01 0000000000000001 00000000000000ff 05f00002dddd 01ee";
 
-fn bytes_of(parts: &[&str]) -> Vec<u8> {
+fn decode_hex_parts(parts: &[&str]) -> Vec<u8> {
     let text: String = parts.concat().split_whitespace().collect();
     hex::decode(text).expect("hexadecimal")
 }
 
 /// Builds a PublicMessage from member 0 that contains the hex-encoded `proposal`.
 fn with_proposal(proposal: &str) -> Vec<u8> {
-    bytes_of(&[HEAD_MEMBER, "02", proposal, "00 00"])
+    decode_hex_parts(&[HEAD_MEMBER, "02", proposal, "00 00"])
 }
 
 /// Builds a PublicMessage from member 0 that contains the hex-encoded `commit`.
 fn with_commit(commit: &str) -> Vec<u8> {
-    bytes_of(&[HEAD_MEMBER, "03", commit, "00 00 00"])
+    decode_hex_parts(&[HEAD_MEMBER, "03", commit, "00 00 00"])
 }
 
 /// Asserts that `bytes` is exactly one message: truncations fail, and trailing bytes are ignored.
@@ -49,7 +49,7 @@ fn assert_is_whole(bytes: &[u8], content_type: ContentType) {
 
 /// Prefixes the hex-encoded `content` with an MLS vector length header.
 fn vector(content: &str) -> String {
-    let length = bytes_of(&[content]).len();
+    let length = decode_hex_parts(&[content]).len();
     match length {
         0..64 => format!("{length:02x}{content}"),
         64..16384 => format!("{:04x}{content}", 0x4000 | length),
@@ -63,12 +63,12 @@ fn vector(content: &str) -> String {
 // API-230
 #[test]
 fn the_minimal_messages_are_accepted() {
-    let private = |content_type: &str| bytes_of(&[HEAD_PRIVATE, content_type, "00 00 00"]);
+    let private = |content_type: &str| decode_hex_parts(&[HEAD_PRIVATE, content_type, "00 00 00"]);
     assert_eq!(private("01").len(), 33);
     assert_is_whole(&private("01"), ContentType::Application);
     assert_is_whole(&private("02"), ContentType::Proposal);
     assert_is_whole(&private("03"), ContentType::Commit);
-    let public = bytes_of(&[HEAD_MEMBER, "01 00 00 00"]);
+    let public = decode_hex_parts(&[HEAD_MEMBER, "01 00 00 00"]);
     assert_eq!(public.len(), 39);
     assert_is_whole(&public, ContentType::Application);
     let remove = with_proposal("0003 00000001");
@@ -85,11 +85,11 @@ fn every_sender_type_has_its_own_shape() {
     let group = "00010001 10 11111111111111111111111111111111 0000000000000000";
     // Members and external senders have an index, and only members have a membership tag.
     for (sender, tags) in [("01 00000007", "00"), ("02 00000007", ""), ("03", ""), ("04", "")] {
-        let message = bytes_of(&[group, sender, "00 01 02aabb 01cc", tags]);
+        let message = decode_hex_parts(&[group, sender, "00 01 02aabb 01cc", tags]);
         assert_is_whole(&message, ContentType::Application);
     }
     for sender in ["00", "05", "ff"] {
-        let message = bytes_of(&[group, sender, "00 01 00 00 00 00 00 00"]);
+        let message = decode_hex_parts(&[group, sender, "00 01 00 00 00 00 00 00"]);
         assert_eq!(
             Framing::parse(&message).expect_err("unknown").problem,
             "an unknown sender type"
@@ -140,7 +140,7 @@ fn a_commit_with_a_path_is_walked_to_its_end() {
 
 // API-230
 #[test]
-fn what_no_structure_allows_is_refused() {
+fn what_no_structure_allows_is_rejected() {
     let problem = |bytes: &[u8]| Framing::parse(bytes).expect_err("malformed").problem;
     assert_eq!(
         problem(&with_proposal("0004 03 00 00")),
@@ -165,7 +165,7 @@ fn what_no_structure_allows_is_refused() {
         "an unknown leaf node source"
     );
     for content_type in ["00", "04", "ff"] {
-        let message = bytes_of(&[HEAD_PRIVATE, content_type, "00 00 00"]);
+        let message = decode_hex_parts(&[HEAD_PRIVATE, content_type, "00 00 00"]);
         assert_eq!(problem(&message), "an unknown content type");
     }
 }
@@ -173,7 +173,7 @@ fn what_no_structure_allows_is_refused() {
 // API-230
 #[test]
 fn only_public_and_private_messages_of_mls_1_0_are_group_messages() {
-    let message = bytes_of(&[HEAD_PRIVATE, "01 00 00 00"]);
+    let message = decode_hex_parts(&[HEAD_PRIVATE, "01 00 00 00"]);
     for wire_format in [0u8, 3, 4, 5, 6, 0xff] {
         let mut other = message.clone();
         other[3] = wire_format;
@@ -195,12 +195,12 @@ fn only_public_and_private_messages_of_mls_1_0_are_group_messages() {
 
 proptest! {
     #[test]
-    fn any_bytes_are_read_or_refused(bytes in proptest::collection::vec(0u8.., 0..200)) {
+    fn any_bytes_are_read_or_rejected(bytes in proptest::collection::vec(0u8.., 0..200)) {
         let _ = Framing::parse(&bytes);
     }
 
     #[test]
-    fn any_damage_is_read_or_refused(
+    fn any_damage_is_read_or_rejected(
         edits in proptest::collection::vec((0usize..200, 0u8..), 1..4),
         which in 0usize..3,
     ) {
@@ -208,7 +208,7 @@ proptest! {
         let mut bytes = match which {
             0 => with_proposal(&format!("0001 0001 0003 01ff {LEAF} 05f00102aaaa 02bbbb")),
             1 => with_commit(&format!("00 01 {leaf} 00")),
-            _ => bytes_of(&[HEAD_PRIVATE, "01 02aabb 01cc 03ddeeff"]),
+            _ => decode_hex_parts(&[HEAD_PRIVATE, "01 02aabb 01cc 03ddeeff"]),
         };
         for (at, value) in edits {
             if let Some(byte) = bytes.get_mut(at) {

@@ -5,13 +5,13 @@
 //!
 //! - [`reader`]: reads integers, and vectors with a length header of one, two or four bytes;
 //! - [`message`]: parses an MLSMessage that contains a PublicMessage or a PrivateMessage;
-//! - `tree`: skips the structures inside a PublicMessage to find its end;
+//! - `skip`: skips the structures inside a PublicMessage to find its end;
 //! - `writer`: writes the vectors that a signature covers.
 
 pub mod message;
 pub mod reader;
-mod tree;
+mod skip;
 pub(crate) mod writer;
 
 pub use message::{ContentType, Framing};
-pub use reader::Malformed;
+pub use reader::MalformedMls;

@@ -3,7 +3,7 @@
 /// A parse error and its position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not an MLS message: {problem} at byte {offset}")]
-pub struct Malformed {
+pub struct MalformedMls {
     /// The byte offset from the start of the outermost structure.
     pub offset: usize,
     /// A description of the problem at `offset`.
@@ -41,8 +41,8 @@ impl<'a> Reader<'a> {
 
     /// Creates an error at the current position.
     #[must_use]
-    pub const fn malformed(&self, problem: &'static str) -> Malformed {
-        Malformed {
+    pub const fn malformed(&self, problem: &'static str) -> MalformedMls {
+        MalformedMls {
             offset: self.offset,
             problem,
         }
@@ -52,8 +52,8 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     ///
-    /// Returns [`Malformed`] if the input ends too early.
-    pub fn u8(&mut self) -> Result<u8, Malformed> {
+    /// Returns [`MalformedMls`] if the input ends too early.
+    pub fn u8(&mut self) -> Result<u8, MalformedMls> {
         self.array::<1>().map(|[byte]| byte)
     }
 
@@ -61,8 +61,8 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     ///
-    /// Returns [`Malformed`] if the input ends too early.
-    pub fn u16(&mut self) -> Result<u16, Malformed> {
+    /// Returns [`MalformedMls`] if the input ends too early.
+    pub fn u16(&mut self) -> Result<u16, MalformedMls> {
         self.array().map(u16::from_be_bytes)
     }
 
@@ -70,8 +70,8 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     ///
-    /// Returns [`Malformed`] if the input ends too early.
-    pub fn u32(&mut self) -> Result<u32, Malformed> {
+    /// Returns [`MalformedMls`] if the input ends too early.
+    pub fn u32(&mut self) -> Result<u32, MalformedMls> {
         self.array().map(u32::from_be_bytes)
     }
 
@@ -79,8 +79,8 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     ///
-    /// Returns [`Malformed`] if the input ends too early.
-    pub fn u64(&mut self) -> Result<u64, Malformed> {
+    /// Returns [`MalformedMls`] if the input ends too early.
+    pub fn u64(&mut self) -> Result<u64, MalformedMls> {
         self.array().map(u64::from_be_bytes)
     }
 
@@ -88,9 +88,9 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     ///
-    /// Returns [`Malformed`] if the length header is invalid or not in its shortest form, or if the vector
+    /// Returns [`MalformedMls`] if the length header is invalid or not in its shortest form, or if the vector
     /// runs past the end of the enclosing structure.
-    pub fn vec(&mut self) -> Result<&'a [u8], Malformed> {
+    pub fn vec(&mut self) -> Result<&'a [u8], MalformedMls> {
         self.vec_reader().map(|content| content.rest)
     }
 
@@ -99,10 +99,10 @@ impl<'a> Reader<'a> {
     /// # Errors
     ///
     /// Fails under the same conditions as [`Reader::vec`], or if `element` fails.
-    pub fn vec_of(
+    pub fn for_each_in_vec(
         &mut self,
-        mut element: impl FnMut(&mut Reader<'a>) -> Result<(), Malformed>,
-    ) -> Result<(), Malformed> {
+        mut element: impl FnMut(&mut Reader<'a>) -> Result<(), MalformedMls>,
+    ) -> Result<(), MalformedMls> {
         let mut content = self.vec_reader()?;
         while !content.is_empty() {
             element(&mut content)?;
@@ -115,11 +115,11 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     ///
-    /// Returns [`Malformed`] if the presence byte is neither 0 nor 1, or if `present` fails.
-    pub fn optional(
+    /// Returns [`MalformedMls`] if the presence byte is neither 0 nor 1, or if `present` fails.
+    pub fn read_optional(
         &mut self,
-        present: impl FnOnce(&mut Reader<'a>) -> Result<(), Malformed>,
-    ) -> Result<(), Malformed> {
+        present: impl FnOnce(&mut Reader<'a>) -> Result<(), MalformedMls>,
+    ) -> Result<(), MalformedMls> {
         let here = self.clone();
         match self.u8()? {
             0 => Ok(()),
@@ -129,7 +129,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Advances past a vector and returns a reader over its contents.
-    fn vec_reader(&mut self) -> Result<Reader<'a>, Malformed> {
+    fn vec_reader(&mut self) -> Result<Reader<'a>, MalformedMls> {
         let here = self.clone();
         let first = self.u8()?;
         let low = u32::from(first & 0x3f);
@@ -156,7 +156,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    fn array<const N: usize>(&mut self) -> Result<[u8; N], Malformed> {
+    fn array<const N: usize>(&mut self) -> Result<[u8; N], MalformedMls> {
         let error = self.malformed("an unexpected end of input");
         self.take(N).and_then(|bytes| bytes.try_into().ok()).ok_or(error)
     }
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_header_longer_than_needed_is_refused() {
+    fn a_header_longer_than_needed_is_rejected() {
         for header in [
             &[0x40, 0x10][..],
             &[0x40, 0x3f],
@@ -228,14 +228,14 @@ mod tests {
 
     #[test]
     fn elements_end_where_their_vector_ends() {
-        let pairs = |bytes: &[u8]| Reader::new(bytes).vec_of(|element| element.u16().map(drop));
+        let pairs = |bytes: &[u8]| Reader::new(bytes).for_each_in_vec(|element| element.u16().map(drop));
         assert_eq!(pairs(&[4, 0, 1, 0, 2]), Ok(()));
         assert_eq!(pairs(&[3, 0, 1, 0, 2]).expect_err("odd").offset, 3);
     }
 
     #[test]
     fn presence_is_0_or_1() {
-        let read = |bytes: &[u8]| Reader::new(bytes).optional(|present| present.u8().map(drop));
+        let read = |bytes: &[u8]| Reader::new(bytes).read_optional(|present| present.u8().map(drop));
         assert_eq!((read(&[0]), read(&[1, 9])), (Ok(()), Ok(())));
         assert_eq!(read(&[2, 9]).expect_err("neither").offset, 0);
         assert_eq!(read(&[1]).expect_err("missing").offset, 1);

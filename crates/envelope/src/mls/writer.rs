@@ -5,7 +5,7 @@ const HEADER_BYTES_MAX: usize = 4;
 
 /// Encodes each of `contents` as an MLS vector with the shortest possible length header, then appends `tail`
 /// unchanged. The contents come from a request, so their lengths always fit in 30 bits.
-pub(crate) fn vectors(contents: &[&[u8]], tail: &[u8]) -> Vec<u8> {
+pub(crate) fn encode_vectors(contents: &[&[u8]], tail: &[u8]) -> Vec<u8> {
     let bytes: usize = contents
         .iter()
         .map(|content| HEADER_BYTES_MAX + content.len())
@@ -35,7 +35,7 @@ mod tests {
     fn the_reader_accepts_the_header_on_both_sides_of_each_boundary() {
         for length in [0, 63, 64, 16_383, 16_384] {
             let content = vec![7; length];
-            let written = vectors(&[&content], &[9]);
+            let written = encode_vectors(&[&content], &[9]);
             let mut reader = Reader::new(&written);
             assert_eq!((reader.vec(), reader.u8()), (Ok(&content[..]), Ok(9)));
             assert!(reader.is_empty());

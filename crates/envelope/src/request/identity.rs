@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_request_are_refused() {
+    fn bytes_that_are_no_request_are_rejected() {
         let broken = Bytes::from_static(&[0x0a, 9]);
         assert!(matches!(
             decode_lookup(broken.clone(), &Limits::default()),

@@ -12,8 +12,8 @@ use prost::Message as _;
 
 use super::wire::{Entries, count_actions};
 use crate::{
-    admission::{Admitted, Refused, Unchecked, count_wallet_signatures},
-    edition::Decoded,
+    admission::{AdmissionError, AdmittedEnvelope, PendingValidation, count_wallet_signatures},
+    edition::DecodedEnvelope,
     limits::{self, Limits},
     topic::Topic,
 };
@@ -59,11 +59,11 @@ pub const PUBLISH_ERROR_TYPE_URL: &str = "type.googleapis.com/xmtp.backend.v1.Pu
 /// A publish request whose envelopes all parse and are within the limits, in request order.
 ///
 /// Checks that need storage or a clock happen later: the shard finds the envelopes that are already stored,
-/// and then the [`unchecked`](Admitted::unchecked) payloads are validated.
+/// and then the [`pending_validation`](Admitted::pending_validation) payloads are validated.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AdmittedPublish {
-    envelopes: Vec<Admitted>,
-    first_copies: Vec<usize>,
+    envelopes: Vec<AdmittedEnvelope>,
+    first_occurrences: Vec<usize>,
 }
 
 /// The reason that a publish request was rejected. None of its envelopes may be stored.
@@ -176,7 +176,7 @@ impl AdmittedPublish {
     pub fn decode_prefix(encoded: Bytes, limits: &Limits) -> (AdmittedPublish, Option<PublishFailure>) {
         let mut builder = PublishBuilder::new(limits);
         let added = check_wire_length(encoded.len() as u64, limits).and_then(|()| builder.add_all(encoded));
-        let failure = added.and_then(|()| builder.check_whole()).err();
+        let failure = added.and_then(|()| builder.check_totals()).err();
         (builder.finish(), failure)
     }
 
@@ -198,30 +198,30 @@ impl AdmittedPublish {
         check_wire_length(wire_bytes, limits)?;
         let mut builder = PublishBuilder::new(limits);
         builder.add_all(request.encode_to_vec().into())?;
-        builder.check_whole()?;
+        builder.check_totals()?;
         Ok(builder.finish())
     }
 
     /// Returns the envelopes in request order, including duplicates.
     #[must_use]
-    pub fn envelopes(&self) -> &[Admitted] {
+    pub fn envelopes(&self) -> &[AdmittedEnvelope] {
         &self.envelopes
     }
 
     /// Returns, for each envelope, the index of its first occurrence in this request. That is the envelope's
     /// own index unless it is a duplicate.
     #[must_use]
-    pub fn first_copies(&self) -> &[usize] {
-        &self.first_copies
+    pub fn first_occurrences(&self) -> &[usize] {
+        &self.first_occurrences
     }
 
     /// Iterates over the first occurrence of each envelope, with its index, in request order.
-    pub fn distinct(&self) -> impl Iterator<Item = (usize, &Admitted)> {
-        let first_copies = self.first_copies.iter();
+    pub fn distinct(&self) -> impl Iterator<Item = (usize, &AdmittedEnvelope)> {
+        let first_occurrences = self.first_occurrences.iter();
         self.envelopes
             .iter()
             .enumerate()
-            .zip(first_copies)
+            .zip(first_occurrences)
             .filter(|((index, _), first)| index == *first)
             .map(|(entry, _)| entry)
     }
@@ -233,10 +233,10 @@ impl AdmittedPublish {
     }
 
     /// Consumes the publish and returns its [`envelopes`](Self::envelopes) and
-    /// [`first_copies`](Self::first_copies).
+    /// [`first_occurrences`](Self::first_occurrences).
     #[must_use]
-    pub fn into_parts(self) -> (Vec<Admitted>, Vec<usize>) {
-        (self.envelopes, self.first_copies)
+    pub fn into_parts(self) -> (Vec<AdmittedEnvelope>, Vec<usize>) {
+        (self.envelopes, self.first_occurrences)
     }
 }
 
@@ -275,7 +275,7 @@ fn check_actions(index: usize, envelope: &Bytes, limits: &Limits) -> Result<(), 
 /// Collects the envelopes of a publish as they are admitted.
 struct PublishBuilder<'a> {
     limits: &'a Limits,
-    envelopes: Vec<Admitted>,
+    envelopes: Vec<AdmittedEnvelope>,
     reencoded_bytes: u64,
     actions: usize,
     signed: u32,
@@ -299,7 +299,7 @@ impl<'a> PublishBuilder<'a> {
             })?;
             let index = self.envelopes.len();
             check_actions(index, &entry, self.limits)?;
-            let decoded = Decoded::from_bytes(entry, self.limits.editions).map_err(|error| {
+            let decoded = DecodedEnvelope::from_bytes(entry, self.limits.editions).map_err(|error| {
                 PublishFailure::malformed(Some(index), format!("failed to decode envelope {index}: {error}"))
             })?;
             self.add(&decoded)?;
@@ -307,7 +307,7 @@ impl<'a> PublishBuilder<'a> {
         Ok(())
     }
 
-    fn add(&mut self, decoded: &Decoded) -> Result<(), PublishFailure> {
+    fn add(&mut self, decoded: &DecodedEnvelope) -> Result<(), PublishFailure> {
         let index = self.envelopes.len();
         let max = ENVELOPES_MAX.max(self.limits.max_publish_topics);
         if index >= max as usize {
@@ -331,9 +331,10 @@ impl<'a> PublishBuilder<'a> {
             );
             return Err(PublishFailure::too_large(Some(index), message));
         }
-        let admitted = Admitted::from_decoded(decoded)
-            .map_err(|refused: Refused| PublishFailure::not_admitted(index, refused.reason(), refused))?;
-        if let Some(Unchecked::IdentityUpdate(update)) = admitted.unchecked() {
+        let admitted = AdmittedEnvelope::from_decoded(decoded).map_err(|rejected: AdmissionError| {
+            PublishFailure::not_admitted(index, rejected.reason(), rejected)
+        })?;
+        if let Some(PendingValidation::IdentityUpdate(update)) = admitted.pending_validation() {
             self.actions += update.actions.len();
             let count = count_wallet_signatures(update);
             let max = self.limits.max_scw_signatures;
@@ -356,7 +357,7 @@ impl<'a> PublishBuilder<'a> {
     }
 
     /// Checks the request's total size and number of topics.
-    fn check_whole(&self) -> Result<(), PublishFailure> {
+    fn check_totals(&self) -> Result<(), PublishFailure> {
         let length = self.reencoded_bytes;
         let max = self.limits.max_request_bytes;
         if length > max {
@@ -364,7 +365,7 @@ impl<'a> PublishBuilder<'a> {
                 format!("the request is {length} bytes re-encoded, which exceeds max_request_bytes ({max})");
             return Err(PublishFailure::too_large(None, message));
         }
-        let topics: BTreeSet<&Topic> = self.envelopes.iter().map(Admitted::topic).collect();
+        let topics: BTreeSet<&Topic> = self.envelopes.iter().map(AdmittedEnvelope::topic).collect();
         let topics = topics.len();
         let max = self.limits.max_publish_topics;
         if topics as u64 > u64::from(max) {
@@ -376,13 +377,13 @@ impl<'a> PublishBuilder<'a> {
 
     fn finish(self) -> AdmittedPublish {
         AdmittedPublish {
-            first_copies: find_first_copies(&self.envelopes),
+            first_occurrences: find_first_occurrences(&self.envelopes),
             envelopes: self.envelopes,
         }
     }
 }
 
-fn find_first_copies(envelopes: &[Admitted]) -> Vec<usize> {
+fn find_first_occurrences(envelopes: &[AdmittedEnvelope]) -> Vec<usize> {
     let mut first_by_key = BTreeMap::new();
     envelopes
         .iter()

@@ -30,7 +30,7 @@ fn welcome(key: u8, data: &[u8]) -> ClientEnvelope {
     }))
 }
 
-fn malformed() -> ClientEnvelope {
+fn malformed_envelope() -> ClientEnvelope {
     payload(Payload::GroupMessage(GroupMessage::default()))
 }
 
@@ -71,7 +71,7 @@ fn duplicates_within_a_request_keep_their_place_and_name_their_first_copy() {
     )
     .expect("admitted");
     assert_eq!(publish.envelopes().len(), 6);
-    assert_eq!(publish.first_copies(), [0, 1, 0, 3, 1, 0]);
+    assert_eq!(publish.first_occurrences(), [0, 1, 0, 3, 1, 0]);
     assert_eq!(
         publish.distinct().map(|(index, _)| index).collect::<Vec<_>>(),
         [0, 1, 3]
@@ -107,19 +107,19 @@ fn a_failure_names_the_lowest_failing_index() {
     let failure =
         |envelopes: &[ClientEnvelope]| index_and_reason(&admit(envelopes, &limits).expect_err("refused"));
     assert_eq!(
-        failure(&[fine.clone(), malformed(), large.clone()]),
+        failure(&[fine.clone(), malformed_envelope(), large.clone()]),
         (Some(1), Reason::MalformedPayload)
     );
     assert_eq!(
-        failure(&[fine.clone(), large.clone(), malformed()]),
+        failure(&[fine.clone(), large.clone(), malformed_envelope()]),
         (Some(1), Reason::TooLarge)
     );
     assert_eq!(
-        failure(&[malformed(), malformed(), fine]),
+        failure(&[malformed_envelope(), malformed_envelope(), fine]),
         (Some(0), Reason::MalformedPayload)
     );
     assert_eq!(
-        failure(&[malformed(), key_package()]),
+        failure(&[malformed_envelope(), key_package()]),
         (Some(0), Reason::MalformedPayload)
     );
 }
@@ -164,14 +164,14 @@ fn each_bound_of_a_publish_holds_exactly() {
         ..Limits::default()
     };
     assert!(admit(&envelopes, &exact).is_ok());
-    let refused = |limits: Limits| index_and_reason(&admit(&envelopes, &limits).expect_err("refused"));
+    let rejected = |limits: Limits| index_and_reason(&admit(&envelopes, &limits).expect_err("refused"));
     let limits = Limits {
         max_envelope_bytes: envelope_bytes - 1,
         ..exact
     };
-    assert_eq!(refused(limits), (Some(0), Reason::TooLarge));
+    assert_eq!(rejected(limits), (Some(0), Reason::TooLarge));
     assert_eq!(
-        refused(Limits {
+        rejected(Limits {
             max_publish_topics: 1,
             ..exact
         }),
@@ -299,12 +299,17 @@ fn a_wire_form_shorter_than_ours_is_measured_as_ours() {
 #[test]
 fn the_envelopes_before_a_failing_one_are_kept_for_what_only_storage_knows() {
     let request = PublishRequest {
-        envelopes: vec![welcome(1, b"a"), welcome(1, b"a"), malformed(), welcome(2, b"b")],
+        envelopes: vec![
+            welcome(1, b"a"),
+            welcome(1, b"a"),
+            malformed_envelope(),
+            welcome(2, b"b"),
+        ],
     };
     let (before, failure) =
         AdmittedPublish::decode_prefix(request.encode_to_vec().into(), &Limits::default());
     assert_eq!(failure.and_then(|failure| failure.index()), Some(2));
-    assert_eq!(before.first_copies(), [0, 0]);
+    assert_eq!(before.first_occurrences(), [0, 0]);
     let whole = AdmittedPublish::decode_prefix(Bytes::new(), &Limits::default());
     assert_eq!(whole.1, None);
 }
@@ -399,7 +404,7 @@ fn the_bounds_apply_to_duplicates_too() {
 
 proptest! {
     #[test]
-    fn any_bytes_are_admitted_or_refused(bytes in proptest::collection::vec(prop_oneof![3 => 0u8..40, 1 => 0u8..], 0..80)) {
+    fn any_bytes_are_admitted_or_rejected(bytes in proptest::collection::vec(prop_oneof![3 => 0u8..40, 1 => 0u8..], 0..80)) {
         let _ = AdmittedPublish::decode(bytes.into(), &Limits::default());
     }
 
@@ -409,6 +414,6 @@ proptest! {
         let publish = admit(&envelopes, &Limits::default()).expect("admitted");
         let expected: Vec<_> =
             picks.iter().map(|pick| picks.iter().position(|other| other == pick).expect("itself")).collect();
-        prop_assert_eq!(publish.first_copies(), &expected[..]);
+        prop_assert_eq!(publish.first_occurrences(), &expected[..]);
     }
 }

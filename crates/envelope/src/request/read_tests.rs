@@ -220,7 +220,7 @@ fn newest_has_a_bound_for_envelopes_and_one_for_metadata() {
 }
 
 #[test]
-fn what_is_no_request_is_refused() {
+fn what_is_no_request_is_rejected() {
     let broken = Bytes::from_static(&[0x0a, 9]);
     let limits = Limits::default();
     assert!(matches!(
@@ -245,7 +245,7 @@ fn entries_are_counted_before_they_are_decoded() {
 
 proptest! {
     #[test]
-    fn any_bytes_are_a_plan_or_refused(bytes in proptest::collection::vec(prop_oneof![3 => 0u8..40, 1 => 0u8..], 0..80)) {
+    fn any_bytes_are_a_plan_or_rejected(bytes in proptest::collection::vec(prop_oneof![3 => 0u8..40, 1 => 0u8..], 0..80)) {
         let bytes = Bytes::from(bytes);
         let _ = ReadPlan::decode(bytes.clone(), &Limits::default());
         let _ = NewestPlan::decode(bytes, &Limits::default());

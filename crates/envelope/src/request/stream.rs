@@ -17,7 +17,7 @@ use crate::{limits::Limits, topic::Topic};
 
 /// A validated SubscribeStatic request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StaticPlan {
+pub struct SubscribeStaticPlan {
     /// The topics to subscribe to and their cursors, in request order. Never empty, and free of duplicates.
     pub positions: Vec<TopicPosition>,
 }
@@ -35,14 +35,14 @@ pub struct UpdatePlan {
     pub removes: Vec<Topic>,
 }
 
-impl StaticPlan {
+impl SubscribeStaticPlan {
     /// Decodes and validates a SubscribeStatic request. Entries are counted before decoding, to bound memory
     /// use.
     ///
     /// # Errors
     ///
     /// Returns the same errors as [`parse_static`], or [`RequestFailure::Undecodable`].
-    pub fn decode(encoded: Bytes, limits: &Limits) -> Result<StaticPlan, RequestFailure> {
+    pub fn decode(encoded: Bytes, limits: &Limits) -> Result<SubscribeStaticPlan, RequestFailure> {
         check_entries("topics", &encoded, "max_static_topics", limits.max_static_topics)?;
         parse_static(&SubscribeStaticRequest::decode(encoded)?, limits)
     }
@@ -54,7 +54,10 @@ impl StaticPlan {
 ///
 /// Returns [`RequestFailure`] if there are no topics or too many, or if a topic is malformed or listed twice
 /// (API-260).
-pub fn parse_static(request: &SubscribeStaticRequest, limits: &Limits) -> Result<StaticPlan, RequestFailure> {
+pub fn parse_static(
+    request: &SubscribeStaticRequest,
+    limits: &Limits,
+) -> Result<SubscribeStaticPlan, RequestFailure> {
     check_count(
         "topics",
         request.topics.len(),
@@ -68,10 +71,10 @@ pub fn parse_static(request: &SubscribeStaticRequest, limits: &Limits) -> Result
     let mut positions = Vec::with_capacity(request.topics.len());
     for (index, query) in request.topics.iter().enumerate() {
         let position = parse_position("topics", index, query, limits)?;
-        check_first("topics", index, position.topic, &mut known)?;
+        check_unique_topic("topics", index, position.topic, &mut known)?;
         positions.push(position);
     }
-    Ok(StaticPlan { positions })
+    Ok(SubscribeStaticPlan { positions })
 }
 
 /// The protobuf field number of `SubscribeRequest.update`.
@@ -132,7 +135,7 @@ pub fn parse_update(update: &Update, previous: u64, limits: &Limits) -> Result<U
     };
     for (index, query) in update.adds.iter().enumerate() {
         let position = parse_position("adds", index, query, limits)?;
-        check_first("adds", index, position.topic, &mut known)?;
+        check_unique_topic("adds", index, position.topic, &mut known)?;
         plan.adds.push(position);
     }
     for (index, topic) in update.removes.iter().enumerate() {
@@ -142,13 +145,13 @@ pub fn parse_update(update: &Update, previous: u64, limits: &Limits) -> Result<U
                 index,
                 error,
             })?;
-        check_first("removes", index, topic, &mut known)?;
+        check_unique_topic("removes", index, topic, &mut known)?;
         plan.removes.push(topic);
     }
     Ok(plan)
 }
 
-fn check_first(
+fn check_unique_topic(
     field: &'static str,
     index: usize,
     topic: Topic,

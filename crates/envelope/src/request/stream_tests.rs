@@ -25,12 +25,15 @@ fn entry(topic: Topic, sequence_id: u64) -> TopicQuery {
 }
 
 /// Validates a SubscribeStatic in encoded and in decoded form, and asserts that the results match.
-fn open(topics: &[TopicQuery], limits: &Limits) -> Result<StaticPlan, RequestFailure> {
+fn open(topics: &[TopicQuery], limits: &Limits) -> Result<SubscribeStaticPlan, RequestFailure> {
     let request = SubscribeStaticRequest {
         topics: topics.to_vec(),
     };
     let plan = parse_static(&request, limits);
-    assert_eq!(StaticPlan::decode(request.encode_to_vec().into(), limits), plan);
+    assert_eq!(
+        SubscribeStaticPlan::decode(request.encode_to_vec().into(), limits),
+        plan
+    );
     plan
 }
 
@@ -121,7 +124,7 @@ fn a_static_stream_is_bounded_and_its_entries_well_formed() {
             error: TopicError::Empty
         }
     );
-    let broken = StaticPlan::decode(Bytes::from_static(&[0x0a, 9]), &limits);
+    let broken = SubscribeStaticPlan::decode(Bytes::from_static(&[0x0a, 9]), &limits);
     assert!(matches!(broken, Err(RequestFailure::Undecodable(_))));
 }
 
@@ -214,8 +217,8 @@ fn an_update_is_bounded_and_its_entries_well_formed() {
 
 proptest! {
     #[test]
-    fn any_bytes_are_a_plan_or_refused(bytes in proptest::collection::vec(prop_oneof![3 => 0u8..40, 1 => 0u8..], 0..80)) {
-        let _ = StaticPlan::decode(bytes.clone().into(), &Limits::default());
+    fn any_bytes_are_a_plan_or_rejected(bytes in proptest::collection::vec(prop_oneof![3 => 0u8..40, 1 => 0u8..], 0..80)) {
+        let _ = SubscribeStaticPlan::decode(bytes.clone().into(), &Limits::default());
         let _ = decode_frame(bytes.clone().into(), &Limits::default());
         if let Ok(update) = Update::decode(&bytes[..]) {
             let _ = parse_update(&update, 0, &Limits::default());

@@ -33,7 +33,7 @@ impl Entries {
         }
     }
 
-    fn step(&mut self) -> Result<Option<Bytes>, DecodeError> {
+    fn next_entry(&mut self) -> Result<Option<Bytes>, DecodeError> {
         while self.rest.has_remaining() {
             let (field_number, wire_type) = encoding::decode_key(&mut self.rest)?;
             if field_number == self.field_number {
@@ -51,7 +51,7 @@ impl Iterator for Entries {
     type Item = Result<Bytes, DecodeError>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let step = self.step();
+        let step = self.next_entry();
         if step.is_err() {
             self.rest.clear();
         }

@@ -40,11 +40,11 @@ pub(super) fn verify(hash: &[u8; 32], bytes: &[u8]) -> Result<MemberIdentifier, 
         Signature::from_slice(scalars).map_err(|_| SignatureError::Unreadable("r or s is out of range"))?;
     let key = VerifyingKey::recover_from_prehash(hash, &signature, RecoveryId::new(odd, false))
         .map_err(|_| SignatureError::Wrong("an account's"))?;
-    Ok(MemberIdentifier::Ethereum(address_of(&key)))
+    Ok(MemberIdentifier::Ethereum(derive_address(&key)))
 }
 
 /// Returns the Ethereum address of `key`: the last 20 bytes of the Keccak-256 of its coordinates.
-fn address_of(key: &VerifyingKey) -> EthereumAddress {
+fn derive_address(key: &VerifyingKey) -> EthereumAddress {
     let point = key.to_sec1_point(false);
     // Skip the tag byte of the uncompressed point.
     let hash: [u8; 32] = Keccak256::digest(&point.as_bytes()[1..]).into();

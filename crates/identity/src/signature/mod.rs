@@ -19,7 +19,7 @@ use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use conclave_proto::xmtp::identity::associations::signature::Signature as WireSignature;
 use sha2::{Digest as _, Sha256, Sha512};
 
-use crate::{identifier::MemberIdentifier, signature::wallet::WalletQuestion};
+use crate::{identifier::MemberIdentifier, signature::wallet::WalletQuery};
 
 /// The key that protects against replaying an approval: a hash of the signer and the signed text. An inbox
 /// accepts each key in only one update (IDENT-090).
@@ -48,7 +48,7 @@ pub struct CheckedSignature {
     /// `question`.
     pub verified: VerifiedSignature,
     /// The check that must still be run on a blockchain. Set only for wallet signatures.
-    pub question: Option<WalletQuestion>,
+    pub query: Option<WalletQuery>,
 }
 
 /// The error for a signature that is malformed or does not verify.
@@ -124,7 +124,7 @@ impl SignedText {
     /// # Errors
     /// [`SignatureError`] if the signature is malformed or does not verify.
     pub fn check(&self, signature: &WireSignature) -> Result<CheckedSignature, SignatureError> {
-        let (signer, question) = match signature {
+        let (signer, query) = match signature {
             WireSignature::Erc191(signature) => (
                 ethereum::verify(self.personal_message_hash(), &signature.bytes)?,
                 None,
@@ -134,18 +134,15 @@ impl SignedText {
             }
             WireSignature::Passkey(signature) => (passkey::verify(self.challenge(), signature)?, None),
             WireSignature::Erc6492(signature) => {
-                let question = wallet::question(*self.personal_message_hash(), signature)?;
-                (
-                    MemberIdentifier::Ethereum(question.account.address),
-                    Some(question),
-                )
+                let query = wallet::build_query(*self.personal_message_hash(), signature)?;
+                (MemberIdentifier::Ethereum(query.account.address), Some(query))
             }
         };
         let verified = VerifiedSignature {
             replay_key: self.replay_key(&signer),
-            chain_id: question.as_ref().map(|question| question.account.chain_id),
+            chain_id: query.as_ref().map(|query| query.account.chain_id),
             signer,
         };
-        Ok(CheckedSignature { verified, question })
+        Ok(CheckedSignature { verified, query })
     }
 }

@@ -1,7 +1,7 @@
 //! Parses signatures of smart contract wallets (IDENT-060 to 062), which can be verified only on a
 //! blockchain.
 //!
-//! Each signature becomes a [`WalletQuestion`]. The caller runs ERC-6492 validation at the specified block
+//! Each signature becomes a [`WalletQuery`]. The caller runs ERC-6492 validation at the specified block
 //! and passes the results back as [`WalletVerdicts`].
 
 use bytes::Bytes;
@@ -44,7 +44,7 @@ impl AccountId {
 /// A query to run on a blockchain to check a wallet signature. The wallet's answer for a given block never
 /// changes.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct WalletQuestion {
+pub struct WalletQuery {
     /// The claimed signer.
     pub account: AccountId,
     /// The block at which to check the signature.
@@ -72,12 +72,12 @@ pub enum WalletVerdict {
 /// A source of on-chain verification results for an update's wallet signatures.
 pub trait WalletVerdicts {
     /// Returns the verdict for `question`, or [`WalletVerdict::Unavailable`] if there is none.
-    fn verdict(&self, question: &WalletQuestion) -> WalletVerdict;
+    fn verdict(&self, query: &WalletQuery) -> WalletVerdict;
 }
 
-impl<F: Fn(&WalletQuestion) -> WalletVerdict> WalletVerdicts for F {
-    fn verdict(&self, question: &WalletQuestion) -> WalletVerdict {
-        self(question)
+impl<F: Fn(&WalletQuery) -> WalletVerdict> WalletVerdicts for F {
+    fn verdict(&self, query: &WalletQuery) -> WalletVerdict {
+        self(query)
     }
 }
 
@@ -103,10 +103,10 @@ pub const fn is_fresh(head: Block, block: Block) -> bool {
 /// # Errors
 /// [`SignatureError::Unreadable`] for a malformed account id, the zero address, or a signature longer than
 /// [`MAX_SIGNATURE_BYTES`] (IDENT-093). Clients reject these regardless of the chain's verdict.
-pub(super) fn question(
+pub(super) fn build_query(
     hash: [u8; 32],
     signature: &SmartContractWalletSignature,
-) -> Result<WalletQuestion, SignatureError> {
+) -> Result<WalletQuery, SignatureError> {
     let account = AccountId::parse(&signature.account_id).ok_or(SignatureError::Unreadable(
         "a wallet's account id must have the form eip155:<number>:<address>",
     ))?;
@@ -120,7 +120,7 @@ pub(super) fn question(
             "a wallet's signature is longer than 47,232 bytes",
         ));
     }
-    Ok(WalletQuestion {
+    Ok(WalletQuery {
         account,
         block_number: signature.block_number,
         hash,

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{AssociationChange, AssociationState, Claim, Member, changes::Touched};
+use super::{AssociationChange, AssociationState, Claim, Member, changes::ChangeTracker};
 use crate::{
     handle::{Handle, MAX_CLAIMS_PER_INBOX},
     identifier::MemberIdentifier,
@@ -65,7 +65,7 @@ pub enum StateError {
 
 /// The result of applying an update.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Applied {
+pub struct AppliedUpdate {
     /// The new state.
     pub state: AssociationState,
     /// The changes to the identifier lookup index.
@@ -80,8 +80,8 @@ impl AssociationState {
     pub fn apply(
         before: Option<AssociationState>,
         update: &Update<VerifiedSignature>,
-    ) -> Result<Applied, StateError> {
-        let mut touched = Touched::default();
+    ) -> Result<AppliedUpdate, StateError> {
+        let mut tracker = ChangeTracker::default();
         let mut state = before;
         for action in &update.actions {
             state = Some(match (state, action) {
@@ -93,13 +93,13 @@ impl AssociationState {
                         signature,
                     },
                 ) => {
-                    touched.added(initial);
-                    open(initial, *nonce, signature, update.client_timestamp_ns)?
+                    tracker.record_added(initial);
+                    create_inbox(initial, *nonce, signature, update.client_timestamp_ns)?
                 }
                 (Some(_), Action::CreateInbox { .. }) => return Err(StateError::Exists),
                 (None, _) => return Err(StateError::NoInbox),
                 (Some(mut state), action) => {
-                    state.act(action, update.client_timestamp_ns, &mut touched)?;
+                    state.apply_action(action, update.client_timestamp_ns, &mut tracker)?;
                     state
                 }
             });
@@ -113,15 +113,15 @@ impl AssociationState {
             .seen
             .extend(signatures.map(|signature| signature.replay_key));
         state.entries += 1;
-        let changes = touched.into_changes(|identifier| state.members.contains_key(identifier));
-        Ok(Applied { state, changes })
+        let changes = tracker.into_changes(|identifier| state.members.contains_key(identifier));
+        Ok(AppliedUpdate { state, changes })
     }
 
-    fn act(
+    fn apply_action(
         &mut self,
         action: &Action<VerifiedSignature>,
         client_timestamp_ns: u64,
-        touched: &mut Touched,
+        tracker: &mut ChangeTracker,
     ) -> Result<(), StateError> {
         if action
             .signatures()
@@ -137,7 +137,7 @@ impl AssociationState {
                 new_signature,
             } => {
                 self.check_addition(new_member, existing_signature, new_signature)?;
-                touched.added(new_member);
+                tracker.record_added(new_member);
                 let member = Member {
                     adder: Some(existing_signature.signer.clone()),
                     client_timestamp_ns,
@@ -151,7 +151,7 @@ impl AssociationState {
                 recovery_signature,
             } => {
                 self.check_recovery(recovery_signature)?;
-                self.revoke(member, touched);
+                self.revoke(member, tracker);
                 Ok(())
             }
             Action::ChangeRecoveryAddress {
@@ -170,7 +170,7 @@ impl AssociationState {
             Action::ClaimHandle {
                 handle,
                 member_signature,
-            } => self.claim(handle, member_signature),
+            } => self.claim_handle(handle, member_signature),
         }
     }
 
@@ -223,18 +223,18 @@ impl AssociationState {
     }
 
     /// Removes `revoked` and the installations it added, even if `revoked` is not a member itself.
-    fn revoke(&mut self, revoked: &MemberIdentifier, touched: &mut Touched) {
+    fn revoke(&mut self, revoked: &MemberIdentifier, tracker: &mut ChangeTracker) {
         self.members.retain(|identifier, member| {
             let added_by_it = identifier.is_installation() && member.adder.as_ref() == Some(revoked);
             let goes = identifier == revoked || added_by_it;
             if goes {
-                touched.removed(identifier);
+                tracker.record_removed(identifier);
             }
             !goes
         });
     }
 
-    fn claim(&mut self, handle: &Handle, signature: &VerifiedSignature) -> Result<(), StateError> {
+    fn claim_handle(&mut self, handle: &Handle, signature: &VerifiedSignature) -> Result<(), StateError> {
         if !self.members.contains_key(&signature.signer) {
             return Err(StateError::ClaimNotByMember);
         }
@@ -251,7 +251,7 @@ impl AssociationState {
 }
 
 /// Creates the state of a new inbox with one member.
-fn open(
+fn create_inbox(
     initial: &MemberIdentifier,
     nonce: u64,
     signature: &VerifiedSignature,

@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 
 use crate::{
-    choices::READDED_IS_NEW,
     identifier::MemberIdentifier,
     lookup::{IdentifierKey, LookupKind},
+    spec_choices::READDED_IS_NEW,
 };
 
 /// How an identifier's association with an inbox changed.
@@ -30,28 +30,28 @@ pub struct AssociationChange {
 
 /// Tracks the identifiers that an update adds or removes.
 #[derive(Debug, Default)]
-pub(super) struct Touched(BTreeMap<MemberIdentifier, History>);
+pub(super) struct ChangeTracker(BTreeMap<MemberIdentifier, MembershipDelta>);
 
 #[derive(Debug)]
-struct History {
+struct MembershipDelta {
     member_before: bool,
     added: bool,
 }
 
-impl Touched {
-    pub(super) fn added(&mut self, identifier: &MemberIdentifier) {
+impl ChangeTracker {
+    pub(super) fn record_added(&mut self, identifier: &MemberIdentifier) {
         // An existing entry means that this update removed the identifier: a member cannot be added twice.
         self.0
             .entry(identifier.clone())
-            .or_insert(History {
+            .or_insert(MembershipDelta {
                 member_before: false,
                 added: true,
             })
             .added = true;
     }
 
-    pub(super) fn removed(&mut self, identifier: &MemberIdentifier) {
-        self.0.entry(identifier.clone()).or_insert(History {
+    pub(super) fn record_removed(&mut self, identifier: &MemberIdentifier) {
+        self.0.entry(identifier.clone()).or_insert(MembershipDelta {
             member_before: true,
             added: false,
         });

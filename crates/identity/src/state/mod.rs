@@ -8,7 +8,7 @@ pub mod changes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use apply::{Applied, StateError};
+pub use apply::{AppliedUpdate, StateError};
 pub use changes::{AssociationChange, Change};
 
 use crate::{handle::Handle, identifier::MemberIdentifier, signature::ReplayKey};
@@ -57,7 +57,7 @@ impl AssociationState {
 
     /// Returns the number of updates applied.
     #[must_use]
-    pub const fn entries(&self) -> usize {
+    pub const fn entry_count(&self) -> usize {
         self.entries
     }
 
@@ -70,7 +70,7 @@ impl AssociationState {
     /// Returns the recovery identifier, which may revoke members and appoint its successor even if it is no
     /// longer a member.
     #[must_use]
-    pub const fn recovery(&self) -> &MemberIdentifier {
+    pub const fn recovery_identifier(&self) -> &MemberIdentifier {
         &self.recovery
     }
 

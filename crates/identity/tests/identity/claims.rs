@@ -1,18 +1,18 @@
 //! Tests handle claims: who may sign, how many are allowed, and the checks that only the backend performs.
 
 use conclave_identity::{
-    HandleOwner, HandlePolicy, Refusal, WalletVerdict, inbox_id, state::StateError, update::StructureError,
+    HandleOwner, HandlePolicy, Rejection, WalletVerdict, inbox_id, state::StateError, update::StructureError,
 };
 use conclave_proto::xmtp::backend::v1::publish_error::Reason;
 
 use crate::support::{
-    Account, Installation, Log, Passkey, Signer, Step, WEEK_NS, Wallet, reason, refusal, update,
+    Account, ActionSpec, Installation, Log, Passkey, Signer, WEEK_NS, Wallet, build_update, reason, rejection,
 };
 
-fn opened_by(signer: &dyn Signer) -> (Log, String) {
+fn open_inbox(signer: &dyn Signer) -> (Log, String) {
     let inbox = inbox_id::derive(&signer.identifier(), 0);
     let mut log = Log::default();
-    log.publish(&update(&inbox, 1, &[Step::Create(signer, 0)]))
+    log.publish(&build_update(&inbox, 1, &[ActionSpec::Create(signer, 0)]))
         .expect("it opens");
     (log, inbox)
 }
@@ -29,18 +29,21 @@ fn handles(log: &mut Log) -> Vec<String> {
 #[test]
 fn any_member_claims_and_the_inbox_keeps_every_handle() {
     let owner = Account::new(1);
-    let (mut log, inbox) = opened_by(&owner);
+    let (mut log, inbox) = open_inbox(&owner);
     let installation = Installation::new(2);
     let passkey = Passkey::new(3);
-    let steps = [Step::Add(&installation, &owner), Step::Add(&passkey, &owner)];
-    log.publish(&update(&inbox, 2, &steps)).expect("it adds");
+    let steps = [
+        ActionSpec::Add(&installation, &owner),
+        ActionSpec::Add(&passkey, &owner),
+    ];
+    log.publish(&build_update(&inbox, 2, &steps)).expect("it adds");
     for (time, handle, by) in [
         (3, "alice", &owner as &dyn Signer),
         (4, "alice#0042", &installation),
         (5, "bob", &passkey),
     ] {
         let validated = log
-            .publish(&update(&inbox, time, &[Step::Claim(handle, by)]))
+            .publish(&build_update(&inbox, time, &[ActionSpec::Claim(handle, by)]))
             .expect("it claims");
         assert_eq!(
             validated
@@ -54,7 +57,7 @@ fn any_member_claims_and_the_inbox_keeps_every_handle() {
     assert_eq!(handles(&mut log), ["alice", "alice#0042", "bob"]);
     // Claiming the inbox's own handle again counts as a new claim.
     log.handle_owner = HandleOwner::SameInbox;
-    log.publish(&update(&inbox, 6, &[Step::Claim("alice", &owner)]))
+    log.publish(&build_update(&inbox, 6, &[ActionSpec::Claim("alice", &owner)]))
         .expect("it claims");
     assert_eq!(handles(&mut log), ["alice", "alice#0042", "bob", "alice"]);
 }
@@ -64,51 +67,53 @@ fn any_member_claims_and_the_inbox_keeps_every_handle() {
 fn only_members_claim() {
     let owner = Account::new(1);
     let recovery = Account::new(2);
-    let (mut log, inbox) = opened_by(&owner);
-    log.publish(&update(
+    let (mut log, inbox) = open_inbox(&owner);
+    log.publish(&build_update(
         &inbox,
         2,
         &[
-            Step::Add(&recovery, &owner),
-            Step::Recovery(recovery.identifier(), &owner),
-            Step::Revoke(recovery.identifier(), &recovery),
+            ActionSpec::Add(&recovery, &owner),
+            ActionSpec::Recovery(recovery.identifier(), &owner),
+            ActionSpec::Revoke(recovery.identifier(), &recovery),
         ],
     ))
     .expect("it changes");
     for (time, signer) in [(3, &recovery), (4, &Account::new(3))] {
-        let refused = refusal(log.publish(&update(&inbox, time, &[Step::Claim("alice", signer)])));
-        assert_eq!(refused, Refusal::State(StateError::ClaimNotByMember));
+        let rejected =
+            rejection(log.publish(&build_update(&inbox, time, &[ActionSpec::Claim("alice", signer)])));
+        assert_eq!(rejected, Rejection::State(StateError::ClaimNotByMember));
     }
-    let refused = refusal(Log::default().publish(&update(&inbox, 1, &[Step::Claim("alice", &owner)])));
-    assert_eq!(refused, Refusal::State(StateError::NoInbox));
+    let rejected =
+        rejection(Log::default().publish(&build_update(&inbox, 1, &[ActionSpec::Claim("alice", &owner)])));
+    assert_eq!(rejected, Rejection::State(StateError::NoInbox));
 }
 
 // API-230, IDENT-078, IDENT-079
 #[test]
 fn a_claim_has_a_well_formed_handle_and_is_alone_in_its_update() {
     let owner = Account::new(1);
-    let (mut log, inbox) = opened_by(&owner);
-    let mut upper = update(&inbox, 2, &[Step::Claim("alice", &owner)]);
+    let (mut log, inbox) = open_inbox(&owner);
+    let mut upper = build_update(&inbox, 2, &[ActionSpec::Claim("alice", &owner)]);
     if let Some(conclave_proto::xmtp::identity::associations::identity_action::Kind::ClaimHandle(claim)) =
         &mut upper.actions[0].kind
     {
         claim.handle = "Alice".to_owned();
     }
     assert_eq!(
-        refusal(log.publish(&upper)),
-        Refusal::Structure(StructureError::Handle { action: 0 })
+        rejection(log.publish(&upper)),
+        Rejection::Structure(StructureError::Handle { action: 0 })
     );
     for other in [
-        Step::Claim("bob", &owner),
-        Step::Create(&owner, 0),
-        Step::Add(&Account::new(2), &owner),
+        ActionSpec::Claim("bob", &owner),
+        ActionSpec::Create(&owner, 0),
+        ActionSpec::Add(&Account::new(2), &owner),
     ] {
-        let mut two = update(&inbox, 3, &[Step::Claim("alice", &owner)]);
-        two.actions.extend(update(&inbox, 3, &[other]).actions);
+        let mut two = build_update(&inbox, 3, &[ActionSpec::Claim("alice", &owner)]);
+        two.actions.extend(build_update(&inbox, 3, &[other]).actions);
         for _ in 0..2 {
             assert_eq!(
-                refusal(log.publish(&two)),
-                Refusal::Structure(StructureError::ClaimNotAlone)
+                rejection(log.publish(&two)),
+                Rejection::Structure(StructureError::ClaimNotAlone)
             );
             two.actions.reverse();
         }
@@ -119,8 +124,8 @@ fn a_claim_has_a_well_formed_handle_and_is_alone_in_its_update() {
 #[test]
 fn each_check_of_a_claim_has_its_reason() {
     let owner = Account::new(1);
-    let (mut log, inbox) = opened_by(&owner);
-    let claim = |time, handle| update(&inbox, time, &[Step::Claim(handle, &owner)]);
+    let (mut log, inbox) = open_inbox(&owner);
+    let claim = |time, handle| build_update(&inbox, time, &[ActionSpec::Claim(handle, &owner)]);
     log.handle_owner = HandleOwner::OtherInbox;
     assert_eq!(reason(log.publish(&claim(2, "alice"))), Reason::HandleTaken);
     log.handle_owner = HandleOwner::Nobody;
@@ -133,8 +138,12 @@ fn each_check_of_a_claim_has_its_reason() {
     let claimed_ns = log.now_ns;
     // Updates without a claim do not restart the waiting period.
     log.now_ns = claimed_ns + WEEK_NS - 1;
-    log.publish(&update(&inbox, 6, &[Step::Add(&Account::new(2), &owner)]))
-        .expect("it adds");
+    log.publish(&build_update(
+        &inbox,
+        6,
+        &[ActionSpec::Add(&Account::new(2), &owner)],
+    ))
+    .expect("it adds");
     assert_eq!(reason(log.publish(&claim(7, "bob"))), Reason::HandleTooSoon);
     log.now_ns = claimed_ns + WEEK_NS;
     log.publish(&claim(8, "bob")).expect("it claims");
@@ -144,27 +153,31 @@ fn each_check_of_a_claim_has_its_reason() {
 #[test]
 fn a_policy_that_became_stricter_leaves_stored_claims_alone() {
     let owner = Account::new(1);
-    let (mut log, inbox) = opened_by(&owner);
-    log.publish(&update(&inbox, 2, &[Step::Claim("alice", &owner)]))
+    let (mut log, inbox) = open_inbox(&owner);
+    log.publish(&build_update(&inbox, 2, &[ActionSpec::Claim("alice", &owner)]))
         .expect("it claims");
     log.handles = HandlePolicy::new(20, ["alice"]);
     log.now_ns += WEEK_NS;
-    log.publish(&update(&inbox, 3, &[Step::Add(&Account::new(2), &owner)]))
-        .expect("the log still applies");
+    log.publish(&build_update(
+        &inbox,
+        3,
+        &[ActionSpec::Add(&Account::new(2), &owner)],
+    ))
+    .expect("the log still applies");
     assert_eq!(handles(&mut log), ["alice"]);
     log.handle_owner = HandleOwner::SameInbox;
     assert_eq!(
-        reason(log.publish(&update(&inbox, 4, &[Step::Claim("alice", &owner)]))),
+        reason(log.publish(&build_update(&inbox, 4, &[ActionSpec::Claim("alice", &owner)]))),
         Reason::HandleNotAllowed
     );
 }
 
 // API-296
 #[test]
-fn a_claim_that_also_breaks_a_rule_of_the_state_is_refused_for_that_rule() {
+fn a_claim_that_also_breaks_a_rule_of_the_state_is_rejected_for_that_rule() {
     let owner = Account::new(1);
-    let (mut log, inbox) = opened_by(&owner);
-    let claim = update(&inbox, 2, &[Step::Claim("alice", &Account::new(2))]);
+    let (mut log, inbox) = open_inbox(&owner);
+    let claim = build_update(&inbox, 2, &[ActionSpec::Claim("alice", &Account::new(2))]);
     log.handle_owner = HandleOwner::OtherInbox;
     assert_eq!(reason(log.publish(&claim)), Reason::InvalidIdentityUpdate);
 }
@@ -173,8 +186,8 @@ fn a_claim_that_also_breaks_a_rule_of_the_state_is_refused_for_that_rule() {
 #[test]
 fn an_invalid_signature_or_a_stale_block_is_reported_before_a_taken_handle() {
     let wallet = Wallet::new(1, 0x11);
-    let (mut log, inbox) = opened_by(&wallet);
-    let claim = update(&inbox, 2, &[Step::Claim("alice", &wallet)]);
+    let (mut log, inbox) = open_inbox(&wallet);
+    let claim = build_update(&inbox, 2, &[ActionSpec::Claim("alice", &wallet)]);
     log.handle_owner = HandleOwner::OtherInbox;
     log.verdict = WalletVerdict::Invalid;
     assert_eq!(reason(log.publish(&claim)), Reason::InvalidSignature);
@@ -186,15 +199,23 @@ fn an_invalid_signature_or_a_stale_block_is_reported_before_a_taken_handle() {
 #[test]
 fn an_inbox_has_64_claims() {
     let owner = Account::new(1);
-    let (mut log, inbox) = opened_by(&owner);
+    let (mut log, inbox) = open_inbox(&owner);
     for time in 0..64 {
         log.now_ns += WEEK_NS;
-        log.publish(&update(&inbox, 2 + time, &[Step::Claim("alice", &owner)]))
-            .expect("it claims");
+        log.publish(&build_update(
+            &inbox,
+            2 + time,
+            &[ActionSpec::Claim("alice", &owner)],
+        ))
+        .expect("it claims");
     }
     log.now_ns += WEEK_NS;
-    let refused = refusal(log.publish(&update(&inbox, 100, &[Step::Claim("alice", &owner)])));
-    assert_eq!(refused, Refusal::State(StateError::TooManyClaims));
-    log.publish(&update(&inbox, 101, &[Step::Add(&Account::new(2), &owner)]))
-        .expect("other updates go on");
+    let rejected = rejection(log.publish(&build_update(&inbox, 100, &[ActionSpec::Claim("alice", &owner)])));
+    assert_eq!(rejected, Rejection::State(StateError::TooManyClaims));
+    log.publish(&build_update(
+        &inbox,
+        101,
+        &[ActionSpec::Add(&Account::new(2), &owner)],
+    ))
+    .expect("other updates go on");
 }

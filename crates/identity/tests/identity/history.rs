@@ -8,25 +8,25 @@ use conclave_proto::xmtp::identity::associations::IdentityUpdate;
 use proptest::prelude::*;
 use prost::Message as _;
 
-use crate::support::{Account, Installation, Log, Passkey, Signer, Step, replay, update};
+use crate::support::{Account, ActionSpec, Installation, Log, Passkey, Signer, build_update, replay};
 
 /// Builds a log of `entries` updates, and returns it with the account that created the inbox and the inbox
 /// id.
-fn log_of(entries: u8) -> (Log, Account, String) {
+fn log_with_entries(entries: u8) -> (Log, Account, String) {
     let owner = Account::new(1);
     let inbox = inbox_id::derive(&owner.identifier(), 0);
     let mut log = Log::default();
-    log.publish(&update(&inbox, 1, &[Step::Create(&owner, 0)]))
+    log.publish(&build_update(&inbox, 1, &[ActionSpec::Create(&owner, 0)]))
         .expect("it opens");
     for seed in 2..=entries {
-        let step = Step::Add(&Installation::new(seed), &owner);
-        log.publish(&update(&inbox, seed.into(), &[step]))
+        let step = ActionSpec::Add(&Installation::new(seed), &owner);
+        log.publish(&build_update(&inbox, seed.into(), &[step]))
             .expect("it adds");
     }
     (log, owner, inbox)
 }
 
-fn replayed(history: &[HistoryEntry], cache: &mut StateCache) -> AssociationState {
+fn replay_state(history: &[HistoryEntry], cache: &mut StateCache) -> AssociationState {
     let history = replay(history, cache).expect("sound");
     history.state().expect("open").clone()
 }
@@ -34,28 +34,28 @@ fn replayed(history: &[HistoryEntry], cache: &mut StateCache) -> AssociationStat
 // API-232
 #[test]
 fn a_history_is_judged_from_what_was_verified_before() {
-    let (log, _, _) = log_of(6);
+    let (log, _, _) = log_with_entries(6);
     let mut cache = StateCache::new(1 << 20);
-    let expected = replayed(&log.history, &mut StateCache::new(0));
-    assert_eq!(expected.entries(), 6);
-    replayed(&log.history[..4], &mut cache);
+    let expected = replay_state(&log.history, &mut StateCache::new(0));
+    assert_eq!(expected.entry_count(), 6);
+    replay_state(&log.history[..4], &mut cache);
     // Log entries covered by a cached state are not read again, so replay succeeds even with their stored
     // bytes removed.
     let mut hollow = log.history.clone();
     for entry in &mut hollow[..4] {
         entry.stored = bytes::Bytes::new();
     }
-    assert_eq!(replayed(&hollow, &mut cache), expected);
+    assert_eq!(replay_state(&hollow, &mut cache), expected);
     for entry in &mut hollow {
         entry.stored = bytes::Bytes::new();
     }
-    assert_eq!(replayed(&hollow, &mut cache), expected);
+    assert_eq!(replay_state(&hollow, &mut cache), expected);
 }
 
 // API-232
 #[test]
 fn a_history_read_in_pages_is_the_same_history_wherever_they_end() {
-    let (log, _, _) = log_of(5);
+    let (log, _, _) = log_with_entries(5);
     let whole = replay(&log.history, &mut StateCache::new(0)).expect("sound");
     for budget in [0, 1 << 20] {
         let mut cache = StateCache::new(budget);
@@ -70,7 +70,10 @@ fn a_history_read_in_pages_is_the_same_history_wherever_they_end() {
                     history.extend(page, &mut cache).expect("sound");
                 }
                 assert_eq!(history.state(), whole.state());
-                assert_eq!((history.prefix(), history.entries()), (whole.prefix(), 5));
+                assert_eq!(
+                    (history.prefix_hash(), history.entry_count()),
+                    (whole.prefix_hash(), 5)
+                );
             }
         }
     }
@@ -89,28 +92,31 @@ fn a_history_read_in_pages_is_the_same_history_wherever_they_end() {
 // API-232
 #[test]
 fn another_history_has_another_memory() {
-    let (log, _, _) = log_of(3);
+    let (log, _, _) = log_with_entries(3);
     let mut cache = StateCache::new(1 << 20);
-    replayed(&log.history, &mut cache);
+    replay_state(&log.history, &mut cache);
     let mut other = log.history.clone();
     other[1].message_hash[0] ^= 1;
     other[2].stored = bytes::Bytes::new();
     assert!(replay(&other, &mut cache).is_err(), "it shares one entry only");
-    let swapped = PrefixHash::EMPTY.then(&[1; 32]).then(&[2; 32]);
-    assert_ne!(swapped, PrefixHash::EMPTY.then(&[2; 32]).then(&[1; 32]));
+    let swapped = PrefixHash::EMPTY.extended_with(&[1; 32]).extended_with(&[2; 32]);
+    assert_ne!(
+        swapped,
+        PrefixHash::EMPTY.extended_with(&[2; 32]).extended_with(&[1; 32])
+    );
 }
 
 /// A cached state outlives the request that produced it, so it must hold its own copies of the members'
 /// public keys, and their size must count towards the cache's budget.
 #[test]
 fn what_is_remembered_of_updates_is_a_copy_and_is_counted() {
-    let (mut log, owner, inbox) = log_of(1);
+    let (mut log, owner, inbox) = log_with_entries(1);
     let steps = [
-        Step::Add(&Installation::new(2), &owner),
-        Step::Add(&Passkey::new(3), &owner),
-        Step::Add(&Account::new(4), &Installation::new(2)),
+        ActionSpec::Add(&Installation::new(2), &owner),
+        ActionSpec::Add(&Passkey::new(3), &owner),
+        ActionSpec::Add(&Account::new(4), &Installation::new(2)),
     ];
-    let received = Bytes::from(update(&inbox, 2, &steps).encode_to_vec());
+    let received = Bytes::from(build_update(&inbox, 2, &steps).encode_to_vec());
     let decoded = IdentityUpdate::decode(received.clone()).expect("an update");
     assert!(!received.is_unique(), "decoding copies no keys");
     log.publish(&decoded).expect("it adds");
@@ -119,26 +125,30 @@ fn what_is_remembered_of_updates_is_a_copy_and_is_counted() {
     assert!(received.is_unique(), "something remembers a part of the request");
 
     let before = log.state().approximate_bytes();
-    log.publish(&update(&inbox, 3, &[Step::Add(&Passkey::new(5), &owner)]))
-        .expect("it adds");
+    log.publish(&build_update(
+        &inbox,
+        3,
+        &[ActionSpec::Add(&Passkey::new(5), &owner)],
+    ))
+    .expect("it adds");
     assert!(log.state().approximate_bytes() > before);
 }
 
 // API-232
 #[test]
 fn an_admitted_update_is_not_verified_again_once_it_is_stored() {
-    let (mut log, owner, inbox) = log_of(2);
-    let next = update(&inbox, 9, &[Step::Add(&Account::new(9), &owner)]);
+    let (mut log, owner, inbox) = log_with_entries(2);
+    let next = build_update(&inbox, 9, &[ActionSpec::Add(&Account::new(9), &owner)]);
     log.publish(&next).expect("it adds");
     for entry in &mut log.history {
         entry.stored = bytes::Bytes::new();
     }
-    assert_eq!(log.state().entries(), 3);
+    assert_eq!(log.state().entry_count(), 3);
 }
 
 #[test]
-fn a_damaged_history_is_neither_a_refusal_nor_passed_over() {
-    let (log, owner, inbox) = log_of(3);
+fn a_damaged_history_is_neither_a_rejection_nor_passed_over() {
+    let (log, owner, inbox) = log_with_entries(3);
     for (damage, name) in [
         (bytes::Bytes::from_static(&[0xff]), "failed to decode it"),
         (bytes::Bytes::new(), "not an identity update"),
@@ -149,7 +159,11 @@ fn a_damaged_history_is_neither_a_refusal_nor_passed_over() {
             ..Log::default()
         };
         damaged.history[1].stored = damage;
-        let failure = damaged.publish(&update(&inbox, 9, &[Step::Add(&Account::new(9), &owner)]));
+        let failure = damaged.publish(&build_update(
+            &inbox,
+            9,
+            &[ActionSpec::Add(&Account::new(9), &owner)],
+        ));
         let Err(IdentityFailure::DamagedHistory { entry: 1, problem }) = failure else {
             panic!("{failure:?}");
         };
@@ -159,16 +173,16 @@ fn a_damaged_history_is_neither_a_refusal_nor_passed_over() {
 
 #[test]
 fn a_cache_keeps_within_its_budget_and_forgets_the_least_used() {
-    let (log, _, _) = log_of(4);
+    let (log, _, _) = log_with_entries(4);
     let prefix_hashes: Vec<PrefixHash> = log
         .history
         .iter()
         .scan(PrefixHash::EMPTY, |hash, entry| {
-            *hash = hash.then(&entry.message_hash);
+            *hash = hash.extended_with(&entry.message_hash);
             Some(*hash)
         })
         .collect();
-    let one = replayed(&log.history[..1], &mut StateCache::new(0));
+    let one = replay_state(&log.history[..1], &mut StateCache::new(0));
     let state = std::sync::Arc::new(one);
     // The budget fits exactly two entries.
     let mut cache = StateCache::new(2 * (state.approximate_bytes() + 256));
@@ -190,7 +204,7 @@ proptest! {
     #[test]
     fn no_damage_to_a_sound_update_is_admitted_or_panics(at in 0usize..400, flip in 1u8..) {
         use prost::Message as _;
-        let sound = crate::sequences::named("U2");
+        let sound = crate::sequences::named_update("U2");
         let mut bytes = sound.encode_to_vec();
         let at = at % bytes.len();
         bytes[at] ^= flip;

@@ -65,7 +65,7 @@ fn plans() -> impl Strategy<Value = Vec<Vec<ActionPlan>>> {
     proptest::collection::vec(proptest::collection::vec(plan, 1..4), 1..40)
 }
 
-fn opened() -> AssociationState {
+fn initial_state() -> AssociationState {
     let update = Update {
         inbox_id: inbox_id::derive(&identifier(0), 0),
         client_timestamp_ns: 0,
@@ -78,7 +78,7 @@ fn opened() -> AssociationState {
     AssociationState::apply(None, &update).expect("it opens").state
 }
 
-fn key_of(member: &MemberIdentifier) -> Option<IdentifierKey> {
+fn identifier_key(member: &MemberIdentifier) -> Option<IdentifierKey> {
     let kind = match member {
         MemberIdentifier::Ethereum(_) => 1,
         MemberIdentifier::Passkey(_) => 2,
@@ -90,8 +90,8 @@ fn key_of(member: &MemberIdentifier) -> Option<IdentifierKey> {
     }
 }
 
-fn resolvable(state: &AssociationState) -> BTreeSet<IdentifierKey> {
-    state.members().keys().filter_map(key_of).collect()
+fn resolvable_keys(state: &AssociationState) -> BTreeSet<IdentifierKey> {
+    state.members().keys().filter_map(identifier_key).collect()
 }
 
 proptest! {
@@ -100,8 +100,8 @@ proptest! {
     // API-270
     #[test]
     fn following_the_changes_finds_exactly_the_members(updates in plans()) {
-        let mut state = opened();
-        let mut found = resolvable(&state);
+        let mut state = initial_state();
+        let mut found = resolvable_keys(&state);
         for (time, plans) in (1..).zip(&updates) {
             let update = Update {
                 inbox_id: state.inbox_id().to_owned(),
@@ -115,8 +115,8 @@ proptest! {
                     Change::Revoked => prop_assert!(found.remove(&change.key), "it was found before"),
                 }
             }
-            prop_assert_eq!(&found, &resolvable(&applied.state));
-            prop_assert_eq!(applied.state.entries(), state.entries() + 1);
+            prop_assert_eq!(&found, &resolvable_keys(&applied.state));
+            prop_assert_eq!(applied.state.entry_count(), state.entry_count() + 1);
             prop_assert!(applied.state.claims().starts_with(state.claims()), "claims are never revoked");
             state = applied.state;
             // Applying the same update again is a replay and must fail.
@@ -127,7 +127,7 @@ proptest! {
     // API-230
     #[test]
     fn who_is_neither_member_nor_recovery_changes_nothing(updates in plans()) {
-        let mut state = opened();
+        let mut state = initial_state();
         for (time, plans) in (1..).zip(&updates) {
             for plan in plans {
                 let update = Update {
@@ -136,14 +136,14 @@ proptest! {
                     actions: vec![action(plan, time)],
                 };
                 let signer = identifier(plan.signer);
-                let known = state.members().contains_key(&signer) || *state.recovery() == signer;
+                let known = state.members().contains_key(&signer) || *state.recovery_identifier() == signer;
                 match AssociationState::apply(Some(state.clone()), &update) {
                     Ok(applied) => {
                         prop_assert!(known, "{:?} by a stranger", plan);
-                        let recovers = *state.recovery() == signer;
+                        let recovers = *state.recovery_identifier() == signer;
                         let keeps = state.members().keys().all(|member| applied.state.members().contains_key(member));
                         prop_assert!(recovers || keeps, "only the recovery identifier removes members");
-                        prop_assert!(recovers || applied.state.recovery() == state.recovery());
+                        prop_assert!(recovers || applied.state.recovery_identifier() == state.recovery_identifier());
                         state = applied.state;
                         break;
                     }

@@ -1,28 +1,28 @@
 //! Tests the association rules by breaking one at a time.
 
 use conclave_identity::{
-    Change, MemberIdentifier, Refusal, inbox_id, state::StateError, update::StructureError,
+    Change, MemberIdentifier, Rejection, inbox_id, state::StateError, update::StructureError,
 };
 use conclave_proto::xmtp::identity::associations::{self as wire, identity_action::Kind, member_identifier};
 
-use crate::support::{Account, Installation, Log, Passkey, Signer, Step, refusal, update};
+use crate::support::{Account, ActionSpec, Installation, Log, Passkey, Signer, build_update, rejection};
 
-fn inbox_of(signer: &dyn Signer) -> String {
+fn from_owner_inbox_id(signer: &dyn Signer) -> String {
     inbox_id::derive(&signer.identifier(), 0)
 }
 
 /// Creates an inbox for `account`, and returns its log and id.
-fn opened_by(account: &Account) -> (Log, String) {
-    let inbox = inbox_of(account);
+fn open_inbox(account: &Account) -> (Log, String) {
+    let inbox = from_owner_inbox_id(account);
     let mut log = Log::default();
-    log.publish(&update(&inbox, 1, &[Step::Create(account, 0)]))
+    log.publish(&build_update(&inbox, 1, &[ActionSpec::Create(account, 0)]))
         .expect("it opens");
     (log, inbox)
 }
 
-fn state_error(log: &mut Log, inbox: &str, time: u64, steps: &[Step<'_>]) -> StateError {
-    match refusal(log.publish(&update(inbox, time, steps))) {
-        Refusal::State(error) => error,
+fn state_error(log: &mut Log, inbox: &str, time: u64, steps: &[ActionSpec<'_>]) -> StateError {
+    match rejection(log.publish(&build_update(inbox, time, steps))) {
+        Rejection::State(error) => error,
         other => panic!("{other}"),
     }
 }
@@ -31,19 +31,20 @@ fn state_error(log: &mut Log, inbox: &str, time: u64, steps: &[Step<'_>]) -> Sta
 #[test]
 fn an_account_or_a_passkey_adds_every_kind_and_an_installation_all_but_installations() {
     let owner = Account::new(1);
-    let (mut log, inbox) = opened_by(&owner);
+    let (mut log, inbox) = open_inbox(&owner);
     let passkey = Passkey::new(2);
     let installation = Installation::new(3);
     for (time, step) in [
-        (2, Step::Add(&passkey, &owner)),
-        (3, Step::Add(&installation, &passkey)),
-        (4, Step::Add(&Account::new(4), &passkey)),
-        (5, Step::Add(&Passkey::new(5), &passkey)),
-        (6, Step::Add(&Account::new(6), &installation)),
-        (7, Step::Add(&Passkey::new(7), &installation)),
-        (8, Step::Add(&Installation::new(8), &owner)),
+        (2, ActionSpec::Add(&passkey, &owner)),
+        (3, ActionSpec::Add(&installation, &passkey)),
+        (4, ActionSpec::Add(&Account::new(4), &passkey)),
+        (5, ActionSpec::Add(&Passkey::new(5), &passkey)),
+        (6, ActionSpec::Add(&Account::new(6), &installation)),
+        (7, ActionSpec::Add(&Passkey::new(7), &installation)),
+        (8, ActionSpec::Add(&Installation::new(8), &owner)),
     ] {
-        log.publish(&update(&inbox, time, &[step])).expect("it adds");
+        log.publish(&build_update(&inbox, time, &[step]))
+            .expect("it adds");
     }
     assert_eq!(log.members().len(), 8);
     assert_eq!(
@@ -51,7 +52,7 @@ fn an_account_or_a_passkey_adds_every_kind_and_an_installation_all_but_installat
             &mut log,
             &inbox,
             9,
-            &[Step::Add(&Installation::new(9), &installation)]
+            &[ActionSpec::Add(&Installation::new(9), &installation)]
         ),
         StateError::InstallationAddsInstallation
     );
@@ -61,29 +62,32 @@ fn an_account_or_a_passkey_adds_every_kind_and_an_installation_all_but_installat
 #[test]
 fn an_addition_names_one_who_signs_and_is_no_member() {
     let owner = Account::new(1);
-    let (mut log, inbox) = opened_by(&owner);
+    let (mut log, inbox) = open_inbox(&owner);
     let stranger = Account::new(2);
-    let mut error = |time, step: Step<'_>| state_error(&mut log, &inbox, time, &[step]);
-    assert_eq!(error(2, Step::Add(&owner, &owner)), StateError::AddsItself);
-    assert_eq!(error(3, Step::Add(&stranger, &stranger)), StateError::AddsItself);
+    let mut error = |time, step: ActionSpec<'_>| state_error(&mut log, &inbox, time, &[step]);
+    assert_eq!(error(2, ActionSpec::Add(&owner, &owner)), StateError::AddsItself);
     assert_eq!(
-        error(4, Step::Add(&Account::new(3), &stranger)),
+        error(3, ActionSpec::Add(&stranger, &stranger)),
+        StateError::AddsItself
+    );
+    assert_eq!(
+        error(4, ActionSpec::Add(&Account::new(3), &stranger)),
         StateError::UnknownSigner
     );
-    log.publish(&update(&inbox, 5, &[Step::Add(&stranger, &owner)]))
+    log.publish(&build_update(&inbox, 5, &[ActionSpec::Add(&stranger, &owner)]))
         .expect("it adds");
     assert_eq!(
-        state_error(&mut log, &inbox, 6, &[Step::Add(&stranger, &owner)]),
+        state_error(&mut log, &inbox, 6, &[ActionSpec::Add(&stranger, &owner)]),
         StateError::IsMember
     );
     // Replace the new member's signature with the existing member's.
-    let mut forged = update(&inbox, 7, &[Step::Add(&Account::new(3), &owner)]);
+    let mut forged = build_update(&inbox, 7, &[ActionSpec::Add(&Account::new(3), &owner)]);
     if let Some(Kind::Add(add)) = &mut forged.actions[0].kind {
         add.new_member_signature = add.existing_member_signature.clone();
     }
     assert_eq!(
-        refusal(log.publish(&forged)),
-        Refusal::State(StateError::NotSignedByNew)
+        rejection(log.publish(&forged)),
+        Rejection::State(StateError::NotSignedByNew)
     );
 }
 
@@ -91,15 +95,15 @@ fn an_addition_names_one_who_signs_and_is_no_member() {
 #[test]
 fn an_inbox_opens_once_by_its_own_identifier_and_under_its_own_id() {
     let owner = Account::new(1);
-    let (mut log, inbox) = opened_by(&owner);
+    let (mut log, inbox) = open_inbox(&owner);
     assert_eq!(
-        state_error(&mut log, &inbox, 2, &[Step::Create(&owner, 0)]),
+        state_error(&mut log, &inbox, 2, &[ActionSpec::Create(&owner, 0)]),
         StateError::Exists
     );
     let other = inbox_id::derive(&owner.identifier(), 1);
     let mut empty = Log::default();
     assert_eq!(
-        state_error(&mut empty, &other, 1, &[Step::Create(&owner, 0)]),
+        state_error(&mut empty, &other, 1, &[ActionSpec::Create(&owner, 0)]),
         StateError::WrongInbox
     );
     assert_eq!(
@@ -107,18 +111,21 @@ fn an_inbox_opens_once_by_its_own_identifier_and_under_its_own_id() {
             &mut empty,
             &inbox,
             1,
-            &[Step::Create(&owner, 0), Step::Create(&owner, 0)]
+            &[ActionSpec::Create(&owner, 0), ActionSpec::Create(&owner, 0)]
         ),
         StateError::Exists
     );
-    let revoke_first = [Step::Revoke(owner.identifier(), &owner), Step::Create(&owner, 0)];
+    let revoke_first = [
+        ActionSpec::Revoke(owner.identifier(), &owner),
+        ActionSpec::Create(&owner, 0),
+    ];
     assert_eq!(
         state_error(&mut empty, &inbox, 1, &revoke_first),
         StateError::NoInbox
     );
     assert!(
         empty
-            .publish(&update(&other, 1, &[Step::Create(&owner, 1)]))
+            .publish(&build_update(&other, 1, &[ActionSpec::Create(&owner, 1)]))
             .is_ok()
     );
 }
@@ -127,25 +134,25 @@ fn an_inbox_opens_once_by_its_own_identifier_and_under_its_own_id() {
 #[test]
 fn only_the_recovery_identifier_revokes_and_names_its_successor() {
     let owner = Account::new(1);
-    let (mut log, inbox) = opened_by(&owner);
+    let (mut log, inbox) = open_inbox(&owner);
     let member = Account::new(2);
     let next = Passkey::new(3);
-    log.publish(&update(&inbox, 2, &[Step::Add(&member, &owner)]))
+    log.publish(&build_update(&inbox, 2, &[ActionSpec::Add(&member, &owner)]))
         .expect("it adds");
-    let revoke = |by| [Step::Revoke(owner.identifier(), by)];
+    let revoke = |by| [ActionSpec::Revoke(owner.identifier(), by)];
     assert_eq!(
         state_error(&mut log, &inbox, 3, &revoke(&member)),
         StateError::NotRecovery
     );
-    let change = [Step::Recovery(member.identifier(), &member)];
+    let change = [ActionSpec::Recovery(member.identifier(), &member)];
     assert_eq!(state_error(&mut log, &inbox, 4, &change), StateError::NotRecovery);
-    log.publish(&update(
+    log.publish(&build_update(
         &inbox,
         5,
         &[
-            Step::Add(&next, &owner),
-            Step::Recovery(next.identifier(), &owner),
-            Step::Revoke(next.identifier(), &next),
+            ActionSpec::Add(&next, &owner),
+            ActionSpec::Recovery(next.identifier(), &owner),
+            ActionSpec::Revoke(next.identifier(), &next),
         ],
     ))
     .expect("it changes");
@@ -154,13 +161,17 @@ fn only_the_recovery_identifier_revokes_and_names_its_successor() {
         StateError::NotRecovery
     );
     // The recovery identifier can revoke even when it is not a member.
-    log.publish(&update(&inbox, 7, &revoke(&next)))
+    log.publish(&build_update(&inbox, 7, &revoke(&next)))
         .expect("it revokes");
-    log.publish(&update(&inbox, 8, &[Step::Revoke(member.identifier(), &next)]))
-        .expect("it revokes");
+    log.publish(&build_update(
+        &inbox,
+        8,
+        &[ActionSpec::Revoke(member.identifier(), &next)],
+    ))
+    .expect("it revokes");
     assert!(log.members().is_empty());
     // The recovery identifier can also add a member to an empty inbox.
-    log.publish(&update(&inbox, 9, &[Step::Add(&owner, &next)]))
+    log.publish(&build_update(&inbox, 9, &[ActionSpec::Add(&owner, &next)]))
         .expect("it adds");
     assert_eq!(log.members(), [owner.identifier().to_string()]);
 }
@@ -170,25 +181,29 @@ fn only_the_recovery_identifier_revokes_and_names_its_successor() {
 fn revoking_a_member_takes_the_installations_it_added_and_no_one_else() {
     let owner = Account::new(1);
     let member = Account::new(2);
-    let (mut log, inbox) = opened_by(&owner);
+    let (mut log, inbox) = open_inbox(&owner);
     let own = Installation::new(3);
     let others = Installation::new(4);
     let added_passkey = Passkey::new(5);
     let below = Passkey::new(6);
-    log.publish(&update(
+    log.publish(&build_update(
         &inbox,
         2,
         &[
-            Step::Add(&member, &owner),
-            Step::Add(&own, &member),
-            Step::Add(&others, &owner),
-            Step::Add(&added_passkey, &member),
-            Step::Add(&below, &own),
+            ActionSpec::Add(&member, &owner),
+            ActionSpec::Add(&own, &member),
+            ActionSpec::Add(&others, &owner),
+            ActionSpec::Add(&added_passkey, &member),
+            ActionSpec::Add(&below, &own),
         ],
     ))
     .expect("it adds");
     let validated = log
-        .publish(&update(&inbox, 3, &[Step::Revoke(member.identifier(), &owner)]))
+        .publish(&build_update(
+            &inbox,
+            3,
+            &[ActionSpec::Revoke(member.identifier(), &owner)],
+        ))
         .expect("it revokes");
     let left = [&owner as &dyn Signer, &others, &added_passkey, &below].map(Signer::identifier);
     assert!(
@@ -199,8 +214,12 @@ fn revoking_a_member_takes_the_installations_it_added_and_no_one_else() {
     );
     assert_eq!(validated.changes.len(), 1);
     // Revoking an installation keeps the members it added.
-    log.publish(&update(&inbox, 4, &[Step::Revoke(own.identifier(), &owner)]))
-        .expect("it revokes");
+    log.publish(&build_update(
+        &inbox,
+        4,
+        &[ActionSpec::Revoke(own.identifier(), &owner)],
+    ))
+    .expect("it revokes");
     assert_eq!(log.state().members().len(), left.len());
 }
 
@@ -208,14 +227,14 @@ fn revoking_a_member_takes_the_installations_it_added_and_no_one_else() {
 #[test]
 fn who_is_revoked_and_added_again_in_one_update_is_newly_associated() {
     let owner = Account::new(1);
-    let (mut log, inbox) = opened_by(&owner);
+    let (mut log, inbox) = open_inbox(&owner);
     let member = Passkey::new(2);
-    let mut changes = |time, steps: &[Step<'_>]| -> Vec<Change> {
-        let validated = log.publish(&update(&inbox, time, steps)).expect("sound");
+    let mut changes = |time, steps: &[ActionSpec<'_>]| -> Vec<Change> {
+        let validated = log.publish(&build_update(&inbox, time, steps)).expect("sound");
         validated.changes.iter().map(|change| change.change).collect()
     };
-    let revoke = || Step::Revoke(member.identifier(), &owner);
-    let add = || Step::Add(&member, &owner);
+    let revoke = || ActionSpec::Revoke(member.identifier(), &owner);
+    let add = || ActionSpec::Add(&member, &owner);
     assert_eq!(changes(2, &[add()]), [Change::Added]);
     assert_eq!(changes(3, &[revoke(), add()]), [Change::Added]);
     assert_eq!(changes(4, &[revoke()]), [Change::Revoked]);
@@ -228,18 +247,28 @@ fn who_is_revoked_and_added_again_in_one_update_is_newly_associated() {
 #[test]
 fn a_signature_serves_one_update() {
     let owner = Account::new(1);
-    let (mut log, inbox) = opened_by(&owner);
+    let (mut log, inbox) = open_inbox(&owner);
     let member = Account::new(2);
-    let add = update(
+    let add = build_update(
         &inbox,
         2,
-        &[Step::Add(&member, &owner), Step::Add(&Passkey::new(3), &owner)],
+        &[
+            ActionSpec::Add(&member, &owner),
+            ActionSpec::Add(&Passkey::new(3), &owner),
+        ],
     );
     log.publish(&add).expect("one signature for two actions");
-    log.publish(&update(&inbox, 3, &[Step::Revoke(member.identifier(), &owner)]))
-        .expect("it revokes");
-    assert_eq!(refusal(log.publish(&add)), Refusal::State(StateError::Replayed));
-    log.publish(&update(&inbox, 4, &[Step::Add(&member, &owner)]))
+    log.publish(&build_update(
+        &inbox,
+        3,
+        &[ActionSpec::Revoke(member.identifier(), &owner)],
+    ))
+    .expect("it revokes");
+    assert_eq!(
+        rejection(log.publish(&add)),
+        Rejection::State(StateError::Replayed)
+    );
+    log.publish(&build_update(&inbox, 4, &[ActionSpec::Add(&member, &owner)]))
         .expect("a fresh signature");
 }
 
@@ -247,15 +276,15 @@ fn a_signature_serves_one_update() {
 #[test]
 fn an_update_that_fails_at_its_last_action_changes_nothing() {
     let owner = Account::new(1);
-    let (mut log, inbox) = opened_by(&owner);
+    let (mut log, inbox) = open_inbox(&owner);
     let before = log.state();
     let steps = [
-        Step::Add(&Account::new(2), &owner),
-        Step::Add(&Account::new(2), &owner),
+        ActionSpec::Add(&Account::new(2), &owner),
+        ActionSpec::Add(&Account::new(2), &owner),
     ];
     assert_eq!(state_error(&mut log, &inbox, 2, &steps), StateError::IsMember);
     assert_eq!(log.state(), before);
-    log.publish(&update(&inbox, 2, &steps[..1]))
+    log.publish(&build_update(&inbox, 2, &steps[..1]))
         .expect("its signatures are not used up");
 }
 
@@ -263,17 +292,20 @@ fn an_update_that_fails_at_its_last_action_changes_nothing() {
 #[test]
 fn an_update_has_the_structure_of_one() {
     let owner = Account::new(1);
-    let inbox = inbox_of(&owner);
-    let sound = update(
+    let inbox = from_owner_inbox_id(&owner);
+    let sound = build_update(
         &inbox,
         1,
-        &[Step::Create(&owner, 0), Step::Add(&Account::new(2), &owner)],
+        &[
+            ActionSpec::Create(&owner, 0),
+            ActionSpec::Add(&Account::new(2), &owner),
+        ],
     );
     let with = |change: &dyn Fn(&mut wire::IdentityUpdate)| {
         let mut changed = sound.clone();
         change(&mut changed);
-        match refusal(Log::default().publish(&changed)) {
-            Refusal::Structure(error) => error,
+        match rejection(Log::default().publish(&changed)) {
+            Rejection::Structure(error) => error,
             other => panic!("{other}"),
         }
     };
@@ -342,12 +374,12 @@ fn the_retired_delegated_signature_is_none() {
 #[test]
 fn keys_of_any_length_may_be_named_for_revocation() {
     let owner = Account::new(1);
-    let (mut log, inbox) = opened_by(&owner);
+    let (mut log, inbox) = open_inbox(&owner);
     for (time, named) in [
         (2, MemberIdentifier::Installation(vec![1, 2, 3].into())),
         (3, MemberIdentifier::Passkey(vec![].into())),
     ] {
-        log.publish(&update(&inbox, time, &[Step::Revoke(named, &owner)]))
+        log.publish(&build_update(&inbox, time, &[ActionSpec::Revoke(named, &owner)]))
             .expect("it revokes no one");
     }
     assert_eq!(log.members().len(), 1);
@@ -357,10 +389,10 @@ fn keys_of_any_length_may_be_named_for_revocation() {
 #[test]
 fn a_relying_party_is_no_part_of_a_passkey() {
     let owner = Account::new(1);
-    let (mut log, inbox) = opened_by(&owner);
+    let (mut log, inbox) = open_inbox(&owner);
     let passkey = Passkey::new(2);
     let with_relying_party = |seconds| {
-        let mut add = update(&inbox, seconds, &[Step::Add(&passkey, &owner)]);
+        let mut add = build_update(&inbox, seconds, &[ActionSpec::Add(&passkey, &owner)]);
         if let Some(Kind::Add(add)) = &mut add.actions[0].kind
             && let Some(member_identifier::Kind::Passkey(passkey)) = add
                 .new_member_identifier
@@ -373,8 +405,8 @@ fn a_relying_party_is_no_part_of_a_passkey() {
         add
     };
     log.publish(&with_relying_party(2)).expect("it adds");
-    let refused = refusal(log.publish(&with_relying_party(3)));
-    assert_eq!(refused, Refusal::State(StateError::IsMember));
+    let rejected = rejection(log.publish(&with_relying_party(3)));
+    assert_eq!(rejected, Rejection::State(StateError::IsMember));
 }
 
 // API-230
@@ -382,8 +414,8 @@ fn a_relying_party_is_no_part_of_a_passkey() {
 fn a_retired_signature_beside_a_listed_one_is_not_seen() {
     use prost::Message as _;
     let owner = Account::new(1);
-    let inbox = inbox_of(&owner);
-    let sound = update(&inbox, 1, &[Step::Create(&owner, 0)]);
+    let inbox = from_owner_inbox_id(&owner);
+    let sound = build_update(&inbox, 1, &[ActionSpec::Create(&owner, 0)]);
     let Some(Kind::CreateInbox(create)) = &sound.actions[0].kind else {
         panic!("it opens")
     };
@@ -401,42 +433,42 @@ fn a_retired_signature_beside_a_listed_one_is_not_seen() {
 fn recovery_moves_only_to_a_current_member() {
     let owner = Account::new(1);
     let next = Account::new(2);
-    let (mut log, inbox) = opened_by(&owner);
-    let add = || Step::Add(&next, &owner);
-    let hand_over = || Step::Recovery(next.identifier(), &owner);
+    let (mut log, inbox) = open_inbox(&owner);
+    let add = || ActionSpec::Add(&next, &owner);
+    let hand_over = || ActionSpec::Recovery(next.identifier(), &owner);
     for steps in [
         &[hand_over()][..],
         &[hand_over(), add()],
-        &[add(), Step::Revoke(next.identifier(), &owner), hand_over()],
+        &[add(), ActionSpec::Revoke(next.identifier(), &owner), hand_over()],
     ] {
         assert_eq!(
             state_error(&mut log, &inbox, 2, steps),
             StateError::RecoveryNotMember
         );
     }
-    log.publish(&update(&inbox, 2, &[add(), hand_over()]))
+    log.publish(&build_update(&inbox, 2, &[add(), hand_over()]))
         .expect("a member by then");
 }
 
 // API-230, IDENT-077
 #[test]
-fn an_unknown_identifier_kind_is_refused_though_the_signatures_verify() {
+fn an_unknown_identifier_kind_is_rejected_though_the_signatures_verify() {
     let owner = Account::new(1);
     let steps = [
-        Step::Create(&owner, 0),
-        Step::Recovery(owner.identifier(), &owner),
+        ActionSpec::Create(&owner, 0),
+        ActionSpec::Recovery(owner.identifier(), &owner),
     ];
     for action in 0..steps.len() {
         for kind in [3, 4, -1, i32::MAX] {
-            let mut changed = update(&inbox_of(&owner), 1, &steps);
+            let mut changed = build_update(&from_owner_inbox_id(&owner), 1, &steps);
             match &mut changed.actions[action].kind {
                 Some(Kind::CreateInbox(create)) => create.initial_identifier_kind = kind,
                 Some(Kind::ChangeRecoveryAddress(change)) => change.new_recovery_identifier_kind = kind,
                 other => panic!("{other:?}"),
             }
             assert_eq!(
-                refusal(Log::default().publish(&changed)),
-                Refusal::Structure(StructureError::Identifier { action })
+                rejection(Log::default().publish(&changed)),
+                Rejection::Structure(StructureError::Identifier { action })
             );
         }
     }

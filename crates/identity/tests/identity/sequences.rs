@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use conclave_identity::{
-    Change, IdentityFailure, LookupKey, Refusal, WalletVerdict,
-    request::{RequestUpdate, second_of_an_inbox},
+    Change, IdentityFailure, LookupKey, Rejection, WalletVerdict,
+    request::{RequestUpdate, find_inbox_conflict},
 };
 use conclave_proto::xmtp::{backend::v1::publish_error::Reason, identity::associations::IdentityUpdate};
 use prost::Message as _;
 
-use crate::support::{Log, reason, stored};
+use crate::support::{Log, reason, stored_entry};
 
 const A1: &str = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266";
 const A2: &str = "0x70997970c51812dc3a010c7d01b50e0d17dc79c8";
@@ -17,7 +17,7 @@ const I1: &str = "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f70751
 const I2: &str = "3d4017c3e843895a92b70aa74d1b7ebc9c982ccf2ec4968cc0cd55f12af4660c";
 const PASSKEY: &str = "0360fed4ba255a9d31c961eb74c6356d68c049b8923b61fa6ce669622e60f29fb6";
 
-pub(crate) fn named(name: &str) -> IdentityUpdate {
+pub(crate) fn named_update(name: &str) -> IdentityUpdate {
     let all: BTreeMap<String, String> =
         serde_json::from_str(include_str!("vectors/updates.json")).expect("a list of updates");
     let bytes = hex::decode(&all[name]).expect("hexadecimal");
@@ -27,10 +27,10 @@ pub(crate) fn named(name: &str) -> IdentityUpdate {
 }
 
 /// Builds a log from the named updates. Panics if any is rejected.
-fn log_of(names: &[&str]) -> Log {
+fn log_from_updates(names: &[&str]) -> Log {
     let mut log = Log::default();
     for name in names {
-        log.publish(&named(name))
+        log.publish(&named_update(name))
             .unwrap_or_else(|failure| panic!("{names:?}, {name}: {failure}"));
     }
     log
@@ -58,13 +58,17 @@ fn sound_sequences_leave_the_members_they_should() {
         (&["U2", "U3", "U4", "U8", "U9"], &[A1, I1], A2),
         (&["P1"], &[PASSKEY], PASSKEY),
     ] {
-        let mut log = log_of(names);
+        let mut log = log_from_updates(names);
         let mut left = log.members();
         left.sort();
         assert_eq!(left, sorted(members), "{names:?}");
-        assert_eq!(log.state().recovery().to_string(), recovery, "{names:?}");
+        assert_eq!(
+            log.state().recovery_identifier().to_string(),
+            recovery,
+            "{names:?}"
+        );
     }
-    let state = log_of(&["U2", "U3"]).state();
+    let state = log_from_updates(&["U2", "U3"]).state();
     let adder = |text: &str| {
         let found = state
             .members()
@@ -82,8 +86,8 @@ fn sound_sequences_leave_the_members_they_should() {
 
 // API-230
 #[test]
-fn unsound_sequences_are_refused_for_their_reason() {
-    for (names, refused, expected) in [
+fn unsound_sequences_are_rejected_for_their_reason() {
+    for (names, rejected, expected) in [
         (&["U1"][..], "U2", Reason::InvalidIdentityUpdate),
         (&[], "U3", Reason::InvalidIdentityUpdate),
         (&["U2", "U3", "U4"], "U5_old", Reason::InvalidIdentityUpdate),
@@ -108,12 +112,12 @@ fn unsound_sequences_are_refused_for_their_reason() {
         (&[], "N_short", Reason::InvalidSignature),
         (&[], "N_v2", Reason::InvalidSignature),
     ] {
-        let mut log = log_of(names);
+        let mut log = log_from_updates(names);
         let members = if names.is_empty() { vec![] } else { log.members() };
         assert_eq!(
-            reason(log.publish(&named(refused))),
+            reason(log.publish(&named_update(rejected))),
             expected,
-            "{names:?}, {refused}"
+            "{names:?}, {rejected}"
         );
         assert_eq!(
             if names.is_empty() { vec![] } else { log.members() },
@@ -129,12 +133,12 @@ fn two_published_updates_of_one_inbox_do_not_fit_one_request() {
     let entry = |index, name| RequestUpdate {
         index,
         inbox: [0x41; 32],
-        message_hash: stored(&named(name), 0).message_hash,
+        message_hash: stored_entry(&named_update(name), 0).message_hash,
         handle: None,
     };
-    assert_eq!(second_of_an_inbox(&[entry(0, "U1"), entry(1, "U2")]), Some(1));
-    assert_eq!(second_of_an_inbox(&[entry(0, "U1"), entry(1, "U1")]), None);
-    assert_eq!(Refusal::SecondOfInbox.reason(), Reason::InvalidIdentityUpdate);
+    assert_eq!(find_inbox_conflict(&[entry(0, "U1"), entry(1, "U2")]), Some(1));
+    assert_eq!(find_inbox_conflict(&[entry(0, "U1"), entry(1, "U1")]), None);
+    assert_eq!(Rejection::SecondOfInbox.reason(), Reason::InvalidIdentityUpdate);
 }
 
 // API-231
@@ -144,7 +148,7 @@ fn a_wallet_without_a_route_to_its_chain_is_no_rejection() {
         verdict: WalletVerdict::Unavailable,
         ..Log::default()
     };
-    let failure = log.publish(&named("SCW")).expect_err("no verdict");
+    let failure = log.publish(&named_update("SCW")).expect_err("no verdict");
     assert!(
         matches!(failure, IdentityFailure::NoVerdict { block_number: 1, .. }),
         "{failure}"
@@ -158,7 +162,7 @@ fn changes_say_who_can_be_looked_up() {
     let mut log = Log::default();
     let mut seen = Vec::new();
     for name in ["U2", "U3", "U4", "U5"] {
-        let validated = log.publish(&named(name)).expect("sound");
+        let validated = log.publish(&named_update(name)).expect("sound");
         seen.push(
             validated
                 .changes
@@ -181,7 +185,10 @@ fn changes_say_who_can_be_looked_up() {
         ],
         "installations are not among them"
     );
-    let passkey = Log::default().publish(&named("P1")).expect("sound").changes;
+    let passkey = Log::default()
+        .publish(&named_update("P1"))
+        .expect("sound")
+        .changes;
     assert_eq!(
         LookupKey::parse(PASSKEY, 2),
         Ok(LookupKey::Identifier(passkey[0].key.clone()))

@@ -11,8 +11,8 @@ use conclave_proto::xmtp::identity::associations::{
 use sha2::{Digest as _, Sha256, Sha512};
 
 use crate::{
-    sequences::named,
-    support::{Account, Passkey, Step, update},
+    sequences::named_update,
+    support::{Account, ActionSpec, Passkey, build_update},
 };
 
 const A1: &str = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266";
@@ -28,8 +28,8 @@ fn bytes(text: &str) -> Vec<u8> {
     hex::decode(text).expect("hexadecimal")
 }
 
-fn text_of(name: &str) -> String {
-    Update::parse(&named(name))
+fn signed_text(name: &str) -> String {
+    Update::parse(&named_update(name))
         .expect("a sound structure")
         .signature_text()
 }
@@ -113,14 +113,14 @@ fn the_text_of_six_actions_is_the_published_one() {
 // API-230
 #[test]
 fn the_texts_of_the_published_updates_are_theirs() {
-    assert_eq!(text_of("U1"), CREATE_TEXT);
+    assert_eq!(signed_text("U1"), CREATE_TEXT);
     assert_eq!(CREATE_TEXT.len(), 253);
     assert_eq!(
         hex::encode(personal_message_hash(CREATE_TEXT.as_bytes())),
         "308894511e85414e75d6ca9b74a2763ab6f31e26209d14f4fcfbfb717b947add"
     );
     assert_eq!(
-        hex::encode(Sha512::digest(text_of("U2"))),
+        hex::encode(Sha512::digest(signed_text("U2"))),
         "5623258d19209a8ccdd2807f2078c7972ae68de5c4d54b3274562a4dd1f62305259bec4ef6bda278dfca434caaf2df0935ef64676b5e\
          c63807ca2c70587406b8"
     );
@@ -139,7 +139,7 @@ fn the_four_encodings_of_an_accounts_signature_are_one() {
             checked.verified.replay_key,
             text.replay_key(&checked.verified.signer)
         );
-        assert_eq!((checked.verified.chain_id, checked.question), (None, None));
+        assert_eq!((checked.verified.chain_id, checked.query), (None, None));
     }
     let mut other_parity = bytes(W1_MIRRORED);
     other_parity[64] = 28;
@@ -176,7 +176,7 @@ fn an_accounts_signature_has_65_bytes_and_one_of_four_last_bytes() {
 #[test]
 fn an_installation_signs_a_hash_in_a_context_and_nothing_else() {
     let key = bytes("d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a");
-    let text = SignedText::new(text_of("U2"));
+    let text = SignedText::new(signed_text("U2"));
     let check = |signature: &str, public_key: &[u8]| {
         text.check(&Signature::InstallationKey(wire::RecoverableEd25519Signature {
             bytes: bytes(signature).into(),
@@ -213,7 +213,7 @@ fn an_installation_signs_a_hash_in_a_context_and_nothing_else() {
 // API-230
 #[test]
 fn both_s_of_a_passkeys_signature_verify_and_are_one() {
-    let published = named("P1");
+    let published = named_update("P1");
     let Some(Kind::CreateInbox(create)) = &published.actions[0].kind else {
         panic!("P1 opens an inbox")
     };
@@ -224,7 +224,7 @@ fn both_s_of_a_passkeys_signature_verify_and_are_one() {
     else {
         panic!("P1 is signed by a passkey")
     };
-    let text = SignedText::new(text_of("P1"));
+    let text = SignedText::new(signed_text("P1"));
     let mirrored = "3046022100fea4fac4caf3542cffe1c603709265580af469143b289ce5ac03c344391fc28d022100b013120a4233faae2badd1\
                     84538ee5d169cf9ae8b907b5065d78f7be54cbbd0e";
     let replay_key = text.replay_key(&MemberIdentifier::passkey(&sound.public_key));
@@ -263,7 +263,7 @@ fn a_passkeys_client_data_is_utf8_even_in_members_that_are_not_read() {
 // API-230
 #[test]
 fn the_text_of_a_claim_has_the_published_lines() {
-    let claim = update("00", 1, &[Step::Claim("nick#2341", &Account::new(1))]);
+    let claim = build_update("00", 1, &[ActionSpec::Claim("nick#2341", &Account::new(1))]);
     let text = Update::parse(&claim).expect("a claim").signature_text();
     assert!(
         text.contains("\n\n- Claim handle\n  (Handle: nick#2341)\n\n"),

@@ -2,7 +2,7 @@
 //! rejection.
 
 use conclave_identity::{
-    Candidate, EthereumAddress, IdentityFailure, MemberIdentifier, Refusal, WalletVerdict, inbox_id,
+    CandidateUpdate, EthereumAddress, IdentityFailure, MemberIdentifier, Rejection, WalletVerdict, inbox_id,
     state::StateError,
 };
 use conclave_proto::xmtp::{
@@ -10,17 +10,22 @@ use conclave_proto::xmtp::{
     identity::associations::{self as wire, identity_action::Kind, signature::Signature},
 };
 
-use crate::support::{Account, Installation, Log, Signer, Step, Wallet, reason, refusal, update};
+use crate::support::{
+    Account, ActionSpec, Installation, Log, Signer, Wallet, build_update, reason, rejection,
+};
 
-fn inbox_of(signer: &dyn Signer) -> String {
+fn from_owner_inbox_id(signer: &dyn Signer) -> String {
     inbox_id::derive(&signer.identifier(), 0)
 }
 
 fn create(wallet: &Wallet) -> wire::IdentityUpdate {
-    update(
-        &inbox_of(wallet),
+    build_update(
+        &from_owner_inbox_id(wallet),
         1,
-        &[Step::Create(wallet, 0), Step::Add(&Installation::new(1), wallet)],
+        &[
+            ActionSpec::Create(wallet, 0),
+            ActionSpec::Add(&Installation::new(1), wallet),
+        ],
     )
 }
 
@@ -54,8 +59,9 @@ fn each_verdict_has_its_outcome() {
 #[test]
 fn a_wallet_is_asked_once_about_one_signature_and_never_for_a_hopeless_update() {
     let wallet = Wallet::new(10, 0x11);
-    let candidate = Candidate::begin(&create(&wallet), [0; 32], 0, 256).expect("sound so far");
-    let questions = candidate.wallet_questions();
+    let candidate =
+        CandidateUpdate::start_validation(&create(&wallet), [0; 32], 0, 256).expect("sound so far");
+    let questions = candidate.wallet_queries();
     assert_eq!(questions.len(), 1, "two actions carry the same signature");
     assert_eq!(
         (questions[0].account.chain_id, questions[0].account.address),
@@ -69,8 +75,9 @@ fn a_wallet_is_asked_once_about_one_signature_and_never_for_a_hopeless_update() 
             )),
         });
     }
-    let refused = Candidate::begin(&hopeless, [0; 32], 0, 256).expect_err("a local signature fails first");
-    assert_eq!(refused.reason(), Reason::InvalidSignature);
+    let rejected = CandidateUpdate::start_validation(&hopeless, [0; 32], 0, 256)
+        .expect_err("a local signature fails first");
+    assert_eq!(rejected.reason(), Reason::InvalidSignature);
 }
 
 // API-230, IDENT-093
@@ -83,7 +90,11 @@ fn a_malformed_account_id_is_an_invalid_signature_without_a_question() {
         "cosmos:x",
         "eip155:10:0x0000000000000000000000000000000000000000",
     ] {
-        let mut malformed = update(&inbox_of(&wallet), 1, &[Step::Create(&wallet, 0)]);
+        let mut malformed = build_update(
+            &from_owner_inbox_id(&wallet),
+            1,
+            &[ActionSpec::Create(&wallet, 0)],
+        );
         if let Some(Kind::CreateInbox(create)) = &mut malformed.actions[0].kind
             && let Some(Signature::Erc6492(signature)) = create
                 .initial_identifier_signature
@@ -103,16 +114,20 @@ fn a_malformed_account_id_is_an_invalid_signature_without_a_question() {
 #[test]
 fn an_outage_does_not_stop_an_inbox_whose_stored_updates_a_wallet_signed() {
     let wallet = Wallet::new(10, 0x11);
-    let inbox = inbox_of(&wallet);
+    let inbox = from_owner_inbox_id(&wallet);
     let account = Account::new(2);
     let mut log = Log::default();
     log.publish(&create(&wallet)).expect("sound");
-    log.publish(&update(&inbox, 2, &[Step::Add(&account, &wallet)]))
+    log.publish(&build_update(&inbox, 2, &[ActionSpec::Add(&account, &wallet)]))
         .expect("sound");
     log.verdict = WalletVerdict::Unavailable;
     log.cache = conclave_identity::StateCache::new(0);
-    log.publish(&update(&inbox, 3, &[Step::Add(&Installation::new(3), &account)]))
-        .expect("no chain is asked");
+    log.publish(&build_update(
+        &inbox,
+        3,
+        &[ActionSpec::Add(&Installation::new(3), &account)],
+    ))
+    .expect("no chain is asked");
 }
 
 // API-230
@@ -120,50 +135,71 @@ fn an_outage_does_not_stop_an_inbox_whose_stored_updates_a_wallet_signed() {
 fn a_wallet_signs_on_the_chain_it_was_added_on() {
     let here = Wallet::new(10, 0x11);
     let there = Wallet::new(11, 0x11);
-    let inbox = inbox_of(&here);
+    let inbox = from_owner_inbox_id(&here);
     let mut log = Log::default();
     log.publish(&create(&here)).expect("sound");
-    let error = |log: &mut Log, time, step: Step<'_>| refusal(log.publish(&update(&inbox, time, &[step])));
-    let other_chain = Refusal::State(StateError::OtherChain);
+    let error = |log: &mut Log, time, step: ActionSpec<'_>| {
+        rejection(log.publish(&build_update(&inbox, time, &[step])))
+    };
+    let other_chain = Rejection::State(StateError::OtherChain);
     assert_eq!(
-        error(&mut log, 2, Step::Add(&Account::new(2), &there)),
+        error(&mut log, 2, ActionSpec::Add(&Account::new(2), &there)),
         other_chain
     );
     assert_eq!(
-        error(&mut log, 3, Step::Revoke(here.identifier(), &there)),
+        error(&mut log, 3, ActionSpec::Revoke(here.identifier(), &there)),
         other_chain
     );
-    assert_eq!(error(&mut log, 4, Step::Claim("alice", &there)), other_chain);
-    log.publish(&update(&inbox, 5, &[Step::Add(&Account::new(2), &here)]))
-        .expect("sound");
+    assert_eq!(
+        error(&mut log, 4, ActionSpec::Claim("alice", &there)),
+        other_chain
+    );
+    log.publish(&build_update(
+        &inbox,
+        5,
+        &[ActionSpec::Add(&Account::new(2), &here)],
+    ))
+    .expect("sound");
     // After it is revoked as a member, the wallet remains the recovery identifier and keeps its chain id.
-    log.publish(&update(&inbox, 6, &[Step::Revoke(here.identifier(), &here)]))
-        .expect("sound");
+    log.publish(&build_update(
+        &inbox,
+        6,
+        &[ActionSpec::Revoke(here.identifier(), &here)],
+    ))
+    .expect("sound");
     assert_eq!(
-        error(&mut log, 7, Step::Add(&Account::new(3), &there)),
+        error(&mut log, 7, ActionSpec::Add(&Account::new(3), &there)),
         other_chain
     );
-    log.publish(&update(&inbox, 8, &[Step::Add(&Account::new(3), &here)]))
-        .expect("sound");
+    log.publish(&build_update(
+        &inbox,
+        8,
+        &[ActionSpec::Add(&Account::new(3), &here)],
+    ))
+    .expect("sound");
 }
 
 // API-230
 #[test]
 fn the_chain_of_a_recovery_identifier_is_that_of_the_member_it_is() {
     let owner = Account::new(1);
-    let inbox = inbox_of(&owner);
+    let inbox = from_owner_inbox_id(&owner);
     let wallet = Wallet::new(10, 0x11);
     let mut log = Log::default();
-    log.publish(&update(&inbox, 1, &[Step::Create(&owner, 0)]))
+    log.publish(&build_update(&inbox, 1, &[ActionSpec::Create(&owner, 0)]))
         .expect("sound");
     let steps = [
-        Step::Add(&wallet, &owner),
-        Step::Recovery(wallet.identifier(), &owner),
+        ActionSpec::Add(&wallet, &owner),
+        ActionSpec::Recovery(wallet.identifier(), &owner),
     ];
-    log.publish(&update(&inbox, 2, &steps)).expect("sound");
+    log.publish(&build_update(&inbox, 2, &steps)).expect("sound");
     assert_eq!(log.state().recovery_chain_id(), Some(10));
-    log.publish(&update(&inbox, 3, &[Step::Revoke(owner.identifier(), &wallet)]))
-        .expect("sound");
+    log.publish(&build_update(
+        &inbox,
+        3,
+        &[ActionSpec::Revoke(owner.identifier(), &wallet)],
+    ))
+    .expect("sound");
 }
 
 // API-230, IDENT-092
@@ -175,17 +211,18 @@ fn a_revoked_recovery_identifier_rejoins_only_on_the_chain_of_its_role() {
     let member = Account::new(2);
     let pairs: [(&dyn Signer, &dyn Signer); 3] = [(&here, &there), (&here, &account), (&account, &here)];
     for (recovery, elsewhere) in pairs {
-        let inbox = inbox_of(recovery);
+        let inbox = from_owner_inbox_id(recovery);
         let mut log = Log::default();
         let steps = [
-            Step::Create(recovery, 0),
-            Step::Add(&member, recovery),
-            Step::Revoke(recovery.identifier(), recovery),
+            ActionSpec::Create(recovery, 0),
+            ActionSpec::Add(&member, recovery),
+            ActionSpec::Revoke(recovery.identifier(), recovery),
         ];
-        log.publish(&update(&inbox, 1, &steps)).expect("sound");
-        let refused = refusal(log.publish(&update(&inbox, 2, &[Step::Add(elsewhere, &member)])));
-        assert_eq!(refused, Refusal::State(StateError::OtherChain));
-        log.publish(&update(&inbox, 3, &[Step::Add(recovery, &member)]))
+        log.publish(&build_update(&inbox, 1, &steps)).expect("sound");
+        let rejected =
+            rejection(log.publish(&build_update(&inbox, 2, &[ActionSpec::Add(elsewhere, &member)])));
+        assert_eq!(rejected, Rejection::State(StateError::OtherChain));
+        log.publish(&build_update(&inbox, 3, &[ActionSpec::Add(recovery, &member)]))
             .expect("the chain of its role");
     }
 }
@@ -212,7 +249,11 @@ impl Signer for FixedBytes {
 fn a_wallet_signature_has_at_most_47_232_bytes() {
     let open = |length| {
         let wallet = FixedBytes(Wallet::new(10, 0x11), vec![1; length]);
-        Log::default().publish(&update(&inbox_of(&wallet), 1, &[Step::Create(&wallet, 0)]))
+        Log::default().publish(&build_update(
+            &from_owner_inbox_id(&wallet),
+            1,
+            &[ActionSpec::Create(&wallet, 0)],
+        ))
     };
     open(47_232).expect("the longest signature");
     assert_eq!(reason(open(47_233)), Reason::InvalidSignature);
@@ -223,29 +264,29 @@ fn a_wallet_signature_has_at_most_47_232_bytes() {
 fn an_approval_is_used_once_however_it_is_encoded() {
     let owner = Wallet::new(10, 0x11);
     let member = Wallet::new(10, 0x22);
-    let inbox = inbox_of(&owner);
-    fn actions<'a>(owner: &'a dyn Signer, member: &'a dyn Signer) -> [Step<'a>; 4] {
+    let inbox = from_owner_inbox_id(&owner);
+    fn actions<'a>(owner: &'a dyn Signer, member: &'a dyn Signer) -> [ActionSpec<'a>; 4] {
         [
-            Step::Add(member, owner),
-            Step::Revoke(member.identifier(), owner),
-            Step::Recovery(owner.identifier(), owner),
-            Step::Claim("alice", owner),
+            ActionSpec::Add(member, owner),
+            ActionSpec::Revoke(member.identifier(), owner),
+            ActionSpec::Recovery(owner.identifier(), owner),
+            ActionSpec::Claim("alice", owner),
         ]
     }
     let mut log = Log::default();
     log.publish(&create(&owner)).expect("sound");
     for step in actions(&owner, &member) {
-        log.publish(&update(&inbox, 2, &[step])).expect("sound");
+        log.publish(&build_update(&inbox, 2, &[step])).expect("sound");
     }
     let rewrapped = [(&owner, 1), (&member, 2)].map(|(wallet, byte)| FixedBytes(wallet.clone(), vec![byte]));
     for step in actions(&rewrapped[0], &rewrapped[1]) {
-        let mut replay = update(&inbox, 2, &[step]);
+        let mut replay = build_update(&inbox, 2, &[step]);
         // Fractions of a second are not signed, so changing them must not make a replayed approval look new
         // either.
         replay.client_timestamp_ns += 1;
         assert_eq!(
-            refusal(log.publish(&replay)),
-            Refusal::State(StateError::Replayed)
+            rejection(log.publish(&replay)),
+            Rejection::State(StateError::Replayed)
         );
     }
 }
@@ -256,10 +297,10 @@ fn a_wallet_that_approves_on_chain_may_send_an_empty_signature_every_time() {
     let wallet = FixedBytes(Wallet::new(10, 0x11), Vec::new());
     let mut log = Log::default();
     for step in [
-        Step::Create(&wallet, 0),
-        Step::Add(&Installation::new(2), &wallet),
+        ActionSpec::Create(&wallet, 0),
+        ActionSpec::Add(&Installation::new(2), &wallet),
     ] {
-        log.publish(&update(&inbox_of(&wallet), 1, &[step]))
+        log.publish(&build_update(&from_owner_inbox_id(&wallet), 1, &[step]))
             .expect("another text is another approval");
     }
 }

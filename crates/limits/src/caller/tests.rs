@@ -20,7 +20,7 @@ fn ipv6_counts_by_its_first_64_bits_unless_it_is_a_mapped_ipv4_address() {
 #[test]
 fn an_api_key_is_charged_at_its_address_and_each_of_its_names_parses_back() {
     let caller = Caller::with_account(CallerId::api_key("app"), "ip:2001:db8:1:2::3".parse().ok());
-    let names = Vec::from_iter(caller.account().expect("an account").names());
+    let names = Vec::from_iter(caller.account().expect("an account").aliases());
     assert_eq!(
         Vec::from_iter(names.iter().map(CallerId::as_str)),
         [
@@ -32,13 +32,13 @@ fn an_api_key_is_charged_at_its_address_and_each_of_its_names_parses_back() {
     for name in names {
         assert_eq!(name.as_str().parse(), Ok(name.clone()));
     }
-    assert_eq!(CallerId::jwt("", "a@2001:db8::/64").names().count(), 1);
+    assert_eq!(CallerId::jwt("", "a@2001:db8::/64").aliases().count(), 1);
 }
 
 #[test]
 fn a_subject_cannot_pose_as_another() {
     assert_ne!(CallerId::jwt("a#b", "c"), CallerId::jwt("a", "b#c"));
-    assert_ne!(CallerId::jwt("", "é"), CallerId::jwt("", &shorten("é")));
+    assert_ne!(CallerId::jwt("", "é"), CallerId::jwt("", &hash_unless_plain("é")));
 }
 
 #[test]
@@ -59,11 +59,11 @@ fn a_token_is_charged_by_its_subject_or_else_by_its_address() {
 fn the_operator_is_not_charged_even_with_an_agent() {
     let mut caller = Caller::operator();
     caller.set_proven_agent(AgentId::from_bytes([1; 16]));
-    assert_eq!(caller.charged().count(), 0);
+    assert_eq!(caller.charged_ids().count(), 0);
 }
 
 #[test]
-fn a_text_that_names_no_caller_is_refused() {
+fn a_text_that_names_no_caller_is_rejected() {
     for text in [
         "",
         "ip:",

@@ -15,7 +15,7 @@ use std::{
     rc::{Rc, Weak},
 };
 
-use super::{Holder, Lease, Pool, SMALL_PART, State};
+use super::{Lease, LeaseHolder, Pool, SMALL_CALLER_DIVISOR, State};
 
 /// How long a client may go without progress before its stream, response or upload counts as *stalled*.
 /// Shorter than the time for which a call waits for memory.
@@ -26,7 +26,7 @@ const STALLED_FOR_OTHERS_NS: u64 = 30_000_000_000;
 
 /// How much of a stream's or response's buffered output an eviction frees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Eviction {
+pub enum EvictionLevel {
     /// Frees the queued output, but may keep a partly sent message so that a status can still follow it.
     Queue,
     /// Frees all output, including a partly sent message.
@@ -43,22 +43,22 @@ pub trait Evictable {
     fn unread_since_ns(&self) -> Option<u64>;
 
     /// Returns the time at which this transfer started, or `None` for a stream or response.
-    fn transfer_begun_ns(&self) -> Option<u64> {
+    fn transfer_started_ns(&self) -> Option<u64> {
         None
     }
 
     /// Frees buffered data to the extent given by `eviction`, and shrinks the lease accordingly.
-    fn evict(&self, eviction: Eviction);
+    fn evict(&self, eviction: EvictionLevel);
 }
 
 /// Returns whether a client that last made progress at `since_ns` counts as stalled. Both times are in
 /// nanoseconds.
 #[must_use]
 pub const fn has_stalled(since_ns: u64, now_ns: u64) -> bool {
-    has_lasted(since_ns, STALLED_NS, now_ns)
+    has_elapsed(since_ns, STALLED_NS, now_ns)
 }
 
-const fn has_lasted(since_ns: u64, duration_ns: u64, now_ns: u64) -> bool {
+const fn has_elapsed(since_ns: u64, duration_ns: u64, now_ns: u64) -> bool {
     now_ns.saturating_sub(since_ns) >= duration_ns
 }
 
@@ -70,7 +70,7 @@ struct Victim {
 
 /// A competing caller, with the readers and transfers that can be evicted from it even though they have not
 /// stalled.
-struct Rival {
+struct CompetingCaller {
     /// The units that the caller holds, minus those of the victims already chosen.
     held: u64,
     /// The caller's remaining eviction candidates, sorted with the largest last.
@@ -89,26 +89,32 @@ impl Lease {
     ///
     /// Stalled ones are evicted first, longest stalled first, and the caller's own before other callers'.
     /// Next come those of the caller that holds the most. Nothing is evicted if all candidates together would
-    /// not free enough. `most` limits how much is freed from each victim, and a guest can evict only from
+    /// not free enough. `max_level` limits how much is freed from each victim, and a guest can evict only from
     /// guests.
     #[must_use]
-    pub fn try_resize_evicting(&mut self, units: u64, spare: u64, most: Eviction, now_ns: u64) -> bool {
-        if self.try_resize(units, spare) {
+    pub fn try_resize_evicting(
+        &mut self,
+        units: u64,
+        headroom: u64,
+        max_level: EvictionLevel,
+        now_ns: u64,
+    ) -> bool {
+        if self.try_resize(units, headroom) {
             return true;
         }
         let Some((pool, caller)) = &self.holder else {
             return false;
         };
-        let needed = units.saturating_sub(self.units).saturating_add(spare);
+        let needed = units.saturating_sub(self.units).saturating_add(headroom);
         let groups = pool.0.borrow().plan_eviction(caller, self.id, needed, now_ns);
         for group in &groups {
-            for eviction in [Eviction::Queue, Eviction::All]
+            for eviction in [EvictionLevel::Queue, EvictionLevel::All]
                 .into_iter()
-                .filter(|eviction| *eviction <= most)
+                .filter(|eviction| *eviction <= max_level)
             {
                 for victim in group {
                     victim.output.evict(eviction);
-                    if self.try_resize(units, spare) {
+                    if self.try_resize(units, headroom) {
                         return true;
                     }
                 }
@@ -122,12 +128,12 @@ impl State {
     /// Chooses the victims to evict so that lease `id` of `caller` can acquire `needed` more units. Returns
     /// the caller's own victims and those of other callers, each in eviction order. Both lists are empty if
     /// eviction cannot free enough.
-    fn plan_eviction(&self, caller: &Holder, id: u64, needed: u64, now_ns: u64) -> [Vec<Victim>; 2] {
-        let own = self.evictable(id, |holder| holder == caller);
+    fn plan_eviction(&self, caller: &LeaseHolder, id: u64, needed: u64, now_ns: u64) -> [Vec<Victim>; 2] {
+        let own = self.eviction_candidates(id, |holder| holder == caller);
         let (mut own, _) = split_stalled(own.map(|(_, victim)| victim).collect(), STALLED_NS, now_ns);
         own.sort_by_key(|victim| victim.output.unread_since_ns());
-        let own_units = units_of(&own);
-        if self.room_after(caller, own_units, 0) >= needed {
+        let own_units = total_units(&own);
+        if self.available_after_release(caller, own_units, 0) >= needed {
             return [own, Vec::new()];
         }
         // Evicting from other callers cannot help a caller that has reached its own quota, so return early
@@ -137,21 +143,21 @@ impl State {
         } else {
             self.used
         };
-        if self.room_after(caller, own_units, in_reach - self.held_by(caller)) < needed {
+        if self.available_after_release(caller, own_units, in_reach - self.units_held_by(caller)) < needed {
             return Default::default();
         }
-        let (mut others, mut rivals) = self.stalled_and_rivals(caller, id, now_ns);
-        let mut other_units = units_of(&others);
+        let (mut others, mut competitors) = self.stalled_and_competitors(caller, id, now_ns);
+        let mut other_units = total_units(&others);
         // Stop adding victims as soon as they free enough. Eviction first drops the queued output of every
         // listed victim, and only then their partly sent frames, so a surplus victim would lose its queued
         // output needlessly.
-        let wanted = self.held_by(caller).saturating_add(needed);
-        while self.room_after(caller, own_units, other_units) < needed {
-            let largest = rivals
+        let wanted = self.units_held_by(caller).saturating_add(needed);
+        while self.available_after_release(caller, own_units, other_units) < needed {
+            let largest = competitors
                 .iter_mut()
-                .filter(|rival| rival.held > wanted && !rival.victims.is_empty())
-                .max_by_key(|rival| rival.held);
-            let Some(victim) = largest.and_then(Rival::lose_largest) else {
+                .filter(|competitor| competitor.held > wanted && !competitor.victims.is_empty())
+                .max_by_key(|competitor| competitor.held);
+            let Some(victim) = largest.and_then(CompetingCaller::pop_largest_victim) else {
                 return Default::default();
             };
             other_units += victim.units;
@@ -162,31 +168,40 @@ impl State {
 
     /// Returns what lease `id` of `caller` could evict from other callers: the stalled victims, longest
     /// stalled first, and the remaining candidates grouped by caller.
-    fn stalled_and_rivals(&self, caller: &Holder, id: u64, now_ns: u64) -> (Vec<Victim>, Vec<Rival>) {
-        let is_in_reach = |holder: &Holder| holder != caller && (holder.is_guest || !caller.is_guest);
+    fn stalled_and_competitors(
+        &self,
+        caller: &LeaseHolder,
+        id: u64,
+        now_ns: u64,
+    ) -> (Vec<Victim>, Vec<CompetingCaller>) {
+        let is_in_reach = |holder: &LeaseHolder| holder != caller && (holder.is_guest || !caller.is_guest);
         let mut by_holder: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for (holder, victim) in self.evictable(id, is_in_reach) {
+        for (holder, victim) in self.eviction_candidates(id, is_in_reach) {
             by_holder.entry(holder).or_default().push(victim);
         }
         let mut all_stalled = Vec::new();
-        let mut rivals = Vec::new();
+        let mut competitors = Vec::new();
         for (holder, victims) in by_holder {
-            let patience_ns = self.patience_ns(&victims, now_ns);
-            let (mut stalled, moving) = split_stalled(victims, patience_ns, now_ns);
-            rivals.push(self.rival(self.held_by(holder) - units_of(&stalled), moving, now_ns));
+            let stall_timeout_ns = self.stall_timeout_ns(&victims, now_ns);
+            let (mut stalled, moving) = split_stalled(victims, stall_timeout_ns, now_ns);
+            competitors.push(self.build_competitor(
+                self.units_held_by(holder) - total_units(&stalled),
+                moving,
+                now_ns,
+            ));
             all_stalled.append(&mut stalled);
         }
         all_stalled.sort_by_key(|victim| victim.output.unread_since_ns());
-        (all_stalled, rivals)
+        (all_stalled, competitors)
     }
 
     /// Returns every eviction candidate, stalled or not, whose holder matches `is_wanted`, excluding lease
     /// `id` itself.
-    fn evictable(
+    fn eviction_candidates(
         &self,
         id: u64,
-        is_wanted: impl Fn(&Holder) -> bool,
-    ) -> impl Iterator<Item = (&Holder, Victim)> {
+        is_wanted: impl Fn(&LeaseHolder) -> bool,
+    ) -> impl Iterator<Item = (&LeaseHolder, Victim)> {
         self.entries
             .iter()
             .filter(move |(other, entry)| **other != id && is_wanted(&entry.caller))
@@ -200,10 +215,10 @@ impl State {
     /// Returns how long the streams and responses among one caller's `victims` may go unread before other
     /// callers can evict them. If the stalled ones hold more than half of the caller's quota, that caller is
     /// causing the shortage, so it gets the short grace period (`STALLED_NS`).
-    fn patience_ns(&self, victims: &[Victim], now_ns: u64) -> u64 {
+    fn stall_timeout_ns(&self, victims: &[Victim], now_ns: u64) -> u64 {
         let unread = victims.iter().filter(|Victim { output, .. }| {
             let since_ns = output.unread_since_ns();
-            output.transfer_begun_ns().is_none()
+            output.transfer_started_ns().is_none()
                 && since_ns.is_some_and(|since_ns| has_stalled(since_ns, now_ns))
         });
         if unread.map(|victim| victim.units).sum::<u64>() > self.capacity / Pool::QUOTAS / 2 {
@@ -213,28 +228,28 @@ impl State {
         }
     }
 
-    /// Builds the `Rival` for a caller that holds `held` units, keeping only the `victims` that may be
+    /// Builds the `CompetingCaller` for a caller that holds `held` units, keeping only the `victims` that may be
     /// evicted without having stalled.
     ///
     /// An upload or download qualifies once it is `STALLED_NS` old. A stream or response qualifies only if
     /// the caller holds a large share of the pool, because in a pool full of ordinary users, evicting those
     /// would only make the users take turns reconnecting.
-    fn rival(&self, held: u64, mut victims: Vec<Victim>, now_ns: u64) -> Rival {
+    fn build_competitor(&self, held: u64, mut victims: Vec<Victim>, now_ns: u64) -> CompetingCaller {
         let average = self.used / self.by_caller.len().max(1) as u64;
-        let is_large = held > self.capacity / SMALL_PART && held >= average;
+        let is_large = held > self.capacity / SMALL_CALLER_DIVISOR && held >= average;
         victims.retain(|victim| {
-            let begun_ns = victim.output.transfer_begun_ns();
-            begun_ns.map_or(is_large, |begun_ns| has_lasted(begun_ns, STALLED_NS, now_ns))
+            let started_ns = victim.output.transfer_started_ns();
+            started_ns.map_or(is_large, |started_ns| has_elapsed(started_ns, STALLED_NS, now_ns))
         });
         victims.sort_by_key(|victim| victim.units);
-        Rival { held, victims }
+        CompetingCaller { held, victims }
     }
 }
 
-impl Rival {
+impl CompetingCaller {
     /// Removes and returns this caller's largest victim. Evicting the largest first affects the fewest
     /// clients.
-    fn lose_largest(&mut self) -> Option<Victim> {
+    fn pop_largest_victim(&mut self) -> Option<Victim> {
         let victim = self.victims.pop()?;
         self.held -= victim.units;
         Some(victim)
@@ -242,16 +257,18 @@ impl Rival {
 }
 
 /// Partitions `victims` into those that have stalled for too long and the rest. The threshold is
-/// `patience_ns` for a stream or response, and `STALLED_NS` for an upload or download.
-fn split_stalled(victims: Vec<Victim>, patience_ns: u64, now_ns: u64) -> (Vec<Victim>, Vec<Victim>) {
+/// `stall_timeout_ns` for a stream or response, and `STALLED_NS` for an upload or download.
+fn split_stalled(victims: Vec<Victim>, stall_timeout_ns: u64, now_ns: u64) -> (Vec<Victim>, Vec<Victim>) {
     victims.into_iter().partition(|Victim { output, .. }| {
-        let patience_ns = output.transfer_begun_ns().map_or(patience_ns, |_| STALLED_NS);
+        let stall_timeout_ns = output
+            .transfer_started_ns()
+            .map_or(stall_timeout_ns, |_| STALLED_NS);
         let since_ns = output.unread_since_ns();
-        since_ns.is_some_and(|since_ns| has_lasted(since_ns, patience_ns, now_ns))
+        since_ns.is_some_and(|since_ns| has_elapsed(since_ns, stall_timeout_ns, now_ns))
     })
 }
 
-fn units_of(victims: &[Victim]) -> u64 {
+fn total_units(victims: &[Victim]) -> u64 {
     victims.iter().map(|victim| victim.units).sum()
 }
 
@@ -277,8 +294,12 @@ mod tests {
             self.since_s.map(|seconds| seconds * SECOND_NS)
         }
 
-        fn evict(&self, eviction: Eviction) {
-            let kept = if eviction == Eviction::Queue { HALF_SENT } else { 0 };
+        fn evict(&self, eviction: EvictionLevel) {
+            let kept = if eviction == EvictionLevel::Queue {
+                HALF_SENT
+            } else {
+                0
+            };
             let mut lease = self.lease.borrow_mut();
             let kept = kept.min(lease.units());
             lease.resize(kept);
@@ -290,11 +311,11 @@ mod tests {
     /// left. An entry whose caller name starts with "calls" represents running calls, which cannot be
     /// evicted.
     fn ask(readers: &[(&str, u64, Option<u64>)], units: u64, now_s: u64) -> (bool, Vec<u64>) {
-        ask_at_most(Eviction::All, readers, units, now_s)
+        ask_at_most(EvictionLevel::All, readers, units, now_s)
     }
 
     fn ask_at_most(
-        most: Eviction,
+        max_level: EvictionLevel,
         readers: &[(&str, u64, Option<u64>)],
         units: u64,
         now_s: u64,
@@ -312,7 +333,7 @@ mod tests {
                 Reader { lease, since_s }
             })
         }));
-        let is_served = lease("a").try_resize_evicting(units, 0, most, now_s * SECOND_NS);
+        let is_served = lease("a").try_resize_evicting(units, 0, max_level, now_s * SECOND_NS);
         let left = readers.iter().map(|reader| reader.lease.borrow().units());
         (is_served, left.collect())
     }
@@ -333,7 +354,7 @@ mod tests {
         assert_eq!(ask(&readers, 200, 100), (false, vec![900, 900]));
         let readers = [("a", 900, Some(0)), ("b", 900, Some(0))];
         assert_eq!(
-            ask_at_most(Eviction::Queue, &readers, 990, 100),
+            ask_at_most(EvictionLevel::Queue, &readers, 990, 100),
             (false, vec![50, 900])
         );
     }
@@ -347,7 +368,7 @@ mod tests {
                 panic!("another caller's reader was looked at");
             }
 
-            fn evict(&self, _: Eviction) {
+            fn evict(&self, _: EvictionLevel) {
                 panic!("another caller's reader was evicted");
             }
         }
@@ -367,7 +388,7 @@ mod tests {
                 Reader { lease, since_s }
             });
             assert_eq!(
-                lease("a").try_resize_evicting(200, 0, Eviction::All, 10 * SECOND_NS),
+                lease("a").try_resize_evicting(200, 0, EvictionLevel::All, 10 * SECOND_NS),
                 is_served
             );
         }
@@ -428,8 +449,8 @@ mod tests {
         let mut readers = vec![("honest", 600, None)];
         readers.extend([("b", HALF_SENT, Some(0)); 20]);
         readers.extend([("calls 1", 1_000, None), ("calls 2", 300, None), ("d", 100, None)]);
-        for (most, is_served) in [(Eviction::Queue, false), (Eviction::All, true)] {
-            let (served, left) = ask_at_most(most, &readers, 200, 5);
+        for (max_level, is_served) in [(EvictionLevel::Queue, false), (EvictionLevel::All, true)] {
+            let (served, left) = ask_at_most(max_level, &readers, 200, 5);
             assert_eq!((served, left[0]), (is_served, 600));
         }
     }

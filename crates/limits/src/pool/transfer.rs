@@ -6,7 +6,7 @@ use std::{
     rc::Rc,
 };
 
-use super::{Evictable, Eviction, Lease};
+use super::{Evictable, EvictionLevel, Lease};
 
 /// The number of bytes that must arrive for an upload to count as making progress, so that a trickle of
 /// single bytes cannot keep a large upload alive.
@@ -22,10 +22,10 @@ pub struct Transfer<B>(Rc<Shared<B>>);
 struct Shared<B> {
     /// The lease and its buffer, or `None` once the transfer has been evicted or finished.
     held: RefCell<Option<(Lease, B)>>,
-    begun_ns: u64,
+    started_ns: u64,
     phase: Cell<Phase>,
     /// The weakest level of eviction that affects this transfer.
-    evicted_by: Eviction,
+    evicted_by: EvictionLevel,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -39,18 +39,18 @@ enum Phase {
 
 impl<B: 'static> Transfer<B> {
     /// Starts an upload into `buffer`. The upload is paused, and so cannot stall, until the first call to
-    /// [`Transfer::received`].
+    /// [`Transfer::record_received`].
     #[must_use]
     pub fn upload(lease: Lease, buffer: B, now_ns: u64) -> Self {
-        Self::new(lease, buffer, Eviction::Queue, now_ns)
+        Self::new(lease, buffer, EvictionLevel::Queue, now_ns)
     }
 
-    fn new(mut lease: Lease, buffer: B, evicted_by: Eviction, now_ns: u64) -> Self {
+    fn new(mut lease: Lease, buffer: B, evicted_by: EvictionLevel, now_ns: u64) -> Self {
         Self(Rc::<Shared<B>>::new_cyclic(|shared| {
             lease.set_evictable(shared.clone());
             Shared {
                 held: RefCell::new(Some((lease, buffer))),
-                begun_ns: now_ns,
+                started_ns: now_ns,
                 phase: Cell::new(Phase::Paused),
                 evicted_by,
             }
@@ -59,14 +59,14 @@ impl<B: 'static> Transfer<B> {
 
     /// Calls `change` with the lease and the buffer, or returns `None` if the transfer has been evicted.
     /// `change` must not grow any other lease.
-    pub fn with<T>(&self, change: impl FnOnce(&mut Lease, &mut B) -> T) -> Option<T> {
+    pub fn with_buffer<T>(&self, change: impl FnOnce(&mut Lease, &mut B) -> T) -> Option<T> {
         let mut held = self.0.held.borrow_mut();
         held.as_mut().map(|(lease, buffer)| change(lease, buffer))
     }
 
     /// Records that `bytes` more bytes have arrived, and that the server is waiting for the client to send
     /// more.
-    pub fn received(&self, bytes: u64, now_ns: u64) {
+    pub fn record_received(&self, bytes: u64, now_ns: u64) {
         self.0.phase.set(match self.0.phase.get() {
             Phase::Receiving {
                 moved_ns,
@@ -106,10 +106,10 @@ impl<B: 'static> Transfer<B> {
 
 impl Transfer<()> {
     /// Starts a download. A download never counts as stalled, because network buffers hide its progress, and
-    /// only [`Eviction::All`] evicts it, because it cannot be resumed.
+    /// only [`EvictionLevel::All`] evicts it, because it cannot be resumed.
     #[must_use]
     pub fn download(lease: Lease, now_ns: u64) -> Self {
-        Self::new(lease, (), Eviction::All, now_ns)
+        Self::new(lease, (), EvictionLevel::All, now_ns)
     }
 }
 
@@ -121,11 +121,11 @@ impl<B> Evictable for Shared<B> {
         }
     }
 
-    fn transfer_begun_ns(&self) -> Option<u64> {
-        Some(self.begun_ns)
+    fn transfer_started_ns(&self) -> Option<u64> {
+        Some(self.started_ns)
     }
 
-    fn evict(&self, eviction: Eviction) {
+    fn evict(&self, eviction: EvictionLevel) {
         if eviction >= self.evicted_by {
             self.held.take();
         }
@@ -147,11 +147,11 @@ mod tests {
 
     fn upload(pool: &Pool, name: &str, units: u64) -> Transfer<()> {
         let transfer = Transfer::upload(lease(pool, name, units), (), 0);
-        transfer.received(0, 0);
+        transfer.record_received(0, 0);
         transfer
     }
 
-    fn is_served(mut lease: Lease, units: u64, most: Eviction, now_s: u64) -> bool {
+    fn is_served(mut lease: Lease, units: u64, most: EvictionLevel, now_s: u64) -> bool {
         lease.try_resize_evicting(units, 0, most, now_s * SECOND_NS)
     }
 
@@ -160,10 +160,10 @@ mod tests {
         let pool = Pool::new(3_000);
         let _busy = [("b", 1_000), ("c", 1_000), ("d", 600)].map(|(name, units)| lease(&pool, name, units));
         let [moving, trickling] = ["moving", "trickling"].map(|name| upload(&pool, name, 200));
-        moving.received(PROGRESS_BYTES, SECOND_NS);
-        trickling.received(PROGRESS_BYTES - 1, SECOND_NS);
-        assert!(!is_served(lease(&pool, "a", 0), 200, Eviction::All, 1));
-        assert!(is_served(lease(&pool, "a", 0), 200, Eviction::Queue, 2));
+        moving.record_received(PROGRESS_BYTES, SECOND_NS);
+        trickling.record_received(PROGRESS_BYTES - 1, SECOND_NS);
+        assert!(!is_served(lease(&pool, "a", 0), 200, EvictionLevel::All, 1));
+        assert!(is_served(lease(&pool, "a", 0), 200, EvictionLevel::Queue, 2));
         assert_eq!([moving.is_evicted(), trickling.is_evicted()], [false, true]);
     }
 
@@ -172,11 +172,11 @@ mod tests {
         let pool = Pool::new(3_000);
         let uploads = [("b", 900), ("c", 1_000), ("d", 900), ("e", 200)].map(|(name, units)| {
             let transfer = upload(&pool, name, units);
-            transfer.received(PROGRESS_BYTES, 9 * SECOND_NS);
+            transfer.record_received(PROGRESS_BYTES, 9 * SECOND_NS);
             transfer
         });
-        assert!(!is_served(lease(&pool, "a", 0), 1_000, Eviction::All, 9));
-        assert!(is_served(lease(&pool, "a", 0), 500, Eviction::Queue, 9));
+        assert!(!is_served(lease(&pool, "a", 0), 1_000, EvictionLevel::All, 9));
+        assert!(is_served(lease(&pool, "a", 0), 500, EvictionLevel::Queue, 9));
         assert_eq!(
             uploads.each_ref().map(Transfer::is_evicted),
             [false, true, false, false]
@@ -188,8 +188,8 @@ mod tests {
         let pool = Pool::new(3_000);
         let _downloads = ["b", "c", "d"].map(|name| Transfer::download(lease(&pool, name, 1_000), 0));
         let guest = pool.guest_lease(Some(&CallerId::api_key("a")), 0);
-        assert!(!is_served(guest, 500, Eviction::All, 9));
-        assert!(!is_served(lease(&pool, "a", 0), 500, Eviction::Queue, 9));
-        assert!(is_served(lease(&pool, "a", 0), 500, Eviction::All, 9));
+        assert!(!is_served(guest, 500, EvictionLevel::All, 9));
+        assert!(!is_served(lease(&pool, "a", 0), 500, EvictionLevel::Queue, 9));
+        assert!(is_served(lease(&pool, "a", 0), 500, EvictionLevel::All, 9));
     }
 }

@@ -87,7 +87,7 @@ impl AccessRequest {
             None => Initiator::Program,
         };
         Self {
-            target: Origin::of(url).ok(),
+            target: Origin::from_url(url).ok(),
             peer,
             initiator,
             has_app_login,
@@ -136,7 +136,7 @@ fn is_forwarded(header: impl Fn(&str) -> Option<String>) -> bool {
     // Development servers set `x-forwarded-host` to their own local host name, so this header indicates a
     // proxy only if it contains a public host.
     let is_public =
-        |host: String| !Origin::of(&format!("http://{host}")).is_ok_and(|host| host.is_loopback());
+        |host: String| !Origin::from_url(&format!("http://{host}")).is_ok_and(|host| host.is_loopback());
     ["forwarded", "via", "x-forwarded-for", "x-real-ip"]
         .into_iter()
         .any(|name| header(name).is_some())

@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_that_any_page_can_cause_without_naming_itself_is_refused() {
+    fn a_request_that_any_page_can_cause_without_naming_itself_is_rejected() {
         for (destination, mode, is_served) in [
             (Some("image"), Some("no-cors"), false),
             (Some("image"), Some("cors"), false),
@@ -361,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_that_is_no_origin_is_refused() {
+    fn an_entry_that_is_no_origin_is_rejected() {
         for text in [
             "",
             "app.example",

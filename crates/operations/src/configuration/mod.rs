@@ -63,12 +63,12 @@ pub struct Settings {
     /// Which web pages and machines may call the deployment.
     pub exposure: Exposure,
     /// The settings for logs and metrics.
-    pub operations: Operations,
+    pub operations: OperationsSettings,
 }
 
 /// The settings for the request log and for access to metrics.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Operations {
+pub struct OperationsSettings {
     /// Whether a line is written to the log for each request (OPS-018).
     pub request_logger: bool,
     /// The bearer tokens for the metrics and the operator's commands. Each feature is disabled unless a token
@@ -76,7 +76,7 @@ pub struct Operations {
     pub tokens: Tokens,
 }
 
-impl Default for Operations {
+impl Default for OperationsSettings {
     fn default() -> Self {
         Self {
             request_logger: true,
@@ -138,7 +138,7 @@ impl Settings {
             }
         }
         let settings = builder.finish(now_ns)?;
-        let bytes = settings.longest_published().encoded_len();
+        let bytes = settings.largest_published_response().encoded_len();
         if bytes > PUBLISHED_BYTES_MAX {
             return Err(ConfigurationError::TooLarge { bytes });
         }
@@ -147,7 +147,7 @@ impl Settings {
 
     /// Returns the largest GetConfiguration response that these settings can produce. If the token signing
     /// keys are fetched from a URL, the largest possible key set is assumed.
-    fn longest_published(&self) -> GetConfigurationResponse {
+    fn largest_published_response(&self) -> GetConfigurationResponse {
         let mut published = self.backend.to_wire();
         let is_fetched = self
             .credentials

@@ -61,7 +61,7 @@ pub(crate) fn boolean(value: &str) -> Result<bool, String> {
 const WORD_BYTES_MAX: usize = 64;
 
 /// Parses a short string of visible ASCII characters, which may be empty.
-pub(crate) fn word(value: &str) -> Result<String, String> {
+pub(crate) fn short_ascii(value: &str) -> Result<String, String> {
     if value.len() > WORD_BYTES_MAX || !value.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(format!(
             "must consist of at most {WORD_BYTES_MAX} visible ASCII characters"
@@ -109,7 +109,7 @@ pub(crate) fn thumbprint_uri(value: &str) -> Result<Option<String>, String> {
 }
 
 /// Parses a value with its type's `FromStr` implementation, passing on the parser's error message unchanged.
-pub(crate) fn typed<T: FromStr<Err: Display>>(value: &str) -> Result<T, String> {
+pub(crate) fn from_text_unquoted<T: FromStr<Err: Display>>(value: &str) -> Result<T, String> {
     T::from_str(value).map_err(|error| error.to_string())
 }
 

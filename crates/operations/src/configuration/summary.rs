@@ -12,7 +12,7 @@ impl Settings {
     /// app's own `authenticate` hook.
     #[must_use]
     pub fn summary(&self, has_app_login: bool) -> Value {
-        let (credentials, registration) = self.access(has_app_login);
+        let (credentials, registration) = self.describe_access(has_app_login);
         let seed = match self.registry.signing_seed {
             Some(_) => "set by a secret",
             None => "generated and stored by the Registry",
@@ -28,7 +28,7 @@ impl Settings {
             ("Registry seed", seed.to_owned()),
             (
                 "Wallet chains",
-                listed(&self.backend.chains.names().join(", ")).to_owned(),
+                list_or_none(&self.backend.chains.names().join(", ")).to_owned(),
             ),
             ("Request log", request_log.to_owned()),
         ];
@@ -37,13 +37,13 @@ impl Settings {
     }
 
     /// Returns two descriptions: which credentials callers need, and which names they may register.
-    fn access(&self, has_app_login: bool) -> (String, String) {
+    fn describe_access(&self, has_app_login: bool) -> (String, String) {
         const BY_LOGIN: &str = "a user's own devices, or the name that `authenticate` returns";
         let credentials = match &self.credentials {
-            Some(credentials) => accepted(credentials),
+            Some(credentials) => describe_credentials(credentials),
             None => "none required".to_owned(),
         };
-        let names = registration(&self.registry);
+        let names = describe_registration(&self.registry);
         if !has_app_login {
             return (credentials, names);
         }
@@ -57,17 +57,17 @@ impl Settings {
     }
 }
 
-fn accepted(credentials: &Credentials) -> String {
+fn describe_credentials(credentials: &Credentials) -> String {
     let api_keys = Vec::from_iter(credentials.api_keys.names()).join(", ");
     let tokens = match &credentials.signing_keys {
         SigningKeys::None => "none".to_owned(),
         SigningKeys::Inline(keys) => format!("signed by {} configured key(s)", keys.keys().len()),
         SigningKeys::Fetched { url, .. } => format!("signed by the key set at {}", url.host()),
     };
-    format!("API keys: {}; tokens: {tokens}", listed(&api_keys))
+    format!("API keys: {}; tokens: {tokens}", list_or_none(&api_keys))
 }
 
-fn registration(registry: &RegistryConfiguration) -> String {
+fn describe_registration(registry: &RegistryConfiguration) -> String {
     let names = match &registry.policy {
         NamePolicy::Open => "any available name".to_owned(),
         NamePolicy::Token => return "with a one-time token".to_owned(),
@@ -84,6 +84,6 @@ fn registration(registry: &RegistryConfiguration) -> String {
     }
 }
 
-fn listed(names: &str) -> &str {
+fn list_or_none(names: &str) -> &str {
     if names.is_empty() { "none" } else { names }
 }

@@ -17,7 +17,7 @@ fn read(variables: &[(&str, &str)]) -> Result<Settings, ConfigurationError> {
     Settings::from_variables(texts, NOW_NS)
 }
 
-fn refused_name(name: &str, value: &str) -> Option<String> {
+fn rejected_name(name: &str, value: &str) -> Option<String> {
     match read(&[(name, value)]) {
         Err(ConfigurationError::Variable { name, .. }) => Some(name),
         _ => None,
@@ -36,7 +36,7 @@ fn a_name_alone_gives_the_defaults() {
 }
 
 #[test]
-fn a_deployment_without_a_name_is_refused() {
+fn a_deployment_without_a_name_is_rejected() {
     let none: [(&str, Value); 0] = [];
     let error = Settings::from_variables(none, NOW_NS).expect_err("no name");
     assert!(
@@ -59,7 +59,7 @@ fn the_error_for_a_renamed_variable_names_its_replacement() {
     ] {
         let error = read(&[(old, value)]).expect_err(old);
         assert_eq!(error.to_string(), format!("{old}: has been renamed to {current}"));
-        assert_eq!(refused_name(current, value), None);
+        assert_eq!(rejected_name(current, value), None);
     }
 }
 
@@ -116,7 +116,7 @@ fn every_variable_sets_its_value() {
 }
 
 #[test]
-fn a_value_that_is_no_value_is_refused_by_the_name_of_its_variable() {
+fn a_value_that_is_no_value_is_rejected_by_the_name_of_its_variable() {
     let long = "x".repeat(257);
     for (name, value) in [
         ("CONCLAVE_IDENTIFIER", ""),
@@ -151,7 +151,11 @@ fn a_value_that_is_no_value_is_refused_by_the_name_of_its_variable() {
         ),
         ("CONCLAVE_REGISTRY_ADMISSION_TOKEN", "short"),
     ] {
-        assert_eq!(refused_name(name, value).as_deref(), Some(name), "{name}={value}");
+        assert_eq!(
+            rejected_name(name, value).as_deref(),
+            Some(name),
+            "{name}={value}"
+        );
     }
 }
 
@@ -168,22 +172,22 @@ fn a_claim_names_callers_only_with_an_audience_and_one_issuer() {
             ];
             read(&[&common, more].concat())
         };
-        for (more, refused) in [
+        for (more, rejected) in [
             (&[(ISSUERS, "one")][..], AUDIENCES),
             (&[(AUDIENCES, "app")], ISSUERS),
             (&[(AUDIENCES, "app"), (ISSUERS, "one,two")], ISSUERS),
         ] {
             let error = with(more).expect_err("unsafe").to_string();
-            assert!(error.starts_with(refused), "{error}");
+            assert!(error.starts_with(rejected), "{error}");
         }
         let settings = with(&[(AUDIENCES, "app"), (ISSUERS, "one")]).expect("usable");
-        let expectations = settings.credentials.expect("on").expectations;
+        let expectations = settings.credentials.expect("on").requirements;
         assert_eq!(expectations.identity_claim.as_deref(), Some("email"));
     }
 }
 
 #[test]
-fn a_name_of_ours_that_nothing_reads_is_refused() {
+fn a_name_of_ours_that_nothing_reads_is_rejected() {
     for name in [
         "CONCLAVE_",
         "CONCLAVE_MAX_PUBLISH_TOPIC",
@@ -192,12 +196,12 @@ fn a_name_of_ours_that_nothing_reads_is_refused() {
         "CONCLAVE_CHAIN_ONE_RPC_URL",
         "CONCLAVE_REGISTRY_SEEDS",
     ] {
-        assert_eq!(refused_name(name, "1").as_deref(), Some(name), "{name}");
+        assert_eq!(rejected_name(name, "1").as_deref(), Some(name), "{name}");
     }
 }
 
 #[test]
-fn what_is_no_text_is_refused_under_a_name_of_ours_and_passed_over_under_another() {
+fn what_is_no_text_is_rejected_under_a_name_of_ours_and_passed_over_under_another() {
     let named = ("CONCLAVE_IDENTIFIER", Value::Text("talk.example".to_owned()));
     let ours = [named.clone(), ("CONCLAVE_SHARDS", Value::Other)];
     let error = Settings::from_variables(ours, NOW_NS).expect_err("a list is no number");
@@ -234,14 +238,14 @@ fn no_name_needs_to_be_reserved() {
 }
 
 #[test]
-fn a_retention_that_the_clock_overtook_is_refused() {
+fn a_retention_that_the_clock_overtook_is_rejected() {
     let name = "CONCLAVE_RETENTION_WELCOME_SECONDS";
-    assert_eq!(refused_name(name, "9223372036").as_deref(), Some(name));
+    assert_eq!(rejected_name(name, "9223372036").as_deref(), Some(name));
     assert!(read(&[(name, "7000000000")]).is_ok());
 }
 
 #[test]
-fn what_would_be_too_long_to_publish_is_refused_as_such() {
+fn what_would_be_too_long_to_publish_is_rejected_as_such() {
     let version = format!("1.0.0-{}", "x".repeat(PUBLISHED_BYTES_MAX));
     let error = read(&[("CONCLAVE_MIN_LIBXMTP_VERSION", &version)]).expect_err("too long");
     assert!(matches!(error, ConfigurationError::TooLarge { bytes } if bytes > PUBLISHED_BYTES_MAX));
@@ -262,42 +266,45 @@ fn the_operators_token_allows_everything_and_the_metrics_token_only_the_metrics(
     ])
     .expect("usable");
     let credentials = settings.credentials.as_ref().expect("asked for");
-    assert_eq!(credentials.api_keys.name_of(OPERATOR_TOKEN), Some(OPERATOR));
+    assert_eq!(credentials.api_keys.find_name(OPERATOR_TOKEN), Some(OPERATOR));
     let grants = |token| {
         let header = format!("Bearer {token}");
         [Privilege::Metrics, Privilege::Operator]
-            .map(|privilege| settings.operations.tokens.grant(privilege, Some(&header)))
+            .map(|privilege| settings.operations.tokens.is_authorized(privilege, Some(&header)))
     };
     assert_eq!(
         [OPERATOR_TOKEN, METRICS_TOKEN, API_KEY].map(grants),
         [[true, true], [true, false], [false, false]]
     );
-    assert_eq!(credentials.api_keys.name_of(METRICS_TOKEN), None);
+    assert_eq!(credentials.api_keys.find_name(METRICS_TOKEN), None);
     let same = ["CONCLAVE_OPERATOR_TOKEN", "CONCLAVE_METRICS_TOKEN"].map(|name| (name, OPERATOR_TOKEN));
     assert!(read(&same).is_err());
     assert!(!settings.operations.request_logger);
     assert!(!format!("{settings:?}").contains(OPERATOR_TOKEN));
-    assert_eq!(read(&[]).expect("usable").operations, Operations::default());
+    assert_eq!(
+        read(&[]).expect("usable").operations,
+        OperationsSettings::default()
+    );
 }
 
 #[test]
-fn an_operators_token_that_is_weak_or_an_api_key_is_refused_by_the_name_of_its_variable() {
+fn an_operators_token_that_is_weak_or_an_api_key_is_rejected_by_the_name_of_its_variable() {
     let name = "CONCLAVE_OPERATOR_TOKEN";
-    assert_eq!(refused_name(name, "short").as_deref(), Some(name));
+    assert_eq!(rejected_name(name, "short").as_deref(), Some(name));
     let twice = read(&[
         ("CONCLAVE_AUTH_ENABLED", "true"),
         ("CONCLAVE_AUTH_API_KEY_app", API_KEY),
         (name, API_KEY),
     ]);
-    let named = matches!(twice, Err(ConfigurationError::Variable { name: refused, .. }) if refused == name);
+    let named = matches!(twice, Err(ConfigurationError::Variable { name: rejected, .. }) if rejected == name);
     assert!(named);
     let posing = "CONCLAVE_AUTH_API_KEY_operator";
     for more in [&[][..], &[(name, OPERATOR_TOKEN)]] {
         let variables = [&[("CONCLAVE_AUTH_ENABLED", "true"), (posing, API_KEY)], more].concat();
-        let refused = read(&variables);
+        let rejected = read(&variables);
         assert!(
-            matches!(&refused, Err(ConfigurationError::Variable { name, .. }) if name == posing),
-            "{refused:?}"
+            matches!(&rejected, Err(ConfigurationError::Variable { name, .. }) if name == posing),
+            "{rejected:?}"
         );
     }
 }

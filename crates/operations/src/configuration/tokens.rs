@@ -25,7 +25,7 @@ impl Privilege {
         }
     }
 
-    fn is_held_by(self, token_name: &str) -> bool {
+    fn is_granted_by(self, token_name: &str) -> bool {
         token_name == OPERATOR || token_name == self.token_name()
     }
 }
@@ -41,16 +41,16 @@ impl Tokens {
 
     /// Returns whether any configured token grants `privilege`.
     #[must_use]
-    pub fn offer(&self, privilege: Privilege) -> bool {
-        self.0.names().any(|name| privilege.is_held_by(name))
+    pub fn has_token_for(&self, privilege: Privilege) -> bool {
+        self.0.names().any(|name| privilege.is_granted_by(name))
     }
 
     /// Returns whether the `authorization` header carries a token that grants `privilege`.
     #[must_use]
-    pub fn grant(&self, privilege: Privilege, authorization: Option<&str>) -> bool {
+    pub fn is_authorized(&self, privilege: Privilege, authorization: Option<&str>) -> bool {
         let name = bearer::from_header(authorization)
             .ok()
-            .and_then(|token| self.0.name_of(token));
-        name.is_some_and(|name| privilege.is_held_by(name))
+            .and_then(|token| self.0.find_name(token));
+        name.is_some_and(|name| privilege.is_granted_by(name))
     }
 }

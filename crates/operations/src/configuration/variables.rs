@@ -3,7 +3,7 @@
 //!
 //! The table of variables is in `named`.
 
-mod named;
+mod setters;
 
 use std::rc::Rc;
 
@@ -22,9 +22,9 @@ use conclave_registry::{NamePolicy, RegistryConfiguration};
 use conclave_topiclog::{Configuration, chain_routes::ChainRoutes};
 
 use crate::configuration::{
-    ConfigurationError, Exposure, OPERATOR, Operations, PREFIX, Placement, Settings, Value, parse,
+    ConfigurationError, Exposure, OPERATOR, OperationsSettings, PREFIX, Placement, Settings, Value, parse,
 };
-use named::{NAMED, RENAMED};
+use setters::{RENAMED, SETTERS};
 
 /// The variable that identifies the deployment, and the only required one. Clients bind their databases to
 /// its value (CONF-002).
@@ -50,8 +50,8 @@ const RATE_VARIABLES: [&str; 2] = ["CONCLAVE_RATE_<category>", "CONCLAVE_RATE_<c
 /// [`CHAIN_VARIABLES`].
 #[must_use]
 pub fn all_names() -> Vec<String> {
-    let named = NAMED.iter().map(|(name, _)| format!("{PREFIX}{name}"));
-    let limits = Limits::KEYS.iter().map(|key| of_limit(key));
+    let named = SETTERS.iter().map(|(name, _)| format!("{PREFIX}{name}"));
+    let limits = Limits::KEYS.iter().map(|key| limit_variable_name(key));
     let for_credentials = credentials::ALL_NAMES.map(str::to_owned);
     named
         .chain(limits)
@@ -63,13 +63,13 @@ pub fn all_names() -> Vec<String> {
 
 /// Returns the name of the configuration variable that sets `key`, one of the limits that are published to
 /// clients.
-fn of_limit(key: &str) -> String {
+fn limit_variable_name(key: &str) -> String {
     format!("{PREFIX}{}", key.to_ascii_uppercase())
 }
 
 /// A builder that holds the settings parsed so far, before they are checked against each other.
 pub(crate) struct SettingsBuilder {
-    is_named: bool,
+    has_identifier: bool,
     backend: Configuration,
     registry: RegistryConfiguration,
     placement: Placement,
@@ -78,7 +78,7 @@ pub(crate) struct SettingsBuilder {
     /// The name of a credential variable that is not a string. Ignored if authentication is off.
     unreadable_credential: Option<String>,
     exposure: Exposure,
-    operations: Operations,
+    operations: OperationsSettings,
     operator_token: Option<String>,
     min_name_length: u32,
     reserved_names: Vec<String>,
@@ -87,14 +87,14 @@ pub(crate) struct SettingsBuilder {
 impl Default for SettingsBuilder {
     fn default() -> Self {
         Self {
-            is_named: false,
+            has_identifier: false,
             backend: Configuration::default(),
             registry: RegistryConfiguration::default(),
             placement: Placement::default(),
             credentials: Vec::new(),
             unreadable_credential: None,
             exposure: Exposure::default(),
-            operations: Operations::default(),
+            operations: OperationsSettings::default(),
             operator_token: None,
             min_name_length: DEFAULT_MIN_NAME_LENGTH,
             reserved_names: DEFAULT_RESERVED_NAMES.map(str::to_owned).to_vec(),
@@ -117,7 +117,7 @@ impl SettingsBuilder {
             self.unreadable_credential = Some(name);
             return Ok(());
         };
-        if let Some((_, set)) = NAMED.iter().find(|(name, _)| *name == own_name) {
+        if let Some((_, set)) = SETTERS.iter().find(|(name, _)| *name == own_name) {
             return set(self, value);
         }
         let name = format!("{PREFIX}{own_name}");
@@ -128,7 +128,7 @@ impl SettingsBuilder {
         if let Some(rate) = own_name.strip_prefix("RATE_") {
             return self.backend.rates.set(rate, value);
         }
-        if let Some(chain_id) = ChainRoutes::chain_of_key(own_name) {
+        if let Some(chain_id) = ChainRoutes::parse_chain_id(own_name) {
             return self.backend.chains.set(chain_id, value);
         }
         self.set_limit(own_name, value)
@@ -150,7 +150,7 @@ impl SettingsBuilder {
         self.backend.handles = HandlePolicy::new(self.min_name_length, self.reserved_names);
         let limits = self.backend.limits.validate();
         limits.map_err(|error| ConfigurationError::Variable {
-            name: of_limit(error.key),
+            name: limit_variable_name(error.key),
             reason: error.problem,
         })?;
         if self.backend.max_pong_wait_ms <= self.backend.keepalive_interval_ms {
@@ -161,10 +161,10 @@ impl SettingsBuilder {
         }
         let retention = self.backend.retention.validate(now_ns);
         retention.map_err(|error| ConfigurationError::Variable {
-            name: of_limit(&format!("retention_{}", error.key)),
+            name: limit_variable_name(&format!("retention_{}", error.key)),
             reason: error.problem,
         })?;
-        if !self.is_named {
+        if !self.has_identifier {
             return Err(ConfigurationError::Variable {
                 name: format!("{PREFIX}{IDENTIFIER}"),
                 reason: "is required, because it identifies the deployment".to_owned(),
@@ -177,9 +177,9 @@ impl SettingsBuilder {
                 reason: NOT_A_TEXT.to_owned(),
             });
         }
-        let mut credentials = credentials.map_err(of_credentials)?;
+        let mut credentials = credentials.map_err(from_credentials_error)?;
         if let Some(credentials) = &mut credentials {
-            self.backend.auth = published(credentials);
+            self.backend.auth = published_auth_configuration(credentials);
             if credentials.api_keys.names().any(|name| name == OPERATOR) {
                 return Err(ConfigurationError::Variable {
                     name: format!("{}{OPERATOR}", credentials::API_KEY_PREFIX),
@@ -203,9 +203,11 @@ impl SettingsBuilder {
                 name: format!("{PREFIX}REGISTRY_POLICY"),
                 reason: "refers to a claim, but no keys are configured to verify tokens".to_owned(),
             })?;
-            with_keys.identify_by(claim).map_err(of_credentials)?;
+            with_keys
+                .set_identity_claim(claim)
+                .map_err(from_credentials_error)?;
         }
-        self.registry.rate = self.backend.limit_scale.rates(self.registry.rate);
+        self.registry.rate = self.backend.limit_scale.scale_rates(self.registry.rate);
         Ok(Settings {
             backend: Rc::new(self.backend),
             registry: self.registry,
@@ -217,7 +219,7 @@ impl SettingsBuilder {
     }
 }
 
-fn of_credentials(error: credentials::ConfigurationError) -> ConfigurationError {
+fn from_credentials_error(error: credentials::ConfigurationError) -> ConfigurationError {
     ConfigurationError::Variable {
         name: error.key,
         reason: error.reason,
@@ -226,8 +228,8 @@ fn of_credentials(error: credentials::ConfigurationError) -> ConfigurationError 
 
 /// Builds the authentication settings that are published to clients (CONF-068). Signing keys that are fetched
 /// from a URL are added later.
-fn published(credentials: &Credentials) -> AuthConfiguration {
-    let expectations = &credentials.expectations;
+fn published_auth_configuration(credentials: &Credentials) -> AuthConfiguration {
+    let expectations = &credentials.requirements;
     AuthConfiguration {
         enabled: true,
         keys: match &credentials.signing_keys {

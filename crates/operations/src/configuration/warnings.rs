@@ -56,7 +56,7 @@ impl Settings {
         let has_local_push = !self.backend.push.local_origins.is_empty();
         self.backend
             .chains
-            .plain_http()
+            .plain_http_chains()
             .map(|chain_id| Warning::PlainHttpChain { chain_id })
             .chain(has_local_push.then_some(Warning::LocalPush))
     }

@@ -3,7 +3,7 @@
 use conclave_grpc_web::Code;
 use serde::Serialize;
 
-use crate::telemetry::{Route, TraceId, text::code_name};
+use crate::telemetry::{Route, TraceId, code_name::code_name};
 
 /// The summary of a request whose response has ended, failed or been cancelled.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,7 +33,7 @@ impl Completion {
     /// Formats the log line as one JSON object. `identifier` names the deployment; `principal` is the name of
     /// the caller's API key (AUTH-028).
     #[must_use]
-    pub fn line(&self, request: &RequestIdentity, identifier: &str, principal: Option<&str>) -> String {
+    pub fn log_line(&self, request: &RequestIdentity, identifier: &str, principal: Option<&str>) -> String {
         to_json(&CompletionLine {
             message: "request completed",
             request_id: &request.request_id,
@@ -51,7 +51,7 @@ impl Completion {
 
 /// Formats the log line for a rejected credential.
 #[must_use]
-pub fn rejection_line(request: &RequestIdentity, identifier: &str, reason: &'static str) -> String {
+pub fn rejection_log_line(request: &RequestIdentity, identifier: &str, reason: &'static str) -> String {
     to_json(&RejectionLine {
         message: "credential rejected",
         request_id: &request.request_id,
@@ -109,14 +109,14 @@ mod tests {
     #[test]
     fn a_completed_request_is_one_line_of_exactly_these_fields() {
         let completion = Completion {
-            route: Route::of(Some("/xmtp.backend.v1.QueryService/Query")),
+            route: Route::from_path(Some("/xmtp.backend.v1.QueryService/Query")),
             code: Code::InvalidArgument,
             duration_ms: 12,
             request_bytes: 34,
             response_bytes: 56,
         };
-        let trace = TraceId::of_traceparent("00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01");
-        let line = completion.line(&request(trace), "talk \"example\"\\", Some("ops"));
+        let trace = TraceId::from_traceparent("00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01");
+        let line = completion.log_line(&request(trace), "talk \"example\"\\", Some("ops"));
         assert!(!line.contains('\n'));
         let expected = json!({
             "message": "request completed",
@@ -131,14 +131,14 @@ mod tests {
             "auth_principal": "ops",
         });
         assert_eq!(parsed(&line), expected);
-        let bare = parsed(&completion.line(&request(None), "x", None));
+        let bare = parsed(&completion.log_line(&request(None), "x", None));
         assert!(bare.get("trace_id").is_none() && bare.get("auth_principal").is_none());
     }
 
     proptest::proptest! {
         #[test]
         fn any_identifier_is_read_back_from_its_line(identifier: String) {
-            let line = parsed(&rejection_line(&request(None), &identifier, "expired"));
+            let line = parsed(&rejection_log_line(&request(None), &identifier, "expired"));
             assert_eq!(line["identifier"], identifier);
         }
     }
@@ -146,7 +146,7 @@ mod tests {
     // AUTH-027
     #[test]
     fn a_rejection_says_which_request_where_and_why_and_nothing_else() {
-        let line = rejection_line(&request(None), "x", "expired");
+        let line = rejection_log_line(&request(None), "x", "expired");
         let expected = json!({
             "message": "credential rejected",
             "request_id": "8d1f2e0c-0000-4000-8000-000000000000",

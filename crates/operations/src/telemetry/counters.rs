@@ -79,16 +79,16 @@ pub struct Counters {
 
 impl Counters {
     /// Counts a new request, unless it is a health check.
-    pub fn started(&mut self, route: Route) {
-        if let Some(counters) = self.of(route) {
+    pub fn record_started(&mut self, route: Route) {
+        if let Some(counters) = self.route_counters_mut(route) {
             counters.started += 1;
             counters.in_flight += 1;
         }
     }
 
-    /// Records the end of a request that was passed to [`Counters::started`].
-    pub fn handled(&mut self, completion: &Completion) {
-        let Some(counters) = self.of(completion.route) else {
+    /// Records the end of a request that was passed to [`Counters::record_started`].
+    pub fn record_handled(&mut self, completion: &Completion) {
+        let Some(counters) = self.route_counters_mut(completion.route) else {
             return;
         };
         counters.in_flight = counters.in_flight.saturating_sub(1);
@@ -104,7 +104,7 @@ impl Counters {
     }
 
     /// Counts a rejected credential.
-    pub fn rejected(&mut self, reason: &'static str) {
+    pub fn record_rejection(&mut self, reason: &'static str) {
         match self.rejections.iter_mut().find(|(counted, _)| *counted == reason) {
             Some((_, count)) => *count += 1,
             None => self.rejections.push((reason, 1)),
@@ -112,7 +112,7 @@ impl Counters {
     }
 
     /// Counts a successful or failed fetch of the JSON Web Key Set.
-    pub fn key_set_settled(&mut self, is_fetched: bool) {
+    pub fn record_key_set_fetch(&mut self, is_fetched: bool) {
         if is_fetched {
             self.key_sets_fetched += 1;
         } else {
@@ -120,7 +120,7 @@ impl Counters {
         }
     }
 
-    fn of(&mut self, route: Route) -> Option<&mut RouteCounters> {
+    fn route_counters_mut(&mut self, route: Route) -> Option<&mut RouteCounters> {
         if route.is_health() {
             return None;
         }
@@ -148,7 +148,7 @@ mod tests {
 
     fn completion(path: &'static str, code: Code, duration_ms: u64) -> Completion {
         Completion {
-            route: Route::of(Some(path)),
+            route: Route::from_path(Some(path)),
             code,
             duration_ms,
             request_bytes: 10,
@@ -159,9 +159,9 @@ mod tests {
     #[test]
     fn a_request_is_in_flight_until_it_is_handled() {
         let mut counters = Counters::default();
-        counters.started(Route::of(Some(QUERY)));
-        counters.started(Route::of(Some(QUERY)));
-        counters.handled(&completion(QUERY, Code::Ok, 7));
+        counters.record_started(Route::from_path(Some(QUERY)));
+        counters.record_started(Route::from_path(Some(QUERY)));
+        counters.record_handled(&completion(QUERY, Code::Ok, 7));
         let [query] = &counters.routes[..] else {
             panic!("one route");
         };
@@ -173,9 +173,9 @@ mod tests {
     fn durations_fall_into_the_first_bucket_that_holds_them() {
         let mut counters = Counters::default();
         for duration_ms in [0, 5, 6, 10_000, 10_001] {
-            counters.handled(&completion(QUERY, Code::Ok, duration_ms));
+            counters.record_handled(&completion(QUERY, Code::Ok, duration_ms));
         }
-        counters.handled(&completion(QUERY, Code::NotFound, 1));
+        counters.record_handled(&completion(QUERY, Code::NotFound, 1));
         let [(Code::Ok, ok), (Code::NotFound, missing)] = &counters.routes[0].handled[..] else {
             panic!("two codes");
         };
@@ -187,20 +187,20 @@ mod tests {
     #[test]
     fn health_is_not_counted() {
         let mut counters = Counters::default();
-        let route = Route::of(Some("/grpc.health.v1.Health/Check"));
-        counters.started(route);
+        let route = Route::from_path(Some("/grpc.health.v1.Health/Check"));
+        counters.record_started(route);
         assert_eq!(counters, Counters::default());
     }
 
     #[test]
     fn rejections_and_key_sets_are_counted_by_what_they_came_to() {
         let mut counters = Counters::default();
-        counters.rejected("expired");
-        counters.rejected("missing");
-        counters.rejected("expired");
-        counters.key_set_settled(true);
-        counters.key_set_settled(false);
-        counters.key_set_settled(false);
+        counters.record_rejection("expired");
+        counters.record_rejection("missing");
+        counters.record_rejection("expired");
+        counters.record_key_set_fetch(true);
+        counters.record_key_set_fetch(false);
+        counters.record_key_set_fetch(false);
         assert_eq!(counters.rejections, [("expired", 2), ("missing", 1)]);
         assert_eq!((counters.key_sets_fetched, counters.key_set_failures), (1, 2));
     }

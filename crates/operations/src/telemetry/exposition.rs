@@ -8,14 +8,14 @@ use std::fmt::{self, Display, Write as _};
 
 use conclave_limits::LimitCounters;
 use conclave_topiclog::{
-    activity::{Count, Family},
+    activity::{MetricCount, MetricFamily},
     archive::report::ShardStorage,
 };
 
 use crate::telemetry::{
     Counters,
+    code_name::code_name,
     counters::{BUCKETS, Histogram, RouteCounters},
-    text::code_name,
 };
 
 /// The content type of the Prometheus text format.
@@ -44,29 +44,29 @@ pub struct Gauges {
     /// The capacity of each shard's archive, in bytes.
     pub archive_capacity_bytes: u64,
     /// This process's counts of publishes, streams and wallet verifications.
-    pub activity: Vec<Count>,
+    pub activity: Vec<MetricCount>,
     /// The push Dispatcher's counters. Each name consists of a metric family followed by its label values.
     pub push: Vec<(String, u64)>,
 }
 
 /// Formats all metrics as Prometheus text.
 #[must_use]
-pub fn exposition(counters: &Counters, gauges: &Gauges) -> String {
-    let mut text = Text(String::new());
-    gauges_of_process(&mut text, gauges);
-    gauges_of_deployment(&mut text, gauges);
-    shards(&mut text, gauges);
-    activity(&mut text, &gauges.activity);
-    super::push::counters(&mut text, &gauges.push);
-    routes(&mut text, &counters.routes);
+pub fn format_metrics(counters: &Counters, gauges: &Gauges) -> String {
+    let mut text = MetricsWriter(String::new());
+    write_process_gauges(&mut text, gauges);
+    write_deployment_gauges(&mut text, gauges);
+    write_shard_gauges(&mut text, gauges);
+    write_activity(&mut text, &gauges.activity);
+    super::push::write_counters(&mut text, &gauges.push);
+    write_routes(&mut text, &counters.routes);
     if !counters.rejections.is_empty() {
-        text.family(
+        text.write_family(
             "xmtp_auth_rejections_total",
             "counter",
             "Rejected credentials, by reason.",
         );
         for (reason, count) in &counters.rejections {
-            text.sample("xmtp_auth_rejections_total", &[("reason", reason)], count);
+            text.write_sample("xmtp_auth_rejections_total", &[("reason", reason)], count);
         }
     }
     let fetches = [
@@ -75,9 +75,9 @@ pub fn exposition(counters: &Counters, gauges: &Gauges) -> String {
     ];
     if fetches.iter().any(|(_, count)| *count > 0) {
         let name = "xmtp_auth_jwks_refresh_total";
-        text.family(name, "counter", "Key set fetches, by result.");
+        text.write_family(name, "counter", "Key set fetches, by result.");
         for (result, count) in fetches.iter().filter(|(_, count)| *count > 0) {
-            text.sample(name, &[("result", result)], count);
+            text.write_sample(name, &[("result", result)], count);
         }
     }
     text.0
@@ -85,11 +85,11 @@ pub fn exposition(counters: &Counters, gauges: &Gauges) -> String {
 
 /// Formats the rate limit metrics as Prometheus text.
 #[must_use]
-pub fn rate_limits(counters: &LimitCounters) -> String {
-    let mut text = Text(String::new());
+pub fn format_rate_limits(counters: &LimitCounters) -> String {
+    let mut text = MetricsWriter(String::new());
     if !counters.rejections.is_empty() {
         let name = "xmtp_rate_limit_rejections_total";
-        text.family(
+        text.write_family(
             name,
             "counter",
             "Rate limit rejections, by category and kind of caller.",
@@ -99,40 +99,40 @@ pub fn rate_limits(counters: &LimitCounters) -> String {
                 ("category", counted.category.as_str()),
                 ("auth_type", counted.kind.name()),
             ];
-            text.sample(name, &labels, counted.count);
+            text.write_sample(name, &labels, counted.count);
         }
     }
     if counters.evictions > 0 {
         let name = "xmtp_rate_limit_evictions_total";
-        text.family(
+        text.write_family(
             name,
             "counter",
             "Per-caller rate limit counters evicted to free memory.",
         );
-        text.sample(name, &[], counters.evictions);
+        text.write_sample(name, &[], counters.evictions);
     }
     text.0
 }
 
-fn gauges_of_process(text: &mut Text, gauges: &Gauges) {
-    text.family("xmtp_backend_info", "gauge", "Build version of the backend.");
-    text.sample("xmtp_backend_info", &[("version", gauges.version)], 1);
-    text.family("xmtp_backend_ready", "gauge", "1 while health reports SERVING.");
-    text.sample("xmtp_backend_ready", &[], u8::from(gauges.is_ready));
-    text.family(
+fn write_process_gauges(text: &mut MetricsWriter, gauges: &Gauges) {
+    text.write_family("xmtp_backend_info", "gauge", "Build version of the backend.");
+    text.write_sample("xmtp_backend_info", &[("version", gauges.version)], 1);
+    text.write_family("xmtp_backend_ready", "gauge", "1 while health reports SERVING.");
+    text.write_sample("xmtp_backend_ready", &[], u8::from(gauges.is_ready));
+    text.write_family(
         "xmtp_auth_keys",
         "gauge",
         "Number of keys trusted to sign tokens.",
     );
-    text.sample("xmtp_auth_keys", &[], gauges.key_count);
+    text.write_sample("xmtp_auth_keys", &[], gauges.key_count);
     let name = "conclave_counting_since_seconds";
     let help = "Unix time at which the responding process started counting. A different value means a \
                 different process, with its own counters.";
-    text.family(name, "gauge", help);
-    text.sample(name, &[], gauges.counting_since_seconds);
+    text.write_family(name, "gauge", help);
+    text.write_sample(name, &[], gauges.counting_since_seconds);
 }
 
-fn gauges_of_deployment(text: &mut Text, gauges: &Gauges) {
+fn write_deployment_gauges(text: &mut MetricsWriter, gauges: &Gauges) {
     for (name, value, help) in [
         (
             "conclave_last_sequence_id",
@@ -146,33 +146,33 @@ fn gauges_of_deployment(text: &mut Text, gauges: &Gauges) {
         ),
     ] {
         if let Some(value) = value {
-            text.family(name, "gauge", help);
-            text.sample(name, &[], value);
+            text.write_family(name, "gauge", help);
+            text.write_sample(name, &[], value);
         }
     }
 }
 
-fn shards(text: &mut Text, gauges: &Gauges) {
+fn write_shard_gauges(text: &mut MetricsWriter, gauges: &Gauges) {
     let name = "conclave_shard_capacity_bytes";
-    text.family(name, "gauge", "The storage capacity of one shard, in bytes.");
-    text.sample(name, &[], gauges.shard_capacity_bytes);
+    text.write_family(name, "gauge", "The storage capacity of one shard, in bytes.");
+    text.write_sample(name, &[], gauges.shard_capacity_bytes);
     let name = "conclave_shard_up";
-    text.family(name, "gauge", "1 if the shard reported its size.");
+    text.write_family(name, "gauge", "1 if the shard reported its size.");
     for (shard, storage) in gauges.shards.iter().enumerate() {
-        text.sample(
+        text.write_sample(
             name,
             &[("shard", &shard.to_string())],
             u8::from(storage.is_some()),
         );
     }
     let name = "conclave_archive_capacity_bytes";
-    text.family(name, "gauge", "The capacity of one shard's archive, in bytes.");
-    text.sample(name, &[], gauges.archive_capacity_bytes);
+    text.write_family(name, "gauge", "The capacity of one shard's archive, in bytes.");
+    text.write_sample(name, &[], gauges.archive_capacity_bytes);
     for (name, help, value) in SHARD_FAMILIES {
-        text.family(name, "gauge", help);
+        text.write_family(name, "gauge", help);
         for (shard, storage) in gauges.shards.iter().enumerate() {
             if let Some(storage) = storage {
-                text.sample(name, &[("shard", &shard.to_string())], value(storage));
+                text.write_sample(name, &[("shard", &shard.to_string())], value(storage));
             }
         }
     }
@@ -210,37 +210,37 @@ const SHARD_FAMILIES: [ShardFamily; 5] = [
 ];
 
 /// Each activity metric family with its name, type, label and help text.
-const ACTIVITY_FAMILIES: [(Family, &str, &str, &str, &str); 5] = [
+const ACTIVITY_FAMILIES: [(MetricFamily, &str, &str, &str, &str); 5] = [
     (
-        Family::PublishEnvelopes,
+        MetricFamily::PublishEnvelopes,
         "xmtp_publish_envelopes_total",
         "counter",
         "outcome",
         "Envelopes in publish requests, by outcome.",
     ),
     (
-        Family::PublishRejections,
+        MetricFamily::PublishRejections,
         "xmtp_publish_rejections_total",
         "counter",
         "reason",
         "Invalid publish requests, by reason.",
     ),
     (
-        Family::StreamSessions,
+        MetricFamily::StreamSessions,
         "xmtp_stream_sessions",
         "gauge",
         "kind",
         "Open streams, by kind.",
     ),
     (
-        Family::StreamsEnded,
+        MetricFamily::StreamsEnded,
         "xmtp_stream_ended_total",
         "counter",
         "reason",
         "Ended streams, by reason.",
     ),
     (
-        Family::WalletVerifications,
+        MetricFamily::WalletVerifications,
         "xmtp_scw_verifications_total",
         "counter",
         "result",
@@ -248,13 +248,13 @@ const ACTIVITY_FAMILIES: [(Family, &str, &str, &str, &str); 5] = [
     ),
 ];
 
-fn activity(text: &mut Text, counts: &[Count]) {
+fn write_activity(text: &mut MetricsWriter, counts: &[MetricCount]) {
     for (family, name, kind, label, help) in ACTIVITY_FAMILIES {
         for (index, count) in counts.iter().filter(|count| count.family == family).enumerate() {
             if index == 0 {
-                text.family(name, kind, help);
+                text.write_family(name, kind, help);
             }
-            text.sample(name, &[(label, count.label)], count.value);
+            text.write_sample(name, &[(label, count.label)], count.value);
         }
     }
 }
@@ -294,14 +294,14 @@ const ROUTE_FAMILIES: [RouteFamily; 4] = [
     ),
 ];
 
-fn routes(text: &mut Text, routes: &[RouteCounters]) {
+fn write_routes(text: &mut MetricsWriter, routes: &[RouteCounters]) {
     if routes.is_empty() {
         return;
     }
     for (name, kind, help, value) in ROUTE_FAMILIES {
-        text.family(name, kind, help);
+        text.write_family(name, kind, help);
         for route in routes {
-            text.sample(name, &labels(route), value(route));
+            text.write_sample(name, &route_labels(route), value(route));
         }
     }
     let handled: Vec<_> = routes
@@ -310,29 +310,29 @@ fn routes(text: &mut Text, routes: &[RouteCounters]) {
             route
                 .handled
                 .iter()
-                .map(|(code, times)| (labels(route), code_name(*code), times))
+                .map(|(code, times)| (route_labels(route), code_name(*code), times))
         })
         .collect();
     if handled.is_empty() {
         return;
     }
-    text.family(
+    text.write_family(
         "grpc_server_handled_total",
         "counter",
         "Completed requests, by status code.",
     );
     for (labels, code, times) in &handled {
         let labels = [&labels[..], &[("grpc_code", code.as_str())]].concat();
-        text.sample("grpc_server_handled_total", &labels, times.count);
+        text.write_sample("grpc_server_handled_total", &labels, times.count);
     }
     let name = "grpc_server_handling_seconds";
-    text.family(
+    text.write_family(
         name,
         "histogram",
         "Request duration in seconds, up to the end of the response.",
     );
     for (labels, code, times) in &handled {
-        text.histogram(
+        text.write_histogram(
             name,
             &[&labels[..], &[("grpc_code", code.as_str())]].concat(),
             times,
@@ -340,8 +340,8 @@ fn routes(text: &mut Text, routes: &[RouteCounters]) {
     }
 }
 
-fn labels(counters: &RouteCounters) -> [(&'static str, &'static str); 3] {
-    let (service, method) = counters.route.names();
+fn route_labels(counters: &RouteCounters) -> [(&'static str, &'static str); 3] {
+    let (service, method) = counters.route.service_and_method();
     [
         ("grpc_service", service),
         ("grpc_method", method),
@@ -358,16 +358,16 @@ impl Display for Seconds {
     }
 }
 
-pub(super) struct Text(String);
+pub(super) struct MetricsWriter(String);
 
 #[allow(clippy::let_underscore_must_use, reason = "writing to a String cannot fail")]
-impl Text {
-    pub(super) fn family(&mut self, name: &str, kind: &str, help: &str) {
+impl MetricsWriter {
+    pub(super) fn write_family(&mut self, name: &str, kind: &str, help: &str) {
         let _ = writeln!(self.0, "# HELP {name} {help}\n# TYPE {name} {kind}");
     }
 
     /// Writes one sample. Label values are our own constants, so they need no escaping.
-    pub(super) fn sample(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display) {
+    pub(super) fn write_sample(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display) {
         self.0.push_str(name);
         let mut separator = '{';
         for (label, said) in labels {
@@ -378,16 +378,16 @@ impl Text {
         let _ = writeln!(self.0, "{end} {value}");
     }
 
-    fn histogram(&mut self, name: &str, labels: &[(&str, &str)], times: &Histogram) {
+    fn write_histogram(&mut self, name: &str, labels: &[(&str, &str)], times: &Histogram) {
         let bucket = format!("{name}_bucket");
         let mut up_to_here = 0;
         for ((_, bound), count) in BUCKETS.iter().zip(times.buckets) {
             up_to_here += count;
-            self.sample(&bucket, &[labels, &[("le", *bound)]].concat(), up_to_here);
+            self.write_sample(&bucket, &[labels, &[("le", *bound)]].concat(), up_to_here);
         }
-        self.sample(&bucket, &[labels, &[("le", "+Inf")]].concat(), times.count);
-        self.sample(&format!("{name}_sum"), labels, Seconds(times.sum_ms));
-        self.sample(&format!("{name}_count"), labels, times.count);
+        self.write_sample(&bucket, &[labels, &[("le", "+Inf")]].concat(), times.count);
+        self.write_sample(&format!("{name}_sum"), labels, Seconds(times.sum_ms));
+        self.write_sample(&format!("{name}_count"), labels, times.count);
     }
 }
 
@@ -400,18 +400,18 @@ mod tests {
 
     fn busy() -> Counters {
         let mut counters = Counters::default();
-        let route = Route::of(Some("/xmtp.backend.v1.QueryService/Query"));
-        counters.started(route);
-        counters.started(route);
-        counters.handled(&Completion {
+        let route = Route::from_path(Some("/xmtp.backend.v1.QueryService/Query"));
+        counters.record_started(route);
+        counters.record_started(route);
+        counters.record_handled(&Completion {
             route,
             code: Code::DeadlineExceeded,
             duration_ms: 30,
             request_bytes: 7,
             response_bytes: 8,
         });
-        counters.rejected("expired");
-        counters.key_set_settled(true);
+        counters.record_rejection("expired");
+        counters.record_key_set_fetch(true);
         counters
     }
 
@@ -427,7 +427,7 @@ mod tests {
             closed_boundary: None,
             ..Gauges::default()
         };
-        let text = exposition(&busy(), &gauges);
+        let text = format_metrics(&busy(), &gauges);
         let route = r#"grpc_service="xmtp.backend.v1.QueryService",grpc_method="Query",grpc_type="unary""#;
         for line in [
             "# TYPE grpc_server_started_total counter".to_owned(),
@@ -477,7 +477,7 @@ mod tests {
 
     #[test]
     fn a_process_that_has_seen_nothing_shows_gauges_alone() {
-        let text = exposition(&Counters::default(), &Gauges::default());
+        let text = format_metrics(&Counters::default(), &Gauges::default());
         assert!(!text.contains("_total"));
         assert!(text.contains("xmtp_backend_ready 0"));
         assert!(text.ends_with('\n'));
@@ -485,7 +485,7 @@ mod tests {
 
     #[test]
     fn every_family_is_described_once_and_its_samples_stand_together() {
-        let text = exposition(&busy(), &Gauges::default());
+        let text = format_metrics(&busy(), &Gauges::default());
         let mut described = Vec::new();
         for line in text.lines() {
             match line.strip_prefix("# TYPE ") {

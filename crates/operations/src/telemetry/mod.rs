@@ -13,14 +13,14 @@
 //! | [`completion`] | the log line written when a request ends |
 //! | [`counters`] | per-process counters |
 //! | [`exposition`] | formats counters for Prometheus |
-//! | `text` | the names of status codes |
+//! | `code_name` | the names of status codes |
 
+mod code_name;
 pub mod completion;
 pub mod counters;
 pub mod exposition;
 pub mod push;
 mod route;
-mod text;
 pub mod trace_context;
 
 pub use completion::Completion;

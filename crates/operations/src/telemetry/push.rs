@@ -1,7 +1,7 @@
 //! Formats the push Dispatcher's counters under their names in the OPS catalogue. The counters cover the
 //! whole deployment.
 
-use super::exposition::Text;
+use super::exposition::MetricsWriter;
 
 /// Each push metric family with its labels and help text.
 const FAMILIES: [(&str, &[&str], &str); 3] = [
@@ -24,7 +24,7 @@ const FAMILIES: [(&str, &[&str], &str); 3] = [
 
 /// Writes the push counters to `text`. Each name in `counts` is a metric family followed by its label values,
 /// such as `deliveries http delivered`.
-pub(super) fn counters(text: &mut Text, counts: &[(String, u64)]) {
+pub(super) fn write_counters(text: &mut MetricsWriter, counts: &[(String, u64)]) {
     for (family, labels, help) in FAMILIES {
         let name = format!("xmtp_push_{family}_total");
         let samples = counts
@@ -32,9 +32,9 @@ pub(super) fn counters(text: &mut Text, counts: &[(String, u64)]) {
             .filter_map(|(key, count)| Some((key.strip_prefix(family)?, count)));
         for (index, (values, count)) in samples.enumerate() {
             if index == 0 {
-                text.family(&name, "counter", help);
+                text.write_family(&name, "counter", help);
             }
-            text.sample(
+            text.write_sample(
                 &name,
                 &Vec::from_iter(labels.iter().copied().zip(values.split_whitespace())),
                 count,

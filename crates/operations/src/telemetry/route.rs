@@ -23,7 +23,7 @@ impl Route {
     /// Returns the route for a known path, `/package.Service/Method`, or the unknown route for `None`. The
     /// path is `'static`, so it cannot come from a request.
     #[must_use]
-    pub fn of(path: Option<&'static str>) -> Self {
+    pub fn from_path(path: Option<&'static str>) -> Self {
         path.map_or(Self::UNKNOWN, |path| Self { path })
     }
 
@@ -35,7 +35,7 @@ impl Route {
 
     /// Returns the values of the `grpc_service` and `grpc_method` labels.
     #[must_use]
-    pub fn names(self) -> (&'static str, &'static str) {
+    pub fn service_and_method(self) -> (&'static str, &'static str) {
         self.path
             .strip_prefix('/')
             .and_then(|path| path.split_once('/'))
@@ -65,13 +65,19 @@ mod tests {
 
     #[test]
     fn a_path_has_the_labels_of_its_halves() {
-        let route = Route::of(Some("/xmtp.backend.v1.PublishService/Publish"));
-        assert_eq!(route.names(), ("xmtp.backend.v1.PublishService", "Publish"));
+        let route = Route::from_path(Some("/xmtp.backend.v1.PublishService/Publish"));
+        assert_eq!(
+            route.service_and_method(),
+            ("xmtp.backend.v1.PublishService", "Publish")
+        );
         assert_eq!((route.kind(), route.is_health()), ("unary", false));
-        assert_eq!(Route::of(Some(BIDIRECTIONAL)).kind(), "bidi_stream");
-        assert_eq!(Route::of(Some(SERVER_STREAM)).kind(), "server_stream");
-        assert!(Route::of(Some("/grpc.health.v1.Health/Watch")).is_health());
-        assert_eq!(Route::of(None).names(), ("unknown", "unknown"));
-        assert_eq!(Route::of(None).kind(), "unary");
+        assert_eq!(Route::from_path(Some(BIDIRECTIONAL)).kind(), "bidi_stream");
+        assert_eq!(Route::from_path(Some(SERVER_STREAM)).kind(), "server_stream");
+        assert!(Route::from_path(Some("/grpc.health.v1.Health/Watch")).is_health());
+        assert_eq!(
+            Route::from_path(None).service_and_method(),
+            ("unknown", "unknown")
+        );
+        assert_eq!(Route::from_path(None).kind(), "unary");
     }
 }

@@ -12,12 +12,12 @@ impl TraceId {
     /// Extracts the trace id from a `traceparent` header. Returns `None` if the header is malformed, so
     /// arbitrary text cannot reach the log.
     #[must_use]
-    pub fn of_traceparent(value: &str) -> Option<Self> {
+    pub fn from_traceparent(value: &str) -> Option<Self> {
         let mut fields = value.trim().splitn(5, '-');
-        let version = digits(fields.next()?, 2)?;
-        let trace_id = digits(fields.next()?, 32)?;
-        let parent_id = digits(fields.next()?, 16)?;
-        digits(fields.next()?, 2)?;
+        let version = parse_hex_field(fields.next()?, 2)?;
+        let trace_id = parse_hex_field(fields.next()?, 32)?;
+        let parent_id = parse_hex_field(fields.next()?, 16)?;
+        parse_hex_field(fields.next()?, 2)?;
         let is_known = version != INVALID_VERSION && (version != FIRST_VERSION || fields.next().is_none());
         (is_known && is_nonzero(trace_id) && is_nonzero(parent_id)).then(|| Self(trace_id.to_owned()))
     }
@@ -29,7 +29,7 @@ impl TraceId {
     }
 }
 
-fn digits(field: &str, count: usize) -> Option<&str> {
+fn parse_hex_field(field: &str, count: usize) -> Option<&str> {
     let are_digits = field
         .bytes()
         .all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
@@ -50,7 +50,7 @@ mod tests {
     fn the_trace_id_is_read_from_any_version() {
         for (version, more) in [("00", ""), ("01", ""), ("cc", "-what-the-future-brings")] {
             let value = format!("{version}-{TRACE}-00f067aa0ba902b7-01{more}");
-            let trace = TraceId::of_traceparent(&value).expect(&value);
+            let trace = TraceId::from_traceparent(&value).expect(&value);
             assert_eq!(trace.as_str(), TRACE);
         }
     }
@@ -74,7 +74,7 @@ mod tests {
             format!("00-{TRACE}-00f067aa0ba902b7-x1"),
             "00-\"}\n{\"-00f067aa0ba902b7-01".to_owned(),
         ] {
-            assert_eq!(TraceId::of_traceparent(&value), None, "{value:?}");
+            assert_eq!(TraceId::from_traceparent(&value), None, "{value:?}");
         }
     }
 }

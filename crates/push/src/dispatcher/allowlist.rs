@@ -1,7 +1,7 @@
 //! The allowlist of users whose invitations may wake a browser (decision 0062). It is needed because a
 //! browser must show a notification for every push, and anyone can publish an invitation.
 //!
-//! Each entry is stored as a subscription to a topic derived with [`invitation_topic::allowing`], so entries
+//! Each entry is stored as a subscription to a topic derived with [`invitation_topic::allowlist_topic`], so entries
 //! are limited, charged and renewed like any other subscription.
 
 use bytes::Bytes;
@@ -27,7 +27,7 @@ impl<'a> Allowlist<'a> {
     ///
     /// An invitation from an allowlisted user is pushed immediately, like a post. Other invitations are
     /// pushed only if the list allows everyone, and no earlier than `welcome_ms`.
-    pub(super) fn delivery<'e>(
+    pub(super) fn plan_delivery<'e>(
         &self,
         sql: &impl Sql,
         invitations: impl Iterator<Item = &'e Event>,
@@ -50,7 +50,7 @@ impl<'a> Allowlist<'a> {
     /// Returns whether the allowlist has an entry for `user`. Pass `None` to check for the entry that allows
     /// everyone.
     fn allows(&self, sql: &impl Sql, user: Option<PrincipalId>) -> Result<bool, SqlError> {
-        let topic = invitation_topic::allowing(self.key, user);
+        let topic = invitation_topic::allowlist_topic(self.key, user);
         let rows = sql.query(
             "SELECT 1 FROM subscription WHERE topic = ? AND recipient = ?",
             &[topic.as_slice().into(), Value::Blob(self.recipient.clone())],

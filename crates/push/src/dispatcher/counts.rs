@@ -7,13 +7,13 @@ use crate::target::Channel;
 
 /// A push metric counter and its labels. The labels are constants, so caller data cannot leak into the
 /// metrics (PUSH-254).
-pub(super) enum Counted {
+pub(super) enum PushCounter {
     Recipients(&'static str),
     Subscriptions(&'static str),
     Deliveries(Channel, &'static str),
 }
 
-impl Counted {
+impl PushCounter {
     pub(super) fn add(self, sql: &impl Sql, count: usize) -> Result<(), SqlError> {
         if count == 0 {
             return Ok(());
@@ -35,7 +35,7 @@ impl Counted {
 ///
 /// # Errors
 /// The database failed.
-pub fn counts(sql: &impl Sql) -> Result<Vec<(String, u64)>, SqlError> {
+pub fn read_counts(sql: &impl Sql) -> Result<Vec<(String, u64)>, SqlError> {
     let rows = sql.query("SELECT name, value FROM counter", &[])?;
     rows.iter()
         .map(|row| Ok((row.text(0)?.to_owned(), row.unsigned(1)?)))

@@ -1,5 +1,5 @@
 //! Turns the envelopes that a shard hands over into deliveries, one for each subscriber (PUSH-257). Start at
-//! `Dispatcher::accept`.
+//! `Dispatcher::enqueue_deliveries`.
 //!
 //! A push has no content, so the pushes for many envelopes can be coalesced. A recipient that cannot keep up
 //! gets one *open* delivery per topic, which also covers all later envelopes until it is sent. This bounds
@@ -10,10 +10,10 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use conclave_sql::{Row, Sql, SqlError, Value};
 
-use super::{Dispatcher, allowlist::Allowlist, counts::Counted, recipients};
+use super::{Dispatcher, allowlist::Allowlist, counts::PushCounter, recipients};
 use crate::{
-    calls::HandOver,
-    event::{Event, Subscriber, SubscriberFilter, Verdict, is_welcome},
+    calls::EventBatch,
+    event::{Event, Subscriber, SubscriberFilter, WakeDecision, is_welcome},
     target::Channel,
 };
 
@@ -45,18 +45,23 @@ impl Dispatcher {
     ///
     /// # Errors
     /// The database failed. The shard must keep the envelopes in its outbox.
-    pub fn accept(&self, sql: &impl Sql, hand_over: &HandOver, now_ms: u64) -> Result<(), SqlError> {
+    pub fn enqueue_deliveries(
+        &self,
+        sql: &impl Sql,
+        batch: &EventBatch,
+        now_ms: u64,
+    ) -> Result<(), SqlError> {
         let mut topics: BTreeMap<&[u8], Vec<&Event>> = BTreeMap::new();
-        for event in &hand_over.events {
+        for event in &batch.events {
             topics.entry(&event.topic).or_default().push(event);
         }
         sql.transaction(|| {
             let mut topics = topics.iter();
-            topics.try_for_each(|(topic, events)| self.accept_topic(sql, topic, events, now_ms))
+            topics.try_for_each(|(topic, events)| self.enqueue_topic_deliveries(sql, topic, events, now_ms))
         })
     }
 
-    fn accept_topic(
+    fn enqueue_topic_deliveries(
         &self,
         sql: &impl Sql,
         topic: &[u8],
@@ -82,15 +87,15 @@ impl Dispatcher {
         let parameters = [topic.into(), kind.into(), WAITING_MAX.into(), has_inviter.into()];
         for row in sql.query(SUBSCRIBERS, &parameters)? {
             let id = row.blob(0)?;
-            let subscriber = subscriber_of(&row)?;
+            let subscriber = subscriber_from_row(&row)?;
             if let Some(key) = subscriber.allowlist_key(topic) {
                 let start = seen.max(subscriber.start);
                 let invitations = events.iter().copied().filter(|event| event.sequence_id > start);
                 let allowlist = Allowlist::new(&id, key);
                 if let Some((kind, due_ms)) =
-                    allowlist.delivery(sql, invitations, now_ms, row.unsigned(6)?)?
+                    allowlist.plan_delivery(sql, invitations, now_ms, row.unsigned(6)?)?
                 {
-                    insert(sql, &id, &[kind as u8], OPEN, due_ms)?;
+                    insert_delivery(sql, &id, &[kind as u8], OPEN, due_ms)?;
                     self.reschedule(sql, &id)?;
                 }
                 continue;
@@ -102,16 +107,16 @@ impl Dispatcher {
             };
             let mut added = 0;
             for filter in &mut filters {
-                match filter.verdict(&subscriber) {
-                    Verdict::Skip => {}
-                    Verdict::Suppress => *suppressed.entry(subscriber.channel).or_insert(0) += 1,
-                    Verdict::Wake => {
+                match filter.decide(&subscriber) {
+                    WakeDecision::Skip => {}
+                    WakeDecision::Suppress => *suppressed.entry(subscriber.channel).or_insert(0) += 1,
+                    WakeDecision::Wake => {
                         let seq = if added < room {
                             filter.event.sequence_id
                         } else {
                             OPEN
                         };
-                        insert(sql, &id, topic, seq, due_ms)?;
+                        insert_delivery(sql, &id, topic, seq, due_ms)?;
                         added += 1;
                         if seq == OPEN {
                             break;
@@ -124,7 +129,8 @@ impl Dispatcher {
             }
         }
         let mut suppressed = suppressed.into_iter();
-        suppressed.try_for_each(|(channel, count)| Counted::Deliveries(channel, "suppressed").add(sql, count))
+        suppressed
+            .try_for_each(|(channel, count)| PushCounter::Deliveries(channel, "suppressed").add(sql, count))
     }
 
     /// Recomputes when the recipient's next attempt is due. Call this after every change to its deliveries.
@@ -132,16 +138,16 @@ impl Dispatcher {
         let rows = sql.query(RESCHEDULE, &[Value::Blob(id.clone())])?;
         let Some(row) = rows.first() else { return Ok(()) };
         if let Some(due_ms) = row.optional_unsigned(3)? {
-            let candidate = recipients::candidate_of(id, row)?;
-            self.queue(candidate.lane).rescheduled(candidate, due_ms);
+            let candidate = recipients::candidate_from_row(id, row)?;
+            self.queue(candidate.lane).on_rescheduled(candidate, due_ms);
         }
         Ok(())
     }
 }
 
-fn subscriber_of(row: &Row) -> Result<Subscriber, SqlError> {
+fn subscriber_from_row(row: &Row) -> Result<Subscriber, SqlError> {
     Ok(Subscriber {
-        channel: Channel::of(row.unsigned(1)? != 0),
+        channel: Channel::from_is_web(row.unsigned(1)? != 0),
         start: row.unsigned(2)?,
         include_commits: row.unsigned(3)? != 0,
         epoch_base: row.unsigned(4)?,
@@ -150,7 +156,7 @@ fn subscriber_of(row: &Row) -> Result<Subscriber, SqlError> {
 }
 
 /// Stores a new delivery for recipient `id`, with no attempts yet.
-pub(super) fn insert(
+pub(super) fn insert_delivery(
     sql: &impl Sql,
     id: &Bytes,
     topic: &[u8],

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use conclave_sql::{Sql, SqlError, Value};
 
 use super::{Dispatcher, recipients::Recipient, subscriptions};
-use crate::calls::Watch;
+use crate::calls::WatchRequest;
 
 const HOUR_MS: u64 = 60 * 60 * 1_000;
 /// The maximum numbers of recipients and of topics that one maintenance step processes.
@@ -22,20 +22,20 @@ impl Dispatcher {
     ///
     /// # Errors
     /// The database failed.
-    pub fn run_maintenance(&self, sql: &impl Sql, now_ms: u64) -> Result<Watch, SqlError> {
+    pub fn run_maintenance(&self, sql: &impl Sql, now_ms: u64) -> Result<WatchRequest, SqlError> {
         sql.transaction(|| {
             let now = [Value::integer(now_ms)?];
             let statement = "UPDATE state SET chores_ms = NULL WHERE chores_ms <= ? RETURNING 1";
             if sql.query(statement, &now)?.is_empty() {
-                return Ok(Watch::default());
+                return Ok(WatchRequest::default());
             }
-            expire(sql, now_ms)?;
-            let version = subscriptions::version(sql)?;
+            delete_expired_recipients(sql, now_ms)?;
+            let version = subscriptions::latest_update_version(sql)?;
             let topics = unused_topics(sql, self.updates.oldest().unwrap_or(version + 1), now_ms)?;
             if may_have_unused_topics(sql)? {
                 schedule_after(sql, now_ms)?;
             }
-            Ok(Watch { version, topics })
+            Ok(WatchRequest { version, topics })
         })
     }
 
@@ -44,7 +44,12 @@ impl Dispatcher {
     ///
     /// # Errors
     /// The database failed.
-    pub fn released(&self, sql: &impl Sql, watch: &Watch, now_ms: u64) -> Result<(), SqlError> {
+    pub fn delete_released_topics(
+        &self,
+        sql: &impl Sql,
+        watch: &WatchRequest,
+        now_ms: u64,
+    ) -> Result<(), SqlError> {
         sql.transaction(|| {
             for topic in &watch.topics {
                 let values = [Value::Blob(topic.clone()), Value::integer(watch.version)?];
@@ -58,7 +63,7 @@ impl Dispatcher {
     }
 }
 
-fn expire(sql: &impl Sql, now_ms: u64) -> Result<(), SqlError> {
+fn delete_expired_recipients(sql: &impl Sql, now_ms: u64) -> Result<(), SqlError> {
     let statement = "SELECT id FROM recipient WHERE expires_ms <= ? LIMIT ?";
     for row in sql.query(statement, &[Value::integer(now_ms)?, STEP_RECIPIENTS.into()])? {
         if let Some(recipient) = Recipient::load(sql, &row.blob(0)?)? {
@@ -91,7 +96,7 @@ fn unused_topics(sql: &impl Sql, version: u64, now_ms: u64) -> Result<Vec<Bytes>
         }
     }
     // A full batch means that more topics may need checking, so schedule another maintenance step. If the
-    // batch had unused topics, `released` schedules that step instead.
+    // batch had unused topics, `delete_released_topics` schedules that step instead.
     if unused.is_empty() && rows.len() == STEP_TOPICS as usize {
         schedule(sql, now_ms + STEP_PAUSE_MS)?;
     }

@@ -34,16 +34,16 @@ use std::{
 };
 
 use conclave_grpc_web::Status;
-use conclave_limits::Scale;
+use conclave_limits::LimitScale;
 use conclave_sql::SqlError;
 
 use crate::PushSettings;
-pub use counts::counts;
+pub use counts::read_counts;
 pub use fan_out::WAITING_MAX;
 pub use queue::READ_AHEAD_MAX;
 pub use recipients::ACCOUNT_RECIPIENTS_MAX;
 pub use schema::{SALT_TABLE, SCHEMA};
-pub use sending::{Attempt, Moment};
+pub use sending::{AlarmPhase, Attempt};
 pub use subscriptions::{ACCOUNT_SUBSCRIBERS_MAX, RunningUpdate};
 
 /// The I/O-free logic that manages push recipients and schedules their deliveries. Times are in milliseconds
@@ -51,7 +51,7 @@ pub use subscriptions::{ACCOUNT_SUBSCRIBERS_MAX, RunningUpdate};
 #[derive(Debug)]
 pub struct Dispatcher {
     settings: PushSettings,
-    scale: Scale,
+    scale: LimitScale,
     capacity_bytes: u64,
     /// The cache of signed VAPID tokens, keyed by their claims.
     vapid_tokens: RefCell<BTreeMap<String, String>>,
@@ -64,7 +64,7 @@ impl Dispatcher {
     /// Creates a Dispatcher. `scale` adjusts the per-account limits. Once the database reaches
     /// `capacity_bytes`, new recipients and subscriptions are rejected.
     #[must_use]
-    pub fn new(settings: PushSettings, scale: Scale, capacity_bytes: u64) -> Self {
+    pub fn new(settings: PushSettings, scale: LimitScale, capacity_bytes: u64) -> Self {
         Self {
             settings,
             scale,
@@ -86,12 +86,12 @@ impl Dispatcher {
 pub enum Failure {
     /// The request was rejected, with the status to return to the caller.
     #[error("{0}")]
-    Refused(Status),
+    Rejected(Status),
     /// The database failed.
     #[error(transparent)]
     Storage(#[from] SqlError),
 }
 
-fn exhausted(message: String) -> Failure {
-    Failure::Refused(Status::resource_exhausted(message))
+fn resource_exhausted(message: String) -> Failure {
+    Failure::Rejected(Status::resource_exhausted(message))
 }

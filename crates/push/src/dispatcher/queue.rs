@@ -46,7 +46,7 @@ impl Queue {
             // The clock moved backwards, so some queued entries are no longer due.
             self.clear();
         }
-        self.clear_if_clogged();
+        self.clear_if_stale();
         let was_empty = self.candidates.is_empty();
         let parameters = [
             lane.into(),
@@ -73,17 +73,17 @@ impl Queue {
 
     /// Queues a recipient whose `due_ms` was just updated, if `refill` has already read past that position
     /// and would miss it.
-    pub(super) fn rescheduled(&mut self, candidate: Candidate, due_ms: u64) {
+    pub(super) fn on_rescheduled(&mut self, candidate: Candidate, due_ms: u64) {
         if (due_ms, &candidate.recipient) <= (self.cursor.0, &self.cursor.1) {
             self.push(candidate);
         }
-        self.clear_if_clogged();
+        self.clear_if_stale();
     }
 
     /// Clears the queue if it is full and may be clogged with stale entries. A stale entry is only discovered
     /// when a concurrency slot is free for it, so an account that is at its concurrency limit could otherwise
     /// fill the queue and starve everyone else, by repeatedly changing or deleting its recipients.
-    fn clear_if_clogged(&mut self) {
+    fn clear_if_stale(&mut self) {
         if self.candidates.len() >= READ_AHEAD_MAX && self.added >= ADDED_MAX {
             self.clear();
         }
@@ -95,7 +95,7 @@ impl Queue {
     }
 
     /// Returns the first candidate that `admits` accepts, starting with the account that has waited longest.
-    pub(super) fn first(&self, admits: impl Fn(&Candidate) -> bool) -> Option<Candidate> {
+    pub(super) fn find_first(&self, admits: impl Fn(&Candidate) -> bool) -> Option<Candidate> {
         let mut candidates = self.rotation.values().flatten();
         candidates
             .find(|candidate| admits(candidate))
@@ -111,15 +111,15 @@ impl Queue {
         {
             waiting.remove(index);
         }
-        self.end_turn(&candidate.account);
+        self.move_to_back(&candidate.account);
     }
 
     /// Moves an account to the back of the round-robin rotation.
-    pub(super) fn end_turn(&mut self, account: &str) {
+    pub(super) fn move_to_back(&mut self, account: &str) {
         let turn = self.turns.remove(account);
         let waiting = turn.and_then(|turn| self.rotation.remove(&turn));
         if let Some(waiting) = waiting.filter(|waiting| !waiting.is_empty()) {
-            *self.waiting_of(account) = waiting;
+            *self.account_queue_mut(account) = waiting;
         }
     }
 
@@ -127,14 +127,14 @@ impl Queue {
         let candidate = Rc::new(candidate);
         if self.candidates.insert(Rc::clone(&candidate)) {
             self.added += 1;
-            self.waiting_of(&candidate.account)
+            self.account_queue_mut(&candidate.account)
                 .push_back(Rc::clone(&candidate));
         }
     }
 
     /// Returns the account's waiting candidates, adding the account to the back of the rotation if it is not
     /// in it yet.
-    fn waiting_of(&mut self, account: &str) -> &mut VecDeque<Rc<Candidate>> {
+    fn account_queue_mut(&mut self, account: &str) -> &mut VecDeque<Rc<Candidate>> {
         self.last_turn += 1;
         let turn = self.turns.entry(account.to_owned()).or_insert(self.last_turn);
         self.rotation.entry(*turn).or_default()
@@ -156,7 +156,7 @@ mod tests {
                 account: "mover".to_owned(),
                 host: host.to_string(),
             };
-            queue.rescheduled(moved, 0);
+            queue.on_rescheduled(moved, 0);
             most = most.max(queue.candidates.len());
         }
         assert_eq!(

@@ -9,12 +9,12 @@ use p256::elliptic_curve::subtle::ConstantTimeEq as _;
 
 use super::{
     Dispatcher, Failure,
-    counts::Counted,
-    exhausted, maintenance, secrets,
+    counts::PushCounter,
+    maintenance, resource_exhausted, secrets,
     slots::{Candidate, Lane},
 };
 use crate::{
-    calls::{Owner, Payer, Register},
+    calls::{Payer, RecipientAuth, Register},
     target::Channel,
 };
 
@@ -33,11 +33,11 @@ pub(super) struct Recipient {
 }
 
 /// Builds a `Candidate` from a row whose first columns are `is_web, account, host`.
-pub(super) fn candidate_of(id: &Bytes, row: &Row) -> Result<Candidate, SqlError> {
+pub(super) fn candidate_from_row(id: &Bytes, row: &Row) -> Result<Candidate, SqlError> {
     let host = row.text(2)?;
     Ok(Candidate {
         recipient: id.clone(),
-        lane: Lane::of(Channel::of(row.unsigned(0)? != 0), host),
+        lane: Lane::for_recipient(Channel::from_is_web(row.unsigned(0)? != 0), host),
         account: row.text(1)?.to_owned(),
         host: host.to_owned(),
     })
@@ -49,9 +49,9 @@ impl Recipient {
         let rows = sql.query(statement, &[Value::Blob(id.clone())])?;
         let Some(row) = rows.first() else { return Ok(None) };
         Ok(Some(Self {
-            candidate: candidate_of(id, row)?,
+            candidate: candidate_from_row(id, row)?,
             secret_hash: row.blob(5)?,
-            channel: Channel::of(row.unsigned(0)? != 0),
+            channel: Channel::from_is_web(row.unsigned(0)? != 0),
             target: row.blob(3)?,
             topic_count: row.unsigned(4)?,
             due_ms: row.optional_unsigned(6)?,
@@ -59,17 +59,17 @@ impl Recipient {
     }
 
     /// Loads the recipient that `owner` identifies, if it exists. Fails if the secret does not match.
-    fn find(sql: &impl Sql, owner: &Owner) -> Result<Option<Self>, Failure> {
+    fn find(sql: &impl Sql, owner: &RecipientAuth) -> Result<Option<Self>, Failure> {
         match Self::load(sql, &owner.id)? {
-            Some(found) if !bool::from(found.secret_hash.ct_eq(&owner.secret_hash)) => Err(Failure::Refused(
-                Status::permission_denied("the recipient secret does not match"),
-            )),
+            Some(found) if !bool::from(found.secret_hash.ct_eq(&owner.secret_hash)) => Err(
+                Failure::Rejected(Status::permission_denied("the recipient secret does not match")),
+            ),
             found => Ok(found),
         }
     }
 
-    pub(super) fn of(sql: &impl Sql, owner: &Owner) -> Result<Self, Failure> {
-        Self::find(sql, owner)?.ok_or_else(|| Failure::Refused(Status::not_found("recipient not found")))
+    pub(super) fn require(sql: &impl Sql, owner: &RecipientAuth) -> Result<Self, Failure> {
+        Self::find(sql, owner)?.ok_or_else(|| Failure::Rejected(Status::not_found("recipient not found")))
     }
 
     pub(super) fn id(&self) -> &Bytes {
@@ -80,7 +80,7 @@ impl Recipient {
         &self.candidate.account
     }
 
-    pub(super) fn key(&self) -> Value {
+    pub(super) fn sql_key(&self) -> Value {
         Value::Blob(self.id().clone())
     }
 
@@ -93,7 +93,7 @@ impl Recipient {
             "DELETE FROM delivery WHERE recipient = ?",
             "DELETE FROM recipient WHERE id = ?",
         ] {
-            sql.execute(statement, &[self.key()])?;
+            sql.execute(statement, &[self.sql_key()])?;
         }
         sql.execute(
             "UPDATE account SET recipients = recipients - 1, subscriptions = subscriptions - ? WHERE id = ?",
@@ -104,7 +104,7 @@ impl Recipient {
             &[self.account().into()],
         )?;
         maintenance::schedule_after(sql, now_ms)?;
-        Counted::Recipients(action).add(sql, 1)
+        PushCounter::Recipients(action).add(sql, 1)
     }
 }
 
@@ -113,8 +113,8 @@ impl Dispatcher {
     ///
     /// # Errors
     /// NOT_FOUND or PERMISSION_DENIED (PUSH-253).
-    pub fn check(&self, sql: &impl Sql, owner: &Owner) -> Result<(), Failure> {
-        Recipient::of(sql, owner).map(drop)
+    pub fn check_owner(&self, sql: &impl Sql, owner: &RecipientAuth) -> Result<(), Failure> {
+        Recipient::require(sql, owner).map(drop)
     }
 
     /// Creates a recipient, or renews an existing one and replaces its target while keeping its subscriptions
@@ -131,12 +131,12 @@ impl Dispatcher {
         randomness: &mut dyn Randomness,
     ) -> Result<RecipientState, Failure> {
         let target = call.target.as_ref().and_then(|target| {
-            let route = self.settings.route(target.channel(), target.url()).ok()?;
+            let route = self.settings.resolve_route(target.channel(), target.url()).ok()?;
             Some((target.channel(), route.host, target.to_bytes()))
         });
         // The Worker has already validated the target, but it may be running with older or newer settings.
         let (channel, host, target) = target
-            .ok_or_else(|| Failure::Refused(Status::unavailable("the push settings are being updated")))?;
+            .ok_or_else(|| Failure::Rejected(Status::unavailable("the push settings are being updated")))?;
         let id = Value::Blob(call.owner.id.clone());
         sql.transaction(|| {
             let known = Recipient::find(sql, &call.owner)?;
@@ -155,7 +155,7 @@ impl Dispatcher {
                     (channel == Channel::WebPush).into(),
                     host.as_str().into(),
                     target[..].into(),
-                    Lane::of(channel, &host).into(),
+                    Lane::for_recipient(channel, &host).into(),
                 ],
             )?;
             if let Some(known) = known.as_ref().filter(|known| known.target != target) {
@@ -167,10 +167,10 @@ impl Dispatcher {
                     }
                     false => "DELETE FROM delivery WHERE recipient = ?",
                 };
-                sql.execute(statement, &[known.key()])?;
+                sql.execute(statement, &[known.sql_key()])?;
                 self.reschedule(sql, known.id())?;
             }
-            Counted::Recipients("registered").add(sql, 1)?;
+            PushCounter::Recipients("registered").add(sql, 1)?;
             let topic_count = known.map_or(0, |known| known.topic_count);
             Ok(self.renew(sql, id.clone(), topic_count, now_ms)?)
         })
@@ -179,9 +179,9 @@ impl Dispatcher {
     /// Deletes a recipient and its subscriptions (PUSH-207).
     ///
     /// # Errors
-    /// Same as [`Dispatcher::check`].
-    pub fn unregister(&self, sql: &impl Sql, owner: &Owner, now_ms: u64) -> Result<(), Failure> {
-        sql.transaction(|| Ok(Recipient::of(sql, owner)?.delete(sql, "unregistered", now_ms)?))
+    /// Same as [`Dispatcher::check_owner`].
+    pub fn unregister(&self, sql: &impl Sql, owner: &RecipientAuth, now_ms: u64) -> Result<(), Failure> {
+        sql.transaction(|| Ok(Recipient::require(sql, owner)?.delete(sql, "unregistered", now_ms)?))
     }
 
     /// Deletes all recipients that `account` has registered. Backups omit the account salt, so recipients
@@ -230,17 +230,19 @@ impl Dispatcher {
 
     /// Returns the effective limit for `payer`: the default `count` scaled by the operator's settings, or
     /// `u64::MAX` if the payer is exempt.
-    pub(super) fn limit(&self, count: u64, payer: &Payer) -> u64 {
+    pub(super) fn effective_limit(&self, count: u64, payer: &Payer) -> u64 {
         match payer.is_exempt {
             true => u64::MAX,
-            false => self.scale.count(count),
+            false => self.scale.scale_count(count),
         }
     }
 
     pub(super) fn check_capacity(&self, sql: &impl Sql) -> Result<(), Failure> {
         match sql.size_bytes()? < self.capacity_bytes {
             true => Ok(()),
-            false => Err(exhausted("the deployment's push storage is full".to_owned())),
+            false => Err(resource_exhausted(
+                "the deployment's push storage is full".to_owned(),
+            )),
         }
     }
 
@@ -257,9 +259,11 @@ impl Dispatcher {
             "SELECT recipients FROM account WHERE id = ?",
             &[account.as_str().into()],
         )?;
-        let max = self.limit(ACCOUNT_RECIPIENTS_MAX, payer);
+        let max = self.effective_limit(ACCOUNT_RECIPIENTS_MAX, payer);
         if rows.first().map_or(Ok(0), |row| row.unsigned(0))? >= max {
-            return Err(exhausted(format!("a caller can have at most {max} recipients")));
+            return Err(resource_exhausted(format!(
+                "a caller can have at most {max} recipients"
+            )));
         }
         sql.execute(
             "INSERT INTO account (id, recipients) VALUES (?, 1) \

@@ -17,7 +17,11 @@ impl Dispatcher {
     ///
     /// # Errors
     /// The database failed.
-    pub fn key(&self, sql: &impl Sql, randomness: &mut dyn Randomness) -> Result<GetKeyResponse, SqlError> {
+    pub fn get_vapid_public_key(
+        &self,
+        sql: &impl Sql,
+        randomness: &mut dyn Randomness,
+    ) -> Result<GetKeyResponse, SqlError> {
         let public_key = web_push::public_key(&vapid_key(sql, randomness)?).into();
         Ok(GetKeyResponse { public_key })
     }
@@ -37,7 +41,7 @@ impl Dispatcher {
         if tokens.len() >= TOKENS_MAX {
             tokens.clear();
         }
-        let token = web_push::authorization(&vapid_key(sql, randomness)?, &claims);
+        let token = web_push::vapid_authorization(&vapid_key(sql, randomness)?, &claims);
         tokens.insert(claims, token.clone());
         Ok(token)
     }
@@ -46,7 +50,7 @@ impl Dispatcher {
 /// Loads the VAPID signing key, generating it on first use. The key never changes, because browsers bind
 /// their subscriptions to it.
 fn vapid_key(sql: &impl Sql, randomness: &mut dyn Randomness) -> Result<SigningKey, SqlError> {
-    let bytes = load_or_draw(sql, "vapid_key", || {
+    let bytes = load_or_generate(sql, "vapid_key", || {
         web_push::new_key(randomness).to_bytes().into()
     })?;
     SigningKey::from_slice(&bytes).map_err(|_| SqlError::Shape {
@@ -62,17 +66,21 @@ pub(super) fn account_id(
     account: &str,
     randomness: &mut dyn Randomness,
 ) -> Result<String, SqlError> {
-    let salt = load_or_draw(sql, SALT_TABLE, || random_array(randomness))?;
+    let salt = load_or_generate(sql, SALT_TABLE, || random_array(randomness))?;
     Ok(hex::encode(
         &hmac(&salt, account.as_bytes()).finalize().into_bytes()[..12],
     ))
 }
 
-fn load_or_draw(sql: &impl Sql, table: &str, draw: impl FnOnce() -> [u8; 32]) -> Result<[u8; 32], SqlError> {
+fn load_or_generate(
+    sql: &impl Sql,
+    table: &str,
+    generate: impl FnOnce() -> [u8; 32],
+) -> Result<[u8; 32], SqlError> {
     if let Some(row) = sql.query(&format!("SELECT value FROM {table}"), &[])?.first() {
         return row.array(0);
     }
-    let value = draw();
+    let value = generate();
     sql.execute(&format!("INSERT INTO {table} VALUES (1, ?)"), &[value[..].into()])?;
     Ok(value)
 }

@@ -1,5 +1,5 @@
 //! Chooses the next delivery attempt, and records its outcome (PUSH-259). Start at
-//! `Dispatcher::begin_attempt`.
+//! `Dispatcher::start_attempt`.
 //!
 //! Pushes are sent at least once. A delivery stays in the database until the outcome of its final attempt is
 //! recorded, so at worst a crash repeats an attempt.
@@ -10,20 +10,20 @@ use conclave_sql::{Sql, SqlError, Value};
 
 use super::{
     Dispatcher,
-    counts::Counted,
+    counts::PushCounter,
     fan_out::{self, OPEN},
     recipients::Recipient,
     slots::{Candidate, Lane},
 };
 use crate::{
     event::is_welcome,
-    target::{ATTEMPT_DEADLINE_MS, Answer, Channel, Post, Target},
+    target::{ATTEMPT_DEADLINE_MS, AttemptOutcome, Channel, PushRequest, Target},
     webhook::Notification,
 };
 
 /// The minimum interval between two pushes to the same browser for Welcome messages (invitations to a group),
 /// in milliseconds. They are throttled because anyone can publish a Welcome.
-const WELCOME_REST_MS: u64 = 10 * 60 * 1_000;
+const WELCOME_COOLDOWN_MS: u64 = 10 * 60 * 1_000;
 /// The delay, in milliseconds, of the watchdog alarm that retries in-flight attempts if a crash interrupts
 /// them.
 const WATCHDOG_MS: u64 = ATTEMPT_DEADLINE_MS as u64 + 5_000;
@@ -46,14 +46,14 @@ const NEXT_DELIVERY: &str = "SELECT topic, seq, attempts, misses, \
 /// 16 invocations, and counts a Durable Object's outgoing call as part of the chain of its most recent event.
 /// Only an alarm starts a new chain, so webhooks are only sent at the start of an alarm.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Moment {
+pub enum AlarmPhase {
     /// The alarm handler has not awaited anything yet, so webhooks may be sent.
     StartOfAlarm,
     /// Any time other than the start of an alarm. Only pushes to browsers may be sent.
     Other,
 }
 
-/// A delivery attempt in flight. Pass it to [`Dispatcher::end_attempt`] when it finishes.
+/// A delivery attempt in flight. Pass it to [`Dispatcher::finish_attempt`] when it finishes.
 pub struct Attempt {
     /// A snapshot of the recipient from when the attempt started.
     recipient: Recipient,
@@ -70,8 +70,8 @@ struct Delivery {
 impl Delivery {
     /// Loads the recipient's next delivery. If it is open (still coalescing envelopes), it is closed, so that
     /// a later envelope gets its own push.
-    fn next(sql: &impl Sql, recipient: &Recipient, now_ms: u64) -> Result<Option<Self>, SqlError> {
-        let rows = sql.query(NEXT_DELIVERY, &[recipient.key()])?;
+    fn load_next(sql: &impl Sql, recipient: &Recipient, now_ms: u64) -> Result<Option<Self>, SqlError> {
+        let rows = sql.query(NEXT_DELIVERY, &[recipient.sql_key()])?;
         let Some(row) = rows.first() else { return Ok(None) };
         let mut delivery = Self {
             topic: row.blob(0)?,
@@ -84,14 +84,14 @@ impl Delivery {
             // A browser's delivery has no topic to take a sequence id from, so any `seq` other than `OPEN`
             // will do.
             delivery.seq = row.optional_unsigned(4)?.unwrap_or(OPEN + 1);
-            fan_out::insert(sql, recipient.id(), &delivery.topic, delivery.seq, now_ms)?;
+            fan_out::insert_delivery(sql, recipient.id(), &delivery.topic, delivery.seq, now_ms)?;
         }
         Ok(Some(delivery))
     }
 
-    fn key(&self, recipient: &Recipient) -> Result<[Value; 3], SqlError> {
+    fn sql_key(&self, recipient: &Recipient) -> Result<[Value; 3], SqlError> {
         Ok([
-            recipient.key(),
+            recipient.sql_key(),
             Value::Blob(self.topic.clone()),
             Value::integer(self.seq)?,
         ])
@@ -99,7 +99,7 @@ impl Delivery {
 
     fn delete(&self, sql: &impl Sql, recipient: &Recipient) -> Result<(), SqlError> {
         let statement = "DELETE FROM delivery WHERE recipient = ? AND topic = ? AND seq = ?";
-        sql.execute(statement, &self.key(recipient)?)
+        sql.execute(statement, &self.sql_key(recipient)?)
     }
 
     fn retry(&self, sql: &impl Sql, recipient: &Recipient, due_ms: u64) -> Result<(), SqlError> {
@@ -110,29 +110,37 @@ impl Delivery {
         ];
         sql.execute(
             "UPDATE delivery SET attempts = ?, misses = ?, due_ms = ? WHERE recipient = ? AND topic = ? AND seq = ?",
-            &[state, self.key(recipient)?].concat(),
+            &[state, self.sql_key(recipient)?].concat(),
         )
     }
 
     /// Records the result of an attempt. Returns the delivery's final outcome, or `None` if it should be
     /// retried.
-    fn count(&mut self, answer: Answer, max_attempts: u32) -> Option<Ending> {
+    fn record_attempt(
+        &mut self,
+        attempt_outcome: AttemptOutcome,
+        max_attempts: u32,
+    ) -> Option<DeliveryOutcome> {
         self.attempts += 1;
-        self.misses += u64::from(answer == Answer::Missing);
-        Some(match answer {
-            Answer::Delivered => Ending::Delivered,
-            Answer::Rejected => Ending::Rejected,
-            Answer::Mismatch => Ending::Mismatch,
-            Answer::Terminal => Ending::Dead,
-            Answer::Transient | Answer::Missing if self.attempts < u64::from(max_attempts) => return None,
-            Answer::Missing if self.misses == self.attempts => Ending::Dead,
-            Answer::Transient | Answer::Missing => Ending::Failed,
+        self.misses += u64::from(attempt_outcome == AttemptOutcome::Missing);
+        Some(match attempt_outcome {
+            AttemptOutcome::Delivered => DeliveryOutcome::Delivered,
+            AttemptOutcome::Rejected => DeliveryOutcome::Rejected,
+            AttemptOutcome::Mismatch => DeliveryOutcome::Mismatch,
+            AttemptOutcome::Terminal => DeliveryOutcome::Dead,
+            AttemptOutcome::Transient | AttemptOutcome::Missing
+                if self.attempts < u64::from(max_attempts) =>
+            {
+                return None;
+            }
+            AttemptOutcome::Missing if self.misses == self.attempts => DeliveryOutcome::Dead,
+            AttemptOutcome::Transient | AttemptOutcome::Missing => DeliveryOutcome::Failed,
         })
     }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Ending {
+enum DeliveryOutcome {
     Delivered,
     Failed,
     Rejected,
@@ -140,8 +148,8 @@ enum Ending {
     Dead,
 }
 
-impl Ending {
-    fn add(self, sql: &impl Sql, channel: Channel, count: usize) -> Result<(), SqlError> {
+impl DeliveryOutcome {
+    fn add_to_counter(self, sql: &impl Sql, channel: Channel, count: usize) -> Result<(), SqlError> {
         let outcome = match self {
             Self::Delivered => "delivered",
             Self::Failed => "failed",
@@ -149,7 +157,7 @@ impl Ending {
             Self::Mismatch => "mismatch",
             Self::Dead => "dead",
         };
-        Counted::Deliveries(channel, outcome).add(sql, count)
+        PushCounter::Deliveries(channel, outcome).add(sql, count)
     }
 }
 
@@ -159,25 +167,25 @@ impl Dispatcher {
     ///
     /// # Errors
     /// The database failed.
-    pub fn begin_attempt(
+    pub fn start_attempt(
         &self,
         sql: &impl Sql,
         now_ms: u64,
-        moment: Moment,
+        phase: AlarmPhase,
         randomness: &mut dyn Randomness,
-    ) -> Result<Option<(Attempt, Post)>, SqlError> {
+    ) -> Result<Option<(Attempt, PushRequest)>, SqlError> {
         for lane in Lane::ALL {
             loop {
                 self.queue(lane).refill(sql, lane, now_ms)?;
-                let may_begin = lane == Lane::Browsers || moment == Moment::StartOfAlarm;
-                let Some(candidate) = may_begin.then(|| self.next_candidate(lane, now_ms)).flatten() else {
+                let may_start = lane == Lane::Browsers || phase == AlarmPhase::StartOfAlarm;
+                let Some(candidate) = may_start.then(|| self.next_candidate(lane, now_ms)).flatten() else {
                     break;
                 };
                 self.queue(lane).remove(&candidate);
-                let begun = sql.transaction(|| self.begin_for(sql, &candidate, now_ms, randomness));
-                if let Some(begun) = begun.inspect_err(|_| self.clear_caches())? {
-                    self.slots.borrow_mut().take(candidate, now_ms);
-                    return Ok(Some(begun));
+                let started = sql.transaction(|| self.start_attempt_for(sql, &candidate, now_ms, randomness));
+                if let Some(started) = started.inspect_err(|_| self.clear_caches())? {
+                    self.slots.borrow_mut().acquire(candidate, now_ms);
+                    return Ok(Some(started));
                 }
             }
         }
@@ -189,7 +197,7 @@ impl Dispatcher {
     ///
     /// # Errors
     /// The database failed. The attempt will be retried.
-    pub fn end_attempt(
+    pub fn finish_attempt(
         &self,
         sql: &impl Sql,
         attempt: Attempt,
@@ -200,11 +208,13 @@ impl Dispatcher {
             recipient: then,
             mut delivery,
         } = attempt;
-        let answer = then.channel.answer(status);
-        self.slots
-            .borrow_mut()
-            .free(&then.candidate, answer != Answer::Transient, now_ms);
-        self.queue(then.candidate.lane).end_turn(then.account());
+        let attempt_outcome = then.channel.classify_status(status);
+        self.slots.borrow_mut().release(
+            &then.candidate,
+            attempt_outcome != AttemptOutcome::Transient,
+            now_ms,
+        );
+        self.queue(then.candidate.lane).move_to_back(then.account());
         sql.transaction(|| {
             let Some(recipient) = Recipient::load(sql, then.id())? else {
                 return Ok(());
@@ -212,25 +222,25 @@ impl Dispatcher {
             // If the target changed during the attempt, the failure says nothing about the new target, so
             // send the delivery there next (PUSH-234).
             let is_same = recipient.target == then.target && recipient.secret_hash == then.secret_hash;
-            if !is_same && answer != Answer::Delivered {
+            if !is_same && attempt_outcome != AttemptOutcome::Delivered {
                 return self.reschedule(sql, recipient.id());
             }
-            match delivery.count(answer, self.settings.max_attempts) {
-                None => delivery.retry(sql, &recipient, now_ms + then.channel.retry_ms(status))?,
-                Some(ending) => {
-                    ending.add(sql, then.channel, 1)?;
-                    if ending == Ending::Dead {
+            match delivery.record_attempt(attempt_outcome, self.settings.max_attempts) {
+                None => delivery.retry(sql, &recipient, now_ms + then.channel.retry_delay_ms(status))?,
+                Some(delivery_outcome) => {
+                    delivery_outcome.add_to_counter(sql, then.channel, 1)?;
+                    if delivery_outcome == DeliveryOutcome::Dead {
                         return recipient.delete(sql, "dead", now_ms);
                     }
                     delivery.delete(sql, &recipient)?;
                 }
             }
-            self.rest(sql, &recipient, now_ms)
+            self.start_cooldown(sql, &recipient, now_ms)
         })
         .inspect_err(|_| self.clear_caches())
     }
 
-    /// Returns when the alarm must fire next. Call this after [`Dispatcher::begin_attempt`] has returned
+    /// Returns when the alarm must fire next. Call this after [`Dispatcher::start_attempt`] has returned
     /// `None` for `now_ms`.
     ///
     /// # Errors
@@ -255,9 +265,9 @@ impl Dispatcher {
         let slots = self.slots.borrow();
         let first = || {
             self.queue(lane)
-                .first(|candidate| slots.admits(candidate, now_ms))
+                .find_first(|candidate| slots.can_start(candidate, now_ms))
         };
-        slots.has_room(lane).then(first).flatten()
+        slots.has_free_slot(lane).then(first).flatten()
     }
 
     /// Clears the in-memory queues and cached VAPID tokens after a failed transaction. Both may be out of
@@ -271,35 +281,35 @@ impl Dispatcher {
     }
 
     /// Starts an attempt for `candidate`. Returns `None` if the candidate is stale or nothing can be sent.
-    fn begin_for(
+    fn start_attempt_for(
         &self,
         sql: &impl Sql,
         candidate: &Candidate,
         now_ms: u64,
         randomness: &mut dyn Randomness,
-    ) -> Result<Option<(Attempt, Post)>, SqlError> {
+    ) -> Result<Option<(Attempt, PushRequest)>, SqlError> {
         let is_due = |found: &Recipient| {
             found.candidate == *candidate && found.due_ms.is_some_and(|due_ms| due_ms <= now_ms)
         };
         let Some(recipient) = Recipient::load(sql, &candidate.recipient)?.filter(is_due) else {
             return Ok(None);
         };
-        let Some(delivery) = Delivery::next(sql, &recipient, now_ms)? else {
+        let Some(delivery) = Delivery::load_next(sql, &recipient, now_ms)? else {
             return self.reschedule(sql, recipient.id()).map(|()| None);
         };
-        let Some(post) = self.post(sql, &recipient, &delivery, now_ms, randomness)? else {
+        let Some(post) = self.build_request(sql, &recipient, &delivery, now_ms, randomness)? else {
             let dropped = sql.query(
                 "DELETE FROM delivery WHERE recipient = ? RETURNING 1",
-                &[recipient.key()],
+                &[recipient.sql_key()],
             )?;
-            Ending::Rejected.add(sql, recipient.channel, dropped.len())?;
+            DeliveryOutcome::Rejected.add_to_counter(sql, recipient.channel, dropped.len())?;
             return self.reschedule(sql, recipient.id()).map(|()| None);
         };
         if recipient.channel == Channel::WebPush {
             // Persist the cooldowns before sending the push, so that a crash cannot shorten them.
-            self.rest(sql, &recipient, now_ms)?;
+            self.start_cooldown(sql, &recipient, now_ms)?;
             if is_welcome(&delivery.topic) {
-                let values = [Value::integer(now_ms + WELCOME_REST_MS)?, recipient.key()];
+                let values = [Value::integer(now_ms + WELCOME_COOLDOWN_MS)?, recipient.sql_key()];
                 sql.execute("UPDATE recipient SET welcome_ms = ? WHERE id = ?", &values)?;
             }
         }
@@ -308,16 +318,20 @@ impl Dispatcher {
 
     /// Builds the HTTP request for a delivery. Returns `None` if the settings no longer allow the target
     /// (PUSH-256).
-    fn post(
+    fn build_request(
         &self,
         sql: &impl Sql,
         recipient: &Recipient,
         delivery: &Delivery,
         now_ms: u64,
         randomness: &mut dyn Randomness,
-    ) -> Result<Option<Post>, SqlError> {
-        let allowed = Target::from_bytes(&recipient.target)
-            .and_then(|target| Some((self.settings.route(target.channel(), target.url()).ok()?, target)));
+    ) -> Result<Option<PushRequest>, SqlError> {
+        let allowed = Target::from_bytes(&recipient.target).and_then(|target| {
+            Some((
+                self.settings.resolve_route(target.channel(), target.url()).ok()?,
+                target,
+            ))
+        });
         Ok(match allowed {
             None => None,
             Some((route, Target::Webhook(webhook))) => {
@@ -327,21 +341,21 @@ impl Dispatcher {
                     sequence_id: delivery.seq,
                 };
                 let id = hex::encode(random_array::<16>(randomness));
-                Some(webhook.post(&notification, id, now_ms, route.is_local))
+                Some(webhook.build_request(&notification, id, now_ms, route.is_local))
             }
             Some((route, Target::WebPush(browser))) => {
                 let claims = browser.vapid_claims(&route, self.settings.contact.as_deref(), now_ms);
-                browser.post(&route, self.vapid_token(sql, claims, randomness)?, randomness)
+                browser.build_request(&route, self.vapid_token(sql, claims, randomness)?, randomness)
             }
         })
     }
 
     /// Starts the recipient's cooldown between pushes. Even a cooldown of 0 moves it behind its account's
     /// other recipients.
-    fn rest(&self, sql: &impl Sql, recipient: &Recipient, now_ms: u64) -> Result<(), SqlError> {
+    fn start_cooldown(&self, sql: &impl Sql, recipient: &Recipient, now_ms: u64) -> Result<(), SqlError> {
         let values = [
-            Value::integer(now_ms + recipient.channel.rest_ms())?,
-            recipient.key(),
+            Value::integer(now_ms + recipient.channel.cooldown_ms())?,
+            recipient.sql_key(),
         ];
         sql.execute("UPDATE recipient SET rest_ms = ? WHERE id = ?", &values)?;
         self.reschedule(sql, recipient.id())

@@ -1,5 +1,5 @@
 //! Concurrency limits for push attempts, so that no lane (class of recipients), slow host or account can
-//! occupy all slots. Start at `Slots::admits`.
+//! occupy all slots. Start at `Slots::can_start`.
 //!
 //! A recipient has at most one attempt in flight. Within a lane, an account has at most one per host, so it
 //! never takes both of the slots allowed for a host that it shares with other accounts. A push service that
@@ -21,7 +21,7 @@ const WEBHOOK_ATTEMPTS_MAX: usize = ATTEMPTS_MAX - 2;
 const HOST_ATTEMPTS_MAX: usize = 2;
 const ACCOUNT_ATTEMPTS_MAX: usize = 2;
 /// The response time below which a push service counts as prompt and may use more slots, in milliseconds.
-const PROMPT_MS: u64 = 1_000;
+const FAST_RESPONSE_MS: u64 = 1_000;
 /// The webhook host name of agents that run in the backend's own Worker. See `apps/cli/worker/own_agents.js`.
 const OWN_AGENTS_HOST: &str = "conclave.invalid";
 
@@ -38,7 +38,7 @@ impl Lane {
     /// All lanes, in the order in which they are offered a free slot.
     pub(super) const ALL: [Self; 3] = [Self::OwnAgents, Self::Webhooks, Self::Browsers];
 
-    pub(super) fn of(channel: Channel, host: &str) -> Self {
+    pub(super) fn for_recipient(channel: Channel, host: &str) -> Self {
         match channel {
             Channel::WebPush => Self::Browsers,
             Channel::Webhook if host == OWN_AGENTS_HOST => Self::OwnAgents,
@@ -67,7 +67,7 @@ pub(super) struct Slots {
     /// The recipients with an attempt in flight, each with the attempt's start time.
     taken: Vec<(Candidate, u64)>,
     /// The push services whose last response was prompt, limited to the most recent few.
-    prompt_hosts: VecDeque<String>,
+    fast_hosts: VecDeque<String>,
 }
 
 impl Slots {
@@ -75,18 +75,18 @@ impl Slots {
         self.taken.is_empty()
     }
 
-    pub(super) fn has_room(&self, lane: Lane) -> bool {
+    pub(super) fn has_free_slot(&self, lane: Lane) -> bool {
         let free = ATTEMPTS_MAX - self.taken.len();
         match lane {
             Lane::OwnAgents => free > 0,
-            Lane::Webhooks => free > 0 && self.of(lane).count() < WEBHOOK_ATTEMPTS_MAX,
+            Lane::Webhooks => free > 0 && self.in_lane(lane).count() < WEBHOOK_ATTEMPTS_MAX,
             // Browsers never take the last slot, so they alone cannot make a webhook wait.
             Lane::Browsers => free > 1,
         }
     }
 
     /// Returns whether an attempt for `candidate` may start, assuming that its lane has a free slot.
-    pub(super) fn admits(&self, candidate: &Candidate, now_ms: u64) -> bool {
+    pub(super) fn can_start(&self, candidate: &Candidate, now_ms: u64) -> bool {
         if self
             .taken
             .iter()
@@ -95,40 +95,40 @@ impl Slots {
             return false;
         }
         let at_host = || {
-            self.of(candidate.lane)
+            self.in_lane(candidate.lane)
                 .filter(|(other, _)| other.host == candidate.host)
         };
         let is_prompt = candidate.lane == Lane::Browsers
-            && self.prompt_hosts.contains(&candidate.host)
-            && at_host().all(|(_, began_ms)| now_ms < began_ms + PROMPT_MS);
+            && self.fast_hosts.contains(&candidate.host)
+            && at_host().all(|(_, started_ms)| now_ms < started_ms + FAST_RESPONSE_MS);
         let of_account = |(other, _): &&(Candidate, u64)| other.account == candidate.account;
         is_prompt
             || (at_host().count() < HOST_ATTEMPTS_MAX
                 && at_host().filter(of_account).count() == 0
-                && self.of(candidate.lane).filter(of_account).count() < ACCOUNT_ATTEMPTS_MAX)
+                && self.in_lane(candidate.lane).filter(of_account).count() < ACCOUNT_ATTEMPTS_MAX)
     }
 
-    pub(super) fn take(&mut self, candidate: Candidate, now_ms: u64) {
+    pub(super) fn acquire(&mut self, candidate: Candidate, now_ms: u64) {
         self.taken.push((candidate, now_ms));
     }
 
-    /// Releases the candidate's slot, and records whether its push service responded promptly. `is_answered`
+    /// Releases the candidate's slot, and records whether its push service responded promptly. `has_responded`
     /// is false if the host failed or throttled the request.
-    pub(super) fn free(&mut self, candidate: &Candidate, is_answered: bool, now_ms: u64) {
+    pub(super) fn release(&mut self, candidate: &Candidate, has_responded: bool, now_ms: u64) {
         let Some(index) = self.taken.iter().position(|(taken, _)| taken == candidate) else {
             return;
         };
-        let (Candidate { lane, host, .. }, began_ms) = self.taken.swap_remove(index);
+        let (Candidate { lane, host, .. }, started_ms) = self.taken.swap_remove(index);
         if lane == Lane::Browsers {
-            self.prompt_hosts.retain(|known| *known != host);
-            if is_answered && now_ms < began_ms + PROMPT_MS {
-                self.prompt_hosts.push_front(host);
-                self.prompt_hosts.truncate(ATTEMPTS_MAX);
+            self.fast_hosts.retain(|known| *known != host);
+            if has_responded && now_ms < started_ms + FAST_RESPONSE_MS {
+                self.fast_hosts.push_front(host);
+                self.fast_hosts.truncate(ATTEMPTS_MAX);
             }
         }
     }
 
-    fn of(&self, lane: Lane) -> impl Iterator<Item = &(Candidate, u64)> {
+    fn in_lane(&self, lane: Lane) -> impl Iterator<Item = &(Candidate, u64)> {
         self.taken
             .iter()
             .filter(move |(candidate, _)| candidate.lane == lane)

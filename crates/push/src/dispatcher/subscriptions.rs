@@ -1,5 +1,5 @@
 //! Runs UpdateSubscriptions in two transactions. In between, the caller asks the shards to watch the added
-//! topics. Start at `Dispatcher::begin_update`.
+//! topics. Start at `Dispatcher::start_update`.
 //!
 //! The first transaction changes nothing that a client can see. It only records the topics as possibly
 //! unused, so that maintenance releases them again if the update never completes.
@@ -15,8 +15,10 @@ use conclave_grpc_web::Status;
 use conclave_proto::xmtp::backend::v1::{RecipientState, Subscription};
 use conclave_sql::{INTEGER_MAX, Sql, SqlError, Value};
 
-use super::{Dispatcher, Failure, counts::Counted, exhausted, maintenance, recipients::Recipient};
-use crate::calls::{Update, Watch};
+use super::{
+    Dispatcher, Failure, counts::PushCounter, maintenance, recipients::Recipient, resource_exhausted,
+};
+use crate::calls::{Update, WatchRequest};
 
 /// The maximum number of an account's recipients that can subscribe to the same topic. This bounds the work
 /// that one envelope causes.
@@ -39,14 +41,14 @@ impl RunningUpdates {
 /// those topics while this value exists.
 #[derive(Debug)]
 pub struct RunningUpdate {
-    watch: Watch,
+    watch: WatchRequest,
     all: RunningUpdates,
 }
 
 impl RunningUpdate {
     /// Returns the topics that the shards must be watching before the update can finish.
     #[must_use]
-    pub const fn watch(&self) -> &Watch {
+    pub const fn watch(&self) -> &WatchRequest {
         &self.watch
     }
 }
@@ -58,15 +60,15 @@ impl Drop for RunningUpdate {
 }
 
 /// The changes that a subscription update would make.
-struct Plan<'a> {
+struct SubscriptionPlan<'a> {
     recipient: Recipient,
     added: usize,
     /// The topics to remove, limited to those that the recipient is actually subscribed to.
     removed: Vec<&'a Bytes>,
 }
 
-impl Plan<'_> {
-    fn after(&self, count: u64) -> u64 {
+impl SubscriptionPlan<'_> {
+    fn count_after_update(&self, count: u64) -> u64 {
         (count + self.added as u64).saturating_sub(self.removed.len() as u64)
     }
 }
@@ -77,7 +79,7 @@ impl Dispatcher {
     ///
     /// # Errors
     /// NOT_FOUND, PERMISSION_DENIED, or RESOURCE_EXHAUSTED if a limit is reached (PUSH-217).
-    pub fn begin_update(
+    pub fn start_update(
         &self,
         sql: &impl Sql,
         update: &Update,
@@ -85,9 +87,9 @@ impl Dispatcher {
     ) -> Result<RunningUpdate, Failure> {
         let topics = Vec::from_iter(update.changes.adds.iter().map(|add| add.topic.clone()));
         let version = sql.transaction(|| {
-            self.plan(sql, update)?;
+            self.plan_update(sql, update)?;
             sql.execute("UPDATE state SET version = version + 1", &[])?;
-            let version = version(sql)?;
+            let version = latest_update_version(sql)?;
             for topic in &topics {
                 sql.execute(
                     "INSERT INTO topic (topic, version, is_doubtful) VALUES (?1, ?2, 1) \
@@ -102,7 +104,7 @@ impl Dispatcher {
         })?;
         self.updates.0.borrow_mut().insert(version);
         Ok(RunningUpdate {
-            watch: Watch { version, topics },
+            watch: WatchRequest { version, topics },
             all: self.updates.clone(),
         })
     }
@@ -112,9 +114,9 @@ impl Dispatcher {
     /// (PUSH-216).
     ///
     /// # Errors
-    /// Same as [`Dispatcher::begin_update`], whose checks are repeated because other requests may have run
+    /// Same as [`Dispatcher::start_update`], whose checks are repeated because other requests may have run
     /// since then.
-    pub fn end_update(
+    pub fn finish_update(
         &self,
         sql: &impl Sql,
         (update, _running): (&Update, RunningUpdate),
@@ -122,14 +124,14 @@ impl Dispatcher {
         now_ms: u64,
     ) -> Result<RecipientState, Failure> {
         sql.transaction(|| {
-            let plan = self.plan(sql, update)?;
+            let plan = self.plan_update(sql, update)?;
             let recipient = &plan.recipient;
             for add in &update.changes.adds {
-                let no_head = || Failure::Refused(Status::internal("a shard returned no head for a topic"));
-                store(sql, recipient, add, *heads.get(&add.topic).ok_or_else(no_head)?)?;
+                let no_head = || Failure::Rejected(Status::internal("a shard returned no head for a topic"));
+                store_subscription(sql, recipient, add, *heads.get(&add.topic).ok_or_else(no_head)?)?;
             }
             for topic in &plan.removed {
-                let key = [Value::Blob(Bytes::clone(topic)), recipient.key()];
+                let key = [Value::Blob(Bytes::clone(topic)), recipient.sql_key()];
                 sql.execute("DELETE FROM subscription WHERE topic = ? AND recipient = ?", &key)?;
                 sql.execute("DELETE FROM delivery WHERE topic = ? AND recipient = ?", &key)?;
                 sql.execute("UPDATE topic SET is_doubtful = 1 WHERE topic = ?", &key[..1])?;
@@ -138,22 +140,27 @@ impl Dispatcher {
                 maintenance::schedule_after(sql, now_ms)?;
                 self.reschedule(sql, recipient.id())?;
             }
-            let of_account = plan.after(subscriptions_of(sql, recipient.account())?);
+            let of_account = plan.count_after_update(count_subscriptions(sql, recipient.account())?);
             sql.execute(
                 "UPDATE account SET subscriptions = ? WHERE id = ?",
                 &[Value::integer(of_account)?, recipient.account().into()],
             )?;
-            Counted::Subscriptions("added").add(sql, plan.added)?;
-            Counted::Subscriptions("removed").add(sql, plan.removed.len())?;
-            Ok(self.renew(sql, recipient.key(), plan.after(recipient.topic_count), now_ms)?)
+            PushCounter::Subscriptions("added").add(sql, plan.added)?;
+            PushCounter::Subscriptions("removed").add(sql, plan.removed.len())?;
+            Ok(self.renew(
+                sql,
+                recipient.sql_key(),
+                plan.count_after_update(recipient.topic_count),
+                now_ms,
+            )?)
         })
     }
 
-    fn plan<'a>(&self, sql: &impl Sql, update: &'a Update) -> Result<Plan<'a>, Failure> {
-        let recipient = Recipient::of(sql, &update.owner)?;
+    fn plan_update<'a>(&self, sql: &impl Sql, update: &'a Update) -> Result<SubscriptionPlan<'a>, Failure> {
+        let recipient = Recipient::require(sql, &update.owner)?;
         let is_stored = |topic: &Bytes| {
             let statement = "SELECT 1 FROM subscription WHERE topic = ? AND recipient = ?";
-            let rows = sql.query(statement, &[Value::Blob(topic.clone()), recipient.key()]);
+            let rows = sql.query(statement, &[Value::Blob(topic.clone()), recipient.sql_key()]);
             rows.map(|rows| !rows.is_empty())
         };
         let mut added = 0;
@@ -161,9 +168,9 @@ impl Dispatcher {
         for (index, add) in update.changes.adds.iter().enumerate() {
             if !is_stored(&add.topic)? {
                 added += 1;
-                let max = self.limit(ACCOUNT_SUBSCRIBERS_MAX, &update.payer);
+                let max = self.effective_limit(ACCOUNT_SUBSCRIBERS_MAX, &update.payer);
                 if has_subscribers(sql, &add.topic, recipient.account(), max)? {
-                    return Err(exhausted(format!(
+                    return Err(resource_exhausted(format!(
                         "adds[{index}]: a caller can have at most {max} recipients on one topic"
                     )));
                 }
@@ -174,7 +181,7 @@ impl Dispatcher {
                 removed.push(topic);
             }
         }
-        let plan = Plan {
+        let plan = SubscriptionPlan {
             recipient,
             added,
             removed,
@@ -182,19 +189,26 @@ impl Dispatcher {
         // Only check the limits when adding, so that a recipient over a lowered limit can still renew and
         // unsubscribe.
         if plan.added > 0 {
-            self.check_room(sql, &plan, update)?;
+            self.check_subscription_limits(sql, &plan, update)?;
         }
         Ok(plan)
     }
 
-    fn check_room(&self, sql: &impl Sql, plan: &Plan, update: &Update) -> Result<(), Failure> {
+    fn check_subscription_limits(
+        &self,
+        sql: &impl Sql,
+        plan: &SubscriptionPlan,
+        update: &Update,
+    ) -> Result<(), Failure> {
         let max = self.settings.max_topics;
-        if plan.after(plan.recipient.topic_count) > u64::from(max) {
-            return Err(exhausted(format!("a recipient can have at most {max} topics")));
+        if plan.count_after_update(plan.recipient.topic_count) > u64::from(max) {
+            return Err(resource_exhausted(format!(
+                "a recipient can have at most {max} topics"
+            )));
         }
-        let max = self.limit(ACCOUNT_SUBSCRIPTIONS_MAX.max(max).into(), &update.payer);
-        if plan.after(subscriptions_of(sql, plan.recipient.account())?) > max {
-            return Err(exhausted(format!(
+        let max = self.effective_limit(ACCOUNT_SUBSCRIPTIONS_MAX.max(max).into(), &update.payer);
+        if plan.count_after_update(count_subscriptions(sql, plan.recipient.account())?) > max {
+            return Err(resource_exhausted(format!(
                 "a caller can have at most {max} subscriptions"
             )));
         }
@@ -202,7 +216,12 @@ impl Dispatcher {
     }
 }
 
-fn store(sql: &impl Sql, recipient: &Recipient, add: &Subscription, start: u64) -> Result<(), SqlError> {
+fn store_subscription(
+    sql: &impl Sql,
+    recipient: &Recipient,
+    add: &Subscription,
+    start: u64,
+) -> Result<(), SqlError> {
     // Clamping to the largest SQL integer is harmless, because no envelope will ever have a higher epoch.
     let base = match add.hmac_keys.is_empty() {
         true => 0,
@@ -214,7 +233,7 @@ fn store(sql: &impl Sql, recipient: &Recipient, add: &Subscription, start: u64) 
          ON CONFLICT (topic, recipient) DO UPDATE SET include_commits = ?4, epoch_base = ?5, keys = ?6",
         &[
             Value::Blob(add.topic.clone()),
-            recipient.key(),
+            recipient.sql_key(),
             Value::integer(start)?,
             add.include_commits.into(),
             Value::integer(base)?,
@@ -224,12 +243,12 @@ fn store(sql: &impl Sql, recipient: &Recipient, add: &Subscription, start: u64) 
 }
 
 /// Returns the version of the latest subscription update.
-pub(super) fn version(sql: &impl Sql) -> Result<u64, SqlError> {
-    number(sql, "SELECT version FROM state", &[])
+pub(super) fn latest_update_version(sql: &impl Sql) -> Result<u64, SqlError> {
+    query_number(sql, "SELECT version FROM state", &[])
 }
 
-fn subscriptions_of(sql: &impl Sql, account: &str) -> Result<u64, SqlError> {
-    number(
+fn count_subscriptions(sql: &impl Sql, account: &str) -> Result<u64, SqlError> {
+    query_number(
         sql,
         "SELECT subscriptions FROM account WHERE id = ?",
         &[account.into()],
@@ -239,7 +258,7 @@ fn subscriptions_of(sql: &impl Sql, account: &str) -> Result<u64, SqlError> {
 /// Returns whether at least `count` of the account's recipients subscribe to `topic`. Scans the account's
 /// recipients or the topic's subscribers, whichever list is shorter.
 fn has_subscribers(sql: &impl Sql, topic: &Bytes, account: &str, count: u64) -> Result<bool, SqlError> {
-    let recipients = number(
+    let recipients = query_number(
         sql,
         "SELECT recipients FROM account WHERE id = ?",
         &[account.into()],
@@ -249,16 +268,17 @@ fn has_subscribers(sql: &impl Sql, topic: &Bytes, account: &str, count: u64) -> 
     }
     let topic = Value::Blob(topic.clone());
     let statement = "SELECT count(*) FROM (SELECT 1 FROM subscription WHERE topic = ? LIMIT ?)";
-    let tables = match number(sql, statement, &[topic.clone(), Value::integer(recipients)?])? < recipients {
-        true => "subscription CROSS JOIN recipient",
-        false => "recipient CROSS JOIN subscription",
-    };
+    let tables =
+        match query_number(sql, statement, &[topic.clone(), Value::integer(recipients)?])? < recipients {
+            true => "subscription CROSS JOIN recipient",
+            false => "recipient CROSS JOIN subscription",
+        };
     let statement =
         format!("SELECT count(*) FROM {tables} ON id = recipient WHERE topic = ? AND account = ?");
-    Ok(number(sql, &statement, &[topic, account.into()])? >= count)
+    Ok(query_number(sql, &statement, &[topic, account.into()])? >= count)
 }
 
-fn number(sql: &impl Sql, statement: &str, parameters: &[Value]) -> Result<u64, SqlError> {
+fn query_number(sql: &impl Sql, statement: &str, parameters: &[Value]) -> Result<u64, SqlError> {
     let rows = sql.query(statement, parameters)?;
     rows.first().map_or(Ok(0), |row| row.unsigned(0))
 }

@@ -35,16 +35,16 @@ pub(crate) fn user(id: &str) -> Option<Standing> {
 
 /// Builds the call that registers key `number` in a deployment with users. If `claimed` is given, the request
 /// carries that user's principal id.
-pub(crate) fn call_of(
+pub(crate) fn device_register_call(
     standing: Option<Standing>,
     number: u8,
     name: &str,
     claimed: Option<&str>,
 ) -> RegisterCall {
-    let mut request = asking(number, number, name);
+    let mut request = registration_request(number, number, name);
     request.principal_id = claimed.map_or(request.principal_id, principal);
     RegisterCall {
-        request: proven(&request, number).encode_to_vec().into(),
+        request: with_proof(&request, number).encode_to_vec().into(),
         has_users: true,
         standing,
         ..RegisterCall::default()
@@ -52,10 +52,14 @@ pub(crate) fn call_of(
 }
 
 pub(crate) fn new_device(registry: &TestRegistry, owner: &str, number: u8) -> AgentCard {
-    card(send(registry, &call_of(user(owner), number, "u-new", None), 0))
+    expect_card(send(
+        registry,
+        &device_register_call(user(owner), number, "u-new", None),
+        0,
+    ))
 }
 
-pub(crate) fn ask(
+pub(crate) fn call_method(
     registry: &TestRegistry,
     method: &str,
     request: &[u8],
@@ -77,7 +81,8 @@ fn call_as<R: Rpc>(
         agent_id: card.map(|card| card.agent_id().to_string()),
         agent_card: card.map(|card| card.encoded().to_canonical_bytes().into()),
     };
-    let response = ask(registry, R::PATH, &call.encode_to_vec(), seconds).map_err(|status| status.code)?;
+    let response =
+        call_method(registry, R::PATH, &call.encode_to_vec(), seconds).map_err(|status| status.code)?;
     Ok(R::Response::decode(&*response).unwrap())
 }
 
@@ -140,7 +145,9 @@ pub(crate) fn states(registry: &TestRegistry, devices: &[AgentCard], seconds: u6
 fn the_list_of_agents_has_no_devices() {
     let registry = registry();
     new_device(&registry, DANA, 1);
-    let shop = registered(&registry, 2, "shop").encoded().to_canonical_bytes();
+    let shop = registered_card(&registry, 2, "shop")
+        .encoded()
+        .to_canonical_bytes();
     let page = call::<List>(&registry, &ListRequest::default()).unwrap();
     assert_eq!((page.agent_cards, page.has_more), (vec![shop.into()], false));
 }
@@ -163,30 +170,34 @@ fn a_user_gets_a_device_under_every_policy_without_the_admission_token_and_a_ret
 }
 
 #[test]
-fn a_principal_is_refused_unless_the_card_would_get_it_anyway() {
+fn a_principal_is_rejected_unless_the_card_would_get_it_anyway() {
     let registry = registry();
     let rows = registry.rows_written();
     for (standing, name) in [(user("mallory"), "u-new"), (user(DANA), "dana"), (None, "dana")] {
-        assert_refused(
-            send(&registry, &call_of(standing, 1, name, Some(DANA)), 0),
+        assert_rejected(
+            send(&registry, &device_register_call(standing, 1, name, Some(DANA)), 0),
             Refusal::PrincipalNotOwn,
         );
     }
-    assert_refused(
-        send(&registry, &call_of(None, 1, "u-new", Some(DANA)), 0),
+    assert_rejected(
+        send(&registry, &device_register_call(None, 1, "u-new", Some(DANA)), 0),
         Refusal::LoginRequired,
     );
     assert_eq!(registry.rows_written(), rows);
-    let own = card(send(&registry, &call_of(user(DANA), 1, "u-new", Some(DANA)), 0));
+    let own = expect_card(send(
+        &registry,
+        &device_register_call(user(DANA), 1, "u-new", Some(DANA)),
+        0,
+    ));
     assert_eq!(own.user(), Some(principal(DANA)));
 }
 
 #[test]
 fn a_card_that_got_a_users_principal_before_there_were_users_is_no_device() {
     let registry = registry();
-    let mut call = call_of(None, 1, "mallory", Some(DANA));
+    let mut call = device_register_call(None, 1, "mallory", Some(DANA));
     call.has_users = false;
-    let card = card(send(&registry, &call, 0));
+    let card = expect_card(send(&registry, &call, 0));
     assert_eq!((card.principal_id(), card.user()), (principal(DANA), None));
     for by in [By::UserId(DANA.to_owned()), By::AgentName("mallory".to_owned())] {
         assert_eq!(look_up(&registry, by, 0), User::default());
@@ -197,8 +208,11 @@ fn a_card_that_got_a_users_principal_before_there_were_users_is_no_device() {
 fn nobody_can_choose_a_name_that_begins_like_a_devices() {
     let registry = registry();
     let vouched = Some(Standing::ProgramName("u-dana".to_owned()));
-    for call in [attempt(1, "u-dana", None), call_of(vouched, 1, "u-dana", None)] {
-        assert_refused(send(&registry, &call, 0), Refusal::NameReserved);
+    for call in [
+        registration_call(1, "u-dana", None),
+        device_register_call(vouched, 1, "u-dana", None),
+    ] {
+        assert_rejected(send(&registry, &call, 0), Refusal::NameReserved);
     }
     let token = registry.issue_token(
         &"u-dana".parse().unwrap(),
@@ -214,24 +228,39 @@ fn a_program_gets_its_name_by_an_api_key_a_one_time_token_or_the_apps_word() {
     let registry = registry_with(|configuration| configuration.policy = NamePolicy::User("sub".to_owned()));
     let vouched = || Some(Standing::ProgramName("support".to_owned()));
     let with_key = || Some(Standing::ApiKey("api_key:app".to_owned()));
-    for (standing, name, refusal) in [
+    for (standing, name, rejection) in [
         (None, "shop", Refusal::TokenRequired),
         (user(DANA), "shop", Refusal::TokenRequired),
         (vouched(), "shop", Refusal::NameNotClaimed),
         (with_key(), "support", Refusal::NameReserved),
     ] {
-        assert_refused(send(&registry, &call_of(standing, 1, name, None), 0), refusal);
+        assert_rejected(
+            send(&registry, &device_register_call(standing, 1, name, None), 0),
+            rejection,
+        );
     }
-    card(send(&registry, &call_of(vouched(), 1, "support", None), 0));
-    card(send(&registry, &call_of(with_key(), 2, "shop", None), 0));
+    expect_card(send(
+        &registry,
+        &device_register_call(vouched(), 1, "support", None),
+        0,
+    ));
+    expect_card(send(
+        &registry,
+        &device_register_call(with_key(), 2, "shop", None),
+        0,
+    ));
     let token = registry.issue_token(&"bot".parse().unwrap(), 60, NOW_NS, &mut SeededRandomness::new(1));
-    card(send(&registry, &attempt(3, "bot", Some(&token.unwrap())), 0));
+    expect_card(send(
+        &registry,
+        &registration_call(3, "bot", Some(&token.unwrap())),
+        0,
+    ));
 }
 
 #[test]
 fn a_user_cannot_choose_a_name_even_where_anybody_else_can() {
-    assert_refused(
-        send(&registry(), &call_of(user(DANA), 1, "shop", None), 0),
+    assert_rejected(
+        send(&registry(), &device_register_call(user(DANA), 1, "shop", None), 0),
         Refusal::TokenRequired,
     );
 }
@@ -333,15 +362,15 @@ fn the_access_list_has_a_retired_device_for_longer_than_a_proof_lasts_and_the_re
     let devices = [new_device(&registry, DANA, 1), new_device(&registry, DANA, 2)];
     retire(&registry, Some(DANA), &devices[0], 0).unwrap();
     let listed = |seconds| {
-        AccessList::decode(&*ask(&registry, ACCESS_METHOD, &[], seconds).unwrap())
+        AccessList::decode(&*call_method(&registry, ACCESS_METHOD, &[], seconds).unwrap())
             .unwrap()
             .retired
     };
     assert_eq!(listed(720), [devices[0].agent_id().as_bytes().to_vec()]);
     assert!(listed(900).is_empty());
-    let answers =
-        devices.map(|card| ask(&registry, IS_RETIRED_METHOD, card.agent_id().as_bytes(), 900).unwrap());
-    assert_eq!(answers, [[1], [0]]);
+    let responses = devices
+        .map(|card| call_method(&registry, IS_RETIRED_METHOD, card.agent_id().as_bytes(), 900).unwrap());
+    assert_eq!(responses, [[1], [0]]);
 }
 
 #[test]
@@ -363,7 +392,7 @@ fn a_lookup_is_bounded_and_cannot_be_made_to_hide_the_device_that_it_asks_for() 
 }
 
 #[test]
-fn a_malformed_lookup_is_refused() {
+fn a_malformed_lookup_is_rejected() {
     for by in [
         None,
         Some(By::UserId(String::new())),
@@ -378,9 +407,9 @@ fn a_malformed_lookup_is_refused() {
 #[test]
 fn a_registry_keeps_devices_over_a_restart() {
     let file = File::new("devices");
-    registered(&file.open_with(configured()), 1, "alice");
-    let devices = [new_device(&file.open_with(configured()), DANA, 2)];
-    let registry = file.open_with(configured());
+    registered_card(&file.open_with(default_configuration()), 1, "alice");
+    let devices = [new_device(&file.open_with(default_configuration()), DANA, 2)];
+    let registry = file.open_with(default_configuration());
     assert_eq!(states(&registry, &devices, 0), [Active]);
     assert_eq!(registry.agent_count(), Ok(2));
 }

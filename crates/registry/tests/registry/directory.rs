@@ -27,7 +27,7 @@ fn the_signer_is_the_key_cards_verify_under() {
 #[test]
 fn a_card_is_found_by_id_and_by_name() {
     let registry = registry();
-    let card = registered(&registry, 1, "alice-agent");
+    let card = registered_card(&registry, 1, "alice-agent");
     let bytes = card.encoded().to_canonical_bytes();
     assert_eq!(
         lookup(&registry, By::AgentId(card.agent_id().to_string())),
@@ -42,7 +42,7 @@ fn a_card_is_found_by_id_and_by_name() {
 #[test]
 fn an_unknown_agent_is_an_answer_and_not_an_error() {
     let registry = registry();
-    registered(&registry, 1, "alice-agent");
+    registered_card(&registry, 1, "alice-agent");
     assert_eq!(lookup(&registry, By::AgentName("alice-agen".to_owned())), None);
     assert_eq!(
         lookup(&registry, By::AgentId(AgentId::from_bytes([0; 16]).to_string())),
@@ -58,11 +58,14 @@ fn a_list_pages_through_every_card_in_the_order_of_decoded_ids() {
     let mut wanted: Vec<AgentId> = (0..count)
         .map(|index| {
             let number = u8::try_from(index + 1).unwrap();
-            let request = proven(&asking(number, 1, &format!("agent-{index}")), number);
+            let request = with_proof(
+                &registration_request(number, 1, &format!("agent-{index}")),
+                number,
+            );
             let response = call_with::<Register>(&registry, &request, &mut randomness).unwrap();
             match outcome(&registry, response) {
-                Registered::Card(card) => card.agent_id(),
-                Registered::Refused(refusal) => panic!("{refusal:?}"),
+                RegistrationOutcome::Card(card) => card.agent_id(),
+                RegistrationOutcome::Rejected(rejection) => panic!("{rejection:?}"),
             }
         })
         .collect();
@@ -75,7 +78,7 @@ fn a_list_pages_through_every_card_in_the_order_of_decoded_ids() {
         met.extend(
             page.agent_cards
                 .iter()
-                .map(|card| verified(&registry, card).agent_id()),
+                .map(|card| verify_card(&registry, card).agent_id()),
         );
         pages.push(page.agent_cards.len());
         after_agent_id = met.last().map(ToString::to_string);
@@ -92,7 +95,7 @@ fn a_list_says_that_there_is_more_exactly_when_there_is() {
     let registry = registry();
     let all = |after_agent_id| call::<List>(&registry, &ListRequest { after_agent_id }).unwrap();
     assert_eq!((all(None).agent_cards.len(), all(None).has_more), (0, false));
-    let card = registered(&registry, 1, "alice-agent");
+    let card = registered_card(&registry, 1, "alice-agent");
     assert_eq!((all(None).agent_cards.len(), all(None).has_more), (1, false));
     // `after_agent_id` is an exclusive bound, and need not be the id of any agent.
     assert_eq!(all(Some(card.agent_id().to_string())).agent_cards.len(), 0);

@@ -9,7 +9,7 @@ use conclave_proto::conclave::registry::v1::{
     device::State::{Active, Retired},
     lookup_user_request::By,
 };
-use conclave_registry::{Erased, IS_RETIRED_METHOD, LISTED_DEVICES_MAX};
+use conclave_registry::{ErasureResult, IS_RETIRED_METHOD, LISTED_DEVICES_MAX};
 use conclave_sql::Sql;
 
 fn dana() -> UserId {
@@ -32,10 +32,10 @@ fn tables_with_dana(sql: &impl Sql) -> Vec<String> {
 #[test]
 fn an_erasure_leaves_the_id_in_no_row_spares_other_users_and_can_be_repeated() {
     let file = File::new("erasure");
-    let registry = file.open_with(configured());
-    let mut call = call_of(user(DANA), 1, "u-new", None);
+    let registry = file.open_with(default_configuration());
+    let mut call = device_register_call(user(DANA), 1, "u-new", None);
     call.caller = CallerId::user(&dana()).to_string();
-    card(send(&registry, &call, 0));
+    expect_card(send(&registry, &call, 0));
     new_device(&registry, "erin", 2);
     registry.suspend_caller(&CallerId::user(&dana())).unwrap();
     assert_eq!(
@@ -50,7 +50,7 @@ fn an_erasure_leaves_the_id_in_no_row_spares_other_users_and_can_be_repeated() {
         registry.retire_user(&dana(), None, NOW_NS).unwrap();
         assert_eq!(
             registry.erase_user(&dana(), 1),
-            Ok(Erased {
+            Ok(ErasureResult {
                 devices,
                 was_suspended
             })
@@ -78,7 +78,7 @@ fn the_device_of_an_erased_user_stays_retired_also_when_the_same_id_returns() {
     assert_eq!(states(&registry, &[new], 0), [Active]);
     assert_eq!(open(&registry, DANA, &old, 0), Err(Code::PermissionDenied));
     assert_eq!(
-        ask(&registry, IS_RETIRED_METHOD, old.agent_id().as_bytes(), 0),
+        call_method(&registry, IS_RETIRED_METHOD, old.agent_id().as_bytes(), 0),
         Ok(vec![1])
     );
     assert_eq!(registry.retire_device(old.agent_name(), None, NOW_NS), Ok(false));

@@ -38,19 +38,19 @@ fn a_token_registers_its_own_name_once_before_it_expires() {
         ("bob", valid, 0),
         ("alice", valid, 60),
     ] {
-        assert_refused(
-            send(&registry, &attempt(1, name, token), seconds),
+        assert_rejected(
+            send(&registry, &registration_call(1, name, token), seconds),
             Refusal::TokenRequired,
         );
     }
-    let first = card(send(&registry, &attempt(1, "alice", valid), 59));
+    let first = expect_card(send(&registry, &registration_call(1, "alice", valid), 59));
     assert_eq!(
-        card(send(&registry, &attempt(1, "alice", valid), 99)),
+        expect_card(send(&registry, &registration_call(1, "alice", valid), 99)),
         first,
         "a retry"
     );
-    assert_refused(
-        send(&registry, &attempt(2, "alice", valid), 59),
+    assert_rejected(
+        send(&registry, &registration_call(2, "alice", valid), 59),
         Refusal::NameTaken,
     );
     assert_eq!(
@@ -64,30 +64,33 @@ fn a_token_opens_a_reserved_name_without_the_shared_token() {
     let registry = registry_with(|configuration| {
         configuration.admission_token = AdmissionToken::parse("let-me-in").ok()
     });
-    assert_refused(
-        send(&registry, &attempt(1, "admin", Some("let-me-in")), 0),
+    assert_rejected(
+        send(&registry, &registration_call(1, "admin", Some("let-me-in")), 0),
         Refusal::NameReserved,
     );
-    let call = attempt(1, "admin", Some(&token(&registry, "admin").unwrap()));
-    assert_eq!(card(send(&registry, &call, 0)), card(send(&registry, &call, 1)));
+    let call = registration_call(1, "admin", Some(&token(&registry, "admin").unwrap()));
+    assert_eq!(
+        expect_card(send(&registry, &call, 0)),
+        expect_card(send(&registry, &call, 1))
+    );
 }
 
 #[test]
 fn a_name_is_reserved_while_its_token_is_valid() {
     let registry = registry();
     token(&registry, "alice").unwrap();
-    assert_refused(
-        send(&registry, &attempt(1, "alice", None), 59),
+    assert_rejected(
+        send(&registry, &registration_call(1, "alice", None), 59),
         Refusal::NameReserved,
     );
-    card(send(&registry, &attempt(1, "alice", None), 60));
+    expect_card(send(&registry, &registration_call(1, "alice", None), 60));
 }
 
 #[test]
 fn only_the_configured_claim_with_the_exact_name_registers() {
     let registry = registry_with(|configuration| configuration.policy = "claim:nickname".parse().unwrap());
     let claim = |wanted, name: &str, value: &str| {
-        let mut call = attempt(1, wanted, None);
+        let mut call = registration_call(1, wanted, None);
         call.claims.push(Claim {
             name: name.to_owned(),
             value: value.to_owned(),
@@ -95,16 +98,16 @@ fn only_the_configured_claim_with_the_exact_name_registers() {
         send(&registry, &call, 0)
     };
     for (name, value) in [("sub", "alice"), ("nickname", "Alice"), ("nickname", "bob")] {
-        assert_refused(claim("alice", name, value), Refusal::NameNotClaimed);
+        assert_rejected(claim("alice", name, value), Refusal::NameNotClaimed);
     }
-    assert_refused(claim("admin", "nickname", "admin"), Refusal::NameReserved);
-    card(claim("alice", "nickname", "alice"));
+    assert_rejected(claim("admin", "nickname", "admin"), Refusal::NameReserved);
+    expect_card(claim("alice", "nickname", "alice"));
 }
 
 #[test]
 fn a_suspended_name_is_hidden_and_listed_for_the_worker_until_it_is_resumed() {
     let registry = registry();
-    let alice = registered(&registry, 1, "alice");
+    let alice = registered_card(&registry, 1, "alice");
     let observe = || {
         let found = [
             By::AgentName("alice".to_owned()),
@@ -130,8 +133,8 @@ fn a_suspended_name_is_hidden_and_listed_for_the_worker_until_it_is_resumed() {
             [(); 2].map(|()| registry.suspend(&name.parse().unwrap()).unwrap()),
             [true, false]
         );
-        assert_refused(
-            send(&registry, &attempt(number, name, None), 0),
+        assert_rejected(
+            send(&registry, &registration_call(number, name, None), 0),
             Refusal::NameSuspended,
         );
     }
@@ -154,30 +157,30 @@ fn the_rate_counts_only_new_cards_of_one_caller_and_survives_a_restart() {
     let open = || {
         file.open_with(RegistryConfiguration {
             rate: "2/60,3/3600".parse().unwrap(),
-            ..configured()
+            ..default_configuration()
         })
     };
     let register = |number, seconds| {
         send(
             &open(),
-            &attempt(number, &format!("name-{number}"), None),
+            &registration_call(number, &format!("name-{number}"), None),
             seconds,
         )
     };
-    assert_refused(
-        send(&open(), &attempt(1, "admin", None), 0),
+    assert_rejected(
+        send(&open(), &registration_call(1, "admin", None), 0),
         Refusal::NameReserved,
     );
     for number in [1, 1, 2, 2] {
-        card(register(number, 0));
+        expect_card(register(number, 0));
     }
     assert_eq!(retry_delay_ms(&register(3, 0).unwrap_err()), Some(30_000));
-    card(register(3, 30));
+    expect_card(register(3, 30));
     assert_eq!(retry_delay_ms(&register(4, 200).unwrap_err()), Some(1_000_000));
 
-    let mut other = attempt(5, "other", None);
+    let mut other = registration_call(5, "other", None);
     other.caller = "ip:192.0.2.2".to_owned();
-    card(send(&open(), &other, 30));
-    let invited = attempt(6, "invited", Some(&token(&open(), "invited").unwrap()));
-    card(send(&open(), &invited, 30));
+    expect_card(send(&open(), &other, 30));
+    let invited = registration_call(6, "invited", Some(&token(&open(), "invited").unwrap()));
+    expect_card(send(&open(), &invited, 30));
 }

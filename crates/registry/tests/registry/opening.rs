@@ -56,7 +56,7 @@ impl Drop for File {
 fn a_registry_without_a_seed_draws_one_and_keeps_it() {
     let file = File::new("minted");
     let first = file.open(None, 1).unwrap();
-    let card = registered(&first, 1, "alice-agent");
+    let card = registered_card(&first, 1, "alice-agent");
     let signer = first.signer();
     drop(first);
     let second = file.open(None, 2).unwrap();
@@ -68,14 +68,14 @@ fn a_registry_without_a_seed_draws_one_and_keeps_it() {
     );
     // After reopening, a retry returns the same card.
     assert_eq!(
-        register(&second, &asking(1, 1, "alice-agent"), 1),
-        Registered::Card(Box::new(card))
+        register(&second, &registration_request(1, 1, "alice-agent"), 1),
+        RegistrationOutcome::Card(Box::new(card))
     );
     assert_ne!(File::new("minted-other").open(None, 3).unwrap().signer(), signer);
 }
 
 #[test]
-fn a_storage_of_another_signer_is_refused() {
+fn a_storage_of_another_signer_is_rejected() {
     let file = File::new("signer");
     let founder = file.open(Some([1; 32]), 1).unwrap().signer();
     assert_eq!(
@@ -141,7 +141,7 @@ fn a_minted_signer_is_not_replaced_by_a_configured_one() {
 }
 
 #[test]
-fn a_storage_of_another_wire_version_is_refused() {
+fn a_storage_of_another_wire_version_is_rejected() {
     let file = File::new("version");
     drop(file.open(Some([1; 32]), 1).unwrap());
     let coming = "2027.101.0".parse().unwrap();
@@ -150,10 +150,11 @@ fn a_storage_of_another_wire_version_is_refused() {
         ..RegistryConfiguration::default()
     };
     let database = Database::open(&file.0).unwrap();
-    let refused =
-        Registry::open_speaking(database, configuration, coming, &mut SeededRandomness::new(1)).unwrap_err();
+    let rejected =
+        Registry::open_with_wire_version(database, configuration, coming, &mut SeededRandomness::new(1))
+            .unwrap_err();
     assert_eq!(
-        refused,
+        rejected,
         RegistryOpenError::WireVersionMismatch {
             stored: WIRE_VERSION.to_string(),
             configured: coming
@@ -163,7 +164,7 @@ fn a_storage_of_another_wire_version_is_refused() {
 }
 
 #[test]
-fn a_storage_of_a_later_schema_is_refused() {
+fn a_storage_of_a_later_schema_is_rejected() {
     let file = File::new("schema");
     drop(file.open(Some([1; 32]), 1).unwrap());
     let later = "INSERT INTO migration VALUES (99)";
@@ -178,7 +179,7 @@ fn a_storage_of_a_later_schema_is_refused() {
 }
 
 #[test]
-fn a_storage_of_an_earlier_schema_is_refused_and_left_unchanged() {
+fn a_storage_of_an_earlier_schema_is_rejected_and_left_unchanged() {
     let file = File::new("earlier");
     drop(file.open(None, 1).unwrap());
     for (ageing, found) in [
@@ -187,8 +188,8 @@ fn a_storage_of_an_earlier_schema_is_refused_and_left_unchanged() {
     ] {
         file.database().execute(ageing, &[]).unwrap();
         let bytes = std::fs::read(&file.0).unwrap();
-        let refusal = MigrationError::EarlierSchema { found, baseline: 3 };
-        assert_eq!(file.open(None, 1).err(), Some(refusal.into()));
+        let rejection = MigrationError::EarlierSchema { found, baseline: 3 };
+        assert_eq!(file.open(None, 1).err(), Some(rejection.into()));
         assert!(std::fs::read(&file.0).unwrap() == bytes);
     }
 }
@@ -196,14 +197,14 @@ fn a_storage_of_an_earlier_schema_is_refused_and_left_unchanged() {
 #[test]
 fn a_registry_of_another_version_issues_cards_in_it() {
     let coming = "2027.101.0".parse().unwrap();
-    let registry = Registry::open_speaking(
+    let registry = Registry::open_with_wire_version(
         Database::in_memory().unwrap(),
-        configured(),
+        default_configuration(),
         coming,
         &mut SeededRandomness::new(1),
     )
     .unwrap();
-    let request = proven(&asking(1, 1, "alice-agent"), 1);
+    let request = with_proof(&registration_request(1, 1, "alice-agent"), 1);
     let response =
         call::<conclave_proto::conclave::registry::v1::registry_service::Register>(&registry, &request)
             .unwrap();
@@ -215,7 +216,7 @@ fn a_registry_of_another_version_issues_cards_in_it() {
     let card = conclave_crypto::EncodedAgentCard::from_canonical_bytes(&bytes).unwrap();
     assert!(card.verify(&registry.signer(), &WireVersions::history()).is_err());
     assert!(
-        card.verify(&registry.signer(), &WireVersions::of(&[coming]))
+        card.verify(&registry.signer(), &WireVersions::from_slice(&[coming]))
             .is_ok()
     );
 }

@@ -46,12 +46,12 @@ fn a_card_of_another_registry_another_user_or_a_program_is_not_taken() {
     let lost = registry();
     let restored = registry();
     let foreign = registry_with(|configuration| configuration.signing_seed = Some([8; 32]));
-    let mut named = call_of(None, 3, "shop", Some(DANA));
+    let mut named = device_register_call(None, 3, "shop", Some(DANA));
     named.has_users = false;
     for card in [
         new_device(&foreign, DANA, 1),
         new_device(&lost, "erin", 2),
-        card(send(&lost, &named, 0)),
+        expect_card(send(&lost, &named, 0)),
     ] {
         assert_eq!(open(&restored, DANA, &card, 0), Err(Code::NotFound));
     }
@@ -75,7 +75,7 @@ fn a_suspended_device_returns_only_when_the_suspension_is_lifted() {
 }
 
 #[test]
-fn a_card_whose_name_or_key_another_card_has_by_now_is_refused() {
+fn a_card_whose_name_or_key_another_card_has_by_now_is_rejected() {
     // Two test Registries that have written the same number of rows generate the same agent id, and therefore
     // the same device name.
     let young = new_device(&registry(), DANA, 1);
@@ -87,7 +87,7 @@ fn a_card_whose_name_or_key_another_card_has_by_now_is_refused() {
     let earlier = registry();
     new_device(&earlier, "erin", 2);
     let young = new_device(&earlier, DANA, 1);
-    assert_ne!(registered(&same_key, 1, "shop").agent_id(), young.agent_id());
+    assert_ne!(registered_card(&same_key, 1, "shop").agent_id(), young.agent_id());
     assert_eq!(open(&same_key, DANA, &young, 0), Err(Code::PermissionDenied));
     assert_eq!(same_key.agent_count(), Ok(1));
 }

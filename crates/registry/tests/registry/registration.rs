@@ -4,16 +4,16 @@ use crate::support::*;
 use conclave_crypto::{Randomness, randomness::SeededRandomness, registration::PRINCIPAL_ID_DEFAULT};
 use conclave_grpc_web::Code;
 use conclave_proto::conclave::registry::v1::{register_response::Refusal, registry_service::Register};
-use conclave_registry::{AdmissionToken, MINT_ATTEMPTS_MAX, Registry, RegistryConfiguration};
+use conclave_registry::{AGENT_ID_ATTEMPTS_MAX, AdmissionToken, Registry, RegistryConfiguration};
 use conclave_sql::native::Database;
 use proptest::prelude::*;
 
 #[test]
 fn a_registered_agent_has_the_card_it_asked_for() {
     let registry = registry();
-    let mut request = asking(1, 1, "alice-agent");
+    let mut request = registration_request(1, 1, "alice-agent");
     request.principal_id = conclave_crypto::PrincipalId::from_bytes([7; 16]);
-    let Registered::Card(card) = register(&registry, &request, 1) else {
+    let RegistrationOutcome::Card(card) = register(&registry, &request, 1) else {
         panic!("refused")
     };
     assert_eq!(card.agent_name().as_str(), "alice-agent");
@@ -27,9 +27,10 @@ fn a_registered_agent_has_the_card_it_asked_for() {
 #[test]
 fn an_absent_principal_is_the_default_one() {
     let registry = registry();
-    let mut request = proven(&asking(1, 1, "alice-agent"), 1);
+    let mut request = with_proof(&registration_request(1, 1, "alice-agent"), 1);
     request.principal_id = None;
-    let Registered::Card(card) = outcome(&registry, call::<Register>(&registry, &request).unwrap()) else {
+    let RegistrationOutcome::Card(card) = outcome(&registry, call::<Register>(&registry, &request).unwrap())
+    else {
         panic!("refused")
     };
     assert_eq!(card.principal_id(), PRINCIPAL_ID_DEFAULT);
@@ -38,34 +39,39 @@ fn an_absent_principal_is_the_default_one() {
 #[test]
 fn a_repeated_attempt_gets_the_card_it_got() {
     let registry = registry();
-    let first = registered(&registry, 1, "alice-agent");
-    registered(&registry, 2, "bob-agent");
-    let again = register(&registry, &asking(1, 1, "alice-agent"), 1);
-    assert_eq!(again, Registered::Card(Box::new(first)));
+    let first = registered_card(&registry, 1, "alice-agent");
+    registered_card(&registry, 2, "bob-agent");
+    let again = register(&registry, &registration_request(1, 1, "alice-agent"), 1);
+    assert_eq!(again, RegistrationOutcome::Card(Box::new(first)));
 }
 
 #[test]
 fn a_changed_attempt_under_the_same_operation_is_a_conflict_and_is_not_kept() {
     let registry = registry();
-    let first = registered(&registry, 1, "alice-agent");
-    let conflict = Registered::Refused(Refusal::IdempotencyConflict);
-    assert_eq!(register(&registry, &asking(1, 1, "alice-other"), 1), conflict);
-    let mut other_principal = asking(1, 1, "alice-agent");
+    let first = registered_card(&registry, 1, "alice-agent");
+    let conflict = RegistrationOutcome::Rejected(Refusal::IdempotencyConflict);
+    assert_eq!(
+        register(&registry, &registration_request(1, 1, "alice-other"), 1),
+        conflict
+    );
+    let mut other_principal = registration_request(1, 1, "alice-agent");
     other_principal.principal_id = conclave_crypto::PrincipalId::from_bytes([1; 16]);
     assert_eq!(register(&registry, &other_principal, 1), conflict);
     assert_eq!(
-        register(&registry, &asking(1, 1, "alice-agent"), 1),
-        Registered::Card(Box::new(first))
+        register(&registry, &registration_request(1, 1, "alice-agent"), 1),
+        RegistrationOutcome::Card(Box::new(first))
     );
 }
 
 #[test]
 fn one_operation_id_of_two_keys_is_two_operations() {
     let registry = registry();
-    let Registered::Card(alice) = register(&registry, &asking(1, 5, "alice-agent"), 1) else {
+    let RegistrationOutcome::Card(alice) = register(&registry, &registration_request(1, 5, "alice-agent"), 1)
+    else {
         panic!()
     };
-    let Registered::Card(bob) = register(&registry, &asking(2, 5, "bob-agent"), 2) else {
+    let RegistrationOutcome::Card(bob) = register(&registry, &registration_request(2, 5, "bob-agent"), 2)
+    else {
         panic!()
     };
     assert_ne!(alice.agent_id(), bob.agent_id());
@@ -74,74 +80,77 @@ fn one_operation_id_of_two_keys_is_two_operations() {
 #[test]
 fn a_stored_operation_comes_before_the_key_and_the_key_before_the_name() {
     let registry = registry();
-    let alice = registered(&registry, 1, "alice-agent");
-    registered(&registry, 2, "bob-agent");
+    let alice = registered_card(&registry, 1, "alice-agent");
+    registered_card(&registry, 2, "bob-agent");
     // An already registered key tries to register again, with taken names and a free name.
     for (operation, name) in [(10, "bob-agent"), (11, "free-name"), (12, "alice-agent")] {
-        let refused = register(&registry, &asking(1, operation, name), 1);
+        let rejected = register(&registry, &registration_request(1, operation, name), 1);
         assert_eq!(
-            refused,
-            Registered::Refused(Refusal::KeyAlreadyRegistered),
+            rejected,
+            RegistrationOutcome::Rejected(Refusal::KeyAlreadyRegistered),
             "{name}"
         );
     }
     // A new key requests a name that is already taken.
     assert_eq!(
-        register(&registry, &asking(3, 1, "bob-agent"), 3),
-        Registered::Refused(Refusal::NameTaken)
+        register(&registry, &registration_request(3, 1, "bob-agent"), 3),
+        RegistrationOutcome::Rejected(Refusal::NameTaken)
     );
     // A retry of the original operation succeeds, although its key and name are now taken.
     assert_eq!(
-        register(&registry, &asking(1, 1, "alice-agent"), 1),
-        Registered::Card(Box::new(alice))
+        register(&registry, &registration_request(1, 1, "alice-agent"), 1),
+        RegistrationOutcome::Card(Box::new(alice))
     );
 }
 
 #[test]
-fn a_refusal_stores_nothing_and_is_decided_again() {
+fn a_rejection_stores_nothing_and_is_decided_again() {
     let registry = registry();
-    registered(&registry, 1, "alice-agent");
+    registered_card(&registry, 1, "alice-agent");
     let written = registry.rows_written();
-    for (number, name, refusal) in [
+    for (number, name, rejection) in [
         (2, "alice-agent", Refusal::NameTaken),
         (2, "admin", Refusal::NameReserved),
         (2, "support", Refusal::NameReserved),
         (1, "other-name", Refusal::KeyAlreadyRegistered),
     ] {
         assert_eq!(
-            register(&registry, &asking(number, 2, name), number),
-            Registered::Refused(refusal)
+            register(&registry, &registration_request(number, 2, name), number),
+            RegistrationOutcome::Rejected(rejection)
         );
     }
     assert_eq!(registry.rows_written(), written);
     // Reuses the key and operation id of the refused attempts.
-    registered(&registry, 2, "bob-agent");
+    registered_card(&registry, 2, "bob-agent");
 }
 
 #[test]
 fn a_proof_of_another_key_or_request_changes_nothing() {
     let registry = registry();
-    let request = asking(1, 1, "alice-agent");
+    let request = registration_request(1, 1, "alice-agent");
     let written = registry.rows_written();
-    let mut other_name = proven(&request, 1);
+    let mut other_name = with_proof(&request, 1);
     other_name.agent_name = "other-name".to_owned();
-    let mut other_operation = proven(&request, 1);
-    other_operation.operation_id = asking(1, 2, "alice-agent").operation_id.to_string();
-    let mut no_principal = proven(&request, 1);
+    let mut other_operation = with_proof(&request, 1);
+    other_operation.operation_id = registration_request(1, 2, "alice-agent").operation_id.to_string();
+    let mut no_principal = with_proof(&request, 1);
     no_principal.principal_id = Some(conclave_crypto::PrincipalId::from_bytes([3; 16]).to_string());
-    for wrong in [proven(&request, 2), other_name, other_operation, no_principal] {
+    for wrong in [with_proof(&request, 2), other_name, other_operation, no_principal] {
         let status = call::<Register>(&registry, &wrong).unwrap_err();
         assert_eq!(status.code, Code::Unauthenticated);
     }
     assert_eq!(registry.rows_written(), written);
-    assert!(matches!(register(&registry, &request, 1), Registered::Card(_)));
+    assert!(matches!(
+        register(&registry, &request, 1),
+        RegistrationOutcome::Card(_)
+    ));
 }
 
 #[test]
 fn a_guarded_registry_admits_only_with_its_token() {
     let configuration = RegistryConfiguration {
         admission_token: AdmissionToken::parse("let-me-in").ok(),
-        ..configured()
+        ..default_configuration()
     };
     let registry = Registry::open(
         Database::in_memory().unwrap(),
@@ -149,29 +158,29 @@ fn a_guarded_registry_admits_only_with_its_token() {
         &mut SeededRandomness::new(1),
     )
     .unwrap();
-    let mut request = proven(&asking(1, 1, "alice-agent"), 1);
-    let mut refusals = Vec::new();
+    let mut request = with_proof(&registration_request(1, 1, "alice-agent"), 1);
+    let mut rejections = Vec::new();
     for token in [None, Some(""), Some("let-me-on"), Some("let-me-in-")] {
         request.admission_token = token.map(str::to_owned);
-        refusals.push(call::<Register>(&registry, &request).unwrap_err());
+        rejections.push(call::<Register>(&registry, &request).unwrap_err());
     }
     // A wrong token and a wrong proof produce the same error.
-    let mut unproven = proven(&asking(1, 1, "alice-agent"), 2);
+    let mut unproven = with_proof(&registration_request(1, 1, "alice-agent"), 2);
     unproven.admission_token = Some("let-me-in".to_owned());
-    refusals.push(call::<Register>(&registry, &unproven).unwrap_err());
-    assert_eq!(refusals[0].code, Code::Unauthenticated);
-    assert!(refusals.iter().all(|refusal| *refusal == refusals[0]));
+    rejections.push(call::<Register>(&registry, &unproven).unwrap_err());
+    assert_eq!(rejections[0].code, Code::Unauthenticated);
+    assert!(rejections.iter().all(|rejection| *rejection == rejections[0]));
     request.admission_token = Some("let-me-in".to_owned());
     assert!(call::<Register>(&registry, &request).is_ok());
 }
 
 /// A faulty random source that returns the same 16 bytes `draws` times before it returns random ones.
-struct Stuck {
+struct RepeatingRandomness {
     draws: usize,
     then: SeededRandomness,
 }
 
-impl Randomness for Stuck {
+impl Randomness for RepeatingRandomness {
     fn fill(&mut self, bytes: &mut [u8]) {
         if self.draws == 0 {
             self.then.fill(bytes);
@@ -185,27 +194,27 @@ impl Randomness for Stuck {
 #[test]
 fn a_taken_agent_id_is_regenerated_a_bounded_number_of_times() {
     let registry = registry();
-    let stuck = |draws| Stuck {
+    let stuck = |draws| RepeatingRandomness {
         draws,
         then: SeededRandomness::new(77),
     };
     let attempt = |number: u8, name: &str, draws: usize| {
         call_with::<Register>(
             &registry,
-            &proven(&asking(number, 1, name), number),
+            &with_proof(&registration_request(number, 1, name), number),
             &mut stuck(draws),
         )
     };
     assert!(attempt(1, "alice-agent", 1).is_ok());
-    assert!(attempt(2, "bob-agent", MINT_ATTEMPTS_MAX - 1).is_ok());
+    assert!(attempt(2, "bob-agent", AGENT_ID_ATTEMPTS_MAX - 1).is_ok());
     let written = registry.rows_written();
-    let status = attempt(3, "carol-agent", MINT_ATTEMPTS_MAX).unwrap_err();
+    let status = attempt(3, "carol-agent", AGENT_ID_ATTEMPTS_MAX).unwrap_err();
     assert_eq!(status.code, Code::ResourceExhausted);
     assert_eq!(registry.rows_written(), written);
     // The failure was not stored, so a retry can succeed.
     assert!(matches!(
-        register(&registry, &asking(3, 1, "carol-agent"), 3),
-        Registered::Card(_)
+        register(&registry, &registration_request(3, 1, "carol-agent"), 3),
+        RegistrationOutcome::Card(_)
     ));
 }
 
@@ -213,7 +222,7 @@ fn a_taken_agent_id_is_regenerated_a_bounded_number_of_times() {
 fn a_registration_writes_four_rows() {
     let registry = registry();
     let written = registry.rows_written();
-    registered(&registry, 1, "alice-agent");
+    registered_card(&registry, 1, "alice-agent");
     assert!(registry.rows_written() - written <= 4);
 }
 
@@ -232,19 +241,19 @@ proptest! {
         let mut by_key = std::collections::BTreeMap::new();
         let mut by_operation = std::collections::BTreeMap::new();
         for (number, operation, name) in attempts {
-            let answer = register(&registry, &asking(number, operation, names[name]), number);
-            if let Registered::Card(card) = &answer {
+            let result = register(&registry, &registration_request(number, operation, names[name]), number);
+            if let RegistrationOutcome::Card(card) = &result {
                 let id = card.agent_id();
                 prop_assert_eq!(*by_name.entry(names[name]).or_insert(id), id);
                 prop_assert_eq!(*by_key.entry(number).or_insert(id), id);
             }
-            if answer == Registered::Refused(Refusal::IdempotencyConflict) {
+            if result == RegistrationOutcome::Rejected(Refusal::IdempotencyConflict) {
                 let (asked, _) = &by_operation[&(number, operation)];
                 prop_assert_ne!(*asked, name);
-            } else if matches!(answer, Registered::Card(_)) || by_operation.contains_key(&(number, operation)) {
-                let (asked, first) = by_operation.entry((number, operation)).or_insert_with(|| (name, format!("{answer:?}")));
+            } else if matches!(result, RegistrationOutcome::Card(_)) || by_operation.contains_key(&(number, operation)) {
+                let (asked, first) = by_operation.entry((number, operation)).or_insert_with(|| (name, format!("{result:?}")));
                 prop_assert_eq!(*asked, name);
-                prop_assert_eq!(first, &format!("{answer:?}"));
+                prop_assert_eq!(first, &format!("{result:?}"));
             }
         }
     }

@@ -4,10 +4,10 @@ use crate::{opening::File, support::*};
 use conclave_crypto::{AgentCard, RegistryKeys, TrustedKeys, WireVersions, randomness::SeededRandomness};
 use conclave_grpc_web::Code;
 use conclave_proto::conclave::registry::v1::{GetSignerRequest, registry_service::GetSigner};
-use conclave_registry::{RegistryConfiguration, RegistryOpenError, Rotated};
+use conclave_registry::{RegistryConfiguration, RegistryOpenError, RotationResult};
 use conclave_sql::Sql;
 
-fn rotate(registry: &TestRegistry, notice_seconds: u32) -> Result<Rotated, Code> {
+fn rotate(registry: &TestRegistry, notice_seconds: u32) -> Result<RotationResult, Code> {
     let mut randomness = SeededRandomness::new(1_000 + registry.keys().keys().len() as u64);
     registry
         .rotate(notice_seconds, NOW_NS, &mut randomness)
@@ -29,13 +29,16 @@ fn a_new_key_is_published_at_once_and_signs_after_the_notice() {
     let published = call::<GetSigner>(&open(), &GetSignerRequest {}).unwrap();
     assert_eq!(published.public_jwk, first.jwk().to_canonical_bytes());
     let mut pinned = RegistryKeys::from(first);
-    pinned.learn(&published.rotations).unwrap();
+    pinned.apply_rotations(&published.rotations).unwrap();
 
-    let early = card(send(&open(), &attempt(1, "early", None), 599));
-    let late = card(send(&open(), &attempt(2, "late", None), 600));
+    let early = expect_card(send(&open(), &registration_call(1, "early", None), 599));
+    let late = expect_card(send(&open(), &registration_call(2, "late", None), 600));
     assert!(verifies(&early, &first) && verifies(&late, &second) && !verifies(&late, &first));
     assert!(verifies(&early, &pinned) && verifies(&late, &pinned));
-    assert_eq!(card(send(&open(), &attempt(1, "early", None), 601)), early);
+    assert_eq!(
+        expect_card(send(&open(), &registration_call(1, "early", None), 601)),
+        early
+    );
 }
 
 #[test]
@@ -47,7 +50,10 @@ fn a_rotation_to_a_configured_seed_leaves_no_seed_in_storage() {
         ..RegistryConfiguration::default()
     });
     rotate(&registry, 0).unwrap();
-    assert!(verifies(&registered(&registry, 1, "alice"), &key(7).public_key()));
+    assert!(verifies(
+        &registered_card(&registry, 1, "alice"),
+        &key(7).public_key()
+    ));
     let seeds =
         "SELECT 1 FROM foundation WHERE seed NOT NULL UNION SELECT 1 FROM rotation WHERE seed NOT NULL";
     assert!(file.database().query(seeds, &[]).unwrap().is_empty());
@@ -59,18 +65,21 @@ fn a_configured_seed_needs_a_new_next_seed_and_can_then_be_replaced() {
     let with_next = |next_seed| {
         file.open_with(RegistryConfiguration {
             next_seed,
-            ..configured()
+            ..default_configuration()
         })
     };
-    for unusable in [None, configured().signing_seed] {
+    for unusable in [None, default_configuration().signing_seed] {
         assert_eq!(rotate(&with_next(unusable), 0), Err(Code::FailedPrecondition));
     }
     rotate(&with_next(Some([7; 32])), 0).unwrap();
     assert!(matches!(
-        file.open(configured().signing_seed, 1),
+        file.open(default_configuration().signing_seed, 1),
         Err(RegistryOpenError::SeedMissing { .. })
     ));
     let registry = file.open(Some([7; 32]), 1).unwrap();
     assert_eq!(registry.signer(), key(9).public_key());
-    assert!(verifies(&registered(&registry, 1, "alice"), &key(7).public_key()));
+    assert!(verifies(
+        &registered_card(&registry, 1, "alice"),
+        &key(7).public_key()
+    ));
 }

@@ -11,7 +11,7 @@ use conclave_proto::{
     conclave::internal::v1::RegisterCall,
     conclave::registry::v1::{
         RegisterRequest, RegisterResponse,
-        register_response::{Refusal, Result as Answer},
+        register_response::{Refusal, Result as RegisterResult},
         registry_service::Register,
     },
 };
@@ -24,7 +24,7 @@ pub(crate) const NOW_NS: u64 = 1_792_584_000_999_999_999;
 
 pub(crate) type TestRegistry = Registry<Database>;
 
-pub(crate) fn configured() -> RegistryConfiguration {
+pub(crate) fn default_configuration() -> RegistryConfiguration {
     RegistryConfiguration {
         signing_seed: Some([9; 32]),
         ..RegistryConfiguration::default()
@@ -36,7 +36,7 @@ pub(crate) fn registry() -> TestRegistry {
 }
 
 pub(crate) fn registry_with(change: impl FnOnce(&mut RegistryConfiguration)) -> TestRegistry {
-    let mut configuration = configured();
+    let mut configuration = default_configuration();
     change(&mut configuration);
     Registry::open(
         Database::in_memory().unwrap(),
@@ -51,7 +51,7 @@ pub(crate) fn key(number: u8) -> AgentKey {
 }
 
 /// Builds a request to register key `number` as `name`, with operation id `operation`.
-pub(crate) fn asking(number: u8, operation: u8, name: &str) -> RegistrationRequest {
+pub(crate) fn registration_request(number: u8, operation: u8, name: &str) -> RegistrationRequest {
     RegistrationRequest {
         operation_id: OperationId::from_bytes([operation; 16]),
         agent_name: name.parse().unwrap(),
@@ -61,7 +61,7 @@ pub(crate) fn asking(number: u8, operation: u8, name: &str) -> RegistrationReque
 }
 
 /// Builds the wire request, with a proof signed by key `number`.
-pub(crate) fn proven(request: &RegistrationRequest, number: u8) -> RegisterRequest {
+pub(crate) fn with_proof(request: &RegistrationRequest, number: u8) -> RegisterRequest {
     RegisterRequest {
         operation_id: request.operation_id.to_string(),
         agent_name: request.agent_name.to_string(),
@@ -73,7 +73,7 @@ pub(crate) fn proven(request: &RegistrationRequest, number: u8) -> RegisterReque
 }
 
 pub(crate) fn call<R: Rpc>(registry: &TestRegistry, request: &R::Request) -> Result<R::Response, Status> {
-    call_with::<R>(registry, request, &mut SeededRandomness::new(rows(registry)))
+    call_with::<R>(registry, request, &mut SeededRandomness::new(next_seed(registry)))
 }
 
 pub(crate) fn call_with<R: Rpc>(
@@ -104,8 +104,8 @@ pub(crate) fn from_worker(path: &str, request: Vec<u8>) -> Vec<u8> {
 }
 
 /// Builds the call that registers key `number` as `name`, from one fixed address.
-pub(crate) fn attempt(number: u8, name: &str, token: Option<&str>) -> RegisterCall {
-    let mut request = proven(&asking(number, number, name), number);
+pub(crate) fn registration_call(number: u8, name: &str, token: Option<&str>) -> RegisterCall {
+    let mut request = with_proof(&registration_request(number, number, name), number);
     request.admission_token = token.map(str::to_owned);
     RegisterCall {
         request: request.encode_to_vec().into(),
@@ -115,8 +115,12 @@ pub(crate) fn attempt(number: u8, name: &str, token: Option<&str>) -> RegisterCa
 }
 
 /// Sends a registration `seconds` after [`NOW_NS`].
-pub(crate) fn send(registry: &TestRegistry, call: &RegisterCall, seconds: u64) -> Result<Registered, Status> {
-    let mut randomness = SeededRandomness::new(rows(registry));
+pub(crate) fn send(
+    registry: &TestRegistry,
+    call: &RegisterCall,
+    seconds: u64,
+) -> Result<RegistrationOutcome, Status> {
+    let mut randomness = SeededRandomness::new(next_seed(registry));
     let response = registry.handle(
         Register::PATH,
         &call.encode_to_vec(),
@@ -128,53 +132,61 @@ pub(crate) fn send(registry: &TestRegistry, call: &RegisterCall, seconds: u64) -
 
 /// Returns the agent card from a registration result, and panics if the registration failed.
 #[track_caller]
-pub(crate) fn card(result: Result<Registered, Status>) -> AgentCard {
+pub(crate) fn expect_card(result: Result<RegistrationOutcome, Status>) -> AgentCard {
     match result {
-        Ok(Registered::Card(card)) => *card,
+        Ok(RegistrationOutcome::Card(card)) => *card,
         other => panic!("no card: {other:?}"),
     }
 }
 
 #[track_caller]
-pub(crate) fn assert_refused(result: Result<Registered, Status>, refusal: Refusal) {
-    assert_eq!(result.unwrap(), Registered::Refused(refusal));
+pub(crate) fn assert_rejected(result: Result<RegistrationOutcome, Status>, rejection: Refusal) {
+    assert_eq!(result.unwrap(), RegistrationOutcome::Rejected(rejection));
 }
 
 /// Returns a seed that changes after each registration, so that agents get different ids.
-fn rows(registry: &TestRegistry) -> u64 {
+fn next_seed(registry: &TestRegistry) -> u64 {
     registry.rows_written() + 100
 }
 
 /// The result of a registration.
 #[derive(Debug, PartialEq)]
-pub(crate) enum Registered {
+pub(crate) enum RegistrationOutcome {
     Card(Box<AgentCard>),
-    Refused(Refusal),
+    Rejected(Refusal),
 }
 
-pub(crate) fn verified(registry: &TestRegistry, bytes: &[u8]) -> AgentCard {
+pub(crate) fn verify_card(registry: &TestRegistry, bytes: &[u8]) -> AgentCard {
     let card = EncodedAgentCard::from_canonical_bytes(bytes).unwrap();
     card.verify(&registry.keys(), &WireVersions::history()).unwrap()
 }
 
-pub(crate) fn outcome(registry: &TestRegistry, response: RegisterResponse) -> Registered {
+pub(crate) fn outcome(registry: &TestRegistry, response: RegisterResponse) -> RegistrationOutcome {
     match response.result.unwrap() {
-        Answer::AgentCard(bytes) => Registered::Card(Box::new(verified(registry, &bytes))),
-        Answer::Refusal(refusal) => Registered::Refused(Refusal::try_from(refusal).unwrap()),
+        RegisterResult::AgentCard(bytes) => {
+            RegistrationOutcome::Card(Box::new(verify_card(registry, &bytes)))
+        }
+        RegisterResult::Refusal(rejection) => {
+            RegistrationOutcome::Rejected(Refusal::try_from(rejection).unwrap())
+        }
     }
 }
 
-pub(crate) fn register(registry: &TestRegistry, request: &RegistrationRequest, number: u8) -> Registered {
+pub(crate) fn register(
+    registry: &TestRegistry,
+    request: &RegistrationRequest,
+    number: u8,
+) -> RegistrationOutcome {
     outcome(
         registry,
-        call::<Register>(registry, &proven(request, number)).unwrap(),
+        call::<Register>(registry, &with_proof(request, number)).unwrap(),
     )
 }
 
 /// Registers key `number` as `name` and returns its agent card.
-pub(crate) fn registered(registry: &TestRegistry, number: u8, name: &str) -> AgentCard {
-    match register(registry, &asking(number, number, name), number) {
-        Registered::Card(card) => *card,
-        Registered::Refused(refusal) => panic!("{name} was refused: {refusal:?}"),
+pub(crate) fn registered_card(registry: &TestRegistry, number: u8, name: &str) -> AgentCard {
+    match register(registry, &registration_request(number, number, name), number) {
+        RegistrationOutcome::Card(card) => *card,
+        RegistrationOutcome::Rejected(rejection) => panic!("{name} was refused: {rejection:?}"),
     }
 }

@@ -12,11 +12,11 @@ use conclave_proto::conclave::registry::v1::{
 };
 use conclave_registry::TIMESTAMP_AGENTS_MAX;
 
-fn stamp(registry: &TestRegistry, hash: &[u8]) -> Result<TimestampResponse, Code> {
-    stamp_for(registry, hash, Vec::new())
+fn request_timestamp(registry: &TestRegistry, hash: &[u8]) -> Result<TimestampResponse, Code> {
+    request_timestamp_for(registry, hash, Vec::new())
 }
 
-fn stamp_for(
+fn request_timestamp_for(
     registry: &TestRegistry,
     hash: &[u8],
     agent_ids: Vec<String>,
@@ -31,7 +31,7 @@ fn a_timestamp_signs_the_state_of_each_named_agent_once_and_in_order() {
     let [laptop, phone, erased] =
         [(DANA, 1), (DANA, 2), ("erik", 3)].map(|(user, key)| new_device(&registry, user, key));
     let [shop, stolen, barred] =
-        [(4, "shop"), (5, "stolen"), (6, "barred")].map(|(key, name)| registered(&registry, key, name));
+        [(4, "shop"), (5, "stolen"), (6, "barred")].map(|(key, name)| registered_card(&registry, key, name));
     retire(&registry, Some(DANA), &laptop, 0).unwrap();
     retire(&registry, Some("erik"), &erased, 0).unwrap();
     registry.erase_user(&"erik".parse().unwrap(), 1).unwrap();
@@ -39,7 +39,7 @@ fn a_timestamp_signs_the_state_of_each_named_agent_once_and_in_order() {
     registry
         .suspend_caller(&CallerId::agent(barred.agent_id()))
         .unwrap();
-    let by_name = registered(&registry, 7, "by-name");
+    let by_name = registered_card(&registry, 7, "by-name");
     registry
         .suspend_caller(&CallerId::program(by_name.agent_name()))
         .unwrap();
@@ -63,24 +63,24 @@ fn a_timestamp_signs_the_state_of_each_named_agent_once_and_in_order() {
         .iter()
         .chain(&expected)
         .map(|(agent, _)| agent.to_string());
-    let answer = stamp_for(&registry, &[1; 32], twice.collect()).unwrap();
+    let response = request_timestamp_for(&registry, &[1; 32], twice.collect()).unwrap();
     let mut fields = expected.map(|(agent, state)| format!(r#""{agent}":{state}"#));
     fields.sort();
-    assert_eq!(answer.states, format!("{{{}}}", fields.join(",")));
+    assert_eq!(response.states, format!("{{{}}}", fields.join(",")));
     let signed = [
         &b"conclave/registry/v1/timestamp\0"[..],
         &[1; 32],
-        answer.time.as_bytes(),
-        answer.states.as_bytes(),
+        response.time.as_bytes(),
+        response.states.as_bytes(),
     ]
     .concat();
-    let signature = Signature::from_bytes(answer.signature[..].try_into().unwrap()).unwrap();
+    let signature = Signature::from_bytes(response.signature[..].try_into().unwrap()).unwrap();
     assert!(registry.signer().verify(&signed, &signature).is_ok());
 }
 
 #[test]
 fn a_timestamp_names_few_agents_and_only_by_their_ids() {
-    let stamp = |agent_ids| stamp_for(&registry(), &[1; 32], agent_ids).map(|_| ());
+    let stamp = |agent_ids| request_timestamp_for(&registry(), &[1; 32], agent_ids).map(|_| ());
     let id = AgentId::from_bytes([7; 16]).to_string();
     assert_eq!(stamp(vec![id.clone(); TIMESTAMP_AGENTS_MAX]), Ok(()));
     assert_eq!(
@@ -94,14 +94,20 @@ fn a_timestamp_names_few_agents_and_only_by_their_ids() {
 fn a_timestamp_names_the_next_second_and_stores_nothing() {
     let registry = registry();
     let written = registry.rows_written();
-    assert_eq!(stamp(&registry, &[1; 32]).unwrap().time, "2026-10-21T12:00:01Z");
+    assert_eq!(
+        request_timestamp(&registry, &[1; 32]).unwrap().time,
+        "2026-10-21T12:00:01Z"
+    );
     assert_eq!(registry.rows_written(), written);
 }
 
 #[test]
 fn only_32_bytes_are_signed() {
     for length in [0, 31, 33, 64] {
-        assert_eq!(stamp(&registry(), &vec![1; length]), Err(Code::InvalidArgument));
+        assert_eq!(
+            request_timestamp(&registry(), &vec![1; length]),
+            Err(Code::InvalidArgument)
+        );
     }
 }
 
@@ -112,16 +118,16 @@ fn after_a_rotation_the_first_key_still_leads_to_the_signer() {
     registry
         .rotate(0, NOW_NS, &mut SeededRandomness::new(1_000))
         .unwrap();
-    let answer = stamp(&registry, &[1; 32]).unwrap();
+    let response = request_timestamp(&registry, &[1; 32]).unwrap();
     let mut keys = RegistryKeys::from(registry.signer());
-    assert_eq!(keys.learn(&answer.rotations), Ok(true));
+    assert_eq!(keys.apply_rotations(&response.rotations), Ok(true));
     let signed = [
         &b"conclave/registry/v1/timestamp\0"[..],
         &[1; 32],
-        answer.time.as_bytes(),
+        response.time.as_bytes(),
         b"{}",
     ]
     .concat();
-    let signature = Signature::from_bytes(answer.signature[..].try_into().unwrap()).unwrap();
+    let signature = Signature::from_bytes(response.signature[..].try_into().unwrap()).unwrap();
     assert!(keys.newest().verify(&signed, &signature).is_ok());
 }

@@ -6,7 +6,7 @@
 
 use conclave_sql::{Row, Sql, SqlError, Value};
 
-use super::store::{Location, lender_and_name};
+use super::store::{Location, split_catalog_name};
 
 /// The table of archive segments. `volume` identifies the Durable Object that stores the segment, or is NULL
 /// if it is in the deployment's bucket. At `due_ms`, a segment that envelopes still point to is rewritten,
@@ -50,7 +50,7 @@ pub(crate) const ADD_SEARCH_CURSOR: &[&str] = &[
     "ALTER TABLE archive ADD COLUMN search_after TEXT",
 ];
 
-/// The columns that [`Segment::of`] reads.
+/// The columns that [`Segment::from_row`] reads.
 pub(crate) const COLUMNS: &str = "id, volume, name, bytes, is_used";
 
 /// A shard's archiving progress, stored as the only row of the `archive` table.
@@ -58,7 +58,7 @@ pub(crate) const COLUMNS: &str = "id, volume, name, bytes, is_used";
 pub(crate) struct Progress {
     /// The archive watermark: every body up to this sequence id has either been archived or will stay in the
     /// shard permanently.
-    pub(crate) moved_through: u64,
+    pub(crate) archived_through: u64,
     /// When the oldest envelope awaiting archiving was stored, in milliseconds since the Unix epoch, or
     /// `None` if no body is waiting.
     pub(crate) oldest_ms: Option<u64>,
@@ -85,7 +85,7 @@ impl Progress {
             _ => Some((to_location(&row, 7)?, row.text(8)?.to_owned())),
         };
         Ok(Self {
-            moved_through: row.unsigned(0)?,
+            archived_through: row.unsigned(0)?,
             oldest_ms: row.optional_unsigned(1)?,
             bytes: row.unsigned(2)?,
             restore_label: row.text(3)?.to_owned(),
@@ -114,7 +114,7 @@ pub(crate) struct Segment {
 
 impl Segment {
     /// Parses a row whose first columns are [`COLUMNS`].
-    pub(crate) fn of(row: &Row) -> Result<Self, SqlError> {
+    pub(crate) fn from_row(row: &Row) -> Result<Self, SqlError> {
         Ok(Self {
             id: row.unsigned(0)?,
             location: to_location(row, 1)?,
@@ -127,7 +127,7 @@ impl Segment {
     /// Returns whether the segment is borrowed: after a reshard, another shard still stores it and will
     /// eventually delete it.
     pub(crate) fn is_borrowed(&self) -> bool {
-        lender_and_name(&self.name).0.is_some()
+        split_catalog_name(&self.name).0.is_some()
     }
 }
 
@@ -141,7 +141,7 @@ pub(crate) fn add(
 ) -> Result<u64, SqlError> {
     let insert = "INSERT INTO segment (volume, name, bytes, due_ms) VALUES (?, ?, ?, ?) RETURNING id";
     sql.transaction(|| {
-        sql.execute("UPDATE archive SET bytes = bytes + ?", &integers([bytes])?)?;
+        sql.execute("UPDATE archive SET bytes = bytes + ?", &integer_params([bytes])?)?;
         let values = [
             to_value(location),
             name.into(),
@@ -164,14 +164,14 @@ pub(crate) fn mark_used(sql: &impl Sql, id: u64, first: u64, last: u64) -> Resul
     let statement = "UPDATE segment SET is_used = 1, first_seq = ?2, last_seq = ?3, due_ms = CASE bytes \
          WHEN (SELECT sum(archived_bytes) FROM envelope WHERE seq BETWEEN ?2 AND ?3 AND segment = ?1) \
          THEN NULL ELSE 0 END WHERE id = ?1";
-    sql.execute(statement, &integers([id, first, last])?)
+    sql.execute(statement, &integer_params([id, first, last])?)
 }
 
 /// Marks a segment as unused, to be deleted at `due_ms`.
 pub(crate) fn mark_unused(sql: &impl Sql, id: u64, due_ms: u64) -> Result<(), SqlError> {
     sql.execute(
         "UPDATE segment SET is_used = 0, due_ms = ?2 WHERE id = ?1",
-        &integers([id, due_ms])?,
+        &integer_params([id, due_ms])?,
     )
 }
 
@@ -180,15 +180,15 @@ pub(crate) fn remove(sql: &impl Sql, segment: &Segment) -> Result<(), SqlError> 
     sql.transaction(|| {
         sql.execute(
             "UPDATE archive SET bytes = bytes - ?",
-            &integers([if segment.is_borrowed() { 0 } else { segment.bytes }])?,
+            &integer_params([if segment.is_borrowed() { 0 } else { segment.bytes }])?,
         )?;
-        sql.execute("DELETE FROM segment WHERE id = ?", &integers([segment.id])?)
+        sql.execute("DELETE FROM segment WHERE id = ?", &integer_params([segment.id])?)
     })
 }
 
 /// Returns whether any envelope still points to a segment borrowed from another shard. Borrowed segments
 /// always have a `due_ms`, so the query can use that index.
-pub(crate) fn needs_borrowed(sql: &impl Sql) -> Result<bool, SqlError> {
+pub(crate) fn uses_borrowed_segments(sql: &impl Sql) -> Result<bool, SqlError> {
     let statement = "SELECT 1 FROM segment WHERE due_ms IS NOT NULL AND is_used AND instr(name, '/') LIMIT 1";
     Ok(!sql.query(statement, &[])?.is_empty())
 }
@@ -204,15 +204,15 @@ pub(crate) fn next_due_ms(sql: &impl Sql) -> Result<Option<u64>, SqlError> {
 pub(crate) fn take_due(sql: &impl Sql, now_ms: u64, later_ms: u64) -> Result<Option<Segment>, SqlError> {
     sql.execute(
         "UPDATE segment SET due_ms = ? WHERE due_ms = 0",
-        &integers([later_ms])?,
+        &integer_params([later_ms])?,
     )?;
     let statement = format!(
         "UPDATE segment SET due_ms = ?2 \
          WHERE id = (SELECT id FROM segment WHERE due_ms <= ?1 ORDER BY due_ms LIMIT 1) RETURNING {COLUMNS}"
     );
-    sql.query(&statement, &integers([now_ms, later_ms])?)?
+    sql.query(&statement, &integer_params([now_ms, later_ms])?)?
         .first()
-        .map(Segment::of)
+        .map(Segment::from_row)
         .transpose()
 }
 
@@ -263,7 +263,7 @@ pub(super) fn finish_search(sql: &impl Sql, label: &str) -> Result<(), SqlError>
 }
 
 /// Converts integers to SQL statement parameters.
-pub(crate) fn integers<const N: usize>(numbers: [u64; N]) -> Result<Vec<Value>, SqlError> {
+pub(crate) fn integer_params<const N: usize>(numbers: [u64; N]) -> Result<Vec<Value>, SqlError> {
     numbers.into_iter().map(Value::integer).collect()
 }
 

@@ -6,7 +6,7 @@
 //!
 //! - `catalog`: the shard's list of its segments. Start here;
 //! - `store`: writes, reads and deletes segments in either location;
-//! - `search`: finds the segments that a restore has orphaned;
+//! - `orphan_search`: finds the segments that a restore has orphaned;
 //! - `volume`: the implementation of an archive object;
 //! - [`report`]: storage sizes and advice for the operator.
 //!
@@ -14,8 +14,8 @@
 //! its file pieces as segments.
 
 pub(crate) mod catalog;
+pub(crate) mod orphan_search;
 pub mod report;
-pub(crate) mod search;
 pub(crate) mod store;
 pub(crate) mod volume;
 
@@ -65,7 +65,7 @@ impl Default for ArchiveSettings {
             keep_deleted_days: KEEP_DELETED_DAYS_MIN,
             // The window is 10 seconds because a shard loses its rate counters when it sleeps, which can
             // happen after that much idle time.
-            reads: Rates::of(&[Rate::new(2_000, 10)]),
+            reads: Rates::from_slice(&[Rate::new(2_000, 10)]),
             body_bytes_min: 256,
             segment_bytes: MIB,
             volume_bytes: 9_000 * MIB,
@@ -80,7 +80,7 @@ impl ArchiveSettings {
         u64::from(self.capacity_mib) * MIB
     }
 
-    pub(crate) fn after_ms(&self) -> u64 {
+    pub(crate) fn archive_after_ms(&self) -> u64 {
         u64::from(self.after_seconds) * 1_000
     }
 
@@ -91,6 +91,6 @@ impl ArchiveSettings {
 
 /// Returns the time at which a body stored at `stored_ms` is due for archiving. Waiting an extra eighth of
 /// `age_ms` lets a quiet shard batch many bodies into one segment.
-pub(crate) const fn move_at_ms(stored_ms: u64, age_ms: u64) -> u64 {
+pub(crate) const fn archive_due_ms(stored_ms: u64, age_ms: u64) -> u64 {
     stored_ms + age_ms + age_ms / 8
 }

@@ -5,10 +5,10 @@ use conclave_sql::{Sql, SqlError};
 use serde_json::{Value, json};
 
 use super::{
+    archive_due_ms,
     catalog::{self, Progress},
-    move_at_ms,
 };
-use crate::{Configuration, budgets::halvings, shard::retention};
+use crate::{Configuration, budgets::halving_count, shard::retention};
 
 /// How overdue a body must be before archiving is reported as behind schedule, in seconds.
 const BEHIND_SECONDS: u64 = 60 * 60;
@@ -32,7 +32,7 @@ pub struct ShardStorage {
 impl ShardStorage {
     /// Parses a shard's response to the "inspect" command. Returns `None` if the shard did not report its
     /// size.
-    pub(crate) fn of(report: &Value) -> Option<Self> {
+    pub(crate) fn from_report(report: &Value) -> Option<Self> {
         let archive = &report["archive"];
         Some(Self {
             bytes: report["bytes"].as_u64()?,
@@ -46,7 +46,7 @@ impl ShardStorage {
 
 /// Builds the `archive` field of a shard's report. Each `advice` entry is a sentence fragment that is meant
 /// to follow the shard's name.
-pub(crate) fn describe(
+pub(crate) fn build_report(
     sql: &impl Sql,
     configuration: &Configuration,
     now_ms: u64,
@@ -56,11 +56,11 @@ pub(crate) fn describe(
     let is_on = settings.capacity_mib > 0;
     let oldest_ms = progress.oldest_ms.filter(|_| is_on);
     let lag_seconds = oldest_ms.map_or(0, |oldest_ms| {
-        now_ms.saturating_sub(move_at_ms(oldest_ms, settings.after_ms())) / 1_000
+        now_ms.saturating_sub(archive_due_ms(oldest_ms, settings.archive_after_ms())) / 1_000
     });
     let is_behind = lag_seconds >= BEHIND_SECONDS;
     let needs_more_shards =
-        !is_behind && halvings(10 * sql.size_bytes()? / configuration.budgets.shard_bytes()) > 0;
+        !is_behind && halving_count(10 * sql.size_bytes()? / configuration.budgets.shard_bytes()) > 0;
     let mut advice = Vec::new();
     if !progress.failure.is_empty() {
         advice.push(format!("cannot use its archive: {}", progress.failure));
@@ -83,7 +83,7 @@ pub(crate) fn describe(
             overdue_ms / 3_600_000
         ));
     }
-    if catalog::needs_borrowed(sql)? {
+    if catalog::uses_borrowed_segments(sql)? {
         advice.push(
             "is still copying its share of the archive after a reshard; backups will be larger until it \
              finishes"

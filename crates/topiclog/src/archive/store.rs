@@ -13,7 +13,7 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use prost::Message;
 
 use crate::{
-    answer::{self, decode_message},
+    call_result::{self, decode_message},
     platform::{Bucket as _, ObjectName, ObjectPlatform},
 };
 
@@ -50,7 +50,7 @@ impl Owner {
 
 /// Splits a segment's catalog name into the lending shard, if any, and the stored name. After a reshard,
 /// `3/NAME` is a borrowed, read-only segment that shard 3 stores as `NAME`.
-pub(crate) fn lender_and_name(listed: &str) -> (Option<u32>, &str) {
+pub(crate) fn split_catalog_name(listed: &str) -> (Option<u32>, &str) {
     listed
         .split_once('/')
         .map_or((None, listed), |(lender, name)| (lender.parse().ok(), name))
@@ -70,14 +70,14 @@ pub(crate) struct Store<P> {
 
 impl<P: ObjectPlatform> Store<P> {
     pub(crate) fn new(platform: P, shard: u32, volume_bytes: u64) -> Self {
-        Self::of(platform, Owner::Shard(shard), volume_bytes)
+        Self::for_owner(platform, Owner::Shard(shard), volume_bytes)
     }
 
-    pub(crate) fn of_files(platform: P, volume_bytes: u64) -> Self {
-        Self::of(platform, Owner::Files, volume_bytes)
+    pub(crate) fn for_files(platform: P, volume_bytes: u64) -> Self {
+        Self::for_owner(platform, Owner::Files, volume_bytes)
     }
 
-    fn of(platform: P, owner: Owner, volume_bytes: u64) -> Self {
+    fn for_owner(platform: P, owner: Owner, volume_bytes: u64) -> Self {
         Self {
             platform,
             owner,
@@ -88,9 +88,9 @@ impl<P: ObjectPlatform> Store<P> {
 
     /// Chooses a location and a name for a new segment. Names are never reused, even after a restore, so a
     /// delayed write or deletion cannot affect another segment.
-    pub(crate) async fn choose(&self) -> Result<(Location, String), Status> {
+    pub(crate) async fn choose_location(&self) -> Result<(Location, String), Status> {
         let mut random = [0; 16];
-        self.platform.random(&mut random);
+        self.platform.fill_random(&mut random);
         let name = hex::encode(random);
         if self.platform.bucket(None).is_some() {
             return Ok((Location::Bucket, name));
@@ -146,10 +146,10 @@ impl<P: ObjectPlatform> Store<P> {
     /// same volume are fetched in a single call.
     pub(crate) async fn get(&self, ranges: &[(Location, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
         let place =
-            |(location, range): &(Location, SegmentRange)| (*location, lender_and_name(&range.name).0);
+            |(location, range): &(Location, SegmentRange)| (*location, split_catalog_name(&range.name).0);
         let requests = ranges.chunk_by(|one, next| place(one) == place(next) && one.0 != Location::Bucket);
-        let answers = stream::iter(requests).map(|ranges| self.get_together(ranges));
-        let parts = answers.buffered(REQUESTS_AT_ONCE).try_concat().await;
+        let responses = stream::iter(requests).map(|ranges| self.get_batch(ranges));
+        let parts = responses.buffered(REQUESTS_AT_ONCE).try_concat().await;
         // Report every failure as UNAVAILABLE, even a timeout, because a streaming client would take
         // DEADLINE_EXCEEDED to mean that it had failed to respond to a Ping.
         let parts = parts.map_err(|failure| {
@@ -160,21 +160,21 @@ impl<P: ObjectPlatform> Store<P> {
                 .get(index)
                 .is_none_or(|part| part.len() as u64 != range.length)
             {
-                return Err(damaged(&range.name));
+                return Err(corrupt_segment_error(&range.name));
             }
         }
         Ok(parts)
     }
 
-    async fn get_together(&self, ranges: &[(Location, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
+    async fn get_batch(&self, ranges: &[(Location, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
         let (location, first) = &ranges[0];
-        let (lender, name) = lender_and_name(&first.name);
+        let (lender, name) = split_catalog_name(&first.name);
         let Location::Volume(number) = *location else {
             let part = self.bucket(lender)?.get(name, first.start, first.length).await?;
             return Ok(vec![part.unwrap_or_default()]);
         };
         let ranges = Vec::from_iter(ranges.iter().map(|(_, range)| SegmentRange {
-            name: lender_and_name(&range.name).1.to_owned(),
+            name: split_catalog_name(&range.name).1.to_owned(),
             ..*range
         }));
         let volume = lender.map_or(self.owner, Owner::Shard).volume(number);
@@ -215,14 +215,14 @@ impl<P: ObjectPlatform> Store<P> {
         method: &str,
         request: impl Message,
     ) -> Result<R, Status> {
-        let answered = self
+        let response = self
             .platform
             .call(object, method, request.encode_to_vec(), DEADLINE_MS)
             .await?;
-        decode_message(answer::decode(answered).result?)
+        decode_message(call_result::decode(response).result?)
     }
 }
 
-pub(crate) fn damaged(name: &str) -> Status {
+pub(crate) fn corrupt_segment_error(name: &str) -> Status {
     Status::internal(format!("archive segment {name} is missing or corrupt"))
 }

@@ -13,7 +13,7 @@ use conclave_proto::conclave::internal::v1::{
 use conclave_sql::{Sql, SqlError, Value};
 
 use crate::{
-    answer::{Encoded, decode_request},
+    call_result::{EncodedResponse, decode_request},
     status::from_sql_error,
     storage::Schema,
 };
@@ -36,19 +36,21 @@ const READ: &str = "SELECT substr(data, max(?2, start) - start + 1, ?3 - max(?2,
      WHERE name = ?1 AND start >= ?4 AND start < ?3 ORDER BY start";
 
 /// Handles a call to an archive object. Every method is idempotent.
-pub(crate) fn handle(sql: &impl Sql, method: &str, request: Bytes) -> Result<Encoded, Status> {
+pub(crate) fn handle(sql: &impl Sql, method: &str, request: Bytes) -> Result<EncodedResponse, Status> {
     let response = match method {
-        "put" => put(sql, &decode_request(request)?).map(|()| Encoded::of(&())),
+        "put" => put(sql, &decode_request(request)?).map(|()| EncodedResponse::from_message(&())),
         "get" => {
             let GetRangesRequest { ranges } = decode_request(request)?;
             let parts: Result<_, _> = ranges.iter().map(|range| read(sql, range)).collect();
-            parts.map(|parts| Encoded::of(&GetRangesResponse { parts }))
+            parts.map(|parts| EncodedResponse::from_message(&GetRangesResponse { parts }))
         }
-        "list" => list(sql, decode_request(request)?).map(|response| Encoded::of(&response)),
+        "list" => {
+            list(sql, decode_request(request)?).map(|response| EncodedResponse::from_message(&response))
+        }
         "delete" => {
             let NamedSegment { name, .. } = decode_request(request)?;
             sql.execute("DELETE FROM chunk WHERE name = ?", &[name.into()])
-                .map(|()| Encoded::of(&()))
+                .map(|()| EncodedResponse::from_message(&()))
         }
         _ => {
             return Err(Status::unimplemented(format!(

@@ -7,7 +7,7 @@ use conclave_crypto::{
     agent_proof::{self, PROOF_BYTES_MAX, ProofError, ProvenAgent},
 };
 use conclave_grpc_web::Status;
-use conclave_limits::{Caller, Category, LimitCounters, device_retired, proof_refused, rate_limited};
+use conclave_limits::{Caller, Category, LimitCounters, device_retired, proof_rejected, rate_limited};
 use conclave_proto::{Rpc as _, conclave::registry::v1::registry_service::ReportOpened};
 
 use super::{
@@ -15,9 +15,9 @@ use super::{
     routes::{self, Route},
 };
 use crate::{
-    answer,
+    call_result,
     callers::{Callers, Meter},
-    host::data_lost,
+    host::data_lost_error,
     platform::{ObjectName, Platform},
 };
 
@@ -44,15 +44,15 @@ impl<P: Platform> Backend<P> {
     /// - UNAVAILABLE for a proof if this process has never reached the Registry, and for a publish while the
     ///   deployment is waiting for a restore.
     pub async fn admit(&self, path: &str, caller: &mut Caller, proof: Option<&str>) -> Result<(), Status> {
-        self.keep_access_list_fresh().await;
+        self.refresh_access_list_if_stale().await;
         if let Some(proof) = proof {
-            let proven = self.proven_agent(proof, caller).await?;
+            let proven = self.verify_agent_proof(proof, caller).await?;
             if let Some(owner) = proven.user {
                 caller.login().check_owns_device(owner)?;
             }
             caller.set_proven_agent(proven.agent);
             if path == ReportOpened::PATH
-                && let Some(card) = agent_proof::card_of(proof)
+                && let Some(card) = agent_proof::extract_card(proof)
             {
                 caller.set_card(card);
             }
@@ -76,18 +76,18 @@ impl<P: Platform> Backend<P> {
     async fn check_data_not_lost(&self) -> Result<(), Status> {
         let is_lost = || self.callers().borrow().access.is_data_lost();
         if is_lost()
-            && let Some(read) = self.read_access_list(URGENT_INTERVAL_MS)
+            && let Some(read) = self.start_access_list_fetch(URGENT_INTERVAL_MS)
         {
             read.await;
         }
-        if is_lost() { Err(data_lost()) } else { Ok(()) }
+        if is_lost() { Err(data_lost_error()) } else { Ok(()) }
     }
 
-    async fn keep_access_list_fresh(&self) {
+    async fn refresh_access_list_if_stale(&self) {
         let has_tried = self.callers().borrow().access.has_tried;
         if !has_tried {
             self.refresh_access_list().await;
-        } else if let Some(read) = self.read_access_list(ACCESS_INTERVAL_MS) {
+        } else if let Some(read) = self.start_access_list_fetch(ACCESS_INTERVAL_MS) {
             self.platform.spawn(read);
         }
     }
@@ -96,19 +96,19 @@ impl<P: Platform> Backend<P> {
     /// this process immediately.
     pub async fn refresh_access_list(&self) {
         self.callers().borrow_mut().signer.clear();
-        if let Some(read) = self.read_access_list(0) {
+        if let Some(read) = self.start_access_list_fetch(0) {
             read.await;
         }
     }
 
     /// Records a call's final `status` in the metrics if an object or the platform rejected the call for
     /// exceeding a limit.
-    pub fn count_refusal(&self, caller: &Caller, status: &Status) {
+    pub fn count_rejection(&self, caller: &Caller, status: &Status) {
         if let Some(account) = caller.account() {
             self.callers()
                 .borrow_mut()
                 .limiter
-                .count_other_refusal(status, account.kind());
+                .count_external_rejection(status, account.kind());
         }
     }
 
@@ -127,7 +127,7 @@ impl<P: Platform> Backend<P> {
         self.isolate.callers(&self.configuration)
     }
 
-    async fn proven_agent(&self, proof: &str, caller: &Caller) -> Result<ProvenAgent, Status> {
+    async fn verify_agent_proof(&self, proof: &str, caller: &Caller) -> Result<ProvenAgent, Status> {
         let callers = self.callers();
         let now_ns = self.platform.now_ns();
         let now_seconds = now_ns / 1_000_000_000;
@@ -149,7 +149,7 @@ impl<P: Platform> Backend<P> {
         };
         let mut verified = verify();
         if verified == Err(ProofError::Card)
-            && let Some(read) = self.read_access_list(URGENT_INTERVAL_MS)
+            && let Some(read) = self.start_access_list_fetch(URGENT_INTERVAL_MS)
         {
             read.await;
             verified = verify();
@@ -159,7 +159,7 @@ impl<P: Platform> Backend<P> {
                 "cannot verify the agent's proof because the Registry is not responding",
             ));
         }
-        let proven = verified.map_err(proof_refused)?;
+        let proven = verified.map_err(proof_rejected)?;
         if proven.user.is_some() && self.is_retired(proven.agent).await {
             return Err(device_retired());
         }
@@ -172,34 +172,41 @@ impl<P: Platform> Backend<P> {
     /// Registry outage does not stop all conversations.
     async fn is_retired(&self, device: AgentId) -> bool {
         let request = device.as_bytes().to_vec();
-        let answered = self
+        let call_result = self
             .platform
             .call(ObjectName::Registry, "is-retired", request, RETIRED_DEADLINE_MS)
             .await;
-        answered.is_ok_and(|bytes| answer::decode(bytes).result.is_ok_and(|answer| answer[..] == [1]))
+        call_result.is_ok_and(|bytes| {
+            call_result::decode(bytes)
+                .result
+                .is_ok_and(|response| response[..] == [1])
+        })
     }
 
     /// Returns a task that fetches the Registry's access list, or `None` if a fetch started within the last
     /// `interval_ms`.
-    fn read_access_list(&self, interval_ms: u64) -> Option<impl Future<Output = ()> + use<P>> {
+    fn start_access_list_fetch(&self, interval_ms: u64) -> Option<impl Future<Output = ()> + use<P>> {
         let callers = Rc::clone(self.callers());
         let number = callers
             .borrow_mut()
             .access
-            .begin_read(interval_ms, self.platform.now_ns())?;
+            .start_fetch(interval_ms, self.platform.now_ns())?;
         let platform = self.platform.clone();
         Some(async move {
-            let answered = platform
+            let call_result = platform
                 .call(ObjectName::Registry, "access", Vec::new(), ACCESS_DEADLINE_MS)
                 .await;
-            let result = answered
+            let result = call_result
                 .map_err(Status::from)
-                .and_then(|bytes| answer::decode(bytes).result);
-            if result.as_ref().is_err_and(|failure| *failure == data_lost()) {
-                callers.borrow_mut().access.found_data_lost(number);
+                .and_then(|bytes| call_result::decode(bytes).result);
+            if result
+                .as_ref()
+                .is_err_and(|failure| *failure == data_lost_error())
+            {
+                callers.borrow_mut().access.record_data_lost(number);
             }
             let list = result.and_then(decode_message).ok();
-            callers.borrow_mut().access.end_read(number, list);
+            callers.borrow_mut().access.finish_fetch(number, list);
         })
     }
 }

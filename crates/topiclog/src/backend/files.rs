@@ -11,15 +11,15 @@ use conclave_proto::xmtp::backend::v1::{CreateUploadRequest, CreateUploadRespons
 use prost::Message;
 use sha2::{Digest as _, Sha256};
 
-use super::{Backend, CallContext, decode, decode_message, quotas::reader, receiving::Wanted};
+use super::{Backend, CallContext, decode, decode_message, quotas::reader_id, request_body::ReadOptions};
 use crate::{
-    budgets::payers,
+    budgets::candidate_payers,
     files::{
         Digest, FileSettings, TICKET_HEADER,
-        calls::{self, Begin, Create, Length, PieceName, Pieces, Put, Range, Ticket},
+        calls::{self, CreateUpload, Length, PieceName, Pieces, PutPiece, Range, StartUpload, Ticket},
     },
-    platform::{ObjectName, Passed as _, Platform},
-    status::busy,
+    platform::{EncodedBody as _, ObjectName, Platform},
+    status::busy_error,
 };
 
 /// The maximum size of one step of a file transfer, and thus of a stored piece. A piece must fit in one
@@ -30,7 +30,7 @@ const STEP_BYTES: u64 = 1 << 20;
 const SMALL_STEP_BYTES: u64 = 64 << 10;
 /// The memory that must remain free after a download takes a full-size step, so that full-size steps alone
 /// never exhaust the pool.
-const LARGE_STEP_SPARE_BYTES: u64 = 1 << 20;
+const LARGE_STEP_HEADROOM_BYTES: u64 = 1 << 20;
 /// The minimum size assumed when reserving memory for one step of a file transfer, however few bytes the step
 /// moves. This bounds the number of concurrent transfers.
 const COUNTED_BYTES_MIN: u64 = 8 << 10;
@@ -82,7 +82,7 @@ impl<P: Platform> Download<P> {
     /// # Errors
     /// Fails if the file has since been deleted, the download was evicted, or the storage fails or remains
     /// busy.
-    pub async fn read(&mut self) -> Result<Option<P::Passed>, Status> {
+    pub async fn read(&mut self) -> Result<Option<P::EncodedBody>, Status> {
         if self.sent >= self.length {
             return Ok(None);
         }
@@ -90,15 +90,16 @@ impl<P: Platform> Download<P> {
         let context = &self.context;
         let length = self
             .memory
-            .with(|lease, ()| next_step(lease, self.length - self.sent));
-        let length = length.ok_or_else(|| busy(calls::BUSY))?;
+            .with_buffer(|lease, ()| next_step_bytes(lease, self.length - self.sent));
+        let length = length.ok_or_else(|| busy_error(calls::BUSY))?;
         let range = Range {
             digest: self.digest.to_bytes(),
             start: self.sent,
             length,
-            holder: reader(context),
+            holder: reader_id(context),
         };
-        let call = || backend.call_passing(ObjectName::Files, calls::READ, range.encode_to_vec(), context);
+        let call =
+            || backend.call_passthrough(ObjectName::Files, calls::READ, range.encode_to_vec(), context);
         let bytes = backend.with_retries(call).await?;
         self.sent += bytes.length() as u64;
         Ok(Some(bytes))
@@ -137,9 +138,12 @@ impl<P: Platform> Backend<P> {
         let base_url = settings.base_url.as_ref().ok_or_else(|| {
             Status::failed_precondition("the base URL for files is unknown; set CONCLAVE_FILES_URL")
         })?;
-        let payer = (self.configuration.budgets.payer(payers(&context.caller)))
-            .filter(|_| self.configuration.limit_scale.is_enabled);
-        let create = Create {
+        let payer = (self
+            .configuration
+            .budgets
+            .payer(candidate_payers(&context.caller)))
+        .filter(|_| self.configuration.limit_scale.is_enabled);
+        let create = CreateUpload {
             digest: digest.to_bytes(),
             length,
             payer: payer.map(|payer| payer.to_string()).unwrap_or_default(),
@@ -172,19 +176,24 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Result<(), Status> {
         self.file_settings()?;
-        let begin = Begin {
+        let start_upload = StartUpload {
             digest: head.digest.to_bytes(),
             secret: head.ticket,
             length: head.length,
         };
-        let answer = self.call(ObjectName::Files, calls::BEGIN, begin.encode_to_vec(), context);
-        let Length { bytes: length } = decode_message(answer.await?)?;
+        let response = self.call(
+            ObjectName::Files,
+            calls::START,
+            start_upload.encode_to_vec(),
+            context,
+        );
+        let Length { bytes: length } = decode_message(response.await?)?;
         let mut pieces = Pieces {
-            digest: begin.digest,
+            digest: start_upload.digest,
             names: Vec::new(),
         };
         match self.put_pieces(&mut pieces, length, read, context).await {
-            Ok(()) => self.ask_files(calls::FINISH, &pieces, context).await,
+            Ok(()) => self.call_files(calls::FINISH, &pieces, context).await,
             Err(failure) => {
                 if !pieces.names.is_empty() {
                     // Best-effort cleanup: if this call fails, the pieces are deleted an hour later anyway.
@@ -207,8 +216,8 @@ impl<P: Platform> Backend<P> {
             digest: digest.to_bytes(),
             ..Range::default()
         };
-        let answer = self.call(ObjectName::Files, calls::FIND, range.encode_to_vec(), context);
-        decode_message(answer.await?).map(|Length { bytes }| bytes)
+        let response = self.call(ObjectName::Files, calls::FIND, range.encode_to_vec(), context);
+        decode_message(response.await?).map(|Length { bytes }| bytes)
     }
 
     /// Starts a download. The caller is charged for the whole file up front, so that no rate limit can
@@ -246,38 +255,43 @@ impl<P: Platform> Backend<P> {
     ) -> Result<(), Status> {
         let wrong_length = || Status::invalid_argument(format!("the body must be exactly {length} bytes"));
         let mut hash = Sha256::new();
-        let mut rest = length;
+        let mut remaining = length;
         let mut memory = self.acquire_for_transfer(0, context).await?;
-        while rest > 0 {
-            let wanted = Wanted {
-                bytes_min: rest.min(SMALL_STEP_BYTES),
-                bytes_max: rest.min(STEP_BYTES),
-                spare_bytes: 0,
+        while remaining > 0 {
+            let wanted = ReadOptions {
+                bytes_min: remaining.min(SMALL_STEP_BYTES),
+                bytes_max: remaining.min(STEP_BYTES),
+                headroom_bytes: 0,
                 category: calls::BUSY,
             };
             let data;
-            (data, memory) = self.receive(memory, wanted, &mut read, context).await?;
+            (data, memory) = self.receive_body(memory, wanted, &mut read, context).await?;
             if (data.len() as u64) < wanted.bytes_min {
                 return Err(wrong_length());
             }
             hash.update(&data);
-            rest -= data.len() as u64;
-            let put = Put {
+            remaining -= data.len() as u64;
+            let put = PutPiece {
                 data,
-                holder: reader(context),
+                holder: reader_id(context),
             };
-            let PieceName { name } = self.ask_files(calls::PUT, &put, context).await?;
+            let PieceName { name } = self.call_files(calls::PUT, &put, context).await?;
             pieces.names.push(name);
             // Keep enough memory for a small step, so that the upload need not wait for memory again.
-            memory.resize(memory_for(rest.min(SMALL_STEP_BYTES)));
+            memory.resize(step_memory_bytes(remaining.min(SMALL_STEP_BYTES)));
         }
-        let end = Wanted {
+        let end = ReadOptions {
             bytes_min: 1,
             bytes_max: 1,
-            spare_bytes: 0,
+            headroom_bytes: 0,
             category: calls::BUSY,
         };
-        if !self.receive(memory, end, &mut read, context).await?.0.is_empty() {
+        if !self
+            .receive_body(memory, end, &mut read, context)
+            .await?
+            .0
+            .is_empty()
+        {
             return Err(wrong_length());
         }
         if hash.finalize()[..] != pieces.digest[..] {
@@ -288,12 +302,17 @@ impl<P: Platform> Backend<P> {
 
     /// Acquires a file transfer's initial memory lease, sized for a step of `step_bytes`.
     async fn acquire_for_transfer(&self, step_bytes: u64, context: &CallContext) -> Result<Lease, Status> {
-        self.wait_for(self.file_memory(context), memory_for(step_bytes), 0, context)
-            .await
-            .ok_or_else(|| busy(calls::BUSY))
+        self.wait_for_capacity(
+            self.file_memory_lease(context),
+            step_memory_bytes(step_bytes),
+            0,
+            context,
+        )
+        .await
+        .ok_or_else(|| busy_error(calls::BUSY))
     }
 
-    async fn ask_files<R: Message + Default>(
+    async fn call_files<R: Message + Default>(
         &self,
         method: &str,
         request: &impl Message,
@@ -329,18 +348,18 @@ impl<P: Platform> Backend<P> {
 
 /// Returns the memory to reserve for a transfer step of `step_bytes`. The size is doubled because each piece
 /// is copied once in transit.
-fn memory_for(step_bytes: u64) -> u64 {
+fn step_memory_bytes(step_bytes: u64) -> u64 {
     2 * step_bytes.max(COUNTED_BYTES_MIN)
 }
 
-/// Returns the length of a download's next step, given `rest` remaining bytes, and resizes the `memory` lease
+/// Returns the length of a download's next step, given `remaining` remaining bytes, and resizes the `memory` lease
 /// to match.
-fn next_step(memory: &mut Lease, rest: u64) -> u64 {
-    let large = rest.min(STEP_BYTES);
-    if memory.try_resize(memory_for(large), LARGE_STEP_SPARE_BYTES) {
+fn next_step_bytes(memory: &mut Lease, remaining: u64) -> u64 {
+    let large = remaining.min(STEP_BYTES);
+    if memory.try_resize(step_memory_bytes(large), LARGE_STEP_HEADROOM_BYTES) {
         return large;
     }
-    let small = rest.min(SMALL_STEP_BYTES);
-    memory.resize(memory_for(small));
+    let small = remaining.min(SMALL_STEP_BYTES);
+    memory.resize(step_memory_bytes(small));
     small
 }

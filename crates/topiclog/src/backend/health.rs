@@ -38,13 +38,13 @@ const SERVICES: [&str; 12] = [
 ];
 
 /// Returns whether the health protocol reports on the service with this name.
-pub(super) fn is_known(service: &str) -> bool {
+pub(super) fn is_known_service(service: &str) -> bool {
     SERVICES.contains(&service)
 }
 
 /// The shortest timeout, in milliseconds, with which a failed health check counts as evidence that a Durable
 /// Object is down.
-const FAIR_DEADLINE_MS: u32 = 500;
+const CONCLUSIVE_DEADLINE_MS: u32 = 500;
 
 impl<P: Platform> Backend<P> {
     pub(super) async fn check_health(
@@ -53,7 +53,7 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Result<Vec<u8>, Status> {
         let HealthCheckRequest { service } = decode(message)?;
-        if !is_known(&service) {
+        if !is_known_service(&service) {
             return Err(Status::not_found("unknown service"));
         }
         Ok(self.health(context).await.encode_to_vec())
@@ -68,23 +68,23 @@ impl<P: Platform> Backend<P> {
         Ok(HealthListResponse { statuses }.encode_to_vec())
     }
 
-    async fn are_objects_answering(&self, context: &CallContext) -> bool {
+    async fn are_objects_responding(&self, context: &CallContext) -> bool {
         let callers = self.isolate.callers(&self.configuration);
-        if !callers.borrow_mut().health.may_call(self.platform.now_ns()) {
+        if !callers.borrow_mut().health.try_acquire(self.platform.now_ns()) {
             return !callers.borrow().health.has_failed;
         }
         let registry = self.call(ObjectName::Registry, GetSigner::PATH, Vec::new(), context);
-        let (sequencer, registry) = join(self.ask_sequencer("instance", context), registry).await;
-        let is_answering = sequencer.is_ok() && registry.is_ok();
+        let (sequencer, registry) = join(self.call_sequencer("instance", context), registry).await;
+        let is_responding = sequencer.is_ok() && registry.is_ok();
         // A caller's own short deadline must not make the deployment look down to others.
-        if is_answering || context.deadline_ms.is_none_or(|ms| ms >= FAIR_DEADLINE_MS) {
-            callers.borrow_mut().health.has_failed = !is_answering;
+        if is_responding || context.deadline_ms.is_none_or(|ms| ms >= CONCLUSIVE_DEADLINE_MS) {
+            callers.borrow_mut().health.has_failed = !is_responding;
         }
-        is_answering
+        is_responding
     }
 
     pub(super) async fn is_serving(&self, context: &CallContext) -> bool {
-        self.platform.is_ready().await && self.are_objects_answering(context).await
+        self.platform.is_ready().await && self.are_objects_responding(context).await
     }
 
     pub(super) async fn health(&self, context: &CallContext) -> HealthCheckResponse {

@@ -9,7 +9,7 @@ use conclave_identity::{LookupError, LookupKey};
 use conclave_proto::xmtp::backend::v1::{GetInboxIdsResponse, get_inbox_ids_response::Response};
 use prost::Message as _;
 
-use super::{Backend, CallContext, query::invalid};
+use super::{Backend, CallContext, query::invalid_request};
 use crate::{keys, platform::Platform};
 
 impl<P: Platform> Backend<P> {
@@ -18,7 +18,8 @@ impl<P: Platform> Backend<P> {
         message: Bytes,
         context: &CallContext,
     ) -> Result<Vec<u8>, Status> {
-        let request = decode_lookup(message, &self.configuration.limits).map_err(|error| invalid(&error))?;
+        let request =
+            decode_lookup(message, &self.configuration.limits).map_err(|error| invalid_request(&error))?;
         let mut claims = BTreeSet::new();
         let mut associations = BTreeSet::new();
         let mut keys = Vec::with_capacity(request.requests.len());
@@ -27,10 +28,10 @@ impl<P: Platform> Backend<P> {
                 |error: LookupError| Status::invalid_argument(format!("requests {index}: {error}")),
             )?;
             keys.push(match lookup {
-                LookupKey::Handle(handle) => Some(keys::of_handle(&handle)).inspect(|key| {
+                LookupKey::Handle(handle) => Some(keys::for_handle(&handle)).inspect(|key| {
                     claims.insert(key.clone());
                 }),
-                LookupKey::Identifier(identifier) => Some(keys::of_identifier(&identifier)).inspect(|key| {
+                LookupKey::Identifier(identifier) => Some(keys::for_identifier(&identifier)).inspect(|key| {
                     associations.insert(key.clone());
                 }),
                 LookupKey::Nothing => None,
@@ -38,7 +39,7 @@ impl<P: Platform> Backend<P> {
         }
         let claims = Vec::from_iter(claims);
         let associations = Vec::from_iter(associations);
-        let found = self.resolve(&claims, &associations, context).await?;
+        let found = self.resolve_inboxes(&claims, &associations, context).await?;
         let responses = request
             .requests
             .into_iter()

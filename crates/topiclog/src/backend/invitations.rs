@@ -5,7 +5,7 @@
 use bytes::Bytes;
 use conclave_crypto::invitation_topic;
 use conclave_envelope::{
-    Admitted,
+    AdmittedEnvelope,
     request::{AdmittedPublish, PublishFailure},
 };
 use conclave_limits::{Caller, Login};
@@ -16,7 +16,7 @@ use conclave_proto::xmtp::backend::v1::publish_error::Reason;
 const ENVELOPE_BYTES_MAX: usize = 48 * 1_024 + 64;
 
 /// Returns the failure for the first envelope on an invitation topic that exceeds the size limit, if any.
-pub(super) fn first_too_large(publish: &AdmittedPublish) -> Option<PublishFailure> {
+pub(super) fn find_oversized(publish: &AdmittedPublish) -> Option<PublishFailure> {
     let index = publish.envelopes().iter().position(|envelope| {
         envelope.stored_bytes().len() > ENVELOPE_BYTES_MAX
             && invitation_topic::owner(envelope.topic().as_bytes()).is_some()
@@ -27,7 +27,7 @@ pub(super) fn first_too_large(publish: &AdmittedPublish) -> Option<PublishFailur
 
 /// Returns the principal id of the user who is publishing an invitation. The result is empty if the envelope
 /// is not an invitation or the caller is not a logged-in user.
-pub(super) fn inviter(envelope: &Admitted, caller: &Caller) -> Bytes {
+pub(super) fn inviter_id(envelope: &AdmittedEnvelope, caller: &Caller) -> Bytes {
     match caller.login() {
         Login::User(user) if invitation_topic::owner(envelope.topic().as_bytes()).is_some() => {
             Bytes::copy_from_slice(user.principal_id().as_bytes())

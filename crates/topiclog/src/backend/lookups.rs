@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use bytes::Bytes;
-use conclave_envelope::Admitted;
+use conclave_envelope::AdmittedEnvelope;
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::internal::v1::{
     FindRequest, FindResponse, ResolveRequest, ResolveResponse, find_request::Key,
@@ -17,15 +17,15 @@ use crate::platform::{ObjectName, Platform};
 
 impl<P: Platform> Backend<P> {
     /// Returns, for each envelope, whether it is already stored.
-    pub(super) async fn find(
+    pub(super) async fn find_stored(
         &self,
-        envelopes: &[&Admitted],
+        envelopes: &[&AdmittedEnvelope],
         context: &CallContext,
     ) -> Result<Vec<bool>, Status> {
         let mut by_shard: BTreeMap<u32, (Vec<usize>, FindRequest)> = BTreeMap::new();
         for (index, admitted) in envelopes.iter().enumerate() {
             let topic = admitted.topic().as_bytes();
-            let (indexes, request) = by_shard.entry(self.routing.shard_of(topic)).or_default();
+            let (indexes, request) = by_shard.entry(self.routing.shard_for(topic)).or_default();
             indexes.push(index);
             request.keys.push(Key {
                 topic: Bytes::copy_from_slice(topic),
@@ -36,8 +36,8 @@ impl<P: Platform> Backend<P> {
             .into_iter()
             .map(|(shard, (indexes, request))| async move {
                 let shard = ObjectName::Shard(shard);
-                let answer = self.call(shard, "find", request.encode_to_vec(), context).await?;
-                let FindResponse { is_stored } = decode_message(answer)?;
+                let response = self.call(shard, "find", request.encode_to_vec(), context).await?;
+                let FindResponse { is_stored } = decode_message(response)?;
                 Ok::<_, Status>((indexes, is_stored))
             });
         let mut found = vec![false; envelopes.len()];
@@ -51,7 +51,7 @@ impl<P: Platform> Backend<P> {
 
     /// Looks up the inbox for each handle key in `claims` and each identifier key in `associations`. Keys
     /// without an inbox are omitted from the result.
-    pub(super) async fn resolve(
+    pub(super) async fn resolve_inboxes(
         &self,
         claims: &[Bytes],
         associations: &[Bytes],
@@ -59,11 +59,11 @@ impl<P: Platform> Backend<P> {
     ) -> Result<HashMap<Bytes, Bytes>, Status> {
         let mut by_shard: BTreeMap<u32, ResolveRequest> = BTreeMap::new();
         for key in claims {
-            let shard = by_shard.entry(self.routing.shard_of(key)).or_default();
+            let shard = by_shard.entry(self.routing.shard_for(key)).or_default();
             shard.claims.push(key.clone());
         }
         for key in associations {
-            let shard = by_shard.entry(self.routing.shard_of(key)).or_default();
+            let shard = by_shard.entry(self.routing.shard_for(key)).or_default();
             shard.associations.push(key.clone());
         }
         let calls = by_shard.into_iter().map(|(shard, request)| async move {

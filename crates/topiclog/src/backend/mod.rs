@@ -1,9 +1,9 @@
 //! The stateless part of the backend, which validates a request, calls the Durable Objects and responds.
 //! Start at `Backend::unary`.
 //!
-//! - `admission`: checks and charges each request's caller; `publish_cost` and `transfer` add the request's
+//! - `admission`: checks and charges each request's caller; `publish_cost` and `size_charges` add the request's
 //!   other costs;
-//! - [`publish`]: Publish, whose [`validation`] reads stored state through [`histories`] and [`lookups`];
+//! - [`publish`]: Publish, whose [`validation`] reads stored state through [`identity_logs`] and [`lookups`];
 //! - `invitations`: limits an invitation's size, and identifies its user for push notifications;
 //! - [`query`]: Query and QueryNewest; `sized_read` acquires their memory;
 //! - [`inboxes`]: the GetInboxIds RPC;
@@ -13,7 +13,7 @@
 //! - `push`: the RPCs for push notifications;
 //! - `operator`: the operator's commands; `restore` and `reshard` are the two that change the shards;
 //! - [`health`]: the health checking protocol;
-//! - `quotas`: limits each caller's use of memory and chain nodes; `receiving` accounts for a request body as
+//! - `quotas`: limits each caller's use of memory and chain nodes; `request_body` accounts for a request body as
 //!   it arrives;
 //! - [`streams`]: opens streams;
 //! - `rerouting`: retries an RPC that assumed the wrong shard count;
@@ -22,7 +22,7 @@
 mod admission;
 mod files;
 mod health;
-mod histories;
+mod identity_logs;
 mod inboxes;
 mod invitations;
 mod lookups;
@@ -32,15 +32,15 @@ mod publish_cost;
 mod push;
 mod query;
 pub(crate) mod quotas;
-mod receiving;
 mod registry;
+mod request_body;
 mod rerouting;
 mod reshard;
 mod restore;
 mod routes;
+mod size_charges;
 mod sized_read;
 mod streams;
-mod transfer;
 mod validation;
 mod wallets;
 
@@ -57,9 +57,9 @@ use prost::Message;
 
 use crate::{
     Configuration, Isolate,
-    answer::{self, Answered, decode_message},
-    moved,
-    platform::{ObjectName, Passed as _, Platform},
+    call_result::{self, CallResult, decode_message},
+    platform::{EncodedBody as _, ObjectName, Platform},
+    redirect,
     routing::Routing,
     session::{Requests, ShardLinks, StreamSession},
 };
@@ -80,7 +80,7 @@ pub struct CallContext {
 impl CallContext {
     /// Creates the context for a call from `caller`, with no deadline and no expected Router instance.
     #[must_use]
-    pub const fn of(caller: Caller) -> Self {
+    pub const fn for_caller(caller: Caller) -> Self {
         Self {
             deadline_ms: None,
             expected_router_instance: None,
@@ -92,7 +92,7 @@ impl CallContext {
     /// from limits.
     #[must_use]
     pub const fn operator() -> Self {
-        Self::of(Caller::operator())
+        Self::for_caller(Caller::operator())
     }
 }
 
@@ -113,11 +113,11 @@ pub struct Backend<P: Platform> {
     configuration: Rc<Configuration>,
     isolate: Rc<Isolate>,
     /// The mapping from topics to shards. Valid only in a `Backend` that was created for a specific shard
-    /// count, by `rerouting` or `routed_by`.
+    /// count, by `rerouting` or `with_routing`.
     routing: Routing,
     /// Whether an object has rejected a call because `routing` assumes the wrong shard count. Tracked
     /// separately because the RPC itself may report a different error.
-    was_moved: Cell<bool>,
+    has_stale_routing: Cell<bool>,
     /// The Router instance most recently reported by a Durable Object, cached for RPCs that respond without
     /// calling any Durable Object.
     router_instance: Rc<RefCell<Option<String>>>,
@@ -140,7 +140,7 @@ impl<P: Platform> Backend<P> {
             configuration,
             isolate,
             routing,
-            was_moved: Cell::new(false),
+            has_stale_routing: Cell::new(false),
             router_instance: Rc::default(),
             links: None,
         }
@@ -149,10 +149,10 @@ impl<P: Platform> Backend<P> {
     /// Returns a backend that publishes over `links` (a stream's open connections to the shards) where
     /// possible, which is cheaper than a separate call.
     #[must_use]
-    pub fn publishing_over(&self, links: ShardLinks<P>) -> Self {
+    pub fn with_shard_links(&self, links: ShardLinks<P>) -> Self {
         Self {
             links: Some(links),
-            ..self.routed_by(self.shard_count())
+            ..self.with_routing(self.shard_count())
         }
     }
 
@@ -160,7 +160,7 @@ impl<P: Platform> Backend<P> {
     /// server streams to [`Backend::stream`], bidirectional streams to [`Backend::duplex`], and all others to
     /// [`Backend::unary`].
     #[must_use]
-    pub fn kind(path: &str) -> Option<RpcKind> {
+    pub fn rpc_kind(path: &str) -> Option<RpcKind> {
         routes::kind(path)
     }
 
@@ -174,8 +174,8 @@ impl<P: Platform> Backend<P> {
     /// Returns the maximum request size for `path`, in bytes, if that RPC has its own limit below
     /// `max_request_bytes`.
     #[must_use]
-    pub fn short_request_bytes(path: &str) -> Option<u64> {
-        routes::short_request_bytes(path)
+    pub fn request_bytes_limit(path: &str) -> Option<u64> {
+        routes::request_bytes_limit(path)
     }
 
     /// Runs the unary RPC at `path`. `wire_length` is the length of the request message as the client encoded
@@ -189,10 +189,10 @@ impl<P: Platform> Backend<P> {
         message: Bytes,
         wire_length: usize,
         context: &CallContext,
-    ) -> Reply<P::Passed> {
+    ) -> Reply<P::EncodedBody> {
         let result = match self.check_wire_length(wire_length.max(message.len())) {
-            Ok(()) => self.dispatch_charged(path, message, context).await,
-            Err(refusal) => Err(refusal),
+            Ok(()) => self.dispatch_and_charge(path, message, context).await,
+            Err(rejection) => Err(rejection),
         };
         Reply {
             result,
@@ -215,12 +215,14 @@ impl<P: Platform> Backend<P> {
         match routes::find(path) {
             Some(Route::SubscribeStatic) => {
                 let session = self
-                    .rerouting(async |backend| backend.subscribe_static(message.clone(), context).await)
+                    .run_with_rerouting(async |backend| {
+                        backend.subscribe_static(message.clone(), context).await
+                    })
                     .await?;
-                Ok(session.counted(self.isolate.activity().stream_opened("static")))
+                Ok(session.with_metrics(self.isolate.activity().track_stream("static")))
             }
             Some(Route::HealthWatch) => self.watch_health(message, context),
-            _ => Err(routes::not_served(path)),
+            _ => Err(routes::unimplemented_error(path)),
         }
     }
 
@@ -238,31 +240,36 @@ impl<P: Platform> Backend<P> {
             Some(Route::Subscribe) => {
                 let (session, requests) = self.subscribe(context).await?;
                 Ok((
-                    session.counted(self.isolate.activity().stream_opened("bidi")),
+                    session.with_metrics(self.isolate.activity().track_stream("bidi")),
                     requests,
                 ))
             }
-            _ => Err(routes::not_served(path)),
+            _ => Err(routes::unimplemented_error(path)),
         }
     }
 
-    async fn dispatch(&self, path: &str, message: Bytes, context: &CallContext) -> Result<P::Passed, Status> {
+    async fn dispatch(
+        &self,
+        path: &str,
+        message: Bytes,
+        context: &CallContext,
+    ) -> Result<P::EncodedBody, Status> {
         let response = match routes::find(path) {
             Some(Route::GetConfiguration) => {
                 return Ok(Bytes::from(self.configuration.to_wire().encode_to_vec()).into());
             }
             Some(Route::Query) => {
-                self.rerouting(async |backend| backend.query(message.clone(), context).await)
+                self.run_with_rerouting(async |backend| backend.query(message.clone(), context).await)
                     .await?
             }
-            _ => Bytes::from(self.dispatch_small(path, message, context).await?).into(),
+            _ => Bytes::from(self.dispatch_buffered(path, message, context).await?).into(),
         };
         self.check_response_length(response.length())?;
         Ok(response)
     }
 
     /// Runs the RPCs whose responses are built or copied in this process.
-    async fn dispatch_small(
+    async fn dispatch_buffered(
         &self,
         path: &str,
         message: Bytes,
@@ -271,18 +278,18 @@ impl<P: Platform> Backend<P> {
         match routes::find(path) {
             Some(Route::Publish) => self.publish(message, context).await,
             Some(Route::QueryNewest) => {
-                self.rerouting(async |backend| backend.query_newest(message.clone(), context).await)
+                self.run_with_rerouting(async |backend| backend.query_newest(message.clone(), context).await)
                     .await
             }
             Some(Route::GetInboxIds) => {
-                self.rerouting(async |backend| backend.get_inbox_ids(message.clone(), context).await)
+                self.run_with_rerouting(async |backend| backend.get_inbox_ids(message.clone(), context).await)
                     .await
             }
-            Some(Route::GetInstance) => self.ask_sequencer("instance", context).await,
+            Some(Route::GetInstance) => self.call_sequencer("instance", context).await,
             Some(Route::GetStatus) if !context.caller.is_operator() => Err(Status::permission_denied(
                 "GetStatus requires the operator's token",
             )),
-            Some(Route::GetStatus) => self.ask_sequencer("status", context).await,
+            Some(Route::GetStatus) => self.call_sequencer("status", context).await,
             Some(Route::GetSigner) => self.get_signer(message, context).await,
             Some(Route::GetCaller) => registry::get_caller(message, &context.caller),
             Some(Route::Registry) => self.call_registry(path, message, context).await.map(Vec::from),
@@ -295,11 +302,11 @@ impl<P: Platform> Backend<P> {
                     .into())
             }
             Some(Route::VerifyWalletSignatures) => self.verify_wallet_signatures(message, context).await,
-            Some(Route::Push(rpc)) => self.push(rpc, message, context).await,
+            Some(Route::Push(rpc)) => self.handle_push_rpc(rpc, message, context).await,
             Some(Route::CreateUpload) => self.create_upload(message, context).await,
             Some(Route::HealthCheck) => self.check_health(message, context).await,
             Some(Route::HealthList) => self.list_health(context).await,
-            _ => Err(routes::not_served(path)),
+            _ => Err(routes::unimplemented_error(path)),
         }
     }
 
@@ -309,8 +316,8 @@ impl<P: Platform> Backend<P> {
         context.deadline_ms.map_or(max, |ms| ms.min(max))
     }
 
-    async fn ask_sequencer(&self, method: &str, context: &CallContext) -> Result<Vec<u8>, Status> {
-        self.rerouting(async |backend| {
+    async fn call_sequencer(&self, method: &str, context: &CallContext) -> Result<Vec<u8>, Status> {
+        self.run_with_rerouting(async |backend| {
             backend
                 .call(backend.sequencer(), method, Vec::new(), context)
                 .await
@@ -333,50 +340,52 @@ impl<P: Platform> Backend<P> {
         request: Vec<u8>,
         context: &CallContext,
     ) -> Result<Bytes, Status> {
-        let answered = self
+        let call_result = self
             .platform
             .call(
                 to,
                 method,
-                self.with_count(to, request),
+                self.with_shard_count(to, request),
                 self.call_deadline_ms(context),
             )
             .await?;
-        self.heard(answer::decode(answered))
+        self.handle_call_result(call_result::decode(call_result))
     }
 
     /// Calls an object whose response is forwarded to the client unchanged.
-    async fn call_passing(
+    async fn call_passthrough(
         &self,
         to: ObjectName,
         method: &str,
         request: Vec<u8>,
         context: &CallContext,
-    ) -> Result<P::Passed, Status> {
-        let answered = self
+    ) -> Result<P::EncodedBody, Status> {
+        let call_result = self
             .platform
-            .call_passing(
+            .call_passthrough(
                 to,
                 method,
-                self.with_count(to, request),
+                self.with_shard_count(to, request),
                 self.call_deadline_ms(context),
             )
             .await?;
-        self.heard(answered)
+        self.handle_call_result(call_result)
     }
 
-    fn with_count(&self, to: ObjectName, mut request: Vec<u8>) -> Vec<u8> {
+    fn with_shard_count(&self, to: ObjectName, mut request: Vec<u8>) -> Vec<u8> {
         if to != ObjectName::Registry {
-            moved::name_count(&mut request, &self.routing);
+            redirect::append_shard_count(&mut request, &self.routing);
         }
         request
     }
 
-    fn heard<R>(&self, answered: Answered<R>) -> Result<R, Status> {
-        if answered.router_instance.is_some() {
-            *self.router_instance.borrow_mut() = answered.router_instance;
+    fn handle_call_result<R>(&self, call_result: CallResult<R>) -> Result<R, Status> {
+        if call_result.router_instance.is_some() {
+            *self.router_instance.borrow_mut() = call_result.router_instance;
         }
-        answered.result.inspect_err(|status| self.note_moved(status))
+        call_result
+            .result
+            .inspect_err(|status| self.update_shard_count(status))
     }
 
     fn check_wire_length(&self, wire_length: usize) -> Result<(), Status> {
@@ -392,7 +401,7 @@ impl<P: Platform> Backend<P> {
     fn check_response_length(&self, length: usize) -> Result<(), Status> {
         let max = self.configuration.limits.max_response_bytes;
         if length as u64 > max {
-            return Err(crate::oversize::too_long(max));
+            return Err(crate::oversize::response_too_large(max));
         }
         Ok(())
     }

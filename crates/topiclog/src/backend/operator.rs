@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::{Backend, CallContext, decode_message, restore::schema_versions};
 use crate::{
     SERVER_VERSION,
-    activity::Count,
+    activity::MetricCount,
     archive::report::ShardStorage,
     command::{self, Body, Command, Step, no_such_object},
     host::{self, Layout},
@@ -32,11 +32,11 @@ impl<P: Platform> Backend<P> {
     /// # Errors
     /// INVALID_ARGUMENT or FAILED_PRECONDITION if the command is not valid for this deployment, or the error
     /// returned by an object.
-    pub async fn operate(&self, command: &Command) -> Result<Body, Status> {
+    pub async fn run_command(&self, command: &Command) -> Result<Body, Status> {
         match command {
-            Command::Status => Ok(self.routed_for_report().await.describe().await),
+            Command::Status => Ok(self.with_report_routing().await.status_report().await),
             Command::NameToken { .. } | Command::Suspended | Command::Devices(_) => {
-                self.command(ObjectName::Registry, command, COMMAND_DEADLINE_MS)
+                self.send_command(ObjectName::Registry, command, COMMAND_DEADLINE_MS)
                     .await
             }
             Command::SuspendName(_)
@@ -46,34 +46,38 @@ impl<P: Platform> Backend<P> {
             | Command::RetireDevice(_)
             | Command::RetireUser { .. }
             | Command::RotateKey { .. } => self.change_access(command).await,
-            Command::EraseUser { .. } => self.routed_by_layout().await?.erase_user(command).await,
+            Command::EraseUser { .. } => self.with_current_routing().await?.erase_user(command).await,
             Command::LargestTopics { object, .. }
             | Command::LargestCallers { object }
             | Command::BackupPage { object, .. }
             | Command::RestorePiece { object, .. }
             | Command::RestorePage { object, .. } => {
-                self.routed_by_layout().await?.check_has(*object)?;
-                self.command(*object, command, COMMAND_DEADLINE_MS).await
+                self.with_current_routing().await?.check_object_exists(*object)?;
+                self.send_command(*object, command, COMMAND_DEADLINE_MS).await
             }
             Command::DeleteTopic { topic, .. } => {
-                let shard = self.routed_by_layout().await?.shard_of_deletable(topic)?;
-                self.command(shard, command, COMMAND_DEADLINE_MS).await
+                let shard = self
+                    .with_current_routing()
+                    .await?
+                    .shard_for_topic_deletion(topic)?;
+                self.send_command(shard, command, COMMAND_DEADLINE_MS).await
             }
             Command::DeleteFile(_) => {
-                self.command(ObjectName::Files, command, COMMAND_DEADLINE_MS)
+                self.send_command(ObjectName::Files, command, COMMAND_DEADLINE_MS)
                     .await
             }
-            Command::BackupBegin => {
-                let layout = self.layout().await?.without_reshard()?;
-                self.routed_by(layout.shard_count).begin_backup().await
+            Command::StartBackup => {
+                let layout = self.layout().await?.check_no_reshard()?;
+                self.with_routing(layout.shard_count).start_backup().await
             }
-            Command::BackupEnd { .. } => {
-                let objects = self.routed_by_layout().await?.objects();
-                self.command_all(&objects, command, COMMAND_DEADLINE_MS).await?;
+            Command::EndBackup { .. } => {
+                let objects = self.with_current_routing().await?.objects();
+                self.send_command_to_all(&objects, command, COMMAND_DEADLINE_MS)
+                    .await?;
                 Ok(json!({}).into())
             }
-            Command::RestoreBegin(plan) => self.begin_restore(plan).await,
-            Command::RestoreFinish {
+            Command::StartRestore(plan) => self.start_restore(plan).await,
+            Command::FinishRestore {
                 restore,
                 keep_registry,
                 has_files,
@@ -84,7 +88,7 @@ impl<P: Platform> Backend<P> {
                 accepts_pause,
             } => self.reshard(*shards, id.as_deref(), *accepts_pause).await,
             Command::AbortReshard => self.abort_reshard().await,
-            Command::Step(_) => Err(command.not_served()),
+            Command::Step(_) => Err(command.unimplemented_error()),
         }
     }
 
@@ -92,14 +96,14 @@ impl<P: Platform> Backend<P> {
         Layout::fetch(&self.platform).await
     }
 
-    async fn routed_by_layout(&self) -> Result<Self, Status> {
-        Ok(self.routed_by(self.layout().await?.shard_count))
+    async fn with_current_routing(&self) -> Result<Self, Status> {
+        Ok(self.with_routing(self.layout().await?.shard_count))
     }
 
     /// Returns a backend routed by the current shard count, for a status report. Falls back to the last known
     /// count if shard 0 does not respond, because that is when a report is needed most.
-    async fn routed_for_report(&self) -> Self {
-        self.routed_by(
+    async fn with_report_routing(&self) -> Self {
+        self.with_routing(
             self.layout()
                 .await
                 .map_or(self.shard_count(), |layout| layout.shard_count),
@@ -109,9 +113,13 @@ impl<P: Platform> Backend<P> {
     /// Returns the storage usage of each shard, indexed by shard number, with `None` for a shard that does
     /// not respond. Wakes every shard.
     pub async fn shard_sizes(&self) -> Vec<Option<ShardStorage>> {
-        let count = self.routed_for_report().await.routing.shard_count();
+        let count = self.with_report_routing().await.routing.shard_count();
         let shards = Vec::from_iter((0..count).map(ObjectName::Shard));
-        self.inspect(&shards).await.iter().map(ShardStorage::of).collect()
+        self.inspect(&shards)
+            .await
+            .iter()
+            .map(ShardStorage::from_report)
+            .collect()
     }
 
     /// Returns the Dispatcher's push notification counters, or an empty list if it does not respond. Wakes
@@ -133,13 +141,13 @@ impl<P: Platform> Backend<P> {
 
     /// Returns this process's activity counters, for the metrics.
     #[must_use]
-    pub fn activity(&self) -> Vec<Count> {
+    pub fn activity(&self) -> Vec<MetricCount> {
         self.isolate.activity().counts()
     }
 
-    async fn describe(&self) -> Body {
+    async fn status_report(&self) -> Body {
         let objects = self.inspect(&self.objects()).await;
-        let status = self.ask_sequencer("status", &CallContext::operator()).await;
+        let status = self.call_sequencer("status", &CallContext::operator()).await;
         let status = status.and_then(|status| decode_message::<GetStatusResponse>(&status[..]));
         let known = status.as_ref().ok();
         // Skip the health check if the Sequencer has just failed to respond, because the check would call it
@@ -162,7 +170,7 @@ impl<P: Platform> Backend<P> {
 
     async fn inspect(&self, objects: &[ObjectName]) -> Vec<Value> {
         let reports = self
-            .command_each(objects, &Command::Step(Step::Inspect), INSPECT_DEADLINE_MS)
+            .send_command_to_each(objects, &Command::Step(Step::Inspect), INSPECT_DEADLINE_MS)
             .await;
         let reports = objects.iter().zip(reports).map(|(object, report)| match report {
             Ok(report) => report.fields,
@@ -175,7 +183,7 @@ impl<P: Platform> Backend<P> {
     /// avoids pausing some objects while another is still starting or failing.
     pub(super) async fn wake_objects(&self) -> Result<Vec<ObjectName>, Status> {
         // Creates the deployment record if this is the first call ever.
-        self.ask_sequencer("instance", &CallContext::operator()).await?;
+        self.call_sequencer("instance", &CallContext::operator()).await?;
         let objects = self.objects();
         let reports = self.inspect(&objects).await;
         if let Some(error) = reports.iter().find_map(|report| report["error"].as_str()) {
@@ -187,12 +195,12 @@ impl<P: Platform> Backend<P> {
     /// Generates a random id for a backup or a reshard.
     pub(super) fn new_id(&self) -> String {
         let mut id = [0; 16];
-        self.platform.random(&mut id);
+        self.platform.fill_random(&mut id);
         hex::encode(id)
     }
 
     /// Starts a backup by having every object take a snapshot at the same point in time.
-    async fn begin_backup(&self) -> Result<Body, Status> {
+    async fn start_backup(&self) -> Result<Body, Status> {
         let objects = self.wake_objects().await?;
         let keys = self.registry_keys().await?;
         let backup = self.new_id();
@@ -206,9 +214,9 @@ impl<P: Platform> Backend<P> {
             backup: backup.clone(),
         };
         for step in [pause, resume].map(Command::Step) {
-            if let Err(failure) = self.command_all(&objects, &step, deadline_ms).await {
-                let end = Command::BackupEnd { backup: Some(backup) };
-                self.command_each(&objects, &end, deadline_ms).await;
+            if let Err(failure) = self.send_command_to_all(&objects, &step, deadline_ms).await {
+                let end = Command::EndBackup { backup: Some(backup) };
+                self.send_command_to_each(&objects, &end, deadline_ms).await;
                 return Err(failure);
             }
         }
@@ -229,7 +237,7 @@ impl<P: Platform> Backend<P> {
     /// process immediately, and in other processes at their next access list refresh.
     async fn change_access(&self, command: &Command) -> Result<Body, Status> {
         let response = self
-            .command(ObjectName::Registry, command, COMMAND_DEADLINE_MS)
+            .send_command(ObjectName::Registry, command, COMMAND_DEADLINE_MS)
             .await?;
         self.refresh_access_list().await;
         Ok(response)
@@ -243,18 +251,19 @@ impl<P: Platform> Backend<P> {
         // Include the files object even if files are disabled, because they may have been enabled in the
         // past.
         let objects = Vec::from_iter(shards.chain([ObjectName::Dispatcher, ObjectName::Files]));
-        self.command_all(&objects, command, COMMAND_DEADLINE_MS).await?;
+        self.send_command_to_all(&objects, command, COMMAND_DEADLINE_MS)
+            .await?;
         Ok(response)
     }
 
-    fn shard_of_deletable(&self, topic: &Topic) -> Result<ObjectName, Status> {
+    fn shard_for_topic_deletion(&self, topic: &Topic) -> Result<ObjectName, Status> {
         if topic.kind() == TopicKind::IdentityUpdate {
             return Err(Status::failed_precondition(
                 "an inbox's identity log cannot be deleted, because anyone could then republish its old \
                  updates without the revocations",
             ));
         }
-        Ok(ObjectName::Shard(self.routing.shard_of(topic.as_bytes())))
+        Ok(ObjectName::Shard(self.routing.shard_for(topic.as_bytes())))
     }
 
     /// Returns all of the deployment's Durable Objects, starting with the one that allocates sequence ids.
@@ -273,7 +282,7 @@ impl<P: Platform> Backend<P> {
 
     pub(super) async fn registry_keys(&self) -> Result<Value, Status> {
         Ok(self
-            .command(
+            .send_command(
                 ObjectName::Registry,
                 &Command::Step(Step::Keys),
                 INSPECT_DEADLINE_MS,
@@ -282,7 +291,7 @@ impl<P: Platform> Backend<P> {
             .fields)
     }
 
-    fn check_has(&self, object: ObjectName) -> Result<(), Status> {
+    fn check_object_exists(&self, object: ObjectName) -> Result<(), Status> {
         if object != ObjectName::Files && !self.objects().contains(&object) {
             return Err(no_such_object(&object.to_string()));
         }
@@ -291,17 +300,17 @@ impl<P: Platform> Backend<P> {
 
     /// Sends a command to several objects concurrently. Waits for all of them, and fails if any of them
     /// fails.
-    pub(super) async fn command_all(
+    pub(super) async fn send_command_to_all(
         &self,
         objects: &[ObjectName],
         command: &Command,
         deadline_ms: u32,
     ) -> Result<(), Status> {
-        let responses = self.command_each(objects, command, deadline_ms).await;
+        let responses = self.send_command_to_each(objects, command, deadline_ms).await;
         responses.into_iter().try_for_each(|response| response.map(drop))
     }
 
-    async fn command_each(
+    async fn send_command_to_each(
         &self,
         objects: &[ObjectName],
         command: &Command,
@@ -310,13 +319,13 @@ impl<P: Platform> Backend<P> {
         join_all(
             objects
                 .iter()
-                .map(|object| self.command(*object, command, deadline_ms)),
+                .map(|object| self.send_command(*object, command, deadline_ms)),
         )
         .await
     }
 
     /// Sends a command to one object. Error messages are prefixed with the object's name.
-    pub(super) async fn command(
+    pub(super) async fn send_command(
         &self,
         object: ObjectName,
         command: &Command,

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use conclave_envelope::{
-    Admitted,
+    AdmittedEnvelope,
     request::{AdmittedPublish, PublishFailure, publish::PUBLISH_ERROR_TYPE_URL},
 };
 use conclave_grpc_web::Status;
@@ -14,13 +14,13 @@ use conclave_proto::{
 };
 use prost::Message as _;
 
-use super::{Backend, CallContext, decode_message, invitations, publish_cost, validation::Rejection};
+use super::{Backend, CallContext, decode_message, invitations, publish_cost, validation::ValidationError};
 use crate::{
-    answer,
-    budgets::payers,
-    meta, moved,
+    budgets::candidate_payers,
+    call_result, meta,
     placement::Placement,
     platform::{ObjectName, Platform},
+    redirect,
 };
 
 impl<P: Platform> Backend<P> {
@@ -29,7 +29,7 @@ impl<P: Platform> Backend<P> {
         let result = self.admit_and_store(message, context).await;
         self.isolate
             .activity()
-            .published(envelopes, result.as_ref().map(|(_, stored)| *stored));
+            .record_publish(envelopes, result.as_ref().map(|(_, stored)| *stored));
         result.map(|(response, _)| response.encode_to_vec())
     }
 
@@ -41,101 +41,103 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Result<(wire::PublishResponse, u32), Status> {
         let meter = self.meter(&context.caller);
-        publish_cost::refuse_early(&meter, &message)?;
+        publish_cost::check_rate_limit_early(&meter, &message)?;
         let _memory = self.acquire_for_publish(&message, context).await?;
         let (publish, failure) = AdmittedPublish::decode_prefix(message, &self.configuration.limits);
-        let failure = invitations::first_too_large(&publish).or(failure);
+        let failure = invitations::find_oversized(&publish).or(failure);
         publish_cost::charge(&meter, &context.caller, publish.envelopes())?;
         let validate = async |backend: &Self| match &failure {
             None => backend
                 .validate(&publish, context)
                 .await
                 .map_err(|rejection| match rejection {
-                    Rejection::Refused(failure) => refusal(&failure),
-                    Rejection::Undecided(status) => status,
+                    ValidationError::Invalid(failure) => to_status(&failure),
+                    ValidationError::Undecided(status) => status,
                 }),
-            Some(failure) => Err(backend.lowest_refusal(&publish, failure, context).await),
+            Some(failure) => Err(backend.first_rejection(&publish, failure, context).await),
         };
-        let conditions = self.rerouting(validate).await?;
+        let conditions = self.run_with_rerouting(validate).await?;
         self.charge_wide_publish(&publish, context)?;
         let request = StoreRequest {
             envelopes: publish
                 .distinct()
-                .map(|(_, admitted)| to_new(admitted, &context.caller))
+                .map(|(_, admitted)| to_new_envelope(admitted, &context.caller))
                 .collect(),
             expected_router_instance: context.expected_router_instance.clone(),
             preconditions: conditions.preconditions,
             claims: conditions.claims,
             associations: conditions.associations,
-            callers: payers(&context.caller).map(|id| id.to_string()).collect(),
+            callers: candidate_payers(&context.caller)
+                .map(|id| id.to_string())
+                .collect(),
         };
         if request.envelopes.is_empty() && request.expected_router_instance.is_none() {
             return Ok((wire::PublishResponse::default(), 0));
         }
-        let answer = self
-            .rerouting(async |backend| backend.store(&request, context).await)
+        let response = self
+            .run_with_rerouting(async |backend| backend.store(&request, context).await)
             .await?;
         let StoreResponse {
             receipts,
             new_envelopes,
-        } = decode_message(answer)?;
-        metas(&publish, &receipts)
+        } = decode_message(response)?;
+        build_metas(&publish, &receipts)
             .map(|envelope_metas| (wire::PublishResponse { envelope_metas }, new_envelopes))
     }
 
     async fn store(&self, request: &StoreRequest, context: &CallContext) -> Result<Bytes, Status> {
         // Reserve space for the shard count, so that appending it does not reallocate and copy megabytes.
-        let mut encoded = Vec::with_capacity(request.encoded_len() + moved::COUNT_BYTES_MAX);
+        let mut encoded = Vec::with_capacity(request.encoded_len() + redirect::COUNT_BYTES_MAX);
         request.encode_raw(&mut encoded);
-        moved::name_count(&mut encoded, &self.routing);
-        let home = Placement::of(request, &self.routing).home();
+        redirect::append_shard_count(&mut encoded, &self.routing);
+        let home = Placement::compute(request, &self.routing).coordinator_shard();
         let deadline_ms = self.call_deadline_ms(context);
         let sent = match &self.links {
             Some(links) => links.store(home, encoded, deadline_ms),
             None => Err(encoded),
         };
-        let answered = match sent {
-            Ok(answered) => answered.await,
+        let call_result = match sent {
+            Ok(call_result) => call_result.await,
             Err(unsent) => {
                 let home = ObjectName::Shard(home);
                 self.platform.call(home, "store", unsent, deadline_ms).await
             }
         };
-        self.heard(answer::decode(answered?))
+        self.handle_call_result(call_result::decode(call_result?))
     }
 
     /// Returns the status for the first invalid envelope of a publish: `failure`, unless one of the envelopes
     /// `before` it fails validation (API-223). If an outage prevents validating those, `failure` is reported.
-    async fn lowest_refusal(
+    async fn first_rejection(
         &self,
         before: &AdmittedPublish,
         failure: &PublishFailure,
         context: &CallContext,
     ) -> Status {
         if failure.index().is_none() {
-            return refusal(failure);
+            return to_status(failure);
         }
         match self.validate(before, context).await {
-            Err(Rejection::Refused(other)) if other.index() < failure.index() => refusal(&other),
-            _ => refusal(failure),
+            Err(ValidationError::Invalid(other)) if other.index() < failure.index() => to_status(&other),
+            _ => to_status(failure),
         }
     }
 }
 
-fn to_new(admitted: &Admitted, caller: &Caller) -> NewEnvelope {
+fn to_new_envelope(admitted: &AdmittedEnvelope, caller: &Caller) -> NewEnvelope {
     NewEnvelope {
         topic: Bytes::copy_from_slice(admitted.topic().as_bytes()),
         hash: Bytes::copy_from_slice(admitted.message_hash()),
         body: admitted.stored_bytes().clone(),
         is_commit_or_proposal: admitted.is_commit_or_proposal(),
         retention: admitted.retention().into(),
-        inviter: invitations::inviter(admitted, caller),
+        inviter: invitations::inviter_id(admitted, caller),
     }
 }
 
 /// Builds the response metadata: one entry per envelope, in request order (API-221). `receipts` contains one
 /// receipt per distinct envelope.
-fn metas(publish: &AdmittedPublish, receipts: &[Receipt]) -> Result<Vec<wire::EnvelopeMeta>, Status> {
+fn build_metas(publish: &AdmittedPublish, receipts: &[Receipt]) -> Result<Vec<wire::EnvelopeMeta>, Status> {
     let mut receipt_by_index = vec![None; publish.envelopes().len()];
     let mut receipts_left = receipts.iter();
     for (index, _) in publish.distinct() {
@@ -146,7 +148,7 @@ fn metas(publish: &AdmittedPublish, receipts: &[Receipt]) -> Result<Vec<wire::En
     publish
         .envelopes()
         .iter()
-        .zip(publish.first_copies())
+        .zip(publish.first_occurrences())
         .map(|(admitted, first)| {
             let receipt = receipt_by_index.get(*first).copied().flatten();
             receipt.map(|receipt| to_meta(admitted, receipt))
@@ -155,14 +157,14 @@ fn metas(publish: &AdmittedPublish, receipts: &[Receipt]) -> Result<Vec<wire::En
         .ok_or_else(|| Status::internal("a shard returned fewer receipts than the number of envelopes sent"))
 }
 
-fn to_meta(admitted: &Admitted, receipt: &Receipt) -> wire::EnvelopeMeta {
+fn to_meta(admitted: &AdmittedEnvelope, receipt: &Receipt) -> wire::EnvelopeMeta {
     let hash = Bytes::copy_from_slice(admitted.message_hash());
     let topic = admitted.topic().to_wire().topic;
     meta::build(topic, hash, admitted.is_commit_or_proposal(), *receipt)
 }
 
 /// Converts a publish failure to the status that the client receives (API-223).
-fn refusal(failure: &PublishFailure) -> Status {
+fn to_status(failure: &PublishFailure) -> Status {
     let message = failure.to_string();
     match failure {
         PublishFailure::Invalid { .. } => match failure.to_publish_error() {

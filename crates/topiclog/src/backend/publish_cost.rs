@@ -1,7 +1,7 @@
 //! Charges a publish for its envelopes as they were received, duplicates included (RATE-010, RATE-011).
 
 use conclave_crypto::invitation_topic;
-use conclave_envelope::{Admitted, Unchecked, admission::count_wallet_signatures};
+use conclave_envelope::{AdmittedEnvelope, PendingValidation, admission::count_wallet_signatures};
 use conclave_grpc_web::Status;
 use conclave_limits::{Caller, Category};
 use prost::encoding::{DecodeContext, decode_key, skip_field};
@@ -16,7 +16,7 @@ const FIELDS_MAX: usize = 10_000;
 
 /// Rejects the encoded publish `request` if its envelope count would exceed the caller's rate limit, without
 /// parsing or hashing any envelope.
-pub(super) fn refuse_early(meter: &Meter, request: &[u8]) -> Result<(), Status> {
+pub(super) fn check_rate_limit_early(meter: &Meter, request: &[u8]) -> Result<(), Status> {
     match count_envelopes(request) {
         Some(count) if count > 1 && meter.delay_ms(Category::Publish, count) > 0 => {
             meter.spend(Category::Publish, count)
@@ -46,14 +46,14 @@ pub(super) fn count_envelopes(mut request: &[u8]) -> Option<usize> {
 /// # Errors
 /// RESOURCE_EXHAUSTED if a rate limit is exceeded, and PERMISSION_DENIED if a caller that is not an agent
 /// publishes an invitation.
-pub(super) fn charge(meter: &Meter, caller: &Caller, envelopes: &[Admitted]) -> Result<(), Status> {
+pub(super) fn charge(meter: &Meter, caller: &Caller, envelopes: &[AdmittedEnvelope]) -> Result<(), Status> {
     meter.spend(Category::Publish, envelopes.len().max(1))?;
     let mut invitations = 0;
     let mut updates = 0;
     let mut wallet_signatures = 0;
     for envelope in envelopes {
         invitations += usize::from(invitation_topic::owner(envelope.topic().as_bytes()).is_some());
-        if let Some(Unchecked::IdentityUpdate(update)) = envelope.unchecked() {
+        if let Some(PendingValidation::IdentityUpdate(update)) = envelope.pending_validation() {
             updates += 1;
             wallet_signatures += count_wallet_signatures(update);
         }

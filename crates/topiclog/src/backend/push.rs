@@ -6,15 +6,15 @@ use conclave_envelope::Topic;
 use conclave_grpc_web::{Code, Status};
 use conclave_limits::{Caller, Category};
 use conclave_push::{
-    calls::{Owner, Payer, Register, Update},
-    request::{self, Parsed},
+    calls::{Payer, RecipientAuth, Register, Update},
+    request::{self, ParsedRequest},
     target::Target,
 };
 use prost::Message;
 
 use super::{Backend, CallContext};
 use crate::{
-    budgets::payers,
+    budgets::candidate_payers,
     platform::{ObjectName, Platform},
 };
 
@@ -28,7 +28,7 @@ pub(super) enum PushRpc {
 }
 
 impl<P: Platform> Backend<P> {
-    pub(super) async fn push(
+    pub(super) async fn handle_push_rpc(
         &self,
         rpc: PushRpc,
         message: Bytes,
@@ -37,19 +37,19 @@ impl<P: Platform> Backend<P> {
         let settings = &self.configuration.push;
         match rpc {
             PushRpc::GetKey => {
-                request::get_key(message, settings)?;
-                self.ask_dispatcher("key", &(), context).await
+                request::validate_get_key(message, settings)?;
+                self.call_dispatcher("key", &(), context).await
             }
             PushRpc::Register => {
-                self.register_recipient(request::register(message, settings)?, context)
+                self.register_recipient(request::parse_register(message, settings)?, context)
                     .await
             }
             PushRpc::RegisterWeb => {
-                self.register_recipient(request::register_web(message, settings)?, context)
+                self.register_recipient(request::parse_register_web(message, settings)?, context)
                     .await
             }
             PushRpc::Unregister => {
-                self.ask_dispatcher("unregister", &request::unregister(message)?, context)
+                self.call_dispatcher("unregister", &request::parse_unregister(message)?, context)
                     .await
             }
             PushRpc::UpdateSubscriptions => self.update_subscriptions(message, context).await,
@@ -58,11 +58,11 @@ impl<P: Platform> Backend<P> {
 
     async fn register_recipient(
         &self,
-        parsed: Parsed<Target>,
+        parsed: ParsedRequest<Target>,
         context: &CallContext,
     ) -> Result<Vec<u8>, Status> {
         self.meter(&context.caller).spend(Category::Push, 1)?;
-        let Parsed { owner, content } = parsed;
+        let ParsedRequest { owner, content } = parsed;
         match content {
             Ok(target) => {
                 let call = Register {
@@ -70,11 +70,11 @@ impl<P: Platform> Backend<P> {
                     owner,
                     payer: self.push_payer(&context.caller),
                 };
-                self.ask_dispatcher("register", &call, context).await
+                self.call_dispatcher("register", &call, context).await
             }
-            Err(refusal) => match self.check_owner(&owner, context).await {
+            Err(rejection) => match self.check_owner(&owner, context).await {
                 Err(failure) if failure.code != Code::NotFound => Err(failure),
-                _ => Err(refusal),
+                _ => Err(rejection),
             },
         }
     }
@@ -91,7 +91,8 @@ impl<P: Platform> Backend<P> {
                 .iter()
                 .filter_map(|add| Topic::parse(&add.topic).ok()),
         );
-        let Parsed { owner, content } = request::update(request, self.configuration.limits.editions)?;
+        let ParsedRequest { owner, content } =
+            request::validate_update(request, self.configuration.limits.editions)?;
         // A push reveals when an envelope arrives, so the subscriber must be allowed to read the topic.
         match content.and_then(|changes| meter.check_may_read(&added).map(|()| changes)) {
             Ok(changes) => {
@@ -101,22 +102,22 @@ impl<P: Platform> Backend<P> {
                     owner,
                     payer,
                 };
-                self.ask_dispatcher("update", &call, context).await
+                self.call_dispatcher("update", &call, context).await
             }
-            Err(refusal) => self.check_owner(&owner, context).await.and(Err(refusal)),
+            Err(rejection) => self.check_owner(&owner, context).await.and(Err(rejection)),
         }
     }
 
     /// Checks that the push recipient exists and that its secret is correct. These two errors take precedence
     /// over any other problem with a request (PUSH-253).
-    async fn check_owner(&self, owner: &Owner, context: &CallContext) -> Result<(), Status> {
-        self.ask_dispatcher("check", owner, context).await.map(drop)
+    async fn check_owner(&self, owner: &RecipientAuth, context: &CallContext) -> Result<(), Status> {
+        self.call_dispatcher("check", owner, context).await.map(drop)
     }
 
     /// Returns the account to charge for push subscriptions, which is the same one that pays for the caller's
     /// stored envelopes.
     fn push_payer(&self, caller: &Caller) -> Payer {
-        let payer = self.configuration.budgets.payer(payers(caller));
+        let payer = self.configuration.budgets.payer(candidate_payers(caller));
         Payer {
             is_exempt: payer.is_none(),
             account: payer
@@ -125,7 +126,7 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    async fn ask_dispatcher(
+    async fn call_dispatcher(
         &self,
         method: &str,
         call: &impl Message,

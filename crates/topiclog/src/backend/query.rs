@@ -11,21 +11,26 @@ use conclave_proto::{
 };
 use prost::Message as _;
 
-use super::{Backend, CallContext, decode_message, quotas::reader, sized_read::Answers};
-use crate::platform::{ObjectName, Passed, Platform};
+use super::{Backend, CallContext, decode_message, quotas::reader_id, sized_read::ResponseMode};
+use crate::platform::{EncodedBody, ObjectName, Platform};
 
 impl<P: Platform> Backend<P> {
-    pub(super) async fn query(&self, message: Bytes, context: &CallContext) -> Result<P::Passed, Status> {
-        let plan = ReadPlan::decode(message, &self.configuration.limits).map_err(|error| invalid(&error))?;
+    pub(super) async fn query(
+        &self,
+        message: Bytes,
+        context: &CallContext,
+    ) -> Result<P::EncodedBody, Status> {
+        let plan =
+            ReadPlan::decode(message, &self.configuration.limits).map_err(|error| invalid_request(&error))?;
         self.meter(&context.caller)
             .check_may_read(plan.positions.iter().map(|position| &position.topic))?;
         let mut by_shard: BTreeMap<u32, Vec<internal::TopicPosition>> = BTreeMap::new();
         for position in &plan.positions {
-            let shard = self.routing.shard_of(position.topic.as_bytes());
+            let shard = self.routing.shard_for(position.topic.as_bytes());
             by_shard.entry(shard).or_default().push(to_internal(position));
         }
         if by_shard.is_empty() {
-            return Ok(passed(&empty_page(false)));
+            return Ok(encode_page(&empty_page(false)));
         }
         let shards = Vec::from_iter(by_shard.keys().copied());
         let request = |shard: u32, limit: u32, max_bytes: u64| {
@@ -34,22 +39,22 @@ impl<P: Platform> Backend<P> {
                 limit,
                 max_bytes,
                 whole: true,
-                reader: reader(context),
+                reader: reader_id(context),
             }
             .encode_to_vec()
         };
         if shards.len() == 1 {
-            let read = async |shard: u32, bytes: u64, _: &[P::Passed]| {
+            let read = async |shard: u32, bytes: u64, _: &[P::EncodedBody]| {
                 let request = request(shard, plan.limit, bytes);
-                self.call_passing(ObjectName::Shard(shard), "page", request, context)
+                self.call_passthrough(ObjectName::Shard(shard), "page", request, context)
                     .await
             };
             let mut pages = self
                 .read_within_memory(
                     &shards,
-                    Answers::Forwarded,
+                    ResponseMode::Forwarded,
                     read,
-                    Passed::length,
+                    EncodedBody::length,
                     |_| plan.limit,
                     context,
                 )
@@ -78,14 +83,14 @@ impl<P: Platform> Backend<P> {
         let pages = self
             .read_within_memory(
                 &shards,
-                Answers::Merged,
+                ResponseMode::Merged,
                 read,
                 PageResponse::encoded_len,
                 missing,
                 context,
             )
             .await?;
-        Ok(passed(&merge(pages, plan.limit)))
+        Ok(encode_page(&merge_pages(pages, plan.limit)))
     }
 
     pub(super) async fn query_newest(
@@ -93,12 +98,12 @@ impl<P: Platform> Backend<P> {
         message: Bytes,
         context: &CallContext,
     ) -> Result<Vec<u8>, Status> {
-        let plan =
-            NewestPlan::decode(message, &self.configuration.limits).map_err(|error| invalid(&error))?;
+        let plan = NewestPlan::decode(message, &self.configuration.limits)
+            .map_err(|error| invalid_request(&error))?;
         self.meter(&context.caller).check_may_read(&plan.topics)?;
         let mut by_shard: BTreeMap<u32, Vec<Bytes>> = BTreeMap::new();
         for topic in &plan.topics {
-            let shard = self.routing.shard_of(topic.as_bytes());
+            let shard = self.routing.shard_for(topic.as_bytes());
             by_shard
                 .entry(shard)
                 .or_default()
@@ -110,7 +115,7 @@ impl<P: Platform> Backend<P> {
                 topics: by_shard[&shard].clone(),
                 include_full_envelope: plan.include_full_envelope,
                 max_bytes,
-                reader: reader(context),
+                reader: reader_id(context),
             };
             self.call(
                 ObjectName::Shard(shard),
@@ -121,7 +126,14 @@ impl<P: Platform> Backend<P> {
             .await
         };
         let parts = self
-            .read_within_memory(&shards, Answers::Merged, read, Bytes::len, |_| u32::MAX, context)
+            .read_within_memory(
+                &shards,
+                ResponseMode::Merged,
+                read,
+                Bytes::len,
+                |_| u32::MAX,
+                context,
+            )
             .await?;
         // Concatenating protobuf messages merges their repeated fields, so no decoding is needed.
         Ok(parts.concat())
@@ -135,12 +147,12 @@ fn empty_page(has_more: bool) -> PageResponse {
     }
 }
 
-fn passed<R: From<Bytes>>(page: &PageResponse) -> R {
+fn encode_page<R: From<Bytes>>(page: &PageResponse) -> R {
     Bytes::from(page.encode_to_vec()).into()
 }
 
 /// Concatenates the shards' pages up to `limit` envelopes, with an exact `has_more`.
-fn merge(pages: Vec<PageResponse>, limit: u32) -> PageResponse {
+fn merge_pages(pages: Vec<PageResponse>, limit: u32) -> PageResponse {
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let mut merged = PageResponse::default();
     let mut has_more = false;
@@ -163,7 +175,7 @@ fn to_internal(position: &TopicPosition) -> internal::TopicPosition {
     }
 }
 
-pub(super) fn invalid(failure: &RequestFailure) -> Status {
+pub(super) fn invalid_request(failure: &RequestFailure) -> Status {
     Status::invalid_argument(failure.to_string())
 }
 
@@ -181,7 +193,7 @@ mod tests {
     }
 
     fn merged(pages: Vec<PageResponse>) -> Option<(usize, bool)> {
-        let merged = merge(pages, 10);
+        let merged = merge_pages(pages, 10);
         Some((merged.envelopes.len(), merged.continuation?.has_more))
     }
 

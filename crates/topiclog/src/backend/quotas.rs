@@ -10,11 +10,11 @@ use std::cell::RefCell;
 use bytes::Bytes;
 use conclave_envelope::request::{AdmittedPublish, publish::overhead_bytes};
 use conclave_grpc_web::Status;
-use conclave_limits::{BucketTable, CallerId, Eviction, Lease, Pool, rate_limited};
+use conclave_limits::{BucketTable, CallerId, EvictionLevel, Lease, Pool, rate_limited};
 
-use super::{Backend, CallContext, receiving::memory_for};
+use super::{Backend, CallContext, request_body::body_memory_bytes};
 use crate::{
-    budgets::payers,
+    budgets::candidate_payers,
     evm::client::CONCURRENT_REQUESTS,
     platform::Platform,
     session::memory::{Memory, READ_POOL_UNITS},
@@ -48,7 +48,7 @@ const WATCHES_MAX: u64 = 256;
 const FILE_BYTES_MAX: u64 = 16 << 20;
 /// The memory that calls over WebSockets must leave free for other calls, in bytes. It is enough for one
 /// request of the default maximum size.
-const SOCKET_CALLS_SPARE_BYTES: u64 = 12 << 20;
+const SOCKET_CALLS_HEADROOM_BYTES: u64 = 12 << 20;
 
 /// The number of topics in each publish that are exempt from the `Budgets::wide_publish` rate limit.
 const FREE_TOPICS: usize = 16;
@@ -70,29 +70,29 @@ pub(crate) struct Quotas {
 }
 
 /// Returns the caller whose quota a call counts against.
-fn holder(context: &CallContext) -> Option<CallerId> {
-    context.caller.account().map(CallerId::whole_site)
+fn quota_holder(context: &CallContext) -> Option<CallerId> {
+    context.caller.account().map(CallerId::ipv6_site_or_self)
 }
 
-/// Makes one attempt to grow `lease` to `units` while leaving `spare` units free, and returns whether it
+/// Makes one attempt to grow `lease` to `units` while leaving `headroom` units free, and returns whether it
 /// succeeded. If `eviction` is set, other leases may be evicted to make space.
 pub(super) fn try_grow(
     lease: &mut Lease,
     units: u64,
-    spare: u64,
-    eviction: Option<Eviction>,
+    headroom: u64,
+    eviction: Option<EvictionLevel>,
     now_ns: u64,
 ) -> bool {
     match eviction {
-        Some(most) => lease.try_resize_evicting(units, spare, most, now_ns),
-        None => lease.try_resize(units, spare),
+        Some(most) => lease.try_resize_evicting(units, headroom, most, now_ns),
+        None => lease.try_resize(units, headroom),
     }
 }
 
 /// Returns the id of the caller that an object should charge for loading archived bodies or transferring
 /// files, or an empty string if there is no one to charge.
-pub(super) fn reader(context: &CallContext) -> String {
-    holder(context)
+pub(super) fn reader_id(context: &CallContext) -> String {
+    quota_holder(context)
         .map(|caller| caller.to_string())
         .unwrap_or_default()
 }
@@ -100,20 +100,20 @@ pub(super) fn reader(context: &CallContext) -> String {
 impl<P: Platform> Backend<P> {
     /// Creates an empty lease for the caller on the isolate's memory pool, which is measured in bytes.
     #[must_use]
-    pub fn memory(&self, context: &CallContext) -> Lease {
+    pub fn memory_lease(&self, context: &CallContext) -> Lease {
         self.lease(&self.quotas().memory, context)
     }
 
     /// Creates an empty lease on the memory pool for file transfers, which is measured in bytes.
-    pub(super) fn file_memory(&self, context: &CallContext) -> Lease {
+    pub(super) fn file_memory_lease(&self, context: &CallContext) -> Lease {
         self.public_lease(&self.quotas().files, context)
     }
 
     pub(super) fn stream_memory(&self, context: &CallContext) -> Memory {
         Memory::new(
-            self.memory(context),
+            self.memory_lease(context),
             self.lease(&self.quotas().history_reads, context),
-            reader(context),
+            reader_id(context),
         )
     }
 
@@ -123,7 +123,8 @@ impl<P: Platform> Backend<P> {
     /// # Errors
     /// RESOURCE_EXHAUSTED if the memory does not become available within five seconds.
     pub async fn acquire_for_request(&self, bytes: u64, context: &CallContext) -> Result<Lease, Status> {
-        self.grow_for_request(self.memory(context), bytes, context).await
+        self.grow_for_request(self.memory_lease(context), bytes, context)
+            .await
     }
 
     pub(super) async fn grow_for_request(
@@ -133,9 +134,9 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Result<Lease, Status> {
         // Leave half the request's size free, so that calls that have already been received can finish.
-        self.wait_for(lease, CALL_BYTES + memory_for(bytes), bytes / 2, context)
+        self.wait_for_capacity(lease, CALL_BYTES + body_memory_bytes(bytes), bytes / 2, context)
             .await
-            .ok_or_else(|| status::busy("memory"))
+            .ok_or_else(|| status::busy_error("memory"))
     }
 
     /// Acquires `bytes` of memory for a caller that has not yet passed the admission checks
@@ -149,7 +150,7 @@ impl<P: Platform> Backend<P> {
         lease
             .try_resize(bytes, 0)
             .then_some(lease)
-            .ok_or_else(|| status::busy("memory"))
+            .ok_or_else(|| status::busy_error("memory"))
     }
 
     /// Acquires a slot for a health Watch stream. Fails immediately instead of waiting.
@@ -158,21 +159,23 @@ impl<P: Platform> Backend<P> {
         lease
             .try_resize(1, 0)
             .then_some(lease)
-            .ok_or_else(|| status::busy("watches"))
+            .ok_or_else(|| status::busy_error("watches"))
     }
 
     /// Acquires `bytes` of memory for a call over an admitted WebSocket. Returns `None` without waiting if
     /// that would leave too little for other calls.
     #[must_use]
     pub fn acquire_for_socket_call(&self, bytes: u64, context: &CallContext) -> Option<Lease> {
-        let mut lease = self.memory(context);
-        lease.try_resize(bytes, SOCKET_CALLS_SPARE_BYTES).then_some(lease)
+        let mut lease = self.memory_lease(context);
+        lease
+            .try_resize(bytes, SOCKET_CALLS_HEADROOM_BYTES)
+            .then_some(lease)
     }
 
     pub(super) async fn acquire_memory(&self, bytes: u64, context: &CallContext) -> Result<Lease, Status> {
-        self.wait_for(self.memory(context), bytes, 0, context)
+        self.wait_for_capacity(self.memory_lease(context), bytes, 0, context)
             .await
-            .ok_or_else(|| status::busy("memory"))
+            .ok_or_else(|| status::busy_error("memory"))
     }
 
     /// Acquires the memory needed to decode a publish. A request with many small envelopes needs far more
@@ -196,9 +199,9 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Result<Lease, Status> {
         let lease = self.lease(&self.quotas().chain_requests, context);
-        self.wait_for(lease, signatures.min(CONCURRENT_REQUESTS) as u64, 0, context)
+        self.wait_for_capacity(lease, signatures.min(CONCURRENT_REQUESTS) as u64, 0, context)
             .await
-            .ok_or_else(|| status::busy("chain_requests"))
+            .ok_or_else(|| status::busy_error("chain_requests"))
     }
 
     /// Applies the rate limit for publishes that span many topics. Such a publish occupies all shards
@@ -210,12 +213,12 @@ impl<P: Platform> Backend<P> {
     ) -> Result<(), Status> {
         let budgets = &self.configuration.budgets;
         if publish.envelopes().len() > FREE_TOPICS
-            && let Some(payer) = budgets.payer(payers(&context.caller))
+            && let Some(payer) = budgets.payer(candidate_payers(&context.caller))
         {
             let topics = publish.topics().len().saturating_sub(FREE_TOPICS);
             let spend = (
                 payer,
-                self.configuration.limit_scale.rates(budgets.wide_publish),
+                self.configuration.limit_scale.scale_rates(budgets.wide_publish),
                 topics as u64,
             );
             let spent = self
@@ -228,16 +231,16 @@ impl<P: Platform> Backend<P> {
         Ok(())
     }
 
-    /// Grows `lease` to `units`, waiting until that leaves `spare` units free. Returns `None` if the capacity
+    /// Grows `lease` to `units`, waiting until that leaves `headroom` units free. Returns `None` if the capacity
     /// does not become available in time.
-    pub(super) async fn wait_for(
+    pub(super) async fn wait_for_capacity(
         &self,
         mut lease: Lease,
         units: u64,
-        spare: u64,
+        headroom: u64,
         context: &CallContext,
     ) -> Option<Lease> {
-        let mut attempt = |eviction| try_grow(&mut lease, units, spare, eviction, self.platform.now_ns());
+        let mut attempt = |eviction| try_grow(&mut lease, units, headroom, eviction, self.platform.now_ns());
         let has_grown = attempt(None) || self.retry(attempt, context).await;
         has_grown.then_some(lease)
     }
@@ -249,14 +252,14 @@ impl<P: Platform> Backend<P> {
     /// the wrong request's context.
     pub(super) async fn retry(
         &self,
-        mut attempt: impl FnMut(Option<Eviction>) -> bool,
+        mut attempt: impl FnMut(Option<EvictionLevel>) -> bool,
         context: &CallContext,
     ) -> bool {
         let mut slot = self.lease(&self.quotas().waiting_calls, context);
         if !slot.try_resize(1, 0) {
             // Too many calls are already waiting, so make a single attempt that evicts immediately. Otherwise
             // callers that fill the memory could also take up all the waiting slots, and so never be evicted.
-            return attempt(Some(Eviction::All));
+            return attempt(Some(EvictionLevel::All));
         }
         let mut waited_ms = 0;
         while waited_ms < WAIT_MS_MAX {
@@ -264,9 +267,9 @@ impl<P: Platform> Backend<P> {
             self.platform.delay(pause_ms).await;
             waited_ms += pause_ms;
             let most = if waited_ms < EVICT_ALL_AFTER_MS {
-                Eviction::Queue
+                EvictionLevel::Queue
             } else {
-                Eviction::All
+                EvictionLevel::All
             };
             if attempt((waited_ms % EVICTION_INTERVAL_MS < pause_ms).then_some(most)) {
                 return true;
@@ -279,7 +282,7 @@ impl<P: Platform> Backend<P> {
     /// are limited to their share of the pool.
     fn lease(&self, pool: &Pool, context: &CallContext) -> Lease {
         match context.caller.is_guest() {
-            true => pool.guest_lease(holder(context).as_ref(), self.platform.now_ns()),
+            true => pool.guest_lease(quota_holder(context).as_ref(), self.platform.now_ns()),
             false => self.public_lease(pool, context),
         }
     }
@@ -287,16 +290,16 @@ impl<P: Platform> Backend<P> {
     /// Creates an empty lease on a pool for requests that carry no credential, where all callers are treated
     /// equally.
     fn public_lease(&self, pool: &Pool, context: &CallContext) -> Lease {
-        pool.lease(holder(context).as_ref(), self.platform.now_ns())
+        pool.lease(quota_holder(context).as_ref(), self.platform.now_ns())
     }
 
     fn quotas(&self) -> &Quotas {
         let configuration = &self.configuration;
         self.isolate.quotas.get_or_init(|| Quotas {
-            memory: configuration.budgets.memory(&configuration.limits),
-            chain_requests: Pool::new(configuration.limit_scale.count(CHAIN_REQUESTS_MAX)),
+            memory: configuration.budgets.new_memory_pool(&configuration.limits),
+            chain_requests: Pool::new(configuration.limit_scale.scale_count(CHAIN_REQUESTS_MAX)),
             unadmitted: Pool::new(UNADMITTED_BYTES_MAX),
-            watches: Pool::new(configuration.limit_scale.count(WATCHES_MAX)),
+            watches: Pool::new(configuration.limit_scale.scale_count(WATCHES_MAX)),
             files: Pool::new(FILE_BYTES_MAX),
             history_reads: Pool::new(READ_POOL_UNITS),
             waiting_calls: Pool::new(WAITING_CALLS_MAX),

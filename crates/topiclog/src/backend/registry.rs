@@ -60,7 +60,7 @@ impl<P: Platform> Backend<P> {
             .call(ObjectName::Registry, GetSigner::PATH, request.into(), context)
             .await?;
         if let Some(miss) = miss {
-            self.callers().borrow_mut().signer.keep(&miss, response.clone());
+            self.callers().borrow_mut().signer.insert(&miss, response.clone());
         }
         Ok(response.into())
     }
@@ -81,7 +81,7 @@ pub(super) fn get_caller(request: Bytes, caller: &Caller) -> Result<Vec<u8>, Sta
 /// returned unchanged.
 fn with_caller(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
     match path {
-        Register::PATH => register_call(request, caller).encode_to_vec(),
+        Register::PATH => build_register_call(request, caller).encode_to_vec(),
         LookupUser::PATH | ReportOpened::PATH | RetireDevice::PATH => UserCall {
             request,
             user_id: caller.login().user().map(ToString::to_string),
@@ -93,18 +93,18 @@ fn with_caller(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
     }
 }
 
-fn register_call(request: Bytes, caller: &Caller) -> RegisterCall {
+fn build_register_call(request: Bytes, caller: &Caller) -> RegisterCall {
     let standing = match caller.login() {
         Login::User(user) => Some(Standing::UserId(user.to_string())),
         Login::Program(name) => Some(Standing::ProgramName(name.to_string())),
         Login::NotOffered | Login::Absent => caller
             .account()
-            .and_then(CallerId::whole_key)
+            .and_then(CallerId::api_key_id)
             .map(|key| Standing::ApiKey(key.to_string())),
     };
     RegisterCall {
         request,
-        caller: charged(caller),
+        caller: rate_limit_key(caller),
         claims: caller
             .claims()
             .iter()
@@ -118,10 +118,10 @@ fn register_call(request: Bytes, caller: &Caller) -> RegisterCall {
 
 /// Returns the key under which the caller's registrations are rate-limited. This is the account and never the
 /// agent, because each new agent would get a fresh allowance.
-fn charged(caller: &Caller) -> String {
+fn rate_limit_key(caller: &Caller) -> String {
     caller
         .account()
-        .map(|account| account.whole_site().to_string())
+        .map(|account| account.ipv6_site_or_self().to_string())
         .unwrap_or_default()
 }
 
@@ -137,7 +137,7 @@ mod tests {
             ("jwt:app#alice", "ip:192.0.2.1", "jwt:app#alice"),
         ] {
             let caller = Caller::with_account(account.parse().expect("a caller"), address.parse().ok());
-            assert_eq!(charged(&caller), expected);
+            assert_eq!(rate_limit_key(&caller), expected);
         }
     }
 }

@@ -7,7 +7,7 @@ use super::Backend;
 use crate::{
     command::Body,
     platform::Platform,
-    reshard::{Driver, Plan, Progress, Reshard, Stage, unfinished},
+    reshard::{Driver, Plan, Progress, Reshard, Stage, unfinished_error},
 };
 
 impl<P: Platform> Backend<P> {
@@ -33,18 +33,21 @@ impl<P: Platform> Backend<P> {
                      pause, or this command was out of contact for an hour",
                 ));
             }
-            None => (self.begin(layout.shard_count, count).await?, Stage::Joined),
+            None => (
+                self.start_reshard(layout.shard_count, count).await?,
+                Stage::Joined,
+            ),
             Some(Reshard {
                 plan,
                 stage: Stage::Revoked,
             }) => {
                 Driver::new(&self.platform, &plan).abort().await?;
-                (self.begin(plan.from, count).await?, Stage::Joined)
+                (self.start_reshard(plan.from, count).await?, Stage::Joined)
             }
-            Some(Reshard { plan, stage }) if plan.to != count => return Err(unfinished(&plan, &stage)),
+            Some(Reshard { plan, stage }) if plan.to != count => return Err(unfinished_error(&plan, &stage)),
             Some(Reshard { plan, stage }) => (plan, stage),
         };
-        let driver = Driver::new(&self.platform, &plan).accepting_pause(accepts_pause);
+        let driver = Driver::new(&self.platform, &plan).with_accepts_pause(accepts_pause);
         let mut progress = match driver.advance(&stage).await? {
             Progress::Copying { bytes } => json!({ "stage": "copying", "bytes": bytes }),
             Progress::CatchingUp { changes } => json!({ "stage": "catching-up", "changes": changes }),
@@ -70,10 +73,10 @@ impl<P: Platform> Backend<P> {
         Ok(json!({ "aborted": reshard.is_some() }).into())
     }
 
-    async fn begin(&self, from: u32, to: u32) -> Result<Plan, Status> {
+    async fn start_reshard(&self, from: u32, to: u32) -> Result<Plan, Status> {
         let plan = Plan::new(self.new_id(), from, to)?;
-        self.routed_by(from).wake_objects().await?;
-        Driver::new(&self.platform, &plan).begin().await?;
+        self.with_routing(from).wake_objects().await?;
+        Driver::new(&self.platform, &plan).start().await?;
         Ok(plan)
     }
 }

@@ -1,5 +1,5 @@
 //! Coordinates the steps of a restore (docs/decisions/0030-backup-and-operator-commands.md). Start at
-//! `Backend::begin_restore`.
+//! `Backend::start_restore`.
 //!
 //! The deployment adopts the backup's shard count. A shard or Sequencer that is not needed at that count is
 //! *surplus*. It is stopped with the other objects and restarted empty, because it would otherwise serve
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::{Backend, CallContext, operator::COMMAND_DEADLINE_MS};
 use crate::{
-    command::{Body, Command, HighWater, RestorePlan, Step},
+    command::{Body, Command, HighWaterMarks, RestorePlan, Step},
     deployment_record, files,
     platform::{ObjectName, Platform},
     sequencer, shard,
@@ -33,19 +33,19 @@ const SCHEMAS: [(&str, ObjectName, Schema); 4] = [
 /// Returns the schema versions to record in a new backup's manifest. `registry` is the Registry's response to
 /// [`Step::Keys`].
 pub(super) fn schema_versions(registry: &Value) -> Value {
-    let mut versions = Value::from_iter(SCHEMAS.map(|(kind, _, schema)| (kind, schema.current())));
+    let mut versions = Value::from_iter(SCHEMAS.map(|(kind, _, schema)| (kind, schema.current_version())));
     versions["registry"] = registry["schemaVersion"].clone();
     versions
 }
 
 impl<P: Platform> Backend<P> {
     /// Starts a restore: checks that the backup is compatible with this deployment, then stops every object.
-    pub(super) async fn begin_restore(&self, plan: &RestorePlan) -> Result<Body, Status> {
+    pub(super) async fn start_restore(&self, plan: &RestorePlan) -> Result<Body, Status> {
         let mut objects = self
-            .routed_by(plan.shards)
+            .with_routing(plan.shards)
             .objects_to_restore(plan.keep_registry, plan.has_files);
-        self.check_fits(plan, &objects).await?;
-        let layout = self.layout().await?.without_reshard()?;
+        self.check_backup_compatible(plan, &objects).await?;
+        let layout = self.layout().await?.check_no_reshard()?;
         let restore = deployment_record::mint_router_instance(&self.platform);
         let stop = |high_water| {
             Command::Step(Step::RestoreStop {
@@ -55,7 +55,7 @@ impl<P: Platform> Backend<P> {
                 high_water,
             })
         };
-        let mut high_water = HighWater {
+        let mut high_water = HighWaterMarks {
             sequence_id: 0,
             shard_count: layout.shard_count.max(plan.shards),
         };
@@ -72,12 +72,12 @@ impl<P: Platform> Backend<P> {
             ObjectName::Shard(0),
         ] {
             let stopped = self
-                .command(object, &stop(high_water), COMMAND_DEADLINE_MS)
+                .send_command(object, &stop(high_water), COMMAND_DEADLINE_MS)
                 .await?;
-            high_water = HighWater::parse(&stopped)?;
+            high_water = HighWaterMarks::parse(&stopped)?;
         }
-        objects.extend(surplus(plan.shards, high_water.shard_count));
-        self.command_all(&objects, &stop(high_water), COMMAND_DEADLINE_MS)
+        objects.extend(surplus_objects(plan.shards, high_water.shard_count));
+        self.send_command_to_all(&objects, &stop(high_water), COMMAND_DEADLINE_MS)
             .await?;
         Ok(json!({ "restore": restore, "backup": plan.backup, "shards": plan.shards, "hasFiles": plan.has_files }).into())
     }
@@ -91,9 +91,9 @@ impl<P: Platform> Backend<P> {
         has_files: bool,
     ) -> Result<Body, Status> {
         let layout = self.layout().await?;
-        let backend = self.routed_by(layout.shard_count);
+        let backend = self.with_routing(layout.shard_count);
         let objects = backend.objects_to_restore(keep_registry, has_files);
-        let surplus = surplus(layout.shard_count, layout.stopped_shard_count);
+        let surplus = surplus_objects(layout.shard_count, layout.stopped_shard_count);
         let check = Command::Step(Step::RestoreCheck {
             restore: restore.to_owned(),
         });
@@ -106,16 +106,20 @@ impl<P: Platform> Backend<P> {
             (&surplus[..], &check),
             (&objects[..1], &start),
         ] {
-            self.command_all(group, step, COMMAND_DEADLINE_MS).await?;
+            self.send_command_to_all(group, step, COMMAND_DEADLINE_MS).await?;
         }
         backend
-            .ask_sequencer("instance", &CallContext::operator())
+            .call_sequencer("instance", &CallContext::operator())
             .await?;
         self.refresh_access_list().await;
         Ok(json!({ "routerInstance": *self.router_instance.borrow() }).into())
     }
 
-    async fn check_fits(&self, plan: &RestorePlan, objects: &[ObjectName]) -> Result<(), Status> {
+    async fn check_backup_compatible(
+        &self,
+        plan: &RestorePlan,
+        objects: &[ObjectName],
+    ) -> Result<(), Status> {
         if plan.identifier != self.configuration.identifier {
             return Err(Status::failed_precondition(format!(
                 "the backup requires CONCLAVE_IDENTIFIER = {:?}, but this deployment has {:?}",
@@ -150,7 +154,7 @@ impl<P: Platform> Backend<P> {
 }
 
 /// Returns the stopped objects that a backup with `shard_count` shards contains no data for.
-fn surplus(shard_count: u32, stopped_shard_count: u32) -> Vec<ObjectName> {
+fn surplus_objects(shard_count: u32, stopped_shard_count: u32) -> Vec<ObjectName> {
     let stopped = (0..stopped_shard_count)
         .map(ObjectName::Shard)
         .chain([ObjectName::Sequencer]);

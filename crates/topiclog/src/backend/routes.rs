@@ -40,71 +40,71 @@ pub(super) enum Route {
     Timestamp,
 }
 
-struct Served {
+struct RouteEntry {
     path: &'static str,
     kind: RpcKind,
     route: Route,
 }
 
-const fn served<R: Rpc>(route: Route) -> Served {
-    Served {
+const fn route_entry<R: Rpc>(route: Route) -> RouteEntry {
+    RouteEntry {
         path: R::PATH,
         kind: R::KIND,
         route,
     }
 }
 
-const SERVED: [Served; 28] = [
-    served::<publish_service::Publish>(Route::Publish),
-    served::<query_service::Query>(Route::Query),
-    served::<query_service::QueryNewest>(Route::QueryNewest),
-    served::<identity_service::GetInboxIds>(Route::GetInboxIds),
-    served::<subscription_service::Subscribe>(Route::Subscribe),
-    served::<subscription_service::SubscribeStatic>(Route::SubscribeStatic),
-    served::<configuration_service::GetConfiguration>(Route::GetConfiguration),
-    served::<identity_service::VerifySmartContractWalletSignatures>(Route::VerifyWalletSignatures),
-    served::<notification_service::Register>(Route::Push(PushRpc::Register)),
-    served::<notification_service::Unregister>(Route::Push(PushRpc::Unregister)),
-    served::<notification_service::UpdateSubscriptions>(Route::Push(PushRpc::UpdateSubscriptions)),
-    served::<web_push_service::GetKey>(Route::Push(PushRpc::GetKey)),
-    served::<web_push_service::Register>(Route::Push(PushRpc::RegisterWeb)),
-    served::<attachment_service::CreateUpload>(Route::CreateUpload),
-    served::<health::Check>(Route::HealthCheck),
-    served::<health::List>(Route::HealthList),
-    served::<health::Watch>(Route::HealthWatch),
-    served::<router_service::GetInstance>(Route::GetInstance),
-    served::<operator_service::GetStatus>(Route::GetStatus),
-    served::<registry_service::GetSigner>(Route::GetSigner),
-    served::<registry_service::Register>(Route::Registry),
-    served::<registry_service::Lookup>(Route::Registry),
-    served::<registry_service::List>(Route::Registry),
-    served::<registry_service::Timestamp>(Route::Timestamp),
-    served::<registry_service::GetCaller>(Route::GetCaller),
-    served::<registry_service::LookupUser>(Route::Registry),
-    served::<registry_service::ReportOpened>(Route::Registry),
-    served::<registry_service::RetireDevice>(Route::RetireDevice),
+const ROUTES: [RouteEntry; 28] = [
+    route_entry::<publish_service::Publish>(Route::Publish),
+    route_entry::<query_service::Query>(Route::Query),
+    route_entry::<query_service::QueryNewest>(Route::QueryNewest),
+    route_entry::<identity_service::GetInboxIds>(Route::GetInboxIds),
+    route_entry::<subscription_service::Subscribe>(Route::Subscribe),
+    route_entry::<subscription_service::SubscribeStatic>(Route::SubscribeStatic),
+    route_entry::<configuration_service::GetConfiguration>(Route::GetConfiguration),
+    route_entry::<identity_service::VerifySmartContractWalletSignatures>(Route::VerifyWalletSignatures),
+    route_entry::<notification_service::Register>(Route::Push(PushRpc::Register)),
+    route_entry::<notification_service::Unregister>(Route::Push(PushRpc::Unregister)),
+    route_entry::<notification_service::UpdateSubscriptions>(Route::Push(PushRpc::UpdateSubscriptions)),
+    route_entry::<web_push_service::GetKey>(Route::Push(PushRpc::GetKey)),
+    route_entry::<web_push_service::Register>(Route::Push(PushRpc::RegisterWeb)),
+    route_entry::<attachment_service::CreateUpload>(Route::CreateUpload),
+    route_entry::<health::Check>(Route::HealthCheck),
+    route_entry::<health::List>(Route::HealthList),
+    route_entry::<health::Watch>(Route::HealthWatch),
+    route_entry::<router_service::GetInstance>(Route::GetInstance),
+    route_entry::<operator_service::GetStatus>(Route::GetStatus),
+    route_entry::<registry_service::GetSigner>(Route::GetSigner),
+    route_entry::<registry_service::Register>(Route::Registry),
+    route_entry::<registry_service::Lookup>(Route::Registry),
+    route_entry::<registry_service::List>(Route::Registry),
+    route_entry::<registry_service::Timestamp>(Route::Timestamp),
+    route_entry::<registry_service::GetCaller>(Route::GetCaller),
+    route_entry::<registry_service::LookupUser>(Route::Registry),
+    route_entry::<registry_service::ReportOpened>(Route::Registry),
+    route_entry::<registry_service::RetireDevice>(Route::RetireDevice),
 ];
 
-fn entry(path: &str) -> Option<&'static Served> {
-    SERVED.iter().find(|served| served.path == path)
+fn find_entry(path: &str) -> Option<&'static RouteEntry> {
+    ROUTES.iter().find(|served| served.path == path)
 }
 
 pub(super) fn find(path: &str) -> Option<Route> {
-    entry(path).map(|served| served.route)
+    find_entry(path).map(|served| served.route)
 }
 
 /// Returns the table's static copy of `path`, if it is served.
 pub(super) fn served_path(path: &str) -> Option<&'static str> {
-    entry(path).map(|served| served.path)
+    find_entry(path).map(|served| served.path)
 }
 
 pub(super) fn kind(path: &str) -> Option<RpcKind> {
-    entry(path).map(|served| served.kind)
+    find_entry(path).map(|served| served.kind)
 }
 
 /// Returns the maximum request size, in bytes, for an RPC whose requests are always short. Returns `None` for
 /// the contract's other RPCs, which must accept up to `max_request_bytes` (API-282).
-pub(super) fn short_request_bytes(path: &str) -> Option<u64> {
+pub(super) fn request_bytes_limit(path: &str) -> Option<u64> {
     match find(path)? {
         Route::HealthCheck | Route::HealthList | Route::HealthWatch => Some(64),
         Route::GetConfiguration | Route::GetInstance | Route::GetStatus | Route::GetCaller => Some(1_024),
@@ -117,7 +117,7 @@ pub(super) fn short_request_bytes(path: &str) -> Option<u64> {
 
 /// Returns the UNIMPLEMENTED status for `path`. Its message distinguishes an unknown path from a known RPC
 /// invoked as the wrong kind of call.
-pub(super) fn not_served(path: &str) -> Status {
+pub(super) fn unimplemented_error(path: &str) -> Status {
     if find(path).is_some() {
         return Status::unimplemented(format!("wrong call type (unary or streaming) for {path}"));
     }

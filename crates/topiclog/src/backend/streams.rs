@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use bytes::Bytes;
-use conclave_envelope::request::StaticPlan;
+use conclave_envelope::request::SubscribeStaticPlan;
 use conclave_grpc_web::Status;
 use conclave_proto::grpc::health::v1::{
     HealthCheckRequest, HealthCheckResponse, health_check_response::ServingStatus,
@@ -11,7 +11,7 @@ use conclave_proto::grpc::health::v1::{
 use futures_util::stream::{self, StreamExt as _};
 use prost::Message as _;
 
-use super::{Backend, CallContext, decode, health, query::invalid};
+use super::{Backend, CallContext, decode, health, query::invalid_request};
 use crate::{
     platform::Platform,
     routing::Routing,
@@ -27,8 +27,8 @@ impl<P: Platform> Backend<P> {
         message: Bytes,
         context: &CallContext,
     ) -> Result<StreamSession<P>, Status> {
-        let plan =
-            StaticPlan::decode(message, &self.configuration.limits).map_err(|error| invalid(&error))?;
+        let plan = SubscribeStaticPlan::decode(message, &self.configuration.limits)
+            .map_err(|error| invalid_request(&error))?;
         let charges = Charges::open(self.meter(&context.caller), &plan.positions)?;
         let session = open_static(
             &self.platform,
@@ -51,7 +51,7 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Result<(StreamSession<P>, Requests<P>), Status> {
         let charges = Charges::open(self.meter(&context.caller), &[])?;
-        self.ask_sequencer("instance", context).await?;
+        self.call_sequencer("instance", context).await?;
         let router_instance = self.router_instance.borrow().clone();
         open_bidirectional(
             &self.platform,
@@ -82,12 +82,12 @@ impl<P: Platform> Backend<P> {
                 slot.resize(1);
             }
         });
-        if !health::is_known(&service) {
+        if !health::is_known_service(&service) {
             let unknown = HealthCheckResponse {
                 status: ServingStatus::ServiceUnknown.into(),
             };
             let frames = stream::iter([Ok(unknown.encode_to_vec())]).chain(stream::pending());
-            return Ok(StreamSession::over_frames(
+            return Ok(StreamSession::from_frames(
                 Box::pin(stream::select(frames, renewals)),
                 router_instance,
             ));
@@ -110,7 +110,7 @@ impl<P: Platform> Backend<P> {
                 watcher.platform.delay(WATCH_INTERVAL_MS).await;
             }
         });
-        Ok(StreamSession::over_frames(
+        Ok(StreamSession::from_frames(
             Box::pin(stream::select(frames, renewals)),
             router_instance,
         ))

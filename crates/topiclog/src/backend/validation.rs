@@ -12,15 +12,15 @@ use std::collections::HashMap;
 
 use bytes::Bytes;
 use conclave_envelope::{
-    Admitted, Topic, Unchecked,
+    AdmittedEnvelope, PendingValidation, Topic,
     key_package::ParsedKeyPackage,
     request::{AdmittedPublish, PublishFailure},
 };
 use conclave_grpc_web::Status;
 use conclave_identity::{
-    Candidate, Change, HandleOwner, History, IdentityFailure, Refusal, ValidatedUpdate, ValidationInputs,
-    WalletQuestion, WalletVerdict,
-    request::{RequestUpdate, is_claimed_below, second_of_an_inbox},
+    CandidateUpdate, Change, HandleOwner, History, IdentityFailure, Rejection, ValidatedUpdate,
+    ValidationInputs, WalletQuery, WalletVerdict,
+    request::{RequestUpdate, find_inbox_conflict, is_handle_claimed_earlier},
 };
 use conclave_proto::{
     conclave::internal::v1::{Association, Claim, Precondition},
@@ -42,9 +42,9 @@ pub(super) struct Conditions {
 
 /// The reason a publish did not pass validation.
 #[derive(Debug)]
-pub(super) enum Rejection {
+pub(super) enum ValidationError {
     /// An envelope is invalid. Later envelopes were not checked.
-    Refused(PublishFailure),
+    Invalid(PublishFailure),
     /// No envelope is known to be invalid, but some could not be validated.
     Undecided(Status),
 }
@@ -54,13 +54,13 @@ struct Entry<'a> {
     index: usize,
     /// The envelope's position among the request's distinct envelopes.
     position: u32,
-    admitted: &'a Admitted,
+    admitted: &'a AdmittedEnvelope,
 }
 
 /// An identity update and the log it is validated against.
 struct PendingUpdate<'a> {
     entry: &'a Entry<'a>,
-    candidate: Candidate,
+    candidate: CandidateUpdate,
     history: History,
     head: u64,
 }
@@ -71,11 +71,11 @@ impl<P: Platform> Backend<P> {
         &self,
         publish: &AdmittedPublish,
         context: &CallContext,
-    ) -> Result<Conditions, Rejection> {
+    ) -> Result<Conditions, ValidationError> {
         if publish
             .envelopes()
             .iter()
-            .all(|admitted| admitted.unchecked().is_none())
+            .all(|admitted| admitted.pending_validation().is_none())
         {
             return Ok(Conditions::default());
         }
@@ -89,82 +89,85 @@ impl<P: Platform> Backend<P> {
             .collect();
         let updates: Vec<(&Entry<'_>, &IdentityUpdate)> = entries
             .iter()
-            .filter_map(|entry| match entry.admitted.unchecked() {
-                Some(Unchecked::IdentityUpdate(update)) => Some((entry, update)),
+            .filter_map(|entry| match entry.admitted.pending_validation() {
+                Some(PendingValidation::IdentityUpdate(update)) => Some((entry, update)),
                 _ => None,
             })
             .collect();
         let in_request: Vec<RequestUpdate> = updates
             .iter()
             .map(|(entry, update)| {
-                let inbox = inbox_of(entry.admitted.topic());
+                let inbox = inbox_id_from_topic(entry.admitted.topic());
                 RequestUpdate::new(entry.index, inbox, *entry.admitted.message_hash(), update)
             })
             .collect();
-        let mut lowest = LowestFailure::default();
-        if let Some(index) = second_of_an_inbox(&in_request) {
-            lowest.fail(index, &Refusal::SecondOfInbox);
+        let mut first_failure = FirstFailure::default();
+        if let Some(index) = find_inbox_conflict(&in_request) {
+            first_failure.record_rejection(index, &Rejection::SecondOfInbox);
         }
-        let alone = self.validate_each_alone(&entries, &mut lowest, context).await;
-        let conditions = self
-            .validate_updates(&updates, &in_request, &mut lowest, context)
+        let alone = self
+            .validate_stateless(&entries, &mut first_failure, context)
             .await;
-        match lowest.failure {
-            Some(failure) => Err(Rejection::Refused(failure)),
-            None => alone.and(conditions).map_err(Rejection::Undecided),
+        let conditions = self
+            .validate_updates(&updates, &in_request, &mut first_failure, context)
+            .await;
+        match first_failure.failure {
+            Some(failure) => Err(ValidationError::Invalid(failure)),
+            None => alone.and(conditions).map_err(ValidationError::Undecided),
         }
     }
 
     /// Runs the checks that depend only on the envelope and the current time, and records the first failure
-    /// in `lowest`.
-    async fn validate_each_alone(
+    /// in `first_failure`.
+    async fn validate_stateless(
         &self,
         entries: &[Entry<'_>],
-        lowest: &mut LowestFailure,
+        first_failure: &mut FirstFailure,
         context: &CallContext,
     ) -> Result<(), Status> {
         let now_seconds = self.platform.now_ns() / NANOS_PER_SECOND;
         let failing: Vec<(&Entry<'_>, Reason, String)> = entries
             .iter()
-            .filter(|entry| lowest.may_be(entry.index))
+            .filter(|entry| first_failure.precedes_failure(entry.index))
             .filter_map(|entry| {
-                let (reason, why) = validate_alone(entry.admitted.unchecked()?, now_seconds).err()?;
+                let (reason, why) =
+                    validate_envelope(entry.admitted.pending_validation()?, now_seconds).err()?;
                 Some((entry, reason, why))
             })
             .collect();
-        let envelopes: Vec<&Admitted> = failing.iter().map(|(entry, ..)| entry.admitted).collect();
-        let is_stored = self.find(&envelopes, context).await?;
+        let envelopes: Vec<&AdmittedEnvelope> = failing.iter().map(|(entry, ..)| entry.admitted).collect();
+        let is_stored = self.find_stored(&envelopes, context).await?;
         let first = failing.iter().zip(is_stored).find(|(_, is_stored)| !is_stored);
         if let Some(((entry, reason, why), _)) = first {
-            lowest.fail_as(entry.index, *reason, why);
+            first_failure.record_failure(entry.index, *reason, why);
         }
         Ok(())
     }
 
-    /// Validates updates in request order and records rejections in `lowest`. `Err` means validation could
+    /// Validates updates in request order and records rejections in `first_failure`. `Err` means validation could
     /// not finish.
     async fn validate_updates(
         &self,
         updates: &[(&Entry<'_>, &IdentityUpdate)],
         in_request: &[RequestUpdate],
-        lowest: &mut LowestFailure,
+        first_failure: &mut FirstFailure,
         context: &CallContext,
     ) -> Result<Conditions, Status> {
-        let (pending, damage) = self.begin_updates(updates, lowest, context).await?;
-        let verdicts = self.ask_chains(&pending, context).await;
-        let owners = self.ask_owners(&pending, context).await?;
+        let (pending, damage) = self.prepare_updates(updates, first_failure, context).await?;
+        let verdicts = self.verify_on_chains(&pending, context).await;
+        let owners = self.look_up_handle_owners(&pending, context).await?;
         let max_entries = self.configuration.limits.max_identity_entries;
         let mut undecided = damage;
         let mut conditions = Conditions::default();
         for (pending, owner) in pending.iter().zip(owners) {
             let index = pending.entry.index;
             let inputs = ValidationInputs {
-                verdicts: &|question: &WalletQuestion| {
-                    let verdict = verdicts.get(question).copied();
+                verdicts: &|wallet_query: &WalletQuery| {
+                    let verdict = verdicts.get(wallet_query).copied();
                     verdict.unwrap_or(WalletVerdict::Unavailable)
                 },
                 handles: &self.configuration.handles,
-                handle_owner: match is_claimed_below(in_request, index) {
+                handle_owner: match is_handle_claimed_earlier(in_request, index) {
                     true => HandleOwner::OtherInbox,
                     false => owner,
                 },
@@ -172,17 +175,17 @@ impl<P: Platform> Backend<P> {
             };
             let outcome = {
                 let mut cache = self.isolate.states().borrow_mut();
-                pending.candidate.admit(&pending.history, &inputs, &mut cache)
+                pending.candidate.validate(&pending.history, &inputs, &mut cache)
             };
             match outcome {
                 Ok(validated) => conditions.add(pending, &validated, max_entries),
                 // The wallet signature's block may have only just become too old, in which case a concurrent
                 // request may have stored the same update since the log was read. If so, treat this one as a
                 // duplicate instead of rejecting it.
-                Err(IdentityFailure::Refused(Refusal::BlockNotFresh))
-                    if self.find(&[pending.entry.admitted], context).await? == [true] => {}
-                Err(IdentityFailure::Refused(refusal)) => {
-                    lowest.fail(index, &refusal);
+                Err(IdentityFailure::Rejected(Rejection::BlockNotFresh))
+                    if self.find_stored(&[pending.entry.admitted], context).await? == [true] => {}
+                Err(IdentityFailure::Rejected(rejection)) => {
+                    first_failure.record_rejection(index, &rejection);
                     break;
                 }
                 Err(failure) => undecided = undecided.or(Some(undecided_status(&failure))),
@@ -196,13 +199,15 @@ impl<P: Platform> Backend<P> {
 
     /// Reads the updates' logs and runs the checks that need neither state nor a chain. Returns the new
     /// updates that pass, and the error for the first damaged log.
-    async fn begin_updates<'a>(
+    async fn prepare_updates<'a>(
         &self,
         updates: &[(&'a Entry<'a>, &IdentityUpdate)],
-        lowest: &mut LowestFailure,
+        first_failure: &mut FirstFailure,
         context: &CallContext,
     ) -> Result<(Vec<PendingUpdate<'a>>, Option<Status>), Status> {
-        let updates = updates.iter().take_while(|(entry, _)| lowest.may_be(entry.index));
+        let updates = updates
+            .iter()
+            .take_while(|(entry, _)| first_failure.precedes_failure(entry.index));
         let updates: Vec<_> = updates.collect();
         let keys = updates
             .iter()
@@ -221,15 +226,15 @@ impl<P: Platform> Backend<P> {
             };
             let hash = *entry.admitted.message_hash();
             let max = self.configuration.limits.max_identity_entries;
-            match Candidate::begin(update, hash, history.entries(), max) {
+            match CandidateUpdate::start_validation(update, hash, history.entry_count(), max) {
                 Ok(candidate) => pending.push(PendingUpdate {
                     entry,
                     candidate,
                     history,
                     head: log.head,
                 }),
-                Err(refusal) => {
-                    lowest.fail(entry.index, &refusal);
+                Err(rejection) => {
+                    first_failure.record_rejection(entry.index, &rejection);
                     break;
                 }
             }
@@ -237,52 +242,52 @@ impl<P: Platform> Backend<P> {
         Ok((pending, damage))
     }
 
-    async fn ask_chains(
+    async fn verify_on_chains(
         &self,
         pending: &[PendingUpdate<'_>],
         context: &CallContext,
-    ) -> HashMap<WalletQuestion, WalletVerdict> {
-        let questions: Vec<&WalletQuestion> = pending
+    ) -> HashMap<WalletQuery, WalletVerdict> {
+        let wallet_queries: Vec<&WalletQuery> = pending
             .iter()
-            .flat_map(|pending| pending.candidate.wallet_questions())
+            .flat_map(|pending| pending.candidate.wallet_queries())
             .collect();
-        if questions.is_empty() {
+        if wallet_queries.is_empty() {
             return HashMap::new();
         }
-        let Ok(_requests) = self.acquire_chain_requests(questions.len(), context).await else {
-            return questions
+        let Ok(_requests) = self.acquire_chain_requests(wallet_queries.len(), context).await else {
+            return wallet_queries
                 .into_iter()
-                .map(|question| (question.clone(), WalletVerdict::Unavailable))
+                .map(|wallet_query| (wallet_query.clone(), WalletVerdict::Unavailable))
                 .collect();
         };
         let verdicts = self
             .isolate
             .chains()
-            .admit(&questions, self.call_deadline_ms(context));
+            .verify_for_update(&wallet_queries, self.call_deadline_ms(context));
         let verdicts = verdicts.await;
         for verdict in &verdicts {
             let is_valid =
                 (*verdict != WalletVerdict::Unavailable).then_some(*verdict == WalletVerdict::Valid);
-            self.isolate.activity().wallet_checked(is_valid);
+            self.isolate.activity().record_wallet_check(is_valid);
         }
-        questions.into_iter().cloned().zip(verdicts).collect()
+        wallet_queries.into_iter().cloned().zip(verdicts).collect()
     }
 
     /// Looks up which inbox owns the handle that each update claims. Returns `Nobody` for an update that
     /// claims no handle.
-    async fn ask_owners(
+    async fn look_up_handle_owners(
         &self,
         pending: &[PendingUpdate<'_>],
         context: &CallContext,
     ) -> Result<Vec<HandleOwner>, Status> {
         let keys = pending.iter().filter_map(|pending| {
             let handle = pending.candidate.claimed_handle()?;
-            Some(keys::of_handle(handle))
+            Some(keys::for_handle(handle))
         });
         let keys: Vec<Bytes> = keys.collect();
-        let owners = self.resolve(&keys, &[], context).await?;
+        let owners = self.resolve_inboxes(&keys, &[], context).await?;
         let owner = |pending: &PendingUpdate<'_>| {
-            let key = keys::of_handle(pending.candidate.claimed_handle()?);
+            let key = keys::for_handle(pending.candidate.claimed_handle()?);
             let owner = owners.get(&key)?;
             Some(
                 match owner.as_ref() == pending.entry.admitted.topic().identifier() {
@@ -315,13 +320,13 @@ impl Conditions {
         });
         self.claims
             .extend(validated.claimed_handle.iter().map(|handle| Claim {
-                key: keys::of_handle(handle),
+                key: keys::for_handle(handle),
                 owner: inbox.clone(),
                 index,
             }));
         self.associations
             .extend(validated.changes.iter().map(|change| Association {
-                key: keys::of_identifier(&change.key),
+                key: keys::for_identifier(&change.key),
                 inbox: inbox.clone(),
                 is_live: change.change == Change::Added,
                 envelope: *position,
@@ -331,37 +336,37 @@ impl Conditions {
 
 /// The validation failure with the lowest envelope index found so far.
 #[derive(Debug, Default)]
-struct LowestFailure {
+struct FirstFailure {
     failure: Option<PublishFailure>,
 }
 
-impl LowestFailure {
+impl FirstFailure {
     /// Returns whether `index` is below that of every known failure, in which case its envelope still needs
     /// checking.
-    fn may_be(&self, index: usize) -> bool {
-        let lowest = self.failure.as_ref().and_then(PublishFailure::index);
-        lowest.is_none_or(|lowest| index < lowest)
+    fn precedes_failure(&self, index: usize) -> bool {
+        let first_failure = self.failure.as_ref().and_then(PublishFailure::index);
+        first_failure.is_none_or(|first_failure| index < first_failure)
     }
 
-    fn fail(&mut self, index: usize, refusal: &Refusal) {
-        self.fail_as(index, refusal.reason(), refusal);
+    fn record_rejection(&mut self, index: usize, rejection: &Rejection) {
+        self.record_failure(index, rejection.reason(), rejection);
     }
 
-    fn fail_as(&mut self, index: usize, reason: Reason, why: impl std::fmt::Display) {
-        if self.may_be(index) {
+    fn record_failure(&mut self, index: usize, reason: Reason, why: impl std::fmt::Display) {
+        if self.precedes_failure(index) {
             self.failure = Some(PublishFailure::not_admitted(index, reason, why));
         }
     }
 }
 
-fn validate_alone(unchecked: &Unchecked, now_seconds: u64) -> Result<(), (Reason, String)> {
+fn validate_envelope(unchecked: &PendingValidation, now_seconds: u64) -> Result<(), (Reason, String)> {
     match unchecked {
-        Unchecked::KeyPackage(bytes) => validate_key_package(bytes, now_seconds),
-        Unchecked::Signature(signature) => signature
+        PendingValidation::KeyPackage(bytes) => validate_key_package(bytes, now_seconds),
+        PendingValidation::Signature(signature) => signature
             .verify()
             .map_err(|error| (Reason::InvalidSignature, error.to_string())),
         // Identity updates are validated against their logs in `validate_updates`.
-        Unchecked::IdentityUpdate(_) => Ok(()),
+        PendingValidation::IdentityUpdate(_) => Ok(()),
     }
 }
 
@@ -376,7 +381,7 @@ fn validate_key_package(bytes: &[u8], now_seconds: u64) -> Result<(), (Reason, S
 }
 
 /// Returns the 32-byte inbox id of an identity topic.
-fn inbox_of(topic: &Topic) -> [u8; 32] {
+fn inbox_id_from_topic(topic: &Topic) -> [u8; 32] {
     topic.identifier().try_into().unwrap_or_default()
 }
 
@@ -385,6 +390,6 @@ fn undecided_status(failure: &IdentityFailure) -> Status {
     let message = format!("{failure}; nothing was stored");
     match failure {
         IdentityFailure::NoVerdict { .. } => Status::unavailable(message),
-        IdentityFailure::DamagedHistory { .. } | IdentityFailure::Refused(_) => Status::internal(message),
+        IdentityFailure::DamagedHistory { .. } | IdentityFailure::Rejected(_) => Status::internal(message),
     }
 }

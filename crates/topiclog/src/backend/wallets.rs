@@ -13,7 +13,7 @@ use conclave_proto::xmtp::backend::v1::{
 };
 use prost::Message as _;
 
-use super::{Backend, CallContext, query::invalid};
+use super::{Backend, CallContext, query::invalid_request};
 use crate::{
     chains::{BlockChoice, ChainCost, ChainQuestion},
     platform::Platform,
@@ -32,11 +32,11 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Result<Vec<u8>, Status> {
         let limits = &self.configuration.limits;
-        let request = decode_verification(message, limits).map_err(|error| invalid(&error))?;
+        let request = decode_verification(message, limits).map_err(|error| invalid_request(&error))?;
         let received = request.signatures.len();
-        let questions = read(request);
-        let cost = match &questions {
-            Ok(questions) if received > 0 => self.isolate.chains().cost(questions),
+        let wallet_queries = parse_signatures(request);
+        let cost = match &wallet_queries {
+            Ok(wallet_queries) if received > 0 => self.isolate.chains().cost(wallet_queries),
             // An empty or malformed request is charged for the signatures received, and for at least one
             // (RATE-010).
             _ => ChainCost {
@@ -47,20 +47,20 @@ impl<P: Platform> Backend<P> {
         let meter = self.meter(&context.caller);
         meter.spend(Category::ChainVerify, cost.signatures)?;
         meter.spend(Category::ChainHeader, cost.headers)?;
-        let questions = questions?;
+        let wallet_queries = wallet_queries?;
         let _requests = self
             .acquire_chain_requests(cost.signatures + cost.headers, context)
             .await?;
         let verdicts = self
             .isolate
             .chains()
-            .verify(&questions, self.call_deadline_ms(context))
+            .verify(&wallet_queries, self.call_deadline_ms(context))
             .await;
-        for index in 0..questions.len() {
+        for index in 0..wallet_queries.len() {
             let verdict = verdicts.as_ref().ok().and_then(|verdicts| verdicts.get(index));
             self.isolate
                 .activity()
-                .wallet_checked(verdict.map(|verdict| verdict.is_valid));
+                .record_wallet_check(verdict.map(|verdict| verdict.is_valid));
         }
         let verdicts = verdicts.map_err(|outage| Status::unavailable(outage.to_string()))?;
         let responses = verdicts.into_iter().map(|verdict| Response {
@@ -79,20 +79,22 @@ impl<P: Platform> Backend<P> {
 ///
 /// # Errors
 /// INVALID_ARGUMENT if any entry is malformed; otherwise UNAVAILABLE for an account on a non-EVM chain.
-fn read(request: VerifySmartContractWalletSignaturesRequest) -> Result<Vec<ChainQuestion>, Status> {
+fn parse_signatures(
+    request: VerifySmartContractWalletSignaturesRequest,
+) -> Result<Vec<ChainQuestion>, Status> {
     let read: Vec<Option<ChainQuestion>> = (0..)
         .zip(request.signatures)
-        .map(|(index, signature)| read_one(index, signature))
+        .map(|(index, signature)| parse_signature(index, signature))
         .collect::<Result<_, _>>()?;
     read.into_iter()
-        .map(|question| {
-            question.ok_or_else(|| Status::unavailable("a signature is for an unsupported chain"))
+        .map(|wallet_query| {
+            wallet_query.ok_or_else(|| Status::unavailable("a signature is for an unsupported chain"))
         })
         .collect()
 }
 
 /// Parses one entry. Returns `None` for an account on a non-EVM chain.
-fn read_one(index: usize, signature: Signature) -> Result<Option<ChainQuestion>, Status> {
+fn parse_signature(index: usize, signature: Signature) -> Result<Option<ChainQuestion>, Status> {
     let malformed = |what: &str| Status::invalid_argument(format!("signature {index}: {what}"));
     let hash: [u8; HASH_BYTES] = signature
         .hash
@@ -154,7 +156,8 @@ mod tests {
     }
 
     fn read_all(signatures: Vec<Signature>) -> Result<Vec<ChainQuestion>, Code> {
-        read(VerifySmartContractWalletSignaturesRequest { signatures }).map_err(|status| status.code)
+        parse_signatures(VerifySmartContractWalletSignaturesRequest { signatures })
+            .map_err(|status| status.code)
     }
 
     // API-271
@@ -162,10 +165,13 @@ mod tests {
     fn a_malformed_account_or_hash_fails_the_whole_request() {
         let good = || entry(&format!("eip155:1:{ADDRESS}"), 32);
         assert_eq!(
-            read_all(vec![good(), good()]).map(|questions| questions.len()),
+            read_all(vec![good(), good()]).map(|wallet_queries| wallet_queries.len()),
             Ok(2)
         );
-        assert_eq!(read_all(Vec::new()).map(|questions| questions.len()), Ok(0));
+        assert_eq!(
+            read_all(Vec::new()).map(|wallet_queries| wallet_queries.len()),
+            Ok(0)
+        );
         for bad in [
             entry(&format!("eip155:1:{ADDRESS}"), 31),
             entry(&format!("eip155:1:{ADDRESS}"), 33),
@@ -204,9 +210,9 @@ mod tests {
             block_number: Some(0),
             ..entry(&format!("eip155:1:{ADDRESS}"), 32)
         };
-        let questions =
+        let wallet_queries =
             read_all(vec![declared, entry(&format!("eip155:1:{ADDRESS}"), 32)]).expect("readable");
-        assert_eq!(questions[0].block, BlockChoice::Number(0));
-        assert_eq!(questions[1].block, BlockChoice::Latest);
+        assert_eq!(wallet_queries[0].block, BlockChoice::Number(0));
+        assert_eq!(wallet_queries[1].block, BlockChoice::Latest);
     }
 }

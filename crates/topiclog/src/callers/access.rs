@@ -18,7 +18,7 @@ pub(crate) struct AccessCache {
     read_at_ns: u64,
     /// The number of the most recently started fetch. Fetches are numbered so that a late response cannot
     /// overwrite a newer list.
-    last_begun: u64,
+    last_started: u64,
     last_stored: u64,
     /// The number of the latest fetch in which the Registry reported that the deployment has lost its data.
     last_lost: u64,
@@ -26,12 +26,15 @@ pub(crate) struct AccessCache {
 
 impl AccessCache {
     pub(crate) fn is_suspended(&self, caller: &CallerId) -> bool {
-        !self.suspended.is_empty() && caller.names().any(|name| self.suspended.contains(name.as_str()))
+        !self.suspended.is_empty()
+            && caller
+                .aliases()
+                .any(|name| self.suspended.contains(name.as_str()))
     }
 
     /// Returns whether `agent` was retired within the last few minutes. `Backend::admit` queries the Registry
     /// for earlier retirements.
-    pub(crate) fn was_just_retired(&self, agent: AgentId) -> bool {
+    pub(crate) fn is_recently_retired(&self, agent: AgentId) -> bool {
         self.retired.contains(agent.as_bytes())
     }
 
@@ -42,25 +45,25 @@ impl AccessCache {
     }
 
     /// Records that fetch `number` reported that the deployment has lost its data.
-    pub(crate) fn found_data_lost(&mut self, number: u64) {
+    pub(crate) fn record_data_lost(&mut self, number: u64) {
         self.last_lost = self.last_lost.max(number);
     }
 
     /// Starts a fetch of the access list and returns its number, or returns `None` if a fetch started within
     /// the last `interval_ms`.
-    pub(crate) fn begin_read(&mut self, interval_ms: u64, now_ns: u64) -> Option<u64> {
+    pub(crate) fn start_fetch(&mut self, interval_ms: u64, now_ns: u64) -> Option<u64> {
         // Use the absolute difference, because the clock may have been set back.
         if now_ns.abs_diff(self.read_at_ns) < interval_ms * 1_000_000 {
             return None;
         }
         self.read_at_ns = now_ns;
-        self.last_begun += 1;
-        Some(self.last_begun)
+        self.last_started += 1;
+        Some(self.last_started)
     }
 
     /// Stores the result of fetch `number`, unless a newer list is already cached. `list` is `None` if the
     /// fetch failed.
-    pub(crate) fn end_read(&mut self, number: u64, list: Option<AccessList>) {
+    pub(crate) fn finish_fetch(&mut self, number: u64, list: Option<AccessList>) {
         self.has_tried = true;
         if let Some(list) = list.filter(|_| number > self.last_stored) {
             let keys = list.signer_keys.iter();
@@ -87,7 +90,7 @@ mod tests {
         let mut cache = AccessCache::default();
         let site: CallerId = "ip:2001:db8:1:5::/48".parse().unwrap();
         assert_eq!(site.as_str(), "ip:2001:db8:1::/48");
-        cache.end_read(
+        cache.finish_fetch(
             1,
             Some(AccessList {
                 suspended: vec![site.to_string()],
@@ -102,24 +105,24 @@ mod tests {
     fn a_late_answer_or_a_failed_read_leaves_the_list_unchanged() {
         let mut cache = AccessCache::default();
         let caller = CallerId::api_key("app");
-        cache.end_read(
+        cache.finish_fetch(
             2,
             Some(AccessList {
                 suspended: vec![caller.to_string()],
                 ..AccessList::default()
             }),
         );
-        cache.end_read(1, Some(AccessList::default()));
-        cache.end_read(3, None);
+        cache.finish_fetch(1, Some(AccessList::default()));
+        cache.finish_fetch(3, None);
         assert!(cache.is_suspended(&caller));
-        cache.end_read(4, Some(AccessList::default()));
+        cache.finish_fetch(4, Some(AccessList::default()));
         assert!(!cache.is_suspended(&caller));
     }
 
     #[test]
     fn one_read_begins_in_each_interval_also_after_the_clock_is_set_back() {
         let mut cache = AccessCache::default();
-        let reads = [100, 109, 110, 50].map(|now_ms| cache.begin_read(10, now_ms * 1_000_000));
+        let reads = [100, 109, 110, 50].map(|now_ms| cache.start_fetch(10, now_ms * 1_000_000));
         assert_eq!(reads, [Some(1), None, Some(2), Some(3)]);
     }
 }

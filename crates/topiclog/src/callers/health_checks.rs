@@ -6,16 +6,16 @@
 const CALLS_PER_SECOND_MAX: u32 = 20;
 
 #[derive(Debug, Default)]
-pub(crate) struct HealthChecks {
+pub(crate) struct HealthCheckLimiter {
     /// Whether the latest check of the objects failed.
     pub(crate) has_failed: bool,
     second: u64,
     calls: u32,
 }
 
-impl HealthChecks {
+impl HealthCheckLimiter {
     /// Counts a health check, and returns whether it may call the objects instead of using the cached result.
-    pub(crate) fn may_call(&mut self, now_ns: u64) -> bool {
+    pub(crate) fn try_acquire(&mut self, now_ns: u64) -> bool {
         let second = now_ns / 1_000_000_000;
         self.calls = if second == self.second {
             self.calls.saturating_add(1)
@@ -33,10 +33,10 @@ mod tests {
 
     #[test]
     fn a_flood_of_checks_causes_twenty_calls_a_second() {
-        let mut checks = HealthChecks::default();
+        let mut checks = HealthCheckLimiter::default();
         assert_eq!(
             (0..3_000)
-                .filter(|now_ms| checks.may_call(now_ms * 1_000_000))
+                .filter(|now_ms| checks.try_acquire(now_ms * 1_000_000))
                 .count(),
             60
         );

@@ -5,7 +5,7 @@ use std::{cell::RefCell, fmt, rc::Rc};
 use conclave_crypto::{AgentId, invitation_topic};
 use conclave_envelope::Topic;
 use conclave_grpc_web::Status;
-use conclave_limits::{Caller, CallerId, Category, Flow, device_retired, rate_limited};
+use conclave_limits::{Caller, CallerId, Category, TransferKind, device_retired, rate_limited};
 
 use super::Callers;
 
@@ -31,7 +31,7 @@ impl Meter {
         now_ns: impl Fn() -> u64 + 'static,
     ) -> Self {
         let payer = caller.account().is_some().then(|| Payer {
-            charged: caller.charged().collect(),
+            charged: caller.charged_ids().collect(),
             address: caller.address().cloned(),
             callers: Rc::clone(callers),
             now_ns: Box::new(now_ns),
@@ -65,7 +65,7 @@ impl Meter {
 
     /// Charges `cost` units like [`Meter::spend`], for an operation whose retry would cost `retry_cost`
     /// units. If the charge is rejected, the status tells the caller to wait until it can afford that retry.
-    pub(crate) fn spend_part(
+    pub(crate) fn spend_with_retry_cost(
         &self,
         category: Category,
         cost: usize,
@@ -78,7 +78,7 @@ impl Meter {
 
     /// Charges for `kib` KiB that have already been transferred. If that exceeds the rate limit, the next
     /// charge to `flow` has to wait.
-    pub(crate) fn overdraw(&self, flow: Flow, kib: usize) {
+    pub(crate) fn overdraw(&self, flow: TransferKind, kib: usize) {
         if let Some(payer) = &self.payer {
             let limiter = &mut payer.callers.borrow_mut().limiter;
             limiter.overdraw(
@@ -112,7 +112,7 @@ impl Meter {
     pub(crate) fn check_not_suspended(&self) -> Result<(), Status> {
         let Some(payer) = &self.payer else { return Ok(()) };
         let access = &payer.callers.borrow().access;
-        if self.agent.is_some_and(|agent| access.was_just_retired(agent)) {
+        if self.agent.is_some_and(|agent| access.is_recently_retired(agent)) {
             return Err(device_retired());
         }
         if payer

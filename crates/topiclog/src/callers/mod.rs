@@ -22,7 +22,7 @@ pub(crate) use meter::Meter;
 pub(crate) struct Callers {
     pub(crate) limiter: Limiter,
     pub(crate) proofs: proofs::ProofCache,
-    pub(crate) health: health_checks::HealthChecks,
+    pub(crate) health: health_checks::HealthCheckLimiter,
     pub(crate) access: access::AccessCache,
     pub(crate) signer: signer::SignerCache,
 }
@@ -32,7 +32,7 @@ impl Callers {
         Self {
             limiter: Limiter::new(configuration.rates.clone(), configuration.limit_scale),
             proofs: proofs::ProofCache::default(),
-            health: health_checks::HealthChecks::default(),
+            health: health_checks::HealthCheckLimiter::default(),
             access: access::AccessCache::default(),
             signer: signer::SignerCache::default(),
         }

@@ -9,7 +9,7 @@ const LIFETIME_NS: u64 = 10_000_000_000;
 #[derive(Debug, Default)]
 pub(crate) struct SignerCache {
     /// The cached response, and the time at which the call that fetched it started.
-    kept: Option<(Bytes, u64)>,
+    cached: Option<(Bytes, u64)>,
     /// The number of times the cache has been cleared, used to discard responses that were in flight at the
     /// time.
     generation: u64,
@@ -17,20 +17,20 @@ pub(crate) struct SignerCache {
 
 /// A cache miss, which records when the resulting call to the Registry started.
 #[derive(Debug)]
-pub(crate) struct Miss {
-    began_ns: u64,
+pub(crate) struct CacheMiss {
+    started_ns: u64,
     generation: u64,
 }
 
 impl SignerCache {
-    pub(crate) fn get(&self, now_ns: u64) -> Result<Bytes, Miss> {
-        match &self.kept {
+    pub(crate) fn get(&self, now_ns: u64) -> Result<Bytes, CacheMiss> {
+        match &self.cached {
             // Check the lower bound too, because the clock may have been set back.
-            Some((response, began_ns)) if (*began_ns..began_ns + LIFETIME_NS).contains(&now_ns) => {
+            Some((response, started_ns)) if (*started_ns..started_ns + LIFETIME_NS).contains(&now_ns) => {
                 Ok(response.clone())
             }
-            _ => Err(Miss {
-                began_ns: now_ns,
+            _ => Err(CacheMiss {
+                started_ns: now_ns,
                 generation: self.generation,
             }),
         }
@@ -38,15 +38,15 @@ impl SignerCache {
 
     /// Caches the `response` fetched after `miss`, unless the cache has been cleared since then, in which
     /// case the keys may have changed.
-    pub(crate) fn keep(&mut self, miss: &Miss, response: Bytes) {
+    pub(crate) fn insert(&mut self, miss: &CacheMiss, response: Bytes) {
         if miss.generation == self.generation {
-            self.kept = Some((response, miss.began_ns));
+            self.cached = Some((response, miss.started_ns));
         }
     }
 
     /// Invalidates the cache. Call this after a key rotation or a restore.
     pub(crate) fn clear(&mut self) {
-        self.kept = None;
+        self.cached = None;
         self.generation += 1;
     }
 }

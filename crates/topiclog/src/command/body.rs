@@ -68,7 +68,7 @@ impl Body {
         self.fields[name]
             .as_str()
             .map(str::to_owned)
-            .ok_or_else(|| invalid(name, &"expected a string"))
+            .ok_or_else(|| invalid_field(name, &"expected a string"))
     }
 
     /// Returns the string in the field `name`, or `None` if the field is missing or null.
@@ -86,7 +86,9 @@ impl Body {
     /// # Errors
     /// INVALID_ARGUMENT if the field is missing or does not parse.
     pub(super) fn parse<T: FromStr<Err: Display>>(&self, name: &str) -> Result<T, Status> {
-        self.text(name)?.parse().map_err(|error| invalid(name, &error))
+        self.text(name)?
+            .parse()
+            .map_err(|error| invalid_field(name, &error))
     }
 
     /// Decodes the hexadecimal string in the field `name`.
@@ -94,7 +96,8 @@ impl Body {
     /// # Errors
     /// INVALID_ARGUMENT if the field is missing or is not hexadecimal.
     pub(super) fn hex(&self, name: &str) -> Result<Vec<u8>, Status> {
-        hex::decode(self.text(name)?).map_err(|_| invalid(name, &"expected pairs of hexadecimal digits"))
+        hex::decode(self.text(name)?)
+            .map_err(|_| invalid_field(name, &"expected pairs of hexadecimal digits"))
     }
 
     /// Returns the integer in the field `name`.
@@ -106,7 +109,7 @@ impl Body {
             .as_u64()
             .and_then(|number| u32::try_from(number).ok());
         number.filter(|number| range.contains(number)).ok_or_else(|| {
-            invalid(
+            invalid_field(
                 name,
                 &format!("expected an integer from {} to {}", range.start(), range.end()),
             )
@@ -116,6 +119,6 @@ impl Body {
 
 /// Returns the INVALID_ARGUMENT status for an invalid value in the field `name`.
 #[must_use]
-pub(crate) fn invalid(name: &str, reason: &dyn Display) -> Status {
+pub(crate) fn invalid_field(name: &str, reason: &dyn Display) -> Status {
     Status::invalid_argument(format!("invalid {name}: {reason}"))
 }

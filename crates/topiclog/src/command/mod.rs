@@ -16,11 +16,11 @@ use conclave_sql::Schema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    answer,
+    call_result,
     files::Digest,
     platform::{ObjectName, Platform},
 };
-pub(crate) use body::invalid;
+pub(crate) use body::invalid_field;
 pub use body::{Body, REQUEST_BYTES_MAX};
 pub(crate) use wire::no_such_object;
 
@@ -99,7 +99,7 @@ pub enum Command {
     },
 
     /// Starts a backup by having every object take a snapshot at the same point in time.
-    BackupBegin,
+    StartBackup,
     /// Reads one page of an object's snapshot.
     BackupPage {
         /// The object whose snapshot to read.
@@ -110,12 +110,12 @@ pub enum Command {
         cursor: Vec<u8>,
     },
     /// Ends a backup and discards its snapshots.
-    BackupEnd {
+    EndBackup {
         /// The id of the backup to end, or `None` to end whichever backup is in progress.
         backup: Option<String>,
     },
     /// Starts a restore: checks that the backup is compatible with the deployment, then stops every object.
-    RestoreBegin(RestorePlan),
+    StartRestore(RestorePlan),
     /// Sends an object one piece of its next backup page. Once all pieces have been sent,
     /// [`Command::RestorePage`] writes the page.
     RestorePiece {
@@ -140,7 +140,7 @@ pub enum Command {
         page: Bytes,
     },
     /// Completes a restore: checks every object, then restarts them all.
-    RestoreFinish {
+    FinishRestore {
         /// The id of the restore.
         restore: String,
         /// Whether to keep the deployment's current Registry instead of restoring it from the backup. Same as
@@ -189,7 +189,7 @@ pub enum Step {
         /// The id of the backup.
         backup: String,
     },
-    /// Stops the object from serving requests, for a restore, and responds with its stored [`HighWater`]
+    /// Stops the object from serving requests, for a restore, and responds with its stored [`HighWaterMarks`]
     /// marks: upper bounds on the sequence ids and shards that were in use.
     RestoreStop {
         /// The id of the restore, which is also the new Router instance.
@@ -199,7 +199,7 @@ pub enum Step {
         /// The shard count of the backup.
         shards: u32,
         /// The high-water marks reported by the objects that have already stopped.
-        high_water: HighWater,
+        high_water: HighWaterMarks,
     },
     /// Checks that the object has received all of its backup pages and can open the restored data. Empties an
     /// object that is not needed at the backup's shard count.
@@ -220,14 +220,14 @@ pub enum Step {
 /// Upper bounds on the sequence ids and shards that a deployment used before a restore. They are kept when
 /// the restore replaces the deployment's data, and when a restore is left unfinished.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HighWater {
+pub struct HighWaterMarks {
     /// An upper bound on the sequence ids that were in use.
     pub sequence_id: u64,
     /// An upper bound on the number of shards that hold data or are stopped.
     pub shard_count: u32,
 }
 
-impl HighWater {
+impl HighWaterMarks {
     /// Combines two sets of marks by taking the maximum of each.
     pub(crate) fn merge(self, other: Self) -> Self {
         Self {
@@ -278,7 +278,7 @@ impl RestorePlan {
                  {}; restore it with the release that created it",
                 schema.baseline
             ),
-            Some(version) if version > u64::from(schema.current()) => format!(
+            Some(version) if version > u64::from(schema.current_version()) => format!(
                 "the backup has schema version {version} for {kind:?}, which is from a later release; upgrade the deployment first"
             ),
             Some(_) => return Ok(()),
@@ -291,7 +291,7 @@ impl Command {
     /// Returns whether this call is one of a series that the command line issues, for example one per page of
     /// a backup.
     #[must_use]
-    pub const fn is_one_of_many(&self) -> bool {
+    pub const fn is_part_of_series(&self) -> bool {
         matches!(
             self,
             Self::LargestTopics { .. }
@@ -315,10 +315,10 @@ pub(crate) async fn call(
     request: Vec<u8>,
     deadline_ms: u32,
 ) -> Result<Body, Status> {
-    let answer = platform.call(object, method, request, deadline_ms).await;
-    answer
+    let response = platform.call(object, method, request, deadline_ms).await;
+    response
         .map_err(Status::from)
-        .and_then(|answer| answer::decode(answer).result)
+        .and_then(|response| call_result::decode(response).result)
         .and_then(Body::decode)
         .map_err(|failure| Status::new(failure.code, format!("{object}: {}", failure.message)))
 }

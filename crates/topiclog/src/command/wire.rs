@@ -6,7 +6,7 @@ use conclave_envelope::Topic;
 use conclave_grpc_web::Status;
 use serde_json::{Value, json};
 
-use super::{Body, Command, HighWater, RestorePlan, Step, invalid};
+use super::{Body, Command, HighWaterMarks, RestorePlan, Step, invalid_field};
 use crate::{files::Digest, platform::ObjectName, routing::SHARD_COUNT_MAX};
 
 /// The prefix that turns a command's name into the name of the object method that handles it.
@@ -25,20 +25,20 @@ impl Command {
         Ok(match name {
             "status" => Self::Status,
             "largest-topics" => Self::LargestTopics {
-                object: object_in(body)?,
+                object: parse_object_name(body)?,
                 limit: body.number("limit", 1..=TOPICS_MAX)?,
                 cursor: [0, 1, 2, 3].map(|at| fields["cursor"][at].as_u64().unwrap_or(0)),
             },
             "largest-callers" => Self::LargestCallers {
-                object: object_in(body)?,
+                object: parse_object_name(body)?,
             },
             "delete-topic" => Self::DeleteTopic {
-                topic: Topic::parse(&body.hex("topic")?).map_err(|error| invalid("topic", &error))?,
+                topic: Topic::parse(&body.hex("topic")?).map_err(|error| invalid_field("topic", &error))?,
                 cursor: fields["cursor"].as_u64(),
             },
             "delete-file" => Self::DeleteFile(
                 Digest::parse(&body.text("digest")?)
-                    .ok_or_else(|| invalid("digest", &"expected 64 lowercase hexadecimal digits"))?,
+                    .ok_or_else(|| invalid_field("digest", &"expected 64 lowercase hexadecimal digits"))?,
             ),
             "suspend-name" => Self::SuspendName(body.parse("name")?),
             "resume-name" => Self::ResumeName(body.parse("name")?),
@@ -64,40 +64,40 @@ impl Command {
             "rotate-key" => Self::RotateKey {
                 now: fields["now"] == true,
             },
-            "backup-begin" => Self::BackupBegin,
+            "backup-begin" => Self::StartBackup,
             "backup-page" => Self::BackupPage {
-                object: object_in(body)?,
+                object: parse_object_name(body)?,
                 backup: body.text("backup")?,
                 cursor: body.hex("cursor")?,
             },
-            "backup-end" => Self::BackupEnd {
+            "backup-end" => Self::EndBackup {
                 backup: body.optional_text("backup")?,
             },
-            "restore-begin" => Self::RestoreBegin(RestorePlan::parse(body)?),
+            "restore-begin" => Self::StartRestore(RestorePlan::parse(body)?),
             "restore-piece" => Self::RestorePiece {
-                object: object_in(body)?,
+                object: parse_object_name(body)?,
                 restore: body.text("restore")?,
                 offset: body.number("offset", 0..=u32::MAX)?,
                 piece: body.data.clone(),
             },
             "restore-page" => Self::RestorePage {
-                object: object_in(body)?,
+                object: parse_object_name(body)?,
                 restore: body.text("restore")?,
                 sha256: body.text("sha256")?,
                 page: body.data.clone(),
             },
-            "restore-finish" => Self::RestoreFinish {
+            "restore-finish" => Self::FinishRestore {
                 restore: body.text("restore")?,
                 keep_registry: fields["keepRegistry"] == true,
                 has_files: fields["hasFiles"] == true,
             },
             "reshard" => Self::Reshard {
-                shards: shards_in(body)?,
+                shards: parse_shard_count(body)?,
                 id: body.optional_text("id")?,
                 accepts_pause: fields["acceptPause"] == true,
             },
             "abort-reshard" => Self::AbortReshard,
-            _ => return Err(unknown(name)),
+            _ => return Err(unknown_command(name)),
         })
     }
 
@@ -130,8 +130,8 @@ impl Command {
 
     /// Returns the UNIMPLEMENTED status with which a receiver rejects this command if it does not handle it.
     #[must_use]
-    pub fn not_served(&self) -> Status {
-        unknown(self.name_and_fields().0)
+    pub fn unimplemented_error(&self) -> Status {
+        unknown_command(self.name_and_fields().0)
     }
 
     fn name_and_fields(&self) -> (&'static str, Value) {
@@ -169,7 +169,7 @@ impl Command {
                 ("name-token", json!({ "name": name.as_str(), "seconds": seconds }))
             }
             Self::RotateKey { now } => ("rotate-key", json!({ "now": now })),
-            Self::BackupBegin => ("backup-begin", Value::Null),
+            Self::StartBackup => ("backup-begin", Value::Null),
             Self::BackupPage {
                 object,
                 backup,
@@ -178,8 +178,8 @@ impl Command {
                 "backup-page",
                 json!({ "object": object.to_string(), "backup": backup, "cursor": hex::encode(cursor) }),
             ),
-            Self::BackupEnd { backup } => ("backup-end", json!({ "backup": backup })),
-            Self::RestoreBegin(plan) => ("restore-begin", plan.fields()),
+            Self::EndBackup { backup } => ("backup-end", json!({ "backup": backup })),
+            Self::StartRestore(plan) => ("restore-begin", plan.fields()),
             Self::RestorePiece {
                 object,
                 restore,
@@ -198,7 +198,7 @@ impl Command {
                 "restore-page",
                 json!({ "object": object.to_string(), "restore": restore, "sha256": sha256 }),
             ),
-            Self::RestoreFinish {
+            Self::FinishRestore {
                 restore,
                 keep_registry,
                 has_files,
@@ -228,7 +228,7 @@ impl Step {
             "keys" => Self::Keys,
             "backup-pause" => Self::BackupPause {
                 backup: body.text("backup")?,
-                shards: shards_in(body)?,
+                shards: parse_shard_count(body)?,
             },
             "backup-resume" => Self::BackupResume {
                 backup: body.text("backup")?,
@@ -236,8 +236,8 @@ impl Step {
             "restore-stop" => Self::RestoreStop {
                 restore: body.text("restore")?,
                 backup: body.text("backup")?,
-                shards: shards_in(body)?,
-                high_water: HighWater::parse(body)?,
+                shards: parse_shard_count(body)?,
+                high_water: HighWaterMarks::parse(body)?,
             },
             "restore-check" => Self::RestoreCheck {
                 restore: body.text("restore")?,
@@ -245,7 +245,7 @@ impl Step {
             "restore-start" => Self::RestoreStart {
                 restore: body.text("restore")?,
                 others: serde_json::from_value::<Option<_>>(body.fields["others"].clone())
-                    .map_err(|error| invalid("others", &error))?
+                    .map_err(|error| invalid_field("others", &error))?
                     .unwrap_or_default(),
             },
             _ => return Ok(None),
@@ -277,10 +277,11 @@ impl Step {
     }
 }
 
-impl HighWater {
+impl HighWaterMarks {
     /// Parses the high-water marks from a [`Step::RestoreStop`] request or response.
     pub(crate) fn parse(body: &Body) -> Result<Self, Status> {
-        serde_json::from_value(body.fields["highWater"].clone()).map_err(|error| invalid("highWater", &error))
+        serde_json::from_value(body.fields["highWater"].clone())
+            .map_err(|error| invalid_field("highWater", &error))
     }
 
     /// Encodes the marks as the response to [`Step::RestoreStop`].
@@ -296,7 +297,7 @@ impl RestorePlan {
         Ok(Self {
             backup: body.text("backup")?,
             identifier: body.text("identifier")?,
-            shards: shards_in(body)?,
+            shards: parse_shard_count(body)?,
             schema_versions: versions
                 .filter_map(|(kind, version)| Some((kind.clone(), version.as_u64()?)))
                 .collect(),
@@ -321,7 +322,7 @@ impl RestorePlan {
     }
 }
 
-fn object_in(body: &Body) -> Result<ObjectName, Status> {
+fn parse_object_name(body: &Body) -> Result<ObjectName, Status> {
     let name = body.text("object")?;
     // `parse` also accepts non-canonical numbers such as `shard-01`, so require the name to round-trip.
     let object = ObjectName::parse(&name).filter(|object| object.to_string() == name);
@@ -330,14 +331,14 @@ fn object_in(body: &Body) -> Result<ObjectName, Status> {
 
 /// Returns the error for a command that refers to an object that does not exist in this deployment.
 pub(crate) fn no_such_object(name: &str) -> Status {
-    invalid("object", &format!("this deployment has no object {name:?}"))
+    invalid_field("object", &format!("this deployment has no object {name:?}"))
 }
 
-fn shards_in(body: &Body) -> Result<u32, Status> {
+fn parse_shard_count(body: &Body) -> Result<u32, Status> {
     body.number("shards", 1..=SHARD_COUNT_MAX)
 }
 
-fn unknown(name: &str) -> Status {
+fn unknown_command(name: &str) -> Status {
     Status::unimplemented(format!("this deployment has no command {name:?}"))
 }
 
@@ -390,15 +391,15 @@ mod tests {
         for (name, is_accepted) in [("shard-1", true), ("shard-01", false), ("shard-+1", false)] {
             let mut body = body_for("backup-page");
             body.fields["object"] = json!(name);
-            assert_eq!(object_in(&body).is_ok(), is_accepted, "{name}");
+            assert_eq!(parse_object_name(&body).is_ok(), is_accepted, "{name}");
         }
     }
 
     #[test]
     fn the_operator_cannot_send_a_step() {
         for name in STEPS.split(' ') {
-            let refusal = Command::parse(name, &body_for(name)).expect_err(name);
-            assert_eq!(refusal.code, Code::Unimplemented);
+            let rejection = Command::parse(name, &body_for(name)).expect_err(name);
+            assert_eq!(rejection.code, Code::Unimplemented);
         }
     }
 }

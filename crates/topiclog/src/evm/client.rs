@@ -9,9 +9,9 @@ use std::{cell::RefCell, collections::HashMap, fmt, future::Future, pin::pin};
 
 use crate::{
     chain_routes::ChainRoutes,
-    chains::{BlockChoice, ChainCost, ChainQuestion, ChainVerdict, Chains, Unavailable},
+    chains::{BlockChoice, ChainCost, ChainQuestion, ChainUnavailable, ChainVerdict, Chains},
 };
-use conclave_identity::{AccountId, WalletQuestion, WalletVerdict};
+use conclave_identity::{AccountId, WalletQuery, WalletVerdict};
 use conclave_url::HttpUrl;
 use futures_util::{
     StreamExt as _, TryStreamExt as _,
@@ -20,10 +20,10 @@ use futures_util::{
 };
 
 use crate::evm::{
-    header::{Header, freshness},
+    header::{Header, check_freshness},
     rpc::{
-        BLOCK_ANSWER_BYTES_MAX, CALL_ANSWER_BYTES_MAX, NodeFault, State, block_request, read_block,
-        read_verdict, run_request,
+        BLOCK_RESPONSE_BYTES_MAX, BlockRef, CALL_RESPONSE_BYTES_MAX, NodeFault, block_request,
+        eth_call_request, parse_block, parse_verdict,
     },
     validator::with_arguments,
     verdict_cache::{CacheLookup, VerdictCache, VerdictKey},
@@ -54,7 +54,7 @@ pub enum TransportError {
 #[allow(async_fn_in_trait, reason = "everything here runs on one thread")]
 pub trait Transport: fmt::Debug + 'static {
     /// Sends a JSON document in a POST request and returns the response body, which is limited to
-    /// `answer_bytes_max` bytes. Redirects are not followed.
+    /// `response_bytes_max` bytes. Redirects are not followed.
     ///
     /// # Errors
     /// [`TransportError`].
@@ -62,7 +62,7 @@ pub trait Transport: fmt::Debug + 'static {
         &self,
         url: &HttpUrl,
         body: Vec<u8>,
-        answer_bytes_max: usize,
+        response_bytes_max: usize,
         deadline_ms: u32,
     ) -> Result<Vec<u8>, TransportError>;
 
@@ -86,7 +86,7 @@ pub struct EvmChains<T> {
 
 /// A wallet signature for a node to check, once the header of its block has been fetched.
 #[derive(Clone, Copy, Debug)]
-struct Ask<'a> {
+struct SignatureCheck<'a> {
     account: AccountId,
     hash: &'a [u8; 32],
     signature: &'a [u8],
@@ -111,29 +111,32 @@ impl<T: Transport> EvmChains<T> {
 
     async fn verify_all(
         &self,
-        questions: &[ChainQuestion],
+        wallet_queries: &[ChainQuestion],
         deadline_ms: u32,
-    ) -> Result<Vec<ChainVerdict>, Unavailable> {
-        let block_key = |question: &ChainQuestion| (question.account.chain_id, question.block);
-        for question in questions {
-            self.route(question.account.chain_id)?;
+    ) -> Result<Vec<ChainVerdict>, ChainUnavailable> {
+        let block_key = |wallet_query: &ChainQuestion| (wallet_query.account.chain_id, wallet_query.block);
+        for wallet_query in wallet_queries {
+            self.route(wallet_query.account.chain_id)?;
         }
-        let recalled: Vec<_> = questions
+        let recalled: Vec<_> = wallet_queries
             .iter()
-            .map(|question| (question, self.recall(question)))
+            .map(|wallet_query| (wallet_query, self.cached_verdict(wallet_query)))
             .collect();
         let unsettled = recalled
             .iter()
             .filter(|(_, recalled)| !matches!(recalled, CacheLookup::Settled(_)));
         let headers = self
-            .read_headers(unsettled.map(|(question, _)| block_key(question)), deadline_ms)
+            .read_headers(
+                unsettled.map(|(wallet_query, _)| block_key(wallet_query)),
+                deadline_ms,
+            )
             .await;
         for ((chain_id, _), header) in &headers {
             header.map_err(|fault| unavailable(*chain_id, fault))?;
         }
         stream::iter(recalled)
-            .map(async |(question, recalled): (&ChainQuestion, CacheLookup)| {
-                let (chain_id, block) = block_key(question);
+            .map(async |(wallet_query, recalled): (&ChainQuestion, CacheLookup)| {
+                let (chain_id, block) = block_key(wallet_query);
                 if let (CacheLookup::Settled(is_valid), BlockChoice::Number(block_number)) = (recalled, block)
                 {
                     return Ok(ChainVerdict {
@@ -141,15 +144,15 @@ impl<T: Transport> EvmChains<T> {
                         block_number,
                     });
                 }
-                let header =
-                    find(&headers, block_key(question)).map_err(|fault| unavailable(chain_id, fault))?;
-                let ask = Ask {
-                    account: question.account,
-                    hash: &question.hash,
-                    signature: &question.signature,
+                let header = find_header(&headers, block_key(wallet_query))
+                    .map_err(|fault| unavailable(chain_id, fault))?;
+                let ask = SignatureCheck {
+                    account: wallet_query.account,
+                    hash: &wallet_query.hash,
+                    signature: &wallet_query.signature,
                 };
                 let is_valid = self
-                    .ask(self.route(chain_id)?, ask, header, deadline_ms)
+                    .check_signature(self.route(chain_id)?, ask, header, deadline_ms)
                     .await
                     .map_err(|fault| unavailable(chain_id, fault))?;
                 Ok(ChainVerdict {
@@ -162,54 +165,74 @@ impl<T: Transport> EvmChains<T> {
             .await
     }
 
-    fn recall(&self, question: &ChainQuestion) -> CacheLookup {
-        let BlockChoice::Number(number) = question.block else {
-            return CacheLookup::Nothing;
+    fn cached_verdict(&self, wallet_query: &ChainQuestion) -> CacheLookup {
+        let BlockChoice::Number(number) = wallet_query.block else {
+            return CacheLookup::Miss;
         };
-        let key = VerdictKey::new(question.account, number, &question.hash, &question.signature);
-        self.verdicts.borrow_mut().recall(key)
+        let key = VerdictKey::new(
+            wallet_query.account,
+            number,
+            &wallet_query.hash,
+            &wallet_query.signature,
+        );
+        self.verdicts.borrow_mut().get(key)
     }
 
-    async fn admit_all(&self, questions: &[&WalletQuestion], deadline_ms: u32) -> Vec<WalletVerdict> {
-        let head_key = |question: &WalletQuestion| (question.account.chain_id, BlockChoice::Latest);
-        let block_key = |question: &WalletQuestion| {
+    async fn verify_all_for_update(
+        &self,
+        wallet_queries: &[&WalletQuery],
+        deadline_ms: u32,
+    ) -> Vec<WalletVerdict> {
+        let head_key = |wallet_query: &WalletQuery| (wallet_query.account.chain_id, BlockChoice::Latest);
+        let block_key = |wallet_query: &WalletQuery| {
             (
-                question.account.chain_id,
-                BlockChoice::Number(question.block_number),
+                wallet_query.account.chain_id,
+                BlockChoice::Number(wallet_query.block_number),
             )
         };
         // Fetch each chain's newest block before the blocks that the signatures refer to, so that a block
         // mined between the two fetches is found instead of being reported as missing.
         let heads = self
-            .read_headers(questions.iter().map(|question| head_key(question)), deadline_ms)
+            .read_headers(
+                wallet_queries.iter().map(|wallet_query| head_key(wallet_query)),
+                deadline_ms,
+            )
             .await;
         let blocks = self
-            .read_headers(questions.iter().map(|question| block_key(question)), deadline_ms)
+            .read_headers(
+                wallet_queries.iter().map(|wallet_query| block_key(wallet_query)),
+                deadline_ms,
+            )
             .await;
-        stream::iter(questions)
-            .map(async |question| {
+        stream::iter(wallet_queries)
+            .map(async |wallet_query| {
                 let judged = async {
-                    let head = find(&heads, head_key(question))?;
-                    let block = find(&blocks, block_key(question));
-                    if !freshness(head, question.block_number, block, self.transport.now_seconds())? {
+                    let head = find_header(&heads, head_key(wallet_query))?;
+                    let block = find_header(&blocks, block_key(wallet_query));
+                    if !check_freshness(
+                        head,
+                        wallet_query.block_number,
+                        block,
+                        self.transport.now_seconds(),
+                    )? {
                         return Ok(WalletVerdict::BlockNotFresh);
                     }
-                    let ask = Ask {
-                        account: question.account,
-                        hash: &question.hash,
-                        signature: &question.signature,
+                    let ask = SignatureCheck {
+                        account: wallet_query.account,
+                        hash: &wallet_query.hash,
+                        signature: &wallet_query.signature,
                     };
-                    let Ok(url) = self.route(question.account.chain_id) else {
+                    let Ok(url) = self.route(wallet_query.account.chain_id) else {
                         return Ok(WalletVerdict::Unavailable);
                     };
-                    Ok(match self.ask(url, ask, block?, deadline_ms).await? {
+                    Ok(match self.check_signature(url, ask, block?, deadline_ms).await? {
                         true => WalletVerdict::Valid,
                         false => WalletVerdict::Invalid,
                     })
                 };
                 judged.await.unwrap_or_else(|fault: NodeFault| {
                     self.transport
-                        .log(&unavailable(question.account.chain_id, fault).to_string());
+                        .log(&unavailable(wallet_query.account.chain_id, fault).to_string());
                     WalletVerdict::Unavailable
                 })
             })
@@ -231,11 +254,11 @@ impl<T: Transport> EvmChains<T> {
                 let url = self.routes.get(chain_id)?;
                 let read = async {
                     let request = block_request(block);
-                    let answer = self
+                    let response = self
                         .transport
-                        .post(url, request, BLOCK_ANSWER_BYTES_MAX, deadline_ms)
+                        .post(url, request, BLOCK_RESPONSE_BYTES_MAX, deadline_ms)
                         .await?;
-                    read_block(&answer, block)
+                    parse_block(&response, block)
                 };
                 Some(((chain_id, block), read.await))
             })
@@ -247,10 +270,10 @@ impl<T: Transport> EvmChains<T> {
 
     /// Returns whether the account accepts the signature as of the block described by `header`. Queries the
     /// node unless the verdict is cached.
-    async fn ask(
+    async fn check_signature(
         &self,
         url: &HttpUrl,
-        ask: Ask<'_>,
+        ask: SignatureCheck<'_>,
         header: Header,
         deadline_ms: u32,
     ) -> Result<bool, NodeFault> {
@@ -261,31 +284,31 @@ impl<T: Transport> EvmChains<T> {
         }
         let program = with_arguments(ask.account.address.as_bytes(), ask.hash, ask.signature);
         let run = async |state| {
-            let request = run_request(&program, state);
-            let answer = self
+            let request = eth_call_request(&program, state);
+            let response = self
                 .transport
-                .post(url, request, CALL_ANSWER_BYTES_MAX, deadline_ms)
+                .post(url, request, CALL_RESPONSE_BYTES_MAX, deadline_ms)
                 .await?;
-            read_verdict(&answer, ask.account.chain_id)
+            parse_verdict(&response, ask.account.chain_id)
         };
-        match run(State::OfBlock(header.hash)).await {
+        match run(BlockRef::ByHash(header.hash)).await {
             Ok(verdict) => {
                 self.verdicts.borrow_mut().put(key, header, verdict, now_seconds);
                 Ok(verdict)
             }
-            Err(NodeFault::Refused { .. }) => run(State::AtHeight(header.block.number)).await,
+            Err(NodeFault::Rejected { .. }) => run(BlockRef::ByNumber(header.block.number)).await,
             Err(fault) => Err(fault),
         }
     }
 
-    fn route(&self, chain_id: u64) -> Result<&HttpUrl, Unavailable> {
+    fn route(&self, chain_id: u64) -> Result<&HttpUrl, ChainUnavailable> {
         self.routes
             .get(chain_id)
-            .ok_or_else(|| Unavailable::no_route(chain_id))
+            .ok_or_else(|| ChainUnavailable::no_route(chain_id))
     }
 
     /// Returns the result of `work`, or `None` if the deadline passes first.
-    async fn within<R>(&self, deadline_ms: u32, work: impl Future<Output = R>) -> Option<R> {
+    async fn with_timeout<R>(&self, deadline_ms: u32, work: impl Future<Output = R>) -> Option<R> {
         match select(pin!(work), pin!(self.transport.delay(deadline_ms))).await {
             Either::Left((result, _)) => Some(result),
             Either::Right(((), _)) => None,
@@ -293,27 +316,27 @@ impl<T: Transport> EvmChains<T> {
     }
 }
 
-fn find(headers: &Headers, block_key: BlockKey) -> Result<Header, NodeFault> {
+fn find_header(headers: &Headers, block_key: BlockKey) -> Result<Header, NodeFault> {
     headers
         .get(&block_key)
         .copied()
         .unwrap_or(Err(NodeFault::Transport(TransportError::Failed)))
 }
 
-fn unavailable(chain_id: u64, fault: NodeFault) -> Unavailable {
-    Unavailable {
+fn unavailable(chain_id: u64, fault: NodeFault) -> ChainUnavailable {
+    ChainUnavailable {
         chain_id,
         reason: fault.to_string(),
     }
 }
 
 impl<T: Transport> Chains for EvmChains<T> {
-    fn cost(&self, questions: &[ChainQuestion]) -> ChainCost {
+    fn cost(&self, wallet_queries: &[ChainQuestion]) -> ChainCost {
         let mut cost = ChainCost::default();
-        for question in questions {
-            match self.recall(question) {
-                CacheLookup::Nothing => cost.signatures += 1,
-                CacheLookup::Young => cost.headers += 1,
+        for wallet_query in wallet_queries {
+            match self.cached_verdict(wallet_query) {
+                CacheLookup::Miss => cost.signatures += 1,
+                CacheLookup::Unconfirmed => cost.headers += 1,
                 CacheLookup::Settled(_) => {}
             }
         }
@@ -322,17 +345,19 @@ impl<T: Transport> Chains for EvmChains<T> {
 
     fn verify<'a>(
         &'a self,
-        questions: &'a [ChainQuestion],
+        wallet_queries: &'a [ChainQuestion],
         deadline_ms: u32,
-    ) -> LocalBoxFuture<'a, Result<Vec<ChainVerdict>, Unavailable>> {
+    ) -> LocalBoxFuture<'a, Result<Vec<ChainVerdict>, ChainUnavailable>> {
         Box::pin(async move {
             let verdicts = match self
-                .within(deadline_ms, self.verify_all(questions, deadline_ms))
+                .with_timeout(deadline_ms, self.verify_all(wallet_queries, deadline_ms))
                 .await
             {
                 Some(verdicts) => verdicts,
                 None => Err(unavailable(
-                    questions.first().map_or(0, |question| question.account.chain_id),
+                    wallet_queries
+                        .first()
+                        .map_or(0, |wallet_query| wallet_query.account.chain_id),
                     TransportError::DeadlineExceeded.into(),
                 )),
             };
@@ -343,21 +368,24 @@ impl<T: Transport> Chains for EvmChains<T> {
         })
     }
 
-    fn admit<'a>(
+    fn verify_for_update<'a>(
         &'a self,
-        questions: &'a [&'a WalletQuestion],
+        wallet_queries: &'a [&'a WalletQuery],
         deadline_ms: u32,
     ) -> LocalBoxFuture<'a, Vec<WalletVerdict>> {
         Box::pin(async move {
             match self
-                .within(deadline_ms, self.admit_all(questions, deadline_ms))
+                .with_timeout(
+                    deadline_ms,
+                    self.verify_all_for_update(wallet_queries, deadline_ms),
+                )
                 .await
             {
                 Some(verdicts) => verdicts,
                 None => {
                     self.transport
                         .log("timed out checking the wallet signatures of an identity update");
-                    vec![WalletVerdict::Unavailable; questions.len()]
+                    vec![WalletVerdict::Unavailable; wallet_queries.len()]
                 }
             }
         })

@@ -4,10 +4,10 @@ use std::{cell::RefCell, future::pending, rc::Rc};
 
 use crate::{
     chain_routes::ChainRoutes,
-    chains::{BlockChoice, ChainCost, ChainQuestion, ChainVerdict, Chains, Unavailable},
+    chains::{BlockChoice, ChainCost, ChainQuestion, ChainUnavailable, ChainVerdict, Chains},
 };
 use bytes::Bytes;
-use conclave_identity::{AccountId, WalletQuestion, WalletVerdict};
+use conclave_identity::{AccountId, WalletQuery, WalletVerdict};
 use conclave_url::HttpUrl;
 use futures_util::FutureExt as _;
 use serde_json::{Value, json};
@@ -20,14 +20,14 @@ const HEAD: u64 = 100;
 
 /// The behaviour of a simulated chain node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Manner {
+enum NodeBehaviour {
     Honest,
     /// Rejects calls that identify a block by its hash.
     ByNumberOnly,
     Hangs,
     Fails(TransportError),
     Garbage,
-    AnswersForOtherBlock,
+    RespondsForOtherBlock,
     IsOnOtherChain,
     /// Reports a newest block that is this many seconds old.
     Lags(u64),
@@ -35,12 +35,12 @@ enum Manner {
 
 #[derive(Debug)]
 struct Node {
-    manner: Manner,
-    asked: Rc<RefCell<Vec<String>>>,
+    behaviour: NodeBehaviour,
+    requested_methods: Rc<RefCell<Vec<String>>>,
 }
 
 /// Returns the simulated node's verdict on an `eth_call`: a signature is valid if its first byte is 1.
-fn judge(parameters: &Value) -> u8 {
+fn call_verdict(parameters: &Value) -> u8 {
     let program = parameters[0]["data"].as_str().expect("a program");
     let signature = crate::evm::validator::VALIDATOR.len() + 64;
     u8::from(
@@ -51,9 +51,9 @@ fn judge(parameters: &Value) -> u8 {
 }
 
 impl Node {
-    fn answer(&self, method: &str, parameters: &Value) -> Value {
-        let head_age = match self.manner {
-            Manner::Lags(seconds) => seconds,
+    fn respond(&self, method: &str, parameters: &Value) -> Value {
+        let head_age = match self.behaviour {
+            NodeBehaviour::Lags(seconds) => seconds,
             _ => 5,
         };
         let header = |number: u64| {
@@ -69,24 +69,24 @@ impl Node {
                 let number = tag
                     .strip_prefix("0x")
                     .map_or(HEAD, |digits| u64::from_str_radix(digits, 16).expect("a number"));
-                match self.manner {
+                match self.behaviour {
                     _ if number > HEAD => json!({"id": 1, "result": null}),
-                    Manner::AnswersForOtherBlock if number != HEAD => {
+                    NodeBehaviour::RespondsForOtherBlock if number != HEAD => {
                         json!({"id": 1, "result": header(HEAD)})
                     }
                     _ => json!({"id": 1, "result": header(number)}),
                 }
             }
-            _ if self.manner == Manner::ByNumberOnly && parameters[1].is_object() => {
+            _ if self.behaviour == NodeBehaviour::ByNumberOnly && parameters[1].is_object() => {
                 json!({"id": 1, "error": {"code": -32602, "message": "invalid block"}})
             }
             _ => {
-                let chain = if self.manner == Manner::IsOnOtherChain {
+                let chain = if self.behaviour == NodeBehaviour::IsOnOtherChain {
                     1
                 } else {
                     CHAIN
                 };
-                json!({"id": 1, "result": format!("0x{:02x}{chain:064x}", judge(parameters))})
+                json!({"id": 1, "result": format!("0x{:02x}{chain:064x}", call_verdict(parameters))})
             }
         }
     }
@@ -97,17 +97,17 @@ impl Transport for Node {
         &self,
         _url: &HttpUrl,
         body: Vec<u8>,
-        _answer_bytes_max: usize,
+        _response_bytes_max: usize,
         _deadline_ms: u32,
     ) -> Result<Vec<u8>, TransportError> {
         let request: Value = serde_json::from_slice(&body).expect("JSON");
         let method = request["method"].as_str().expect("a method");
-        self.asked.borrow_mut().push(method.to_owned());
-        match self.manner {
-            Manner::Hangs => pending().await,
-            Manner::Fails(error) => Err(error),
-            Manner::Garbage => Ok(b"<html>".to_vec()),
-            _ => Ok(self.answer(method, &request["params"]).to_string().into_bytes()),
+        self.requested_methods.borrow_mut().push(method.to_owned());
+        match self.behaviour {
+            NodeBehaviour::Hangs => pending().await,
+            NodeBehaviour::Fails(error) => Err(error),
+            NodeBehaviour::Garbage => Ok(b"<html>".to_vec()),
+            _ => Ok(self.respond(method, &request["params"]).to_string().into_bytes()),
         }
     }
 
@@ -123,25 +123,25 @@ impl Transport for Node {
 
 struct World {
     chains: EvmChains<Node>,
-    asked: Rc<RefCell<Vec<String>>>,
+    requested_methods: Rc<RefCell<Vec<String>>>,
 }
 
 impl World {
-    fn new(manner: Manner) -> World {
-        let asked = Rc::default();
+    fn new(behaviour: NodeBehaviour) -> World {
+        let requested_methods = Rc::default();
         let mut routes = ChainRoutes::default();
         routes.set(CHAIN, "https://node.example/key").expect("a URL");
         let node = Node {
-            manner,
-            asked: Rc::clone(&asked),
+            behaviour,
+            requested_methods: Rc::clone(&requested_methods),
         };
         World {
             chains: EvmChains::new(routes, node),
-            asked,
+            requested_methods,
         }
     }
 
-    fn verify(&self, questions: &[ChainQuestion]) -> Result<Vec<ChainVerdict>, Unavailable> {
+    fn verify(&self, questions: &[ChainQuestion]) -> Result<Vec<ChainVerdict>, ChainUnavailable> {
         self.chains
             .verify(questions, 1_000)
             .now_or_never()
@@ -149,24 +149,24 @@ impl World {
     }
 
     fn admit(&self, questions: &[(u64, u64, u8)]) -> Vec<WalletVerdict> {
-        let questions: Vec<WalletQuestion> = questions
+        let questions: Vec<WalletQuery> = questions
             .iter()
-            .map(|(chain_id, block_number, signature)| WalletQuestion {
+            .map(|(chain_id, block_number, signature)| WalletQuery {
                 account: account(*chain_id),
                 block_number: *block_number,
                 hash: [7; 32],
                 signature: Bytes::copy_from_slice(&[*signature]),
             })
             .collect();
-        let questions: Vec<&WalletQuestion> = questions.iter().collect();
+        let questions: Vec<&WalletQuery> = questions.iter().collect();
         self.chains
-            .admit(&questions, 1_000)
+            .verify_for_update(&questions, 1_000)
             .now_or_never()
             .expect("it ends at its deadline")
     }
 
-    fn take_asked(&self) -> Vec<String> {
-        self.asked.take()
+    fn take_requested_methods(&self) -> Vec<String> {
+        self.requested_methods.take()
     }
 }
 
@@ -199,7 +199,7 @@ const CALL: &str = "eth_call";
 // API-271
 #[test]
 fn every_signature_gets_the_verdict_at_its_block_in_order() {
-    let world = World::new(Manner::Honest);
+    let world = World::new(NodeBehaviour::Honest);
     let questions = [
         question(BlockChoice::Number(90), 1),
         question(BlockChoice::Latest, 0),
@@ -215,91 +215,94 @@ fn every_signature_gets_the_verdict_at_its_block_in_order() {
             verdict(false, 90)
         ])
     );
-    let asked = world.take_asked();
-    assert_eq!(asked.iter().filter(|method| *method == BLOCK).count(), 2);
+    let requested_methods = world.take_requested_methods();
+    assert_eq!(
+        requested_methods.iter().filter(|method| *method == BLOCK).count(),
+        2
+    );
     assert_eq!(world.verify(&[]), Ok(Vec::new()));
 }
 
 // API-271
 #[test]
 fn a_verdict_of_a_block_is_remembered_by_the_blocks_hash() {
-    let world = World::new(Manner::Honest);
-    let asked = [question(BlockChoice::Number(90), 1)];
-    assert_eq!(world.verify(&asked), Ok(vec![verdict(true, 90)]));
-    assert_eq!(world.take_asked(), [BLOCK, CALL]);
-    assert_eq!(world.verify(&asked), Ok(vec![verdict(true, 90)]));
-    assert_eq!(world.take_asked(), [BLOCK]);
+    let world = World::new(NodeBehaviour::Honest);
+    let requested_methods = [question(BlockChoice::Number(90), 1)];
+    assert_eq!(world.verify(&requested_methods), Ok(vec![verdict(true, 90)]));
+    assert_eq!(world.take_requested_methods(), [BLOCK, CALL]);
+    assert_eq!(world.verify(&requested_methods), Ok(vec![verdict(true, 90)]));
+    assert_eq!(world.take_requested_methods(), [BLOCK]);
 }
 
 // API-271
 #[test]
 fn a_remembered_verdict_at_a_settled_block_needs_no_node() {
-    let world = World::new(Manner::Honest);
-    let asked = [
+    let world = World::new(NodeBehaviour::Honest);
+    let requested_methods = [
         question(BlockChoice::Number(10), 1),
         question(BlockChoice::Number(10), 0),
     ];
     for calls in [&[BLOCK, CALL, CALL][..], &[]] {
         assert_eq!(
-            world.verify(&asked),
+            world.verify(&requested_methods),
             Ok(vec![verdict(true, 10), verdict(false, 10)])
         );
-        assert_eq!(world.take_asked(), calls);
+        assert_eq!(world.take_requested_methods(), calls);
     }
 }
 
 #[test]
 fn a_verification_costs_only_what_a_node_must_still_answer() {
-    let world = World::new(Manner::Honest);
-    let asked = [
+    let world = World::new(NodeBehaviour::Honest);
+    let requested_methods = [
         BlockChoice::Number(10),
         BlockChoice::Number(90),
         BlockChoice::Latest,
     ]
     .map(|block| question(block, 1));
     let cost = |signatures, headers| ChainCost { signatures, headers };
-    assert_eq!(world.chains.cost(&asked), cost(3, 0));
+    assert_eq!(world.chains.cost(&requested_methods), cost(3, 0));
     world.admit(&[(CHAIN, 90, 1)]);
-    assert_eq!(world.chains.cost(&asked), cost(2, 1));
-    world.verify(&asked).expect("verdicts");
-    assert_eq!(world.chains.cost(&asked), cost(1, 1));
+    assert_eq!(world.chains.cost(&requested_methods), cost(2, 1));
+    world.verify(&requested_methods).expect("verdicts");
+    assert_eq!(world.chains.cost(&requested_methods), cost(1, 1));
 }
 
 // API-271
 #[test]
 fn a_node_that_takes_no_hash_is_asked_by_number_and_nothing_is_remembered() {
-    let world = World::new(Manner::ByNumberOnly);
-    let asked = [question(BlockChoice::Number(90), 1)];
+    let world = World::new(NodeBehaviour::ByNumberOnly);
+    let requested_methods = [question(BlockChoice::Number(90), 1)];
     for _ in 0..2 {
-        assert_eq!(world.verify(&asked), Ok(vec![verdict(true, 90)]));
-        assert_eq!(world.take_asked(), [BLOCK, CALL, CALL]);
+        assert_eq!(world.verify(&requested_methods), Ok(vec![verdict(true, 90)]));
+        assert_eq!(world.take_requested_methods(), [BLOCK, CALL, CALL]);
     }
 }
 
 // API-231
 #[test]
 fn a_node_that_fails_in_any_way_is_an_outage_and_no_verdict() {
-    for manner in [
-        Manner::Hangs,
-        Manner::Fails(TransportError::Failed),
-        Manner::Fails(TransportError::HttpStatus(500)),
-        Manner::Fails(TransportError::TooLong),
-        Manner::Garbage,
-        Manner::AnswersForOtherBlock,
-        Manner::IsOnOtherChain,
+    for behaviour in [
+        NodeBehaviour::Hangs,
+        NodeBehaviour::Fails(TransportError::Failed),
+        NodeBehaviour::Fails(TransportError::HttpStatus(500)),
+        NodeBehaviour::Fails(TransportError::TooLong),
+        NodeBehaviour::Garbage,
+        NodeBehaviour::RespondsForOtherBlock,
+        NodeBehaviour::IsOnOtherChain,
     ] {
-        let world = World::new(manner);
+        let world = World::new(behaviour);
         for signature in [0, 1] {
             assert!(
                 world
                     .verify(&[question(BlockChoice::Number(90), signature)])
                     .is_err(),
-                "{manner:?}"
+                "{behaviour:?}"
             );
             assert_eq!(
                 world.admit(&[(CHAIN, 90, signature)]),
                 [WalletVerdict::Unavailable],
-                "{manner:?}"
+                "{behaviour:?}"
             );
         }
     }
@@ -308,7 +311,7 @@ fn a_node_that_fails_in_any_way_is_an_outage_and_no_verdict() {
 // API-231
 #[test]
 fn a_block_the_node_does_not_have_is_an_outage() {
-    let world = World::new(Manner::Honest);
+    let world = World::new(NodeBehaviour::Honest);
     let questions = [
         question(BlockChoice::Latest, 1),
         question(BlockChoice::Number(HEAD + 1), 1),
@@ -319,7 +322,7 @@ fn a_block_the_node_does_not_have_is_an_outage() {
 // API-231
 #[test]
 fn a_chain_without_a_node_is_an_outage_before_any_other_is_asked() {
-    let world = World::new(Manner::Honest);
+    let world = World::new(NodeBehaviour::Honest);
     let elsewhere = ChainQuestion {
         account: account(11),
         ..question(BlockChoice::Latest, 1)
@@ -327,8 +330,8 @@ fn a_chain_without_a_node_is_an_outage_before_any_other_is_asked() {
     let outage = world
         .verify(&[question(BlockChoice::Latest, 1), elsewhere])
         .expect_err("no route");
-    assert_eq!(outage, Unavailable::no_route(11));
-    assert!(world.take_asked().is_empty());
+    assert_eq!(outage, ChainUnavailable::no_route(11));
+    assert!(world.take_requested_methods().is_empty());
     assert_eq!(
         world.admit(&[(11, 90, 1), (CHAIN, 90, 1), (CHAIN, 90, 0)]),
         [
@@ -342,7 +345,7 @@ fn a_chain_without_a_node_is_an_outage_before_any_other_is_asked() {
 // API-230
 #[test]
 fn an_update_may_name_a_block_of_the_last_half_hour() {
-    let world = World::new(Manner::Honest);
+    let world = World::new(NodeBehaviour::Honest);
     assert_eq!(
         world.admit(&[
             (CHAIN, HEAD, 1),
@@ -362,12 +365,12 @@ fn an_update_may_name_a_block_of_the_last_half_hour() {
 // API-231
 #[test]
 fn a_node_that_lags_calls_no_block_too_new_and_one_that_stopped_calls_none_fresh() {
-    let world = World::new(Manner::Lags(90));
+    let world = World::new(NodeBehaviour::Lags(90));
     assert_eq!(
         world.admit(&[(CHAIN, HEAD + 1, 1), (CHAIN, HEAD, 1)]),
         [WalletVerdict::Unavailable, WalletVerdict::Valid]
     );
-    let world = World::new(Manner::Lags(1_801));
+    let world = World::new(NodeBehaviour::Lags(1_801));
     assert_eq!(
         world.admit(&[(CHAIN, HEAD, 1), (CHAIN, HEAD, 0)]),
         [WalletVerdict::Unavailable; 2]
@@ -376,12 +379,12 @@ fn a_node_that_lags_calls_no_block_too_new_and_one_that_stopped_calls_none_fresh
 
 #[test]
 fn an_outage_says_nothing_of_where_the_node_is() {
-    for manner in [
-        Manner::Fails(TransportError::Failed),
-        Manner::Garbage,
-        Manner::Hangs,
+    for behaviour in [
+        NodeBehaviour::Fails(TransportError::Failed),
+        NodeBehaviour::Garbage,
+        NodeBehaviour::Hangs,
     ] {
-        let outage = World::new(manner)
+        let outage = World::new(behaviour)
             .verify(&[question(BlockChoice::Latest, 1)])
             .expect_err("an outage");
         assert!(!outage.to_string().contains("example"), "{outage}");

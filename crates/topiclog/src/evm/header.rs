@@ -27,7 +27,7 @@ pub struct Header {
 /// # Errors
 /// [`NodeFault`] if `block` could not be read, the node lags too far behind, or its blocks contradict each
 /// other.
-pub fn freshness(
+pub fn check_freshness(
     head: Header,
     number: u64,
     block: Result<Header, NodeFault>,
@@ -81,7 +81,7 @@ mod tests {
     // API-230
     #[test]
     fn a_block_is_fresh_for_half_an_hour_before_the_head() {
-        let judge = |head, block: Header| freshness(head, block.block.number, Ok(block), NOW);
+        let judge = |head, block: Header| check_freshness(head, block.block.number, Ok(block), NOW);
         assert_eq!(judge(header(9, 5), header(9, 5)), Ok(true));
         assert_eq!(judge(header(9, 5), header(2, 1_805)), Ok(true));
         assert_eq!(judge(header(9, 5), header(2, 1_806)), Ok(false));
@@ -90,10 +90,10 @@ mod tests {
 
     // API-231
     #[test]
-    fn a_future_block_is_refused_only_by_a_node_that_is_current() {
-        assert_eq!(freshness(header(9, 60), 10, missing(10), NOW), Ok(false));
+    fn a_future_block_is_rejected_only_by_a_node_that_is_current() {
+        assert_eq!(check_freshness(header(9, 60), 10, missing(10), NOW), Ok(false));
         assert_eq!(
-            freshness(header(9, 61), 10, missing(10), NOW),
+            check_freshness(header(9, 61), 10, missing(10), NOW),
             Err(NodeFault::StaleHead { age_seconds: 61 })
         );
     }
@@ -103,15 +103,15 @@ mod tests {
     fn a_node_that_lags_or_forgot_or_contradicts_itself_says_nothing() {
         let head = header(9, 1_801);
         assert_eq!(
-            freshness(head, 9, Ok(head), NOW),
+            check_freshness(head, 9, Ok(head), NOW),
             Err(NodeFault::StaleHead { age_seconds: 1_801 })
         );
         assert_eq!(
-            freshness(header(9, 5), 8, missing(8), NOW),
+            check_freshness(header(9, 5), 8, missing(8), NOW),
             missing(8).map(|_| true)
         );
         assert_eq!(
-            freshness(header(9, 5), 8, Ok(header(8, 4)), NOW),
+            check_freshness(header(9, 5), 8, Ok(header(8, 4)), NOW),
             Err(NodeFault::Contradiction)
         );
         let other = Header {
@@ -119,7 +119,7 @@ mod tests {
             ..header(9, 5)
         };
         assert_eq!(
-            freshness(header(9, 5), 9, Ok(other), NOW),
+            check_freshness(header(9, 5), 9, Ok(other), NOW),
             Err(NodeFault::Contradiction)
         );
     }

@@ -10,15 +10,15 @@ use serde::{Deserialize, de::DeserializeOwned};
 use crate::evm::{
     client::TransportError,
     header::Header,
-    validator::{ANSWER_BYTES, INVALID, VALID, VALIDATOR},
+    validator::{INVALID, OUTPUT_BYTES, VALID, VALIDATOR},
 };
 
 /// The maximum size of a block response, in bytes. The response lists all of the block's transaction hashes,
 /// at 69 bytes each.
-pub const BLOCK_ANSWER_BYTES_MAX: usize = 4 << 20;
+pub const BLOCK_RESPONSE_BYTES_MAX: usize = 4 << 20;
 /// The maximum size of an `eth_call` response, in bytes. A verdict takes about 100 bytes, but an error can
 /// include contract output.
-pub const CALL_ANSWER_BYTES_MAX: usize = 64 << 10;
+pub const CALL_RESPONSE_BYTES_MAX: usize = 64 << 10;
 /// The maximum length of contract creation code that nodes will run (EIP-3860), in bytes. A longer program is
 /// run as the code of a stand-in account instead.
 pub const CREATION_CODE_BYTES_MAX: usize = 49_152;
@@ -30,7 +30,7 @@ pub const CALL_GAS: u64 = 10_000_000;
 
 /// The address of an account that nobody owns. A program that is too long to be creation code overrides this
 /// account's code for the duration of one call.
-const STAND_IN_ACCOUNT: &str = "0x636f6e636c6176652076616c696461746f722031";
+const PLACEHOLDER_ACCOUNT: &str = "0x636f6e636c6176652076616c696461746f722031";
 
 /// The JSON-RPC id of every request. One id is enough because requests are never batched.
 const ID: u64 = 1;
@@ -47,7 +47,7 @@ pub enum NodeFault {
     Unreadable(&'static str),
     /// The node returned a JSON-RPC error.
     #[error("the node returned error {code}")]
-    Refused {
+    Rejected {
         /// The JSON-RPC error code.
         code: i64,
     },
@@ -58,12 +58,12 @@ pub enum NodeFault {
         number: u64,
     },
     /// The node returned a different block from the one requested.
-    #[error("the node returned block {answered} instead of {asked}")]
+    #[error("the node returned block {returned} instead of {requested}")]
     OtherBlock {
         /// The number of the requested block.
-        asked: u64,
+        requested: u64,
         /// The number of the block that the node returned.
-        answered: u64,
+        returned: u64,
     },
     /// The call ran on a different chain from the expected one.
     #[error("the node is on a different chain")]
@@ -84,18 +84,18 @@ pub enum NodeFault {
 
 /// The chain state that a call runs against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum State {
+pub enum BlockRef {
     /// The block with this hash, only if it is still on the canonical chain (EIP-1898).
-    OfBlock([u8; 32]),
+    ByHash([u8; 32]),
     /// The block that currently has this number.
-    AtHeight(u64),
+    ByNumber(u64),
 }
 
 /// Builds the request for a block's header.
 #[must_use]
 pub fn block_request(block: BlockChoice) -> Vec<u8> {
     let tag = match block {
-        BlockChoice::Number(number) => quantity(number),
+        BlockChoice::Number(number) => format_quantity(number),
         BlockChoice::Latest => "latest".to_owned(),
     };
     request("eth_getBlockByNumber", &format!(r#""{tag}",false"#))
@@ -103,22 +103,22 @@ pub fn block_request(block: BlockChoice) -> Vec<u8> {
 
 /// Builds the request that runs a program ([`crate::evm::validator::with_arguments`]) at a block.
 #[must_use]
-pub fn run_request(program: &[u8], state: State) -> Vec<u8> {
+pub fn eth_call_request(program: &[u8], state: BlockRef) -> Vec<u8> {
     let at = match state {
-        State::OfBlock(hash) => {
+        BlockRef::ByHash(hash) => {
             format!(
                 r#"{{"blockHash":"0x{}","requireCanonical":true}}"#,
                 hex::encode(hash)
             )
         }
-        State::AtHeight(number) => format!(r#""{}""#, quantity(number)),
+        BlockRef::ByNumber(number) => format!(r#""{}""#, format_quantity(number)),
     };
     let program = hex::encode(program);
     let parameters = if program.len() / 2 <= CREATION_CODE_BYTES_MAX {
         format!(r#"{{"gas":"{CALL_GAS:#x}","data":"0x{program}"}},{at}"#)
     } else {
         format!(
-            r#"{{"gas":"{CALL_GAS:#x}","to":"{STAND_IN_ACCOUNT}","data":"0x"}},{at},{{"{STAND_IN_ACCOUNT}":{{"code":"0x{program}"}}}}"#
+            r#"{{"gas":"{CALL_GAS:#x}","to":"{PLACEHOLDER_ACCOUNT}","data":"0x"}},{at},{{"{PLACEHOLDER_ACCOUNT}":{{"code":"0x{program}"}}}}"#
         )
     };
     request("eth_call", &parameters)
@@ -128,14 +128,14 @@ fn request(method: &str, parameters: &str) -> Vec<u8> {
     format!(r#"{{"jsonrpc":"2.0","id":{ID},"method":"{method}","params":[{parameters}]}}"#).into_bytes()
 }
 
-fn quantity(number: u64) -> String {
+fn format_quantity(number: u64) -> String {
     format!("{number:#x}")
 }
 
 /// A JSON-RPC response. Unknown members are ignored.
 #[derive(Deserialize)]
 #[serde(bound = "R: DeserializeOwned")]
-struct Answer<R> {
+struct RpcResponse<R> {
     id: u64,
     #[serde(default = "Option::default")]
     result: Option<R>,
@@ -156,15 +156,15 @@ struct WireBlock {
     timestamp: String,
 }
 
-fn read<R: DeserializeOwned>(body: &[u8]) -> Result<Option<R>, NodeFault> {
-    let answer: Answer<R> = serde_json::from_slice(body)
+fn parse_response<R: DeserializeOwned>(body: &[u8]) -> Result<Option<R>, NodeFault> {
+    let response: RpcResponse<R> = serde_json::from_slice(body)
         .map_err(|_| NodeFault::Unreadable("not a JSON-RPC response for this method"))?;
-    if answer.id != ID {
+    if response.id != ID {
         return Err(NodeFault::Unreadable("the id does not match the request"));
     }
-    match answer.error {
-        Some(ErrorObject { code }) => Err(NodeFault::Refused { code }),
-        None => Ok(answer.result),
+    match response.error {
+        Some(ErrorObject { code }) => Err(NodeFault::Rejected { code }),
+        None => Ok(response.result),
     }
 }
 
@@ -172,41 +172,41 @@ fn read<R: DeserializeOwned>(body: &[u8]) -> Result<Option<R>, NodeFault> {
 ///
 /// # Errors
 /// [`NodeFault`] if the response is malformed or does not contain the requested block.
-pub fn read_block(body: &[u8], asked: BlockChoice) -> Result<Header, NodeFault> {
-    let Some(block) = read::<WireBlock>(body)? else {
-        return Err(match asked {
+pub fn parse_block(body: &[u8], requested: BlockChoice) -> Result<Header, NodeFault> {
+    let Some(block) = parse_response::<WireBlock>(body)? else {
+        return Err(match requested {
             BlockChoice::Number(number) => NodeFault::NoSuchBlock { number },
             BlockChoice::Latest => NodeFault::Unreadable("the latest block is missing"),
         });
     };
-    let number = read_quantity(&block.number).ok_or(NodeFault::Unreadable("malformed block number"))?;
-    if let BlockChoice::Number(asked) = asked
-        && asked != number
+    let number = parse_quantity(&block.number).ok_or(NodeFault::Unreadable("malformed block number"))?;
+    if let BlockChoice::Number(requested) = requested
+        && requested != number
     {
         return Err(NodeFault::OtherBlock {
-            asked,
-            answered: number,
+            requested,
+            returned: number,
         });
     }
     Ok(Header {
         block: Block {
             number,
-            timestamp_seconds: read_quantity(&block.timestamp)
+            timestamp_seconds: parse_quantity(&block.timestamp)
                 .ok_or(NodeFault::Unreadable("malformed block timestamp"))?,
         },
-        hash: read_bytes(&block.hash).ok_or(NodeFault::Unreadable("malformed block hash"))?,
+        hash: parse_bytes(&block.hash).ok_or(NodeFault::Unreadable("malformed block hash"))?,
     })
 }
 
-/// Decodes the response to [`run_request`]. Returns whether the account accepts the signature.
+/// Decodes the response to [`eth_call_request`]. Returns whether the account accepts the signature.
 ///
 /// # Errors
 /// [`NodeFault`] if the response is not a verdict from the validator program on the chain `chain_id`.
-pub fn read_verdict(body: &[u8], chain_id: u64) -> Result<bool, NodeFault> {
-    let result = read::<String>(body)?.ok_or(NodeFault::Unreadable("the call has no result"))?;
-    let answer: [u8; ANSWER_BYTES] =
-        read_bytes(&result).ok_or(NodeFault::Unreadable("the call's result is not a verdict"))?;
-    let (verdict, chain) = answer
+pub fn parse_verdict(body: &[u8], chain_id: u64) -> Result<bool, NodeFault> {
+    let result = parse_response::<String>(body)?.ok_or(NodeFault::Unreadable("the call has no result"))?;
+    let response: [u8; OUTPUT_BYTES] =
+        parse_bytes(&result).ok_or(NodeFault::Unreadable("the call's result is not a verdict"))?;
+    let (verdict, chain) = response
         .split_first()
         .ok_or(NodeFault::Unreadable("the call's result is empty"))?;
     let (high, low) = chain.split_at(chain.len() - size_of::<u64>());
@@ -221,14 +221,14 @@ pub fn read_verdict(body: &[u8], chain_id: u64) -> Result<bool, NodeFault> {
 }
 
 /// Parses a JSON-RPC quantity: `0x` and a hexadecimal number that fits in 64 bits.
-fn read_quantity(text: &str) -> Option<u64> {
+fn parse_quantity(text: &str) -> Option<u64> {
     let digits = text.strip_prefix("0x")?;
     let is_hex = digits.bytes().all(|digit| digit.is_ascii_hexdigit());
     // `from_str_radix` alone would accept a leading `+`.
     is_hex.then(|| u64::from_str_radix(digits, 16).ok()).flatten()
 }
 
-fn read_bytes<const N: usize>(text: &str) -> Option<[u8; N]> {
+fn parse_bytes<const N: usize>(text: &str) -> Option<[u8; N]> {
     let mut bytes = [0; N];
     hex::decode_to_slice(text.strip_prefix("0x")?, &mut bytes).ok()?;
     Some(bytes)
@@ -244,7 +244,7 @@ mod tests {
 
     const HASH: [u8; 32] = [0xab; 32];
 
-    fn block_answer(number: &str) -> Vec<u8> {
+    fn block_response(number: &str) -> Vec<u8> {
         format!(
             r#"{{"jsonrpc":"2.0","id":1,"result":{{"number":"{number}","timestamp":"0x6553f100","hash":"0x{}","transactions":["0x00"],"more":{{}}}}}}"#,
             hex::encode(HASH)
@@ -252,7 +252,7 @@ mod tests {
         .into_bytes()
     }
 
-    fn verdict_answer(verdict: u8, chain: u64) -> Vec<u8> {
+    fn verdict_response(verdict: u8, chain: u64) -> Vec<u8> {
         let chain = format!("{chain:064x}");
         format!(r#"{{"jsonrpc":"2.0","id":1,"result":"0x{verdict:02x}{chain}"}}"#).into_bytes()
     }
@@ -265,12 +265,12 @@ mod tests {
         assert_eq!(request["params"], serde_json::json!(["0x1234", false]));
         assert_eq!(parse(block_request(BlockChoice::Latest))["params"][0], "latest");
         assert_eq!(parse(block_request(BlockChoice::Number(0)))["params"][0], "0x0");
-        let request = parse(run_request(&[1, 2], State::AtHeight(16)));
+        let request = parse(eth_call_request(&[1, 2], BlockRef::ByNumber(16)));
         assert_eq!(
             request["params"],
             serde_json::json!([{"gas": "0x989680", "data": "0x0102"}, "0x10"])
         );
-        let request = parse(run_request(&[1, 2], State::OfBlock(HASH)));
+        let request = parse(eth_call_request(&[1, 2], BlockRef::ByHash(HASH)));
         assert_eq!(
             request["params"][1]["blockHash"],
             format!("0x{}", hex::encode(HASH))
@@ -282,15 +282,15 @@ mod tests {
     #[test]
     fn a_program_too_long_for_creation_runs_as_the_code_of_an_account() {
         let parse = |length: usize| {
-            let request = run_request(&vec![7; length], State::AtHeight(1));
+            let request = eth_call_request(&vec![7; length], BlockRef::ByNumber(1));
             serde_json::from_slice::<serde_json::Value>(&request).expect("JSON")["params"].clone()
         };
         assert_eq!(parse(CREATION_CODE_BYTES_MAX).as_array().map(Vec::len), Some(2));
         let long = parse(CREATION_CODE_BYTES_MAX + 1);
         assert_eq!(long[0]["gas"], "0x989680");
-        assert_eq!(long[0]["to"], STAND_IN_ACCOUNT);
+        assert_eq!(long[0]["to"], PLACEHOLDER_ACCOUNT);
         assert_eq!(
-            long[2][STAND_IN_ACCOUNT]["code"].as_str().map(str::len),
+            long[2][PLACEHOLDER_ACCOUNT]["code"].as_str().map(str::len),
             Some(2 + 2 * (CREATION_CODE_BYTES_MAX + 1))
         );
     }
@@ -298,21 +298,21 @@ mod tests {
     // API-231
     #[test]
     fn a_block_of_another_number_is_a_fault_of_the_node() {
-        let header = read_block(&block_answer("0x10"), BlockChoice::Number(16)).expect("a header");
+        let header = parse_block(&block_response("0x10"), BlockChoice::Number(16)).expect("a header");
         assert_eq!(header.hash, HASH);
         assert_eq!(header.block.timestamp_seconds, 0x6553_f100);
         assert_eq!(
-            read_block(&block_answer("0x11"), BlockChoice::Number(16)),
+            parse_block(&block_response("0x11"), BlockChoice::Number(16)),
             Err(NodeFault::OtherBlock {
-                asked: 16,
-                answered: 17
+                requested: 16,
+                returned: 17
             })
         );
-        assert!(read_block(&block_answer("0x11"), BlockChoice::Latest).is_ok());
+        assert!(parse_block(&block_response("0x11"), BlockChoice::Latest).is_ok());
         for number in ["", "0x", "16", "0x+1", "0x-1", "0x10000000000000000", "latest"] {
             assert!(
                 matches!(
-                    read_block(&block_answer(number), BlockChoice::Latest),
+                    parse_block(&block_response(number), BlockChoice::Latest),
                     Err(NodeFault::Unreadable(_))
                 ),
                 "{number}"
@@ -323,17 +323,17 @@ mod tests {
     // API-231
     #[test]
     fn only_a_verdict_of_this_chain_is_one() {
-        assert_eq!(read_verdict(&verdict_answer(1, 10), 10), Ok(true));
-        assert_eq!(read_verdict(&verdict_answer(0, 10), 10), Ok(false));
+        assert_eq!(parse_verdict(&verdict_response(1, 10), 10), Ok(true));
+        assert_eq!(parse_verdict(&verdict_response(0, 10), 10), Ok(false));
         assert_eq!(
-            read_verdict(&verdict_answer(2, 10), 10),
+            parse_verdict(&verdict_response(2, 10), 10),
             Err(NodeFault::TooLittleGas)
         );
         assert_eq!(
-            read_verdict(&verdict_answer(1, 11), 10),
+            parse_verdict(&verdict_response(1, 11), 10),
             Err(NodeFault::OtherChain)
         );
-        let answer = |result: &str| format!(r#"{{"id":1,"result":{result}}}"#).into_bytes();
+        let response = |result: &str| format!(r#"{{"id":1,"result":{result}}}"#).into_bytes();
         for result in [
             "null",
             "true",
@@ -345,7 +345,10 @@ mod tests {
             "[\"0x01\"]",
         ] {
             assert!(
-                matches!(read_verdict(&answer(result), 10), Err(NodeFault::Unreadable(_))),
+                matches!(
+                    parse_verdict(&response(result), 10),
+                    Err(NodeFault::Unreadable(_))
+                ),
                 "{result}"
             );
         }
@@ -357,18 +360,18 @@ mod tests {
         for (body, fault) in [
             (
                 r#"{"id":1,"error":{"code":3,"message":"execution reverted"}}"#,
-                NodeFault::Refused { code: 3 },
+                NodeFault::Rejected { code: 3 },
             ),
             (
                 r#"{"id":1,"result":"0x01","error":{"message":"?"}}"#,
-                NodeFault::Refused { code: 0 },
+                NodeFault::Rejected { code: 0 },
             ),
             (
                 r#"{"id":2,"result":"0x01"}"#,
                 NodeFault::Unreadable("the id does not match the request"),
             ),
         ] {
-            assert_eq!(read_verdict(body.as_bytes(), 1), Err(fault), "{body}");
+            assert_eq!(parse_verdict(body.as_bytes(), 1), Err(fault), "{body}");
         }
         for body in [
             "",
@@ -380,12 +383,12 @@ mod tests {
             r#"{"id":1,"result":"0x01","result":"0x02"}"#,
         ] {
             assert!(
-                matches!(read_verdict(body.as_bytes(), 1), Err(NodeFault::Unreadable(_))),
+                matches!(parse_verdict(body.as_bytes(), 1), Err(NodeFault::Unreadable(_))),
                 "{body}"
             );
         }
         assert_eq!(
-            read_block(br#"{"id":1,"result":null}"#, BlockChoice::Number(7)),
+            parse_block(br#"{"id":1,"result":null}"#, BlockChoice::Number(7)),
             Err(NodeFault::NoSuchBlock { number: 7 })
         );
     }
@@ -394,21 +397,21 @@ mod tests {
         // API-231
         #[test]
         fn no_damage_to_an_answer_turns_one_verdict_into_the_other(at in 0_usize..100, byte: u8, valid: bool) {
-            let mut body = verdict_answer(u8::from(valid), 10);
+            let mut body = verdict_response(u8::from(valid), 10);
             let at = at % body.len();
             // Skip the verdict's own digit: changing it can produce the opposite verdict.
             let verdict_digit = body.windows(2).position(|pair| pair == b"0x").expect("hexadecimal") + 3;
             prop_assume!(at != verdict_digit);
             body[at] = byte;
-            if let Ok(read) = read_verdict(&body, 10) {
+            if let Ok(read) = parse_verdict(&body, 10) {
                 prop_assert_eq!(read, valid);
             }
         }
 
         #[test]
         fn readers_are_total(body in prop::collection::vec(any::<u8>(), 0..200)) {
-            let _ = read_verdict(&body, 1);
-            let _ = read_block(&body, BlockChoice::Latest);
+            let _ = parse_verdict(&body, 1);
+            let _ = parse_block(&body, BlockChoice::Latest);
         }
     }
 }

@@ -19,7 +19,7 @@
 //! 2. Otherwise, if the account has code, query it.
 //! 3. Otherwise, expect a 65-byte recoverable ECDSA signature by the account's own key, ending in 27 or 28.
 //!
-//! The program never reverts. It returns [`ANSWER_BYTES`] bytes: the verdict and the chain id. If a call
+//! The program never reverts. It returns [`OUTPUT_BYTES`] bytes: the verdict and the chain id. If a call
 //! starts with little gas, uses most of it and fails, the cause may be the node's gas limit rather than the
 //! wallet, so the result is [`UNDECIDED`]. Any other failure makes the signature invalid.
 
@@ -30,7 +30,7 @@ pub const VALID: u8 = 1;
 /// The verdict byte returned when the node's gas limit is too low to decide.
 pub const UNDECIDED: u8 = 2;
 /// The length of the validator's output: one verdict byte, followed by the chain id as 32 big-endian bytes.
-pub const ANSWER_BYTES: usize = 33;
+pub const OUTPUT_BYTES: usize = 33;
 
 /// Returns the 32-byte suffix that marks an ERC-6492 wrapped signature: 0x6492 repeated sixteen times.
 const fn wrapper_magic() -> [u8; 32] {
@@ -66,7 +66,7 @@ enum Label {
     Invalid,
     Undecided,
     Valid,
-    Answer,
+    ReturnVerdict,
     Arguments,
 }
 
@@ -74,7 +74,7 @@ const LABELS: usize = Label::Arguments as usize + 1;
 
 /// One element of the EVM assembly listing.
 #[derive(Clone, Copy)]
-enum Line {
+enum AsmLine {
     /// An instruction without an operand.
     Op(u8),
     /// A PUSH1 instruction with its one-byte operand.
@@ -93,100 +93,100 @@ enum Line {
     End,
 }
 
+use AsmLine::{At, Byte, End, Four, Magic, Op, PushLabel, Word};
 use Label::{
-    Answer, Arguments, Ask, AskDeployed, DataRead, InnerRead, Invalid, Plain, Prepare, ReadTail, Recover,
-    Undecided, Valid,
+    Arguments, Ask, AskDeployed, DataRead, InnerRead, Invalid, Plain, Prepare, ReadTail, Recover,
+    ReturnVerdict, Undecided, Valid,
 };
-use Line::{At, Byte, End, Four, Magic, Op, PushLabel, Word};
 
 // Opcodes. All are available since the Istanbul upgrade of 2019.
-const ADD: Line = Op(0x01);
-const SUB: Line = Op(0x03);
-const LT: Line = Op(0x10);
-const GT: Line = Op(0x11);
-const EQ: Line = Op(0x14);
-const ISZERO: Line = Op(0x15);
-const AND: Line = Op(0x16);
-const NOT: Line = Op(0x19);
-const SHL: Line = Op(0x1b);
-const SHR: Line = Op(0x1c);
-const CODESIZE: Line = Op(0x38);
-const CODECOPY: Line = Op(0x39);
-const EXTCODESIZE: Line = Op(0x3b);
-const RETURNDATASIZE: Line = Op(0x3d);
-const CHAINID: Line = Op(0x46);
-const MLOAD: Line = Op(0x51);
-const MSTORE: Line = Op(0x52);
-const MSTORE8: Line = Op(0x53);
-const JUMP: Line = Op(0x56);
-const JUMPI: Line = Op(0x57);
-const GAS: Line = Op(0x5a);
+const ADD: AsmLine = Op(0x01);
+const SUB: AsmLine = Op(0x03);
+const LT: AsmLine = Op(0x10);
+const GT: AsmLine = Op(0x11);
+const EQ: AsmLine = Op(0x14);
+const ISZERO: AsmLine = Op(0x15);
+const AND: AsmLine = Op(0x16);
+const NOT: AsmLine = Op(0x19);
+const SHL: AsmLine = Op(0x1b);
+const SHR: AsmLine = Op(0x1c);
+const CODESIZE: AsmLine = Op(0x38);
+const CODECOPY: AsmLine = Op(0x39);
+const EXTCODESIZE: AsmLine = Op(0x3b);
+const RETURNDATASIZE: AsmLine = Op(0x3d);
+const CHAINID: AsmLine = Op(0x46);
+const MLOAD: AsmLine = Op(0x51);
+const MSTORE: AsmLine = Op(0x52);
+const MSTORE8: AsmLine = Op(0x53);
+const JUMP: AsmLine = Op(0x56);
+const JUMPI: AsmLine = Op(0x57);
+const GAS: AsmLine = Op(0x5a);
 const JUMPDEST: u8 = 0x5b;
 const PUSH1: u8 = 0x60;
 const PUSH2: u8 = 0x61;
 const PUSH4: u8 = 0x63;
 const PUSH32: u8 = 0x7f;
-const DUP2: Line = Op(0x81);
-const SWAP1: Line = Op(0x90);
-const SWAP2: Line = Op(0x91);
-const CALL: Line = Op(0xf1);
-const RETURN: Line = Op(0xf3);
-const STATICCALL: Line = Op(0xfa);
+const DUP2: AsmLine = Op(0x81);
+const SWAP1: AsmLine = Op(0x90);
+const SWAP2: AsmLine = Op(0x91);
+const CALL: AsmLine = Op(0xf1);
+const RETURN: AsmLine = Op(0xf3);
+const STATICCALL: AsmLine = Op(0xfa);
 
 // The program's memory layout. The "position" of an argument is its offset in the code.
 /// The memory slot for temporary words, call results and the program's output.
-const SCRATCH: Line = Byte(0x00);
-const ACCOUNT: Line = Byte(0x20);
-const HASH: Line = Byte(0x40);
+const SCRATCH: AsmLine = Byte(0x00);
+const ACCOUNT: AsmLine = Byte(0x20);
+const HASH: AsmLine = Byte(0x40);
 /// The memory slot that holds the code offset of the signature to check.
-const SIGNATURE: Line = Byte(0x60);
+const SIGNATURE: AsmLine = Byte(0x60);
 /// The memory slot that holds the signature's length. While an ERC-6492 wrapper is being parsed, it holds the
 /// wrapper's length without the magic word.
-const SIGNATURE_LENGTH: Line = Byte(0x80);
+const SIGNATURE_LENGTH: AsmLine = Byte(0x80);
 /// The memory slot that holds the factory address, which is the first word of an ERC-6492 wrapper.
-const FACTORY: Line = Byte(0xa0);
+const FACTORY: AsmLine = Byte(0xa0);
 /// The memory slot that holds the code offset of the factory's call data. Initially it holds the wrapper's
 /// second word, which is the offset of that data within the wrapper.
-const MESSAGE: Line = Byte(0xc0);
+const MESSAGE: AsmLine = Byte(0xc0);
 /// The memory slot that holds the wrapper's third word: the offset of the inner signature.
-const INNER: Line = Byte(0xe0);
+const INNER: AsmLine = Byte(0xe0);
 /// The memory slot that holds the length of the factory's call data.
-const MESSAGE_LENGTH: Line = Word(0x100);
+const MESSAGE_LENGTH: AsmLine = Word(0x100);
 /// The memory slot that records how much gas was left before a call.
-const GAS_BEFORE: Line = Word(0x120);
+const GAS_BEFORE: AsmLine = Word(0x120);
 /// The start of the memory area for the `isValidSignature` call data: a right-aligned selector, followed by
 /// the other `ASKED_*` fields. The area is reused for ECRECOVER's input.
-const ASKED_SELECTOR: Line = Word(0x140);
-const ASKED: Line = Word(0x15c);
-const ASKED_HASH: Line = Word(0x160);
-const ASKED_OFFSET: Line = Word(0x180);
-const ASKED_LENGTH: Line = Word(0x1a0);
-const ASKED_SIGNATURE: Line = Word(0x1c0);
+const ASKED_SELECTOR: AsmLine = Word(0x140);
+const ASKED: AsmLine = Word(0x15c);
+const ASKED_HASH: AsmLine = Word(0x160);
+const ASKED_OFFSET: AsmLine = Word(0x180);
+const ASKED_LENGTH: AsmLine = Word(0x1a0);
+const ASKED_SIGNATURE: AsmLine = Word(0x1c0);
 /// The length of the `isValidSignature` call data that precedes the signature.
-const ASKED_HEAD_BYTES: Line = Byte(0x64);
+const ASKED_HEAD_BYTES: AsmLine = Byte(0x64);
 /// The memory address of ECRECOVER's input: hash, v, r and s, 32 bytes each.
-const RECOVER_INPUT: Line = ASKED_HASH;
-const RECOVER_V_LAST_BYTE: Line = Word(0x19f);
-const RECOVER_R: Line = ASKED_LENGTH;
-const RECOVER_INPUT_BYTES: Line = Byte(0x80);
-const ECRECOVER: Line = Byte(1);
+const RECOVER_INPUT: AsmLine = ASKED_HASH;
+const RECOVER_V_LAST_BYTE: AsmLine = Word(0x19f);
+const RECOVER_R: AsmLine = ASKED_LENGTH;
+const RECOVER_INPUT_BYTES: AsmLine = Byte(0x80);
+const ECRECOVER: AsmLine = Byte(1);
 
 /// The selector of `isValidSignature(bytes32,bytes)`. That function returns the same value, left-aligned, for
 /// a valid signature.
-const IS_VALID_SIGNATURE: Line = Four([0x16, 0x26, 0xba, 0x7e]);
+const IS_VALID_SIGNATURE: AsmLine = Four([0x16, 0x26, 0xba, 0x7e]);
 
 /// The right shift that gives the threshold for suspecting that a call ran out of gas: less than 1/2^4 of the
 /// initial gas is left. The EVM holds back 1/64 of the gas at each call, so even four nested calls that all
 /// run out leave less than that.
-const SCARCE_GAS_SHIFT: Line = Byte(4);
+const SCARCE_GAS_SHIFT: AsmLine = Byte(4);
 
 /// The amount of gas that is considered enough for any call: 2^23. No transaction may use more than twice
 /// that (EIP-7825).
-const PLENTY_OF_GAS: Line = Four([0x00, 0x80, 0x00, 0x00]);
+const PLENTY_OF_GAS: AsmLine = Four([0x00, 0x80, 0x00, 0x00]);
 
 /// The validator's assembly listing. The comments on the right show the stack, with its top last.
 #[rustfmt::skip]
-const LISTING: &[Line] = &[
+const LISTING: &[AsmLine] = &[
     // Load the account and the hash. The remaining bytes are the signature.
     Byte(64), PushLabel(Arguments, 0), ACCOUNT, CODECOPY,
     PushLabel(Arguments, 64), SIGNATURE, MSTORE,
@@ -267,15 +267,15 @@ const LISTING: &[Line] = &[
     ISZERO, PushLabel(Undecided, 0), JUMPI,
     Byte(31), RETURNDATASIZE, GT, SCRATCH, MLOAD, ACCOUNT, MLOAD, EQ, AND, PushLabel(Valid, 0), JUMPI,
 
-    At(Invalid), Byte(INVALID), PushLabel(Answer, 0), JUMP,
-    At(Undecided), Byte(UNDECIDED), PushLabel(Answer, 0), JUMP,
+    At(Invalid), Byte(INVALID), PushLabel(ReturnVerdict, 0), JUMP,
+    At(Undecided), Byte(UNDECIDED), PushLabel(ReturnVerdict, 0), JUMP,
     At(Valid), Byte(VALID),
-    At(Answer),                                                  // Stack: verdict
+    At(ReturnVerdict),                                                  // Stack: verdict
     SCRATCH, MSTORE8, CHAINID, Byte(1), MSTORE, Byte(33), SCRATCH, RETURN,
     End,
 ];
 
-const fn length(listing: &[Line]) -> usize {
+const fn length(listing: &[AsmLine]) -> usize {
     let mut length = 0;
     let mut index = 0;
     while index < listing.len() {
@@ -285,7 +285,7 @@ const fn length(listing: &[Line]) -> usize {
     length
 }
 
-const fn line_length(line: Line) -> usize {
+const fn line_length(line: AsmLine) -> usize {
     match line {
         Op(_) | At(_) => 1,
         Byte(_) => 2,
@@ -297,7 +297,7 @@ const fn line_length(line: Line) -> usize {
 }
 
 #[allow(clippy::cast_possible_truncation, reason = "a program of less than 64 KiB")]
-const fn label_offsets(listing: &[Line]) -> [u16; LABELS] {
+const fn label_offsets(listing: &[AsmLine]) -> [u16; LABELS] {
     let mut label_offsets = [0; LABELS];
     let mut at = 0;
     let mut index = 0;
@@ -313,7 +313,7 @@ const fn label_offsets(listing: &[Line]) -> [u16; LABELS] {
     label_offsets
 }
 
-const fn assemble<const N: usize>(listing: &[Line]) -> [u8; N] {
+const fn assemble<const N: usize>(listing: &[AsmLine]) -> [u8; N] {
     let label_offsets = label_offsets(listing);
     let mut code = [0; N];
     let mut at = 0;

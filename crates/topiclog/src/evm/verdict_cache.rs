@@ -46,9 +46,9 @@ impl VerdictKey {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CacheLookup {
     /// No verdict is cached.
-    Nothing,
+    Miss,
     /// A verdict is cached, but its block is recent enough to have been replaced by a reorganisation.
-    Young,
+    Unconfirmed,
     /// A final verdict is cached. The value is whether the signature is valid.
     Settled(bool),
 }
@@ -74,11 +74,11 @@ impl Default for VerdictCache {
 
 impl VerdictCache {
     /// Looks up a verdict without checking it against a block header.
-    pub fn recall(&mut self, key: VerdictKey) -> CacheLookup {
+    pub fn get(&mut self, key: VerdictKey) -> CacheLookup {
         match self.0.get(&key) {
-            None => CacheLookup::Nothing,
+            None => CacheLookup::Miss,
             Some(entry) if entry.is_settled => CacheLookup::Settled(entry.is_valid),
-            Some(_) => CacheLookup::Young,
+            Some(_) => CacheLookup::Unconfirmed,
         }
     }
 
@@ -131,14 +131,11 @@ mod tests {
         assert!(cache.0.is_empty());
         for number in 0..3 * VERDICTS_MAX {
             cache.put(key(number), HEADER, number.is_multiple_of(2), SETTLED_SECONDS);
-            assert_eq!(cache.recall(key(0)), CacheLookup::Settled(true));
+            assert_eq!(cache.get(key(0)), CacheLookup::Settled(true));
             assert!(cache.0.len() <= VERDICTS_MAX);
         }
-        assert_eq!(cache.recall(key(1)), CacheLookup::Nothing);
-        assert_eq!(
-            cache.recall(key(3 * VERDICTS_MAX - 1)),
-            CacheLookup::Settled(false)
-        );
+        assert_eq!(cache.get(key(1)), CacheLookup::Miss);
+        assert_eq!(cache.get(key(3 * VERDICTS_MAX - 1)), CacheLookup::Settled(false));
     }
 
     #[test]
@@ -146,9 +143,9 @@ mod tests {
         let mut cache = VerdictCache::default();
         cache.put(key(0), HEADER, true, 0);
         assert_eq!(cache.confirm(key(0), HEADER, SETTLED_SECONDS - 1), Some(true));
-        assert_eq!(cache.recall(key(0)), CacheLookup::Young);
+        assert_eq!(cache.get(key(0)), CacheLookup::Unconfirmed);
         assert_eq!(cache.confirm(key(0), HEADER, SETTLED_SECONDS), Some(true));
-        assert_eq!(cache.recall(key(0)), CacheLookup::Settled(true));
+        assert_eq!(cache.get(key(0)), CacheLookup::Settled(true));
     }
 
     #[test]
@@ -160,7 +157,7 @@ mod tests {
             ..HEADER
         };
         assert_eq!(cache.confirm(key(0), other, SETTLED_SECONDS), None);
-        assert_eq!(cache.recall(key(0)), CacheLookup::Nothing);
+        assert_eq!(cache.get(key(0)), CacheLookup::Miss);
     }
 
     #[test]

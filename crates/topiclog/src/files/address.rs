@@ -25,7 +25,7 @@ impl Digest {
     /// Extracts the digest from a request path of the form `/files/<digest>`. Returns `None` for any other
     /// path.
     #[must_use]
-    pub fn of_path(path: &str) -> Option<Self> {
+    pub fn from_path(path: &str) -> Option<Self> {
         Self::parse(path.strip_prefix(PATH)?.strip_prefix('/')?)
     }
 
@@ -65,8 +65,8 @@ impl BaseUrl {
     /// A proxy may have terminated TLS, so the result uses `https` unless the host is `localhost` or a
     /// loopback address.
     #[must_use]
-    pub fn of_request(url: &str) -> Option<Self> {
-        let origin = Origin::of(url).ok()?;
+    pub fn from_request_url(url: &str) -> Option<Self> {
+        let origin = Origin::from_url(url).ok()?;
         let scheme = if origin.is_loopback() {
             origin.scheme()
         } else {

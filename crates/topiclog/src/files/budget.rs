@@ -6,8 +6,8 @@ use conclave_sql::{Row, Sql, SqlError, Value};
 use serde_json::json;
 
 use crate::{
-    archive::catalog::integers,
-    budgets::{DAY_MS, ROW_KEPT_MS, charged, halvings},
+    archive::catalog::integer_params,
+    budgets::{DAY_MS, ROW_RETENTION_MS, charge_bucket, halving_count},
 };
 
 /// The table of upload budgets, with one row per caller. `earned_ms` is the time at which the caller's token
@@ -33,7 +33,7 @@ impl Budget {
     /// while the storage is nearly empty.
     pub(super) fn new(bytes_per_day: u64, filled_tenths: u64) -> Self {
         Self {
-            bytes_per_day: (bytes_per_day >> halvings(filled_tenths)).max(1),
+            bytes_per_day: (bytes_per_day >> halving_count(filled_tenths)).max(1),
         }
     }
 
@@ -49,12 +49,12 @@ impl Budget {
         let rows = sql.query("SELECT earned_ms FROM usage WHERE caller = ?", &[payer.into()])?;
         let bucket = TokenBucket::new(rows.first().map_or(Ok(0), |row| row.unsigned(0))?);
         // As long as the bucket is not empty, a file of any size is admitted.
-        let wait_ms = bucket.wait(DAY_MS - 1, now_ms);
+        let wait_ms = bucket.wait_time(DAY_MS - 1, now_ms);
         if wait_ms > 0 {
             return Ok(Err(wait_ms));
         }
         let cost_ms = bytes.max(CHARGED_BYTES_MIN) * DAY_MS / self.bytes_per_day;
-        let full_at_ms = charged(bucket, cost_ms, now_ms).full_at();
+        let full_at_ms = charge_bucket(bucket, cost_ms, now_ms).full_at();
         let values = [payer.into(), Value::integer(bytes)?, Value::integer(full_at_ms)?];
         sql.execute(WRITE, &values).map(Ok)
     }
@@ -62,8 +62,11 @@ impl Budget {
 
 /// Deletes the budgets of callers that have been idle for a week.
 pub(super) fn prune(sql: &impl Sql, now_ms: u64) -> Result<(), SqlError> {
-    let oldest_ms = now_ms.saturating_sub(ROW_KEPT_MS);
-    sql.execute("DELETE FROM usage WHERE earned_ms < ?", &integers([oldest_ms])?)
+    let oldest_ms = now_ms.saturating_sub(ROW_RETENTION_MS);
+    sql.execute(
+        "DELETE FROM usage WHERE earned_ms < ?",
+        &integer_params([oldest_ms])?,
+    )
 }
 
 /// Deletes the budget of `payer`.

@@ -4,13 +4,13 @@
 use bytes::Bytes;
 use prost::Message;
 
-/// The method that charges an upload to the caller's budget and authorises it. Takes a [`Create`] and returns
+/// The method that charges an upload to the caller's budget and authorises it. Takes a [`CreateUpload`] and returns
 /// a [`Ticket`].
 pub(crate) const CREATE: &str = "create";
-/// The method that redeems a ticket to start an upload. Takes a [`Begin`] and returns a [`Length`], or fails
+/// The method that redeems a ticket to start an upload. Takes a [`StartUpload`] and returns a [`Length`], or fails
 /// with ALREADY_EXISTS if the file is already stored.
-pub(crate) const BEGIN: &str = "begin";
-/// The method that stores one piece of an upload, which does not belong to a file yet. Takes a [`Put`] and
+pub(crate) const START: &str = "begin";
+/// The method that stores one piece of an upload, which does not belong to a file yet. Takes a [`PutPiece`] and
 /// returns a [`PieceName`].
 pub(crate) const PUT: &str = "put";
 /// The method that commits the uploaded [`Pieces`] as a file. The Worker must already have verified that they
@@ -29,7 +29,7 @@ pub(crate) const READ: &str = "read";
 pub(crate) const BUSY: &str = "file_transfers";
 
 #[derive(Message)]
-pub(crate) struct Create {
+pub(crate) struct CreateUpload {
     #[prost(bytes = "bytes", tag = "1")]
     pub(crate) digest: Bytes,
     #[prost(uint64, tag = "2")]
@@ -48,7 +48,7 @@ pub(crate) struct Ticket {
 }
 
 #[derive(Message)]
-pub(crate) struct Begin {
+pub(crate) struct StartUpload {
     #[prost(bytes = "bytes", tag = "1")]
     pub(crate) digest: Bytes,
     #[prost(string, tag = "2")]
@@ -65,7 +65,7 @@ pub(crate) struct Length {
 }
 
 #[derive(Message)]
-pub(crate) struct Put {
+pub(crate) struct PutPiece {
     #[prost(bytes = "bytes", tag = "1")]
     pub(crate) data: Bytes,
     /// The caller whose share of the object's memory is charged for the transfer, or empty to charge no one.
@@ -96,7 +96,7 @@ pub(crate) struct Range {
     pub(crate) start: u64,
     #[prost(uint64, tag = "3")]
     pub(crate) length: u64,
-    /// The caller whose share of the object's memory is charged for the transfer, as in [`Put`].
+    /// The caller whose share of the object's memory is charged for the transfer, as in [`PutPiece`].
     #[prost(string, tag = "4")]
     pub(crate) holder: String,
 }

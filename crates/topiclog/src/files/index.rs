@@ -11,7 +11,7 @@ use conclave_sql::{Sql, SqlError, Value};
 
 use crate::archive::{
     ABANDONED_MS,
-    catalog::{self, Segment, integers},
+    catalog::{self, Segment, integer_params},
     store::Location,
 };
 
@@ -71,16 +71,18 @@ impl<'a, S: Sql> FileIndex<'a, S> {
 
     /// Records a new piece as open, which means that it is deleted later unless it becomes part of a file.
     /// Call this before writing the piece.
-    pub(super) fn open(&self, location: Location, name: &str, bytes: u64) -> Result<(), SqlError> {
+    pub(super) fn open_piece(&self, location: Location, name: &str, bytes: u64) -> Result<(), SqlError> {
         self.sql.transaction(|| {
             let id = catalog::add(self.sql, location, name, bytes, self.now_ms + ABANDONED_MS)?;
-            self.sql
-                .execute("UPDATE segment SET is_open = 1 WHERE id = ?", &integers([id])?)
+            self.sql.execute(
+                "UPDATE segment SET is_open = 1 WHERE id = ?",
+                &integer_params([id])?,
+            )
         })
     }
 
     /// Closes those of the named pieces that are still open, and schedules them for immediate deletion.
-    pub(super) fn close(&self, names: &[String]) -> Result<(), SqlError> {
+    pub(super) fn close_pieces(&self, names: &[String]) -> Result<(), SqlError> {
         let statement = "UPDATE segment SET is_open = 0, due_ms = ? WHERE name = ? AND is_open";
         names.iter().try_for_each(|name| {
             self.sql
@@ -92,9 +94,9 @@ impl<'a, S: Sql> FileIndex<'a, S> {
     /// the file, keeps and renews that copy instead.
     pub(super) fn add(&self, digest: &[u8], names: &[String]) -> Result<(), AddError> {
         self.sql.transaction(|| {
-            if self.length_of(digest)?.is_some() {
+            if self.file_length(digest)?.is_some() {
                 self.renew(digest)?;
-                return Ok(self.close(names)?);
+                return Ok(self.close_pieces(names)?);
             }
             // Remove any copy of the file that has expired but has not been garbage collected yet.
             self.remove(digest)?;
@@ -117,7 +119,7 @@ impl<'a, S: Sql> FileIndex<'a, S> {
     }
 
     /// Returns the length of a file, or `None` if it does not exist or has expired.
-    pub(super) fn length_of(&self, digest: &[u8]) -> Result<Option<u64>, SqlError> {
+    pub(super) fn file_length(&self, digest: &[u8]) -> Result<Option<u64>, SqlError> {
         let statement = "SELECT length FROM file WHERE digest = ? AND (expires_ms IS NULL OR expires_ms > ?)";
         let rows = self
             .sql
@@ -137,7 +139,7 @@ impl<'a, S: Sql> FileIndex<'a, S> {
             .sql
             .query(&statement, &[digest.into(), Value::integer(offset)?])?;
         rows.first()
-            .map(|row| Ok((Segment::of(row)?, row.unsigned(5)?)))
+            .map(|row| Ok((Segment::from_row(row)?, row.unsigned(5)?)))
             .transpose()
     }
 
@@ -156,7 +158,9 @@ impl<'a, S: Sql> FileIndex<'a, S> {
     /// Removes up to `limit` files that have expired.
     pub(super) fn remove_expired(&self, limit: u64) -> Result<(), SqlError> {
         let statement = "SELECT digest FROM file WHERE expires_ms <= ? LIMIT ?";
-        let rows = self.sql.query(statement, &integers([self.now_ms, limit])?)?;
+        let rows = self
+            .sql
+            .query(statement, &integer_params([self.now_ms, limit])?)?;
         rows.iter()
             .try_for_each(|row| self.remove(&row.blob(0)?).map(drop))
     }
@@ -171,12 +175,12 @@ impl<'a, S: Sql> FileIndex<'a, S> {
 
     /// Returns one piece of file data that is due for deletion, and closes it so that no upload can commit
     /// it. If the caller fails to delete the piece, it becomes due again at `retry_ms`.
-    pub(super) fn take_due(&self, retry_ms: u64) -> Result<Option<Segment>, SqlError> {
+    pub(super) fn take_due_piece(&self, retry_ms: u64) -> Result<Option<Segment>, SqlError> {
         self.sql.transaction(|| {
             let due = catalog::take_due(self.sql, self.now_ms, retry_ms)?;
             if let Some(piece) = &due {
                 let statement = "UPDATE segment SET is_open = 0 WHERE id = ? AND is_open";
-                self.sql.execute(statement, &integers([piece.id])?)?;
+                self.sql.execute(statement, &integer_params([piece.id])?)?;
             }
             Ok(due)
         })

@@ -7,13 +7,13 @@
 //! - `backend::files`: the Worker's side, which hashes uploads and serves downloads. Start there;
 //! - `program`: the object's methods; `calls`: their messages;
 //! - `tickets`: the authorised uploads; `budget`: how much each caller may still upload;
-//! - `index`: maps files to their pieces; `cleaning`: deletes expired data;
+//! - `index`: maps files to their pieces; `garbage_collection`: deletes expired data;
 //! - `address`: the URLs at which files are served.
 
 mod address;
 mod budget;
 pub(crate) mod calls;
-mod cleaning;
+mod garbage_collection;
 mod index;
 pub(crate) mod program;
 mod tickets;
@@ -90,8 +90,8 @@ impl FileSettings {
 /// Returns the HTTP status for a rejected upload or download. 412 tells an uploader that the file is already
 /// stored (ATCH-025).
 #[must_use]
-pub const fn http_status(refusal: &Status) -> u16 {
-    match refusal.code {
+pub const fn http_status(rejection: &Status) -> u16 {
+    match rejection.code {
         Code::InvalidArgument | Code::Cancelled => 400,
         Code::PermissionDenied => 403,
         Code::NotFound => 404,

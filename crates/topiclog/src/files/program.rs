@@ -12,22 +12,22 @@ use serde_json::json;
 
 use super::{
     budget::{self, Budget},
-    calls::{self, Begin, Create, Length, PieceName, Pieces, Put, Range, Ticket},
-    cleaning::{Cleaning, Storage},
+    calls::{self, CreateUpload, Length, PieceName, Pieces, PutPiece, Range, StartUpload, Ticket},
+    garbage_collection::{GarbageCollector, Storage},
     index::{self, AddError, FileIndex},
     tickets,
 };
 use crate::{
     Configuration,
-    answer::{Encoded, decode_request},
     archive::{
         catalog::{self, Progress},
         store::Store,
     },
     budgets::MIB,
+    call_result::{EncodedResponse, decode_request},
     command::{Body, Command},
     platform::ObjectPlatform,
-    status::{busy, from_sql_error},
+    status::{busy_error, from_sql_error},
     storage::{self, Schema},
 };
 
@@ -62,49 +62,49 @@ pub(crate) struct Files<P> {
     configuration: Rc<Configuration>,
     store: Store<P>,
     transfers: Pool,
-    cleaning: Cleaning,
+    garbage_collector: GarbageCollector,
 }
 
 impl<P: ObjectPlatform> Files<P> {
     pub(crate) fn open(platform: P, configuration: Rc<Configuration>) -> Result<Self, Status> {
         storage::migrate(platform.sql(), &SCHEMA)?;
         let files = Self {
-            store: Store::of_files(platform.clone(), configuration.archive.volume_bytes),
+            store: Store::for_files(platform.clone(), configuration.archive.volume_bytes),
             platform,
             configuration,
             transfers: Pool::new(TRANSFER_BYTES_MAX),
-            cleaning: Cleaning::default(),
+            garbage_collector: GarbageCollector::default(),
         };
-        files.arm();
+        files.schedule_alarm();
         Ok(files)
     }
 
     /// Dispatches a call from the Worker to the method named `method`.
-    pub(crate) async fn handle(&self, method: &str, request: Bytes) -> Result<Encoded, Status> {
+    pub(crate) async fn handle(&self, method: &str, request: Bytes) -> Result<EncodedResponse, Status> {
         let response = match method {
             calls::FIND => return self.find(&decode_request(request)?),
             calls::READ => return self.read(&decode_request(request)?).await,
-            calls::CREATE => self.create(&decode_request(request)?),
-            calls::BEGIN => self.begin(&decode_request(request)?),
-            calls::PUT => self.put(decode_request(request)?).await,
-            calls::FINISH => self.finish(&decode_request(request)?),
-            calls::ABANDON => self.abandon(&decode_request(request)?),
+            calls::CREATE => self.create_upload(&decode_request(request)?),
+            calls::START => self.start_upload(&decode_request(request)?),
+            calls::PUT => self.put_piece(decode_request(request)?).await,
+            calls::FINISH => self.finish_upload(&decode_request(request)?),
+            calls::ABANDON => self.abandon_upload(&decode_request(request)?),
             _ => Err(Status::unimplemented(format!(
                 "the files object has no method {method:?}"
             ))),
         };
         if response.is_ok() {
-            self.arm();
+            self.schedule_alarm();
         }
         response
     }
 
     /// Runs an operator command.
-    pub(crate) fn operate(&self, command: &Command) -> Result<Body, Status> {
+    pub(crate) fn run_command(&self, command: &Command) -> Result<Body, Status> {
         let response = match command {
             Command::LargestCallers { .. } => budget::largest_callers(self.platform.sql()),
             Command::DeleteFile(digest) => {
-                let removed = self.index().remove(&digest.0).inspect(|_| self.arm());
+                let removed = self.index().remove(&digest.0).inspect(|_| self.schedule_alarm());
                 removed.map(|is_deleted| json!({ "deleted": u8::from(is_deleted) }))
             }
             Command::EraseUser { user, .. } => {
@@ -114,36 +114,36 @@ impl<P: ObjectPlatform> Files<P> {
                     tickets::erase(sql, payer.as_str()).and_then(|()| budget::erase(sql, payer.as_str()));
                 erased.map(|()| json!({}))
             }
-            _ => return Err(command.not_served()),
+            _ => return Err(command.unimplemented_error()),
         };
         response.map(Body::from).map_err(from_sql_error)
     }
 
-    pub(crate) async fn alarm(&self) {
-        self.cleaning.run(&self.storage()).await;
+    pub(crate) async fn on_alarm(&self) {
+        self.garbage_collector.run(&self.storage()).await;
     }
 
-    fn create(&self, upload: &Create) -> Result<Encoded, Status> {
+    fn create_upload(&self, upload: &CreateUpload) -> Result<EncodedResponse, Status> {
         // The charge is written before the ticket, so a crash loses either both or only the ticket.
         self.charge(&upload.payer, upload.length)?;
         let mut random = [0; 16];
-        self.platform.random(&mut random);
+        self.platform.fill_random(&mut random);
         let secret = hex::encode(random);
         tickets::issue(self.platform.sql(), &secret, upload, self.now_ms()).map_err(from_sql_error)?;
-        Ok(Encoded::of(&Ticket {
+        Ok(EncodedResponse::from_message(&Ticket {
             secret,
             lifetime_seconds: tickets::LIFETIME_SECONDS,
         }))
     }
 
-    fn begin(&self, request: &Begin) -> Result<Encoded, Status> {
+    fn start_upload(&self, request: &StartUpload) -> Result<EncodedResponse, Status> {
         let sql = self.platform.sql();
         let index = self.index();
         let digest = &request.digest[..];
         let allowed = tickets::find(sql, &request.secret, digest, self.now_ms())
             .map_err(from_sql_error)?
             .ok_or_else(|| Status::permission_denied("the upload was never created or has expired"))?;
-        let stored = index.length_of(digest).map_err(from_sql_error)?;
+        let stored = index.file_length(digest).map_err(from_sql_error)?;
         // The ticket's length must match the stored file's as well. Otherwise a caller could extend a large
         // file's expiry while being charged for a one-byte upload.
         if [request.length, stored]
@@ -167,31 +167,31 @@ impl<P: ObjectPlatform> Files<P> {
         .map_err(from_sql_error)?;
         match stored {
             Some(_) => Err(Status::already_exists("the file is already stored")),
-            None => Ok(Encoded::of(&Length {
+            None => Ok(EncodedResponse::from_message(&Length {
                 bytes: allowed.length,
             })),
         }
     }
 
-    async fn put(&self, Put { data, holder }: Put) -> Result<Encoded, Status> {
+    async fn put_piece(&self, PutPiece { data, holder }: PutPiece) -> Result<EncodedResponse, Status> {
         let bytes = data.len() as u64;
         let _memory = self.acquire(&holder, bytes)?;
-        let (location, name) = self.store.choose().await?;
+        let (location, name) = self.store.choose_location().await?;
         // Check the capacity for every piece. Tickets reserve no space, because an attacker could then fill
         // the storage without sending a byte.
-        self.check_room()?;
+        self.check_capacity()?;
         self.index()
-            .open(location, &name, bytes)
+            .open_piece(location, &name, bytes)
             .map_err(from_sql_error)?;
-        self.arm();
+        self.schedule_alarm();
         self.platform.sync().await?;
         self.store.put(location, &name, data).await?;
-        Ok(Encoded::of(&PieceName { name }))
+        Ok(EncodedResponse::from_message(&PieceName { name }))
     }
 
-    fn finish(&self, Pieces { digest, names }: &Pieces) -> Result<Encoded, Status> {
+    fn finish_upload(&self, Pieces { digest, names }: &Pieces) -> Result<EncodedResponse, Status> {
         match self.index().add(digest, names) {
-            Ok(()) => Ok(Encoded::of(&())),
+            Ok(()) => Ok(EncodedResponse::from_message(&())),
             Err(AddError::PieceIsGone) => Err(Status::aborted(
                 "the upload took more than an hour, or the deployment was restored during it",
             )),
@@ -199,19 +199,19 @@ impl<P: ObjectPlatform> Files<P> {
         }
     }
 
-    fn abandon(&self, pieces: &Pieces) -> Result<Encoded, Status> {
-        self.index().close(&pieces.names).map_err(from_sql_error)?;
-        Ok(Encoded::of(&()))
+    fn abandon_upload(&self, pieces: &Pieces) -> Result<EncodedResponse, Status> {
+        self.index().close_pieces(&pieces.names).map_err(from_sql_error)?;
+        Ok(EncodedResponse::from_message(&()))
     }
 
-    fn find(&self, range: &Range) -> Result<Encoded, Status> {
-        let length = self.index().length_of(&range.digest).map_err(from_sql_error)?;
-        Ok(Encoded::of(&Length {
+    fn find(&self, range: &Range) -> Result<EncodedResponse, Status> {
+        let length = self.index().file_length(&range.digest).map_err(from_sql_error)?;
+        Ok(EncodedResponse::from_message(&Length {
             bytes: length.ok_or_else(no_such_file)?,
         }))
     }
 
-    async fn read(&self, range: &Range) -> Result<Encoded, Status> {
+    async fn read(&self, range: &Range) -> Result<EncodedResponse, Status> {
         let found = self.index().piece_at(&range.digest, range.start);
         let (piece, start) = found.map_err(from_sql_error)?.ok_or_else(no_such_file)?;
         let length = range.length.min(piece.bytes - start);
@@ -221,23 +221,26 @@ impl<P: ObjectPlatform> Files<P> {
             .store
             .get(&[(piece.location, SegmentRange { name, start, length })])
             .await?;
-        Ok(Encoded::of_bytes(&parts[0]))
+        Ok(EncodedResponse::from_bytes(&parts[0]))
     }
 
     fn charge(&self, payer: &str, bytes: u64) -> Result<(), Status> {
-        let filled_tenths = self.check_room()?;
+        let filled_tenths = self.check_capacity()?;
         if payer.is_empty() {
             return Ok(());
         }
         let bytes_per_day = u64::from(self.configuration.files.budget_mib) * MIB;
-        Budget::new(self.configuration.limit_scale.count(bytes_per_day), filled_tenths)
-            .charge(self.platform.sql(), payer, bytes, self.now_ms())
-            .map_err(from_sql_error)?
-            .map_err(|delay_ms| rate_limited("file_storage", delay_ms))
+        Budget::new(
+            self.configuration.limit_scale.scale_count(bytes_per_day),
+            filled_tenths,
+        )
+        .charge(self.platform.sql(), payer, bytes, self.now_ms())
+        .map_err(from_sql_error)?
+        .map_err(|delay_ms| rate_limited("file_storage", delay_ms))
     }
 
     /// Returns how full the storage is, in tenths, or a rate limit error if it is completely full.
-    fn check_room(&self) -> Result<u64, Status> {
+    fn check_capacity(&self) -> Result<u64, Status> {
         match filled_tenths(self.platform.sql(), &self.configuration).map_err(from_sql_error)? {
             10.. => Err(rate_limited("file_capacity", FULL_DELAY_MS)),
             tenths => Ok(tenths),
@@ -249,12 +252,12 @@ impl<P: ObjectPlatform> Files<P> {
         let mut lease = self.transfers.lease(holder.as_ref(), self.platform.now_ns());
         match lease.try_resize(bytes, 0) {
             true => Ok(lease),
-            false => Err(busy(calls::BUSY)),
+            false => Err(busy_error(calls::BUSY)),
         }
     }
 
-    fn arm(&self) {
-        self.cleaning.arm(&self.storage());
+    fn schedule_alarm(&self) {
+        self.garbage_collector.schedule_alarm(&self.storage());
     }
 
     fn storage(&self) -> Storage<'_, P> {
@@ -287,7 +290,10 @@ fn filled_tenths(sql: &impl Sql, configuration: &Configuration) -> Result<u64, S
 /// Builds the `archive` field of the object's status report: the stored bytes, and any advice for the
 /// operator. Each advice message omits its subject ("cannot delete old files"), so that the object's name can
 /// be prepended.
-pub(crate) fn describe(sql: &impl Sql, configuration: &Configuration) -> Result<serde_json::Value, SqlError> {
+pub(crate) fn build_report(
+    sql: &impl Sql,
+    configuration: &Configuration,
+) -> Result<serde_json::Value, SqlError> {
     let progress = Progress::load(sql)?;
     let mut advice = Vec::new();
     if !progress.failure.is_empty() {

@@ -7,8 +7,8 @@
 
 use conclave_sql::{Sql, SqlError, Value};
 
-use super::calls::Create;
-use crate::archive::catalog::integers;
+use super::calls::CreateUpload;
+use crate::archive::catalog::integer_params;
 
 /// The table of upload tickets. `payer` is empty if no one was charged. Backups omit the rows.
 pub(super) const TABLE: &str = "CREATE TABLE ticket (
@@ -28,14 +28,19 @@ const LIFETIME_MS: u64 = LIFETIME_SECONDS as u64 * 1_000;
 
 /// The upload that a valid ticket authorises.
 #[derive(Debug)]
-pub(super) struct Allowed {
+pub(super) struct AuthorizedUpload {
     pub(super) length: u64,
     pub(super) payer: String,
     /// Whether an earlier `PUT` has already used the ticket, in which case another upload is charged again.
     pub(super) is_used: bool,
 }
 
-pub(super) fn issue(sql: &impl Sql, secret: &str, upload: &Create, now_ms: u64) -> Result<(), SqlError> {
+pub(super) fn issue(
+    sql: &impl Sql,
+    secret: &str,
+    upload: &CreateUpload,
+    now_ms: u64,
+) -> Result<(), SqlError> {
     let values = [
         secret.into(),
         Value::Blob(upload.digest.clone()),
@@ -54,7 +59,7 @@ pub(super) fn find(
     secret: &str,
     digest: &[u8],
     now_ms: u64,
-) -> Result<Option<Allowed>, SqlError> {
+) -> Result<Option<AuthorizedUpload>, SqlError> {
     let statement =
         "SELECT length, payer, is_used FROM ticket WHERE secret = ? AND digest = ? AND expires_ms > ?";
     let rows = sql.query(
@@ -62,7 +67,7 @@ pub(super) fn find(
         &[secret.into(), digest.into(), Value::integer(now_ms)?],
     )?;
     let Some(row) = rows.first() else { return Ok(None) };
-    Ok(Some(Allowed {
+    Ok(Some(AuthorizedUpload {
         length: row.unsigned(0)?,
         payer: row.text(1)?.to_owned(),
         is_used: row.unsigned(2)? != 0,
@@ -83,7 +88,10 @@ pub(super) fn next_due_ms(sql: &impl Sql) -> Result<Option<u64>, SqlError> {
 }
 
 pub(super) fn prune(sql: &impl Sql, now_ms: u64) -> Result<(), SqlError> {
-    sql.execute("DELETE FROM ticket WHERE expires_ms <= ?", &integers([now_ms])?)
+    sql.execute(
+        "DELETE FROM ticket WHERE expires_ms <= ?",
+        &integer_params([now_ms])?,
+    )
 }
 
 /// Deletes the tickets that `payer` has paid for.

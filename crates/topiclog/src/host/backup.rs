@@ -15,11 +15,11 @@ use sha2::{Digest as _, Sha256};
 use super::{
     Host,
     job::{Job, Phase},
-    pages::{self, PAGE_ROWS, Room},
+    pages::{self, PAGE_ROWS, PageCapacity},
     snapshot, tables,
 };
 use crate::{
-    command::{Body, invalid},
+    command::{Body, invalid_field},
     platform::ObjectPlatform,
     status::from_sql_error,
 };
@@ -38,7 +38,7 @@ impl<P: ObjectPlatform> Host<P> {
     /// Takes a snapshot for the backup `id`, and pauses the object's program (the logic that serves its
     /// calls). Replaces any earlier backup, which may have been abandoned.
     pub(super) fn pause(&self, id: &str, shards: u32) -> Result<(), Status> {
-        let running = self.running()?;
+        let running = self.ensure_running()?;
         let sql = self.platform.sql();
         self.job()?.check_no_reshard()?;
         if self.job()?.id != id {
@@ -48,8 +48,8 @@ impl<P: ObjectPlatform> Host<P> {
                 source: tables::schema_hash(sql).map_err(from_sql_error)?,
                 ..Job::default()
             };
-            self.advance(job, &|| {
-                snapshot::discard(sql).and_then(|()| snapshot::take(sql, tables::copied(sql)?))
+            self.commit_job(job, &|| {
+                snapshot::discard(sql).and_then(|()| snapshot::take(sql, tables::backed_up_names(sql)?))
             })?;
             running.gate.pause(pause_ms_max(shards));
         }
@@ -59,14 +59,14 @@ impl<P: ObjectPlatform> Host<P> {
     /// Lets the object serve calls again after its pause for the backup `id`. Fails if a restart or the
     /// timeout ended the pause early, which invalidates the snapshot.
     pub(super) fn resume(&self, id: &str) -> Result<(), Status> {
-        let job = self.backup_of(id)?;
+        let job = self.backup_job(id)?;
         if job.phase == Phase::Paused {
-            if !self.running()?.gate.resume() {
+            if !self.ensure_running()?.gate.resume() {
                 return Err(Status::unavailable(
                     "the pause ended before all objects had taken their snapshots",
                 ));
             }
-            self.advance(
+            self.commit_job(
                 Job {
                     phase: Phase::Readable,
                     ..job
@@ -80,22 +80,22 @@ impl<P: ObjectPlatform> Host<P> {
     /// Reads one page of the backup's snapshot, and returns it with its checksum and the cursor for the next
     /// page.
     pub(super) async fn read_page(&self, id: &str, cursor: &[u8]) -> Result<Body, Status> {
-        let job = self.backup_of(id)?;
+        let job = self.backup_job(id)?;
         let sql = self.platform.sql();
         if job.phase != Phase::Readable {
-            return Err(no_backup());
+            return Err(backup_expired_error());
         }
         if tables::schema_hash(sql).map_err(from_sql_error)? != job.source {
             return Err(Status::aborted(
                 "an upgrade changed the tables during the backup; start it again",
             ));
         }
-        let mut cursor = BackupCursor::decode(cursor).map_err(|error| invalid("cursor", &error))?;
-        let names = tables::copied(sql).map_err(from_sql_error)?;
+        let mut cursor = BackupCursor::decode(cursor).map_err(|error| invalid_field("cursor", &error))?;
+        let names = tables::backed_up_names(sql).map_err(from_sql_error)?;
         let mut page = BackupPage {
             backup: job.id,
             object: self.name.to_string(),
-            ..pages::read(sql, names, &mut cursor, Room::new(PAGE_ROWS)).map_err(from_sql_error)?
+            ..pages::read(sql, names, &mut cursor, PageCapacity::new(PAGE_ROWS)).map_err(from_sql_error)?
         };
         self.add_segment(&mut page, &mut cursor).await?;
         let data = page.encode_to_vec();
@@ -123,7 +123,7 @@ impl<P: ObjectPlatform> Host<P> {
         if let Some(running) = &*self.running.borrow() {
             running.gate.resume();
         }
-        self.advance(
+        self.commit_job(
             Job {
                 phase: Phase::Over,
                 ..job
@@ -132,16 +132,16 @@ impl<P: ObjectPlatform> Host<P> {
         )
     }
 
-    fn backup_of(&self, id: &str) -> Result<Job, Status> {
+    fn backup_job(&self, id: &str) -> Result<Job, Status> {
         let job = self.job()?;
         match job.is_backup() && job.id == id {
             true => Ok(job),
-            false => Err(no_backup()),
+            false => Err(backup_expired_error()),
         }
     }
 }
 
-fn no_backup() -> Status {
+fn backup_expired_error() -> Status {
     Status::aborted("the backup has expired, or another backup or a restore has replaced it")
 }
 

@@ -12,9 +12,9 @@ use conclave_proto::conclave::internal::v1::backup_page::Rows;
 use conclave_sql::{Sql, SqlError};
 
 use super::{
-    pages::{self, Room},
-    snapshot::shadow,
-    tables::{Table, list, quote},
+    pages::{self, PageCapacity},
+    snapshot::shadow_table_name,
+    tables::{Table, column_list, quote},
 };
 
 /// One page of the change log.
@@ -32,16 +32,20 @@ pub(super) struct Changes {
 pub(super) struct ChangeLog<'a, S> {
     sql: &'a S,
     tables: Vec<Table>,
-    page_room: Room,
+    page_capacity: PageCapacity,
 }
 
 impl<'a, S: Sql> ChangeLog<'a, S> {
-    pub(super) fn open(sql: &'a S, names: Vec<String>, page_room: Room) -> Result<Self, SqlError> {
+    pub(super) fn open(
+        sql: &'a S,
+        names: Vec<String>,
+        page_capacity: PageCapacity,
+    ) -> Result<Self, SqlError> {
         let tables = names.into_iter().map(|name| Table::describe(sql, name));
         Ok(Self {
             sql,
             tables: tables.collect::<Result<_, _>>()?,
-            page_room,
+            page_capacity,
         })
     }
 
@@ -49,16 +53,16 @@ impl<'a, S: Sql> ChangeLog<'a, S> {
     /// acknowledged. If there are none, claims the next batch first. An empty page means that the log is
     /// exhausted.
     pub(super) fn page(&self) -> Result<Changes, SqlError> {
-        if self.count_marks("_existed = 2")? == 0 {
-            self.claim()?;
+        if self.count_entries("_existed = 2")? == 0 {
+            self.claim_page()?;
         }
         let mut changes = Changes::default();
         for table in &self.tables {
             let name = quote(&table.name);
-            let shadow = shadow(table);
-            let columns = list("live.", &table.columns);
-            let key = list("mark.", table.key());
-            let same_key = same_key(table);
+            let shadow = shadow_table_name(table);
+            let columns = column_list("live.", &table.columns);
+            let key = column_list("mark.", table.key());
+            let same_key = same_key_condition(table);
             let present = format!(
                 "SELECT {columns} FROM {shadow} AS mark CROSS JOIN {name} AS live ON {same_key} WHERE _existed = 2"
             );
@@ -83,7 +87,7 @@ impl<'a, S: Sql> ChangeLog<'a, S> {
     /// transaction.
     pub(super) fn acknowledge(&self) -> Result<(), SqlError> {
         self.tables.iter().try_for_each(|table| {
-            let statement = format!("DELETE FROM {} WHERE _existed = 2", shadow(table));
+            let statement = format!("DELETE FROM {} WHERE _existed = 2", shadow_table_name(table));
             self.sql.execute(&statement, &[])
         })
     }
@@ -91,64 +95,67 @@ impl<'a, S: Sql> ChangeLog<'a, S> {
     /// Returns whether the log entries that no page has claimed yet fit in one page with space to spare.
     /// Reads at most one page's worth of them.
     pub(super) fn fits_one_page(&self) -> Result<bool, SqlError> {
-        let mut room = self.page_room;
+        let mut capacity = self.page_capacity;
         for table in &self.tables {
-            self.fit(table, &mut room)?;
+            self.count_fitting(table, &mut capacity)?;
         }
-        Ok(!room.is_full())
+        Ok(!capacity.is_full())
     }
 
     /// Counts the log entries that no page has claimed yet. This scans all of them.
     pub(super) fn count(&self) -> Result<u64, SqlError> {
-        self.count_marks("_existed < 2")
+        self.count_entries("_existed < 2")
     }
 
-    fn count_marks(&self, condition: &str) -> Result<u64, SqlError> {
+    fn count_entries(&self, condition: &str) -> Result<u64, SqlError> {
         let counts = self.tables.iter().map(|table| {
-            let statement = format!("SELECT count(*) FROM {} WHERE {condition}", shadow(table));
+            let statement = format!(
+                "SELECT count(*) FROM {} WHERE {condition}",
+                shadow_table_name(table)
+            );
             let rows = self.sql.query(&statement, &[])?;
             rows.first().map_or(Ok(0), |row| row.unsigned(0))
         });
         counts.sum()
     }
 
-    fn claim(&self) -> Result<(), SqlError> {
-        let mut room = self.page_room;
+    fn claim_page(&self) -> Result<(), SqlError> {
+        let mut capacity = self.page_capacity;
         self.sql.transaction(|| {
             for table in &self.tables {
-                let shadow = shadow(table);
-                let key = list("", table.key());
+                let shadow = shadow_table_name(table);
+                let key = column_list("", table.key());
                 let statement = format!(
                     "UPDATE {shadow} SET _existed = 2 WHERE (_existed, {key}) IN \
                      (SELECT _existed, {key} FROM {shadow} WHERE _existed < 2 ORDER BY _existed, {key} LIMIT ?)"
                 );
-                self.sql.execute(&statement, &[self.fit(table, &mut room)?.into()])?;
+                self.sql.execute(&statement, &[self.count_fitting(table, &mut capacity)?.into()])?;
             }
             Ok(())
         })
     }
 
-    /// Returns how many of the table's unclaimed log entries fit in `room`, and deducts them from it. The old
+    /// Returns how many of the table's unclaimed log entries fit in `capacity`, and deducts them from it. The old
     /// row stored in an entry also counts, because claiming the entry rewrites it.
-    fn fit(&self, table: &Table, room: &mut Room) -> Result<u32, SqlError> {
+    fn count_fitting(&self, table: &Table, capacity: &mut PageCapacity) -> Result<u32, SqlError> {
         let statement = format!(
             "SELECT max({old}, {new}) FROM {shadow} AS mark LEFT JOIN {name} AS live ON {same_key} \
              WHERE _existed < 2 ORDER BY _existed, {key} LIMIT ?",
-            old = table.row_bytes("mark."),
-            new = table.row_bytes("live."),
-            shadow = shadow(table),
+            old = table.row_size_expression("mark."),
+            new = table.row_size_expression("live."),
+            shadow = shadow_table_name(table),
             name = quote(&table.name),
-            same_key = same_key(table),
-            key = list("mark.", table.key()),
+            same_key = same_key_condition(table),
+            key = column_list("mark.", table.key()),
         );
-        room.take(&self.sql.query(&statement, &[room.rows().into()])?, 0)
+        capacity.reserve(&self.sql.query(&statement, &[capacity.rows().into()])?, 0)
     }
 }
 
-fn same_key(table: &Table) -> String {
+fn same_key_condition(table: &Table) -> String {
     format!(
         "({}) = ({})",
-        list("live.", table.key()),
-        list("mark.", table.key())
+        column_list("live.", table.key()),
+        column_list("mark.", table.key())
     )
 }

@@ -17,7 +17,7 @@ use futures_util::future::{Either, FutureExt as _, Shared, select};
 
 use conclave_limits::Pool;
 
-use crate::platform::{CallError, ObjectName, ObjectPlatform, Platform, Post, SocketId};
+use crate::platform::{CallError, ObjectName, ObjectPlatform, Platform, PushRequest, SocketId};
 
 /// The maximum total size of the requests that can queue up during one pause, in bytes.
 const WAITING_BYTES_MAX: usize = 16 << 20;
@@ -117,13 +117,13 @@ impl<P: ObjectPlatform> Gate<P> {
             self.wait_while_paused().await;
             output
         });
-        self.unless_stopped(gated)
+        self.run_unless_stopped(gated)
             .await
             .ok_or_else(|| Status::unavailable("the operator stopped the object; the call may have run"))
     }
 
     /// Runs `work` to completion, or cancels it and returns `None` as soon as the program is stopped.
-    pub(super) async fn unless_stopped<T>(&self, work: impl Future<Output = T> + Unpin) -> Option<T> {
+    pub(super) async fn run_unless_stopped<T>(&self, work: impl Future<Output = T> + Unpin) -> Option<T> {
         match select(Signal::listen(&self.state.running)?, work).await {
             Either::Left(_) => None,
             Either::Right((output, _)) => Some(output),
@@ -142,15 +142,15 @@ impl<P: ObjectPlatform> Gate<P> {
 }
 
 impl<P: ObjectPlatform> Platform for Gate<P> {
-    type Passed = P::Passed;
+    type EncodedBody = P::EncodedBody;
     type Upstream = P::Upstream;
 
     fn now_ns(&self) -> u64 {
         self.platform.now_ns()
     }
 
-    fn random(&self, bytes: &mut [u8]) {
-        self.platform.random(bytes);
+    fn fill_random(&self, bytes: &mut [u8]) {
+        self.platform.fill_random(bytes);
     }
 
     async fn call(
@@ -176,7 +176,7 @@ impl<P: ObjectPlatform> Platform for Gate<P> {
         let gate = self.clone();
         let task = task.boxed_local();
         self.platform.spawn(async move {
-            gate.unless_stopped(task).await;
+            gate.run_unless_stopped(task).await;
         });
     }
 }
@@ -211,7 +211,7 @@ impl<P: ObjectPlatform> ObjectPlatform for Gate<P> {
         self.platform.set_alarm(at_ms);
     }
 
-    async fn post(&self, post: Post, deadline_ms: u32) -> Option<u16> {
+    async fn post(&self, post: PushRequest, deadline_ms: u32) -> Option<u16> {
         self.wait_while_paused().await;
         self.platform.post(post, deadline_ms).await
     }
@@ -238,8 +238,8 @@ impl<P: ObjectPlatform> ObjectPlatform for Gate<P> {
         self.platform.sockets()
     }
 
-    fn attach(&self, socket: SocketId, attachment: Option<&[u8]>) {
-        self.platform.attach(socket, attachment);
+    fn set_attachment(&self, socket: SocketId, attachment: Option<&[u8]>) {
+        self.platform.set_attachment(socket, attachment);
     }
 
     fn attachment(&self, socket: SocketId) -> Option<Vec<u8>> {

@@ -5,7 +5,7 @@ use conclave_sql::{Sql, SqlError};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    command::HighWater,
+    command::HighWaterMarks,
     reshard::{self, Plan, Reshard, Stage},
     shard::Access,
 };
@@ -46,7 +46,7 @@ pub(super) struct Job {
     /// a restore, the id of the backup being restored.
     pub(super) source: String,
     /// The time at which the object stops waiting for the operator's command, and finishes or aborts the
-    /// backup, restore or reshard itself, in milliseconds since the Unix epoch. `Host::advance` renews this
+    /// backup, restore or reshard itself, in milliseconds since the Unix epoch. `Host::commit_job` renews this
     /// lease.
     pub(super) expires_ms: u64,
     /// The number of pages restored so far.
@@ -54,27 +54,27 @@ pub(super) struct Job {
     /// For a restore, the highest sequence id and shard count that were in use before it. All zero for other
     /// jobs, and once the restore has ended.
     #[serde(default)]
-    pub(super) high_water: HighWater,
+    pub(super) high_water: HighWaterMarks,
     /// For a restore, the shard count of the backup being restored.
     pub(super) shard_count: u32,
 }
 
 impl Job {
-    pub(super) fn over(id: &str) -> Self {
+    pub(super) fn finished(id: &str) -> Self {
         Self {
             id: id.to_owned(),
             ..Self::default()
         }
     }
 
-    pub(super) fn of_reshard(plan: &Plan, stage: Stage) -> Self {
+    pub(super) fn for_reshard(plan: &Plan, stage: Stage) -> Self {
         let phase = Phase::Resharding(Reshard {
             plan: plan.clone(),
             stage,
         });
         Self {
             phase,
-            ..Self::over(&plan.id)
+            ..Self::finished(&plan.id)
         }
     }
 
@@ -84,11 +84,11 @@ impl Job {
         let Some(row) = rows.first() else {
             return Ok(Self::default());
         };
-        serde_json::from_slice(&row.blob(0)?).map_err(|_| not_a_job())
+        serde_json::from_slice(&row.blob(0)?).map_err(|_| invalid_job_error())
     }
 
     pub(super) fn store(&self, sql: &impl Sql) -> Result<(), SqlError> {
-        let encoded = serde_json::to_vec(self).map_err(|_| not_a_job())?;
+        let encoded = serde_json::to_vec(self).map_err(|_| invalid_job_error())?;
         sql.execute(
             "INSERT OR REPLACE INTO maintenance (id, job) VALUES (1, ?)",
             &[encoded.into()],
@@ -120,8 +120,9 @@ impl Job {
     }
 
     /// Returns whether a reshard is copying this shard's rows while it continues to serve.
-    pub(super) fn is_copied(&self) -> bool {
-        self.reshard().is_some_and(|reshard| reshard.stage.is_copied())
+    pub(super) fn is_being_copied(&self) -> bool {
+        self.reshard()
+            .is_some_and(|reshard| reshard.stage.is_being_copied())
     }
 
     /// Returns whether a reshard has restricted the object to serving reads.
@@ -133,8 +134,8 @@ impl Job {
     pub(super) fn access(&self) -> Access {
         if self.is_frozen() {
             Access::Frozen
-        } else if self.is_copied() {
-            Access::Copied
+        } else if self.is_being_copied() {
+            Access::Copying
         } else {
             Access::Full
         }
@@ -144,12 +145,12 @@ impl Job {
     /// could then never finish it.
     pub(super) fn check_no_reshard(&self) -> Result<(), Status> {
         self.reshard().map_or(Ok(()), |reshard| {
-            Err(reshard::unfinished(&reshard.plan, &reshard.stage))
+            Err(reshard::unfinished_error(&reshard.plan, &reshard.stage))
         })
     }
 }
 
-fn not_a_job() -> SqlError {
+fn invalid_job_error() -> SqlError {
     SqlError::Shape {
         column: 0,
         expected: "the progress of a backup, restore or reshard",

@@ -6,7 +6,7 @@ use conclave_grpc_web::Status;
 
 use super::Host;
 use crate::{
-    answer,
+    call_result,
     command::Body,
     deployment_record,
     platform::{ObjectName, ObjectPlatform, Platform},
@@ -37,8 +37,8 @@ impl Layout {
     /// Other calls learn the count from *moved* (wrong shard count) errors, but operator commands cannot,
     /// because they also run on stopped objects.
     pub(crate) async fn fetch(platform: &impl Platform) -> Result<Self, Status> {
-        let answer = platform.call(ObjectName::Shard(0), LAYOUT_METHOD, Vec::new(), DEADLINE_MS);
-        answer::decode_message(answer::decode(answer.await?).result?)
+        let response = platform.call(ObjectName::Shard(0), LAYOUT_METHOD, Vec::new(), DEADLINE_MS);
+        call_result::decode_message(call_result::decode(response.await?).result?)
     }
 
     pub(crate) fn reshard(&self) -> Result<Option<Reshard>, Status> {
@@ -48,9 +48,9 @@ impl Layout {
 
     /// Returns the layout unchanged, or an error if a reshard is in progress. Used by commands that cannot
     /// run during a reshard.
-    pub(crate) fn without_reshard(self) -> Result<Self, Status> {
+    pub(crate) fn check_no_reshard(self) -> Result<Self, Status> {
         self.reshard()?.map_or(Ok(self), |reshard| {
-            Err(reshard::unfinished(&reshard.plan, &reshard.stage))
+            Err(reshard::unfinished_error(&reshard.plan, &reshard.stage))
         })
     }
 }

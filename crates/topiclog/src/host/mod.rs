@@ -6,21 +6,21 @@
 //! - `job`: the persisted progress of those operations; `takeover`: finishes or aborts a job whose operator
 //!   command has died;
 //! - `layout`: the shard count that they work with;
-//! - `segments`: copies a shard's archive; `pieces`: reassembles a page that arrives in several requests;
-//! - `copying`: sends a shard's rows to its children in a reshard; `changes`: the log of rows that must be
+//! - `segments`: copies a shard's archive; `page_assembler`: reassembles a page that arrives in several requests;
+//! - `reshard_copy`: sends a shard's rows to its children in a reshard; `changes`: the log of rows that must be
 //!   sent again;
 //! - `gate`: pauses and stops the program;
 //! - `snapshot`, `pages`, `tables`: copy any database page by page while it is in use.
 
 mod backup;
 mod changes;
-mod copying;
 mod gate;
 mod job;
 mod layout;
+mod page_assembler;
 mod pages;
-mod pieces;
 mod reshard;
+mod reshard_copy;
 mod restore;
 mod segments;
 mod snapshot;
@@ -37,15 +37,15 @@ use serde_json::json;
 
 use crate::{
     Configuration, Sequencer, Shard,
-    answer::{Answered, Encoded},
     archive::{report, store::Store, volume},
+    call_result::{CallResult, EncodedResponse},
     command::{Body, Command, Step},
     dispatcher::DispatcherObject,
     files::{self, program::Files},
-    moved,
     platform::{ObjectName, ObjectPlatform, SocketId},
+    redirect,
     reshard::Stage,
-    shard::refuse_message,
+    shard::send_failure,
     status::from_sql_error,
     storage,
 };
@@ -53,9 +53,9 @@ pub use backup::{SNAPSHOT_LIFETIME_MS, pause_ms_max};
 use gate::Gate;
 use job::Job;
 pub(crate) use layout::Layout;
+use page_assembler::PageAssembler;
 pub(crate) use pages::PAGE_ROWS;
-use pieces::Pieces;
-pub use takeover::{FINISH_AFTER_MS, GIVE_UP_AFTER_MS};
+pub use takeover::{ABORT_AFTER_MS, FINISH_AFTER_MS};
 
 /// The request handler of an opened Registry. Takes a method name and an encoded request, and returns the
 /// encoded response.
@@ -68,7 +68,7 @@ pub type OpenRegistry<P> = fn(&P) -> Result<RegistryProgram, Status>;
 /// Returns the error that [`OpenRegistry`] fails with when the deployment has lost its data. The Worker then
 /// rejects every publish with the same error.
 #[must_use]
-pub fn data_lost() -> Status {
+pub fn data_lost_error() -> Status {
     Status::unavailable("the deployment has no data and is waiting for a restore")
 }
 
@@ -81,7 +81,7 @@ enum Program<P: ObjectPlatform> {
     Files(Box<Files<P>>),
 }
 
-struct Running<P: ObjectPlatform> {
+struct RunningProgram<P: ObjectPlatform> {
     program: Program<Gate<P>>,
     gate: Gate<P>,
 }
@@ -97,8 +97,8 @@ pub struct Host<P: ObjectPlatform> {
     archive: Option<Store<P>>,
     /// The cached copy of the persisted backup, restore or reshard job, or `None` until it has been loaded.
     job: RefCell<Option<Job>>,
-    pieces: RefCell<Pieces>,
-    running: RefCell<Option<Rc<Running<P>>>>,
+    page_assembler: RefCell<PageAssembler>,
+    running: RefCell<Option<Rc<RunningProgram<P>>>>,
 }
 
 impl<P: ObjectPlatform> Host<P> {
@@ -116,7 +116,7 @@ impl<P: ObjectPlatform> Host<P> {
                 index,
                 configuration.archive.volume_bytes,
             )),
-            ObjectName::Files => Some(Store::of_files(
+            ObjectName::Files => Some(Store::for_files(
                 platform.clone(),
                 configuration.archive.volume_bytes,
             )),
@@ -129,7 +129,7 @@ impl<P: ObjectPlatform> Host<P> {
             configuration,
             open_registry,
             job: RefCell::default(),
-            pieces: RefCell::default(),
+            page_assembler: RefCell::default(),
             running: RefCell::default(),
         }
     }
@@ -139,21 +139,21 @@ impl<P: ObjectPlatform> Host<P> {
     /// # Errors
     /// Fails if the storage cannot be opened, or if a restore or reshard has stopped the program.
     pub fn open(&self) -> Result<(), Status> {
-        self.running().map(drop)
+        self.ensure_running().map(drop)
     }
 
     /// Handles a call that arrives through [`crate::platform::Platform::call`].
-    pub async fn call(&self, method: &str, request: Bytes) -> Answered<Encoded> {
-        let answered = self.dispatch(method, request).await;
-        answered.unwrap_or_else(|status| Err(status).into())
+    pub async fn call(&self, method: &str, request: Bytes) -> CallResult<EncodedResponse> {
+        let call_result = self.dispatch(method, request).await;
+        call_result.unwrap_or_else(|status| Err(status).into())
     }
 
     /// Registers a newly accepted message stream.
-    pub fn opened(&self, socket: SocketId) {
-        if let Ok(running) = self.running()
+    pub fn on_socket_open(&self, socket: SocketId) {
+        if let Ok(running) = self.ensure_running()
             && let Program::Shard(shard) = &running.program
         {
-            shard.opened(socket);
+            shard.on_socket_open(socket);
         }
     }
 
@@ -162,34 +162,34 @@ impl<P: ObjectPlatform> Host<P> {
     ///
     /// A publish can take a long time, so the platform must not wait for one message to be handled before
     /// delivering the next.
-    pub async fn message(&self, socket: SocketId, message: Bytes) -> Option<Status> {
-        let running = self.running();
-        if let Err(refusal) = &running
-            && moved::count_in(refusal).is_some()
+    pub async fn on_message(&self, socket: SocketId, message: Bytes) -> Option<Status> {
+        let running = self.ensure_running();
+        if let Err(rejection) = &running
+            && redirect::shard_count_from_status(rejection).is_some()
         {
-            refuse_message(&self.platform, socket, refusal.clone());
+            send_failure(&self.platform, socket, rejection.clone());
             return None;
         }
         if let Ok(running) = running
             && let Program::Shard(shard) = &running.program
         {
             let bytes = message.len();
-            let work = pin!(Rc::clone(shard).message(socket, message));
+            let work = pin!(Rc::clone(shard).on_message(socket, message));
             if let Ok(failure) = running.gate.serve(bytes, work).await {
                 return failure;
             }
         }
-        self.closed(socket);
+        self.on_socket_close(socket);
         self.platform.close(socket, "the shard is not available");
         None
     }
 
     /// Removes a stream that has ended.
-    pub fn closed(&self, socket: SocketId) {
+    pub fn on_socket_close(&self, socket: SocketId) {
         if let Some(running) = &*self.running.borrow()
             && let Program::Shard(shard) = &running.program
         {
-            shard.closed(socket);
+            shard.on_socket_close(socket);
         }
     }
 
@@ -199,43 +199,46 @@ impl<P: ObjectPlatform> Host<P> {
     /// Fails if the storage cannot be opened, or if another object fails during a restore or reshard that
     /// this object has taken over from the operator's command. The platform should log the error and retry
     /// the alarm.
-    pub async fn alarm(&self) -> Result<(), Status> {
+    pub async fn on_alarm(&self) -> Result<(), Status> {
         // Run both concurrently, so that an object that fails during a takeover cannot delay the program's
         // own work.
-        let (takeover, program) = join(self.take_over_if_due(), self.program_alarm()).await;
+        let (takeover, program) = join(self.take_over_if_due(), self.run_program_alarm()).await;
         program.and(takeover)
     }
 
-    async fn program_alarm(&self) -> Result<(), Status> {
+    async fn run_program_alarm(&self) -> Result<(), Status> {
         // A shard that is frozen for a reshard must not compact its archive, because its children will need
         // its current segments.
         if self.job()?.is_stopped() || self.job()?.is_frozen() {
             return Ok(());
         }
-        let running = self.running()?;
+        let running = self.ensure_running()?;
         if let Program::Shard(shard) = &running.program {
-            running.gate.unless_stopped(pin!(Rc::clone(shard).alarm())).await;
+            running
+                .gate
+                .run_unless_stopped(pin!(Rc::clone(shard).on_alarm()))
+                .await;
         }
         if let Program::Dispatcher(dispatcher) = &running.program {
-            dispatcher.alarm()?;
+            dispatcher.on_alarm()?;
         }
         if let Program::Files(files) = &running.program {
-            running.gate.unless_stopped(pin!(files.alarm())).await;
+            running.gate.run_unless_stopped(pin!(files.on_alarm())).await;
         }
         Ok(())
     }
 
     /// Handles the host's own methods (layout, inspect, backup, restore and reshard), and forwards all others
     /// to the program.
-    async fn dispatch(&self, method: &str, request: Bytes) -> Result<Answered<Encoded>, Status> {
+    async fn dispatch(&self, method: &str, request: Bytes) -> Result<CallResult<EncodedResponse>, Status> {
         // Expected: storing the shortened job lease may fail. This call can still be served, and the next
         // call retries the write.
-        let _ = self.limit_lease();
+        let _ = self.clamp_lease();
         if method == layout::LAYOUT_METHOD {
-            return Ok(Ok(Encoded::of(&self.layout()?)).into());
+            return Ok(Ok(EncodedResponse::from_message(&self.layout()?)).into());
         }
         if method == crate::reshard::METHOD {
-            return Ok(to_answer(self.reshard(request).await));
+            return Ok(to_call_result(self.run_reshard_step(request).await));
         }
         let command = Command::from_call(method, &request)?;
         let done = |result: Result<(), Status>| result.map(|()| Body::default());
@@ -244,19 +247,19 @@ impl<P: ObjectPlatform> Host<P> {
             Some(Command::Step(Step::BackupPause { backup, shards })) => done(self.pause(backup, *shards)),
             Some(Command::Step(Step::BackupResume { backup })) => done(self.resume(backup)),
             Some(Command::BackupPage { backup, cursor, .. }) => self.read_page(backup, cursor).await,
-            Some(Command::BackupEnd { backup }) => done(self.end_backup(backup.as_deref())),
+            Some(Command::EndBackup { backup }) => done(self.end_backup(backup.as_deref())),
             Some(Command::Step(Step::RestoreStop {
                 restore,
                 backup,
                 shards,
                 high_water,
-            })) => self.stop(restore, backup, *shards, *high_water),
+            })) => self.stop_for_restore(restore, backup, *shards, *high_water),
             Some(Command::RestorePiece {
                 restore,
                 offset,
                 piece,
                 ..
-            }) => done(self.keep_piece(restore, *offset, piece)),
+            }) => done(self.buffer_piece(restore, *offset, piece)),
             Some(Command::RestorePage {
                 restore,
                 sha256,
@@ -265,11 +268,11 @@ impl<P: ObjectPlatform> Host<P> {
             }) => done(self.write_page(restore, sha256, page).await),
             Some(Command::Step(Step::RestoreCheck { restore })) => done(self.check_restored(restore)),
             Some(Command::Step(Step::RestoreStart { restore, others })) => {
-                done(self.start_after(restore, others).await)
+                done(self.start_others_then_self(restore, others).await)
             }
             other => return self.call_program(method, request, other.as_ref()).await,
         };
-        Ok(to_answer(response))
+        Ok(to_call_result(response))
     }
 
     /// Forwards a call to the object's program. If the call is an operator command, `command` is the parsed
@@ -279,8 +282,8 @@ impl<P: ObjectPlatform> Host<P> {
         method: &str,
         request: Bytes,
         command: Option<&Command>,
-    ) -> Result<Answered<Encoded>, Status> {
-        let running = self.running()?;
+    ) -> Result<CallResult<EncodedResponse>, Status> {
+        let running = self.ensure_running()?;
         let bytes = request.len();
         let work = pin!(async {
             match (&running.program, command) {
@@ -288,15 +291,17 @@ impl<P: ObjectPlatform> Host<P> {
                 (Program::Dispatcher(dispatcher), None) => {
                     Rc::clone(dispatcher).handle(method, request).await.into()
                 }
-                (Program::Dispatcher(dispatcher), Some(command)) => to_answer(dispatcher.operate(command)),
+                (Program::Dispatcher(dispatcher), Some(command)) => {
+                    to_call_result(dispatcher.run_command(command))
+                }
                 (Program::Files(files), None) => files.handle(method, request).await.into(),
-                (Program::Files(files), Some(command)) => to_answer(files.operate(command)),
+                (Program::Files(files), Some(command)) => to_call_result(files.run_command(command)),
                 (Program::Registry(registry), _) => registry(method, request)
-                    .map(|response| Encoded::of_bytes(&response))
+                    .map(|response| EncodedResponse::from_bytes(&response))
                     .into(),
                 (Program::Shard(shard), None) => Rc::clone(shard).handle(method, request).await,
                 (Program::Sequencer(sequencer), _) => Rc::clone(sequencer).handle(method, &request).await,
-                (Program::Shard(shard), Some(command)) => to_answer(shard.operate(command)),
+                (Program::Shard(shard), Some(command)) => to_call_result(shard.run_command(command)),
             }
         });
         running.gate.serve(bytes, work).await
@@ -311,7 +316,7 @@ impl<P: ObjectPlatform> Host<P> {
             Some(_) => "failing",
             None if job.is_frozen() || self.is_switching(&job) => "paused",
             None if job.reshard().is_some_and(|reshard| reshard.stage.is_switched()) => "pruning",
-            None if job.is_copied() => "copying",
+            None if job.is_being_copied() => "copying",
             None if job.is_backup() => "backing-up",
             None => "serving",
         };
@@ -328,19 +333,20 @@ impl<P: ObjectPlatform> Host<P> {
         if self.archive.is_some() && error.is_none() {
             let sql = self.platform.sql();
             let report = match self.name {
-                ObjectName::Files => files::program::describe(sql, &self.configuration),
-                _ => report::describe(sql, &self.configuration, self.now_ms()),
+                ObjectName::Files => files::program::build_report(sql, &self.configuration),
+                _ => report::build_report(sql, &self.configuration, self.now_ms()),
             };
             fields["archive"] = report.map_err(from_sql_error)?;
         }
         if self.name == ObjectName::Dispatcher && error.is_none() {
-            let counts = conclave_push::dispatcher::counts(self.platform.sql()).map_err(from_sql_error)?;
+            let counts =
+                conclave_push::dispatcher::read_counts(self.platform.sql()).map_err(from_sql_error)?;
             fields["counts"] = counts.into_iter().collect();
         }
         Ok(fields.into())
     }
 
-    fn running(&self) -> Result<Rc<Running<P>>, Status> {
+    fn ensure_running(&self) -> Result<Rc<RunningProgram<P>>, Status> {
         if let Some(running) = &*self.running.borrow() {
             return Ok(Rc::clone(running));
         }
@@ -353,20 +359,20 @@ impl<P: ObjectPlatform> Host<P> {
         if let Some(reshard) = job.reshard().filter(|reshard| reshard.stage.is_stopped()) {
             // Redirect to the old shard count. A Worker may already be configured with the new count, but
             // must keep using the old shards throughout the copy.
-            return Err(moved::to(reshard.plan.from));
+            return Err(redirect::to_shard_count(reshard.plan.from));
         }
         let running = Rc::new(match self.open_program() {
             // A snapshot's triggers can block a migration. Serving matters more than a backup or a reshard,
             // so drop the snapshot and retry.
             Err(_) if job.is_backup() => self.discard_snapshot().and_then(|()| self.open_program())?,
-            Err(_) if job.is_copied() => self.spoil_copy().and_then(|()| self.open_program())?,
+            Err(_) if job.is_being_copied() => self.invalidate_copy().and_then(|()| self.open_program())?,
             opened => opened?,
         });
         self.running.replace(Some(Rc::clone(&running)));
         Ok(running)
     }
 
-    fn open_program(&self) -> Result<Running<P>, Status> {
+    fn open_program(&self) -> Result<RunningProgram<P>, Status> {
         let gate = Gate::new(self.platform.clone());
         let configuration = Rc::clone(&self.configuration);
         let access = self.job()?.access();
@@ -385,7 +391,7 @@ impl<P: ObjectPlatform> Host<P> {
                 Program::Archive
             }
         };
-        Ok(Running { program, gate })
+        Ok(RunningProgram { program, gate })
     }
 
     /// Stops the object's program (the logic that serves its calls) abruptly, as a crash would, and closes
@@ -404,7 +410,7 @@ impl<P: ObjectPlatform> Host<P> {
             Some(job) => job,
             // Set the takeover alarm again on load, because the platform may have given up retrying it.
             None => Job::load(self.platform.sql())
-                .inspect(|job| self.arm_takeover(job))
+                .inspect(|job| self.schedule_takeover(job))
                 .map_err(from_sql_error)?,
         };
         self.job.replace(Some(job.clone()));
@@ -413,12 +419,12 @@ impl<P: ObjectPlatform> Host<P> {
 
     /// Runs `change` and persists `job` in one transaction. Also renews the operator command's lease on the
     /// job.
-    fn advance(&self, job: Job, change: &dyn Fn() -> Result<(), SqlError>) -> Result<(), Status> {
+    fn commit_job(&self, job: Job, change: &dyn Fn() -> Result<(), SqlError>) -> Result<(), Status> {
         let job = self.with_new_lease(job);
         let sql = self.platform.sql();
         sql.transaction(|| change().and_then(|()| job.store(sql)))
             .map_err(from_sql_error)?;
-        self.arm_takeover(&job);
+        self.schedule_takeover(&job);
         if let Some(running) = &*self.running.borrow()
             && let Program::Shard(shard) = &running.program
         {
@@ -433,8 +439,8 @@ impl<P: ObjectPlatform> Host<P> {
     }
 }
 
-fn to_answer(response: Result<Body, Status>) -> Answered<Encoded> {
+fn to_call_result(response: Result<Body, Status>) -> CallResult<EncodedResponse> {
     response
-        .map(|response| Encoded::of_bytes(&response.encode()))
+        .map(|response| EncodedResponse::from_bytes(&response.encode()))
         .into()
 }

@@ -7,7 +7,7 @@ use conclave_sql::{Row, Sql, SqlError, Value};
 
 use super::{
     snapshot,
-    tables::{self, Column, Table, list, quote},
+    tables::{self, Column, Table, column_list, quote},
 };
 
 /// The target size of a page's values, in bytes. The row that reaches this size is the last in the page.
@@ -21,7 +21,7 @@ pub(super) fn read(
     sql: &impl Sql,
     names: Vec<String>,
     cursor: &mut BackupCursor,
-    mut room: Room,
+    mut capacity: PageCapacity,
 ) -> Result<BackupPage, SqlError> {
     let mut page = BackupPage {
         number: cursor.page,
@@ -29,39 +29,39 @@ pub(super) fn read(
     };
     if page.number == 0 {
         page.tables = [
-            tables::statements(sql, "table")?,
-            tables::statements(sql, "index")?,
+            tables::create_statements(sql, "table")?,
+            tables::create_statements(sql, "index")?,
         ]
         .concat();
     }
     cursor.page = cursor.page.saturating_add(1);
     for name in names.into_iter().skip(cursor.table as usize) {
         let table = Table::describe(sql, name)?;
-        let rows = read_rows(sql, &table, &from_wire(&cursor.after)?, &mut room)?;
+        let rows = read_rows(sql, &table, &from_wire(&cursor.after)?, &mut capacity)?;
         if let Some(rows) = to_rows(&table, &table.columns, rows) {
             let last = &rows.values[rows.values.len() - table.columns.len()..];
             cursor.after = last[..table.key().len()].to_vec();
             page.rows.push(rows);
         }
-        if room.is_full() {
+        if capacity.is_full() {
             return Ok(page);
         }
         cursor.table += 1;
         cursor.after.clear();
     }
     page.is_last = true;
-    page.triggers = tables::statements(sql, "trigger")?;
+    page.triggers = tables::create_statements(sql, "trigger")?;
     Ok(page)
 }
 
 /// The remaining capacity of a page, in rows and bytes.
 #[derive(Clone, Copy)]
-pub(super) struct Room {
+pub(super) struct PageCapacity {
     rows: u32,
     bytes: u64,
 }
 
-impl Room {
+impl PageCapacity {
     /// Returns the capacity of an empty page that holds up to `rows` rows.
     pub(super) const fn new(rows: u32) -> Self {
         Self {
@@ -81,7 +81,7 @@ impl Room {
 
     /// Reserves space for as many of `rows` as fit, and returns how many did. `column` is the index of the
     /// column that holds each row's size in bytes.
-    pub(super) fn take(&mut self, rows: &[Row], column: usize) -> Result<u32, SqlError> {
+    pub(super) fn reserve(&mut self, rows: &[Row], column: usize) -> Result<u32, SqlError> {
         let before = self.rows;
         for row in rows {
             if self.is_full() {
@@ -94,18 +94,27 @@ impl Room {
     }
 }
 
-/// Reads as many snapshot rows after the key `after` as fit in `room`. Queries the row sizes first, to avoid
+/// Reads as many snapshot rows after the key `after` as fit in `capacity`. Queries the row sizes first, to avoid
 /// loading large values that would not fit.
-fn read_rows(sql: &impl Sql, table: &Table, after: &[Value], room: &mut Room) -> Result<Vec<Row>, SqlError> {
+fn read_rows(
+    sql: &impl Sql,
+    table: &Table,
+    after: &[Value],
+    capacity: &mut PageCapacity,
+) -> Result<Vec<Row>, SqlError> {
     let select = |expressions: &str, limit| {
         sql.query(
-            &snapshot::select(table, expressions, !after.is_empty(), limit),
+            &snapshot::select_query(table, expressions, !after.is_empty(), limit),
             after,
         )
     };
-    let key_and_length = format!("{}, {}", list("", table.key()), table.row_bytes(""));
-    let count = room.take(&select(&key_and_length, room.rows())?, table.key().len())?;
-    select(&list("", &table.columns), count)
+    let key_and_length = format!(
+        "{}, {}",
+        column_list("", table.key()),
+        table.row_size_expression("")
+    );
+    let count = capacity.reserve(&select(&key_and_length, capacity.rows())?, table.key().len())?;
+    select(&column_list("", &table.columns), count)
 }
 
 /// Writes a backup page to the database. Writing the first page drops all existing tables, except those of
@@ -147,7 +156,7 @@ fn for_each_row(
         let statement = statement(
             &quote(&rows.table),
             &names.join(", "),
-            &tables::parameters(names.len()),
+            &tables::placeholders(names.len()),
         );
         for row in rows.values.chunks(names.len().max(1)) {
             sql.execute(&statement, &from_wire(row)?)?;

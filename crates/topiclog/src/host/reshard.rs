@@ -1,5 +1,5 @@
 //! An object's side of a [reshard](crate::reshard): runs one step and persists the resulting stage. Start at
-//! `Host::reshard`.
+//! `Host::run_reshard_step`.
 //!
 //! The `copying` module transfers the rows. A parent shard keeps all its rows until it switches to the new
 //! shard count, so the operator can abort until then.
@@ -18,21 +18,21 @@ use super::{
     snapshot, tables,
 };
 use crate::{
-    answer::decode_request,
+    call_result::decode_request,
     command::Body,
     deployment_record,
     platform::{ObjectName, ObjectPlatform},
     reshard::{self, CatchUp, Plan, Request, Response, Stage, Step},
     routing::Routing,
     sequencer::allocator,
-    shard::{loan, prune},
+    shard::{borrowed_segments, prune},
     status::from_sql_error,
 };
 
 impl<P: ObjectPlatform> Host<P> {
     /// Runs one reshard step on this object. Repeating a step that the object has already completed has no
     /// effect.
-    pub(super) async fn reshard(&self, request: Bytes) -> Result<Body, Status> {
+    pub(super) async fn run_reshard_step(&self, request: Bytes) -> Result<Body, Status> {
         let (Request { plan, step }, data) = reshard::decode(Body::decode(request)?)?;
         let plan = &plan;
         let sql = self.platform.sql();
@@ -44,7 +44,7 @@ impl<P: ObjectPlatform> Host<P> {
             self.renew_lease()?;
         }
         match (step, stage) {
-            (Step::Join, None) => self.join(plan).await?,
+            (Step::Join, None) => self.join_reshard(plan).await?,
             (Step::Send, Some(Stage::Joined)) => self.take_snapshot(plan)?,
             (Step::Send, Some(Stage::Sending { cursor, bytes })) => {
                 self.send_snapshot(plan, &cursor, bytes).await?
@@ -52,21 +52,21 @@ impl<P: ObjectPlatform> Host<P> {
             (Step::Send, Some(Stage::CatchingUp(progress))) => {
                 self.send_changes(plan, progress, Stage::CatchingUp).await?;
             }
-            (Step::Receive, Some(Stage::Receiving { pages })) => self.receive(plan, pages, data)?,
+            (Step::Receive, Some(Stage::Receiving { pages })) => self.receive_page(plan, pages, data)?,
             (Step::Freeze, Some(Stage::CatchingUp(progress))) => self.freeze(plan, progress)?,
             (Step::Drain, Some(Stage::Frozen(_))) => self.drain().await?,
             (Step::Flush, Some(Stage::Frozen(progress))) => self.flush(plan, progress).await?,
             (Step::Switch { mark }, Some(Stage::Sent | Stage::Receiving { .. })) => {
-                self.switch(plan, data, mark)?
+                self.switch_shard_count(plan, data, mark)?
             }
             (Step::Switch { mark }, Some(Stage::Joined)) if self.name == ObjectName::Sequencer => {
-                self.switch(plan, data, mark)?;
+                self.switch_shard_count(plan, data, mark)?;
             }
-            (Step::Prune, Some(Stage::Switched)) => self.begin_pruning(plan)?,
+            (Step::Prune, Some(Stage::Switched)) => self.start_pruning(plan)?,
             (Step::Prune, Some(Stage::Pruning { cursor, deleted })) => self.prune(plan, cursor, deleted)?,
             (Step::Revoke, Some(Stage::Revoked)) => {}
             (Step::Revoke, Some(stage)) if !stage.is_switched() => {
-                self.give_up(Job::of_reshard(plan, Stage::Revoked))?;
+                self.roll_back_reshard(Job::for_reshard(plan, Stage::Revoked))?;
             }
             (Step::Revoke, Some(_)) => {
                 return Err(Status::failed_precondition(format!(
@@ -75,33 +75,33 @@ impl<P: ObjectPlatform> Host<P> {
                     plan.to
                 )));
             }
-            (Step::End, stage) => self.end(plan, stage)?,
+            (Step::End, stage) => self.leave_reshard(plan, stage)?,
 
             (Step::Join | Step::Send | Step::Freeze | Step::Drain | Step::Flush, Some(stage))
                 if stage != Stage::Revoked => {}
             (Step::Switch { .. } | Step::Prune, _) if self.shard_count() == Some(plan.to) => {}
-            _ => return Err(ended()),
+            _ => return Err(reshard_ended_error()),
         }
         let stage = self.stage(plan)?;
         // Every other object stores shard 0's high-water mark and deployment record, so a failure to read
         // them must fail the step.
         let (mark, record) = match (self.name, step) {
             (ObjectName::Shard(0), Step::Switch { .. }) => (
-                allocator::stored_mark(sql).map_err(from_sql_error)?,
-                self.own_record()?.encode_to_vec(),
+                allocator::load_high_water_mark(sql).map_err(from_sql_error)?,
+                self.deployment_record()?.encode_to_vec(),
             ),
             _ => (0, Vec::new()),
         };
         Ok(reshard::encode(&Response { stage, mark }, record.into()))
     }
 
-    fn own_record(&self) -> Result<DeploymentRecord, Status> {
+    fn deployment_record(&self) -> Result<DeploymentRecord, Status> {
         let record = deployment_record::load(self.platform.sql()).map_err(from_sql_error)?;
-        record.ok_or_else(ended)
+        record.ok_or_else(reshard_ended_error)
     }
 
     /// Adds this object to the reshard. A new object is stopped, while an existing one continues to serve.
-    async fn join(&self, plan: &Plan) -> Result<(), Status> {
+    async fn join_reshard(&self, plan: &Plan) -> Result<(), Status> {
         let job = self.job()?;
         job.check_no_reshard()?;
         if job.phase != Phase::Over {
@@ -111,25 +111,25 @@ impl<P: ObjectPlatform> Host<P> {
         }
         // A delayed `Join` must not freeze a deployment that has since moved on, or overwrite a shard that is
         // serving.
-        let is_old = plan.is_old(self.name);
+        let is_old = plan.is_existing(self.name);
         if job.id == plan.id
             || self
                 .shard_count()
                 .is_some_and(|count| !is_old || count != plan.from)
         {
-            return Err(ended());
+            return Err(reshard_ended_error());
         }
         if self.name != ObjectName::Shard(0) {
             let current = Layout::fetch(&self.platform).await?.reshard()?;
             let is_joining = current.is_some_and(|first| first.plan == *plan && first.stage == Stage::Joined);
             if !is_joining || self.job()? != job {
-                return Err(ended());
+                return Err(reshard_ended_error());
             }
         }
         if is_old {
-            return self.enter(plan, Stage::Joined, &|| Ok(()));
+            return self.enter_stage(plan, Stage::Joined, &|| Ok(()));
         }
-        self.enter(plan, Stage::Receiving { pages: 0 }, &|| Ok(()))?;
+        self.enter_stage(plan, Stage::Receiving { pages: 0 }, &|| Ok(()))?;
         self.halt();
         Ok(())
     }
@@ -137,13 +137,13 @@ impl<P: ObjectPlatform> Host<P> {
     /// Restarts the shard in read-only mode for the last stage of a reshard's copy, which interrupts
     /// in-flight publishes just as a crash would.
     fn freeze(&self, plan: &Plan, progress: CatchUp) -> Result<(), Status> {
-        self.enter(plan, Stage::Frozen(progress), &|| Ok(()))?;
+        self.enter_stage(plan, Stage::Frozen(progress), &|| Ok(()))?;
         self.halt();
         Ok(())
     }
 
     async fn drain(&self) -> Result<(), Status> {
-        let running = self.running()?;
+        let running = self.ensure_running()?;
         let Program::Shard(shard) = &running.program else {
             return Ok(());
         };
@@ -153,16 +153,16 @@ impl<P: ObjectPlatform> Host<P> {
     async fn flush(&self, plan: &Plan, progress: CatchUp) -> Result<(), Status> {
         match self.send_changes(plan, progress, Stage::Frozen).await? {
             true => Ok(()),
-            false => self.enter(plan, Stage::Sent, &|| Ok(())),
+            false => self.enter_stage(plan, Stage::Sent, &|| Ok(())),
         }
     }
 
     /// Switches this object to the new shard count: stores the new deployment record and restarts the
     /// program. The restart closes the streams, which were routed by the old count.
-    fn switch(&self, plan: &Plan, record: Bytes, mark: u64) -> Result<(), Status> {
+    fn switch_shard_count(&self, plan: &Plan, record: Bytes, mark: u64) -> Result<(), Status> {
         let sql = self.platform.sql();
         let record: DeploymentRecord = match self.name {
-            ObjectName::Shard(0) => self.own_record()?,
+            ObjectName::Shard(0) => self.deployment_record()?,
             _ => decode_request(record)?,
         };
         if self.job()?.is_stopped() {
@@ -170,17 +170,19 @@ impl<P: ObjectPlatform> Host<P> {
             // after an upgrade.
             self.open_program()?.gate.stop();
         }
-        let is_parent = self.name != ObjectName::Sequencer && plan.is_old(self.name);
+        let is_parent = self.name != ObjectName::Sequencer && plan.is_existing(self.name);
         let job = match is_parent {
-            true => Job::of_reshard(plan, Stage::Switched),
-            false => Job::over(&plan.id),
+            true => Job::for_reshard(plan, Stage::Switched),
+            false => Job::finished(&plan.id),
         };
-        self.advance(job, &|| {
-            deployment_record::store_with_count(sql, record.clone(), plan.to)?;
+        self.commit_job(job, &|| {
+            deployment_record::store_with_shard_count(sql, record.clone(), plan.to)?;
             match self.name {
-                ObjectName::Shard(_) if is_parent => snapshot::discard(sql).and_then(|()| loan::lend(sql)),
-                ObjectName::Shard(index) => loan::borrow(sql, index % plan.from),
-                _ => allocator::raise_mark(sql, mark),
+                ObjectName::Shard(_) if is_parent => {
+                    snapshot::discard(sql).and_then(|()| borrowed_segments::mark_as_lender(sql))
+                }
+                ObjectName::Shard(index) => borrowed_segments::mark_as_borrowed(sql, index % plan.from),
+                _ => allocator::raise_high_water_mark(sql, mark),
             }
         })?;
         self.restart();
@@ -190,49 +192,49 @@ impl<P: ObjectPlatform> Host<P> {
     /// Enters the reshard's pruning stage, in which a parent shard deletes the rows that it has handed to its
     /// children. Deletes nothing yet, because shard 0 runs this step during the switch to the new shard
     /// count, and no break follows in which it could serve clients.
-    fn begin_pruning(&self, plan: &Plan) -> Result<(), Status> {
+    fn start_pruning(&self, plan: &Plan) -> Result<(), Status> {
         let cursor = prune::Cursor::default();
-        self.enter(plan, Stage::Pruning { cursor, deleted: 0 }, &|| Ok(()))
+        self.enter_stage(plan, Stage::Pruning { cursor, deleted: 0 }, &|| Ok(()))
     }
 
     fn prune(&self, plan: &Plan, cursor: prune::Cursor, deleted: u64) -> Result<(), Status> {
-        let running = self.running()?;
+        let running = self.ensure_running()?;
         let sql = self.platform.sql();
         // The deletion and the new stage are committed separately. A crash in between only repeats the scan,
         // which then finds nothing to delete.
-        let (next, count) =
-            prune::step(sql, cursor, &Routing::initial(plan.to), self.index()).map_err(from_sql_error)?;
+        let (next, count) = prune::prune_batch(sql, cursor, &Routing::initial(plan.to), self.index())
+            .map_err(from_sql_error)?;
         let deleted = deleted + count;
         let stage = next.map_or(Stage::Pruned { deleted }, |cursor| Stage::Pruning {
             cursor,
             deleted,
         });
-        self.enter(plan, stage, &|| Ok(()))?;
+        self.enter_stage(plan, stage, &|| Ok(()))?;
         if let Program::Shard(shard) = &running.program {
-            shard.arm_archiving();
+            shard.schedule_archiving();
         }
         Ok(())
     }
 
-    fn end(&self, plan: &Plan, stage: Option<Stage>) -> Result<(), Status> {
-        let over = Job::over(&plan.id);
+    fn leave_reshard(&self, plan: &Plan, stage: Option<Stage>) -> Result<(), Status> {
+        let over = Job::finished(&plan.id);
         let sql = self.platform.sql();
         match stage {
             // Record the reshard's id so that a delayed `Join` is rejected, unless another job is in
             // progress.
-            None if self.job()?.phase == Phase::Over => self.advance(over, &|| Ok(())),
+            None if self.job()?.phase == Phase::Over => self.commit_job(over, &|| Ok(())),
             None => Ok(()),
-            Some(Stage::Pruned { .. } | Stage::Revoked) => self.advance(over, &|| Ok(())),
-            Some(stage) if stage.is_switched() => Err(reshard::unfinished(plan, &stage)),
-            Some(stage) if stage.is_stopped() => self.advance(over, &|| tables::drop_all(sql)),
-            Some(_) => self.give_up(over),
+            Some(Stage::Pruned { .. } | Stage::Revoked) => self.commit_job(over, &|| Ok(())),
+            Some(stage) if stage.is_switched() => Err(reshard::unfinished_error(plan, &stage)),
+            Some(stage) if stage.is_stopped() => self.commit_job(over, &|| tables::drop_all(sql)),
+            Some(_) => self.roll_back_reshard(over),
         }
     }
 
     /// Rolls an existing object back to serving as it did before the reshard, and persists `job`.
-    fn give_up(&self, job: Job) -> Result<(), Status> {
+    fn roll_back_reshard(&self, job: Job) -> Result<(), Status> {
         let was_frozen = self.job()?.is_frozen();
-        self.advance(job, &|| snapshot::discard(self.platform.sql()))?;
+        self.commit_job(job, &|| snapshot::discard(self.platform.sql()))?;
         if was_frozen {
             self.restart();
         }
@@ -264,7 +266,7 @@ impl<P: ObjectPlatform> Host<P> {
     }
 
     /// Runs `change` and persists the new reshard `stage` in one transaction.
-    pub(super) fn enter(
+    pub(super) fn enter_stage(
         &self,
         plan: &Plan,
         stage: Stage,
@@ -272,9 +274,9 @@ impl<P: ObjectPlatform> Host<P> {
     ) -> Result<(), Status> {
         let job = Job {
             source: self.job()?.source,
-            ..Job::of_reshard(plan, stage)
+            ..Job::for_reshard(plan, stage)
         };
-        self.advance(job, change)
+        self.commit_job(job, change)
     }
 
     pub(super) const fn index(&self) -> u32 {
@@ -287,6 +289,6 @@ impl<P: ObjectPlatform> Host<P> {
 
 /// Returns the error for a step of a reshard that has already ended. The code is UNAVAILABLE, because a retry
 /// will discover the reshard's outcome.
-fn ended() -> Status {
+fn reshard_ended_error() -> Status {
     Status::unavailable("this step belongs to a reshard that has ended")
 }

@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     archive::catalog,
-    command::{self, Body, Command, HighWater, Step, invalid, no_such_object},
+    command::{self, Body, Command, HighWaterMarks, Step, invalid_field, no_such_object},
     deployment_record,
     platform::{ObjectName, ObjectPlatform},
     sequencer::allocator,
@@ -32,20 +32,20 @@ impl<P: ObjectPlatform> Host<P> {
     ///
     /// Persists and returns the maximum of `known` and this object's own high-water marks. Repeating the call
     /// can only raise them.
-    pub(super) fn stop(
+    pub(super) fn stop_for_restore(
         &self,
         id: &str,
         backup: &str,
         shard_count: u32,
-        known: HighWater,
+        known: HighWaterMarks,
     ) -> Result<Body, Status> {
         let previous = self.job()?;
         let sql = self.platform.sql();
         previous.check_no_reshard()?;
         // Expected: reading the highest sequence id or the shard count may fail in an empty or damaged
         // object. Use 0, because the object must still be restorable.
-        let own = HighWater {
-            sequence_id: allocator::stored_mark(sql).unwrap_or(0),
+        let own = HighWaterMarks {
+            sequence_id: allocator::load_high_water_mark(sql).unwrap_or(0),
             shard_count: self.shard_count().unwrap_or(0),
         };
         let high_water = known.merge(own).merge(previous.high_water);
@@ -58,10 +58,10 @@ impl<P: ObjectPlatform> Host<P> {
                 shard_count,
                 ..Job::default()
             };
-            self.advance(job, &|| snapshot::discard(sql))?;
+            self.commit_job(job, &|| snapshot::discard(sql))?;
             self.halt();
         } else if previous.phase == Phase::Restoring {
-            self.advance(
+            self.commit_job(
                 Job {
                     high_water,
                     ..previous
@@ -73,26 +73,26 @@ impl<P: ObjectPlatform> Host<P> {
     }
 
     /// Buffers one piece of the next backup page, for a page that is uploaded in several requests.
-    pub(super) fn keep_piece(&self, id: &str, offset: u32, piece: &[u8]) -> Result<(), Status> {
-        self.restore_of(id)?;
-        self.pieces.borrow_mut().put(offset as usize, piece)
+    pub(super) fn buffer_piece(&self, id: &str, offset: u32, piece: &[u8]) -> Result<(), Status> {
+        self.restore_job(id)?;
+        self.page_assembler.borrow_mut().put(offset as usize, piece)
     }
 
     /// Writes the next page of the backup being restored. If `page` is empty, uses the pieces buffered by
-    /// `keep_piece`. A duplicate page is ignored.
+    /// `buffer_piece`. A duplicate page is ignored.
     pub(super) async fn write_page(&self, id: &str, sha256: &str, page: &Bytes) -> Result<(), Status> {
-        let job = self.restore_of(id)?;
+        let job = self.restore_job(id)?;
         let sql = self.platform.sql();
         let page = if page.is_empty() {
-            self.pieces.take().finish(sha256)?
+            self.page_assembler.take().finish(sha256)?
         } else if checksum(page) == sha256 {
             page.clone()
         } else {
             return Err(Status::data_loss("the page does not match its checksum"));
         };
-        let page = BackupPage::decode(page).map_err(|error| invalid("page", &error))?;
+        let page = BackupPage::decode(page).map_err(|error| invalid_field("page", &error))?;
         if page.backup != job.source || page.object != self.name.to_string() {
-            return Err(invalid(
+            return Err(invalid_field(
                 "page",
                 &format!("it belongs to {} in backup {}", page.object, page.backup),
             ));
@@ -101,7 +101,7 @@ impl<P: ObjectPlatform> Host<P> {
             return Ok(());
         }
         if page.number > job.pages || job.phase != Phase::Restoring {
-            return Err(invalid(
+            return Err(invalid_field(
                 "page",
                 &format!(
                     "received page {} unexpectedly, after {} pages",
@@ -111,7 +111,7 @@ impl<P: ObjectPlatform> Host<P> {
         }
         let segment = self.put_segment(&page).await?;
         // A retry of this call, or another restore, may have run while the segment was being written.
-        if self.restore_of(id)?.pages != job.pages {
+        if self.restore_job(id)?.pages != job.pages {
             return Ok(());
         }
         let phase = if page.is_last {
@@ -119,7 +119,7 @@ impl<P: ObjectPlatform> Host<P> {
         } else {
             Phase::Restoring
         };
-        self.advance(
+        self.commit_job(
             Job {
                 phase,
                 pages: job.pages + 1,
@@ -149,11 +149,11 @@ impl<P: ObjectPlatform> Host<P> {
     /// here. With no deployment record, it rejects calls with a *moved* (wrong shard count) error until a
     /// reshard needs it.
     pub(super) fn check_restored(&self, id: &str) -> Result<(), Status> {
-        let job = self.restore_of(id)?;
+        let job = self.restore_job(id)?;
         match job.phase {
             Phase::Restoring if self.name.is_surplus(job.shard_count) => {
                 let phase = Phase::Restored;
-                self.advance(Job { phase, ..job }, &|| tables::drop_all(self.platform.sql()))?;
+                self.commit_job(Job { phase, ..job }, &|| tables::drop_all(self.platform.sql()))?;
                 self.open_program()?.gate.stop();
             }
             Phase::Restoring => return Err(Status::failed_precondition("pages of the backup are missing")),
@@ -165,17 +165,17 @@ impl<P: ObjectPlatform> Host<P> {
 
     /// Finishes a restore by starting the objects named in `others`, and then this one. Their names are
     /// persisted first, so that the alarm can finish the work if the call is interrupted.
-    pub(super) async fn start_after(&self, id: &str, others: &[String]) -> Result<(), Status> {
-        let job = self.restore_of(id)?;
+    pub(super) async fn start_others_then_self(&self, id: &str, others: &[String]) -> Result<(), Status> {
+        let job = self.restore_job(id)?;
         if job.phase == Phase::Restored && !others.is_empty() {
             let phase = Phase::Starting(others.to_vec());
-            self.advance(Job { phase, ..job }, &|| Ok(()))?;
+            self.commit_job(Job { phase, ..job }, &|| Ok(()))?;
         }
         if let Phase::Starting(others) = self.job()?.phase {
             let started = join_all(others.iter().map(|name| self.start_other(id, name))).await;
             started.into_iter().collect::<Result<(), Status>>()?;
         }
-        self.start(id)
+        self.start_restored(id)
     }
 
     async fn start_other(&self, id: &str, name: &str) -> Result<(), Status> {
@@ -190,15 +190,15 @@ impl<P: ObjectPlatform> Host<P> {
     }
 
     /// Ends the restore `id` on this object, so that its program can serve again.
-    fn start(&self, id: &str) -> Result<(), Status> {
-        let job = self.restore_of(id)?;
+    fn start_restored(&self, id: &str) -> Result<(), Status> {
+        let job = self.restore_job(id)?;
         if matches!(job.phase, Phase::Restored | Phase::Starting(_)) {
             // Open the program briefly to migrate its tables, in case of an upgrade since they were checked.
             self.open_program()?.gate.stop();
-            self.advance(
+            self.commit_job(
                 Job {
                     phase: Phase::Over,
-                    high_water: HighWater::default(),
+                    high_water: HighWaterMarks::default(),
                     ..job
                 },
                 &|| match self.archive {
@@ -213,7 +213,7 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    fn restore_of(&self, id: &str) -> Result<Job, Status> {
+    fn restore_job(&self, id: &str) -> Result<Job, Status> {
         let job = self.job()?;
         match job.id == id {
             true => Ok(job),

@@ -28,7 +28,9 @@ impl<P: ObjectPlatform> Host<P> {
         let Some(store) = self.archive.as_ref().filter(|_| page.is_last) else {
             return Ok(());
         };
-        let Some(next) = next_used(self.platform.sql(), cursor.after_segment).map_err(from_sql_error)? else {
+        let Some(next) =
+            next_used_segment(self.platform.sql(), cursor.after_segment).map_err(from_sql_error)?
+        else {
             return Ok(());
         };
         page.is_last = false;
@@ -57,16 +59,16 @@ impl<P: ObjectPlatform> Host<P> {
         let (Some(store), Some(segment)) = (&self.archive, &page.segment) else {
             return Ok(None);
         };
-        let (location, name) = store.choose().await?;
+        let (location, name) = store.choose_location().await?;
         store.put(location, &name, segment.data.clone()).await?;
         Ok(Some((segment.id, location, name)))
     }
 }
 
-fn next_used(sql: &impl Sql, mut after: u64) -> Result<Option<Segment>, SqlError> {
-    let statement = snapshot::select(&Table::describe(sql, "segment".to_owned())?, COLUMNS, true, 1);
+fn next_used_segment(sql: &impl Sql, mut after: u64) -> Result<Option<Segment>, SqlError> {
+    let statement = snapshot::select_query(&Table::describe(sql, "segment".to_owned())?, COLUMNS, true, 1);
     while let Some(row) = sql.query(&statement, &[Value::integer(after)?])?.first() {
-        let segment = Segment::of(row)?;
+        let segment = Segment::from_row(row)?;
         if segment.is_used {
             return Ok(Some(segment));
         }

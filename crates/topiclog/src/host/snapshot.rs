@@ -13,13 +13,13 @@
 
 use conclave_sql::{Sql, SqlError};
 
-use super::tables::{self, Table, list, parameters, quote};
+use super::tables::{self, Table, column_list, placeholders, quote};
 
 /// Takes a snapshot of the tables in `names` by starting to record their changes. Must be called in a
 /// transaction.
 pub(super) fn take(sql: &impl Sql, names: Vec<String>) -> Result<(), SqlError> {
     for name in names {
-        for statement in recording(&Table::describe(sql, name)?) {
+        for statement in shadow_table_statements(&Table::describe(sql, name)?) {
             sql.execute(&statement, &[])?;
         }
     }
@@ -31,7 +31,7 @@ pub(super) fn discard(sql: &impl Sql) -> Result<(), SqlError> {
     for kind in ["trigger", "table"] {
         let ours =
             format!("SELECT name FROM sqlite_master WHERE type = '{kind}' AND name GLOB 'maintenance_*'");
-        for name in tables::texts(sql, &ours)? {
+        for name in tables::query_strings(sql, &ours)? {
             sql.execute(&format!("DROP {kind} {}", quote(&name)), &[])?;
         }
     }
@@ -41,11 +41,11 @@ pub(super) fn discard(sql: &impl Sql) -> Result<(), SqlError> {
 /// Builds a query that selects `expressions` from the first `limit` rows of the table's snapshot, in key
 /// order. `expressions` must start with the key columns. If `is_continued`, the query takes the key to start
 /// after as its parameters.
-pub(super) fn select(table: &Table, expressions: &str, is_continued: bool, limit: u32) -> String {
-    let key = list("", table.key());
-    let shadow = shadow(table);
+pub(super) fn select_query(table: &Table, expressions: &str, is_continued: bool, limit: u32) -> String {
+    let key = column_list("", table.key());
+    let shadow = shadow_table_name(table);
     let after = match is_continued {
-        true => format!("AND ({key}) > ({})", parameters(table.key().len())),
+        true => format!("AND ({key}) > ({})", placeholders(table.key().len())),
         false => String::new(),
     };
     let old_rows = format!("FROM {shadow} WHERE _existed = 1 {after}");
@@ -60,43 +60,43 @@ pub(super) fn select(table: &Table, expressions: &str, is_continued: bool, limit
         "SELECT {expressions} FROM {name} AS live WHERE {unchanged} {after} AND ({key}) <= ({end}) \
          UNION ALL SELECT {expressions} {old_rows} ORDER BY {key} LIMIT {limit}",
         name = quote(&table.name),
-        unchanged = is_unchanged(table, "live."),
+        unchanged = unchanged_condition(table, "live."),
     )
 }
 
 /// Returns the quoted name of the table's shadow table, which records its changes since the snapshot.
-pub(super) fn shadow(table: &Table) -> String {
+pub(super) fn shadow_table_name(table: &Table) -> String {
     quote(&format!("maintenance_{}", table.name))
 }
 
 /// Builds an SQL condition that is true if the shadow table records no change for the row's key, ignoring
 /// entries that the change log has claimed. `row` is the column prefix, such as `NEW.`.
-fn is_unchanged(table: &Table, row: &str) -> String {
-    let key = list("", table.key());
-    let of_row = list(row, table.key());
+fn unchanged_condition(table: &Table, row: &str) -> String {
+    let key = column_list("", table.key());
+    let of_row = column_list(row, table.key());
     format!(
         "NOT EXISTS (SELECT 1 FROM {} WHERE _existed IN (0, 1) AND ({key}) = ({of_row}))",
-        shadow(table)
+        shadow_table_name(table)
     )
 }
 
 /// Returns the statements that create a table's shadow table and the triggers that record changes in it.
-fn recording(table: &Table) -> Vec<String> {
+fn shadow_table_statements(table: &Table) -> Vec<String> {
     let name = quote(&table.name);
-    let shadow = shadow(table);
-    let key = list("", table.key());
-    let columns = list("", &table.columns);
+    let shadow = shadow_table_name(table);
+    let key = column_list("", table.key());
+    let columns = column_list("", &table.columns);
     let save = |row: &str| {
-        let of_row = list(row, table.key());
-        let unchanged = is_unchanged(table, row);
+        let of_row = column_list(row, table.key());
+        let unchanged = unchanged_condition(table, row);
         format!(
             "INSERT INTO {shadow} SELECT 1, {columns} FROM {name} WHERE ({key}) = ({of_row}) AND {unchanged};"
         )
     };
     let mark_new = format!(
         "INSERT INTO {shadow} (_existed, {key}) SELECT 0, {} WHERE {};",
-        list("NEW.", table.key()),
-        is_unchanged(table, "NEW.")
+        column_list("NEW.", table.key()),
+        unchanged_condition(table, "NEW.")
     );
     let trigger = |event: &str, body: &str| {
         let trigger = quote(&format!("maintenance_{} {event}", table.name));

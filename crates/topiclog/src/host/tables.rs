@@ -7,11 +7,12 @@ use sha2::{Digest as _, Sha256};
 /// An SQL condition on `sqlite_master` that matches the schema entries of the object's program (such as a
 /// shard or the Registry). The excluded names belong to SQLite, the runtime and the host's backup, restore
 /// and reshard code.
-const OF_PROGRAM: &str = "name NOT GLOB 'sqlite_*' AND name NOT GLOB '_*' AND name NOT GLOB 'maintenance*'";
+const PROGRAM_SCHEMA_FILTER: &str =
+    "name NOT GLOB 'sqlite_*' AND name NOT GLOB '_*' AND name NOT GLOB 'maintenance*'";
 
 /// The tables that track callers' usage. Their rows reveal IP addresses and who writes where, so a backup
 /// includes these tables without their rows, and a restore resets every caller's budget.
-const OF_CALLERS: [&str; 4] = [
+const USAGE_TABLES: [&str; 4] = [
     "registration_rate",
     "ticket",
     "usage",
@@ -60,7 +61,7 @@ impl Table {
 
     /// Builds an SQL expression for the size of a row, with `prefix` before each column name. Evaluating it
     /// does not load large values.
-    pub(super) fn row_bytes(&self, prefix: &str) -> String {
+    pub(super) fn row_size_expression(&self, prefix: &str) -> String {
         let length = |column: &Column| format!("coalesce(length({prefix}{}), 0)", quote(&column.name));
         self.columns.iter().map(length).collect::<Vec<_>>().join(" + ")
     }
@@ -68,9 +69,11 @@ impl Table {
 
 /// Returns the sorted names of the object's tables, except those of SQLite, the runtime and the host.
 fn names(sql: &impl Sql) -> Result<Vec<String>, SqlError> {
-    texts(
+    query_strings(
         sql,
-        &format!("SELECT name FROM sqlite_master WHERE type = 'table' AND {OF_PROGRAM} ORDER BY name"),
+        &format!(
+            "SELECT name FROM sqlite_master WHERE type = 'table' AND {PROGRAM_SCHEMA_FILTER} ORDER BY name"
+        ),
     )
 }
 
@@ -82,32 +85,34 @@ pub(super) fn drop_all(sql: &impl Sql) -> Result<(), SqlError> {
 }
 
 /// Returns the sorted names of the tables whose rows are included in a backup.
-pub(super) fn copied(sql: &impl Sql) -> Result<Vec<String>, SqlError> {
+pub(super) fn backed_up_names(sql: &impl Sql) -> Result<Vec<String>, SqlError> {
     let mut names = names(sql)?;
-    names.retain(|name| !OF_CALLERS.contains(&name.as_str()));
+    names.retain(|name| !USAGE_TABLES.contains(&name.as_str()));
     Ok(names)
 }
 
 /// Returns the `CREATE` statements for the program's schema entries of one `kind`: `table`, `index` or
 /// `trigger`.
-pub(super) fn statements(sql: &impl Sql, kind: &str) -> Result<Vec<String>, SqlError> {
-    texts(
+pub(super) fn create_statements(sql: &impl Sql, kind: &str) -> Result<Vec<String>, SqlError> {
+    query_strings(
         sql,
-        &format!("SELECT sql FROM sqlite_master WHERE type = '{kind}' AND {OF_PROGRAM} ORDER BY name"),
+        &format!(
+            "SELECT sql FROM sqlite_master WHERE type = '{kind}' AND {PROGRAM_SCHEMA_FILTER} ORDER BY name"
+        ),
     )
 }
 
 /// Returns a hash of the program's schema, for detecting schema changes.
 pub(super) fn schema_hash(sql: &impl Sql) -> Result<String, SqlError> {
-    let all = texts(
+    let all = query_strings(
         sql,
-        &format!("SELECT sql FROM sqlite_master WHERE {OF_PROGRAM} ORDER BY name"),
+        &format!("SELECT sql FROM sqlite_master WHERE {PROGRAM_SCHEMA_FILTER} ORDER BY name"),
     )?;
     Ok(hex::encode(Sha256::digest(all.join(";"))))
 }
 
 /// Runs a query that selects a single text column, and returns its values.
-pub(super) fn texts(sql: &impl Sql, statement: &str) -> Result<Vec<String>, SqlError> {
+pub(super) fn query_strings(sql: &impl Sql, statement: &str) -> Result<Vec<String>, SqlError> {
     let rows = sql.query(statement, &[])?;
     rows.iter().map(|row| row.text(0).map(str::to_owned)).collect()
 }
@@ -118,7 +123,7 @@ pub(super) fn quote(name: &str) -> String {
 }
 
 /// Returns a comma-separated list of the quoted column names, each preceded by `prefix`.
-pub(super) fn list(prefix: &str, columns: &[Column]) -> String {
+pub(super) fn column_list(prefix: &str, columns: &[Column]) -> String {
     let names = columns
         .iter()
         .map(|column| format!("{prefix}{}", quote(&column.name)));
@@ -126,7 +131,7 @@ pub(super) fn list(prefix: &str, columns: &[Column]) -> String {
 }
 
 /// Returns a comma-separated list of `count` numbered SQL placeholders, such as `?1, ?2`.
-pub(super) fn parameters(count: usize) -> String {
+pub(super) fn placeholders(count: usize) -> String {
     (1..=count)
         .map(|number| format!("?{number}"))
         .collect::<Vec<_>>()

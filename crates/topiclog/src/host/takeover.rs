@@ -1,8 +1,8 @@
 //! Finishes or aborts a job whose operator command has died, so that the deployment is not left waiting for a
-//! person. Start at `Takeover::of`.
+//! person. Start at `Takeover::for_job`.
 //!
 //! A backup, restore or reshard is driven by the operator's command, which can die at any point, so the
-//! command only holds a *lease* on the job. `Host::advance` renews the lease whenever it persists the job.
+//! command only holds a *lease* on the job. `Host::commit_job` renews the lease whenever it persists the job.
 //! When the lease expires, the object's alarm takes over.
 
 use conclave_grpc_web::Status;
@@ -26,7 +26,7 @@ pub const FINISH_AFTER_MS: u64 = 5_000;
 ///
 /// Clients are unaffected in the meantime, so the operator is given time to resume a copy that has taken
 /// hours. Backups and envelope expiry do have to wait.
-pub const GIVE_UP_AFTER_MS: u64 = 60 * 60 * 1_000;
+pub const ABORT_AFTER_MS: u64 = 60 * 60 * 1_000;
 
 /// The action that an object takes when the operator command's lease on its job expires.
 enum Takeover<'a> {
@@ -44,7 +44,7 @@ enum Takeover<'a> {
 impl<'a> Takeover<'a> {
     /// Returns the action that `object` takes when the lease on `job` expires, or `None` if there is nothing
     /// it can or needs to do. Keep the match exhaustive, so that adding a phase forces a decision here.
-    fn of(object: ObjectName, job: &'a Job) -> Option<Self> {
+    fn for_job(object: ObjectName, job: &'a Job) -> Option<Self> {
         match &job.phase {
             // An unfinished restore cannot be taken over: only the operator has the backup's pages, and the
             // old data may already be gone.
@@ -65,7 +65,7 @@ impl<'a> Takeover<'a> {
     const fn lease_ms(&self) -> u64 {
         match self {
             Self::DiscardSnapshot => SNAPSHOT_LIFETIME_MS,
-            Self::AbortReshard(_) => GIVE_UP_AFTER_MS,
+            Self::AbortReshard(_) => ABORT_AFTER_MS,
             Self::FinishRestore(_) | Self::FinishAbort(_) | Self::EndPause(_) | Self::FinishReshard(_) => {
                 FINISH_AFTER_MS
             }
@@ -76,7 +76,7 @@ impl<'a> Takeover<'a> {
 impl<P: ObjectPlatform> Host<P> {
     /// Returns `job` with its lease renewed for the full duration.
     pub(super) fn with_new_lease(&self, job: Job) -> Job {
-        let takeover = Takeover::of(self.name, &job);
+        let takeover = Takeover::for_job(self.name, &job);
         let expires_ms = takeover.map_or(0, |takeover| self.now_ms() + takeover.lease_ms());
         Job { expires_ms, ..job }
     }
@@ -84,15 +84,15 @@ impl<P: ObjectPlatform> Host<P> {
     /// Renews the operator command's lease on the persisted job, if the job has a lease.
     pub(super) fn renew_lease(&self) -> Result<(), Status> {
         let job = self.job()?;
-        if Takeover::of(self.name, &job).is_some() {
-            self.advance(job, &|| Ok(()))?;
+        if Takeover::for_job(self.name, &job).is_some() {
+            self.commit_job(job, &|| Ok(()))?;
         }
         Ok(())
     }
 
     /// Sets the alarm for when the lease on `job` expires, if the job has a lease.
-    pub(super) fn arm_takeover(&self, job: &Job) {
-        if let Some(takeover) = Takeover::of(self.name, job) {
+    pub(super) fn schedule_takeover(&self, job: &Job) {
+        if let Some(takeover) = Takeover::for_job(self.name, job) {
             let now_ms = self.now_ms();
             let at_ms = job.expires_ms.clamp(now_ms, now_ms + takeover.lease_ms());
             self.platform.set_alarm(at_ms);
@@ -101,9 +101,9 @@ impl<P: ObjectPlatform> Host<P> {
 
     /// Shortens the operator command's lease on the current backup, restore or reshard if a backward clock
     /// jump has made it too long. Runs on every call and every alarm.
-    pub(super) fn limit_lease(&self) -> Result<(), Status> {
+    pub(super) fn clamp_lease(&self) -> Result<(), Status> {
         let is_too_long = self.job.borrow().as_ref().is_some_and(|job| {
-            Takeover::of(self.name, job)
+            Takeover::for_job(self.name, job)
                 .is_some_and(|takeover| job.expires_ms > self.now_ms() + takeover.lease_ms())
         });
         if is_too_long {
@@ -115,11 +115,11 @@ impl<P: ObjectPlatform> Host<P> {
     /// Runs the next part of the job if the operator command's lease has expired. Sets the alarm again as
     /// long as there may be work left.
     pub(super) async fn take_over_if_due(&self) -> Result<(), Status> {
-        self.limit_lease()?;
+        self.clamp_lease()?;
         let job = self.job()?;
-        let takeover = Takeover::of(self.name, &job).filter(|_| job.expires_ms <= self.now_ms());
+        let takeover = Takeover::for_job(self.name, &job).filter(|_| job.expires_ms <= self.now_ms());
         let Some(takeover) = takeover else {
-            self.arm_takeover(&job);
+            self.schedule_takeover(&job);
             return Ok(());
         };
         if !job.is_backup() {
@@ -129,7 +129,7 @@ impl<P: ObjectPlatform> Host<P> {
         }
         match takeover {
             Takeover::DiscardSnapshot => self.discard_snapshot(),
-            Takeover::FinishRestore(others) => self.start_after(&job.id, others).await,
+            Takeover::FinishRestore(others) => self.start_others_then_self(&job.id, others).await,
             Takeover::AbortReshard(plan) | Takeover::FinishAbort(plan) => {
                 Driver::new(&self.platform, plan).abort().await
             }

@@ -11,10 +11,10 @@ use serde::{Deserialize, Serialize};
 const ROUND_PAGES: u32 = 100;
 /// The number of rounds of pages that may fail to shrink the backlog before the shard is considered stuck and
 /// the operator must decide how to proceed.
-const LOST_ROUNDS_MAX: u32 = 3;
+const STALLED_ROUNDS_MAX: u32 = 3;
 /// The threshold for progress: a round of pages must shrink the backlog by at least one change for every
-/// `GAIN_ONE_IN` changes that it sends.
-const GAIN_ONE_IN: u64 = 10;
+/// `MIN_PROGRESS_DIVISOR` changes that it sends.
+const MIN_PROGRESS_DIVISOR: u64 = 10;
 
 /// The state of a parent shard's backlog during a reshard: the changed rows that it has not sent to its
 /// children yet.
@@ -51,9 +51,9 @@ impl Backlog {
             return Ok(Self::Long(round));
         }
         let changes = count()?;
-        let has_gained = changes + round.sent / GAIN_ONE_IN <= round.counted;
+        let has_gained = changes + round.sent / MIN_PROGRESS_DIVISOR <= round.counted;
         Ok(match round.lost_before + u32::from(!has_gained) {
-            LOST_ROUNDS_MAX => Self::Stuck { changes },
+            STALLED_ROUNDS_MAX => Self::Stuck { changes },
             lost => Self::new_round(changes, lost),
         })
     }

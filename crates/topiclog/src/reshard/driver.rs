@@ -12,7 +12,7 @@ use futures_util::future::join_all;
 use super::{Backlog, Plan, Stage, Step};
 use crate::platform::{ObjectName, Platform};
 
-const FIRST: ObjectName = ObjectName::Shard(0);
+const FIRST_SHARD: ObjectName = ObjectName::Shard(0);
 
 /// The maximum number of times that one call to [`Driver::advance`] repeats a step. Each repetition calls
 /// every parent shard, and Cloudflare allows 1,000 calls per request.
@@ -20,14 +20,14 @@ const CALL_STEPS: usize = 8;
 /// The length of the break after each copy step of a reshard, as a multiple of the step's duration. With this
 /// value the parent shard is idle two thirds of the time, so two out of three publishes do not have to wait
 /// for a step.
-const COPY_REST_FACTOR: u64 = 2;
+const COPY_THROTTLE_FACTOR: u64 = 2;
 /// The length of the break after each pruning step, as a multiple of the step's duration. It is shorter than
 /// for copying because a pruning shard has handed off at least half of its topics, so fewer publishes wait
 /// for it.
-const PRUNE_REST_FACTOR: u64 = 1;
+const PRUNE_THROTTLE_FACTOR: u64 = 1;
 /// The maximum break between steps, in milliseconds. A step slow enough to reach it has spent most of its
 /// time waiting for the network or for an object to start.
-const REST_MS_MAX: u64 = 2_000;
+const THROTTLE_MS_MAX: u64 = 2_000;
 
 /// The overall progress of a reshard, across all shards.
 pub(crate) enum Progress {
@@ -66,7 +66,7 @@ impl<'a, P: Platform> Driver<'a, P> {
 
     /// Sets whether to pause publishes for as long as necessary when a parent shard cannot catch up with its
     /// changes.
-    pub(crate) const fn accepting_pause(self, accepts_pause: bool) -> Self {
+    pub(crate) const fn with_accepts_pause(self, accepts_pause: bool) -> Self {
         Self {
             accepts_pause,
             ..self
@@ -74,8 +74,8 @@ impl<'a, P: Platform> Driver<'a, P> {
     }
 
     /// Starts the reshard by making shard 0 join it, which puts shard 0 in [`Stage::Joined`].
-    pub(crate) async fn begin(&self) -> Result<(), Status> {
-        self.step(&[FIRST], Step::Join).await.map(drop)
+    pub(crate) async fn start(&self) -> Result<(), Status> {
+        self.run_step(&[FIRST_SHARD], Step::Join).await.map(drop)
     }
 
     /// Runs the next part of the reshard, given shard 0's current `stage`.
@@ -92,13 +92,13 @@ impl<'a, P: Platform> Driver<'a, P> {
     /// Aborts the reshard. Fails with FAILED_PRECONDITION if shard 0 has already switched to the new shard
     /// count.
     pub(crate) async fn abort(&self) -> Result<(), Status> {
-        self.step(&[FIRST], Step::Revoke).await?;
+        self.run_step(&[FIRST_SHARD], Step::Revoke).await?;
         self.end().await
     }
 
     async fn join(&self) -> Result<Progress, Status> {
-        self.step(&self.others(), Step::Join).await?;
-        self.step(&self.parents(), Step::Send).await?;
+        self.run_step(&self.other_objects(), Step::Join).await?;
+        self.run_step(&self.parents(), Step::Send).await?;
         Ok(Progress::Copying { bytes: 0 })
     }
 
@@ -111,7 +111,7 @@ impl<'a, P: Platform> Driver<'a, P> {
         let mut progress = Progress::Copying { bytes: 0 };
         for _ in 0..CALL_STEPS {
             let started_ns = self.platform.now_ns();
-            let stages = self.step(&self.parents(), Step::Send).await?;
+            let stages = self.run_step(&self.parents(), Step::Send).await?;
             progress = match backlogs(&stages) {
                 None => Progress::Copying {
                     bytes: copied_bytes(&stages),
@@ -120,20 +120,20 @@ impl<'a, P: Platform> Driver<'a, P> {
                 // irreversible switch to the new shard count starts.
                 Some(backlogs) if matches!(first, Stage::Sending { .. }) => {
                     return Ok(Progress::CatchingUp {
-                        changes: changes_in(&backlogs),
+                        changes: total_changes(&backlogs),
                     });
                 }
                 Some(backlogs) if self.may_pause(&backlogs)? => {
                     // Wake every object first, so that the pause is not spent waiting for one to start, and
                     // does not start if one is failing.
-                    self.step(&self.others(), Step::Join).await?;
+                    self.run_step(&self.other_objects(), Step::Join).await?;
                     return self.pause().await;
                 }
                 Some(backlogs) => Progress::CatchingUp {
-                    changes: changes_in(&backlogs),
+                    changes: total_changes(&backlogs),
                 },
             };
-            self.rest(started_ns, COPY_REST_FACTOR).await;
+            self.throttle(started_ns, COPY_THROTTLE_FACTOR).await;
         }
         Ok(progress)
     }
@@ -147,7 +147,7 @@ impl<'a, P: Platform> Driver<'a, P> {
             .any(|backlog| matches!(backlog, Backlog::Stuck { .. }))
         {
             true if self.accepts_pause => Ok(true),
-            true => Err(cannot_catch_up(changes_in(backlogs))),
+            true => Err(catch_up_error(total_changes(backlogs))),
             false => Ok(backlogs.iter().all(|backlog| *backlog == Backlog::Short)),
         }
     }
@@ -160,17 +160,18 @@ impl<'a, P: Platform> Driver<'a, P> {
         let started_ns = self.platform.now_ns();
         // Stop writes on shard 0 first, because it is the object that ends the pause on publishes if this
         // driver dies.
-        self.step(&[FIRST], Step::Freeze).await?;
-        self.step(&shards(1, self.plan.from), Step::Freeze).await?;
-        self.step(&self.parents(), Step::Drain).await?;
+        self.run_step(&[FIRST_SHARD], Step::Freeze).await?;
+        self.run_step(&shard_names(1, self.plan.from), Step::Freeze)
+            .await?;
+        self.run_step(&self.parents(), Step::Drain).await?;
         let mut changes = 0;
         for _ in 0..CALL_STEPS {
-            let stages = self.step(&self.parents(), Step::Flush).await?;
+            let stages = self.run_step(&self.parents(), Step::Flush).await?;
             let is_sent = |stage: &Stage| *stage == Stage::Sent || stage.is_switched();
             if stages.iter().all(|stage| stage.as_ref().is_some_and(is_sent)) {
                 return self.switch(started_ns).await;
             }
-            changes = changes_in(&backlogs(&stages).unwrap_or_default());
+            changes = total_changes(&backlogs(&stages).unwrap_or_default());
         }
         let paused_ms = self.ms_since(started_ns);
         Ok(Progress::Paused { changes, paused_ms })
@@ -184,13 +185,15 @@ impl<'a, P: Platform> Driver<'a, P> {
     async fn switch(&self, paused_at_ns: u64) -> Result<Progress, Status> {
         let first = self
             .plan
-            .run(self.platform, FIRST, Step::Switch { mark: 0 }, Bytes::new());
+            .run_step(self.platform, FIRST_SHARD, Step::Switch { mark: 0 }, Bytes::new());
         let (response, record) = first.await?;
         let step = Step::Switch { mark: response.mark };
-        self.step_with(&shards(1, self.plan.to), step, &record).await?;
-        self.step_with(&[ObjectName::Sequencer], step, &record).await?;
+        self.run_step_with_data(&shard_names(1, self.plan.to), step, &record)
+            .await?;
+        self.run_step_with_data(&[ObjectName::Sequencer], step, &record)
+            .await?;
         let paused_ms = self.ms_since(paused_at_ns);
-        self.step(&[FIRST], Step::Prune).await?;
+        self.run_step(&[FIRST_SHARD], Step::Prune).await?;
         Ok(Progress::Switched { paused_ms })
     }
 
@@ -198,7 +201,7 @@ impl<'a, P: Platform> Driver<'a, P> {
         let mut deleted = 0;
         for _ in 0..CALL_STEPS {
             let started_ns = self.platform.now_ns();
-            let stages = self.step(&self.parents(), Step::Prune).await?;
+            let stages = self.run_step(&self.parents(), Step::Prune).await?;
             let counts = stages.iter().map(|stage| match stage {
                 Some(Stage::Pruning { deleted, .. } | Stage::Pruned { deleted }) => *deleted,
                 _ => 0,
@@ -211,20 +214,20 @@ impl<'a, P: Platform> Driver<'a, P> {
                 self.end().await?;
                 break;
             }
-            self.rest(started_ns, PRUNE_REST_FACTOR).await;
+            self.throttle(started_ns, PRUNE_THROTTLE_FACTOR).await;
         }
         Ok(Progress::Pruning { deleted })
     }
 
     async fn end(&self) -> Result<(), Status> {
-        self.step(&self.others(), Step::End).await?;
-        self.step(&[FIRST], Step::End).await.map(drop)
+        self.run_step(&self.other_objects(), Step::End).await?;
+        self.run_step(&[FIRST_SHARD], Step::End).await.map(drop)
     }
 
-    /// Sleeps for `factor` times the duration of the step that started at `started_ns`, up to `REST_MS_MAX`.
+    /// Sleeps for `factor` times the duration of the step that started at `started_ns`, up to `THROTTLE_MS_MAX`.
     /// This gives the shards time for their clients, which they cannot serve during a step.
-    async fn rest(&self, started_ns: u64, factor: u64) {
-        let rest_ms = (factor * self.ms_since(started_ns)).min(REST_MS_MAX);
+    async fn throttle(&self, started_ns: u64, factor: u64) {
+        let rest_ms = (factor * self.ms_since(started_ns)).min(THROTTLE_MS_MAX);
         if rest_ms > 0 {
             self.platform.delay(rest_ms as u32).await;
         }
@@ -234,30 +237,30 @@ impl<'a, P: Platform> Driver<'a, P> {
         self.platform.now_ns().saturating_sub(started_ns) / 1_000_000
     }
 
-    async fn step(&self, objects: &[ObjectName], step: Step) -> Result<Vec<Option<Stage>>, Status> {
-        self.step_with(objects, step, &Bytes::new()).await
+    async fn run_step(&self, objects: &[ObjectName], step: Step) -> Result<Vec<Option<Stage>>, Status> {
+        self.run_step_with_data(objects, step, &Bytes::new()).await
     }
 
     /// Runs a step on several objects concurrently, and returns their stages. Waits for all of them, and
     /// fails if any of them fails.
-    async fn step_with(
+    async fn run_step_with_data(
         &self,
         objects: &[ObjectName],
         step: Step,
         data: &Bytes,
     ) -> Result<Vec<Option<Stage>>, Status> {
-        let run = |object: &ObjectName| self.plan.run(self.platform, *object, step, data.clone());
+        let run = |object: &ObjectName| self.plan.run_step(self.platform, *object, step, data.clone());
         let results = join_all(objects.iter().map(run)).await;
         results.into_iter().map(|result| Ok(result?.0.stage)).collect()
     }
 
     fn parents(&self) -> Vec<ObjectName> {
-        shards(0, self.plan.from)
+        shard_names(0, self.plan.from)
     }
 
     /// Returns every object in the reshard, old and new, except shard 0.
-    fn others(&self) -> Vec<ObjectName> {
-        [shards(1, self.plan.to), vec![ObjectName::Sequencer]].concat()
+    fn other_objects(&self) -> Vec<ObjectName> {
+        [shard_names(1, self.plan.to), vec![ObjectName::Sequencer]].concat()
     }
 }
 
@@ -271,7 +274,7 @@ fn backlogs(stages: &[Option<Stage>]) -> Option<Vec<Backlog>> {
     backlogs.collect()
 }
 
-fn changes_in(backlogs: &[Backlog]) -> u64 {
+fn total_changes(backlogs: &[Backlog]) -> u64 {
     backlogs.iter().map(|backlog| backlog.changes()).sum()
 }
 
@@ -284,7 +287,7 @@ fn copied_bytes(stages: &[Option<Stage>]) -> u64 {
     bytes.sum()
 }
 
-fn cannot_catch_up(changes: u64) -> Status {
+fn catch_up_error(changes: u64) -> Status {
     Status::failed_precondition(format!(
         "clients are writing too fast for the copy to catch up ({changes} changed rows remain); run the \
          command again at a quieter time, or with `--accept-pause` to pause publishes while those rows are \
@@ -292,6 +295,6 @@ fn cannot_catch_up(changes: u64) -> Status {
     ))
 }
 
-fn shards(first: u32, end: u32) -> Vec<ObjectName> {
+fn shard_names(first: u32, end: u32) -> Vec<ObjectName> {
     (first..end).map(ObjectName::Shard).collect()
 }

@@ -21,7 +21,7 @@ use conclave_grpc_web::Status;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use crate::{
-    answer,
+    call_result,
     command::{self, Body},
     platform::{ObjectName, Platform},
     shard::prune,
@@ -66,7 +66,7 @@ impl Plan {
     }
 
     /// Returns whether `object` was already part of the deployment before this reshard.
-    pub(crate) fn is_old(&self, object: ObjectName) -> bool {
+    pub(crate) fn is_existing(&self, object: ObjectName) -> bool {
         match object {
             ObjectName::Shard(index) => index < self.from,
             _ => self.from > 1,
@@ -79,7 +79,7 @@ impl Plan {
     }
 
     /// Runs `step` on `object`.
-    pub(crate) async fn run(
+    pub(crate) async fn run_step(
         &self,
         platform: &impl Platform,
         object: ObjectName,
@@ -150,7 +150,7 @@ impl Stage {
 
     /// Returns whether the object is a parent shard that is sending its rows while still serving reads and
     /// writes.
-    pub(crate) const fn is_copied(&self) -> bool {
+    pub(crate) const fn is_being_copied(&self) -> bool {
         matches!(self, Self::Sending { .. } | Self::CatchingUp(_))
     }
 
@@ -220,13 +220,13 @@ pub(crate) fn encode(fields: &impl Serialize, data: Bytes) -> Body {
 /// Decodes a body built by [`encode`] into the request or response and its binary data.
 pub(crate) fn decode<T: DeserializeOwned>(Body { fields, data }: Body) -> Result<(T, Bytes), Status> {
     let fields =
-        serde_json::from_value(fields).map_err(|_| answer::versions_differ("unknown reshard step"))?;
+        serde_json::from_value(fields).map_err(|_| call_result::version_mismatch("unknown reshard step"))?;
     Ok((fields, data))
 }
 
 /// Builds the error for a command that cannot run until a reshard has finished. The message tells the
 /// operator how the reshard can end.
-pub(crate) fn unfinished(plan: &Plan, stage: &Stage) -> Status {
+pub(crate) fn unfinished_error(plan: &Plan, stage: &Stage) -> Status {
     let to = plan.to;
     Status::failed_precondition(match stage {
         Stage::Revoked => {
@@ -252,7 +252,7 @@ mod tests {
         for (from, to) in [(1, 2), (1, 64), (3, 6), (4, 16), (5, 60)] {
             let plan = Plan::new(String::new(), from, to).expect("a multiple");
             for topic in (0..2_000_u32).map(u32::to_be_bytes) {
-                let [old, new] = [from, to].map(|count| Routing::initial(count).shard_of(&topic));
+                let [old, new] = [from, to].map(|count| Routing::initial(count).shard_for(&topic));
                 assert!(new == old || plan.children(old).any(|child| child == new));
             }
         }

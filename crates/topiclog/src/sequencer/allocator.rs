@@ -26,7 +26,7 @@ use conclave_grpc_web::Status;
 use conclave_proto::conclave::internal::v1::{AllocateRequest, AllocateResponse, IdRange, ShardReport};
 use conclave_sql::{INTEGER_MAX, Sql, SqlError, Value};
 
-use crate::{status, timeline::Timeline};
+use crate::{hybrid_clock::HybridClock, status};
 
 pub(crate) const TABLE: &str = "CREATE TABLE sequencer (id INTEGER PRIMARY KEY CHECK (id = 1), epoch INTEGER NOT NULL, mark INTEGER NOT NULL)";
 
@@ -64,7 +64,7 @@ struct Grant {
 }
 
 impl ShardState {
-    fn lowest_open(&self) -> Option<u64> {
+    fn lowest_open_id(&self) -> Option<u64> {
         let granted = self
             .granted
             .filter(|grant| grant.count > 0)
@@ -78,7 +78,7 @@ pub(crate) struct Allocator {
     epoch: u64,
     next: u64,
     mark: u64,
-    timeline: Timeline,
+    clock: HybridClock,
     shards: Vec<ShardState>,
     /// The highest closed boundary computed so far. No new envelope can appear at or below this id.
     boundary: u64,
@@ -97,7 +97,7 @@ impl Allocator {
             epoch: epoch + 1,
             next: mark + 1,
             mark,
-            timeline: Timeline::default(),
+            clock: HybridClock::default(),
             shards: (0..shard_count).map(|_| ShardState::default()).collect(),
             boundary: 0,
         };
@@ -155,14 +155,14 @@ impl Allocator {
             first_ns: grant.first_ns,
             epoch: self.epoch,
             router_instance: String::new(),
-            boundary: self.boundary(),
+            boundary: self.closed_boundary(),
             later_incarnation: None,
         })
     }
 
     /// Records a polled shard's report of its open ids (those that it may still store). Ignores an outdated
     /// report, which could list ids that are no longer open.
-    pub(crate) fn take_report(&mut self, report: &ShardReport) -> Result<(), Status> {
+    pub(crate) fn apply_report(&mut self, report: &ShardReport) -> Result<(), Status> {
         self.check_epoch(report)?;
         let epoch = self.epoch;
         let state = self.shard_mut(report.shard)?;
@@ -188,10 +188,10 @@ impl Allocator {
     /// Returns the shards to poll before computing the closed boundary (the id at or below which no new
     /// envelope can appear): those that may still store allocated ids, or have not reported since the
     /// allocator restarted.
-    pub(crate) fn unsettled_shards(&self) -> BTreeSet<u32> {
+    pub(crate) fn shards_to_poll(&self) -> BTreeSet<u32> {
         (0u32..)
             .zip(&self.shards)
-            .filter(|(_, state)| !state.has_reported || state.lowest_open().is_some())
+            .filter(|(_, state)| !state.has_reported || state.lowest_open_id().is_some())
             .map(|(shard, _)| shard)
             .collect()
     }
@@ -201,11 +201,11 @@ impl Allocator {
     ///
     /// The boundary never decreases (API-291), because ids increase even across restarts and a closed range
     /// never reopens.
-    pub(crate) fn boundary(&mut self) -> Option<u64> {
+    pub(crate) fn closed_boundary(&mut self) -> Option<u64> {
         if !self.shards.iter().all(|state| state.has_reported) {
             return None;
         }
-        let lowest_open = self.shards.iter().filter_map(ShardState::lowest_open).min();
+        let lowest_open = self.shards.iter().filter_map(ShardState::lowest_open_id).min();
         let computed = lowest_open.map_or(self.next - 1, |lowest| lowest - 1);
         debug_assert!(
             computed >= self.boundary,
@@ -256,7 +256,7 @@ impl Allocator {
         );
         let grant = Grant {
             first: if count == 0 { 0 } else { self.next },
-            first_ns: self.timeline.take(count, earliest_ns),
+            first_ns: self.clock.allocate(count, earliest_ns),
             count,
         };
         self.next = last + 1;
@@ -292,7 +292,7 @@ impl Allocator {
 const IDS_PER_MS: u64 = 1 << 10;
 
 /// Returns the stored high-water mark, or 0 if no id was allocated.
-pub(crate) fn stored_mark(sql: &impl Sql) -> Result<u64, SqlError> {
+pub(crate) fn load_high_water_mark(sql: &impl Sql) -> Result<u64, SqlError> {
     let rows = sql.query("SELECT mark FROM sequencer", &[])?;
     rows.first().map_or(Ok(0), |row| row.unsigned(0))
 }
@@ -300,13 +300,13 @@ pub(crate) fn stored_mark(sql: &impl Sql) -> Result<u64, SqlError> {
 /// Raises the high-water mark of a restored database above every id that may have been used before the
 /// restore, so that a client's old cursor cannot skip new envelopes.
 pub(crate) fn skip_lost_ids(sql: &impl Sql, mark_before_restore: u64, now_ms: u64) -> Result<(), SqlError> {
-    raise_mark(sql, mark_before_restore.max(now_ms * IDS_PER_MS))
+    raise_high_water_mark(sql, mark_before_restore.max(now_ms * IDS_PER_MS))
 }
 
 /// Raises the stored high-water mark to at least `mark`, so that the next allocator to open continues above
 /// it.
-pub(crate) fn raise_mark(sql: &impl Sql, mark: u64) -> Result<(), SqlError> {
-    let mark = mark.max(stored_mark(sql)?);
+pub(crate) fn raise_high_water_mark(sql: &impl Sql, mark: u64) -> Result<(), SqlError> {
+    let mark = mark.max(load_high_water_mark(sql)?);
     Allocator::open(sql, 0)?.persist(sql, mark)
 }
 

@@ -33,7 +33,7 @@ fn request(report: ShardReport, count: u32) -> AllocateRequest {
     }
 }
 
-fn first(allocator: &mut Allocator, database: &Database, report: ShardReport, count: u32) -> u64 {
+fn allocate_first_id(allocator: &mut Allocator, database: &Database, report: ShardReport, count: u32) -> u64 {
     allocator
         .allocate(database, &request(report, count))
         .expect("ids")
@@ -41,13 +41,13 @@ fn first(allocator: &mut Allocator, database: &Database, report: ShardReport, co
 }
 
 /// Makes both shards report the current epoch and no open ids.
-fn hear_both(allocator: &mut Allocator) {
+fn report_both_shards(allocator: &mut Allocator) {
     for shard in 0..2 {
         let report = ShardReport {
             settled: true,
             ..report(shard, 1, 0, allocator.epoch())
         };
-        allocator.take_report(&report).expect("heard");
+        allocator.apply_report(&report).expect("heard");
     }
 }
 
@@ -56,9 +56,18 @@ fn hear_both(allocator: &mut Allocator) {
 fn ids_begin_at_one_and_follow_each_other() {
     let database = database();
     let mut allocator = open(&database);
-    assert_eq!(first(&mut allocator, &database, report(0, 1, 1, 1), 3), 1);
-    assert_eq!(first(&mut allocator, &database, report(1, 1, 1, 1), 2), 4);
-    assert_eq!(first(&mut allocator, &database, report(0, 1, 2, 1), 1), 6);
+    assert_eq!(
+        allocate_first_id(&mut allocator, &database, report(0, 1, 1, 1), 3),
+        1
+    );
+    assert_eq!(
+        allocate_first_id(&mut allocator, &database, report(1, 1, 1, 1), 2),
+        4
+    );
+    assert_eq!(
+        allocate_first_id(&mut allocator, &database, report(0, 1, 2, 1), 1),
+        6
+    );
     assert_eq!(allocator.last_allocated(), 6);
 }
 
@@ -67,10 +76,10 @@ fn ids_begin_at_one_and_follow_each_other() {
 fn a_restart_begins_above_everything_handed_out_and_in_a_later_epoch() {
     let database = database();
     let mut allocator = open(&database);
-    let before = first(&mut allocator, &database, report(0, 1, 1, 1), 5);
+    let before = allocate_first_id(&mut allocator, &database, report(0, 1, 1, 1), 5);
     let mut allocator = open(&database);
     assert_eq!(allocator.epoch(), 2);
-    assert!(first(&mut allocator, &database, report(0, 1, 2, 1), 1) > before + 4);
+    assert!(allocate_first_id(&mut allocator, &database, report(0, 1, 2, 1), 1) > before + 4);
 }
 
 #[test]
@@ -78,14 +87,14 @@ fn only_raising_the_mark_writes() {
     let database = database();
     let mut allocator = open(&database);
     let before = database.rows_written();
-    first(&mut allocator, &database, report(0, 1, 1, 1), 1);
+    allocate_first_id(&mut allocator, &database, report(0, 1, 1, 1), 1);
     let raised = database.rows_written();
     assert!(raised > before);
     for call in 2..100 {
-        first(&mut allocator, &database, report(0, 1, call, 1), 1000);
+        allocate_first_id(&mut allocator, &database, report(0, 1, call, 1), 1000);
     }
     assert_eq!(database.rows_written(), raised);
-    first(&mut allocator, &database, report(0, 1, 100, 1), 1 << 20);
+    allocate_first_id(&mut allocator, &database, report(0, 1, 100, 1), 1 << 20);
     assert!(database.rows_written() > raised);
 }
 
@@ -94,8 +103,11 @@ fn only_raising_the_mark_writes() {
 fn a_call_that_arrives_twice_gets_the_same_ids() {
     let database = database();
     let mut allocator = open(&database);
-    let ids = first(&mut allocator, &database, report(0, 1, 1, 1), 3);
-    assert_eq!(first(&mut allocator, &database, report(0, 1, 1, 1), 3), ids);
+    let ids = allocate_first_id(&mut allocator, &database, report(0, 1, 1, 1), 3);
+    assert_eq!(
+        allocate_first_id(&mut allocator, &database, report(0, 1, 1, 1), 3),
+        ids
+    );
     assert_eq!(allocator.last_allocated(), 3);
 }
 
@@ -104,16 +116,16 @@ fn a_call_that_arrives_twice_gets_the_same_ids() {
 fn a_call_that_a_later_one_overtook_gets_nothing() {
     let database = database();
     let mut allocator = open(&database);
-    first(&mut allocator, &database, report(0, 1, 2, 1), 1);
-    let refused = allocator.allocate(&database, &request(report(0, 1, 1, 1), 1));
-    assert_eq!(refused.expect_err("refused").code, Code::Unavailable);
+    allocate_first_id(&mut allocator, &database, report(0, 1, 2, 1), 1);
+    let rejected = allocator.allocate(&database, &request(report(0, 1, 1, 1), 1));
+    assert_eq!(rejected.expect_err("refused").code, Code::Unavailable);
     let settled = ShardReport {
         settled: true,
         ..report(0, 1, 3, 1)
     };
-    allocator.take_report(&settled).expect("heard");
-    let refused = allocator.allocate(&database, &request(report(0, 1, 3, 1), 1));
-    assert_eq!(refused.expect_err("refused").code, Code::Unavailable);
+    allocator.apply_report(&settled).expect("heard");
+    let rejected = allocator.allocate(&database, &request(report(0, 1, 3, 1), 1));
+    assert_eq!(rejected.expect_err("refused").code, Code::Unavailable);
 }
 
 // API-203
@@ -121,7 +133,7 @@ fn a_call_that_a_later_one_overtook_gets_nothing() {
 fn a_predecessor_of_a_restarted_shard_gets_nothing() {
     let database = database();
     let mut allocator = open(&database);
-    first(&mut allocator, &database, report(0, 7, 1, 1), 1);
+    allocate_first_id(&mut allocator, &database, report(0, 7, 1, 1), 1);
     let response = allocator
         .allocate(&database, &request(report(0, 6, 9, 1), 1))
         .expect("an answer");
@@ -134,8 +146,8 @@ fn a_predecessor_of_a_restarted_shard_gets_nothing() {
 fn a_sequencer_with_a_successor_hands_out_nothing() {
     let database = database();
     let mut allocator = open(&database);
-    let refused = allocator.allocate(&database, &request(report(0, 1, 1, 2), 1));
-    assert_eq!(refused.expect_err("refused").code, Code::Unavailable);
+    let rejected = allocator.allocate(&database, &request(report(0, 1, 1, 2), 1));
+    assert_eq!(rejected.expect_err("refused").code, Code::Unavailable);
 }
 
 // API-203
@@ -143,11 +155,14 @@ fn a_sequencer_with_a_successor_hands_out_nothing() {
 fn a_sequencer_with_a_successor_computes_nothing_from_what_the_successor_handed_out() {
     let database = database();
     let mut allocator = open(&database);
-    hear_both(&mut allocator);
-    assert_eq!(first(&mut allocator, &database, report(0, 1, 1, 1), 4), 1);
+    report_both_shards(&mut allocator);
+    assert_eq!(
+        allocate_first_id(&mut allocator, &database, report(0, 1, 1, 1), 4),
+        1
+    );
     let mut successor = open(&database);
-    let lower = first(&mut successor, &database, report(1, 1, 1, 2), 1);
-    let upper = first(&mut successor, &database, report(0, 1, 2, 2), 1);
+    let lower = allocate_first_id(&mut successor, &database, report(1, 1, 1, 2), 1);
+    let upper = allocate_first_id(&mut successor, &database, report(0, 1, 2, 2), 1);
     assert!(
         lower < upper,
         "the successor has a lower id open at the other shard"
@@ -167,10 +182,10 @@ fn a_sequencer_with_a_successor_computes_nothing_from_what_the_successor_handed_
         ..report(0, 2, 1, 1)
     };
     for report in [later, restarted] {
-        let refusal = allocator.take_report(&report).expect_err("it has a successor");
-        assert_eq!(refusal.code, Code::Unavailable);
+        let rejection = allocator.apply_report(&report).expect_err("it has a successor");
+        assert_eq!(rejection.code, Code::Unavailable);
         assert!(allocator.allocate(&database, &request(report, 1)).is_err());
-        assert_eq!(allocator.boundary(), Some(0));
+        assert_eq!(allocator.closed_boundary(), Some(0));
     }
 }
 
@@ -179,32 +194,32 @@ fn a_sequencer_with_a_successor_computes_nothing_from_what_the_successor_handed_
 fn the_boundary_follows_the_lowest_open_id() {
     let database = database();
     let mut allocator = open(&database);
-    assert_eq!(allocator.boundary(), None);
-    hear_both(&mut allocator);
-    assert_eq!(allocator.boundary(), Some(0));
-    first(&mut allocator, &database, report(0, 1, 1, 1), 10);
-    first(&mut allocator, &database, report(1, 1, 1, 1), 10);
-    assert_eq!(allocator.boundary(), Some(0));
+    assert_eq!(allocator.closed_boundary(), None);
+    report_both_shards(&mut allocator);
+    assert_eq!(allocator.closed_boundary(), Some(0));
+    allocate_first_id(&mut allocator, &database, report(0, 1, 1, 1), 10);
+    allocate_first_id(&mut allocator, &database, report(1, 1, 1, 1), 10);
+    assert_eq!(allocator.closed_boundary(), Some(0));
     // Shard 0 makes its next call with two ids still open.
     let holding = ShardReport {
         open: vec![IdRange { first: 4, last: 5 }],
         ..report(0, 1, 2, 1)
     };
-    first(&mut allocator, &database, holding, 1);
-    assert_eq!(allocator.boundary(), Some(3));
+    allocate_first_id(&mut allocator, &database, holding, 1);
+    assert_eq!(allocator.closed_boundary(), Some(3));
     let done = ShardReport {
         settled: true,
         ..report(0, 1, 2, 1)
     };
-    allocator.take_report(&done).expect("heard");
-    assert_eq!(allocator.boundary(), Some(10));
-    assert_eq!(allocator.unsettled_shards(), BTreeSet::from([1]));
+    allocator.apply_report(&done).expect("heard");
+    assert_eq!(allocator.closed_boundary(), Some(10));
+    assert_eq!(allocator.shards_to_poll(), BTreeSet::from([1]));
     let done = ShardReport {
         settled: true,
         ..report(1, 1, 1, 1)
     };
-    allocator.take_report(&done).expect("heard");
-    assert_eq!(allocator.boundary(), Some(21));
+    allocator.apply_report(&done).expect("heard");
+    assert_eq!(allocator.closed_boundary(), Some(21));
 }
 
 // API-203
@@ -212,16 +227,16 @@ fn the_boundary_follows_the_lowest_open_id() {
 fn a_report_that_does_not_know_the_call_does_not_close_its_ids() {
     let database = database();
     let mut allocator = open(&database);
-    hear_both(&mut allocator);
-    first(&mut allocator, &database, report(0, 1, 2, 1), 10);
+    report_both_shards(&mut allocator);
+    allocate_first_id(&mut allocator, &database, report(0, 1, 2, 1), 10);
     let late = ShardReport {
         settled: true,
         ..report(0, 1, 1, 1)
     };
-    allocator.take_report(&late).expect("ignored");
+    allocator.apply_report(&late).expect("ignored");
     let unsettled = report(0, 1, 2, 1);
-    allocator.take_report(&unsettled).expect("heard");
-    assert_eq!(allocator.boundary(), Some(0));
+    allocator.apply_report(&unsettled).expect("heard");
+    assert_eq!(allocator.closed_boundary(), Some(0));
 }
 
 // API-291
@@ -229,8 +244,8 @@ fn a_report_that_does_not_know_the_call_does_not_close_its_ids() {
 fn a_report_that_a_later_one_overtook_opens_nothing_again() {
     let database = database();
     let mut allocator = open(&database);
-    hear_both(&mut allocator);
-    first(&mut allocator, &database, report(0, 1, 1, 1), 1);
+    report_both_shards(&mut allocator);
+    allocate_first_id(&mut allocator, &database, report(0, 1, 1, 1), 1);
     let holding = ShardReport {
         settled: true,
         open: vec![IdRange { first: 1, last: 1 }],
@@ -242,10 +257,10 @@ fn a_report_that_a_later_one_overtook_opens_nothing_again() {
         revision: 12,
         ..holding.clone()
     };
-    allocator.take_report(&done).expect("heard");
-    assert_eq!(allocator.boundary(), Some(1));
-    allocator.take_report(&holding).expect("ignored");
-    assert_eq!(allocator.boundary(), Some(1));
+    allocator.apply_report(&done).expect("heard");
+    assert_eq!(allocator.closed_boundary(), Some(1));
+    allocator.apply_report(&holding).expect("ignored");
+    assert_eq!(allocator.closed_boundary(), Some(1));
 }
 
 // API-203
@@ -253,11 +268,14 @@ fn a_report_that_a_later_one_overtook_opens_nothing_again() {
 fn a_call_still_on_its_way_is_served_after_the_report_that_names_it() {
     let database = database();
     let mut allocator = open(&database);
-    hear_both(&mut allocator);
-    first(&mut allocator, &database, report(0, 1, 1, 1), 5);
-    allocator.take_report(&report(0, 1, 2, 1)).expect("heard");
-    assert_eq!(allocator.boundary(), Some(5));
-    assert_eq!(first(&mut allocator, &database, report(0, 1, 2, 1), 1), 6);
+    report_both_shards(&mut allocator);
+    allocate_first_id(&mut allocator, &database, report(0, 1, 1, 1), 5);
+    allocator.apply_report(&report(0, 1, 2, 1)).expect("heard");
+    assert_eq!(allocator.closed_boundary(), Some(5));
+    assert_eq!(
+        allocate_first_id(&mut allocator, &database, report(0, 1, 2, 1), 1),
+        6
+    );
 }
 
 // API-203, API-291
@@ -269,28 +287,28 @@ fn a_restarted_allocator_trusts_no_report_that_does_not_know_its_epoch() {
     for shard in 0..2 {
         // Reports from the first epoch do not count, because these shards could still accept ids from a
         // delayed response of that epoch.
-        first(&mut allocator, &database, report(shard, 1, 1, 1), 1);
+        allocate_first_id(&mut allocator, &database, report(shard, 1, 1, 1), 1);
         let unaware = ShardReport {
             settled: true,
             ..report(shard, 1, 1, 1)
         };
-        allocator.take_report(&unaware).expect("heard");
+        allocator.apply_report(&unaware).expect("heard");
     }
-    assert_eq!(allocator.boundary(), None);
+    assert_eq!(allocator.closed_boundary(), None);
     let holding = ShardReport {
         settled: true,
         open: vec![IdRange { first: 1, last: 1 }],
         ..report(0, 1, 1, 2)
     };
-    allocator.take_report(&holding).expect("heard");
-    assert_eq!(allocator.boundary(), None);
+    allocator.apply_report(&holding).expect("heard");
+    assert_eq!(allocator.closed_boundary(), None);
     allocator
-        .take_report(&ShardReport {
+        .apply_report(&ShardReport {
             settled: true,
             ..report(1, 1, 1, 2)
         })
         .expect("heard");
-    assert_eq!(allocator.boundary(), Some(0));
+    assert_eq!(allocator.closed_boundary(), Some(0));
 }
 
 // API-286
@@ -306,15 +324,15 @@ fn ids_end_before_they_stop_crossing_exactly() {
         .expect("written");
     let mut allocator = open(&database);
     assert_eq!(
-        first(&mut allocator, &database, report(0, 1, 1, 1), 2),
+        allocate_first_id(&mut allocator, &database, report(0, 1, 1, 1), 2),
         SEQUENCE_ID_MAX - 1
     );
-    let refused = allocator.allocate(&database, &request(report(0, 1, 2, 1), 1));
-    assert_eq!(refused.expect_err("used up").code, Code::Internal);
+    let rejected = allocator.allocate(&database, &request(report(0, 1, 2, 1), 1));
+    assert_eq!(rejected.expect_err("used up").code, Code::Internal);
 }
 
 #[test]
-fn a_shard_that_does_not_exist_is_refused() {
+fn a_shard_that_does_not_exist_is_rejected() {
     let database = database();
     let mut allocator = open(&database);
     assert!(

@@ -20,7 +20,7 @@ use prost::Message as _;
 
 use crate::{
     Configuration,
-    answer::{self, Answered, Encoded, decode_request},
+    call_result::{self, CallResult, EncodedResponse, decode_request},
     deployment_record::{self, DeploymentRecordStore},
     platform::{ObjectName, ObjectPlatform},
     status,
@@ -65,21 +65,25 @@ impl<P: ObjectPlatform> Sequencer<P> {
     }
 
     /// Handles a call that arrives through [`crate::platform::Platform::call`].
-    pub async fn handle(self: Rc<Self>, method: &str, request: &[u8]) -> Answered<Encoded> {
+    pub async fn handle(self: Rc<Self>, method: &str, request: &[u8]) -> CallResult<EncodedResponse> {
         let result = self.dispatch(method, request).await;
-        Answered {
+        CallResult {
             result,
             router_instance: self.deployment_record.router_instance(),
         }
     }
 
-    async fn dispatch(&self, method: &str, request: &[u8]) -> Result<Encoded, Status> {
-        self.deployment_record.check_count(request).await?;
+    async fn dispatch(&self, method: &str, request: &[u8]) -> Result<EncodedResponse, Status> {
+        self.deployment_record.check_shard_count(request).await?;
         Ok(match method {
-            "allocate" => Encoded::of(&self.allocate(decode_request(request.to_vec().into())?).await?),
-            "deployment_record" => Encoded::of(&self.deployment_record.answer().await?),
-            "instance" => Encoded::of(&self.deployment_record.instance().await?),
-            "status" => Encoded::of(&self.status().await?),
+            "allocate" => {
+                EncodedResponse::from_message(&self.allocate(decode_request(request.to_vec().into())?).await?)
+            }
+            "deployment_record" => {
+                EncodedResponse::from_message(&self.deployment_record.serve_record().await?)
+            }
+            "instance" => EncodedResponse::from_message(&self.deployment_record.get_instance().await?),
+            "status" => EncodedResponse::from_message(&self.status().await?),
             _ => {
                 return Err(Status::unimplemented(format!(
                     "the Sequencer has no method {method:?}"
@@ -89,7 +93,7 @@ impl<P: ObjectPlatform> Sequencer<P> {
     }
 
     async fn allocate(&self, request: AllocateRequest) -> Result<AllocateResponse, Status> {
-        let record = self.deployment_record.ensure().await?;
+        let record = self.deployment_record.get_or_init().await?;
         if (&request.identifier, request.shard_count) != (&record.identifier, record.shard_count) {
             return Err(Status::unavailable(format!(
                 "this deployment is {:?} with {} shards, but ids were requested by a shard of {:?} with {} \
@@ -105,34 +109,34 @@ impl<P: ObjectPlatform> Sequencer<P> {
     }
 
     async fn status(&self) -> Result<GetStatusResponse, Status> {
-        let record = self.deployment_record.ensure().await?;
+        let record = self.deployment_record.get_or_init().await?;
         let (epoch, unsettled) = {
             let allocator = self.allocator()?;
-            (allocator.epoch(), allocator.unsettled_shards())
+            (allocator.epoch(), allocator.shards_to_poll())
         };
         let reports = join_all(
             unsettled
                 .into_iter()
-                .map(|shard| self.ask_for_report(shard, epoch)),
+                .map(|shard| self.request_report(shard, epoch)),
         )
         .await;
         let mut allocator = self.allocator()?;
         for report in reports.into_iter().flatten() {
-            allocator.take_report(&report)?;
+            allocator.apply_report(&report)?;
         }
-        Ok(operator::status_of(&record, &mut allocator))
+        Ok(operator::build_status(&record, &mut allocator))
     }
 
     /// Requests a shard's report of its open ids (those allocated to it that it may still store). Returns
     /// `None` if the call fails.
-    async fn ask_for_report(&self, shard: u32, epoch: u64) -> Option<ShardReport> {
+    async fn request_report(&self, shard: u32, epoch: u64) -> Option<ShardReport> {
         let request = ReportRequest { epoch }.encode_to_vec();
-        let answered = self
+        let response = self
             .platform
             .call(ObjectName::Shard(shard), "report", request, REPORT_DEADLINE_MS)
             .await
             .ok()?;
-        ShardReport::decode(answer::decode(answered).result.ok()?)
+        ShardReport::decode(call_result::decode(response).result.ok()?)
             .ok()
             .filter(|report| report.shard == shard)
     }

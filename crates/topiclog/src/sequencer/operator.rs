@@ -4,12 +4,12 @@ use conclave_proto::conclave::{internal::v1::DeploymentRecord, operator::v1::Get
 
 use super::allocator::Allocator;
 
-pub(crate) fn status_of(record: &DeploymentRecord, allocator: &mut Allocator) -> GetStatusResponse {
+pub(crate) fn build_status(record: &DeploymentRecord, allocator: &mut Allocator) -> GetStatusResponse {
     GetStatusResponse {
         identifier: record.identifier.clone(),
         router_instance_id: record.router_instance.clone(),
         shard_count: record.shard_count,
-        closed_allocation_boundary: allocator.boundary(),
+        closed_allocation_boundary: allocator.closed_boundary(),
         last_allocated_sequence_id: allocator.last_allocated(),
         sequencer_epoch: allocator.epoch(),
         server_version: crate::SERVER_VERSION.to_owned(),

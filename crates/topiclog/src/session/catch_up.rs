@@ -1,5 +1,5 @@
 //! Delivers each envelope exactly once: history by reading pages, and new envelopes from the shards' pushes.
-//! Start at `plan_reads` and `take_push`.
+//! Start at `start_next_read` and `on_push`.
 //!
 //! Each topic registration tracks the last id queued for the client (`delivered`) and the highest id known to
 //! exist (`wanted`). A push includes the previous id on its topic, and is delivered only if it leaves no gap;
@@ -11,7 +11,7 @@
 //! with pending history receives one (API-261).
 
 use conclave_grpc_web::Status;
-use conclave_limits::Flow;
+use conclave_limits::TransferKind;
 use conclave_proto::conclave::internal::v1::{
     StoredEnvelope, TopicPosition,
     from_shard::{Link, Page, Push, Run},
@@ -19,8 +19,8 @@ use conclave_proto::conclave::internal::v1::{
 };
 use prost::Message as _;
 
-use super::{machine::Session, output::FRAME_ENVELOPES_MAX, registrations::RegistrationId};
-use crate::{meta::topic_of, sequencer::SEQUENCE_ID_MAX};
+use super::{output::FRAME_ENVELOPES_MAX, registrations::RegistrationId, state_machine::Session};
+use crate::{meta::envelope_topic, sequencer::SEQUENCE_ID_MAX};
 
 /// Maximum topics per read.
 const READ_TOPICS: usize = 1_024;
@@ -39,27 +39,27 @@ const PAGE_BYTES: usize = 2 << 20;
 pub(super) struct PendingRead {
     id: u64,
     link_index: usize,
-    asked: Vec<(RegistrationId, u64)>,
+    requested: Vec<(RegistrationId, u64)>,
     pub(super) has_waited: bool,
 }
 
 impl Session {
-    pub(super) fn take_page(&mut self, link_index: usize, page: Page, now_ns: u64) -> Result<(), Status> {
+    pub(super) fn on_page(&mut self, link_index: usize, page: Page, now_ns: u64) -> Result<(), Status> {
         let bytes = page.encoded_len();
         self.charges.pay_page(bytes);
         // Ignore a duplicate page or the response to an abandoned read. Its envelopes have already been
         // queued, or will be read again.
-        let is_answer = |read: &mut PendingRead| (read.id, read.link_index) == (page.id, link_index);
+        let matches_page = |read: &mut PendingRead| (read.id, read.link_index) == (page.id, link_index);
         if let Some(delay_ms) = page.delay_ms
-            && self.read.as_mut().is_some_and(is_answer)
+            && self.read.as_mut().is_some_and(matches_page)
         {
-            self.give_read_up(link_index);
+            self.abandon_read(link_index);
             self.charges.read_delay_ms = Some(u32::try_from(delay_ms).unwrap_or(u32::MAX));
         }
-        if self.read.as_mut().is_some_and(is_answer) && !self.admit_page(bytes, now_ns) {
-            self.give_read_up(link_index);
+        if self.read.as_mut().is_some_and(matches_page) && !self.reserve_page(bytes, now_ns) {
+            self.abandon_read(link_index);
         }
-        let Some(read) = self.read.take_if(is_answer) else {
+        let Some(read) = self.read.take_if(matches_page) else {
             return Ok(());
         };
         if self.updates.is_ended {
@@ -67,21 +67,21 @@ impl Session {
         }
         self.outbox.count_page(&page);
         let reached = page.runs.len();
-        if reached == 0 || reached > read.asked.len() {
+        if reached == 0 || reached > read.requested.len() {
             return Err(Status::internal(
                 "a shard returned the wrong number of runs for the requested topics",
             ));
         }
-        for (id, _) in read.asked.iter().skip(reached).rev() {
-            self.registrations.return_turn(*id);
+        for (id, _) in read.requested.iter().skip(reached).rev() {
+            self.registrations.requeue_front(*id);
         }
-        for ((id, wanted), run) in read.asked.into_iter().zip(page.runs) {
-            self.take_run(id, wanted, run)?;
+        for ((id, wanted), run) in read.requested.into_iter().zip(page.runs) {
+            self.deliver_run(id, wanted, run)?;
         }
         Ok(())
     }
 
-    fn take_run(&mut self, id: RegistrationId, wanted_then: u64, run: Run) -> Result<(), Status> {
+    fn deliver_run(&mut self, id: RegistrationId, head_at_request: u64, run: Run) -> Result<(), Status> {
         // Deliver nothing if the registration was removed during the read (API-253).
         let Some(registration) = self.registrations.get(id) else {
             return Ok(());
@@ -90,35 +90,35 @@ impl Session {
         let fresh: Vec<StoredEnvelope> = run
             .envelopes
             .into_iter()
-            .skip_while(|stored| sequence_id_of(stored) <= delivered)
+            .skip_while(|stored| envelope_sequence_id(stored) <= delivered)
             .collect();
-        if !fresh.is_sorted_by(|one, next| sequence_id_of(one) < sequence_id_of(next)) {
+        if !fresh.is_sorted_by(|one, next| envelope_sequence_id(one) < envelope_sequence_id(next)) {
             return Err(Status::internal("a shard returned envelopes out of order"));
         }
-        let ids: Vec<u64> = fresh.iter().map(sequence_id_of).collect();
+        let ids: Vec<u64> = fresh.iter().map(envelope_sequence_id).collect();
         let taken = self.output.push_history(fresh)?;
         let delivered = ids[..taken].last().map_or(delivered, |last| *last);
-        self.registrations.deliver(id, delivered);
+        self.registrations.mark_delivered(id, delivered);
         let has_more = run.has_more || taken < ids.len();
         if has_more {
-            self.registrations.want(id, delivered + 1);
-        } else if delivered < wanted_then {
+            self.registrations.record_available(id, delivered + 1);
+        } else if delivered < head_at_request {
             return Err(Status::unavailable(
                 "an envelope was deleted before it could be delivered",
             ));
         }
-        self.registrations.end_turn(id);
+        self.registrations.finish_read(id);
         self.unmute_if_caught_up(id);
         Ok(())
     }
 
     /// Handles new envelopes pushed by a shard. Each one is charged to the caller's rate limits, whether or
     /// not it is delivered.
-    pub(super) fn take_push(&mut self, push: Push, now_ns: u64) -> Result<(), Status> {
+    pub(super) fn on_push(&mut self, push: Push, now_ns: u64) -> Result<(), Status> {
         let mut skipped_bytes = 0;
         for link in push.links {
             let bytes = link.encoded_len();
-            if !self.take_link(link, bytes, now_ns)? {
+            if !self.deliver_pushed(link, bytes, now_ns)? {
                 skipped_bytes += bytes.next_multiple_of(1_024);
             }
         }
@@ -128,15 +128,15 @@ impl Session {
     /// Delivers one pushed envelope if it is next on its topic and the limits allow it, and otherwise leaves
     /// it to a later read. Returns whether it was charged to the caller's rate limits; if not, it must be
     /// charged as skipped.
-    fn take_link(&mut self, link: Link, bytes: usize, now_ns: u64) -> Result<bool, Status> {
+    fn deliver_pushed(&mut self, link: Link, bytes: usize, now_ns: u64) -> Result<bool, Status> {
         let stored = link.stored.unwrap_or_default();
-        let Some(id) = self.registrations.find(topic_of(&stored)) else {
+        let Some(id) = self.registrations.find(envelope_topic(&stored)) else {
             return Ok(false);
         };
         let Some(registration) = self.registrations.get(id) else {
             return Ok(false);
         };
-        let sequence_id = sequence_id_of(&stored);
+        let sequence_id = envelope_sequence_id(&stored);
         if sequence_id <= registration.delivered || self.updates.is_ended {
             return Ok(false);
         }
@@ -146,13 +146,13 @@ impl Session {
             true => self.charges.pay_delivery(bytes),
             // While the stream lags for lack of memory, charge the rate limit for live delivery instead of
             // the one for skipped envelopes, because exhausting the latter ends streams.
-            false => self.memory.lag.is_lagging() && self.charges.try_pay(Flow::Live, bytes),
+            false => self.memory.lag.is_lagging() && self.charges.try_pay(TransferKind::Live, bytes),
         };
-        if is_due && is_paid && self.admit(bytes, now_ns) {
+        if is_due && is_paid && self.reserve_output(bytes, now_ns) {
             self.output.push_live(stored)?;
-            self.registrations.deliver(id, sequence_id);
+            self.registrations.mark_delivered(id, sequence_id);
         } else {
-            self.registrations.want(id, sequence_id);
+            self.registrations.record_available(id, sequence_id);
             if !is_paid {
                 self.mute_if_flooded(id, bytes.next_multiple_of(1_024));
             }
@@ -162,16 +162,16 @@ impl Session {
     }
 
     /// Abandons the shard's pending read and puts its topics back at the front of the queue.
-    pub(super) fn give_read_up(&mut self, link_index: usize) {
+    pub(super) fn abandon_read(&mut self, link_index: usize) {
         let read = self.read.take_if(|read| read.link_index == link_index);
-        for (id, _) in read.into_iter().flat_map(|read| read.asked).rev() {
-            self.registrations.return_turn(id);
+        for (id, _) in read.into_iter().flat_map(|read| read.requested).rev() {
+            self.registrations.requeue_front(id);
         }
     }
 
     /// Starts the next history read if the output queue has space. The read covers consecutive queued topics
     /// that are on the same shard.
-    pub(super) fn plan_reads(&mut self) {
+    pub(super) fn start_next_read(&mut self) {
         if self.read.is_none() {
             self.memory.end_read();
         }
@@ -180,33 +180,33 @@ impl Session {
             return;
         }
         let mut link_index = None;
-        let mut asked = Vec::new();
+        let mut requested = Vec::new();
         let mut positions = Vec::new();
-        while asked.len() < READ_TOPICS
-            && let Some(id) = self.registrations.next_turn()
+        while requested.len() < READ_TOPICS
+            && let Some(id) = self.registrations.next_to_read()
         {
             let Some(registration) = self.registrations.get(id) else {
                 continue;
             };
             if *link_index.get_or_insert(registration.link_index()) != registration.link_index() {
-                self.registrations.return_turn(id);
+                self.registrations.requeue_front(id);
                 break;
             }
             positions.push(TopicPosition {
                 topic: registration.topic(),
                 after: registration.delivered.min(SEQUENCE_ID_MAX),
             });
-            asked.push((id, registration.wanted));
+            requested.push((id, registration.highest_known));
         }
         let Some(link_index) = link_index else {
-            self.memory.lag.caught_up();
+            self.memory.lag.on_caught_up();
             return;
         };
-        self.charges.read_delay_ms = self.begin_read().err();
+        self.charges.read_delay_ms = self.start_read().err();
         if self.charges.read_delay_ms.is_some() || !self.charges.pay_read() {
             self.memory.end_read();
-            for (id, _) in asked.into_iter().rev() {
-                self.registrations.return_turn(id);
+            for (id, _) in requested.into_iter().rev() {
+                self.registrations.requeue_front(id);
             }
             return;
         }
@@ -215,7 +215,7 @@ impl Session {
         self.read = Some(PendingRead {
             id,
             link_index,
-            asked,
+            requested,
             has_waited: false,
         });
         self.outbox.push(
@@ -232,7 +232,7 @@ impl Session {
     }
 }
 
-fn sequence_id_of(stored: &StoredEnvelope) -> u64 {
+fn envelope_sequence_id(stored: &StoredEnvelope) -> u64 {
     let meta = stored.meta.as_ref();
     meta.and_then(|meta| meta.cursor.as_ref())
         .map_or(0, |cursor| cursor.sequence_id)

@@ -6,11 +6,11 @@ use std::task::Context;
 
 use conclave_envelope::request::TopicPosition;
 use conclave_grpc_web::Status;
-use conclave_limits::{Category, Flow, rate_limited};
+use conclave_limits::{Category, TransferKind, rate_limited};
 
 use super::{
     driver::{Timer, start_timer},
-    machine::Session,
+    state_machine::Session,
 };
 use crate::{callers::Meter, platform::Platform};
 
@@ -41,7 +41,7 @@ impl Charges {
             meter,
             ..Self::default()
         };
-        charges.check_new(topics)?;
+        charges.check_new_topics(topics)?;
         charges.pay_rent(topics.len())?;
         Ok(charges)
     }
@@ -57,18 +57,18 @@ impl Charges {
     /// Checks and pays for an update that adds the `new` topics and leaves the stream with `topic_count` in
     /// total. An error ends the stream.
     pub(super) fn update(&mut self, new: &[TopicPosition], topic_count: usize) -> Result<(), Status> {
-        self.check_new(new)?;
+        self.check_new_topics(new)?;
         self.pay_rent(topic_count)?;
         // If this is rate limited, report a delay long enough for two requests, because the client must
         // reopen the stream and then resend the update.
         self.meter
-            .spend_part(Category::Request, usize::from(!new.is_empty()), 2)
+            .spend_with_retry_cost(Category::Request, usize::from(!new.is_empty()), 2)
     }
 
     /// Pays for one catch-up read. If the caller is rate limited, sets `read_delay_ms` and returns `false`
     /// instead.
     pub(super) fn pay_read(&mut self) -> bool {
-        let delay_ms = [Category::Transfer(Flow::Read), Category::Request]
+        let delay_ms = [Category::Transfer(TransferKind::Read), Category::Request]
             .into_iter()
             .find_map(|category| self.meter.try_spend(category, 1).err());
         self.read_delay_ms = delay_ms.map(|delay_ms| u32::try_from(delay_ms).unwrap_or(u32::MAX));
@@ -77,7 +77,7 @@ impl Charges {
 
     /// Pays for the `bytes` that a catch-up read returned.
     pub(super) fn pay_page(&self, bytes: usize) {
-        self.meter.overdraw(Flow::Read, bytes / 1_024);
+        self.meter.overdraw(TransferKind::Read, bytes / 1_024);
     }
 
     /// Pays for the live delivery of a new envelope of size `bytes`. Once the live limit is exhausted, the
@@ -86,11 +86,11 @@ impl Charges {
     /// Returns `false` if both limits are exhausted, in which case the topic must catch up by reading. A
     /// flooded topic therefore stays behind, which leaves the live limit for the caller's other topics.
     pub(super) fn pay_delivery(&self, bytes: usize) -> bool {
-        self.try_pay(Flow::Live, bytes) || self.try_pay(Flow::Read, bytes)
+        self.try_pay(TransferKind::Live, bytes) || self.try_pay(TransferKind::Read, bytes)
     }
 
     /// Charges `bytes` to the rate limit for `flow` if the limit allows it, and returns whether it did.
-    pub(super) fn try_pay(&self, flow: Flow, bytes: usize) -> bool {
+    pub(super) fn try_pay(&self, flow: TransferKind, bytes: usize) -> bool {
         let paid = self
             .meter
             .try_spend(Category::Transfer(flow), bytes.div_ceil(1_024));
@@ -101,11 +101,11 @@ impl Charges {
     /// skipped. An error ends the stream, because [muting](super::muting) would stop the pushes for only one
     /// topic of one stream at a time.
     pub(super) fn pay_skipped(&self, bytes: usize) -> Result<(), Status> {
-        let category = Category::Transfer(Flow::Skipped);
+        let category = Category::Transfer(TransferKind::Skipped);
         let kib = bytes.div_ceil(1_024);
         self.meter.spend(category, kib).inspect_err(|_| {
             if self.meter.delay_ms(category, 1) < SKIPPED_OVERDRAFT_MS_MAX {
-                self.meter.overdraw(Flow::Skipped, kib);
+                self.meter.overdraw(TransferKind::Skipped, kib);
             }
         })
     }
@@ -113,10 +113,10 @@ impl Charges {
     /// Checks that the caller may subscribe to the `new` topics. New topics are rejected while the rate limit
     /// for skipped envelopes is exhausted, because the caller could otherwise reopen every stream that was
     /// ended for exceeding that limit.
-    fn check_new(&self, new: &[TopicPosition]) -> Result<(), Status> {
+    fn check_new_topics(&self, new: &[TopicPosition]) -> Result<(), Status> {
         self.meter
             .check_may_read(new.iter().map(|position| &position.topic))?;
-        let category = Category::Transfer(Flow::Skipped);
+        let category = Category::Transfer(TransferKind::Skipped);
         match self.meter.delay_ms(category, usize::from(!new.is_empty())) {
             0 => Ok(()),
             delay_ms => Err(rate_limited(category.name(), delay_ms)),
@@ -126,7 +126,7 @@ impl Charges {
     fn pay_rent(&mut self, topic_count: usize) -> Result<(), Status> {
         let rent = 1 + topic_count.div_ceil(TOPICS_PER_RENT_UNIT);
         self.meter
-            .spend_part(Category::StreamRent, rent.saturating_sub(self.paid), rent)?;
+            .spend_with_retry_cost(Category::StreamRent, rent.saturating_sub(self.paid), rent)?;
         self.paid = self.paid.max(rent);
         Ok(())
     }
@@ -201,7 +201,7 @@ mod tests {
         let charges = Charges::open(meter("2001:db8:1:1::1"), &[]).expect("opens");
         let ended = (0..1_000).filter(|_| charges.pay_skipped(4 << 20).is_err());
         assert!(ended.count() > 900);
-        let wait_ms = |address| meter(address).delay_ms(Category::Transfer(Flow::Skipped), 1);
+        let wait_ms = |address| meter(address).delay_ms(Category::Transfer(TransferKind::Skipped), 1);
         assert!((SKIPPED_OVERDRAFT_MS_MAX..5_000).contains(&wait_ms("2001:db8:1:1::1")));
         assert_eq!(wait_ms("2001:db8:1:2::1"), 0);
     }
@@ -217,8 +217,8 @@ mod tests {
                 retired: vec![vec![retired; 16].into()],
                 ..AccessList::default()
             };
-            let number = callers.borrow_mut().access.begin_read(0, 0).expect("begins");
-            callers.borrow_mut().access.end_read(number, Some(list));
+            let number = callers.borrow_mut().access.start_fetch(0, 0).expect("begins");
+            callers.borrow_mut().access.finish_fetch(number, Some(list));
             assert_eq!(charges.renew(0), expected);
         }
     }
@@ -228,7 +228,7 @@ mod tests {
         let address = CallerId::address([192, 0, 2, 1].into());
         let mut caller = Caller::with_account(CallerId::api_key("app"), Some(address));
         caller.set_proven_agent(AgentId::from_bytes([1; 16]));
-        for suspended in caller.charged().chain(caller.address().cloned()) {
+        for suspended in caller.charged_ids().chain(caller.address().cloned()) {
             let callers = Rc::new(RefCell::new(Callers::new(&Configuration::default())));
             let mut charges = Charges::open(Meter::new(&callers, &caller, || 0), &[]).expect("opens");
             assert_eq!(charges.renew(0), Ok(()));
@@ -236,7 +236,7 @@ mod tests {
                 suspended: vec![suspended.to_string()],
                 ..AccessList::default()
             };
-            callers.borrow_mut().access.end_read(1, Some(list));
+            callers.borrow_mut().access.finish_fetch(1, Some(list));
             assert_eq!(
                 charges.renew(0).map_err(|status| status.code),
                 Err(Code::PermissionDenied)

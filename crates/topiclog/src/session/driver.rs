@@ -19,7 +19,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use conclave_envelope::request::StaticPlan;
+use conclave_envelope::request::SubscribeStaticPlan;
 use conclave_grpc_web::Status;
 use futures_util::{
     future::{Either, select},
@@ -29,8 +29,8 @@ use futures_util::{
 use super::{
     StreamSession,
     charges::{ChargeTimers, Charges},
-    machine::{STALL_CHECK_MS, Session},
     memory::Memory,
+    state_machine::{STALL_CHECK_MS, Session},
 };
 use crate::{
     Configuration,
@@ -67,7 +67,7 @@ struct Shared<P: Platform> {
     unconnected: VecDeque<(usize, u32)>,
     /// The error to return after the queued frames.
     failure: Option<Status>,
-    is_over: bool,
+    is_ended: bool,
     client: Option<Waker>,
     requests: Option<Waker>,
     task: Option<Waker>,
@@ -84,7 +84,7 @@ pub(crate) async fn open_static<P: Platform>(
     configuration: &Configuration,
     routing: &Routing,
     memory: Memory,
-    plan: StaticPlan,
+    plan: SubscribeStaticPlan,
     charges: Charges,
     deadline_ms: Option<u32>,
 ) -> Result<StreamSession<P>, Status> {
@@ -97,7 +97,7 @@ pub(crate) async fn open_static<P: Platform>(
     match select(poll_fn(|context| driver.poll_started(context)), deadline).await {
         Either::Left((started, _)) => {
             let router_instance = started?;
-            Ok(StreamSession::over_shards(driver, router_instance))
+            Ok(StreamSession::from_driver(driver, router_instance))
         }
         Either::Right(_) => Err(Status::unavailable("a shard is not responding")),
     }
@@ -121,7 +121,7 @@ pub(crate) fn open_bidirectional<P: Platform>(
     let requests = Requests {
         shared: Rc::downgrade(&driver.shared),
     };
-    Ok((StreamSession::over_shards(driver, router_instance), requests))
+    Ok((StreamSession::from_driver(driver, router_instance), requests))
 }
 
 fn start<P: Platform>(
@@ -138,7 +138,7 @@ fn start<P: Platform>(
         links: Vec::new(),
         unconnected: VecDeque::new(),
         failure: None,
-        is_over: false,
+        is_ended: false,
         client: None,
         requests: None,
         task: None,
@@ -169,10 +169,10 @@ impl<P: Platform> Driver<P> {
             shared.flush();
             // Wake the background task if taking this frame has given it work: starting the timeout for a
             // Ping, exiting after the last frame, or timing the pause before the next history read.
-            let is_last = shared.session.is_finished() || shared.is_over;
+            let is_last = shared.session.is_finished() || shared.is_ended;
             let needs_pause =
                 shared.session.outbox.needs_pause() || shared.session.charges.read_delay_ms.is_some();
-            if shared.session.awaited_pong().is_some() || is_last || needs_pause {
+            if shared.session.pending_ping().is_some() || is_last || needs_pause {
                 shared.wake_task();
             }
             return Poll::Ready(Some(Ok(frame)));
@@ -180,7 +180,7 @@ impl<P: Platform> Driver<P> {
         if let Some(failure) = shared.failure.take() {
             return Poll::Ready(Some(Err(failure)));
         }
-        if shared.is_over || shared.session.is_finished() {
+        if shared.is_ended || shared.session.is_finished() {
             return Poll::Ready(None);
         }
         // The client has drained the queue, which may have triggered a history read that now needs sending.
@@ -203,9 +203,9 @@ impl<P: Platform> Driver<P> {
 
     /// Returns whether the stream has ended and has no frames left, so that only its final status remains to
     /// be sent.
-    pub(super) fn is_spent(&self) -> bool {
+    pub(super) fn is_drained(&self) -> bool {
         let shared = self.shared.borrow();
-        shared.is_over && !shared.session.has_frame()
+        shared.is_ended && !shared.session.has_frame()
     }
 
     /// Polls until the Started frame is queued, then returns the Router instance.
@@ -226,8 +226,8 @@ impl<P: Platform> Drop for Driver<P> {
     fn drop(&mut self) {
         let (links, wakers) = {
             let mut shared = self.shared.borrow_mut();
-            shared.is_over = true;
-            shared.session.forget_frames();
+            shared.is_ended = true;
+            shared.session.drop_frames();
             let wakers = [shared.task.take(), shared.requests.take()];
             (shared.take_links(), wakers)
         };
@@ -239,7 +239,7 @@ impl<P: Platform> Drop for Driver<P> {
 impl<P: Platform> Shared<P> {
     /// Queues the session's new connections and sends its outgoing messages.
     fn flush(&mut self) {
-        for shard in self.session.take_connects() {
+        for shard in self.session.take_shards_to_connect() {
             self.unconnected.push_back((self.links.len(), shard));
             self.links.push(Link::Opening(Vec::new()));
         }
@@ -253,7 +253,11 @@ impl<P: Platform> Shared<P> {
     }
 
     /// Stores a newly opened shard connection and sends its buffered messages.
-    fn take_link(&mut self, link_index: usize, opened: Result<P::Upstream, CallError>) -> Result<(), Status> {
+    fn on_link_opened(
+        &mut self,
+        link_index: usize,
+        opened: Result<P::Upstream, CallError>,
+    ) -> Result<(), Status> {
         let upstream = opened?;
         if let Some(link @ Link::Opening(_)) = self.links.get_mut(link_index)
             && let Link::Opening(unsent) = std::mem::replace(link, Link::Open(upstream))
@@ -274,7 +278,7 @@ impl<P: Platform> Shared<P> {
                 let message =
                     message.ok_or_else(|| Status::unavailable("the connection to a shard was lost"))?;
                 let now_ns = self.platform.now_ns();
-                self.session.receive(link_index, message, now_ns)?;
+                self.session.on_shard_message(link_index, message, now_ns)?;
                 self.session.check_memory(now_ns)?;
                 taken += 1;
                 if taken == MESSAGES_PER_POLL {
@@ -290,23 +294,23 @@ impl<P: Platform> Shared<P> {
     /// connections for the caller to drop.
     fn fail(&mut self, failure: Status) -> Vec<Link<P::Upstream>> {
         self.failure = Some(failure);
-        self.is_over = true;
-        self.session.retire();
+        self.is_ended = true;
+        self.session.release_state();
         self.take_links()
     }
 
     /// Takes the shard connections for the caller to drop. Publishes still in flight on them fail with an
     /// unknown outcome.
     fn take_links(&mut self) -> Vec<Link<P::Upstream>> {
-        self.session.pending_publishes.abandon();
+        self.session.pending_publishes.cancel_all();
         std::mem::take(&mut self.links)
     }
 
     fn wake(&mut self) {
-        if self.session.has_frame() || self.is_over || self.session.is_finished() {
+        if self.session.has_frame() || self.is_ended || self.session.is_finished() {
             self.client.take().iter().for_each(Waker::wake_by_ref);
         }
-        if self.is_over || self.session.has_room_for_requests() {
+        if self.is_ended || self.session.has_room_for_requests() {
             self.requests.take().iter().for_each(Waker::wake_by_ref);
         }
     }
@@ -348,23 +352,23 @@ impl Timers {
     fn poll<P: Platform>(&mut self, shared: &mut Shared<P>, context: &mut Context<'_>) -> Result<(), Status> {
         while self.silence.as_mut().poll(context).is_ready() {
             let now_ns = shared.platform.now_ns();
-            let wait_ms = shared.session.check_silence(now_ns)?;
+            let wait_ms = shared.session.check_keepalive(now_ns)?;
             self.silence = start_timer(&shared.platform, wait_ms);
         }
         while self.stall_check.as_mut().poll(context).is_ready() {
             self.stall_check = start_timer(&shared.platform, STALL_CHECK_MS);
-            shared.session.check_waiting()?;
+            shared.session.check_stalls()?;
         }
         self.charges
             .poll(&mut shared.session, &shared.platform, context)?;
-        let awaited = shared.session.awaited_pong();
+        let awaited = shared.session.pending_ping();
         if self.pong.as_ref().map(|(nonce, _)| *nonce) != awaited {
             self.pong = awaited.map(|nonce| (nonce, start_timer(&shared.platform, self.max_pong_wait_ms)));
         }
         while let Some((nonce, timer)) = &mut self.pong
             && timer.as_mut().poll(context).is_ready()
         {
-            let goes_on = shared.session.check_pong(*nonce)?;
+            let goes_on = shared.session.on_pong_timeout(*nonce)?;
             let timer = start_timer(&shared.platform, self.max_pong_wait_ms);
             self.pong = goes_on.then_some((*nonce, timer));
         }
@@ -394,7 +398,7 @@ fn connect<P: Platform>(
             ));
         }
         match Pin::new(&mut *connecting).poll_next(context) {
-            Poll::Ready(Some((link_index, opened))) => shared.take_link(link_index, opened)?,
+            Poll::Ready(Some((link_index, opened))) => shared.on_link_opened(link_index, opened)?,
             Poll::Ready(None) | Poll::Pending => return Ok(()),
         }
     }
@@ -402,11 +406,15 @@ fn connect<P: Platform>(
 
 /// Returns whether an ended stream still has output for its client. Drops the queued output if the client
 /// stalls for too long.
-fn lingers<P: Platform>(shared: &mut Shared<P>, timers: &mut Timers, context: &mut Context<'_>) -> bool {
+fn has_pending_output<P: Platform>(
+    shared: &mut Shared<P>,
+    timers: &mut Timers,
+    context: &mut Context<'_>,
+) -> bool {
     while shared.session.has_unsent() && timers.stall_check.as_mut().poll(context).is_ready() {
         timers.stall_check = start_timer(&shared.platform, STALL_CHECK_MS);
         // Ignore this error: if the client reads again, it gets the stream's original failure.
-        let _given_up = shared.session.check_unread();
+        let _given_up = shared.session.check_client_stall();
     }
     shared.session.has_unsent()
 }
@@ -417,11 +425,11 @@ async fn run<P: Platform>(shared: Rc<SharedCell<P>>, mut timers: Timers) {
     poll_fn(|context| {
         let mut state = shared.borrow_mut();
         state.task = Some(context.waker().clone());
-        if state.is_over {
+        if state.is_ended {
             // Eviction ends a stream without closing its shard connections, so close them here.
             let left = state.take_links();
             state.wake();
-            let is_done = !lingers(&mut state, &mut timers, context);
+            let is_done = !has_pending_output(&mut state, &mut timers, context);
             drop(state);
             drop(left);
             return if is_done { Poll::Ready(()) } else { Poll::Pending };
@@ -437,14 +445,14 @@ async fn run<P: Platform>(shared: Rc<SharedCell<P>>, mut timers: Timers) {
                     context.waker().wake_by_ref();
                 }
                 if state.session.is_finished() {
-                    state.is_over = true;
+                    state.is_ended = true;
                     left = state.take_links();
                 }
             }
             Err(failure) => left = state.fail(failure),
         }
         state.wake();
-        let is_done = state.is_over && !lingers(&mut state, &mut timers, context);
+        let is_done = state.is_ended && !has_pending_output(&mut state, &mut timers, context);
         drop(state);
         // Release the borrow before closing the connections, because closing may call back.
         drop(left);

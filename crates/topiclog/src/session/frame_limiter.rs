@@ -36,7 +36,7 @@ impl FrameLimiter {
         let passed_ticks = passed_ns.saturating_mul(self.per_second);
         self.last_frame_ns = now_ns;
         self.bucket = TokenBucket::new(self.bucket.full_at().saturating_sub(passed_ticks));
-        let has_token = self.bucket.wait(self.tolerance_ticks, 0) == 0;
+        let has_token = self.bucket.wait_time(self.tolerance_ticks, 0) == 0;
         if has_token {
             self.bucket.take(TICKS_PER_TOKEN, 0);
         }

@@ -53,17 +53,21 @@ impl Lag {
         }
     }
 
-    /// Records that an envelope or page of size `refused_bytes` did not fit in memory, which makes the stream
+    /// Records that an envelope or page of size `rejected_bytes` did not fit in memory, which makes the stream
     /// lag.
-    pub(super) fn refused(&mut self, refused_bytes: usize) {
+    pub(super) fn on_out_of_memory(&mut self, rejected_bytes: usize) {
         match &mut self.phase {
-            Phase::CaughtUp => self.phase = Phase::Reading { bytes: refused_bytes },
-            Phase::Reading { bytes } | Phase::Waiting { bytes, .. } => *bytes = refused_bytes.max(*bytes),
+            Phase::CaughtUp => {
+                self.phase = Phase::Reading {
+                    bytes: rejected_bytes,
+                }
+            }
+            Phase::Reading { bytes } | Phase::Waiting { bytes, .. } => *bytes = rejected_bytes.max(*bytes),
         }
     }
 
     /// Records that memory was successfully reserved for a history read.
-    pub(super) fn reserved(&mut self) {
+    pub(super) fn on_memory_reserved(&mut self) {
         if let Phase::Waiting { bytes, .. } = self.phase {
             self.phase = Phase::Reading { bytes };
         }
@@ -71,7 +75,7 @@ impl Lag {
 
     /// Records that reserving memory for a read failed. Returns how many milliseconds to wait before calling
     /// [`Lag::end_pause`].
-    pub(super) fn begin_pause(&mut self) -> u32 {
+    pub(super) fn start_pause(&mut self) -> u32 {
         if let Phase::Reading { bytes } = self.phase {
             self.phase = Phase::Waiting { bytes, waited_ms: 0 };
         }
@@ -89,24 +93,24 @@ impl Lag {
         };
         *waited_ms += PAUSE_MS;
         if *waited_ms >= WAIT_MS_MAX {
-            return Err(status::busy("memory"));
+            return Err(status::busy_error("memory"));
         }
         Ok(waited_ms.is_multiple_of(EVICTION_INTERVAL_MS).then_some(*bytes))
     }
 
     /// Records that no topic has anything left to read.
-    pub(super) fn caught_up(&mut self) {
+    pub(super) fn on_caught_up(&mut self) {
         self.phase = Phase::CaughtUp;
     }
 
     /// Records that the client has taken some output.
-    pub(super) fn client_read(&mut self) {
+    pub(super) fn on_client_read(&mut self) {
         self.unread_bytes = 0;
     }
 
     /// Records that a new envelope of size `bytes` arrived while earlier output was still waiting for the
     /// client.
-    pub(super) fn arrived_unread(&mut self, bytes: usize) {
+    pub(super) fn add_unread_bytes(&mut self, bytes: usize) {
         self.unread_bytes = self.unread_bytes.saturating_add(bytes);
     }
 

@@ -3,7 +3,7 @@
 
 /// The action to take when the keepalive timer fires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Keepalive {
+pub(super) enum KeepaliveAction {
     /// Send a keepalive or Ping, and check again after a full interval.
     Send,
     /// Check again after this many milliseconds.
@@ -44,7 +44,7 @@ impl Liveness {
     }
 
     /// Records that the client took a frame. `ping` is the nonce if the frame was a Ping.
-    pub(super) fn took(&mut self, ping: Option<u64>, now_ns: u64) {
+    pub(super) fn on_frame_taken(&mut self, ping: Option<u64>, now_ns: u64) {
         self.taken_ns = now_ns;
         self.unread_checks = 0;
         if let Some(open) = self.ping.as_mut().filter(|open| Some(open.nonce) == ping) {
@@ -53,11 +53,13 @@ impl Liveness {
     }
 
     /// Decides whether a keepalive is due. Call it only when no frame is queued (API-255).
-    pub(super) fn keepalive(&self, now_ns: u64) -> Keepalive {
+    pub(super) fn check_keepalive(&self, now_ns: u64) -> KeepaliveAction {
         let silent_ms = now_ns.saturating_sub(self.taken_ns) / NANOS_PER_MILLI;
         match u32::try_from(silent_ms) {
-            Ok(silent_ms) if silent_ms < self.interval_ms => Keepalive::Wait(self.interval_ms - silent_ms),
-            _ => Keepalive::Send,
+            Ok(silent_ms) if silent_ms < self.interval_ms => {
+                KeepaliveAction::Wait(self.interval_ms - silent_ms)
+            }
+            _ => KeepaliveAction::Send,
         }
     }
 
@@ -76,17 +78,17 @@ impl Liveness {
     }
 
     /// Records a Pong.
-    pub(super) fn answered(&mut self, nonce: u64) {
+    pub(super) fn on_pong(&mut self, nonce: u64) {
         self.ping.take_if(|ping| ping.nonce == nonce);
     }
 
     /// Returns the nonce of the Ping that was sent but not answered.
-    pub(super) fn awaited(&self) -> Option<u64> {
+    pub(super) fn pending_ping(&self) -> Option<u64> {
         self.ping.filter(|ping| ping.is_sent).map(|ping| ping.nonce)
     }
 
     /// Records a periodic check. Returns how many consecutive checks found the client not reading.
-    pub(super) fn record_check(&mut self, has_frame: bool) -> u32 {
+    pub(super) fn record_stall_check(&mut self, has_frame: bool) -> u32 {
         self.unread_checks = if has_frame { self.unread_checks + 1 } else { 0 };
         self.unread_checks
     }

@@ -5,9 +5,9 @@ use std::rc::Weak;
 use bytes::Bytes;
 use conclave_envelope::limits::STREAM_FRAME_BYTES;
 use conclave_grpc_web::Status;
-use conclave_limits::{Evictable, Eviction, Lease};
+use conclave_limits::{Evictable, EvictionLevel, Lease};
 
-use super::{lag::Lag, machine::Session};
+use super::{lag::Lag, state_machine::Session};
 use crate::status;
 
 /// The granularity of memory accounting, in bytes. Usage is rounded to whole blocks, so that most frames do
@@ -32,10 +32,10 @@ const UNITS_PER_READ: u64 = 6;
 const READ_PAUSE_MS_MAX: u32 = 250;
 
 #[derive(Debug, Default)]
-enum Unsent {
+enum UnsentFrame {
     #[default]
     Nothing,
-    Rest(Bytes),
+    Remainder(Bytes),
     Evicted,
 }
 
@@ -56,7 +56,7 @@ pub(crate) struct Memory {
     /// for the next one.
     sending_bytes: usize,
     /// The remainder of the frame being sent, which has not yet been written to the response body.
-    unsent: Unsent,
+    unsent: UnsentFrame,
     /// When output started waiting for the transport, or when the transport last read some. `None` if no
     /// output is waiting.
     unread_since_ns: Option<u64>,
@@ -76,7 +76,7 @@ impl Memory {
 
     /// Acquires a slot in the isolate's pool for history reads, or returns how many milliseconds to wait
     /// before retrying.
-    fn take_read_slot(&mut self) -> Result<(), u32> {
+    fn acquire_read_slot(&mut self) -> Result<(), u32> {
         if self.read.try_resize(UNITS_PER_READ, 0) || self.read.try_resize(1, 0) {
             self.read_pause_ms = 0;
             return Ok(());
@@ -107,10 +107,10 @@ impl Memory {
 
     /// Records that the transport polled for a frame. `bytes` is the size of the frame that it took, or
     /// `None` if the queue was empty.
-    pub(super) fn took_frame(&mut self, bytes: Option<usize>, now_ns: u64) {
+    pub(super) fn on_frame_polled(&mut self, bytes: Option<usize>, now_ns: u64) {
         self.sending_bytes = bytes.unwrap_or(0);
         self.unread_since_ns = bytes.map(|_| now_ns);
-        self.lag.client_read();
+        self.lag.on_client_read();
     }
 
     /// Returns up to `PIECE_BYTES` from the start of `chunk`, and keeps the rest for [`Memory::next_piece`].
@@ -119,7 +119,7 @@ impl Memory {
             return chunk;
         }
         let piece = chunk.split_to(PIECE_BYTES);
-        self.unsent = Unsent::Rest(chunk);
+        self.unsent = UnsentFrame::Remainder(chunk);
         piece
     }
 
@@ -129,21 +129,21 @@ impl Memory {
     /// RESOURCE_EXHAUSTED if the rest of the frame was evicted.
     pub(super) fn next_piece(&mut self, now_ns: u64) -> Result<Option<Bytes>, Status> {
         match std::mem::take(&mut self.unsent) {
-            Unsent::Nothing => Ok(None),
-            Unsent::Rest(rest) => {
+            UnsentFrame::Nothing => Ok(None),
+            UnsentFrame::Remainder(rest) => {
                 self.unread_since_ns = Some(now_ns);
-                self.lag.client_read();
+                self.lag.on_client_read();
                 Ok(Some(self.first_piece(rest)))
             }
-            Unsent::Evicted => Err(Status::resource_exhausted(super::NOT_READING)),
+            UnsentFrame::Evicted => Err(Status::resource_exhausted(super::NOT_READING)),
         }
     }
 
     /// Releases the leases, and drops the remainder of any partially sent frame.
     pub(super) fn release(&mut self) {
         let unsent = match self.unsent {
-            Unsent::Nothing => Unsent::Nothing,
-            Unsent::Rest(_) | Unsent::Evicted => Unsent::Evicted,
+            UnsentFrame::Nothing => UnsentFrame::Nothing,
+            UnsentFrame::Remainder(_) | UnsentFrame::Evicted => UnsentFrame::Evicted,
         };
         *self = Self {
             unsent,
@@ -151,7 +151,7 @@ impl Memory {
         };
     }
 
-    pub(super) fn renew(&mut self) {
+    pub(super) fn renew_lease(&mut self) {
         self.lease.resize(self.lease.units());
     }
 }
@@ -159,7 +159,7 @@ impl Memory {
 impl Session {
     /// Returns whether the session has a queued or partially sent frame for its client.
     pub(super) fn has_unsent(&self) -> bool {
-        self.has_frame() || matches!(self.memory.unsent, Unsent::Rest(_))
+        self.has_frame() || matches!(self.memory.unsent, UnsentFrame::Remainder(_))
     }
 
     /// Resizes the memory lease to match the session's current usage, evicting others if necessary.
@@ -171,31 +171,33 @@ impl Session {
         if self.has_frame() {
             self.memory.unread_since_ns.get_or_insert(now_ns);
         }
-        if self.resize_evicting(self.memory_bytes(0), 0, now_ns) {
+        if self.resize_with_eviction(self.memory_bytes(0), 0, now_ns) {
             return Ok(());
         }
         self.output.clear();
-        Err(status::busy("memory"))
+        Err(status::busy_error("memory"))
     }
 
     /// Acquires the memory to queue `bytes` of envelopes. Returns `false` if there is not enough, in which
     /// case the stream lags and must read the envelopes later as history.
-    pub(super) fn admit(&mut self, bytes: usize, now_ns: u64) -> bool {
+    pub(super) fn reserve_output(&mut self, bytes: usize, now_ns: u64) -> bool {
         // Planning an eviction is expensive, so a lagging stream only attempts it from its retry timer.
         let has_room = match self.memory.lag.is_lagging() {
-            true => self.grow(bytes),
-            false => self.grow_evicting(bytes, now_ns),
+            true => self.grow_lease(bytes),
+            false => self.grow_with_eviction(bytes, now_ns),
         };
         if !has_room {
-            self.memory.lag.refused(bytes.next_multiple_of(BLOCK_BYTES));
+            self.memory
+                .lag
+                .on_out_of_memory(bytes.next_multiple_of(BLOCK_BYTES));
         }
         has_room
     }
 
-    /// Like [`Session::admit`], but for a page of history, which may use the memory reserved for its read.
-    pub(super) fn admit_page(&mut self, bytes: usize, now_ns: u64) -> bool {
+    /// Like [`Session::reserve_output`], but for a page of history, which may use the memory reserved for its read.
+    pub(super) fn reserve_page(&mut self, bytes: usize, now_ns: u64) -> bool {
         self.memory.reserved_bytes = 0;
-        self.admit(bytes, now_ns)
+        self.reserve_output(bytes, now_ns)
     }
 
     /// Records the arrival of a new envelope of size `bytes`, whether queued or skipped, and checks that the
@@ -205,25 +207,25 @@ impl Session {
     /// RESOURCE_EXHAUSTED if the client is too far behind. The queued frames are dropped.
     pub(super) fn check_lag(&mut self, bytes: usize) -> Result<(), Status> {
         if self.has_frame() || self.memory.sending_bytes > 0 {
-            self.memory.lag.arrived_unread(bytes);
+            self.memory.lag.add_unread_bytes(bytes);
         }
         if self.memory.lag.is_too_far_behind(self.output.bytes_max()) {
-            return Err(self.output.give_up());
+            return Err(self.output.fail_stalled_client());
         }
         Ok(())
     }
 
     /// Acquires a slot for a history read and, if the stream is lagging, reserves memory for the page. On
     /// failure, returns how many milliseconds to wait before calling [`Session::resume_reads`].
-    pub(super) fn begin_read(&mut self) -> Result<(), u32> {
+    pub(super) fn start_read(&mut self) -> Result<(), u32> {
         if let Some(bytes) = self.memory.lag.reservation_bytes() {
-            if !self.grow(bytes) {
-                return Err(self.memory.lag.begin_pause());
+            if !self.grow_lease(bytes) {
+                return Err(self.memory.lag.start_pause());
             }
             self.memory.reserved_bytes = bytes;
-            self.memory.lag.reserved();
+            self.memory.lag.on_memory_reserved();
         }
-        self.memory.take_read_slot()
+        self.memory.acquire_read_slot()
     }
 
     /// Retries a delayed history read.
@@ -232,48 +234,51 @@ impl Session {
     /// RESOURCE_EXHAUSTED if the stream has waited too long for memory.
     pub(super) fn resume_reads(&mut self, now_ns: u64) -> Result<(), Status> {
         if let Some(bytes) = self.memory.lag.end_pause()?
-            && self.grow_evicting(bytes, now_ns)
+            && self.grow_with_eviction(bytes, now_ns)
         {
             // Shrink the lease again. If the read is still needed, it reserves the freed memory immediately
             // below.
-            self.count_memory();
+            self.update_memory_lease();
         }
-        self.plan_reads();
+        self.start_next_read();
         Ok(())
     }
 
     /// Tries to grow the memory lease for `bytes` more output, and returns whether it succeeded. Succeeds
     /// only if the caller's remaining quota would be at least the size of this stream's output queue, so that
     /// the caller's longest queues stop growing first.
-    fn grow(&mut self, bytes: usize) -> bool {
+    fn grow_lease(&mut self, bytes: usize) -> bool {
         let units = self.memory_bytes(bytes);
-        let spare = self.output.bytes() + bytes;
-        self.memory.lease.try_resize(units, spare as u64)
+        let headroom = self.output.bytes() + bytes;
+        self.memory.lease.try_resize(units, headroom as u64)
     }
 
-    fn grow_evicting(&mut self, bytes: usize, now_ns: u64) -> bool {
-        let spare = self.output.bytes() + bytes;
-        self.resize_evicting(self.memory_bytes(bytes), spare as u64, now_ns)
+    fn grow_with_eviction(&mut self, bytes: usize, now_ns: u64) -> bool {
+        let headroom = self.output.bytes() + bytes;
+        self.resize_with_eviction(self.memory_bytes(bytes), headroom as u64, now_ns)
     }
 
-    /// Resizes the memory lease to `units` with `spare` quota left over, and returns whether it succeeded. If
+    /// Resizes the memory lease to `units` with `headroom` quota left over, and returns whether it succeeded. If
     /// necessary, evicts other responses: those whose clients stopped reading before this session's client
     /// did, and those of a caller that holds more memory.
-    fn resize_evicting(&mut self, units: u64, spare: u64, now_ns: u64) -> bool {
+    fn resize_with_eviction(&mut self, units: u64, headroom: u64, now_ns: u64) -> bool {
         let read_ns = self.memory.unread_since_ns.unwrap_or(now_ns);
         // A stream that has a backlog itself may only evict queues. Dropping another stream's half-sent frame
         // would end that stream without a status.
-        let most = if spare.max(self.output.bytes() as u64) > STREAM_FRAME_BYTES {
-            Eviction::Queue
+        let most = if headroom.max(self.output.bytes() as u64) > STREAM_FRAME_BYTES {
+            EvictionLevel::Queue
         } else {
-            Eviction::All
+            EvictionLevel::All
         };
         units == self.memory.lease.units()
-            || self.memory.lease.try_resize_evicting(units, spare, most, read_ns)
+            || self
+                .memory
+                .lease
+                .try_resize_evicting(units, headroom, most, read_ns)
     }
 
     /// Updates the lease after the session has freed memory.
-    pub(super) fn count_memory(&mut self) {
+    pub(super) fn update_memory_lease(&mut self) {
         let bytes = self.memory_bytes(0);
         if bytes != self.memory.lease.units() {
             self.memory.lease.resize(bytes);
@@ -285,7 +290,7 @@ impl Session {
     pub(super) fn may_read_ahead(&self, page_bytes: usize) -> bool {
         let is_drained = self.output.is_empty() && self.memory.sending_bytes < BLOCK_BYTES;
         self.output.has_room_for_history(page_bytes)
-            && (is_drained || self.memory.lease.room() >= (READ_AHEAD_PAGES * page_bytes) as u64)
+            && (is_drained || self.memory.lease.available_units() >= (READ_AHEAD_PAGES * page_bytes) as u64)
     }
 
     /// Returns the lease size that the session would need with `more_bytes` of additional output.

@@ -1,9 +1,9 @@
 //! A client's Subscribe or SubscribeStatic stream. It runs in the Worker and connects to the shards that
 //! store its topics.
 //!
-//! - `machine`: the state machine, without I/O. Start here;
+//! - `state_machine`: the state machine, without I/O. Start here;
 //! - `driver`: the I/O and timers;
-//! - `registering`, `registrar`: register topics with the shards;
+//! - `topic_updates`, `registrar`: register topics with the shards;
 //! - `catch_up`: delivers history and new envelopes;
 //! - `charges`: applies the caller's rate limits;
 //! - `memory`, `slots`: account for the session's memory, and store its topics compactly;
@@ -22,18 +22,18 @@ mod frame_limiter;
 mod frames;
 mod lag;
 mod liveness;
-mod machine;
 pub(crate) mod memory;
 mod muting;
 mod outbox;
 pub mod output;
 mod pending_publishes;
-mod registering;
 mod registrar;
 mod registrations;
 mod slots;
+mod state_machine;
 #[cfg(test)]
 mod tests;
+mod topic_updates;
 mod updates;
 
 use std::{fmt, future::poll_fn, pin::Pin};
@@ -69,7 +69,7 @@ enum Source<P: Platform> {
 }
 
 impl<P: Platform> StreamSession<P> {
-    fn over_shards(driver: driver::Driver<P>, router_instance: Option<String>) -> Self {
+    fn from_driver(driver: driver::Driver<P>, router_instance: Option<String>) -> Self {
         Self {
             source: Source::Shards(driver),
             count: None,
@@ -77,7 +77,7 @@ impl<P: Platform> StreamSession<P> {
         }
     }
 
-    pub(crate) fn over_frames(frames: Frames, router_instance: Option<String>) -> Self {
+    pub(crate) fn from_frames(frames: Frames, router_instance: Option<String>) -> Self {
         Self {
             source: Source::Frames(frames),
             count: None,
@@ -86,7 +86,7 @@ impl<P: Platform> StreamSession<P> {
     }
 
     /// Includes this stream in the metrics.
-    pub(crate) fn counted(mut self, count: OpenStream) -> Self {
+    pub(crate) fn with_metrics(mut self, count: OpenStream) -> Self {
         self.count = Some(count);
         self
     }
@@ -100,9 +100,9 @@ impl<P: Platform> StreamSession<P> {
     /// Returns whether only the final status remains, in which case the caller can call
     /// [`StreamSession::next`] regardless of backpressure.
     #[must_use]
-    pub fn is_spent(&self) -> bool {
+    pub fn is_drained(&self) -> bool {
         match &self.source {
-            Source::Shards(driver) => driver.is_spent(),
+            Source::Shards(driver) => driver.is_drained(),
             Source::Frames(_) => false,
         }
     }
@@ -129,7 +129,9 @@ impl<P: Platform> StreamSession<P> {
             return Ok(None);
         };
         driver.next_piece().inspect_err(|failure| {
-            self.count.iter_mut().for_each(|count| count.failed(failure));
+            self.count
+                .iter_mut()
+                .for_each(|count| count.record_failure(failure));
         })
     }
 
@@ -141,7 +143,7 @@ impl<P: Platform> StreamSession<P> {
             Source::Frames(frames) => frames.next().await,
         };
         if let (Some(Err(failure)), Some(count)) = (&next, &mut self.count) {
-            count.failed(failure);
+            count.record_failure(failure);
         }
         next
     }

@@ -6,16 +6,16 @@
 //!
 //! A muted topic is always behind, so a later read is guaranteed to unmute it.
 
-use super::{machine::Session, registrar::Change, registrations::RegistrationId};
+use super::{registrar::TopicChange, registrations::RegistrationId, state_machine::Session};
 
 /// A count of skipped bytes that decides when to mute a topic (stop its pushes). All of a stream's topics
 /// share one counter, because a flooded topic is the most likely to take it over the threshold.
 #[derive(Debug, Default)]
-pub(super) struct Skipped {
+pub(super) struct SkipCounter {
     bytes: usize,
 }
 
-impl Skipped {
+impl SkipCounter {
     /// Counts a skipped envelope of size `bytes`, and returns whether to mute its topic (ask the shard to
     /// stop pushing it). Returns `true` only each time the skipped bytes add up to half of `queue_bytes_max`,
     /// so that ordinary catch-up causes no extra requests.
@@ -40,9 +40,9 @@ impl Session {
             return;
         }
         if let Some(muted) = self.registrations.mute(id) {
-            let change = Change {
+            let change = TopicChange {
                 removes: vec![muted.topic()],
-                ..Change::default()
+                ..TopicChange::default()
             };
             self.send_change(muted.link_index(), change);
         }
@@ -50,9 +50,9 @@ impl Session {
 
     pub(super) fn unmute_if_caught_up(&mut self, id: RegistrationId) {
         if let Some(link_index) = self.registrations.unmute(id) {
-            let change = Change {
+            let change = TopicChange {
                 adds: [id].into(),
-                ..Change::default()
+                ..TopicChange::default()
             };
             self.send_change(link_index, change);
         }

@@ -15,8 +15,8 @@ use prost::{Message as _, encoding::encoded_len_varint};
 /// Default limit on the bytes queued for a stream's client, on top of any socket buffers.
 pub const OUTPUT_BYTES_MAX: usize = 8 << 20;
 
-/// History may fill only 1/`HISTORY_PART` of the queue, to leave room for live envelopes.
-const HISTORY_PART: usize = 2;
+/// History may fill only 1/`HISTORY_DIVISOR` of the queue, to leave room for live envelopes.
+const HISTORY_DIVISOR: usize = 2;
 
 /// Maximum envelopes per frame. Published browser clients end the stream if a frame has more.
 pub const FRAME_ENVELOPES_MAX: u32 = 128;
@@ -94,7 +94,7 @@ impl Output {
 
     /// Returns whether the queue can accept `more` bytes of history. An empty queue always can.
     pub(super) fn has_room_for_history(&self, more: usize) -> bool {
-        self.bytes == 0 || self.bytes.saturating_add(more) <= self.bytes_max / HISTORY_PART
+        self.bytes == 0 || self.bytes.saturating_add(more) <= self.bytes_max / HISTORY_DIVISOR
     }
 
     /// Queues a control frame.
@@ -102,7 +102,7 @@ impl Output {
     /// # Errors
     /// RESOURCE_EXHAUSTED if the frame exceeds `max_response_bytes` or the queue is full.
     pub(super) fn push_frame(&mut self, bytes: Vec<u8>) -> Result<(), Status> {
-        self.push_ready(Frame { bytes, ping: None })
+        self.push_encoded(Frame { bytes, ping: None })
     }
 
     /// Queues a Ping.
@@ -110,13 +110,13 @@ impl Output {
     /// # Errors
     /// Fails under the same conditions as [`Output::push_frame`].
     pub(super) fn push_ping(&mut self, bytes: Vec<u8>, nonce: u64) -> Result<(), Status> {
-        self.push_ready(Frame {
+        self.push_encoded(Frame {
             bytes,
             ping: Some(nonce),
         })
     }
 
-    fn push_ready(&mut self, frame: Frame) -> Result<(), Status> {
+    fn push_encoded(&mut self, frame: Frame) -> Result<(), Status> {
         if frame.bytes.len() > self.max_response_bytes {
             return Err(Status::resource_exhausted(format!(
                 "a frame of {} bytes exceeds max_response_bytes",
@@ -124,7 +124,7 @@ impl Output {
             )));
         }
         if self.bytes > self.bytes_max {
-            return Err(self.give_up());
+            return Err(self.fail_stalled_client());
         }
         self.bytes += frame.bytes.len();
         self.items.push_back(Item::Frame(frame));
@@ -137,7 +137,7 @@ impl Output {
     }
 
     /// Clears the queue and returns the error for a client that has stopped reading.
-    pub(super) fn give_up(&mut self) -> Status {
+    pub(super) fn fail_stalled_client(&mut self) -> Status {
         self.clear();
         Status::resource_exhausted(super::NOT_READING)
     }
@@ -178,7 +178,7 @@ impl Output {
             ));
         }
         if self.bytes + length > self.bytes_max {
-            return Err(self.give_up());
+            return Err(self.fail_stalled_client());
         }
         self.push_run(vec![envelope]);
         Ok(())
@@ -295,9 +295,9 @@ mod tests {
     #[test]
     fn a_client_that_does_not_read_is_not_waited_for() {
         let mut output = Output::new(Kind::Static, OUTPUT_BYTES_MAX, u64::MAX);
-        let refused = std::iter::repeat_with(|| output.push_live(envelope(1 << 20))).find_map(Result::err);
+        let rejected = std::iter::repeat_with(|| output.push_live(envelope(1 << 20))).find_map(Result::err);
         assert_eq!(
-            refused.map(|status| status.code),
+            rejected.map(|status| status.code),
             Some(conclave_grpc_web::Code::ResourceExhausted)
         );
         assert!(output.is_empty(), "what nobody reads is not kept");
@@ -309,9 +309,9 @@ mod tests {
         let mut output = Output::new(Kind::Bidirectional, OUTPUT_BYTES_MAX, 1 << 20);
         let too_long = output.push_frame(vec![0; (1 << 20) + 1]).expect_err("refused");
         assert_eq!(too_long.code, conclave_grpc_web::Code::ResourceExhausted);
-        let refused = std::iter::repeat_with(|| output.push_frame(vec![0; 1 << 20])).find_map(Result::err);
+        let rejected = std::iter::repeat_with(|| output.push_frame(vec![0; 1 << 20])).find_map(Result::err);
         assert_eq!(
-            refused.map(|status| status.code),
+            rejected.map(|status| status.code),
             Some(conclave_grpc_web::Code::ResourceExhausted)
         );
     }
@@ -321,8 +321,8 @@ mod tests {
         let mut output = Output::new(Kind::Static, OUTPUT_BYTES_MAX, u64::MAX);
         assert!(output.has_room_for_history(usize::MAX));
         output.push_live(envelope(100)).expect("fits");
-        assert!(output.has_room_for_history(OUTPUT_BYTES_MAX / HISTORY_PART - output.bytes));
-        assert!(!output.has_room_for_history(OUTPUT_BYTES_MAX / HISTORY_PART - output.bytes + 1));
+        assert!(output.has_room_for_history(OUTPUT_BYTES_MAX / HISTORY_DIVISOR - output.bytes));
+        assert!(!output.has_room_for_history(OUTPUT_BYTES_MAX / HISTORY_DIVISOR - output.bytes + 1));
     }
 
     #[test]

@@ -14,7 +14,7 @@ pub(super) struct PendingPublishes {
 
 impl PendingPublishes {
     /// Registers a new publish, and returns its id and a receiver for its response.
-    pub(super) fn begin(&mut self) -> (u64, oneshot::Receiver<Bytes>) {
+    pub(super) fn register(&mut self) -> (u64, oneshot::Receiver<Bytes>) {
         // Drop the publishes that have timed out.
         self.waiting.retain(|_, caller| !caller.is_canceled());
         let (sender, receiver) = oneshot::channel();
@@ -24,14 +24,14 @@ impl PendingPublishes {
     }
 
     /// Passes a shard's response to the caller of publish `id`, unless that caller has stopped waiting.
-    pub(super) fn answer(&mut self, id: u64, answer: Bytes) {
+    pub(super) fn respond(&mut self, id: u64, response: Bytes) {
         if let Some(caller) = self.waiting.remove(&id) {
-            let _ = caller.send(answer);
+            let _ = caller.send(response);
         }
     }
 
     /// Cancels all pending publishes, which notifies their callers that no response will arrive.
-    pub(super) fn abandon(&mut self) {
+    pub(super) fn cancel_all(&mut self) {
         self.waiting.clear();
     }
 }

@@ -19,7 +19,7 @@ const REGISTER_TOPICS: usize = 2_048;
 
 /// The topics that one update adds and removes on one shard.
 #[derive(Debug, Default)]
-pub(super) struct Change {
+pub(super) struct TopicChange {
     pub(super) adds: VecDeque<RegistrationId>,
     pub(super) removes: Vec<Bytes>,
 }
@@ -47,15 +47,15 @@ pub(super) struct Registrar {
 struct Link {
     /// The id of the last request; 0 before the first.
     last_id: u64,
-    pending: Option<Pending>,
+    pending: Option<PendingRegister>,
 }
 
 /// A Register request that is awaiting its response. It can only be superseded by a request that resends the
 /// whole topic set.
 #[derive(Debug)]
-struct Pending {
+struct PendingRegister {
     id: u64,
-    asked: Vec<RegistrationId>,
+    requested: Vec<RegistrationId>,
     /// Topics that did not fit in this request, or were added after it was sent. They are sent once its
     /// response arrives.
     unsent: VecDeque<RegistrationId>,
@@ -65,12 +65,12 @@ struct Pending {
 
 impl Registrar {
     /// Returns the index of the link (connection) to `shard`, if there is one.
-    pub(super) fn link_to(&self, shard: u32) -> Option<usize> {
+    pub(super) fn find_link(&self, shard: u32) -> Option<usize> {
         self.link_by_shard.get(&shard).copied()
     }
 
-    /// Like [`Self::link_to`], but creates the link to `shard` if there is none.
-    pub(super) fn ensure_link_to(&mut self, shard: u32) -> usize {
+    /// Like [`Self::find_link`], but creates the link to `shard` if there is none.
+    pub(super) fn ensure_link(&mut self, shard: u32) -> usize {
         *self.link_by_shard.entry(shard).or_insert_with(|| {
             self.unconnected.push(shard);
             self.links.push(Link::default());
@@ -88,13 +88,13 @@ impl Registrar {
     pub(super) fn request_change(
         &mut self,
         link_index: usize,
-        change: Change,
+        change: TopicChange,
         topics: &Registrations,
     ) -> Option<Register> {
         let link = self.links.get_mut(link_index)?;
-        let Change { mut adds, removes } = change;
+        let TopicChange { mut adds, removes } = change;
         if link.last_id == 0 {
-            return self.request_whole_set(link_index, topics);
+            return self.request_full_sync(link_index, topics);
         }
         // The pending request's heads are still needed, so send the new topics in a later batch instead of
         // superseding it.
@@ -104,14 +104,14 @@ impl Registrar {
         let request = match (adds.is_empty(), removes.is_empty()) {
             (true, true) => return None,
             (true, false) => link.next_request(),
-            (false, _) => link.ask_for_heads(adds, topics),
+            (false, _) => link.request_heads(adds, topics),
         };
         Some(Register { removes, ..request })
     }
 
     /// Builds the request that replaces the whole set of topics that a shard has registered for this session.
     /// Returns `None` if `link_index` is unknown.
-    pub(super) fn request_whole_set(
+    pub(super) fn request_full_sync(
         &mut self,
         link_index: usize,
         topics: &Registrations,
@@ -119,7 +119,7 @@ impl Registrar {
         let link = self.links.get_mut(link_index)?;
         Some(Register {
             is_whole: true,
-            ..link.ask_for_heads(topics.members(link_index), topics)
+            ..link.request_heads(topics.ids_on_link(link_index), topics)
         })
     }
 
@@ -128,27 +128,29 @@ impl Registrar {
     ///
     /// # Errors
     /// INTERNAL if the number of heads differs from the number of topics requested.
-    pub(super) fn take_answer(
+    pub(super) fn on_response(
         &mut self,
         link_index: usize,
-        answer: Registered,
+        response: Registered,
         topics: &Registrations,
     ) -> Result<Option<Heads>, Status> {
         let Some(link) = self.links.get_mut(link_index) else {
             return Ok(None);
         };
-        let Some(Pending { asked, unsent, .. }) = link.pending.take_if(|pending| pending.id == answer.id)
+        let Some(PendingRegister {
+            requested, unsent, ..
+        }) = link.pending.take_if(|pending| pending.id == response.id)
         else {
             return Ok(None);
         };
-        if answer.heads.len() != asked.len() {
+        if response.heads.len() != requested.len() {
             return Err(Status::internal(
                 "a shard returned the wrong number of heads for the requested topics",
             ));
         }
         Ok(Some(Heads {
-            by_registration: asked.into_iter().zip(answer.heads).collect(),
-            next_part: (!unsent.is_empty()).then(|| link.ask_for_heads(unsent, topics)),
+            by_registration: requested.into_iter().zip(response.heads).collect(),
+            next_part: (!unsent.is_empty()).then(|| link.request_heads(unsent, topics)),
         }))
     }
 
@@ -176,13 +178,13 @@ impl Link {
 
     /// Builds the request that registers the first batch of `unsent`, and holds back the rest until the shard
     /// responds with that batch's heads.
-    fn ask_for_heads(
+    fn request_heads(
         &mut self,
         mut unsent: VecDeque<RegistrationId>,
         registered: &Registrations,
     ) -> Register {
         // Skip topics that were removed while they were waiting to be sent.
-        let (asked, topics) = std::iter::from_fn(|| unsent.pop_front())
+        let (requested, topics) = std::iter::from_fn(|| unsent.pop_front())
             .filter_map(|id| Some((id, registered.get(id)?.topic())))
             .take(REGISTER_TOPICS)
             .unzip();
@@ -190,9 +192,9 @@ impl Link {
             topics,
             ..self.next_request()
         };
-        self.pending = Some(Pending {
+        self.pending = Some(PendingRegister {
             id: request.id,
-            asked,
+            requested,
             unsent,
             has_waited: false,
         });

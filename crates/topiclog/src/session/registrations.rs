@@ -19,10 +19,10 @@ pub(super) struct Registrations {
     targets: BTreeMap<RegistrationId, u64>,
     /// Registrations waiting for their first history read, served before `turns`. Entries may since have been
     /// removed or caught up.
-    first_turns: VecDeque<RegistrationId>,
+    first_reads: VecDeque<RegistrationId>,
     /// Registrations waiting for a second or later history read. Entries may since have been removed or
     /// caught up.
-    turns: VecDeque<RegistrationId>,
+    later_reads: VecDeque<RegistrationId>,
 }
 
 impl Registrations {
@@ -32,7 +32,7 @@ impl Registrations {
     }
 
     pub(super) fn memory_bytes(&self) -> usize {
-        let turns = self.first_turns.capacity() + self.turns.capacity();
+        let turns = self.first_reads.capacity() + self.later_reads.capacity();
         self.by_id.memory_bytes() + turns * size_of::<RegistrationId>()
     }
 
@@ -42,13 +42,13 @@ impl Registrations {
     }
 
     /// Returns the ids of the registrations whose topics are on the shard at `link_index`.
-    pub(super) fn members(&self, link_index: usize) -> VecDeque<RegistrationId> {
-        self.by_id.on_link(link_index).collect()
+    pub(super) fn ids_on_link(&self, link_index: usize) -> VecDeque<RegistrationId> {
+        self.by_id.ids_on_link(link_index).collect()
     }
 
     /// Returns the catch-up target (the head that its shard reported) of a registration whose delivery has
     /// not started yet, or 0 if there is none.
-    pub(super) fn target(&self, id: RegistrationId) -> u64 {
+    pub(super) fn catch_up_target(&self, id: RegistrationId) -> u64 {
         self.targets.get(&id).copied().unwrap_or(0)
     }
 
@@ -72,7 +72,7 @@ impl Registrations {
 
     /// Starts delivery for the registrations added by one update. Their catch-up targets must already be
     /// queued for the client.
-    pub(super) fn go_live(&mut self, mut ids: Vec<RegistrationId>) {
+    pub(super) fn start_delivery(&mut self, mut ids: Vec<RegistrationId>) {
         // Sort by shard, because one read can serve adjacent queue entries on the same shard. Later rounds
         // preserve this order.
         ids.sort_by_cached_key(|id| self.get(*id).map(|registration| registration.link_index()));
@@ -81,38 +81,38 @@ impl Registrations {
             if let Some(registration) = self.by_id.get_mut(id) {
                 registration.is_live = true;
             }
-            self.queue(id);
+            self.queue_read(id);
         }
     }
 
     /// Records that the topic has an envelope with this sequence id, and schedules a history read if the
     /// registration is behind.
-    pub(super) fn want(&mut self, id: RegistrationId, sequence_id: u64) {
+    pub(super) fn record_available(&mut self, id: RegistrationId, sequence_id: u64) {
         if let Some(registration) = self.by_id.get_mut(id) {
-            registration.wanted = registration.wanted.max(sequence_id);
+            registration.highest_known = registration.highest_known.max(sequence_id);
         }
-        self.queue(id);
+        self.queue_read(id);
     }
 
     /// Records the head that the shard read after registering the topic.
-    pub(super) fn take_head(&mut self, id: RegistrationId, head: u64) {
+    pub(super) fn record_head(&mut self, id: RegistrationId, head: u64) {
         if self.by_id.get(id).is_some_and(|known| !known.is_live) {
             self.targets.insert(id, head);
         }
-        self.want(id, head);
+        self.record_available(id, head);
     }
 
     /// Records that all envelopes up to this sequence id are queued for the client.
-    pub(super) fn deliver(&mut self, id: RegistrationId, sequence_id: u64) {
+    pub(super) fn mark_delivered(&mut self, id: RegistrationId, sequence_id: u64) {
         if let Some(registration) = self.by_id.get_mut(id) {
             assert!(
                 sequence_id >= registration.delivered,
                 "a cursor must not move back"
             );
             registration.delivered = sequence_id;
-            registration.wanted = registration.wanted.max(sequence_id);
+            registration.highest_known = registration.highest_known.max(sequence_id);
         }
-        self.queue(id);
+        self.queue_read(id);
     }
 
     /// Marks a registration as muted (its shard no longer pushes envelopes) and returns it. Returns `None`
@@ -133,16 +133,20 @@ impl Registrations {
     }
 
     /// Dequeues the next registration that needs a history read.
-    pub(super) fn next_turn(&mut self) -> Option<RegistrationId> {
+    pub(super) fn next_to_read(&mut self) -> Option<RegistrationId> {
         loop {
-            let Some(id) = self.first_turns.pop_front().or_else(|| self.turns.pop_front()) else {
-                self.first_turns.shrink_to_fit();
-                self.turns.shrink_to_fit();
+            let Some(id) = self
+                .first_reads
+                .pop_front()
+                .or_else(|| self.later_reads.pop_front())
+            else {
+                self.first_reads.shrink_to_fit();
+                self.later_reads.shrink_to_fit();
                 return None;
             };
             match self.by_id.get_mut(id) {
                 Some(registration) if registration.is_behind() => return Some(id),
-                Some(registration) => registration.has_turn = false,
+                Some(registration) => registration.is_read_pending = false,
                 None => {}
             }
         }
@@ -150,41 +154,42 @@ impl Registrations {
 
     /// Puts a dequeued registration back at the front of its history-read queue because it did not get to use
     /// its turn.
-    pub(super) fn return_turn(&mut self, id: RegistrationId) {
+    pub(super) fn requeue_front(&mut self, id: RegistrationId) {
         match self.by_id.get(id) {
-            Some(registration) if registration.had_turn => self.turns.push_front(id),
-            _ => self.first_turns.push_front(id),
+            Some(registration) if registration.has_read_history => self.later_reads.push_front(id),
+            _ => self.first_reads.push_front(id),
         }
     }
 
     /// Ends a registration's turn to read history, and requeues the registration if it is still behind.
-    pub(super) fn end_turn(&mut self, id: RegistrationId) {
+    pub(super) fn finish_read(&mut self, id: RegistrationId) {
         if let Some(registration) = self.by_id.get_mut(id) {
-            registration.has_turn = false;
-            registration.had_turn = true;
+            registration.is_read_pending = false;
+            registration.has_read_history = true;
         }
-        self.queue(id);
+        self.queue_read(id);
     }
 
     /// Queues a registration for a history read if it is behind. Registrations awaiting their first read take
     /// priority over the rest (API-261).
-    fn queue(&mut self, id: RegistrationId) {
+    fn queue_read(&mut self, id: RegistrationId) {
         let registration = self.by_id.get_mut(id);
-        let Some(registration) = registration.filter(|known| known.is_behind() && !known.has_turn) else {
+        let Some(registration) = registration.filter(|known| known.is_behind() && !known.is_read_pending)
+        else {
             return;
         };
-        registration.has_turn = true;
+        registration.is_read_pending = true;
         // Each registration is queued at most once, so a much longer queue must be full of removed
         // registrations. These accumulate when a client reads slowly and changes its topics often.
-        for turns in [&mut self.first_turns, &mut self.turns] {
+        for turns in [&mut self.first_reads, &mut self.later_reads] {
             if turns.len() > 2 * self.by_id.len() {
                 turns.retain(|id| self.by_id.get(*id).is_some());
             }
         }
-        if self.by_id.get(id).is_some_and(|known| known.had_turn) {
-            self.turns.push_back(id);
+        if self.by_id.get(id).is_some_and(|known| known.has_read_history) {
+            self.later_reads.push_back(id);
         } else {
-            self.first_turns.push_back(id);
+            self.first_reads.push_back(id);
         }
     }
 }
@@ -216,14 +221,14 @@ mod tests {
         let lasting = registrations.add(topic(1), 0, 0);
         for _ in 0..1_000 {
             let id = registrations.add(topic(2), 0, 0);
-            registrations.take_head(id, 5);
-            registrations.go_live(vec![id]);
+            registrations.record_head(id, 5);
+            registrations.start_delivery(vec![id]);
             registrations.remove(topic(2).as_bytes());
         }
-        let waiting = registrations.turns.len() + registrations.first_turns.len();
+        let waiting = registrations.later_reads.len() + registrations.first_reads.len();
         assert!(waiting <= 8, "{waiting} turns wait for two topics");
-        registrations.take_head(lasting, 5);
-        registrations.go_live(vec![lasting]);
-        assert_eq!(registrations.next_turn(), Some(lasting));
+        registrations.record_head(lasting, 5);
+        registrations.start_delivery(vec![lasting]);
+        assert_eq!(registrations.next_to_read(), Some(lasting));
     }
 }

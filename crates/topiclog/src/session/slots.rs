@@ -27,14 +27,14 @@ pub(super) struct Registration {
     /// client's initial cursor.
     pub(super) delivered: u64,
     /// The highest sequence id known to exist, or `delivered + 1` if more exist but their ids are unknown.
-    pub(super) wanted: u64,
+    pub(super) highest_known: u64,
     /// Whether delivery has started for this topic, which happens once its catch-up target has been queued
     /// for the client.
     pub(super) is_live: bool,
     /// Whether a history read is queued or running for this topic.
-    pub(super) has_turn: bool,
+    pub(super) is_read_pending: bool,
     /// Whether at least one history read has completed for this topic.
-    pub(super) had_turn: bool,
+    pub(super) has_read_history: bool,
     /// Whether the shard has been told to [stop pushing this topic's envelopes](super::muting).
     pub(super) is_muted: bool,
 }
@@ -53,7 +53,7 @@ impl Registration {
 
     /// Whether delivery has started and undelivered envelopes are known to exist.
     pub(super) fn is_behind(&self) -> bool {
-        self.is_live && self.wanted > self.delivered
+        self.is_live && self.highest_known > self.delivered
     }
 }
 
@@ -107,7 +107,7 @@ impl Slots {
     }
 
     /// Returns the ids of the registrations whose topics are on the shard at `link_index`.
-    pub(super) fn on_link(&self, link_index: usize) -> impl Iterator<Item = RegistrationId> {
+    pub(super) fn ids_on_link(&self, link_index: usize) -> impl Iterator<Item = RegistrationId> {
         (0..)
             .zip(&self.slots)
             .filter(move |(_, found)| !found.is_removed && found.link_index() == link_index)
@@ -127,10 +127,10 @@ impl Slots {
             generation,
             is_removed: false,
             delivered: cursor,
-            wanted: 0,
+            highest_known: 0,
             is_live: false,
-            has_turn: false,
-            had_turn: false,
+            is_read_pending: false,
+            has_read_history: false,
             is_muted: false,
         };
         match self.slots.get_mut(slot as usize) {

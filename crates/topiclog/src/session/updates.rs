@@ -15,7 +15,7 @@ pub(super) const WAITING_BYTES_MAX: usize = 8 << 20;
 
 /// An entry in the update queue.
 #[derive(Debug)]
-pub(super) enum Waiting {
+pub(super) enum QueuedUpdate {
     /// An encoded update that has already been checked to decode successfully.
     Update(Bytes),
     /// The end of the client's requests.
@@ -24,26 +24,26 @@ pub(super) enum Waiting {
 
 /// The kind of frame that acknowledges an update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Answer {
+pub(super) enum AckKind {
     Started,
     Applied(u64),
 }
 
 /// An update in progress, waiting for the shards to report the heads of its added topics.
 #[derive(Debug)]
-pub(super) struct Applying {
-    pub(super) answer: Answer,
+pub(super) struct ActiveUpdate {
+    pub(super) ack: AckKind,
     /// The new registrations, in request order.
     pub(super) added: Vec<RegistrationId>,
     /// The indexes of the links whose shards have not reported their heads yet.
-    pub(super) waits_for: BTreeSet<usize>,
+    pub(super) pending_links: BTreeSet<usize>,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Updates {
-    waiting: VecDeque<Waiting>,
+    waiting: VecDeque<QueuedUpdate>,
     pub(super) waiting_bytes: usize,
-    pub(super) applying: Option<Applying>,
+    pub(super) active: Option<ActiveUpdate>,
     /// The id of the most recent update that the session started to apply.
     pub(super) last_id: u64,
     /// Whether the client has finished sending requests. Any later requests are ignored.
@@ -54,20 +54,20 @@ pub(super) struct Updates {
 
 impl Updates {
     /// Appends an entry. Returns `false` if the queue is full.
-    pub(super) fn push(&mut self, waiting: Waiting) -> bool {
+    pub(super) fn push(&mut self, waiting: QueuedUpdate) -> bool {
         let length = waiting.length();
         if !self.waiting.is_empty() && self.waiting_bytes + length > WAITING_BYTES_MAX {
             return false;
         }
         self.waiting_bytes += length;
-        self.is_ending |= matches!(waiting, Waiting::End);
+        self.is_ending |= matches!(waiting, QueuedUpdate::End);
         self.waiting.push_back(waiting);
         true
     }
 
     /// Takes the next entry, unless an update is still being applied.
-    pub(super) fn pop(&mut self) -> Option<Waiting> {
-        if self.applying.is_some() {
+    pub(super) fn pop(&mut self) -> Option<QueuedUpdate> {
+        if self.active.is_some() {
             return None;
         }
         let next = self.waiting.pop_front()?;
@@ -77,7 +77,7 @@ impl Updates {
 
     /// Whether a new update can be applied immediately.
     pub(super) fn is_idle(&self) -> bool {
-        self.applying.is_none() && self.waiting.is_empty()
+        self.active.is_none() && self.waiting.is_empty()
     }
 
     /// Returns whether the update queue is short enough for the transport to keep reading requests.
@@ -86,7 +86,7 @@ impl Updates {
     }
 }
 
-impl Waiting {
+impl QueuedUpdate {
     fn length(&self) -> usize {
         match self {
             Self::Update(frame) => frame.len(),

@@ -9,12 +9,13 @@ use conclave_proto::conclave::internal::v1::{Decision, NewEnvelope, StoreRespons
 use conclave_sql::SqlError;
 
 use super::{
-    Shard, associations, conditions,
-    decide::{self, Decided, Deciding, Undecided},
+    Shard, associations,
+    commit_decision::{self, DecidedPublish, DecisionError, PendingDecision},
+    conditions,
     ids::Allocation,
     locks::{self, Transaction},
-    queue::{Item, Waiting, topics_of},
-    rows::{self, Found},
+    queue::{Item, PendingPublish, distinct_topics},
+    rows::{self, LookupResult},
 };
 use crate::platform::ObjectPlatform;
 
@@ -23,7 +24,7 @@ pub(super) type Key = (Bytes, Bytes);
 
 /// An envelope that has just been stored for the first time, with its receipt.
 #[derive(Clone, Debug)]
-pub(super) struct Fresh {
+pub(super) struct InsertedEnvelope {
     pub(super) envelope: NewEnvelope,
     pub(super) topic_id: i64,
     pub(super) receipt: Receipt,
@@ -32,22 +33,22 @@ pub(super) struct Fresh {
 /// The result of one item in a batch.
 pub(super) enum Outcome {
     Stored(Result<StoreResponse, Status>),
-    Decided(Result<Decided, Undecided>),
+    Decided(Result<DecidedPublish, DecisionError>),
 }
 
 /// The results of a committed batch.
-pub(super) struct Committed {
+pub(super) struct CommittedBatch {
     pub(super) outcomes: Vec<Outcome>,
-    pub(super) fresh: Vec<Fresh>,
+    pub(super) fresh: Vec<InsertedEnvelope>,
 }
 
 /// Working state while a batch is inserted.
 pub(super) struct Batch<'a> {
-    pub(super) found: HashMap<Key, Found>,
+    pub(super) found: HashMap<Key, LookupResult>,
     pub(super) topic_ids: HashMap<Bytes, i64>,
     pub(super) allocation: Option<&'a Allocation>,
     pub(super) next: u64,
-    pub(super) fresh: Vec<Fresh>,
+    pub(super) fresh: Vec<InsertedEnvelope>,
     pub(super) decisions: Vec<(Transaction, Decision)>,
 }
 
@@ -62,8 +63,8 @@ impl Batch<'_> {
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Looks up which of the batch's envelopes are already stored.
-    pub(super) fn find_all(&self, batch: &[Item]) -> Result<HashMap<Key, Found>, SqlError> {
-        let envelopes = publishes_of(batch).flat_map(|waiting| &waiting.content.envelopes);
+    pub(super) fn find_all(&self, batch: &[Item]) -> Result<HashMap<Key, LookupResult>, SqlError> {
+        let envelopes = publish_items(batch).flat_map(|waiting| &waiting.content.envelopes);
         let keys: BTreeSet<Key> = envelopes
             .map(|envelope| (envelope.topic.clone(), envelope.hash.clone()))
             .collect();
@@ -79,7 +80,7 @@ impl<P: ObjectPlatform> Shard<P> {
         &self,
         batch: &[Item],
         mut state: Batch<'_>,
-    ) -> Result<(Committed, Vec<(Transaction, Decision)>), SqlError> {
+    ) -> Result<(CommittedBatch, Vec<(Transaction, Decision)>), SqlError> {
         let mut outcomes = Vec::with_capacity(batch.len());
         for item in batch {
             outcomes.push(match item {
@@ -91,37 +92,39 @@ impl<P: ObjectPlatform> Shard<P> {
             });
         }
         let Batch { fresh, decisions, .. } = state;
-        self.times
-            .note(self.platform.sql(), &fresh, self.platform.now_ns())?;
-        self.list_for_push(&fresh)?;
-        Ok((Committed { outcomes, fresh }, decisions))
+        self.timestamps
+            .record(self.platform.sql(), &fresh, self.platform.now_ns())?;
+        self.enqueue_push_events(&fresh)?;
+        Ok((CommittedBatch { outcomes, fresh }, decisions))
     }
 
     fn insert_publish(
         &self,
-        waiting: &Waiting,
+        waiting: &PendingPublish,
         state: &mut Batch<'_>,
     ) -> Result<Result<StoreResponse, Status>, SqlError> {
-        if let Some(refusal) = refuse(waiting.expected_router_instance.as_deref(), state.allocation) {
-            return Ok(Err(refusal));
+        if let Some(rejection) =
+            router_mismatch_error(waiting.expected_router_instance.as_deref(), state.allocation)
+        {
+            return Ok(Err(rejection));
         }
         let content = &waiting.content;
         let is_new = |envelope: &&NewEnvelope| {
             let key = (envelope.topic.clone(), envelope.hash.clone());
-            !matches!(state.found.get(&key), Some(Found::Stored(_)))
+            !matches!(state.found.get(&key), Some(LookupResult::Stored(_)))
         };
-        let fresh = topics_of(content.envelopes.iter().filter(is_new));
+        let fresh = distinct_topics(content.envelopes.iter().filter(is_new));
         let is_locked = |topic| self.commit.locks.borrow().is_locked(&locks::Key::Topic(topic));
         assert!(
             !fresh.iter().cloned().any(is_locked),
             "a locked topic must not grow"
         );
-        if let Some(refusal) = conditions::check(self.platform.sql(), content, &fresh)? {
-            return Ok(Err(refusal.status));
+        if let Some(rejection) = conditions::check(self.platform.sql(), content, &fresh)? {
+            return Ok(Err(rejection.status));
         }
         let charged = content.envelopes.iter().filter_map(|envelope| {
             let key = (envelope.topic.clone(), envelope.hash.clone());
-            let Found::New { topic_id } = state.found.get(&key)? else {
+            let LookupResult::New { topic_id } = state.found.get(&key)? else {
                 return None;
             };
             Some((
@@ -130,28 +133,28 @@ impl<P: ObjectPlatform> Shard<P> {
             ))
         });
         let charges = self.charges_for(&content.callers, charged);
-        if let Some(refusal) = self.check_budgets(&charges)? {
-            return Ok(Err(refusal));
+        if let Some(rejection) = self.check_budgets(&charges)? {
+            return Ok(Err(rejection));
         }
         let server_ns = state.server_ns();
         let expiries: Result<Vec<u64>, Status> = content
             .envelopes
             .iter()
-            .map(|envelope| decide::expiry_ns(&self.configuration, envelope.retention(), server_ns))
+            .map(|envelope| commit_decision::expiry_ns(&self.configuration, envelope.retention(), server_ns))
             .collect();
         let expiries = match expiries {
             Ok(expiries) => expiries,
-            Err(refusal) => return Ok(Err(refusal)),
+            Err(rejection) => return Ok(Err(rejection)),
         };
         let mut receipts = Vec::with_capacity(content.envelopes.len());
         let mut new_ids = BTreeMap::new();
         for ((position, envelope), expiry_ns) in (0u32..).zip(&content.envelopes).zip(expiries) {
             let key = (envelope.topic.clone(), envelope.hash.clone());
             let receipt = match state.found.get(&key) {
-                Some(Found::Stored(receipt)) => *receipt,
+                Some(LookupResult::Stored(receipt)) => *receipt,
                 known => {
                     let topic_id = match known {
-                        Some(Found::New { topic_id }) => *topic_id,
+                        Some(LookupResult::New { topic_id }) => *topic_id,
                         _ => None,
                     };
                     let receipt = Receipt {
@@ -162,14 +165,14 @@ impl<P: ObjectPlatform> Shard<P> {
                     self.insert_one(envelope, topic_id, receipt, state)?;
                     new_ids.insert(position, receipt.sequence_id);
                     state.next += 1;
-                    state.found.insert(key, Found::Stored(receipt));
+                    state.found.insert(key, LookupResult::Stored(receipt));
                     receipt
                 }
             };
             receipts.push(receipt);
         }
         self.charge(&charges)?;
-        conditions::make_claims(self.platform.sql(), &content.claims)?;
+        conditions::store_claims(self.platform.sql(), &content.claims)?;
         for association in &content.associations {
             let sequence_id = new_ids.get(&association.envelope).copied().unwrap_or(0);
             associations::write(self.platform.sql(), association, sequence_id)?;
@@ -184,40 +187,43 @@ impl<P: ObjectPlatform> Shard<P> {
     /// commit point.
     fn insert_decision(
         &self,
-        deciding: &Deciding,
+        deciding: &PendingDecision,
         state: &mut Batch<'_>,
-    ) -> Result<Result<Decided, Undecided>, SqlError> {
-        if let Some(refusal) = refuse(deciding.expected_router_instance.as_deref(), state.allocation) {
-            return Ok(Err(Undecided::Refused(refusal)));
+    ) -> Result<Result<DecidedPublish, DecisionError>, SqlError> {
+        if let Some(rejection) =
+            router_mismatch_error(deciding.expected_router_instance.as_deref(), state.allocation)
+        {
+            return Ok(Err(DecisionError::Rejected(rejection)));
         }
         if !self.coordinator.is_undecided(deciding.transaction) {
-            let refusal = Status::unavailable("the publish was aborted; nothing was stored");
-            return Ok(Err(Undecided::Refused(refusal)));
+            let rejection = Status::unavailable("the publish was aborted; nothing was stored");
+            return Ok(Err(DecisionError::Rejected(rejection)));
         }
         let server_ns = state.server_ns();
-        let expiry_ns = match decide::expiries(&self.configuration, &deciding.classes, server_ns) {
-            Ok(expiry_ns) => expiry_ns,
-            Err(refusal) => return Ok(Err(Undecided::Refused(refusal))),
-        };
-        let decided = Decided::of(deciding, state.next, server_ns, expiry_ns);
+        let expiry_ns =
+            match commit_decision::expiries_by_class(&self.configuration, &deciding.classes, server_ns) {
+                Ok(expiry_ns) => expiry_ns,
+                Err(rejection) => return Ok(Err(DecisionError::Rejected(rejection))),
+            };
+        let decided = DecidedPublish::new(deciding, state.next, server_ns, expiry_ns);
         for (sequence_id, envelope) in (decided.first..).zip(&deciding.local.envelopes) {
             let receipt = Receipt {
                 sequence_id,
                 server_ns,
-                expiry_ns: decide::pick(&decided.expiry_ns, envelope),
+                expiry_ns: commit_decision::select_expiry_ns(&decided.expiry_ns, envelope),
             };
-            let topic_id = rows::topic_id(self.platform.sql(), &envelope.topic)?;
+            let topic_id = rows::ensure_topic_id(self.platform.sql(), &envelope.topic)?;
             self.insert_one(envelope, Some(topic_id), receipt, state)?;
         }
         self.charge_prepared(deciding.home)?;
-        conditions::make_claims(self.platform.sql(), &deciding.local.claims)?;
+        conditions::store_claims(self.platform.sql(), &deciding.local.claims)?;
         for association in &deciding.local.associations {
-            let sequence_id = deciding.id_of(association, decided.first);
+            let sequence_id = deciding.update_sequence_id(association, decided.first);
             associations::write(self.platform.sql(), association, sequence_id)?;
         }
-        state.next += deciding.wanted() as u64;
+        state.next += deciding.id_count() as u64;
         if !decided.decision.parts.is_empty() {
-            decide::insert(self.platform.sql(), deciding.transaction, &decided.decision)?;
+            commit_decision::insert(self.platform.sql(), deciding.transaction, &decided.decision)?;
             state
                 .decisions
                 .push((deciding.transaction, decided.decision.clone()));
@@ -242,7 +248,7 @@ impl<P: ObjectPlatform> Shard<P> {
             }
         };
         rows::insert(sql, topic_id, envelope, &receipt)?;
-        state.fresh.push(Fresh {
+        state.fresh.push(InsertedEnvelope {
             envelope: envelope.clone(),
             topic_id,
             receipt,
@@ -251,14 +257,14 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 }
 
-fn publishes_of(batch: &[Item]) -> impl Iterator<Item = &Waiting> {
+fn publish_items(batch: &[Item]) -> impl Iterator<Item = &PendingPublish> {
     batch.iter().filter_map(|item| match item {
         Item::Publish(waiting) => Some(waiting),
         _ => None,
     })
 }
 
-pub(super) fn decisions_of(batch: &[Item]) -> impl Iterator<Item = &Deciding> {
+pub(super) fn decision_items(batch: &[Item]) -> impl Iterator<Item = &PendingDecision> {
     batch.iter().filter_map(|item| match item {
         Item::Decide(deciding) => Some(deciding),
         _ => None,
@@ -266,7 +272,7 @@ pub(super) fn decisions_of(batch: &[Item]) -> impl Iterator<Item = &Deciding> {
 }
 
 /// Returns an error if the publish expects a Router instance other than the one that allocated the ids.
-fn refuse(expected: Option<&str>, allocation: Option<&Allocation>) -> Option<Status> {
+fn router_mismatch_error(expected: Option<&str>, allocation: Option<&Allocation>) -> Option<Status> {
     let expected = expected?;
     let current = allocation.map(|allocation| allocation.router_instance.as_str());
     if current == Some(expected) {

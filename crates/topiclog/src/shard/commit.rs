@@ -29,18 +29,18 @@ use futures_channel::oneshot;
 
 use super::{
     Shard,
-    batch::{Batch, Committed, Outcome, decisions_of},
-    decide::{Deciding, Undecided},
+    batch::{Batch, CommittedBatch, Outcome, decision_items},
+    commit_decision::{DecisionError, PendingDecision},
     locks::{LockTable, Transaction},
-    participate::busy_answer,
-    queue::{Content, Item, Next, Queue, Waiting},
-    rows::Found,
+    participant::busy_response,
+    queue::{Item, NextAction, PendingPublish, PublishContent, Queue},
+    rows::LookupResult,
 };
 use crate::{placement::Placement, platform::ObjectPlatform, status};
 
 /// The state of a shard's commit loop.
 #[derive(Debug, Default)]
-pub(super) struct Commit {
+pub(super) struct CommitLoop {
     pub(super) queue: RefCell<Queue>,
     pub(super) locks: RefCell<LockTable>,
     is_running: Cell<bool>,
@@ -49,7 +49,7 @@ pub(super) struct Commit {
     is_broken: Cell<bool>,
 }
 
-impl Commit {
+impl CommitLoop {
     pub(super) fn new(locks: LockTable) -> Self {
         Self {
             locks: RefCell::new(locks),
@@ -59,12 +59,12 @@ impl Commit {
 
     /// Records that writes were lost, which stops the commit loop and fails all calls until the shard
     /// restarts.
-    pub(super) fn break_off(&self) {
+    pub(super) fn mark_broken(&self) {
         self.is_broken.set(true);
     }
 
     /// Checks that the shard can still serve calls, and returns UNAVAILABLE if it has lost writes.
-    pub(super) fn check(&self) -> Result<(), Status> {
+    pub(super) fn check_not_broken(&self) -> Result<(), Status> {
         if self.is_broken.get() {
             return Err(Status::unavailable(
                 "this shard lost writes and is about to restart",
@@ -78,23 +78,23 @@ impl<P: ObjectPlatform> Shard<P> {
     /// Handles the "store" call: stores a publish's envelopes and returns their receipts, coordinating a
     /// two-phase commit if the publish spans shards.
     pub(super) async fn store(self: &Rc<Self>, request: StoreRequest) -> Result<StoreResponse, Status> {
-        self.deployment_record.ensure().await?;
+        self.deployment_record.get_or_init().await?;
         let callers = parse_callers(&request.callers)?;
         let _memory = self.acquire_memory(&callers, &request.envelopes)?;
-        if !Placement::of(&request, &self.deployment_record.routing()?).is_all_on(self.index) {
+        if !Placement::compute(&request, &self.deployment_record.routing()?).is_all_on(self.index) {
             let _slot = self.acquire(&self.cross_shard_slots, "concurrent_publishes", &callers, 1)?;
-            return self.coordinate(request, &callers).await;
+            return self.coordinate_publish(request, &callers).await;
         }
-        let content = Content {
+        let content = PublishContent {
             callers,
             envelopes: request.envelopes,
             preconditions: request.preconditions,
             claims: request.claims,
             associations: request.associations,
         };
-        self.check_here(&content)?;
+        self.check_content(&content)?;
         let (reply, outcome) = oneshot::channel();
-        self.enqueue(Item::Publish(Waiting {
+        self.enqueue(Item::Publish(PendingPublish {
             content,
             expected_router_instance: request.expected_router_instance,
             reply,
@@ -127,25 +127,25 @@ impl<P: ObjectPlatform> Shard<P> {
         units: u64,
     ) -> Result<Lease, Status> {
         let mut lease = pool.lease(
-            callers.first().map(CallerId::whole_site).as_ref(),
+            callers.first().map(CallerId::ipv6_site_or_self).as_ref(),
             self.platform.now_ns(),
         );
         match lease.try_resize(units, 0) {
             true => Ok(lease),
-            false => Err(status::busy(category)),
+            false => Err(status::busy_error(category)),
         }
     }
 
     /// Queues an item and starts the commit loop if it is not already running.
     pub(super) fn enqueue(self: &Rc<Self>, item: Item) -> Result<(), Status> {
-        self.commit.check()?;
+        self.commit.check_not_broken()?;
         self.commit.queue.borrow_mut().push(item)?;
         self.run_commit_loop();
         Ok(())
     }
 
     /// Releases a transaction's locks and retries the items that waited for them.
-    pub(super) fn release(self: &Rc<Self>, transaction: Transaction) {
+    pub(super) fn release_locks(self: &Rc<Self>, transaction: Transaction) {
         self.commit.locks.borrow_mut().release(transaction);
         self.usage.prepared.borrow_mut().remove(&transaction);
         self.commit.queue.borrow_mut().unpark();
@@ -153,15 +153,15 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     /// Checks that every envelope belongs to this shard and has a hash and a body.
-    pub(super) fn check_here(&self, content: &Content) -> Result<(), Status> {
+    pub(super) fn check_content(&self, content: &PublishContent) -> Result<(), Status> {
         content
             .envelopes
             .iter()
-            .try_for_each(|envelope| self.check_new(envelope))
+            .try_for_each(|envelope| self.check_envelope(envelope))
     }
 
-    fn check_new(&self, envelope: &NewEnvelope) -> Result<(), Status> {
-        let shard = self.deployment_record.routing()?.shard_of(&envelope.topic);
+    fn check_envelope(&self, envelope: &NewEnvelope) -> Result<(), Status> {
+        let shard = self.deployment_record.routing()?.shard_for(&envelope.topic);
         if shard != self.index {
             return Err(Status::internal(format!(
                 "an envelope for shard {shard} was sent to shard {}",
@@ -189,16 +189,16 @@ impl<P: ObjectPlatform> Shard<P> {
         }
         let shard = Rc::clone(self);
         self.platform.spawn(async move {
-            let running = Running(&shard.commit.is_running);
+            let running = RunningGuard(&shard.commit.is_running);
             while !shard.commit.is_broken.get() {
                 let next = shard.commit.queue.borrow_mut().next(&shard.commit.locks.borrow());
                 match next {
-                    Next::Nothing => break,
-                    Next::Prepare(preparing) => shard.prepare_now(preparing),
-                    Next::Busy(preparing) => {
-                        let _ = preparing.reply.send(Ok(busy_answer()));
+                    NextAction::Nothing => break,
+                    NextAction::Prepare(preparing) => shard.prepare_now(preparing),
+                    NextAction::Busy(preparing) => {
+                        let _ = preparing.reply.send(Ok(busy_response()));
                     }
-                    Next::Batch(batch) => shard.commit_batch(batch).await,
+                    NextAction::Batch(batch) => shard.commit_batch(batch).await,
                 }
             }
             if shard.commit.is_broken.get() {
@@ -210,7 +210,7 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     async fn commit_batch(self: &Rc<Self>, batch: Vec<Item>) {
-        let result = self.try_batch(&batch).await;
+        let result = self.try_commit_batch(&batch).await;
         self.ids.release();
         let outcomes = match result {
             Ok(committed) => {
@@ -220,12 +220,15 @@ impl<P: ObjectPlatform> Shard<P> {
                 let mut topics = contents
                     .flat_map(|content| &content.envelopes)
                     .map(|new| &new.topic[..]);
-                self.subscribers.reintroduce_matching(&self.platform, &mut topics);
-                self.subscribers.announce(&self.platform, &committed.fresh);
-                self.hand_over_soon();
+                self.subscribers.reregister_matching(&self.platform, &mut topics);
+                self.subscribers.broadcast(&self.platform, &committed.fresh);
+                self.spawn_push_flush();
                 committed.outcomes
             }
-            Err(status) => batch.iter().map(|item| self.failed(item, &status)).collect(),
+            Err(status) => batch
+                .iter()
+                .map(|item| self.failure_outcome(item, &status))
+                .collect(),
         };
         for (item, outcome) in batch.into_iter().zip(outcomes) {
             // A disconnected caller learns the outcome by publishing again (API-224).
@@ -236,7 +239,7 @@ impl<P: ObjectPlatform> Shard<P> {
                 (Item::Decide(deciding), Outcome::Decided(outcome)) => {
                     // The local rows are stored, so unlock the local topics without waiting for other shards.
                     if outcome.is_ok() {
-                        self.release(deciding.home);
+                        self.release_locks(deciding.home);
                     }
                     let _ = deciding.reply.send(outcome);
                 }
@@ -245,24 +248,24 @@ impl<P: ObjectPlatform> Shard<P> {
         }
     }
 
-    fn failed(&self, item: &Item, status: &Status) -> Outcome {
+    fn failure_outcome(&self, item: &Item, status: &Status) -> Outcome {
         match item {
             Item::Decide(_) if self.commit.is_broken.get() => {
-                Outcome::Decided(Err(Undecided::Unknown(status.clone())))
+                Outcome::Decided(Err(DecisionError::Unknown(status.clone())))
             }
-            Item::Decide(_) => Outcome::Decided(Err(Undecided::Refused(status.clone()))),
+            Item::Decide(_) => Outcome::Decided(Err(DecisionError::Rejected(status.clone()))),
             _ => Outcome::Stored(Err(status.clone())),
         }
     }
 
-    async fn try_batch(&self, batch: &[Item]) -> Result<Committed, Status> {
-        let record = self.deployment_record.ensure().await?;
+    async fn try_commit_batch(&self, batch: &[Item]) -> Result<CommittedBatch, Status> {
+        let record = self.deployment_record.get_or_init().await?;
         let found = self.find_all(batch).map_err(status::from_sql_error)?;
         let new = found
             .values()
-            .filter(|found| matches!(found, Found::New { .. }))
+            .filter(|found| matches!(found, LookupResult::New { .. }))
             .count();
-        let decided: usize = decisions_of(batch).map(Deciding::wanted).sum();
+        let decided: usize = decision_items(batch).map(PendingDecision::id_count).sum();
         let wanted =
             u32::try_from(new + decided).map_err(|_| Status::internal("a batch has too many envelopes"))?;
         let expects = batch.iter().any(|item| match item {
@@ -270,9 +273,9 @@ impl<P: ObjectPlatform> Shard<P> {
             Item::Decide(deciding) => deciding.expected_router_instance.is_some(),
             Item::Prepare(_) => false,
         });
-        let earliest_ns = decisions_of(batch)
+        let earliest_ns = decision_items(batch)
             .map(|deciding| deciding.earliest_ns)
-            .fold(self.times.earliest_ns(self.platform.now_ns()), u64::max);
+            .fold(self.timestamps.earliest_ns(self.platform.now_ns()), u64::max);
         let allocation = match wanted > 0 || expects {
             true => Some(self.ids.allocate(&record, wanted, earliest_ns).await?),
             false => None,
@@ -290,22 +293,22 @@ impl<P: ObjectPlatform> Shard<P> {
             .platform
             .sql()
             .transaction(|| {
-                self.coordinator.forget_finished(self.platform.sql())?;
+                self.coordinator.delete_finished(self.platform.sql())?;
                 self.insert_all(batch, batch_state)
             })
             .map_err(status::from_sql_error)?;
         // Update the in-memory state before the next await, so that all later output reflects the commit and
         // is held back until the commit is durable.
-        self.close_finished();
+        self.close_finished_ids();
         for (transaction, decision) in decisions {
             self.ids.keep_open(transaction, decision.ids);
-            self.coordinator.decided(transaction, decision);
-            self.arm();
+            self.coordinator.record_decision(transaction, decision);
+            self.schedule_recovery();
         }
-        self.note_expiries(&committed.fresh);
-        self.note_bodies(&committed.fresh);
+        self.schedule_expiry(&committed.fresh);
+        self.schedule_body_move(&committed.fresh);
         if let Err(error) = self.platform.sync().await {
-            self.commit.break_off();
+            self.commit.mark_broken();
             return Err(outcome_unknown(&format!(
                 "the stored data may have been lost: {error}"
             )));
@@ -316,9 +319,9 @@ impl<P: ObjectPlatform> Shard<P> {
 
 /// A guard that clears a task's "running" flag on drop, so that the task can be restarted no matter how it
 /// ended.
-pub(super) struct Running<'a>(pub(super) &'a Cell<bool>);
+pub(super) struct RunningGuard<'a>(pub(super) &'a Cell<bool>);
 
-impl Drop for Running<'_> {
+impl Drop for RunningGuard<'_> {
     fn drop(&mut self) {
         self.0.set(false);
     }

@@ -14,7 +14,7 @@ use conclave_proto::{
 use conclave_sql::{Sql, SqlError, Value};
 use prost::Message as _;
 
-use super::queue::Content;
+use super::queue::PublishContent;
 
 /// The schema of the `claim` table, which records the inbox that owns each handle. Rows are never deleted.
 pub(super) const TABLE: &str = "CREATE TABLE claim (key BLOB PRIMARY KEY, owner BLOB NOT NULL) WITHOUT ROWID";
@@ -41,7 +41,7 @@ pub(super) const NO_INDEX: u32 = u32::MAX;
 
 /// The error of a rejected publish, and the index of the envelope that caused it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Refusal {
+pub(super) struct Rejection {
     pub(super) index: u32,
     pub(super) status: Status,
 }
@@ -53,15 +53,15 @@ pub(super) struct Refusal {
 /// passes, because its claim was stored with the original and is never deleted.
 pub(super) fn check(
     sql: &impl Sql,
-    content: &Content,
+    content: &PublishContent,
     fresh: &HashSet<Bytes>,
-) -> Result<Option<Refusal>, SqlError> {
-    let mut refusals = BTreeMap::new();
+) -> Result<Option<Rejection>, SqlError> {
+    let mut rejections = BTreeMap::new();
     for condition in &content.preconditions {
         if fresh.contains(&condition.topic)
             && let Some(status) = check_topic(sql, condition)?
         {
-            refusals.entry(condition.index).or_insert(status);
+            rejections.entry(condition.index).or_insert(status);
         }
     }
     let mut claims: Vec<&Claim> = content.claims.iter().collect();
@@ -70,29 +70,29 @@ pub(super) fn check(
     for claim in claims {
         let owner = match owners.get(&claim.key) {
             Some(owner) => Some(owner.clone()),
-            None => owner_of(sql, &claim.key)?,
+            None => claim_owner(sql, &claim.key)?,
         };
         let owner = owner.unwrap_or_else(|| claim.owner.clone());
         if owner != claim.owner {
-            let status = invalid(
+            let status = invalid_envelope(
                 claim.index,
                 Reason::HandleTaken,
                 "another inbox has claimed the handle",
             );
-            refusals.entry(claim.index).or_insert(status);
+            rejections.entry(claim.index).or_insert(status);
         }
         owners.insert(&claim.key, owner);
     }
-    Ok(refusals
+    Ok(rejections
         .pop_first()
-        .map(|(index, status)| Refusal { index, status }))
+        .map(|(index, status)| Rejection { index, status }))
 }
 
 /// Returns the claims whose keys have no owner yet.
 pub(super) fn new_claims(sql: &impl Sql, claims: &[Claim]) -> Result<Vec<Claim>, SqlError> {
     let mut fresh = Vec::new();
     for claim in claims {
-        if owner_of(sql, &claim.key)?.is_none() {
+        if claim_owner(sql, &claim.key)?.is_none() {
             fresh.push(claim.clone());
         }
     }
@@ -100,7 +100,7 @@ pub(super) fn new_claims(sql: &impl Sql, claims: &[Claim]) -> Result<Vec<Claim>,
 }
 
 /// Stores claims that have passed `check`.
-pub(super) fn make_claims(sql: &impl Sql, claims: &[Claim]) -> Result<(), SqlError> {
+pub(super) fn store_claims(sql: &impl Sql, claims: &[Claim]) -> Result<(), SqlError> {
     claims
         .iter()
         .try_for_each(|claim| sql.execute(CLAIM, &[claim.key.as_ref().into(), claim.owner.as_ref().into()]))
@@ -124,7 +124,7 @@ fn check_topic(sql: &impl Sql, condition: &Precondition) -> Result<Option<Status
     if let Some(max) = condition.max_entries {
         let rows = sql.query(COUNT, &[condition.topic.as_ref().into(), Value::integer(max)?])?;
         if rows.first().map_or(Ok(0), |row| row.unsigned(0))? >= u64::from(max) {
-            let status = invalid(
+            let status = invalid_envelope(
                 condition.index,
                 Reason::InvalidIdentityUpdate,
                 "its topic has reached max_identity_entries",
@@ -135,12 +135,12 @@ fn check_topic(sql: &impl Sql, condition: &Precondition) -> Result<Option<Status
     Ok(None)
 }
 
-fn owner_of(sql: &impl Sql, key: &Bytes) -> Result<Option<Bytes>, SqlError> {
+fn claim_owner(sql: &impl Sql, key: &Bytes) -> Result<Option<Bytes>, SqlError> {
     let rows = sql.query(OWNER, &[key.as_ref().into()])?;
     rows.first().map(|row| row.blob(0)).transpose()
 }
 
-fn invalid(index: u32, reason: Reason, what: &str) -> Status {
+fn invalid_envelope(index: u32, reason: Reason, what: &str) -> Status {
     let message = format!("envelope {index}: {what}");
     let detail = PublishError {
         index: Some(index),

@@ -12,7 +12,7 @@ use crate::platform::SocketId;
 #[derive(Debug, Default)]
 pub(super) struct FilterIndex {
     /// The streams that have not yet been asked to register their topics again.
-    unasked: BTreeSet<SocketId>,
+    not_notified: BTreeSet<SocketId>,
     /// The topic hash prefixes from all filters, each with its stream, in sorted order.
     prefixes: Vec<(HashPrefix, SocketId)>,
     /// The streams whose filter matches every topic.
@@ -23,7 +23,7 @@ impl FilterIndex {
     pub(super) fn new(streams: impl Iterator<Item = (SocketId, TopicFilter)>) -> Self {
         let mut index = Self::default();
         for (socket, filter) in streams {
-            index.unasked.insert(socket);
+            index.not_notified.insert(socket);
             match filter {
                 TopicFilter::Only(prefixes) => index
                     .prefixes
@@ -38,7 +38,7 @@ impl FilterIndex {
     /// Removes and returns the streams whose filter matches any of `topics`. A stream is never returned
     /// twice, even across calls.
     pub(super) fn take_matching(&mut self, topics: &mut dyn Iterator<Item = &[u8]>) -> Vec<SocketId> {
-        if self.unasked.is_empty() {
+        if self.not_notified.is_empty() {
             *self = Self::default();
             return Vec::new();
         }
@@ -50,12 +50,12 @@ impl FilterIndex {
                 .take_while(|(prefix, _)| *prefix == wanted);
             matching.extend(found.map(|(_, socket)| *socket));
         }
-        matching.retain(|socket| self.unasked.remove(socket));
+        matching.retain(|socket| self.not_notified.remove(socket));
         matching
     }
 
     /// Removes and returns all streams that have not been returned before.
     pub(super) fn take_all(&mut self) -> Vec<SocketId> {
-        std::mem::take(self).unasked.into_iter().collect()
+        std::mem::take(self).not_notified.into_iter().collect()
     }
 }

@@ -1,5 +1,5 @@
 //! The shard's side of sequence id allocation: requests ids, and tracks and reports the *open* ones, which
-//! are allocated but may not be stored everywhere yet. Start at `Ids::allocate`.
+//! are allocated but may not be stored everywhere yet. Start at `IdTracker::allocate`.
 //!
 //! The commit loop makes one call at a time. A response from an epoch older than the latest known one is
 //! discarded, because the shard may already have sent the restarted Sequencer a report without those ids (see
@@ -16,7 +16,7 @@ use prost::Message as _;
 
 use super::locks::Transaction;
 use crate::{
-    answer,
+    call_result,
     platform::{CallError, ObjectName, ObjectPlatform},
     sequencer::allocator::Allocator,
     status,
@@ -68,13 +68,13 @@ struct State {
 }
 
 #[derive(Debug)]
-pub(super) struct Ids<P> {
+pub(super) struct IdTracker<P> {
     platform: P,
     shard: u32,
     state: RefCell<State>,
 }
 
-impl<P: ObjectPlatform> Ids<P> {
+impl<P: ObjectPlatform> IdTracker<P> {
     /// Creates the id allocation state for `shard`. `open` contains the sequence ids from the stored decision
     /// records of unfinished cross-shard publishes.
     pub(super) fn new(platform: P, shard: u32, open: BTreeMap<Transaction, IdRange>) -> Self {
@@ -90,7 +90,7 @@ impl<P: ObjectPlatform> Ids<P> {
     }
 
     /// Allocates `count` sequence ids, with timestamps no earlier than `earliest_ns`. The ids are reported to
-    /// the Sequencer as open (not yet stored) until [`Ids::release`] is called.
+    /// the Sequencer as open (not yet stored) until [`IdTracker::release`] is called.
     pub(super) async fn allocate(
         &self,
         record: &DeploymentRecord,
@@ -99,19 +99,19 @@ impl<P: ObjectPlatform> Ids<P> {
     ) -> Result<Allocation, Status> {
         let mut failure = Status::unavailable("no ids were allocated");
         for _ in 0..ALLOCATE_ATTEMPTS {
-            let request = self.begin_call(record, count, earliest_ns)?;
+            let request = self.start_call(record, count, earliest_ns)?;
             match self.call(record, &request).await {
                 Ok(Ok(response)) => {
-                    if let Some(allocation) = self.conclude(response, count)? {
+                    if let Some(allocation) = self.on_allocate_response(response, count)? {
                         return Ok(allocation);
                     }
                 }
-                Ok(Err(refused)) => {
-                    self.settle();
-                    return Err(refused);
+                Ok(Err(rejected)) => {
+                    self.finish_call();
+                    return Err(rejected);
                 }
                 Err(lost) => {
-                    self.settle();
+                    self.finish_call();
                     failure = Status::unavailable(format!("no ids were allocated: {lost}"));
                 }
             }
@@ -128,7 +128,7 @@ impl<P: ObjectPlatform> Ids<P> {
     }
 
     /// Keeps reporting the ids of a decided cross-shard publish as open (not yet stored everywhere) until
-    /// [`Ids::close`] is called.
+    /// [`IdTracker::close`] is called.
     pub(super) fn keep_open(&self, transaction: Transaction, ids: Option<IdRange>) {
         let mut state = self.state.borrow_mut();
         state.open.extend(ids.map(|ids| (transaction, ids)));
@@ -156,28 +156,31 @@ impl<P: ObjectPlatform> Ids<P> {
         let mut state = self.state.borrow_mut();
         state.epoch = state.epoch.max(request.epoch);
         state.revision += 1;
-        Ok(self.report_of(&state))
+        Ok(self.build_report(&state))
     }
 
-    /// Reports the open ids to the local allocator, then runs `use_it` on it. Single-shard deployments only.
-    pub(super) fn with_local<T>(&self, use_it: impl FnOnce(&mut Allocator) -> T) -> Result<T, Status> {
+    /// Reports the open ids to the local allocator, then runs `action` on it. Single-shard deployments only.
+    pub(super) fn with_local_allocator<T>(
+        &self,
+        action: impl FnOnce(&mut Allocator) -> T,
+    ) -> Result<T, Status> {
         self.ensure_incarnation()?;
-        self.open_local()?;
+        self.open_local_allocator()?;
         let mut state = self.state.borrow_mut();
         if let Some(local) = &state.local {
             state.epoch = local.epoch();
         }
         state.revision += 1;
-        let report = self.report_of(&state);
+        let report = self.build_report(&state);
         let local = state
             .local
             .as_mut()
             .ok_or_else(|| Status::internal("there is no local allocator"))?;
-        local.take_report(&report)?;
-        Ok(use_it(local))
+        local.apply_report(&report)?;
+        Ok(action(local))
     }
 
-    fn begin_call(
+    fn start_call(
         &self,
         record: &DeploymentRecord,
         count: u32,
@@ -189,7 +192,7 @@ impl<P: ObjectPlatform> Ids<P> {
         state.settled = false;
         state.revision += 1;
         Ok(AllocateRequest {
-            report: Some(self.report_of(&state)),
+            report: Some(self.build_report(&state)),
             identifier: record.identifier.clone(),
             shard_count: record.shard_count,
             count,
@@ -206,11 +209,13 @@ impl<P: ObjectPlatform> Ids<P> {
             return Ok(self.allocate_locally(record, request));
         }
         let encoded = request.encode_to_vec();
-        let answered = self
+        let response = self
             .platform
             .call(ObjectName::Sequencer, "allocate", encoded, ALLOCATE_DEADLINE_MS)
             .await?;
-        Ok(answer::decode(answered).result.and_then(answer::decode_message))
+        Ok(call_result::decode(response)
+            .result
+            .and_then(call_result::decode_message))
     }
 
     fn allocate_locally(
@@ -218,7 +223,7 @@ impl<P: ObjectPlatform> Ids<P> {
         record: &DeploymentRecord,
         request: &AllocateRequest,
     ) -> Result<AllocateResponse, Status> {
-        self.open_local()?;
+        self.open_local_allocator()?;
         let mut state = self.state.borrow_mut();
         let local = state
             .local
@@ -232,7 +237,7 @@ impl<P: ObjectPlatform> Ids<P> {
     }
 
     /// Marks the current allocation call as finished. Any response that arrives later is ignored.
-    fn settle(&self) {
+    fn finish_call(&self) {
         let mut state = self.state.borrow_mut();
         state.settled = true;
         state.revision += 1;
@@ -240,8 +245,12 @@ impl<P: ObjectPlatform> Ids<P> {
 
     /// Handles the response to an id allocation request. Returns `None` if the response is unusable and the
     /// call must be retried.
-    fn conclude(&self, response: AllocateResponse, count: u32) -> Result<Option<Allocation>, Status> {
-        self.settle();
+    fn on_allocate_response(
+        &self,
+        response: AllocateResponse,
+        count: u32,
+    ) -> Result<Option<Allocation>, Status> {
+        self.finish_call();
         let mut state = self.state.borrow_mut();
         if response.epoch < state.epoch {
             return Ok(None);
@@ -273,7 +282,7 @@ impl<P: ObjectPlatform> Ids<P> {
         }))
     }
 
-    fn report_of(&self, state: &State) -> ShardReport {
+    fn build_report(&self, state: &State) -> ShardReport {
         ShardReport {
             shard: self.shard,
             incarnation: state.incarnation,
@@ -290,7 +299,7 @@ impl<P: ObjectPlatform> Ids<P> {
         }
     }
 
-    fn open_local(&self) -> Result<(), Status> {
+    fn open_local_allocator(&self) -> Result<(), Status> {
         let mut state = self.state.borrow_mut();
         if state.local.is_none() {
             let opened = Allocator::open(self.platform.sql(), 1).map_err(status::from_sql_error)?;

@@ -10,18 +10,18 @@ use conclave_sql::{Sql, SqlError, Value};
 
 use super::{
     Shard, associations, conditions,
-    read::{topics_to_json, unasked},
-    rows::{self, Found},
+    read::{topics_to_json, unknown_topic_error},
+    rows::{self, LookupResult},
 };
 use crate::{platform::ObjectPlatform, status};
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Handles the "find" call: returns whether each of the given envelopes is already stored.
     pub(super) async fn find(&self, request: FindRequest) -> Result<FindResponse, Status> {
-        self.deployment_record.ensure().await?;
+        self.deployment_record.get_or_init().await?;
         let is_stored = |key: &Key| {
             rows::find(self.platform.sql(), &key.topic, &key.hash)
-                .map(|found| matches!(found, Found::Stored(_)))
+                .map(|found| matches!(found, LookupResult::Stored(_)))
         };
         let is_stored = request
             .keys
@@ -36,7 +36,7 @@ impl<P: ObjectPlatform> Shard<P> {
     /// Handles the "resolve" call: returns the inbox that each of the given handles and identifiers belongs
     /// to.
     pub(super) async fn resolve(&self, request: ResolveRequest) -> Result<ResolveResponse, Status> {
-        self.deployment_record.ensure().await?;
+        self.deployment_record.get_or_init().await?;
         let sql = self.platform.sql();
         let resolve = || {
             Ok(ResolveResponse {
@@ -57,7 +57,7 @@ fn look_up(sql: &impl Sql, statement: &str, keys: &[Bytes]) -> Result<Vec<Bytes>
     }
     for row in sql.query(statement, &[Value::from(topics_to_json(keys))])? {
         let index = usize::try_from(row.unsigned(0)?).unwrap_or(usize::MAX);
-        let slot = found.get_mut(index).ok_or_else(unasked)?;
+        let slot = found.get_mut(index).ok_or_else(unknown_topic_error)?;
         *slot = row.blob(1)?;
     }
     Ok(found)

@@ -2,60 +2,60 @@
 //! to streams.
 //!
 //! - [`commit`]: the loop that writes envelopes, using `queue`, `batch` and `rows`. Start here;
-//! - [`coordinate`], [`participate`]: the two sides of a cross-shard publish, using `decide`, `finish` and
+//! - [`coordinator`], [`participant`]: the two sides of a cross-shard publish, using `commit_decision`, `apply_decisions` and
 //!   `prepared`;
 //! - `locks`, `conditions`: locks and precondition checks;
-//! - `recover`: recovery and the alarm; [`retention`]: deletes expired envelopes, except those that `sparing`
+//! - `recover`: recovery and the alarm; [`retention`]: deletes expired envelopes, except those that `epoch_scanner`
 //!   keeps;
 //! - `operator`: measures and deletes topics for the operator;
 //! - `archiving`: moves old bodies to the archive, and loads them for reads;
 //! - `usage`: callers' storage budgets;
-//! - `ids`: requests sequence ids and timestamps; `times`: tracks the latest timestamp;
-//! - `read`, `joined`: read pages, newest envelopes and heads;
+//! - `ids`: requests sequence ids and timestamps; `timestamps`: tracks the latest timestamp;
+//! - `read`, `concatenated_rows`: read pages, newest envelopes and heads;
 //! - `lookup`, `associations`: find duplicates, and look up inboxes by identifier or handle;
-//! - `messages`: handles messages from streams; `runs`: reads history for streams;
-//! - `subscribers`, `interests`: the streams and their topics; `filter_index`, `topic_filter`: find them
+//! - `messages`: handles messages from streams; `history_runs`: reads history for streams;
+//! - `subscribers`, `subscription_index`: the streams and their topics; `filter_index`, `topic_filter`: find them
 //!   again after hibernation;
 //! - `push`: queues envelopes that need a push notification, and hands them over to the Dispatcher;
-//! - `freezing`, `split`, `prune`: the shard's role in a [reshard](crate::reshard);
+//! - `access`, `split`, `prune`: the shard's role in a [reshard](crate::reshard);
 //! - `schema`: the tables.
 //!
 //! An idle shard has no timers, so that it can hibernate. The platform holds back a shard's output
 //! (responses, calls and messages) until every earlier write is durable.
 
+mod access;
+mod apply_decisions;
 mod archiving;
 mod associations;
 mod batch;
 mod commit;
+mod commit_decision;
+mod concatenated_rows;
 mod conditions;
-pub mod coordinate;
-mod decide;
+pub mod coordinator;
+mod epoch_scanner;
 mod filter_index;
-mod finish;
-mod freezing;
+mod history_runs;
 mod ids;
-mod interests;
-mod joined;
 mod locks;
 mod lookup;
 mod messages;
 mod operator;
-pub mod participate;
-mod parts;
-mod prepared;
+pub mod participant;
+mod prepared_tables;
 pub(crate) mod prune;
+mod publish_parts;
 mod push;
 pub mod queue;
 mod read;
 mod recover;
 pub mod retention;
 mod rows;
-mod runs;
 mod schema;
-mod sparing;
 pub(crate) mod split;
 mod subscribers;
-mod times;
+mod subscription_index;
+mod timestamps;
 mod topic_filter;
 mod usage;
 
@@ -74,16 +74,16 @@ use conclave_proto::{
 
 use crate::{
     Configuration,
-    answer::{Answered, Encoded, decode_request},
+    call_result::{CallResult, EncodedResponse, decode_request},
     deployment_record::DeploymentRecordStore,
     platform::{ObjectName, ObjectPlatform, SocketId},
-    sequencer::operator::status_of,
+    sequencer::operator::build_status,
     status,
     storage::{self, OpenError},
 };
-pub(crate) use archiving::loan;
-pub(crate) use freezing::Access;
-pub(crate) use messages::refuse_message;
+pub(crate) use access::Access;
+pub(crate) use archiving::borrowed_segments;
+pub(crate) use messages::send_failure;
 
 pub(crate) use schema::SCHEMA;
 
@@ -96,17 +96,17 @@ pub struct Shard<P: ObjectPlatform> {
     access: Cell<Access>,
     configuration: Rc<Configuration>,
     deployment_record: DeploymentRecordStore<P>,
-    ids: ids::Ids<P>,
-    times: times::Times,
-    commit: commit::Commit,
-    coordinator: coordinate::Coordinator,
-    participant: participate::Participant,
+    ids: ids::IdTracker<P>,
+    timestamps: timestamps::TimestampTracker,
+    commit: commit::CommitLoop,
+    coordinator: coordinator::Coordinator,
+    participant: participant::Participant,
     alarm: recover::Alarm,
     retention: retention::Retention,
     subscribers: subscribers::Subscribers,
     usage: usage::Usage,
-    push: push::PushList,
-    archiving: archiving::Archiving<P>,
+    push: push::PushOutbox,
+    archiving: archiving::ArchiveState<P>,
     /// The memory pool for the publishes and archive reads in flight in this isolate.
     memory: Pool,
     /// The pool that limits how many cross-shard publishes this shard coordinates concurrently.
@@ -131,24 +131,24 @@ impl<P: ObjectPlatform> Shard<P> {
             Rc::clone(&configuration),
             ObjectName::Shard(index),
         )?;
-        let restored = recover::restore(platform.sql())?;
+        let restored = recover::load_unfinished(platform.sql())?;
         Ok(Rc::new(Self {
-            ids: ids::Ids::new(platform.clone(), index, restored.open),
-            times: times::Times::load(platform.sql(), platform.now_ns())?,
-            commit: commit::Commit::new(restored.locks),
-            coordinator: coordinate::Coordinator::new(restored.decisions),
-            participant: participate::Participant::new(restored.prepared),
+            ids: ids::IdTracker::new(platform.clone(), index, restored.open),
+            timestamps: timestamps::TimestampTracker::load(platform.sql(), platform.now_ns())?,
+            commit: commit::CommitLoop::new(restored.locks),
+            coordinator: coordinator::Coordinator::new(restored.decisions),
+            participant: participant::Participant::new(restored.prepared),
             alarm: recover::Alarm::default(),
             retention: restored.retention,
             subscribers: subscribers::Subscribers::default(),
             usage: usage::Usage::default(),
-            push: push::PushList::load(platform.sql())?,
-            archiving: archiving::Archiving::open(platform.clone(), index, &configuration.archive)?,
-            memory: platform.shared_memory(configuration.budgets.memory(&configuration.limits)),
+            push: push::PushOutbox::load(platform.sql())?,
+            archiving: archiving::ArchiveState::open(platform.clone(), index, &configuration.archive)?,
+            memory: platform.shared_memory(configuration.budgets.new_memory_pool(&configuration.limits)),
             cross_shard_slots: Pool::new(
                 configuration
                     .limit_scale
-                    .count(coordinate::COORDINATED_MAX as u64),
+                    .scale_count(coordinator::COORDINATED_MAX as u64),
             ),
             platform,
             index,
@@ -159,67 +159,71 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     /// Handles a call to `method` made through [`crate::platform::Platform::call`].
-    pub async fn handle(self: Rc<Self>, method: &str, request: Bytes) -> Answered<Encoded> {
+    pub async fn handle(self: Rc<Self>, method: &str, request: Bytes) -> CallResult<EncodedResponse> {
         let result = self.dispatch(method, request).await;
-        Answered {
+        CallResult {
             result,
             router_instance: self.deployment_record.router_instance(),
         }
     }
 
     /// Registers a newly accepted message stream.
-    pub fn opened(&self, socket: SocketId) {
-        self.subscribers.opened(socket);
+    pub fn on_socket_open(&self, socket: SocketId) {
+        self.subscribers.on_socket_open(socket);
     }
 
     /// Removes a stream that has ended.
-    pub fn closed(&self, socket: SocketId) {
-        self.subscribers.closed(socket);
+    pub fn on_socket_close(&self, socket: SocketId) {
+        self.subscribers.on_socket_close(socket);
     }
 
     /// Handles the alarm: resumes work that a failure left unfinished, and archives old bodies.
-    pub async fn alarm(self: Rc<Self>) {
+    pub async fn on_alarm(self: Rc<Self>) {
         self.recover().await;
         self.run_archiving().await;
     }
 
-    async fn dispatch(self: &Rc<Self>, method: &str, request: Bytes) -> Result<Encoded, Status> {
-        self.deployment_record.check_count(&request).await?;
-        self.commit.check()?;
+    async fn dispatch(self: &Rc<Self>, method: &str, request: Bytes) -> Result<EncodedResponse, Status> {
+        self.deployment_record.check_shard_count(&request).await?;
+        self.commit.check_not_broken()?;
         self.access.get().check(method)?;
-        self.recover_at_first_touch();
-        self.keep_armed();
+        self.recover_on_first_call();
+        self.ensure_recovery_alarm();
         Ok(match method {
-            "store" => Encoded::of(&self.store(decode_request(request)?).await?),
-            "page" => Encoded::of(&self.page(decode_request(request)?).await?),
-            "newest" => Encoded::of(&self.newest(decode_request(request)?).await?),
-            "find" => Encoded::of(&self.find(decode_request(request)?).await?),
-            "resolve" => Encoded::of(&self.resolve(decode_request(request)?).await?),
-            "prepare" => Encoded::of(&self.prepare(decode_request(request)?).await?),
-            "apply" => Encoded::of(&self.apply(decode_request(request)?).await?),
-            "abort" => Encoded::of(&self.abort(decode_request(request)?)?),
-            "outcome" => Encoded::of(&self.outcome(decode_request(request)?)?),
-            "report" => Encoded::of(&self.report(decode_request(request)?)?),
-            "watch" => Encoded::of(&self.watch(&decode_request(request)?)?),
-            "unwatch" => Encoded::of(&self.unwatch(&decode_request(request)?)?),
-            "borrows" => Encoded::of(&self.borrows(decode_request(request)?)?),
-            "deployment_record" => Encoded::of(&self.deployment_record.answer().await?),
-            "instance" => Encoded::of(&self.deployment_record.instance().await?),
-            "status" => Encoded::of(&self.status().await?),
+            "store" => EncodedResponse::from_message(&self.store(decode_request(request)?).await?),
+            "page" => EncodedResponse::from_message(&self.read_page(decode_request(request)?).await?),
+            "newest" => EncodedResponse::from_message(&self.read_newest(decode_request(request)?).await?),
+            "find" => EncodedResponse::from_message(&self.find(decode_request(request)?).await?),
+            "resolve" => EncodedResponse::from_message(&self.resolve(decode_request(request)?).await?),
+            "prepare" => EncodedResponse::from_message(&self.prepare(decode_request(request)?).await?),
+            "apply" => EncodedResponse::from_message(&self.apply(decode_request(request)?).await?),
+            "abort" => EncodedResponse::from_message(&self.abort(decode_request(request)?)?),
+            "outcome" => EncodedResponse::from_message(&self.handle_outcome(decode_request(request)?)?),
+            "report" => EncodedResponse::from_message(&self.report_open_ids(decode_request(request)?)?),
+            "watch" => EncodedResponse::from_message(&self.watch(&decode_request(request)?)?),
+            "unwatch" => EncodedResponse::from_message(&self.unwatch(&decode_request(request)?)?),
+            "borrows" => EncodedResponse::from_message(&self.is_borrowing_from(decode_request(request)?)?),
+            "deployment_record" => {
+                EncodedResponse::from_message(&self.deployment_record.serve_record().await?)
+            }
+            "instance" => EncodedResponse::from_message(&self.deployment_record.get_instance().await?),
+            "status" => EncodedResponse::from_message(&self.status().await?),
             _ => return Err(Status::unimplemented(format!("a shard has no method {method:?}"))),
         })
     }
 
-    async fn page(&self, request: PageRequest) -> Result<PageResponse, Status> {
-        self.deployment_record.ensure().await?;
+    async fn read_page(&self, request: PageRequest) -> Result<PageResponse, Status> {
+        self.deployment_record.get_or_init().await?;
         let bounds = read::PageBounds {
             limit: request.limit,
             max_bytes: request.max_bytes,
         };
         let sql = self.platform.sql();
         let mut page = match request.whole {
-            true => read::whole_page(sql, &request.positions, bounds).map_err(status::from_sql_error)??,
-            false => read::page(sql, &request.positions, bounds).map_err(status::from_sql_error)?,
+            true => {
+                read::read_whole_page(sql, &request.positions, bounds).map_err(status::from_sql_error)??
+            }
+            false => read::read_page(sql, &request.positions, bounds).map_err(status::from_sql_error)?,
         };
         self.fill_envelopes(page.envelopes.iter_mut(), &request.reader)
             .await?;
@@ -232,11 +236,11 @@ impl<P: ObjectPlatform> Shard<P> {
         })
     }
 
-    async fn newest(&self, request: NewestRequest) -> Result<StoredNewest, Status> {
-        self.deployment_record.ensure().await?;
+    async fn read_newest(&self, request: NewestRequest) -> Result<StoredNewest, Status> {
+        self.deployment_record.get_or_init().await?;
         let full = request.include_full_envelope;
         let max_bytes = request.max_bytes;
-        let mut results = read::newest(self.platform.sql(), &request.topics, full, max_bytes)
+        let mut results = read::read_newest(self.platform.sql(), &request.topics, full, max_bytes)
             .map_err(status::from_sql_error)??;
         let mut bodies = results
             .iter_mut()
@@ -247,7 +251,7 @@ impl<P: ObjectPlatform> Shard<P> {
 
     /// Handles the Sequencer's "report" call by returning this shard's open sequence ids: those that are
     /// allocated but may not be stored everywhere yet.
-    fn report(&self, request: ReportRequest) -> Result<ShardReport, Status> {
+    fn report_open_ids(&self, request: ReportRequest) -> Result<ShardReport, Status> {
         self.flush_finished()?;
         let report = self.ids.report(request)?;
         let is_complete = self.coordinator.is_covered_by(&report.open);
@@ -260,12 +264,13 @@ impl<P: ObjectPlatform> Shard<P> {
 
     /// Handles the Sequencer's "status" call in a single-shard deployment.
     async fn status(&self) -> Result<GetStatusResponse, Status> {
-        let record = self.deployment_record.ensure().await?;
+        let record = self.deployment_record.get_or_init().await?;
         if record.shard_count != 1 {
             return Err(Status::unimplemented(
                 "only the Sequencer reports the status of a deployment with several shards",
             ));
         }
-        self.ids.with_local(|allocator| status_of(&record, allocator))
+        self.ids
+            .with_local_allocator(|allocator| build_status(&record, allocator))
     }
 }

@@ -12,8 +12,8 @@ use serde_json::json;
 use super::Shard;
 use crate::{
     command::{Body, Command},
-    moved,
     platform::ObjectPlatform,
+    redirect,
     status::from_sql_error,
 };
 
@@ -40,18 +40,18 @@ const DELETE: &str = "DELETE FROM envelope WHERE seq IN (SELECT seq FROM envelop
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Runs an operator command on this shard.
-    pub(crate) fn operate(&self, command: &Command) -> Result<Body, Status> {
+    pub(crate) fn run_command(&self, command: &Command) -> Result<Body, Status> {
         if let Command::DeleteTopic { topic, .. } = command {
             self.access.get().check("delete-topic")?;
             // A reshard may have switched the routing since the Worker chose this shard, leaving only a stale
             // copy of the topic here.
             if let Ok(routing) = self.deployment_record.routing()
-                && routing.shard_of(topic.as_bytes()) != self.index
+                && routing.shard_for(topic.as_bytes()) != self.index
             {
-                return Err(moved::to(routing.shard_count()));
+                return Err(redirect::to_shard_count(routing.shard_count()));
             }
         }
-        run(self.platform.sql(), command).inspect(|_| self.arm_archiving())
+        run(self.platform.sql(), command).inspect(|_| self.schedule_archiving())
     }
 }
 
@@ -63,7 +63,7 @@ fn run(sql: &impl Sql, command: &Command) -> Result<Body, Status> {
         Command::EraseUser { user, .. } => {
             super::usage::erase(sql, &CallerId::user(user)).map(|()| Body::default())
         }
-        _ => return Err(command.not_served()),
+        _ => return Err(command.unimplemented_error()),
     };
     response.map_err(from_sql_error)
 }
@@ -122,7 +122,7 @@ fn delete_topic(sql: &impl Sql, topic: &Topic, cursor: Option<u64>) -> Result<Bo
     let topic = bytes::Bytes::copy_from_slice(topic.as_bytes());
     let head = match cursor {
         Some(head) => head,
-        None => super::read::heads(sql, std::slice::from_ref(&topic))?
+        None => super::read::read_heads(sql, std::slice::from_ref(&topic))?
             .pop()
             .unwrap_or(0),
     };

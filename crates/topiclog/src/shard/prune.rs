@@ -1,5 +1,5 @@
 //! Deletes the rows that a [reshard](crate::reshard) has reassigned to other shards, in bounded steps. Start
-//! at `step`.
+//! at `prune_batch`.
 //!
 //! The shard keeps serving in the meantime. No request reaches those rows, because requests are routed by the
 //! new shard count. Queued push events are still handed over as usual, and the Dispatcher ignores any that it
@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     rows,
-    split::{DESTINATIONS, Destination, shards_of_topics},
+    split::{DESTINATIONS, Destination, shards_by_topic_id},
 };
-use crate::{archive::catalog::integers, routing::Routing};
+use crate::{archive::catalog::integer_params, routing::Routing};
 
 /// Maximum rows scanned by one pruning step. In a large shard each row changes two index pages, and publishes
 /// have to wait while those are written.
@@ -38,19 +38,19 @@ impl Default for Cursor {
 
 /// Deletes the next batch of rows that `routing` no longer assigns to `shard`. Returns the next cursor, or
 /// `None` when finished, and the number of envelopes deleted.
-pub(crate) fn step(
+pub(crate) fn prune_batch(
     sql: &impl Sql,
     cursor: Cursor,
     routing: &Routing,
     shard: u32,
 ) -> Result<(Option<Cursor>, u64), SqlError> {
     sql.transaction(|| match cursor {
-        Cursor::Envelopes { after } => envelopes(sql, after, routing, shard),
-        Cursor::Keys { table, after } => Ok((keys(sql, &table, &after, routing, shard)?, 0)),
+        Cursor::Envelopes { after } => prune_envelopes(sql, after, routing, shard),
+        Cursor::Keys { table, after } => Ok((prune_keyed_table(sql, &table, &after, routing, shard)?, 0)),
     })
 }
 
-fn envelopes(
+fn prune_envelopes(
     sql: &impl Sql,
     after: u64,
     routing: &Routing,
@@ -60,7 +60,7 @@ fn envelopes(
     let mut ids = Vec::new();
     let mut topics = Vec::new();
     let mut bytes = 0;
-    for row in sql.query(scan, &integers([after, STEP_ROWS.into()])?)? {
+    for row in sql.query(scan, &integer_params([after, STEP_ROWS.into()])?)? {
         ids.push(row.unsigned(0)?);
         topics.push(row.integer(1)?);
         bytes += row.unsigned(2)?;
@@ -70,7 +70,7 @@ fn envelopes(
     }
     let last = ids.last().copied().unwrap_or(after);
     let has_more = bytes >= STEP_BYTES || ids.len() == STEP_ROWS as usize;
-    let shards = ids.iter().zip(shards_of_topics(sql, &topics, routing)?);
+    let shards = ids.iter().zip(shards_by_topic_id(sql, &topics, routing)?);
     let foreign = Vec::from_iter(shards.filter(|(_, owner)| *owner != shard).map(|(id, _)| *id));
     if !foreign.is_empty() {
         let list = serde_json::Value::from(&foreign[..]).to_string();
@@ -82,7 +82,7 @@ fn envelopes(
         // than a third full, so doubling the shard count would otherwise free no space.
         let own = sql.query(
             "DELETE FROM envelope WHERE seq > ? AND seq <= ? RETURNING *",
-            &integers([after, last])?,
+            &integer_params([after, last])?,
         )?;
         for row in rows::in_packing_order(&own) {
             let values = row.clone().into_values();
@@ -95,12 +95,12 @@ fn envelopes(
     }
     let next = match has_more {
         true => Some(Cursor::Envelopes { after: last }),
-        false => start_of(keyed_tables().next()),
+        false => table_start_cursor(keyed_tables().next()),
     };
     Ok((next, foreign.len() as u64))
 }
 
-fn keys(
+fn prune_keyed_table(
     sql: &impl Sql,
     table: &str,
     after: &[u8],
@@ -110,13 +110,13 @@ fn keys(
     let mut tables = keyed_tables().skip_while(|(name, _)| *name != table);
     let Some((name, key)) = tables.next() else {
         // An upgrade has removed the cursor's table, so restart from the first keyed table.
-        return Ok(start_of(keyed_tables().next()));
+        return Ok(table_start_cursor(keyed_tables().next()));
     };
     let scan = format!("SELECT DISTINCT {key} FROM {name} WHERE {key} > ? ORDER BY {key} LIMIT {STEP_ROWS}");
     let found = sql.query(&scan, &[after.into()])?;
     let delete = format!("DELETE FROM {name} WHERE {key} = ?");
     for row in &found {
-        if routing.shard_of(&row.blob(0)?) != shard {
+        if routing.shard_for(&row.blob(0)?) != shard {
             sql.execute(&delete, &[Value::Blob(row.blob(0)?)])?;
         }
     }
@@ -125,7 +125,7 @@ fn keys(
             table: table.to_owned(),
             after: last.blob(0)?.into(),
         }),
-        None => start_of(tables.next()),
+        None => table_start_cursor(tables.next()),
     })
 }
 
@@ -139,7 +139,7 @@ fn keyed_tables() -> impl Iterator<Item = (&'static str, &'static str)> {
         })
 }
 
-fn start_of(table: Option<(&str, &str)>) -> Option<Cursor> {
+fn table_start_cursor(table: Option<(&str, &str)>) -> Option<Cursor> {
     table.map(|(table, _)| Cursor::Keys {
         table: table.to_owned(),
         after: Vec::new(),

@@ -1,5 +1,5 @@
 //! A shard's transactional outbox for push notifications: queues an event for each eligible envelope on a
-//! watched topic, and hands the events over to the Dispatcher (PUSH-257). Start at `list_for_push`.
+//! watched topic, and hands the events over to the Dispatcher (PUSH-257). Start at `enqueue_push_events`.
 //!
 //! An event is queued in the transaction that stores its envelope, and stays queued until the Dispatcher has
 //! stored its deliveries. An envelope on a topic without push subscriptions causes no extra write and does
@@ -9,15 +9,15 @@ use std::{cell::Cell, rc::Rc};
 
 use conclave_grpc_web::Status;
 use conclave_push::{
-    calls::{HandOver, Heads, Watch},
+    calls::{EventBatch, TopicHeads, WatchRequest},
     event::Event,
 };
 use conclave_sql::{Sql, SqlError, Value};
 use prost::Message as _;
 
-use super::{Shard, batch::Fresh, commit::Running, read};
+use super::{Shard, batch::InsertedEnvelope, commit::RunningGuard, read};
 use crate::{
-    answer,
+    call_result,
     platform::{ObjectName, ObjectPlatform},
     status::from_sql_error,
 };
@@ -27,23 +27,23 @@ pub(super) const TOPIC_TABLE: &str =
 pub(super) const EVENT_TABLE: &str = "CREATE TABLE push_event (seq INTEGER PRIMARY KEY, event BLOB NOT NULL)";
 
 /// Maximum push events sent to the Dispatcher in one call.
-const HAND_OVER_EVENTS: u32 = 256;
+const FLUSH_EVENTS: u32 = 256;
 /// The total size of envelope bodies at which a batch of push events for the Dispatcher is cut off, in bytes.
 /// The envelope that reaches the limit is included.
-const HAND_OVER_BYTES: usize = 1 << 20;
+const FLUSH_BYTES: usize = 1 << 20;
 /// The deadline for handing push events over to the Dispatcher, in milliseconds.
-const HAND_OVER_DEADLINE_MS: u32 = 10_000;
+const FLUSH_DEADLINE_MS: u32 = 10_000;
 
 /// The in-memory state of a shard's push outbox. `has_topics` and `has_events` are conservative: they may be
 /// set even though the corresponding table is empty.
 #[derive(Debug)]
-pub(super) struct PushList {
+pub(super) struct PushOutbox {
     has_topics: Cell<bool>,
     has_events: Cell<bool>,
-    is_handing_over: Cell<bool>,
+    is_flushing: Cell<bool>,
 }
 
-impl PushList {
+impl PushOutbox {
     pub(super) fn load(sql: &impl Sql) -> Result<Self, SqlError> {
         let rows = sql.query(
             "SELECT EXISTS (SELECT 1 FROM push_topic), EXISTS (SELECT 1 FROM push_event)",
@@ -57,7 +57,7 @@ impl PushList {
         Ok(Self {
             has_topics: Cell::new(has_rows(0)?),
             has_events: Cell::new(has_rows(1)?),
-            is_handing_over: Cell::new(false),
+            is_flushing: Cell::new(false),
         })
     }
 
@@ -68,24 +68,24 @@ impl PushList {
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Handles the "watch" call: starts queueing push events for the given topics, and returns their heads.
-    pub(super) fn watch(&self, request: &Watch) -> Result<Heads, Status> {
+    pub(super) fn watch(&self, request: &WatchRequest) -> Result<TopicHeads, Status> {
         self.push.has_topics.set(true);
         self.change_watched(
             "INSERT INTO push_topic (topic, version) VALUES (?1, ?2) \
              ON CONFLICT (topic) DO UPDATE SET version = max(version, ?2)",
             request,
         )?;
-        let sequence_ids = read::heads(self.platform.sql(), &request.topics).map_err(from_sql_error)?;
-        Ok(Heads { sequence_ids })
+        let sequence_ids = read::read_heads(self.platform.sql(), &request.topics).map_err(from_sql_error)?;
+        Ok(TopicHeads { sequence_ids })
     }
 
     /// Handles the "unwatch" call: stops queueing push events for the given topics. The call may arrive after
     /// a later "watch", so topics watched with a newer version are left alone.
-    pub(super) fn unwatch(&self, request: &Watch) -> Result<(), Status> {
+    pub(super) fn unwatch(&self, request: &WatchRequest) -> Result<(), Status> {
         self.change_watched("DELETE FROM push_topic WHERE topic = ? AND version <= ?", request)
     }
 
-    fn change_watched(&self, statement: &str, request: &Watch) -> Result<(), Status> {
+    fn change_watched(&self, statement: &str, request: &WatchRequest) -> Result<(), Status> {
         let sql = self.platform.sql();
         let change = |topic| sql.execute(statement, &[Value::Blob(topic), Value::integer(request.version)?]);
         sql.transaction(|| request.topics.iter().cloned().try_for_each(change))
@@ -93,13 +93,13 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     /// Adds the envelopes that need a push notification to the outbox. Call this in the transaction that
-    /// stores them, and call `hand_over_soon` afterwards.
-    pub(super) fn list_for_push(&self, fresh: &[Fresh]) -> Result<(), SqlError> {
+    /// stores them, and call `spawn_push_flush` afterwards.
+    pub(super) fn enqueue_push_events(&self, fresh: &[InsertedEnvelope]) -> Result<(), SqlError> {
         if !self.push.has_topics.get() {
             return Ok(());
         }
         for stored in fresh {
-            let Some(event) = Event::of(&stored.envelope, &stored.receipt) else {
+            let Some(event) = Event::from_envelope(&stored.envelope, &stored.receipt) else {
                 continue;
             };
             let listed = self.platform.sql().query(
@@ -112,7 +112,7 @@ impl<P: ObjectPlatform> Shard<P> {
             )?;
             if !listed.is_empty() {
                 self.push.has_events.set(true);
-                self.arm();
+                self.schedule_recovery();
             }
         }
         Ok(())
@@ -120,33 +120,30 @@ impl<P: ObjectPlatform> Shard<P> {
 
     /// Starts sending queued push events to the Dispatcher in the background, unless that is already in
     /// progress or the outbox is empty. After a failure, the alarm retries.
-    pub(super) fn hand_over_soon(self: &Rc<Self>) {
-        if self.push.is_idle() || self.push.is_handing_over.replace(true) {
+    pub(super) fn spawn_push_flush(self: &Rc<Self>) {
+        if self.push.is_idle() || self.push.is_flushing.replace(true) {
             return;
         }
         let shard = Rc::clone(self);
         self.platform.spawn(async move {
-            let running = Running(&shard.push.is_handing_over);
-            while !shard.push.is_idle() && shard.hand_over().await.is_ok() {}
+            let running = RunningGuard(&shard.push.is_flushing);
+            while !shard.push.is_idle() && shard.flush_push_events().await.is_ok() {}
             drop(running);
         });
     }
 
-    async fn hand_over(&self) -> Result<(), Status> {
-        self.commit.check()?;
+    async fn flush_push_events(&self) -> Result<(), Status> {
+        self.commit.check_not_broken()?;
         let (ids, events) = oldest_events(self.platform.sql()).map_err(from_sql_error)?;
         if events.is_empty() {
             self.push.has_events.set(false);
             return Ok(());
         }
-        let request = HandOver { events }.encode_to_vec();
-        let call = self.platform.call(
-            ObjectName::Dispatcher,
-            "hand_over",
-            request,
-            HAND_OVER_DEADLINE_MS,
-        );
-        answer::decode(call.await?).result?;
+        let request = EventBatch { events }.encode_to_vec();
+        let call = self
+            .platform
+            .call(ObjectName::Dispatcher, "hand_over", request, FLUSH_DEADLINE_MS);
+        call_result::decode(call.await?).result?;
         // Delete by exact id rather than by range, because a cross-shard publish may have queued lower ids in
         // the meantime.
         let statement = "DELETE FROM push_event WHERE seq IN (SELECT value FROM json_each(?))";
@@ -164,7 +161,7 @@ fn oldest_events(sql: &impl Sql) -> Result<(Vec<u64>, Vec<Event>), SqlError> {
     let mut events = Vec::new();
     let mut bytes = 0;
     let statement = "SELECT seq, event FROM push_event ORDER BY seq LIMIT ?";
-    for row in sql.query(statement, &[HAND_OVER_EVENTS.into()])? {
+    for row in sql.query(statement, &[FLUSH_EVENTS.into()])? {
         let sequence_id = row.unsigned(0)?;
         let mut event = Event::decode(row.blob(1)?).map_err(|_| SqlError::Shape {
             column: 1,
@@ -182,7 +179,7 @@ fn oldest_events(sql: &impl Sql) -> Result<(Vec<u64>, Vec<Event>), SqlError> {
         }
         ids.push(sequence_id);
         events.push(event);
-        if bytes >= HAND_OVER_BYTES {
+        if bytes >= FLUSH_BYTES {
             break;
         }
     }

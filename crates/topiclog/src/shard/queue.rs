@@ -19,7 +19,7 @@ use conclave_proto::conclave::internal::v1::{
 use futures_channel::oneshot;
 
 use super::{
-    decide::{Deciding, Undecided},
+    commit_decision::{DecisionError, PendingDecision},
     locks::{Key, LockTable, Transaction},
 };
 
@@ -41,7 +41,7 @@ const SHARED_BATCH_WORK_MAX: u64 = 256;
 
 /// Envelopes to store, with their preconditions, claims and associations.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Content {
+pub(super) struct PublishContent {
     /// The callers charged for the publish. Fair queueing attributes the work to the first one.
     pub(super) callers: Vec<CallerId>,
     pub(super) envelopes: Vec<NewEnvelope>,
@@ -52,13 +52,13 @@ pub(super) struct Content {
     pub(super) associations: Vec<Association>,
 }
 
-impl Content {
+impl PublishContent {
     pub(super) fn bytes(&self) -> usize {
         self.envelopes.iter().map(|envelope| envelope.body.len()).sum()
     }
 
     /// Returns the lock keys for the distinct topics and claims.
-    pub(super) fn keys(&self) -> HashSet<Key> {
+    pub(super) fn lock_keys(&self) -> HashSet<Key> {
         let topics = self
             .envelopes
             .iter()
@@ -68,7 +68,7 @@ impl Content {
     }
 
     /// Returns the lowest index in the request of an envelope that has a precondition or claim.
-    pub(super) fn lowest_condition(&self) -> Option<u32> {
+    pub(super) fn first_condition_index(&self) -> Option<u32> {
         let preconditions = self.preconditions.iter().map(|condition| condition.index);
         preconditions
             .chain(self.claims.iter().map(|claim| claim.index))
@@ -78,17 +78,17 @@ impl Content {
 
 /// A single-shard publish that is waiting to be committed.
 #[derive(Debug)]
-pub(super) struct Waiting {
-    pub(super) content: Content,
+pub(super) struct PendingPublish {
+    pub(super) content: PublishContent,
     pub(super) expected_router_instance: Option<String>,
     pub(super) reply: oneshot::Sender<Result<StoreResponse, Status>>,
 }
 
 /// This shard's part of a cross-shard publish, waiting to be prepared.
 #[derive(Debug)]
-pub(super) struct Preparing {
+pub(super) struct PendingPrepare {
     pub(super) transaction: Transaction,
-    pub(super) content: Content,
+    pub(super) content: PublishContent,
     /// Whether to wait for locked topics instead of responding with Busy.
     pub(super) wait: bool,
     /// Whether this shard is the coordinator, which needs no prepared rows because it makes the decision.
@@ -99,15 +99,15 @@ pub(super) struct Preparing {
 /// A unit of work for the commit loop.
 #[derive(Debug)]
 pub(super) enum Item {
-    Publish(Waiting),
-    Prepare(Preparing),
+    Publish(PendingPublish),
+    Prepare(PendingPrepare),
     /// The commit decision for a cross-shard publish that all participants have prepared. It is never
     /// blocked, because it already holds its locks.
-    Decide(Deciding),
+    Decide(PendingDecision),
 }
 
 impl Item {
-    pub(super) fn content(&self) -> Option<&Content> {
+    pub(super) fn content(&self) -> Option<&PublishContent> {
         match self {
             Self::Publish(waiting) => Some(&waiting.content),
             Self::Prepare(preparing) => Some(&preparing.content),
@@ -115,15 +115,15 @@ impl Item {
         }
     }
 
-    fn refuse(self, status: Status) {
+    fn reject(self, status: Status) {
         match self {
             Self::Publish(waiting) => drop(waiting.reply.send(Err(status))),
             Self::Prepare(preparing) => drop(preparing.reply.send(Err(status))),
-            Self::Decide(deciding) => drop(deciding.reply.send(Err(Undecided::Refused(status)))),
+            Self::Decide(deciding) => drop(deciding.reply.send(Err(DecisionError::Rejected(status)))),
         }
     }
 
-    fn envelopes(&self) -> usize {
+    fn envelope_count(&self) -> usize {
         match self {
             Self::Decide(deciding) => deciding.local.envelopes.len(),
             _ => self.content().map_or(0, |content| content.envelopes.len()),
@@ -161,13 +161,13 @@ impl From<QueueFull> for Status {
 
 /// The commit loop's next action.
 #[derive(Debug)]
-pub(super) enum Next {
+pub(super) enum NextAction {
     Nothing,
     /// Prepare this part of a cross-shard publish, whose topics are unlocked.
-    Prepare(Preparing),
+    Prepare(PendingPrepare),
     /// Respond with Busy, because one of the part's topics is locked or contended and the prepare request
     /// must not wait.
-    Busy(Preparing),
+    Busy(PendingPrepare),
     /// Publishes and decisions that are committed together.
     Batch(Vec<Item>),
 }
@@ -180,7 +180,7 @@ pub(super) struct Queue {
     /// parked entry.
     parked: VecDeque<Entry>,
     /// The topics and claims that the parked (blocked) entries need.
-    wanted: HashSet<Key>,
+    contended_keys: HashSet<Key>,
     /// The virtual time for fair queueing: the highest finish tag of any entry that has left `waiting`.
     virtual_time: u64,
     bytes: usize,
@@ -189,14 +189,14 @@ pub(super) struct Queue {
 impl Queue {
     /// Adds an item unless the queue is full. Decisions are always accepted.
     pub(super) fn push(&mut self, item: Item) -> Result<(), QueueFull> {
-        let (bytes, keys) = item
-            .content()
-            .map_or((0, HashSet::new()), |content| (content.bytes(), content.keys()));
+        let (bytes, keys) = item.content().map_or((0, HashSet::new()), |content| {
+            (content.bytes(), content.lock_keys())
+        });
         let caller = item
             .content()
             .and_then(|content| content.callers.first())
-            .map(CallerId::whole_site);
-        let work = (item.envelopes() + bytes / BYTES_PER_WORK).max(1) as u64;
+            .map(CallerId::ipv6_site_or_self);
+        let work = (item.envelope_count() + bytes / BYTES_PER_WORK).max(1) as u64;
         let previous = self.waiting.iter().rfind(|entry| entry.caller == caller);
         let finish_tag = previous
             .map_or(0, |entry| entry.finish_tag)
@@ -211,7 +211,7 @@ impl Queue {
             finish_tag,
         };
         while self.is_full_for(&entry) {
-            self.push_out_for(&entry)?;
+            self.evict_for(&entry)?;
         }
         self.bytes += bytes;
         let index = self
@@ -229,7 +229,7 @@ impl Queue {
 
     /// Makes space for `newcomer` by rejecting the last item of the caller that occupies the most of the
     /// queue. Fails if no other caller occupies more than the newcomer's caller would.
-    fn push_out_for(&mut self, newcomer: &Entry) -> Result<(), QueueFull> {
+    fn evict_for(&mut self, newcomer: &Entry) -> Result<(), QueueFull> {
         let mut weights: BTreeMap<&Option<CallerId>, usize> = BTreeMap::new();
         for entry in self.waiting.iter().chain(&self.parked).chain([newcomer]) {
             *weights.entry(&entry.caller).or_default() += entry.weight();
@@ -250,13 +250,13 @@ impl Queue {
             .or_else(|| take_last(&mut self.parked))
             .ok_or(QueueFull)?;
         self.bytes -= last.bytes;
-        last.item.refuse(QueueFull.into());
+        last.item.reject(QueueFull.into());
         Ok(())
     }
 
     /// Dequeues the next batch or prepare request. Entries that are blocked by locks are set aside (parked)
     /// until `unpark` is called.
-    pub(super) fn next(&mut self, locks: &LockTable) -> Next {
+    pub(super) fn next(&mut self, locks: &LockTable) -> NextAction {
         let mut batch = Vec::new();
         let mut envelopes = 0;
         let mut bytes = 0;
@@ -264,7 +264,7 @@ impl Queue {
         let mut is_shared = false;
         let mut work = 0;
         while let Some(entry) = self.waiting.pop_front() {
-            let is_free = self.is_free(&entry, locks);
+            let is_free = self.is_unblocked(&entry, locks);
             if let Item::Prepare(preparing) = entry.item {
                 if !is_free && preparing.wait {
                     self.park(Entry {
@@ -275,8 +275,8 @@ impl Queue {
                     self.virtual_time = self.virtual_time.max(entry.finish_tag);
                     self.bytes -= entry.bytes;
                     return match is_free {
-                        true => Next::Prepare(preparing),
-                        false => Next::Busy(preparing),
+                        true => NextAction::Prepare(preparing),
+                        false => NextAction::Busy(preparing),
                     };
                 } else {
                     // Commit the batch first, so that the prepare sees its rows.
@@ -292,7 +292,7 @@ impl Queue {
                 self.park(entry);
                 continue;
             }
-            let more = entry.item.envelopes();
+            let more = entry.item.envelope_count();
             is_shared |= *first_caller.get_or_insert_with(|| entry.caller.clone()) != entry.caller;
             work += entry.work;
             let fits = envelopes + more <= BATCH_ENVELOPES_MAX
@@ -309,21 +309,21 @@ impl Queue {
             batch.push(entry.item);
         }
         if batch.is_empty() {
-            return Next::Nothing;
+            return NextAction::Nothing;
         }
-        Next::Batch(batch)
+        NextAction::Batch(batch)
     }
 
     /// Moves the parked (lock-blocked) entries back to the front of the queue. Call this after releasing
     /// locks.
     pub(super) fn unpark(&mut self) {
-        self.wanted.clear();
+        self.contended_keys.clear();
         self.parked.append(&mut self.waiting);
         std::mem::swap(&mut self.parked, &mut self.waiting);
     }
 
     /// Removes the queued prepares of an aborted transaction.
-    pub(super) fn forget(&mut self, transaction: Transaction) {
+    pub(super) fn remove_prepares(&mut self, transaction: Transaction) {
         let bytes = &mut self.bytes;
         let mut keep = |entry: &Entry| {
             let goes = matches!(&entry.item, Item::Prepare(one) if one.transaction == transaction);
@@ -334,22 +334,22 @@ impl Queue {
         self.parked.retain(&mut keep);
     }
 
-    fn is_free(&self, entry: &Entry, locks: &LockTable) -> bool {
+    fn is_unblocked(&self, entry: &Entry, locks: &LockTable) -> bool {
         // A repeated prepare writes nothing, so let it through. Waiting for the locks that its own
         // transaction holds could deadlock, because the coordinator may be waiting for this prepare.
         let is_repeated = matches!(&entry.item, Item::Prepare(one) if locks.has_holder(one.transaction));
-        let is_taken = |key: &Key| locks.is_locked(key) || self.wanted.contains(key);
+        let is_taken = |key: &Key| locks.is_locked(key) || self.contended_keys.contains(key);
         is_repeated || !entry.keys.iter().any(is_taken)
     }
 
     fn park(&mut self, entry: Entry) {
         self.virtual_time = self.virtual_time.max(entry.finish_tag);
-        self.wanted.extend(entry.keys.iter().cloned());
+        self.contended_keys.extend(entry.keys.iter().cloned());
         self.parked.push_back(entry);
     }
 }
 
-pub(super) fn topics_of<'a>(envelopes: impl IntoIterator<Item = &'a NewEnvelope>) -> HashSet<Bytes> {
+pub(super) fn distinct_topics<'a>(envelopes: impl IntoIterator<Item = &'a NewEnvelope>) -> HashSet<Bytes> {
     envelopes
         .into_iter()
         .map(|envelope| envelope.topic.clone())

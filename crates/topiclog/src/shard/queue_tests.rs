@@ -2,7 +2,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn content(topics: &[&str], bytes: usize) -> Content {
+fn content(topics: &[&str], bytes: usize) -> PublishContent {
     let envelopes = topics
         .iter()
         .map(|topic| NewEnvelope {
@@ -11,14 +11,14 @@ fn content(topics: &[&str], bytes: usize) -> Content {
             ..Default::default()
         })
         .collect();
-    Content {
+    PublishContent {
         envelopes,
         ..Default::default()
     }
 }
 
-fn publish(content: Content) -> Item {
-    Item::Publish(Waiting {
+fn publish(content: PublishContent) -> Item {
+    Item::Publish(PendingPublish {
         content,
         expected_router_instance: None,
         reply: oneshot::channel().0,
@@ -34,7 +34,7 @@ fn transaction(number: u64) -> Transaction {
 }
 
 fn prepare(number: u64, topics: &[&str], wait: bool) -> Item {
-    Item::Prepare(Preparing {
+    Item::Prepare(PendingPrepare {
         transaction: transaction(number),
         content: content(topics, 1),
         wait,
@@ -44,12 +44,12 @@ fn prepare(number: u64, topics: &[&str], wait: bool) -> Item {
 }
 
 /// Describes the next work item. For a batch, lists the first topic of each publish.
-fn next(queue: &mut Queue, locks: &LockTable) -> String {
+fn describe_next(queue: &mut Queue, locks: &LockTable) -> String {
     match queue.next(locks) {
-        Next::Nothing => "nothing".to_owned(),
-        Next::Prepare(one) => format!("prepare {}", one.transaction.number),
-        Next::Busy(one) => format!("busy {}", one.transaction.number),
-        Next::Batch(items) => items
+        NextAction::Nothing => "nothing".to_owned(),
+        NextAction::Prepare(one) => format!("prepare {}", one.transaction.number),
+        NextAction::Busy(one) => format!("busy {}", one.transaction.number),
+        NextAction::Batch(items) => items
             .iter()
             .filter_map(|item| item.content()?.envelopes.first())
             .map(|envelope| String::from_utf8_lossy(&envelope.topic).into_owned())
@@ -58,7 +58,7 @@ fn next(queue: &mut Queue, locks: &LockTable) -> String {
     }
 }
 
-fn locking(names: &[&str]) -> LockTable {
+fn lock_table(names: &[&str]) -> LockTable {
     let mut locks = LockTable::default();
     let keys = names
         .iter()
@@ -82,7 +82,7 @@ fn a_batch_is_bounded_in_count_and_bytes_and_holds_at_least_one() {
     }
     let locks = LockTable::default();
     let sizes: Vec<usize> = std::iter::from_fn(|| match queue.next(&locks) {
-        Next::Batch(items) => Some(items.len()),
+        NextAction::Batch(items) => Some(items.len()),
         _ => None,
     })
     .collect();
@@ -91,7 +91,7 @@ fn a_batch_is_bounded_in_count_and_bytes_and_holds_at_least_one() {
 }
 
 #[test]
-fn a_full_queue_refuses_a_publish_and_counts_what_is_parked() {
+fn a_full_queue_rejects_a_publish_and_counts_what_is_parked() {
     let mut queue = Queue::default();
     assert!(
         queue.push(publish(content(&["t"], 40 << 20))).is_ok(),
@@ -102,7 +102,7 @@ fn a_full_queue_refuses_a_publish_and_counts_what_is_parked() {
     for _ in 0..QUEUE_PUBLISHES_MAX {
         assert!(queue.push(publish(content(&["t"], 1))).is_ok());
     }
-    assert_eq!(next(&mut queue, &locking(&["t"])), "nothing");
+    assert_eq!(describe_next(&mut queue, &lock_table(&["t"])), "nothing");
     assert!(queue.push(publish(content(&["u"], 1))).is_err());
 }
 
@@ -117,13 +117,13 @@ fn what_meets_a_locked_topic_waits_and_blocks_nothing_else() {
     ] {
         assert!(queue.push(item).is_ok());
     }
-    let locks = locking(&["a"]);
+    let locks = lock_table(&["a"]);
     // The last publish waits too, because an earlier parked one needs its topic.
-    assert_eq!(next(&mut queue, &locks), "c");
-    assert_eq!(next(&mut queue, &locks), "nothing");
+    assert_eq!(describe_next(&mut queue, &locks), "c");
+    assert_eq!(describe_next(&mut queue, &locks), "nothing");
     assert!(queue.push(publish(content(&["b"], 1))).is_ok());
     queue.unpark();
-    assert_eq!(next(&mut queue, &LockTable::default()), "a b b b");
+    assert_eq!(describe_next(&mut queue, &LockTable::default()), "a b b b");
 }
 
 #[test]
@@ -138,19 +138,19 @@ fn a_prepare_comes_after_what_arrived_before_it_and_is_busy_only_where_it_does_n
     ] {
         assert!(queue.push(item).is_ok());
     }
-    let locks = locking(&["a"]);
+    let locks = lock_table(&["a"]);
     for expected in ["x", "prepare 1", "busy 2", "prepare 4", "nothing"] {
-        assert_eq!(next(&mut queue, &locks), expected);
+        assert_eq!(describe_next(&mut queue, &locks), expected);
     }
-    queue.forget(transaction(3));
+    queue.remove_prepares(transaction(3));
     queue.unpark();
-    assert_eq!(next(&mut queue, &LockTable::default()), "nothing");
+    assert_eq!(describe_next(&mut queue, &LockTable::default()), "nothing");
     assert_eq!(queue.bytes, 0);
 }
 
 /// Returns a publish of `count` envelopes by the caller `name`, on a topic of the same name.
 fn publish_by(name: &str, count: usize) -> Item {
-    publish(Content {
+    publish(PublishContent {
         callers: vec![CallerId::api_key(name)],
         ..content(&vec![name; count], 1)
     })
@@ -163,7 +163,7 @@ fn a_small_publish_overtakes_a_backlog_and_does_not_share_its_batch() {
         assert!(queue.push(publish_by(name, count)).is_ok());
     }
     for expected in ["a b", "big", "big"] {
-        assert_eq!(next(&mut queue, &LockTable::default()), expected);
+        assert_eq!(describe_next(&mut queue, &LockTable::default()), expected);
     }
 }
 
@@ -173,19 +173,19 @@ fn small_publishes_cannot_starve_a_large_one() {
     assert!(queue.push(publish_by("big", 900)).is_ok());
     let served = (0..100).position(|_| {
         assert!(queue.push(publish_by("small", 100)).is_ok());
-        next(&mut queue, &LockTable::default()) == "big"
+        describe_next(&mut queue, &LockTable::default()) == "big"
     });
     assert_eq!(served, Some(8));
 }
 
 #[test]
-fn a_full_queue_refuses_the_caller_that_filled_it() {
+fn a_full_queue_rejects_the_caller_that_filled_it() {
     let mut queue = Queue::default();
     while queue.push(publish_by("flood", 1)).is_ok() {}
     assert!(queue.push(publish_by("other", 1)).is_ok());
     assert!(queue.push(publish_by("flood", 1)).is_err());
     assert_eq!(queue.waiting.len(), QUEUE_PUBLISHES_MAX);
-    assert!(next(&mut queue, &LockTable::default()).starts_with("flood other"));
+    assert!(describe_next(&mut queue, &LockTable::default()).starts_with("flood other"));
 }
 
 proptest! {
@@ -197,8 +197,8 @@ proptest! {
         const NAMES: [&str; 4] = ["a", "b", "c", "d"];
         let mut queue = Queue::default();
         let mut out: Vec<(usize, usize)> = Vec::new();
-        let mut taken = |next: Next| {
-            if let Next::Batch(items) = next {
+        let mut taken = |next: NextAction| {
+            if let NextAction::Batch(items) = next {
                 for envelope in items.iter().filter_map(Item::content).flat_map(|content| &content.envelopes) {
                     let topic = usize::from(envelope.topic[0] - b'a');
                     out.push((topic, usize::from(envelope.hash[0])));
@@ -212,16 +212,16 @@ proptest! {
             }
             prop_assert!(queue.push(publish(both)).is_ok());
             match event {
-                0 | 1 => taken(queue.next(&locking(&[NAMES[event]]))),
+                0 | 1 => taken(queue.next(&lock_table(&[NAMES[event]]))),
                 2 => queue.unpark(),
-                3 => taken(queue.next(&locking(&[NAMES[one], NAMES[(one + 1) % 4]]))),
+                3 => taken(queue.next(&lock_table(&[NAMES[one], NAMES[(one + 1) % 4]]))),
                 _ => {}
             }
         }
         queue.unpark();
         loop {
             let next = queue.next(&LockTable::default());
-            if matches!(next, Next::Nothing) {
+            if matches!(next, NextAction::Nothing) {
                 break;
             }
             taken(next);

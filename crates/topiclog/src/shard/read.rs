@@ -1,6 +1,6 @@
 //! A shard's read queries: pages after cursors, newest envelopes and heads. Each read is synchronous, so it
 //! sees a single snapshot. An archived envelope counts towards limits with its real size, but is returned
-//! with an empty body. Start at `whole_page`.
+//! with an empty body. Start at `read_whole_page`.
 //!
 //! A page query joins a JSON list of topics to the tables. It needs no ORDER BY, because order matters only
 //! within a topic and the index provides that. The page's size is queried first, so that the object never
@@ -16,8 +16,8 @@ use conclave_proto::{
 };
 use conclave_sql::{INTEGER_MAX, Row, Sql, SqlError, Value};
 
-use super::{joined, rows};
-use crate::{meta, oversize::Oversize};
+use super::{concatenated_rows, rows};
+use crate::{meta, oversize::OversizedRead};
 
 /// Maximum topics per JSON parameter. With 33-byte topics and their cursors this is about 800 KiB, well under
 /// the 2 MB value limit.
@@ -38,9 +38,9 @@ macro_rules! eligible {
 }
 
 /// Selects a page as one concatenated value.
-pub(super) const PAGE_JOINED: &str = concat!(
+pub(super) const PAGE_CONCATENATED: &str = concat!(
     "SELECT ",
-    joined::joined_rows!(),
+    concatenated_rows::joined_rows!(),
     " FROM (SELECT asked.key AS topic_index, envelope.seq, envelope.server_ns, envelope.expiry_ns, \
      envelope.is_commit_or_proposal, envelope.hash, envelope.body",
     eligible!(),
@@ -153,12 +153,12 @@ struct Part<'a> {
 }
 
 /// Reads up to `bounds.limit` envelopes after the given cursors, topic by topic and oldest first. If their
-/// bodies exceed `bounds.max_bytes`, returns `Oversize` without loading any.
-pub(super) fn whole_page(
+/// bodies exceed `bounds.max_bytes`, returns `OversizedRead` without loading any.
+pub(super) fn read_whole_page(
     sql: &impl Sql,
     positions: &[TopicPosition],
     bounds: PageBounds,
-) -> Result<Result<Page, Oversize>, SqlError> {
+) -> Result<Result<Page, OversizedRead>, SqlError> {
     let any_size = PageBounds {
         max_bytes: u64::MAX,
         ..bounds
@@ -173,14 +173,14 @@ pub(super) fn whole_page(
     }
     let count = page.parts.iter().map(|part| part.count).sum();
     match page.bytes() {
-        bytes if bytes > bounds.max_bytes => Ok(Err(Oversize { bytes, count })),
+        bytes if bytes > bounds.max_bytes => Ok(Err(OversizedRead { bytes, count })),
         _ => page.load(sql).map(Ok),
     }
 }
 
-/// Like [`whole_page`], but ends the page before the first envelope that would exceed `bounds.max_bytes`,
+/// Like [`read_whole_page`], but ends the page before the first envelope that would exceed `bounds.max_bytes`,
 /// instead of rejecting it.
-pub(super) fn page(
+pub(super) fn read_page(
     sql: &impl Sql,
     positions: &[TopicPosition],
     bounds: PageBounds,
@@ -230,10 +230,14 @@ impl<'a> MeasuredPage<'a> {
     fn load(self, sql: &impl Sql) -> Result<Page, SqlError> {
         let mut envelopes = Vec::new();
         for part in self.parts {
-            let is_short = part.bytes + part.count * joined::HEAD_BYTES <= joined::BYTES_MAX;
+            let is_short =
+                part.bytes + part.count * concatenated_rows::HEAD_BYTES <= concatenated_rows::BYTES_MAX;
             let parameters = [part.list, Value::integer(part.count)?];
             envelopes.extend(match is_short {
-                true => joined::cut(sql.query_blob(PAGE_JOINED, &parameters)?, part.positions)?,
+                true => concatenated_rows::split_rows(
+                    sql.query_blob(PAGE_CONCATENATED, &parameters)?,
+                    part.positions,
+                )?,
                 // Too long for one value, so read row by row.
                 false => to_envelopes(sql.query(PAGE, &parameters)?, part.positions)?,
             });
@@ -277,13 +281,13 @@ pub(super) fn to_envelopes(rows: Vec<Row>, chunk: &[TopicPosition]) -> Result<Ve
 }
 
 /// Returns the newest envelope of each topic that has one. If bodies are requested and exceed `max_bytes`,
-/// returns `Oversize` without loading any.
-pub(super) fn newest(
+/// returns `OversizedRead` without loading any.
+pub(super) fn read_newest(
     sql: &impl Sql,
     topics: &[Bytes],
     include_full_envelope: bool,
     max_bytes: u64,
-) -> Result<Result<Vec<stored_newest::Result>, Oversize>, SqlError> {
+) -> Result<Result<Vec<stored_newest::Result>, OversizedRead>, SqlError> {
     let chunks = topics.chunks(TOPICS_PER_STATEMENT);
     let lists = Vec::from_iter(chunks.clone().map(|chunk| Value::from(topics_to_json(chunk))));
     if include_full_envelope {
@@ -293,7 +297,7 @@ pub(super) fn newest(
             bytes += rows.first().map_or(Ok(0), |row| row.unsigned(0))?;
         }
         if bytes > max_bytes {
-            return Ok(Err(Oversize { bytes, count: 0 }));
+            return Ok(Err(OversizedRead { bytes, count: 0 }));
         }
     }
     let mut results = Vec::new();
@@ -307,7 +311,7 @@ pub(super) fn newest(
             let topic = chunk
                 .get(usize::try_from(row.unsigned(0)?).unwrap_or(usize::MAX))
                 .cloned()
-                .ok_or_else(unasked)?;
+                .ok_or_else(unknown_topic_error)?;
             let body = include_full_envelope.then(|| row.blob(6)).transpose()?;
             results.push(stored_newest::Result {
                 topic: Some(wire::Topic { topic: topic.clone() }),
@@ -320,7 +324,7 @@ pub(super) fn newest(
 }
 
 /// Returns the highest sequence id of each topic, in the order given, or 0 for a topic with no envelopes.
-pub(super) fn heads(sql: &impl Sql, topics: &[Bytes]) -> Result<Vec<u64>, SqlError> {
+pub(super) fn read_heads(sql: &impl Sql, topics: &[Bytes]) -> Result<Vec<u64>, SqlError> {
     let mut heads = vec![0; topics.len()];
     for (chunk, heads) in topics
         .chunks(TOPICS_PER_STATEMENT)
@@ -328,14 +332,15 @@ pub(super) fn heads(sql: &impl Sql, topics: &[Bytes]) -> Result<Vec<u64>, SqlErr
     {
         for row in sql.query(HEADS, &[Value::from(topics_to_json(chunk))])? {
             let topic_index = usize::try_from(row.unsigned(0)?).unwrap_or(usize::MAX);
-            *heads.get_mut(topic_index).ok_or_else(unasked)? = row.optional_unsigned(1)?.unwrap_or(0);
+            *heads.get_mut(topic_index).ok_or_else(unknown_topic_error)? =
+                row.optional_unsigned(1)?.unwrap_or(0);
         }
     }
     Ok(heads)
 }
 
 /// Returns the sequence id that precedes `sequence_id` on its topic, or 0 if there is none.
-pub(super) fn previous(sql: &impl Sql, topic_id: i64, sequence_id: u64) -> Result<u64, SqlError> {
+pub(super) fn previous_sequence_id(sql: &impl Sql, topic_id: i64, sequence_id: u64) -> Result<u64, SqlError> {
     let rows = sql.query(
         PREVIOUS,
         &[Value::integer(topic_id)?, Value::integer(sequence_id)?],
@@ -366,10 +371,10 @@ fn chunk_topic(chunk: &[TopicPosition], row: &Row) -> Result<Bytes, SqlError> {
     chunk
         .get(topic_index)
         .map(|position| position.topic.clone())
-        .ok_or_else(unasked)
+        .ok_or_else(unknown_topic_error)
 }
 
-pub(super) fn unasked() -> SqlError {
+pub(super) fn unknown_topic_error() -> SqlError {
     SqlError::Shape {
         column: 0,
         expected: "the index of a requested topic",

@@ -5,7 +5,7 @@ use conclave_sql::native::Database;
 
 use super::*;
 use crate::{
-    shard::{rows, runs, schema},
+    shard::{history_runs, rows, schema},
     storage,
 };
 
@@ -61,15 +61,15 @@ fn every_statement_of_a_hot_path_searches_by_index() {
         let blob = || Value::from(vec![0_u8; 17]);
         for (statement, parameters, seeks) in [
             (PAGE, vec![list(), some(1)], 2),
-            (PAGE_JOINED, vec![list(), some(1)], 2),
+            (PAGE_CONCATENATED, vec![list(), some(1)], 2),
             (PAGE_SIZE, vec![list(), some(1), some(1)], 2),
             (PAGE_TOTAL, vec![list(), some(1)], 2),
             (NEWEST, vec![list()], 3),
             (NEWEST_FULL, vec![list()], 3),
             (NEWEST_BYTES, vec![list()], 3),
-            (runs::CANDIDATES, vec![list(), some(1), some(1)], 3),
-            (runs::CHOSEN, vec![list()], 1),
-            (runs::CHOSEN_JOINED, vec![list()], 1),
+            (history_runs::CANDIDATES, vec![list(), some(1), some(1)], 3),
+            (history_runs::CHOSEN, vec![list()], 1),
+            (history_runs::CHOSEN_CONCATENATED, vec![list()], 1),
             (HEADS, vec![list()], 2),
             (PREVIOUS, vec![some(1), some(1)], 1),
             (rows::FIND, vec![blob(), blob()], 2),
@@ -127,10 +127,10 @@ fn a_page_is_exact_at_any_size_of_the_tables() {
             limit: 7,
             max_bytes: 1_000,
         };
-        let page = page(&database, &positions, bounds).expect("a page");
+        let page = read_page(&database, &positions, bounds).expect("a page");
         assert_eq!(page.envelopes.len(), 7);
         assert!(page.has_more && !page.cut_by_bytes);
-        let heads = heads(&database, &[topic(1), topic(topics + 1)]).expect("heads");
+        let heads = read_heads(&database, &[topic(1), topic(topics + 1)]).expect("heads");
         assert_eq!(heads, [u64::from(envelopes), 0]);
     }
 }
@@ -146,7 +146,7 @@ fn bytes_end_a_page_before_the_envelope_that_exceeds_them() {
     }];
     let read = |limit, max_bytes| {
         let bounds = PageBounds { limit, max_bytes };
-        let page = page(&database, &positions, bounds).expect("a page");
+        let page = read_page(&database, &positions, bounds).expect("a page");
         (page.envelopes.len(), page.has_more, page.cut_by_bytes)
     };
     assert_eq!(read(10, 10), (10, false, false));
@@ -158,7 +158,7 @@ fn bytes_end_a_page_before_the_envelope_that_exceeds_them() {
 
 // API-283
 #[test]
-fn a_whole_page_is_refused_with_the_exact_size_of_its_bodies() {
+fn a_whole_page_is_rejected_with_the_exact_size_of_its_bodies() {
     let database = database();
     fill(&database, 1, 10);
     let positions = [TopicPosition {
@@ -166,12 +166,12 @@ fn a_whole_page_is_refused_with_the_exact_size_of_its_bodies() {
         after: 0,
     }];
     let read = |limit, max_bytes| {
-        let page = whole_page(&database, &positions, PageBounds { limit, max_bytes }).expect("read");
+        let page = read_whole_page(&database, &positions, PageBounds { limit, max_bytes }).expect("read");
         page.map(|page| (page.envelopes.len(), page.has_more))
     };
     assert_eq!(read(5, 5), Ok((5, true)));
-    assert_eq!(read(5, 4), Err(Oversize { bytes: 5, count: 5 }));
-    assert_eq!(read(99, 0), Err(Oversize { bytes: 10, count: 10 }));
+    assert_eq!(read(5, 4), Err(OversizedRead { bytes: 5, count: 5 }));
+    assert_eq!(read(99, 0), Err(OversizedRead { bytes: 10, count: 10 }));
 }
 
 // API-240
@@ -196,26 +196,26 @@ fn a_list_of_topics_longer_than_one_statement_takes_reads_as_one() {
         (19_999, 19_999, true),
         (9_000, 9_000, true),
     ] {
-        let page = page(&database, &positions, bounds(limit)).expect("a page");
+        let page = read_page(&database, &positions, bounds(limit)).expect("a page");
         assert_eq!((page.envelopes.len(), page.has_more), (length, has_more));
     }
-    let page_of_exactly_one_statement = page(&database, &positions, bounds(8_192)).expect("a page");
+    let page_of_exactly_one_statement = read_page(&database, &positions, bounds(8_192)).expect("a page");
     assert!(page_of_exactly_one_statement.has_more);
     assert!(
-        heads(&database, &topics)
+        read_heads(&database, &topics)
             .expect("heads")
             .iter()
             .all(|head| *head > 0)
     );
     assert_eq!(
-        newest(&database, &topics, true, 20_000)
+        read_newest(&database, &topics, true, 20_000)
             .expect("read")
             .map(|found| found.len()),
         Ok(20_000)
     );
     assert_eq!(
-        newest(&database, &topics, true, 19_999),
-        Ok(Err(Oversize {
+        read_newest(&database, &topics, true, 19_999),
+        Ok(Err(OversizedRead {
             bytes: 20_000,
             count: 0
         }))
@@ -238,11 +238,11 @@ fn envelopes_are_found_in_a_list_as_they_are_found_one_by_one() {
         .iter()
         .flat_map(|topic| hashes.iter().map(|hash| (&topic[..], &hash[..])))
         .collect();
-    let one_by_one: Vec<rows::Found> = keys
+    let one_by_one: Vec<rows::LookupResult> = keys
         .iter()
         .map(|(topic, hash)| rows::find(&database, topic, hash).expect("found or not"))
         .collect();
-    let is_stored = |found: &&rows::Found| matches!(found, rows::Found::Stored(_));
+    let is_stored = |found: &&rows::LookupResult| matches!(found, rows::LookupResult::Stored(_));
     assert_eq!(one_by_one.iter().filter(is_stored).count(), 30);
     for count in [0, 1, keys.len()] {
         let found = rows::find_each(&database, &keys[..count]).expect("found or not");
@@ -287,8 +287,10 @@ fn a_page_is_the_same_joined_and_row_by_row() {
     let held = bodies.len() as u64 + 1;
     for count in 1..=held + 1 {
         let parameters = [list(), Value::integer(count).expect("a count")];
-        let joined = database.query_blob(PAGE_JOINED, &parameters).expect("a value");
-        let joined = joined::cut(joined, &asked).expect("a page");
+        let joined = database
+            .query_blob(PAGE_CONCATENATED, &parameters)
+            .expect("a value");
+        let joined = concatenated_rows::split_rows(joined, &asked).expect("a page");
         assert_eq!(
             joined,
             to_envelopes(database.query(PAGE, &parameters).expect("rows"), &asked).expect("a page")
@@ -327,14 +329,14 @@ fn runs_read_together_equal_pages_read_topic_by_topic() {
             max_bytes,
             ..Read::default()
         };
-        let runs = runs::read(&database, &request).expect("runs");
+        let runs = history_runs::read(&database, &request).expect("runs");
         assert_eq!(runs.len(), reached);
         for (run, position) in runs.into_iter().zip(request.positions) {
             let bounds = PageBounds {
                 limit: max_envelopes,
                 max_bytes: max_topic_bytes.max(1),
             };
-            let page = page(&database, &[position], bounds).expect("a page");
+            let page = read_page(&database, &[position], bounds).expect("a page");
             assert_eq!(run.envelopes, page.envelopes);
             assert_eq!(run.has_more, page.has_more || page.cut_by_bytes);
         }
@@ -363,7 +365,7 @@ fn runs_too_long_for_one_value_are_read_row_by_row() {
         max_bytes: 1 << 20,
         ..Read::default()
     };
-    let runs = runs::read(&database, &request).expect("runs");
+    let runs = history_runs::read(&database, &request).expect("runs");
     let envelopes: Vec<_> = runs.into_iter().flat_map(|run| run.envelopes).collect();
     let bounds = PageBounds {
         limit: 2,
@@ -371,7 +373,7 @@ fn runs_too_long_for_one_value_are_read_row_by_row() {
     };
     assert_eq!(
         envelopes,
-        page(&database, &request.positions, bounds)
+        read_page(&database, &request.positions, bounds)
             .expect("a page")
             .envelopes
     );

@@ -11,9 +11,9 @@ use conclave_proto::conclave::internal::v1::{Decision, IdRange};
 use conclave_sql::{Sql, SqlError};
 
 use super::{
-    Shard, decide,
+    Shard, commit_decision,
     locks::{LockTable, Transaction},
-    prepared::{self, PreparedPart},
+    prepared_tables::{self, PreparedPart},
     retention::Retention,
 };
 use crate::platform::ObjectPlatform;
@@ -28,12 +28,12 @@ pub(super) const NS_PER_MS: u64 = 1_000_000;
 pub(super) struct Alarm {
     /// When the alarm fires, in milliseconds since the Unix epoch, if it was set since the last restart.
     due_ms: Cell<Option<u64>>,
-    is_touched: Cell<bool>,
+    has_checked_recovery: Cell<bool>,
 }
 
 /// In-memory state rebuilt from the tables after a restart.
 #[derive(Debug)]
-pub(super) struct Restored {
+pub(super) struct RecoveredState {
     pub(super) prepared: BTreeMap<Transaction, PreparedPart>,
     pub(super) decisions: BTreeMap<Transaction, Decision>,
     pub(super) locks: LockTable,
@@ -42,9 +42,9 @@ pub(super) struct Restored {
 }
 
 /// Loads the work that was unfinished before the restart.
-pub(super) fn restore(sql: &impl Sql) -> Result<Restored, SqlError> {
-    let prepared = prepared::load(sql)?;
-    let decisions = decide::load(sql)?;
+pub(super) fn load_unfinished(sql: &impl Sql) -> Result<RecoveredState, SqlError> {
+    let prepared = prepared_tables::load(sql)?;
+    let decisions = commit_decision::load(sql)?;
     let mut locks = LockTable::default();
     for (transaction, part) in &prepared {
         locks.acquire(*transaction, part.keys.iter().cloned());
@@ -53,7 +53,7 @@ pub(super) fn restore(sql: &impl Sql) -> Result<Restored, SqlError> {
         .iter()
         .filter_map(|(transaction, decision)| Some((*transaction, decision.ids?)))
         .collect();
-    Ok(Restored {
+    Ok(RecoveredState {
         prepared,
         decisions,
         locks,
@@ -64,47 +64,47 @@ pub(super) fn restore(sql: &impl Sql) -> Result<Restored, SqlError> {
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Starts recovery on the first call after a restart.
-    pub(super) fn recover_at_first_touch(self: &Rc<Self>) {
-        if self.alarm.is_touched.replace(true) {
+    pub(super) fn recover_on_first_call(self: &Rc<Self>) {
+        if self.alarm.has_checked_recovery.replace(true) {
             return;
         }
-        self.arm_retention();
-        self.arm_archiving();
-        if self.is_finished() {
+        self.schedule_retention();
+        self.schedule_archiving();
+        if self.is_idle() {
             return;
         }
-        self.arm();
+        self.schedule_recovery();
         let shard = Rc::clone(self);
         self.platform.spawn(async move { shard.recover().await });
     }
 
     /// Guards unfinished work against clock jumps. Moves the alarm earlier if the clock went back. Starts
     /// recovery directly if the alarm is overdue, which a forward jump can cause.
-    pub(super) fn keep_armed(self: &Rc<Self>) {
-        if self.is_finished() {
+    pub(super) fn ensure_recovery_alarm(self: &Rc<Self>) {
+        if self.is_idle() {
             return;
         }
         let now_ms = self.platform.now_ns() / NS_PER_MS;
         let due_ms = self.alarm.due_ms.get();
         if due_ms.is_some_and(|due| due + RECOVERY_DELAY_MS < now_ms) {
             self.alarm.due_ms.set(None);
-            self.arm();
+            self.schedule_recovery();
             let shard = Rc::clone(self);
             self.platform.spawn(async move { shard.recover().await });
         } else {
-            self.arm();
+            self.schedule_recovery();
         }
     }
 
     /// Retries all unfinished work once.
     pub(super) async fn recover(self: &Rc<Self>) {
-        self.alarm.is_touched.set(true);
+        self.alarm.has_checked_recovery.set(true);
         self.alarm.due_ms.set(None);
-        if self.commit.check().is_err() {
+        if self.commit.check_not_broken().is_err() {
             return;
         }
-        if self.flush_finished().is_err() || !self.is_finished() {
-            self.arm();
+        if self.flush_finished().is_err() || !self.is_idle() {
+            self.schedule_recovery();
         }
         // Ask the streams to register again, in case the shard stored envelopes but crashed before pushing
         // them. This is needed only if there may be several shards, because only a cross-shard publish stores
@@ -112,32 +112,32 @@ impl<P: ObjectPlatform> Shard<P> {
         // streams.
         if self
             .deployment_record
-            .known()
+            .cached()
             .is_none_or(|record| record.shard_count > 1)
         {
-            self.subscribers.reintroduce_all(&self.platform);
+            self.subscribers.reregister_all(&self.platform);
         }
-        self.hand_over_soon();
+        self.spawn_push_flush();
         self.sweep_expired();
         self.retry_decisions().await;
-        self.ask_outcomes().await;
+        self.query_outcomes().await;
         // On failure, the next alarm or commit retries.
         let _ = self.flush_finished();
     }
 
     /// Sets the recovery alarm, unless an earlier alarm is set.
-    pub(super) fn arm(&self) {
-        self.arm_at(self.platform.now_ns() / NS_PER_MS + RECOVERY_DELAY_MS);
+    pub(super) fn schedule_recovery(&self) {
+        self.schedule_alarm_at(self.platform.now_ns() / NS_PER_MS + RECOVERY_DELAY_MS);
     }
 
-    pub(super) fn arm_at(&self, at_ms: u64) {
+    pub(super) fn schedule_alarm_at(&self, at_ms: u64) {
         if self.alarm.due_ms.get().is_none_or(|due| due > at_ms) {
             self.alarm.due_ms.set(Some(at_ms));
             self.platform.set_alarm(at_ms);
         }
     }
 
-    fn is_finished(&self) -> bool {
+    fn is_idle(&self) -> bool {
         self.participant.is_idle() && self.coordinator.is_idle() && self.push.is_idle()
     }
 }

@@ -24,17 +24,17 @@ use conclave_sql::{Row, Sql, SqlError, Value};
 
 use super::{
     Shard,
-    batch::Fresh,
+    batch::InsertedEnvelope,
+    epoch_scanner::{EpochScanner, RetentionVerdict},
     recover::NS_PER_MS,
     rows,
-    sparing::{Sparing, Verdict},
 };
 use crate::{Epoch, archive::catalog::only_row, platform::ObjectPlatform};
 
 pub(super) const TABLE: &str =
     "CREATE TABLE retention (id INTEGER PRIMARY KEY CHECK (id = 1), due_ms INTEGER NOT NULL)";
 
-/// The migration that adds the columns for the checkpoint of a [`Pass`]. Their defaults describe a pass that
+/// The migration that adds the columns for the checkpoint of a [`RetentionPass`]. Their defaults describe a pass that
 /// has not started. `earliest_ns` is 0 if the pass has seen no future expiry.
 pub(super) const ADD_CHECKPOINT: &[&str] = &[
     "ALTER TABLE retention ADD COLUMN after_seq INTEGER NOT NULL DEFAULT 0",
@@ -103,30 +103,30 @@ const DELETE: &str =
 pub(super) struct Retention {
     /// The stored start time of the next pass, in milliseconds since the Unix epoch.
     due_ms: Cell<Option<u64>>,
-    pass: RefCell<Pass>,
+    pass: RefCell<RetentionPass>,
 }
 
 /// The progress of a retention pass.
 #[derive(Debug, Default)]
-struct Pass {
+struct RetentionPass {
     /// The sequence id of the last row scanned.
     after: u64,
     /// The earliest expiry among rows that are not yet due for deletion, in nanoseconds since the Unix epoch.
     earliest_ns: Option<u64>,
     /// The search for the highest `Epoch` on each topic. Envelopes with that epoch are kept even if they have
     /// expired.
-    sparing: Sparing,
+    epoch_scanner: EpochScanner,
     /// The number of steps that have run since the pass or the shard started, whichever was later.
     steps: u64,
 }
 
-impl Pass {
+impl RetentionPass {
     /// Resumes a pass from the checkpoint in the first three columns of `row`.
     fn from_checkpoint(row: &Row) -> Result<Self, SqlError> {
         Ok(Self {
             after: row.unsigned(0)?,
-            earliest_ns: Some(rows::nanos(row, 1)?).filter(|expiry_ns| *expiry_ns != 0),
-            sparing: Sparing::decode(&row.blob(2)?),
+            earliest_ns: Some(rows::read_timestamp_ns(row, 1)?).filter(|expiry_ns| *expiry_ns != 0),
+            epoch_scanner: EpochScanner::decode(&row.blob(2)?),
             steps: 0,
         })
     }
@@ -135,7 +135,7 @@ impl Pass {
         let values = [
             Value::integer(self.after)?,
             Value::from(&self.earliest_ns.unwrap_or(0).to_be_bytes()[..]),
-            self.sparing.encode().into(),
+            self.epoch_scanner.encode().into(),
         ];
         sql.execute(
             "UPDATE retention SET after_seq = ?, earliest_ns = ?, scans = ?",
@@ -154,7 +154,7 @@ impl Pass {
         Ok(())
     }
 
-    fn keep_until(&mut self, expiry_ns: u64) {
+    fn record_expiry(&mut self, expiry_ns: u64) {
         self.earliest_ns = Some(self.earliest_ns.map_or(expiry_ns, |known| known.min(expiry_ns)));
     }
 }
@@ -175,7 +175,7 @@ impl Candidate {
         Ok(Self {
             sequence_id: row.unsigned(0)?,
             topic_id: row.integer(1)?,
-            server_ns: rows::nanos(row, 2)?,
+            server_ns: rows::read_timestamp_ns(row, 2)?,
             is_commit_or_proposal: row.unsigned(3)? != 0,
             epoch: Epoch::from_column(row, 4)?,
             body_bytes: row.unsigned(5)?,
@@ -197,7 +197,7 @@ struct Window {
 }
 
 /// One step of a retention pass, which processes a bounded range of the envelope table.
-struct Step<'a, S> {
+struct SweepStep<'a, S> {
     sql: &'a S,
     /// The current time, in nanoseconds since the Unix epoch.
     now_ns: u64,
@@ -208,11 +208,11 @@ struct Step<'a, S> {
     idle_ns: Option<u64>,
 }
 
-impl<S: Sql> Step<'_, S> {
+impl<S: Sql> SweepStep<'_, S> {
     /// Finds the next deletion candidates after the sequence id `after`. SQLite filters out all other rows,
     /// which is far cheaper than returning them, so spared envelopes scattered across the table do not slow
     /// the pass down.
-    fn window(&self, after: u64) -> Result<Window, SqlError> {
+    fn next_window(&self, after: u64) -> Result<Window, SqlError> {
         let cutoff = Value::from(&self.cutoff_ns.to_be_bytes()[..]);
         let ends_idle_groups = Value::from(self.idle_ns.is_some());
         let parameters = [
@@ -226,7 +226,7 @@ impl<S: Sql> Step<'_, S> {
             candidates: Vec::new(),
             last: summary.unsigned(1)?,
             is_final: summary.unsigned(0)? < u64::from(SKIP_ROWS),
-            earliest_ns: Some(rows::nanos(&summary, 2)?).filter(|expiry_ns| *expiry_ns != 0),
+            earliest_ns: Some(rows::read_timestamp_ns(&summary, 2)?).filter(|expiry_ns| *expiry_ns != 0),
         };
         let Some(first) = summary.optional_unsigned(3)? else {
             return Ok(window);
@@ -247,18 +247,26 @@ impl<S: Sql> Step<'_, S> {
         Ok(window)
     }
 
-    /// Deletes the candidates that no retention rule protects. If `sparing`, which scans a topic to decide
+    /// Deletes the candidates that no retention rule protects. If `epoch_scanner`, which scans a topic to decide
     /// what to keep, reaches its row limit for this step, stops early and returns the sequence id of the
     /// first candidate left for the next step.
-    fn delete_due(&self, candidates: &[Candidate], sparing: &mut Sparing) -> Result<Option<u64>, SqlError> {
-        sparing.start_step(self.now_ns);
+    fn delete_due(
+        &self,
+        candidates: &[Candidate],
+        epoch_scanner: &mut EpochScanner,
+    ) -> Result<Option<u64>, SqlError> {
+        epoch_scanner.start_step(self.now_ns);
         for candidate in candidates {
-            let verdict =
-                sparing.judge(self.sql, candidate.topic_id, candidate.epoch, candidate.server_ns)?;
+            let verdict = epoch_scanner.check_retention(
+                self.sql,
+                candidate.topic_id,
+                candidate.epoch,
+                candidate.server_ns,
+            )?;
             let stays_until_idle = match verdict {
-                Verdict::Spared => true,
-                Verdict::NotSpared => candidate.is_commit_or_proposal,
-                Verdict::Undecided => return Ok(Some(candidate.sequence_id)),
+                RetentionVerdict::Keep => true,
+                RetentionVerdict::Delete => candidate.is_commit_or_proposal,
+                RetentionVerdict::Undecided => return Ok(Some(candidate.sequence_id)),
             };
             if !stays_until_idle || self.is_idle(candidate.topic_id)? {
                 self.delete(candidate)?;
@@ -273,7 +281,7 @@ impl<S: Sql> Step<'_, S> {
             return Ok(false);
         };
         let newest = only_row(self.sql.query(LAST_PUBLISH, &[Value::integer(topic_id)?])?);
-        Ok(rows::nanos(&newest, 0)?.saturating_add(idle_ns) < self.cutoff_ns)
+        Ok(rows::read_timestamp_ns(&newest, 0)?.saturating_add(idle_ns) < self.cutoff_ns)
     }
 
     /// Deletes an envelope, unless it must be kept as the head of its topic.
@@ -301,7 +309,7 @@ impl Retention {
         };
         Ok(Self {
             due_ms: Cell::new(Some(row.unsigned(3)?)),
-            pass: RefCell::new(Pass::from_checkpoint(row)?),
+            pass: RefCell::new(RetentionPass::from_checkpoint(row)?),
         })
     }
 
@@ -310,7 +318,7 @@ impl Retention {
     }
 
     /// Changes when the pass is due, and keeps its checkpoint.
-    fn set_due(&self, sql: &impl Sql, due_ms: u64) -> Result<(), SqlError> {
+    fn set_due_ms(&self, sql: &impl Sql, due_ms: u64) -> Result<(), SqlError> {
         sql.execute(
             "INSERT INTO retention (id, due_ms) VALUES (1, ?1) ON CONFLICT (id) DO UPDATE SET due_ms = ?1",
             &[Value::integer(due_ms)?],
@@ -334,25 +342,25 @@ impl Retention {
 
     /// Brings the next retention pass forward if the new envelopes in `fresh` are due for deletion before it.
     /// Returns whether it did.
-    fn note(&self, sql: &impl Sql, fresh: &[Fresh]) -> Result<bool, SqlError> {
+    fn schedule_for_envelopes(&self, sql: &impl Sql, fresh: &[InsertedEnvelope]) -> Result<bool, SqlError> {
         let expiries = fresh.iter().map(|stored| stored.receipt.expiry_ns);
         let Some(earliest) = expiries.filter(|expiry| *expiry > 0).min() else {
             return Ok(false);
         };
-        let due = due_after(earliest);
+        let due = deletable_at_ms(earliest);
         // No change is needed if a pass is already due by then. That includes a running pass, whose due time
         // is in the past and which will reach the new rows.
         if self.due_ms.get().is_some_and(|known| known <= due) {
             return Ok(false);
         }
-        self.set_due(sql, due).map(|()| true)
+        self.set_due_ms(sql, due).map(|()| true)
     }
 
     /// Runs one step of a retention pass, which deletes expired envelopes. Returns when the next step is due,
     /// in milliseconds since the Unix epoch. A group's commits and a conversation's latest post are kept
     /// until `idle_ns` after the last publish to their group.
     fn sweep(&self, sql: &impl Sql, now_ns: u64, idle_ns: Option<u64>) -> Result<Option<u64>, SqlError> {
-        let step = Step {
+        let step = SweepStep {
             sql,
             now_ns,
             // At least 1, because an expiry of 0 means "never" and must not count as a future expiry.
@@ -360,11 +368,11 @@ impl Retention {
             idle_ns,
         };
         let mut pass = self.pass.borrow_mut();
-        let window = step.window(pass.after)?;
+        let window = step.next_window(pass.after)?;
         if let Some(expiry_ns) = window.earliest_ns {
-            pass.keep_until(expiry_ns);
+            pass.record_expiry(expiry_ns);
         }
-        let undecided = sql.transaction(|| step.delete_due(&window.candidates, &mut pass.sparing))?;
+        let undecided = sql.transaction(|| step.delete_due(&window.candidates, &mut pass.epoch_scanner))?;
         if undecided.is_some() || !window.is_final {
             pass.advance(sql, undecided.map_or(window.last, |sequence_id| sequence_id - 1))?;
             return Ok(Some(now_ns / NS_PER_MS + SWEEP_PAUSE_MS));
@@ -372,14 +380,14 @@ impl Retention {
         let not_before_ms = now_ns / NS_PER_MS + PASS_INTERVAL_MS;
         let due = pass
             .earliest_ns
-            .map(|expiry| due_after(expiry).max(not_before_ms));
+            .map(|expiry| deletable_at_ms(expiry).max(not_before_ms));
         let due = if idle_ns.is_some() {
             Some(not_before_ms)
         } else {
             due
         };
         self.finish_pass(sql, due)?;
-        *pass = Pass::default();
+        *pass = RetentionPass::default();
         Ok(due)
     }
 }
@@ -395,16 +403,16 @@ pub(crate) fn overdue_ms(sql: &impl Sql, now_ms: u64) -> Result<Option<u64>, Sql
 }
 
 /// Returns the first millisecond at which an envelope with this expiry may be deleted.
-fn due_after(expiry_ns: u64) -> u64 {
+fn deletable_at_ms(expiry_ns: u64) -> u64 {
     expiry_ns / NS_PER_MS + EXPIRY_SLACK_MS + 1
 }
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Schedules a retention pass for the earliest expiry in `fresh`. Errors are ignored, because a later
     /// envelope will schedule the pass instead.
-    pub(super) fn note_expiries(&self, fresh: &[Fresh]) {
-        if let Ok(true) = self.retention.note(self.platform.sql(), fresh) {
-            self.arm_retention();
+    pub(super) fn schedule_expiry(&self, fresh: &[InsertedEnvelope]) {
+        if let Ok(true) = self.retention.schedule_for_envelopes(self.platform.sql(), fresh) {
+            self.schedule_retention();
         }
     }
 
@@ -416,18 +424,18 @@ impl<P: ObjectPlatform> Shard<P> {
             .due_ms()
             .is_some_and(|due| due <= now_ns / NS_PER_MS);
         if !is_due || !self.may_clean_up() {
-            self.arm_retention();
+            self.schedule_retention();
             return;
         }
         // Set the retry alarm first, in case the sweep fails.
-        self.arm_at(now_ns / NS_PER_MS + super::recover::RECOVERY_DELAY_MS);
+        self.schedule_alarm_at(now_ns / NS_PER_MS + super::recover::RECOVERY_DELAY_MS);
         if let Ok(Some(next)) = self
             .retention
             .sweep(self.platform.sql(), now_ns, self.idle_group_ns())
         {
-            self.arm_at(next);
+            self.schedule_alarm_at(next);
         }
-        self.arm_archiving();
+        self.schedule_archiving();
     }
 
     fn idle_group_ns(&self) -> Option<u64> {
@@ -435,7 +443,7 @@ impl<P: ObjectPlatform> Shard<P> {
         (seconds > 0).then(|| u64::from(seconds) * 1_000 * NS_PER_MS)
     }
 
-    pub(super) fn arm_retention(&self) {
+    pub(super) fn schedule_retention(&self) {
         if !self.may_clean_up() {
             return;
         }
@@ -444,10 +452,10 @@ impl<P: ObjectPlatform> Shard<P> {
         let tomorrow_ms = self.platform.now_ns() / NS_PER_MS + PASS_INTERVAL_MS;
         if self.idle_group_ns().is_some() && self.retention.due_ms().is_none_or(|due| due > tomorrow_ms) {
             // On failure, the next restart or alarm retries.
-            let _ = self.retention.set_due(self.platform.sql(), tomorrow_ms);
+            let _ = self.retention.set_due_ms(self.platform.sql(), tomorrow_ms);
         }
         if let Some(due) = self.retention.due_ms() {
-            self.arm_at(due);
+            self.schedule_alarm_at(due);
         }
     }
 }

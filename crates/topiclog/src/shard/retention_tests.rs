@@ -5,7 +5,7 @@ use conclave_sql::native::Database;
 
 use super::*;
 use crate::{
-    shard::{schema, sparing::STEP_ROWS},
+    shard::{epoch_scanner::STEP_ROWS, schema},
     storage,
 };
 
@@ -61,9 +61,9 @@ fn run_pass(database: &Database) -> Vec<u64> {
     let next_step_ms = NOW_NS / NS_PER_MS + SWEEP_PAUSE_MS;
     let mut steps = Vec::new();
     loop {
-        let before = database.instructions();
+        let before = database.instruction_count();
         let due_ms = retention.sweep(database, NOW_NS, None).expect("a step");
-        steps.push(database.instructions() - before);
+        steps.push(database.instruction_count() - before);
         if due_ms != Some(next_step_ms) {
             return steps;
         }
@@ -142,7 +142,7 @@ fn a_resumed_pass_schedules_the_next_for_an_expiry_that_it_saw_before_the_restar
     let database = shard_with(u64::from(SWEEP_ROWS) + 10, "i", "1", &expiry);
     assert!(!start_and_run(&database, NOW_NS, 1));
     assert!(start_and_run(&database, NOW_NS, 1));
-    assert_eq!(stored_due_ms(&database), Some(due_after(1 << 60)));
+    assert_eq!(stored_due_ms(&database), Some(deletable_at_ms(1 << 60)));
 
     // The next pass starts from the first envelope, and does not inherit that expiry.
     database

@@ -3,7 +3,7 @@
 use conclave_proto::conclave::internal::v1::{NewEnvelope, store_response::Receipt};
 use conclave_sql::{Row, Sql, SqlError, Value};
 
-use super::read::{json_list, push_hex, unasked};
+use super::read::{json_list, push_hex, unknown_topic_error};
 use crate::Epoch;
 
 /// Looks up a topic, and an envelope on that topic by hash. The `read` module explains the `+` before each
@@ -38,7 +38,7 @@ pub(super) fn in_packing_order(rows: &[Row]) -> impl Iterator<Item = &Row> {
 
 /// The result of looking up an idempotency key.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Found {
+pub(super) enum LookupResult {
     /// The envelope is stored.
     Stored(Receipt),
     /// The envelope is not stored.
@@ -48,27 +48,27 @@ pub(super) enum Found {
     },
 }
 
-pub(super) fn find(sql: &impl Sql, topic: &[u8], hash: &[u8]) -> Result<Found, SqlError> {
+pub(super) fn find(sql: &impl Sql, topic: &[u8], hash: &[u8]) -> Result<LookupResult, SqlError> {
     let rows = sql.query(FIND, &[topic.into(), hash.into()])?;
     let Some(row) = rows.first() else {
-        return Ok(Found::New { topic_id: None });
+        return Ok(LookupResult::New { topic_id: None });
     };
-    to_found(row, 0)
+    to_lookup_result(row, 0)
 }
 
 /// Looks up each (topic, hash) pair. Returns the results in the same order.
-pub(super) fn find_each(sql: &impl Sql, keys: &[(&[u8], &[u8])]) -> Result<Vec<Found>, SqlError> {
+pub(super) fn find_each(sql: &impl Sql, keys: &[(&[u8], &[u8])]) -> Result<Vec<LookupResult>, SqlError> {
     if let [(topic, hash)] = keys {
         return Ok(vec![find(sql, topic, hash)?]);
     }
-    let mut found = vec![Found::New { topic_id: None }; keys.len()];
+    let mut found = vec![LookupResult::New { topic_id: None }; keys.len()];
     for (keys, found) in keys
         .chunks(PAIRS_PER_STATEMENT)
         .zip(found.chunks_mut(PAIRS_PER_STATEMENT))
     {
         for row in sql.query(FIND_EACH, &[pairs_to_json(keys).into()])? {
             let index = usize::try_from(row.unsigned(0)?).unwrap_or(usize::MAX);
-            *found.get_mut(index).ok_or_else(unasked)? = to_found(&row, 1)?;
+            *found.get_mut(index).ok_or_else(unknown_topic_error)? = to_lookup_result(&row, 1)?;
         }
     }
     Ok(found)
@@ -76,12 +76,12 @@ pub(super) fn find_each(sql: &impl Sql, keys: &[(&[u8], &[u8])]) -> Result<Vec<F
 
 /// Decodes a lookup result from the columns starting at `first`: topic id, sequence id, server time and
 /// expiry.
-fn to_found(row: &Row, first: usize) -> Result<Found, SqlError> {
+fn to_lookup_result(row: &Row, first: usize) -> Result<LookupResult, SqlError> {
     Ok(match row.optional_unsigned(first + 1)? {
-        None => Found::New {
+        None => LookupResult::New {
             topic_id: Some(row.integer(first)?),
         },
-        Some(_) => Found::Stored(to_receipt(row, first + 1)?),
+        Some(_) => LookupResult::Stored(to_receipt(row, first + 1)?),
     })
 }
 
@@ -89,8 +89,8 @@ fn to_found(row: &Row, first: usize) -> Result<Found, SqlError> {
 pub(super) fn to_receipt(row: &Row, first: usize) -> Result<Receipt, SqlError> {
     Ok(Receipt {
         sequence_id: row.unsigned(first)?,
-        server_ns: nanos(row, first + 1)?,
-        expiry_ns: nanos(row, first + 2)?,
+        server_ns: read_timestamp_ns(row, first + 1)?,
+        expiry_ns: read_timestamp_ns(row, first + 2)?,
     })
 }
 
@@ -116,7 +116,7 @@ pub(super) fn insert_topic(sql: &impl Sql, topic: &[u8]) -> Result<i64, SqlError
 }
 
 /// Returns a topic's row id, inserting the topic if necessary.
-pub(super) fn topic_id(sql: &impl Sql, topic: &[u8]) -> Result<i64, SqlError> {
+pub(super) fn ensure_topic_id(sql: &impl Sql, topic: &[u8]) -> Result<i64, SqlError> {
     let rows = sql.query("SELECT id FROM topic WHERE topic = +?", &[topic.into()])?;
     match rows.first() {
         Some(row) => row.integer(0),
@@ -139,13 +139,13 @@ pub(super) fn insert(
             receipt.server_ns.to_be_bytes().as_slice().into(),
             receipt.expiry_ns.to_be_bytes().as_slice().into(),
             envelope.is_commit_or_proposal.into(),
-            Epoch::of_envelope(envelope).to_value()?,
+            Epoch::from_envelope(envelope).to_value()?,
             Value::Blob(envelope.body.clone()),
         ],
     )
 }
 
 /// Reads a nanosecond timestamp, stored as 8 big-endian bytes.
-pub(super) fn nanos(row: &Row, column: usize) -> Result<u64, SqlError> {
+pub(super) fn read_timestamp_ns(row: &Row, column: usize) -> Result<u64, SqlError> {
     row.array(column).map(u64::from_be_bytes)
 }

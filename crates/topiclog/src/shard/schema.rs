@@ -5,7 +5,10 @@
 //! until the body is archived, so reading metadata skips the body's pages. Nanosecond timestamps are 8-byte
 //! big-endian blobs, because they exceed the SQL interface's integer range.
 
-use super::{associations, conditions, decide, ids, loan, prepared, push, retention, times, usage};
+use super::{
+    associations, borrowed_segments, commit_decision, conditions, ids, prepared_tables, push, retention,
+    timestamps, usage,
+};
 use crate::{archive::catalog, deployment_record, sequencer::allocator, storage::Schema};
 
 /// The envelope table. Archiving a body sets `segment`, `archived_start` and `archived_bytes` together, and
@@ -37,10 +40,10 @@ pub(crate) const SCHEMA: Schema = Schema {
         "CREATE UNIQUE INDEX envelope_by_topic ON envelope (topic_id, seq)",
         "CREATE UNIQUE INDEX envelope_by_hash ON envelope (topic_id, hash)",
         conditions::TABLE,
-        prepared::TABLE,
-        prepared::CLAIM_TABLE,
-        prepared::ASSOCIATION_TABLE,
-        decide::TABLE,
+        prepared_tables::TABLE,
+        prepared_tables::CLAIM_TABLE,
+        prepared_tables::ASSOCIATION_TABLE,
+        commit_decision::TABLE,
         retention::TABLE,
         associations::TABLE,
         associations::LIVE_INDEX,
@@ -51,10 +54,10 @@ pub(crate) const SCHEMA: Schema = Schema {
         catalog::DELETION_TRIGGER,
         catalog::PROGRESS_TABLE,
         catalog::FIRST_PROGRESS,
-        times::TABLE,
+        timestamps::TABLE,
         push::TOPIC_TABLE,
         push::EVENT_TABLE,
-        loan::TABLE,
+        borrowed_segments::TABLE,
     ],
     migrations: &[retention::ADD_CHECKPOINT, catalog::ADD_SEARCH_CURSOR],
 };

@@ -84,19 +84,21 @@ pub(crate) fn split(
     for rows in &page.rows {
         let known = DESTINATIONS.iter().find(|(table, _)| *table == rows.table);
         let shards = match known.map_or(Destination::Parent, |(_, destination)| *destination) {
-            Destination::Parent => return Err(unexpected("a table that is not copied to child shards")),
+            Destination::Parent => {
+                return Err(unexpected_value("a table that is not copied to child shards"));
+            }
             Destination::AllChildren => None,
-            Destination::ByKey(name) => Some(shards_by_blob(rows, name, &|key| Ok(routing.shard_of(key)))?),
+            Destination::ByKey(name) => Some(shards_by_blob(rows, name, &|key| Ok(routing.shard_for(key)))?),
             Destination::ByEvent => Some(shards_by_blob(rows, "event", &|event| {
-                let event = Event::decode(event).map_err(|_| unexpected("a malformed event"))?;
-                Ok(routing.shard_of(event.topic()))
+                let event = Event::decode(event).map_err(|_| unexpected_value("a malformed event"))?;
+                Ok(routing.shard_for(event.topic()))
             })?),
             Destination::ByTopicId => {
                 let ids = column(rows, "topic_id")?.map(|value| match value.kind {
                     Some(Kind::Integer(id)) => Ok(id),
-                    _ => Err(unexpected("a topic id of the wrong type")),
+                    _ => Err(unexpected_value("a topic id of the wrong type")),
                 });
-                Some(shards_of_topics(
+                Some(shards_by_topic_id(
                     sql,
                     &ids.collect::<Result<Vec<_>, _>>()?,
                     &routing,
@@ -126,17 +128,21 @@ pub(crate) fn stored_bytes(page: &BackupPage) -> u64 {
 }
 
 /// Returns the shard that owns each topic in `ids` under `routing`, in the same order.
-pub(super) fn shards_of_topics(sql: &impl Sql, ids: &[i64], routing: &Routing) -> Result<Vec<u32>, SqlError> {
+pub(super) fn shards_by_topic_id(
+    sql: &impl Sql,
+    ids: &[i64],
+    routing: &Routing,
+) -> Result<Vec<u32>, SqlError> {
     let statement = "SELECT id, topic FROM topic WHERE id IN (SELECT value FROM json_each(?))";
     let mut shards = BTreeMap::new();
     for row in sql.query(statement, &[serde_json::Value::from(ids).to_string().into()])? {
-        shards.insert(row.integer(0)?, routing.shard_of(&row.blob(1)?));
+        shards.insert(row.integer(0)?, routing.shard_for(&row.blob(1)?));
     }
     let shard_of = |id| {
         shards
             .get(id)
             .copied()
-            .ok_or_else(|| unexpected("an envelope without a topic"))
+            .ok_or_else(|| unexpected_value("an envelope without a topic"))
     };
     ids.iter().map(shard_of).collect()
 }
@@ -148,18 +154,18 @@ fn shards_by_blob(
 ) -> Result<Vec<u32>, SqlError> {
     let shards = column(rows, name)?.map(|value| match &value.kind {
         Some(Kind::Blob(bytes)) => shard_of(bytes),
-        _ => Err(unexpected("a key of the wrong type")),
+        _ => Err(unexpected_value("a key of the wrong type")),
     });
     shards.collect()
 }
 
 fn column<'a>(rows: &'a Rows, name: &str) -> Result<impl Iterator<Item = &'a SqlValue> + use<'a>, SqlError> {
     let at = rows.columns.iter().position(|column| column == name);
-    let at = at.ok_or_else(|| unexpected("a table without its key column"))?;
+    let at = at.ok_or_else(|| unexpected_value("a table without its key column"))?;
     Ok(rows.values.iter().skip(at).step_by(rows.columns.len()))
 }
 
-const fn unexpected(found: &'static str) -> SqlError {
+const fn unexpected_value(found: &'static str) -> SqlError {
     SqlError::Shape {
         column: 0,
         expected: "a row that belongs to a shard",

@@ -1,5 +1,5 @@
 //! Tracks the topics of each stream connected to a shard, and pushes new envelopes to those streams. Start at
-//! `announce`.
+//! `broadcast`.
 //!
 //! Registrations are kept only in memory. After hibernation or a restart, a shard still has its streams, but
 //! only a filter of each stream's topics. A publish then asks the matching streams to register again, and
@@ -20,7 +20,10 @@ use conclave_proto::conclave::internal::v1::{
 use conclave_sql::SqlError;
 use prost::Message as _;
 
-use super::{batch::Fresh, filter_index::FilterIndex, interests::Interests, read, topic_filter::TopicFilter};
+use super::{
+    batch::InsertedEnvelope, filter_index::FilterIndex, read, subscription_index::SubscriptionIndex,
+    topic_filter::TopicFilter,
+};
 use crate::{
     meta,
     platform::{ObjectPlatform, SocketId},
@@ -31,7 +34,7 @@ const PUSH_BYTES_MAX: usize = 1 << 20;
 
 #[derive(Debug, Default)]
 pub(super) struct Subscribers {
-    interests: RefCell<Interests>,
+    subscriptions: RefCell<SubscriptionIndex>,
     /// The topic filters of streams whose registrations were lost. Loaded from the socket attachments on
     /// first use.
     filter_index: RefCell<Option<FilterIndex>>,
@@ -39,36 +42,36 @@ pub(super) struct Subscribers {
 
 impl Subscribers {
     /// Adds a new stream. Its first message will register its topics.
-    pub(super) fn opened(&self, socket: SocketId) {
-        self.interests.borrow_mut().open(socket);
+    pub(super) fn on_socket_open(&self, socket: SocketId) {
+        self.subscriptions.borrow_mut().open(socket);
     }
 
     /// Removes a stream and its topics.
-    pub(super) fn closed(&self, socket: SocketId) {
-        self.interests.borrow_mut().close(socket);
+    pub(super) fn on_socket_close(&self, socket: SocketId) {
+        self.subscriptions.borrow_mut().close(socket);
     }
 
     /// Asks each stream whose registration was lost to register again, if its filter matches one of `topics`.
-    pub(super) fn reintroduce_matching<P: ObjectPlatform>(
+    pub(super) fn reregister_matching<P: ObjectPlatform>(
         &self,
         platform: &P,
         topics: &mut dyn Iterator<Item = &[u8]>,
     ) {
-        self.reintroduce(platform, |index| index.take_matching(topics));
+        self.request_reregistration(platform, |index| index.take_matching(topics));
     }
 
     /// Asks every stream whose registration was lost to register again.
-    pub(super) fn reintroduce_all<P: ObjectPlatform>(&self, platform: &P) {
-        self.reintroduce(platform, FilterIndex::take_all);
+    pub(super) fn reregister_all<P: ObjectPlatform>(&self, platform: &P) {
+        self.request_reregistration(platform, FilterIndex::take_all);
     }
 
-    fn reintroduce<P: ObjectPlatform>(
+    fn request_reregistration<P: ObjectPlatform>(
         &self,
         platform: &P,
         take: impl FnOnce(&mut FilterIndex) -> Vec<SocketId>,
     ) {
-        let interests = self.interests.borrow();
-        let is_unknown = |socket: &SocketId| !interests.knows(*socket);
+        let interests = self.subscriptions.borrow();
+        let is_unknown = |socket: &SocketId| !interests.contains(*socket);
         let filtered = |socket| {
             (
                 socket,
@@ -85,21 +88,21 @@ impl Subscribers {
     /// Pushes new envelopes, which must already be durable, to the streams that registered their topics.
     ///
     /// A read error loses only this push, and the session detects the gap at the next push.
-    pub(super) fn announce<P: ObjectPlatform>(&self, platform: &P, fresh: &[Fresh]) {
-        self.reintroduce_matching(platform, &mut fresh.iter().map(|new| &new.envelope.topic[..]));
-        let interests = self.interests.borrow();
+    pub(super) fn broadcast<P: ObjectPlatform>(&self, platform: &P, fresh: &[InsertedEnvelope]) {
+        self.reregister_matching(platform, &mut fresh.iter().map(|new| &new.envelope.topic[..]));
+        let interests = self.subscriptions.borrow();
         if interests.is_empty() {
             return;
         }
-        let Ok(links) = links_of(platform, fresh, |topic| {
-            interests.sockets_of(topic).next().is_some()
+        let Ok(links) = link_to_previous(platform, fresh, |topic| {
+            interests.subscribers(topic).next().is_some()
         }) else {
             return;
         };
         let mut indexes_by_socket: HashMap<SocketId, Vec<usize>> = HashMap::new();
         for (index, link) in links.iter().enumerate() {
-            let topic = link.stored.as_ref().map(meta::topic_of).unwrap_or_default();
-            for socket in interests.sockets_of(topic) {
+            let topic = link.stored.as_ref().map(meta::envelope_topic).unwrap_or_default();
+            for socket in interests.subscribers(topic) {
                 indexes_by_socket.entry(socket).or_default().push(index);
             }
         }
@@ -125,18 +128,18 @@ impl Subscribers {
         register: to_shard::Register,
         router_instance: &str,
     ) -> Result<Outgoing, SqlError> {
-        let mut interests = self.interests.borrow_mut();
+        let mut interests = self.subscriptions.borrow_mut();
         if register.is_whole {
             interests.close(socket);
             interests.open(socket);
-        } else if !interests.knows(socket) {
+        } else if !interests.contains(socket) {
             return Ok(Outgoing::Reintroduce(Reintroduce {}));
         }
         let filter = match register.is_whole {
             true => TopicFilter::NOTHING,
             false => TopicFilter::decode(platform.attachment(socket).as_deref()),
         };
-        platform.attach(socket, filter.with(&register.topics).encode());
+        platform.set_attachment(socket, filter.with_topics(&register.topics).encode());
         for topic in &register.removes {
             interests.remove(socket, topic);
         }
@@ -145,16 +148,16 @@ impl Subscribers {
         }
         Ok(Outgoing::Registered(Registered {
             id: register.id,
-            heads: read::heads(platform.sql(), &register.topics)?,
+            heads: read::read_heads(platform.sql(), &register.topics)?,
             router_instance: router_instance.to_owned(),
         }))
     }
 }
 
 /// Pairs each new envelope on a subscribed topic with the preceding sequence id on that topic.
-fn links_of<P: ObjectPlatform>(
+fn link_to_previous<P: ObjectPlatform>(
     platform: &P,
-    fresh: &[Fresh],
+    fresh: &[InsertedEnvelope],
     interests: impl Fn(&Bytes) -> bool,
 ) -> Result<Vec<Link>, SqlError> {
     let mut heads: HashMap<i64, u64> = HashMap::new();
@@ -163,7 +166,7 @@ fn links_of<P: ObjectPlatform>(
         let sequence_id = stored.receipt.sequence_id;
         let previous = match heads.insert(stored.topic_id, sequence_id) {
             Some(previous) => previous,
-            None => read::previous(platform.sql(), stored.topic_id, sequence_id)?,
+            None => read::previous_sequence_id(platform.sql(), stored.topic_id, sequence_id)?,
         };
         links.push(Link {
             stored: Some(to_stored(stored)),
@@ -173,7 +176,7 @@ fn links_of<P: ObjectPlatform>(
     Ok(links)
 }
 
-fn to_stored(fresh: &Fresh) -> StoredEnvelope {
+fn to_stored(fresh: &InsertedEnvelope) -> StoredEnvelope {
     let new = fresh.envelope.clone();
     let meta = meta::build(new.topic, new.hash, new.is_commit_or_proposal, fresh.receipt);
     StoredEnvelope {

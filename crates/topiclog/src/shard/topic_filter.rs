@@ -3,7 +3,7 @@
 //!
 //! The summary is a set of hash prefixes. Like a Bloom filter, it has false positives but no false negatives.
 
-use super::interests::fingerprint;
+use super::subscription_index::fingerprint;
 
 /// The maximum number of hash prefixes in a filter, which is as many as fit in a socket attachment.
 const PREFIXES_MAX: usize = 500;
@@ -44,7 +44,7 @@ impl TopicFilter {
     }
 
     /// Returns this filter, extended to also match `topics`.
-    pub(super) fn with(self, topics: &[impl AsRef<[u8]>]) -> Self {
+    pub(super) fn with_topics(self, topics: &[impl AsRef<[u8]>]) -> Self {
         match self {
             Self::Only(mut prefixes) if topics.len() <= PREFIXES_MAX => {
                 prefixes.extend(topics.iter().map(|topic| hash_prefix(topic.as_ref())));

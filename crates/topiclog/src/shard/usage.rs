@@ -20,7 +20,7 @@ use conclave_sql::{Sql, SqlError, Value};
 
 use super::{Shard, locks::Transaction, recover::NS_PER_MS, retention::KEPT_HEAD_BYTES};
 use crate::{
-    budgets::{DAY_MS, MIB, ROW_KEPT_MS, charged, halvings},
+    budgets::{DAY_MS, MIB, ROW_RETENTION_MS, charge_bucket, halving_count},
     platform::ObjectPlatform,
 };
 
@@ -78,14 +78,14 @@ pub(super) struct Usage {
 
 impl Usage {
     /// Invalidates the cached size, so that the shard remeasures it when it is next needed.
-    pub(super) fn forget_size(&self) {
+    pub(super) fn invalidate_size(&self) {
         self.size_bytes.set(None);
     }
 }
 
 /// Identifies one of a caller's storage budgets.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Scope {
+struct BudgetScope {
     /// The topic that the budget covers, or empty for the budget across all topics.
     topic: Bytes,
     is_permanent: bool,
@@ -101,13 +101,16 @@ struct Amount {
 #[derive(Debug)]
 pub(super) struct Charges {
     payer: Option<CallerId>,
-    amounts: BTreeMap<Scope, Amount>,
+    amounts: BTreeMap<BudgetScope, Amount>,
     bytes: u64,
 }
 
 impl Charges {
     fn add(&mut self, topic: Bytes, is_permanent: bool, bytes: u64) {
-        let amount = self.amounts.entry(Scope { topic, is_permanent }).or_default();
+        let amount = self
+            .amounts
+            .entry(BudgetScope { topic, is_permanent })
+            .or_default();
         amount.bytes += bytes;
         amount.envelopes += 1;
     }
@@ -154,7 +157,7 @@ impl<P: ObjectPlatform> Shard<P> {
         }
         if self.filled_tenths()? >= 10 {
             // Remeasure next time, so that a deletion is noticed immediately.
-            self.usage.forget_size();
+            self.usage.invalidate_size();
             return Ok(Some(rate_limited("shard_capacity", FULL_DELAY_MS)));
         }
         let Some(payer) = &charges.payer else {
@@ -169,7 +172,7 @@ impl<P: ObjectPlatform> Shard<P> {
             .sql()
             .query(BLOCKS, &[payer.to_string().into(), Value::integer(now_ms)?])?
         {
-            let scope = Scope {
+            let scope = BudgetScope {
                 topic: row.blob(0)?,
                 is_permanent: row.unsigned(1)? != 0,
             };
@@ -192,10 +195,10 @@ impl<P: ObjectPlatform> Shard<P> {
         let Some(payer) = &charges.payer else {
             return Ok(());
         };
-        let tenths = self.filled_tenths()?.max(self.archive_tenths());
-        let pressure = f64::from(1 << halvings(tenths));
+        let tenths = self.filled_tenths()?.max(self.archive_filled_tenths());
+        let pressure = f64::from(1 << halving_count(tenths));
         let mut random = [0; 4];
-        self.platform.random(&mut random);
+        self.platform.fill_random(&mut random);
         // The remainder after each rounding is again uniform in [0, 1), so one random number serves all the
         // roundings.
         let mut remainder = f64::from(u32::from_le_bytes(random)) / (f64::from(u32::MAX) + 1.0);
@@ -226,7 +229,7 @@ impl<P: ObjectPlatform> Shard<P> {
 
     /// Returns the fraction of a day's budget that `amount` consumes, by bytes or by envelope count,
     /// whichever is greater.
-    fn fraction_of_budget(&self, scope: &Scope, amount: Amount) -> f64 {
+    fn fraction_of_budget(&self, scope: &BudgetScope, amount: Amount) -> f64 {
         let budgets = &self.configuration.budgets;
         let budget = if scope.is_permanent {
             budgets.permanent
@@ -238,8 +241,9 @@ impl<P: ObjectPlatform> Shard<P> {
         } else {
             budgets.topic_percent
         };
-        let fraction =
-            |used: u64, allowed: u64| used as f64 / self.configuration.limit_scale.count(allowed) as f64;
+        let fraction = |used: u64, allowed: u64| {
+            used as f64 / self.configuration.limit_scale.scale_count(allowed) as f64
+        };
         let by_bytes = fraction(amount.bytes, u64::from(budget.mib) * MIB);
         by_bytes.max(fraction(amount.envelopes, budget.envelopes.into())) * 100.0 / f64::from(percent)
     }
@@ -247,7 +251,7 @@ impl<P: ObjectPlatform> Shard<P> {
     fn write_usage(
         &self,
         payer: &CallerId,
-        scope: &Scope,
+        scope: &BudgetScope,
         amount: Amount,
         steps: u64,
     ) -> Result<(), SqlError> {
@@ -255,7 +259,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let now_ms = self.platform.now_ns() / NS_PER_MS;
         if now_ms.abs_diff(self.usage.pruned_ms.get()) > DAY_MS {
             self.usage.pruned_ms.set(now_ms);
-            let oldest_ms = Value::integer(now_ms.saturating_sub(ROW_KEPT_MS))?;
+            let oldest_ms = Value::integer(now_ms.saturating_sub(ROW_RETENTION_MS))?;
             sql.execute("DELETE FROM usage WHERE earned_ms < ?", &[oldest_ms])?;
         }
         let mut values = vec![
@@ -267,8 +271,8 @@ impl<P: ObjectPlatform> Shard<P> {
             .query(FULL_AT, &values)?
             .first()
             .map_or(Ok(0), |row| row.unsigned(0))?;
-        let bucket = charged(TokenBucket::new(stored_ms), steps * (DAY_MS / STEPS), now_ms);
-        let blocked_until_ms = match bucket.wait(DAY_MS, now_ms) {
+        let bucket = charge_bucket(TokenBucket::new(stored_ms), steps * (DAY_MS / STEPS), now_ms);
+        let blocked_until_ms = match bucket.wait_time(DAY_MS, now_ms) {
             0 => 0,
             wait_ms => now_ms + wait_ms,
         };

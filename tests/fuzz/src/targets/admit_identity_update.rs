@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use conclave_identity::{
-    Candidate, HandleOwner, HandlePolicy, StateCache, ValidationInputs, WalletQuestion, WalletVerdict,
+    CandidateUpdate, HandleOwner, HandlePolicy, StateCache, ValidationInputs, WalletQuery, WalletVerdict,
     history::{History, HistoryEntry},
 };
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, PublishRequest, client_envelope::Payload};
@@ -17,7 +17,7 @@ pub fn run(data: &[u8]) {
     let Ok(request) = PublishRequest::decode(data) else {
         return;
     };
-    let verdicts = |question: &WalletQuestion| {
+    let verdicts = |question: &WalletQuery| {
         if question.block_number.is_multiple_of(2) {
             WalletVerdict::Valid
         } else {
@@ -33,7 +33,8 @@ pub fn run(data: &[u8]) {
             continue;
         };
         let message_hash = [u8::try_from(entries.len()).unwrap_or(u8::MAX); 32];
-        let Ok(candidate) = Candidate::begin(update, message_hash, entries.len(), MAX_IDENTITY_ENTRIES)
+        let Ok(candidate) =
+            CandidateUpdate::start_validation(update, message_hash, entries.len(), MAX_IDENTITY_ENTRIES)
         else {
             continue;
         };
@@ -43,7 +44,7 @@ pub fn run(data: &[u8]) {
             handle_owner: HandleOwner::Nobody,
             now_ns: NOW_NS,
         };
-        let Ok(validated) = candidate.admit(&history, &inputs, &mut cache) else {
+        let Ok(validated) = candidate.validate(&history, &inputs, &mut cache) else {
             continue;
         };
         let stored = ClientEnvelope {

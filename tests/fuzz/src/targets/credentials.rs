@@ -3,10 +3,10 @@
 
 use conclave_credentials::algorithm::Algorithm;
 use conclave_credentials::{
-    Check, Credentials, Gate, SignatureCheck,
+    AuthStep, Authenticator, Credentials, SignatureCheck,
     api_key::ApiKeys,
     bearer,
-    claims::Expectations,
+    claims::ClaimRequirements,
     configuration::{JwksUrl, SigningKeys},
     inline_key,
     key_set::{KeyMaterial, KeySet, SigningKey},
@@ -35,31 +35,31 @@ pub fn run(data: &[u8]) {
         assert_eq!(url.expose(), text);
         assert!(text.to_ascii_lowercase().contains(&url.host()));
     }
-    if let Some(trace) = TraceId::of_traceparent(text) {
+    if let Some(trace) = TraceId::from_traceparent(text) {
         assert!(trace.as_str().len() == 32 && text.contains(trace.as_str()));
     }
-    if let Some(header) = bearer::header_of_subprotocols(text) {
+    if let Some(header) = bearer::header_from_subprotocols(text) {
         assert!(header.starts_with("Bearer "));
     }
     let credentials = credentials();
-    let gate = Gate::new(&credentials);
+    let gate = Authenticator::new(&credentials);
     for header in [text.to_owned(), format!("Bearer {text}")] {
-        match gate.present(Some(&header)) {
-            Ok(Check::Verify(token)) => judge(&gate, &token),
-            Ok(Check::Authenticated(_)) => panic!("nobody has this key"),
+        match gate.start(Some(&header)) {
+            Ok(AuthStep::Verify(token)) => check_token(&gate, &token),
+            Ok(AuthStep::Authenticated(_)) => panic!("nobody has this key"),
             Err(_) => {}
         }
     }
 }
 
-fn judge(gate: &Gate<'_>, token: &UnverifiedToken) {
+fn check_token(gate: &Authenticator<'_>, token: &UnverifiedToken) {
     let keys = keys();
     if let Ok(check) = SignatureCheck::new(token, &keys) {
         assert_eq!(check.token.algorithm(), Algorithm::EdDsa);
     }
-    assert!(gate.admit(token.clone(), false, NOW_SECONDS).is_err());
-    let admitted = gate.admit(token.clone(), true, NOW_SECONDS);
-    assert_eq!(gate.admit(token.clone(), true, NOW_SECONDS), admitted);
+    assert!(gate.finish(token.clone(), false, NOW_SECONDS).is_err());
+    let admitted = gate.finish(token.clone(), true, NOW_SECONDS);
+    assert_eq!(gate.finish(token.clone(), true, NOW_SECONDS), admitted);
 }
 
 fn keys() -> KeySet {
@@ -76,9 +76,9 @@ fn credentials() -> Credentials {
         accepts_agents: false,
         api_keys: ApiKeys::default(),
         signing_keys: SigningKeys::Inline(Rc::new(keys())),
-        expectations: Expectations {
+        requirements: ClaimRequirements {
             audiences: vec!["backend".to_owned()],
-            ..Expectations::default()
+            ..ClaimRequirements::default()
         },
     }
 }

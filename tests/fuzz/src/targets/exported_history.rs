@@ -1,6 +1,6 @@
 //! Fuzzes the verifier of exported histories.
 
-use conclave_conversation::export::{ExportBegin, ExportLine, ExportVerifier};
+use conclave_conversation::export::{ExportLine, ExportStart, ExportVerifier};
 use conclave_conversation::values::ClosedValue;
 use conclave_crypto::{PublicKey, WireVersions};
 
@@ -15,13 +15,13 @@ pub fn run(data: &[u8]) {
     let Ok(registry) = PublicKey::from_bytes(REGISTRY) else {
         unreachable!("the key is a key")
     };
-    for begin in [ExportBegin::Genesis, ExportBegin::Anywhere] {
-        let mut verifier = ExportVerifier::new(registry, WireVersions::history(), begin);
+    for start in [ExportStart::Genesis, ExportStart::Anywhere] {
+        let mut verifier = ExportVerifier::new(registry, WireVersions::history(), start);
         let mut parts: Vec<&[u8]> = data.split(|byte| *byte == b'\n').collect();
         let rest = parts.pop().unwrap_or_default();
         for line in parts {
-            let Ok(verified) = verifier.line(line) else {
-                assert!(verifier.end(rest).is_err());
+            let Ok(verified) = verifier.verify_line(line) else {
+                assert!(verifier.verify_end(rest).is_err());
                 break;
             };
             let position = verifier.position().copied();
@@ -30,7 +30,7 @@ pub fn run(data: &[u8]) {
                     let membership = verifier.membership().map(|held| held.descriptor().encode());
                     assert_eq!(membership.as_deref(), Some(line));
                 }
-                ExportLine::Cover(cover) => assert_eq!(cover.encode().as_bytes(), line),
+                ExportLine::Metadata(cover) => assert_eq!(cover.encode().as_bytes(), line),
                 ExportLine::Record(record) => {
                     assert_eq!(record.to_value().encode(), line);
                     assert_eq!(position, Some(record.position_after()));

@@ -7,13 +7,13 @@ pub fn run(data: &[u8]) {
     let Ok(text) = std::str::from_utf8(data) else {
         return;
     };
-    if let Some(digest) = Digest::of_path(text) {
+    if let Some(digest) = Digest::from_path(text) {
         assert_eq!(format!("/files/{digest}"), text);
     }
     if let Ok(url) = text.parse::<BaseUrl>() {
         assert!(!url.to_string().contains(['@', '?', '#', ' ']));
     }
-    if let Some(url) = BaseUrl::of_request(text) {
+    if let Some(url) = BaseUrl::from_request_url(text) {
         assert_eq!(url.to_string().parse(), Ok(url));
     }
 }

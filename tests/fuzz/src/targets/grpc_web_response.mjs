@@ -1,7 +1,7 @@
 // Fuzzes the reader of response bodies that browsers run. tests/clients/client_corpus.test.mjs replays the corpus.
 
 import assert from "node:assert/strict";
-import { frame, FrameReader, splitHead } from "../../../../web-client/ts/backend/transport/frames.ts";
+import { encodeFrame, FrameReader, splitHeadFrame } from "../../../../web-client/ts/backend/transport/frames.ts";
 
 function read(body, pieceBytes) {
   const reader = new FrameReader();
@@ -20,8 +20,10 @@ export function fuzz(data) {
     arrivals.slice(0, -1).every((arrival) => "message" in arrival),
     "nothing follows the end",
   );
-  const messages = Buffer.concat(arrivals.flatMap((arrival) => ("message" in arrival ? [frame(arrival.message)] : [])));
+  const messages = Buffer.concat(
+    arrivals.flatMap((arrival) => ("message" in arrival ? [encodeFrame(arrival.message)] : [])),
+  );
   assert.ok(messages.equals(body.subarray(0, messages.length)), "the messages are exactly those of the body");
-  if (splitHead(body) !== undefined) assert.equal(body[0], 0x40, "only a head frame has headers");
+  if (splitHeadFrame(body) !== undefined) assert.equal(body[0], 0x40, "only a head frame has headers");
   if (end.code === "ok") assert.equal(body[messages.length], 0x80, "only a trailer frame reports success");
 }

@@ -31,7 +31,7 @@ pub fn run(data: &[u8]) {
     if let Ok(url) = HttpUrl::parse_verbatim(text) {
         assert_eq!(url.expose(), text);
     }
-    if let Some(chain) = ChainRoutes::chain_of_key(text) {
+    if let Some(chain) = ChainRoutes::parse_chain_id(text) {
         assert_eq!(format!("CHAIN_{chain}_RPC_URL"), text);
     }
 }

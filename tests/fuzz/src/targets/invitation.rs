@@ -2,7 +2,7 @@
 
 use conclave_conversation::{
     binding::{Invitation, MisusedCards, open_invitation},
-    test_support::{history, registry},
+    test_support::{history_versions, registry},
 };
 
 use super::outer_message::GROUP;
@@ -30,7 +30,7 @@ pub fn verifies_once_signed(data: &[u8]) -> bool {
     let Ok((membership, signer)) = invitation.verify(
         &receiver.card,
         &registry(),
-        &history(),
+        &history_versions(),
         &mut MisusedCards::default(),
     ) else {
         return false;

@@ -1,22 +1,22 @@
 //! Fuzzes the parsers of responses from EVM chain nodes.
 
 use conclave_topiclog::chains::BlockChoice;
-use conclave_topiclog::evm::rpc::{NodeFault, read_block, read_verdict};
+use conclave_topiclog::evm::rpc::{NodeFault, parse_block, parse_verdict};
 
 /// Checks that a response for one block or chain is rejected for another.
 pub fn run(data: &[u8]) {
-    if let Ok(header) = read_block(data, BlockChoice::Latest) {
+    if let Ok(header) = parse_block(data, BlockChoice::Latest) {
         let number = header.block.number;
-        assert_eq!(read_block(data, BlockChoice::Number(number)), Ok(header));
+        assert_eq!(parse_block(data, BlockChoice::Number(number)), Ok(header));
         let other = number.wrapping_add(1);
         assert_eq!(
-            read_block(data, BlockChoice::Number(other)),
+            parse_block(data, BlockChoice::Number(other)),
             Err(NodeFault::OtherBlock {
-                asked: other,
-                answered: number
+                requested: other,
+                returned: number
             })
         );
     }
-    let verdicts = [1, 2].map(|chain_id| read_verdict(data, chain_id));
+    let verdicts = [1, 2].map(|chain_id| parse_verdict(data, chain_id));
     assert!(verdicts.iter().any(Result::is_err));
 }

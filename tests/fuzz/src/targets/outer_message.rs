@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use conclave_conversation::{
     binding::{Epoch, HintedMessage, TopicContent, TopicKeys},
-    test_support::{Conversation, history},
+    test_support::{Conversation, history_versions},
 };
 
 /// The conversation for which the corpus was made.
@@ -22,17 +22,17 @@ pub fn run(data: &[u8]) {
         Ok(TopicContent::Messages(messages)) => {
             let member = GROUP.agent(0);
             for message in &messages {
-                let _ = message.open(&GROUP.membership, &member.card, &member.key, &history());
+                let _ = message.open(&GROUP.membership, &member.card, &member.key, &history_versions());
             }
-            HintedMessage::join(&messages)
+            HintedMessage::encode_all(&messages)
         }
         Ok(TopicContent::Invitation(invitation)) => invitation.encode(),
         Ok(TopicContent::Signature(signature)) => {
-            let _ = signature.signer(&GROUP.membership, &KEYS);
+            let _ = signature.verified_signer(&GROUP.membership, &KEYS);
             signature.encode()
         }
-        Ok(TopicContent::Full(notice)) => {
-            let _ = notice.signer(&GROUP.membership);
+        Ok(TopicContent::QuotaFull(notice)) => {
+            let _ = notice.verified_signer(&GROUP.membership);
             notice.encode()
         }
         Ok(TopicContent::Head(message)) => message.encode(),

@@ -1,7 +1,7 @@
 //! Fuzzes Publish requests: the framing of every envelope kind, both editions, re-encoding and limits.
 
 use bytes::Bytes;
-use conclave_envelope::{Editions, Limits, Unchecked, request::AdmittedPublish};
+use conclave_envelope::{Editions, Limits, PendingValidation, request::AdmittedPublish};
 use conclave_proto::xmtp::backend::v1::ClientEnvelope;
 use prost::Message as _;
 
@@ -25,7 +25,7 @@ pub fn run(data: &[u8]) {
         let stored = admitted.stored_bytes();
         let envelope = ClientEnvelope::decode(stored.clone()).expect("stored bytes decode");
         assert_eq!(&Bytes::from(envelope.encode_to_vec()), stored);
-        if let Some(Unchecked::Signature(signature)) = admitted.unchecked() {
+        if let Some(PendingValidation::Signature(signature)) = admitted.pending_validation() {
             let _ = signature.verify();
         }
     }

@@ -16,10 +16,10 @@ pub fn run(data: &[u8]) {
         ..PushSettings::default()
     };
     let encoded = Bytes::copy_from_slice(data);
-    let _ = request::register(encoded.clone(), &settings);
-    let _ = request::register_web(encoded.clone(), &settings);
-    let _ = request::unregister(encoded.clone());
-    let _ = request::decode_update(encoded).map(|update| request::update(update, Editions::Both));
+    let _ = request::parse_register(encoded.clone(), &settings);
+    let _ = request::parse_register_web(encoded.clone(), &settings);
+    let _ = request::parse_unregister(encoded.clone());
+    let _ = request::decode_update(encoded).map(|update| request::validate_update(update, Editions::Both));
     if let Ok(text) = str::from_utf8(data) {
         let _ = (text.parse::<Domains>(), text.parse::<LocalOrigins>());
     }

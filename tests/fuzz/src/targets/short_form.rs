@@ -4,7 +4,7 @@ use conclave_conversation::{
     binding::{Hint, HintedMessage},
     compact,
     outer_message::seal_outer_message,
-    test_support::{history, wire},
+    test_support::{history_versions, wire},
 };
 use conclave_crypto::{WIRE_VERSION, randomness::SeededRandomness};
 
@@ -16,10 +16,11 @@ pub fn run(summary: &[u8]) {
     let membership = &GROUP.membership;
     let sender = GROUP.agent(1);
     let reader = GROUP.agent(2);
-    let open = |message: HintedMessage| message.open(membership, &reader.card, &reader.key, &history());
+    let open =
+        |message: HintedMessage| message.open(membership, &reader.card, &reader.key, &history_versions());
     let randomness = &mut SeededRandomness::new(0);
     let plaintext = compact::unpack(summary, membership).ok();
-    let hint = plaintext.as_ref().map_or(Hint::Other, Hint::of);
+    let hint = plaintext.as_ref().map_or(Hint::Other, Hint::for_plaintext);
     let unsigned = wire::unsigned_short_form(membership, 1, summary, randomness);
     let length = unsigned.len();
     assert!(open(HintedMessage::new(hint, unsigned)).is_err());
@@ -33,11 +34,11 @@ pub fn run(summary: &[u8]) {
         WIRE_VERSION,
         randomness,
     );
-    let message = wire::hinted(
+    let message = wire::hinted_message(
         signed.expect("a compact plaintext fits").encoded(),
         membership,
         sender,
     );
-    assert_eq!((message.hint(), message.form().len()), (hint, length));
+    assert_eq!((message.hint(), message.wire_form().len()), (hint, length));
     assert_eq!(open(message).map(|outer| outer.plaintext), Ok(plaintext));
 }

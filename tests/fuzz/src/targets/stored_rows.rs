@@ -1,22 +1,24 @@
 //! Fuzzes the two rows of an endpoint's store that are not JSON: a certified record, and the journal.
 
 use conclave_conversation::store::{
-    Flush, Key, LiveRows, MirroredRows, Row, Snapshot, Table, rows::CertifiedRecordRow,
+    FlushMode, Key, LiveRows, MirroredRows, Row, Snapshot, Table, rows::CertifiedRecordRow,
 };
 
 use super::outer_message::GROUP;
 
 /// Checks that a record has one encoding, and that a journal gives the same rows before and after a flush.
 pub fn run(data: &[u8]) {
-    let key = CertifiedRecordRow::key_of(*GROUP.membership.conversation_id(), 1);
+    let key = CertifiedRecordRow::key_for(*GROUP.membership.conversation_id(), 1);
     if let Ok(row) = CertifiedRecordRow::decode(&key, data) {
         assert_eq!(row.encode(), data);
     }
     let mut tables = Snapshot::new();
-    tables.insert(Table::OutboundMessages, Key::of(1_u64), b"{}".to_vec());
-    tables.insert(Table::Journal, Key::of("changes"), data.to_vec());
+    tables.insert(Table::OutboundMessages, Key::single(1_u64), b"{}".to_vec());
+    tables.insert(Table::Journal, Key::single("changes"), data.to_vec());
     if let Ok(live) = MirroredRows::new(tables.clone()) {
-        let (_, writes) = live.decide(&[], &tables, Flush::Now).expect("no other writer");
+        let (_, writes) = live
+            .decide(&[], &tables, FlushMode::Now)
+            .expect("no other writer");
         tables.apply(&writes);
         assert_eq!(
             MirroredRows::new(tables).expect("flushed tables").rows(),

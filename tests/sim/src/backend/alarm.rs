@@ -7,7 +7,7 @@ use super::{
     bugs::Bug,
     faults::Fault,
     object::Object,
-    run::Work,
+    object_run::WorkKind,
     world::{MILLI_NS, World},
 };
 
@@ -16,9 +16,9 @@ const ALARM_ATTEMPTS: u32 = 6;
 
 impl Object {
     /// Schedules the durable alarm, unless it is already scheduled.
-    pub(super) fn arm(self: &Rc<Self>, world: &Rc<World>) {
+    pub(super) fn schedule_alarm(self: &Rc<Self>, world: &Rc<World>) {
         let Some(at_ms) = self.disk.alarm_ms() else { return };
-        if world.has(Bug::AlarmsForgotten) {
+        if world.has_bug(Bug::AlarmsForgotten) {
             return;
         }
         if self.armed_ms.replace(Some(at_ms)) == Some(at_ms) {
@@ -27,11 +27,11 @@ impl Object {
         let object = Rc::clone(self);
         let world = Rc::clone(world);
         let wait_ms = at_ms.saturating_sub(self.clock_ns(&world) / MILLI_NS);
-        let late_ms = match world.strikes(Fault::Alarm) {
+        let late_ms = match world.should_inject(Fault::Alarm) {
             true => world.random.between(1, 30_000),
             false => 0,
         };
-        let twice = world.strikes(Fault::Alarm);
+        let twice = world.should_inject(Fault::Alarm);
         let executor = Rc::clone(&world);
         executor.executor.spawn(async move {
             world.sleep_ms(wait_ms + late_ms).await;
@@ -45,37 +45,37 @@ impl Object {
             }
             object.armed_ms.set(None);
             object.disk.clear_alarm();
-            object.fire(&world).await;
+            object.fire_alarm(&world).await;
             if twice {
-                object.fire(&world).await;
+                object.fire_alarm(&world).await;
             }
         });
     }
 
     /// Reschedules the alarm after time was skipped, so that it fires if it is now due.
-    pub(super) fn hear_of_skipped_time(self: &Rc<Self>, world: &Rc<World>) {
+    pub(super) fn reschedule_alarm(self: &Rc<Self>, world: &Rc<World>) {
         self.armed_ms.set(None);
-        self.arm(world);
+        self.schedule_alarm(world);
     }
 
     /// Runs the alarm until it succeeds; after some failures the platform forgets it.
-    async fn fire(self: &Rc<Self>, world: &Rc<World>) {
+    async fn fire_alarm(self: &Rc<Self>, world: &Rc<World>) {
         for attempt in 0..ALARM_ATTEMPTS {
             if attempt > 0 {
                 world.sleep_ms(2_000 << attempt).await;
             }
-            let run = self.open(world);
-            run.view.alarm_fires();
+            let run = self.current_or_new_run(world);
+            run.view.on_alarm_fired();
             let program = run.program();
             let gate = Rc::clone(&run);
             let work = async move {
                 let Some(host) = program else { return false };
-                host.alarm().await.is_ok() && gate.wait_until_durable().await.is_ok()
+                host.on_alarm().await.is_ok() && gate.wait_until_durable().await.is_ok()
             };
-            if self.guard(world, &run, Work::Request, work).await == Some(true) {
+            if self.with_crash_points(world, &run, WorkKind::Request, work).await == Some(true) {
                 return;
             }
         }
-        world.note(format!("the alarm of {:?} is forgotten", self.name));
+        world.add_note(format!("the alarm of {:?} is forgotten", self.name));
     }
 }

@@ -32,7 +32,7 @@ pub(super) fn is_simulated(seed: u64) -> bool {
 }
 
 /// Settings under which every body moves after a second, in small segments and small volumes.
-pub(super) fn settings(random: &Random) -> ArchiveSettings {
+pub(super) fn random_settings(random: &Random) -> ArchiveSettings {
     ArchiveSettings {
         after_seconds: 1,
         body_bytes_min: 1,
@@ -47,7 +47,7 @@ pub(super) fn settings(random: &Random) -> ArchiveSettings {
 pub(super) async fn bind_bucket(world: Rc<World>) {
     if let Some(wait_ms) = *world.random.pick(&[Some(0), Some(4_000), None]) {
         world.sleep_ms(wait_ms).await;
-        world.note("the bucket is bound");
+        world.add_note("the bucket is bound");
         world.bucket.is_bound.set(true);
     }
 }
@@ -66,20 +66,24 @@ pub(super) async fn delete_under_faults(client: &Client) {
 }
 
 /// Lets days pass without faults, and records what is still wrong with the archive.
-pub(super) async fn come_to_rest(client: &Client) {
+pub(super) async fn settle_and_check(client: &Client) {
     for _ in 0..ROUNDS {
         client.world.skip_ns(SKIP_NS);
         client.world.sleep_ms(WORK_MS).await;
-        if flaws(&client.world).is_empty() {
+        if find_problems(&client.world).is_empty() {
             return;
         }
     }
-    client.history.borrow_mut().unended.extend(flaws(&client.world));
+    client
+        .history
+        .borrow_mut()
+        .liveness_failures
+        .extend(find_problems(&client.world));
 }
 
 /// Describes how the archive differs from one at rest, in which every body has moved and no other byte is
 /// stored.
-pub(super) fn flaws(world: &World) -> Vec<String> {
+pub(super) fn find_problems(world: &World) -> Vec<String> {
     let waiting = format!(
         "SELECT seq FROM envelope JOIN topic ON id = topic_id WHERE length(body) >= {} AND substr(topic, 1, 1) != x'02' \
          AND (expiry_ns = zeroblob(8) OR expiry_ns > x'{:016x}')",

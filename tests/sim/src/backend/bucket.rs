@@ -41,28 +41,28 @@ pub(super) struct Folder {
 
 impl Folder {
     async fn request<T: 'static>(&self, run: impl Fn(&mut Files) -> T + 'static) -> Result<T, CallError> {
-        let (sender, answer) = oneshot::channel();
+        let (sender, response) = oneshot::channel();
         let world = Rc::clone(&self.world);
         let owner = self.owner;
         world.bucket.requests.update(|count| count + 1);
         // A task of its own, so that the request outlives a crash of its sender.
         self.world.executor.spawn(async move {
             let run = || run(world.bucket.folders.borrow_mut().entry(owner).or_default());
-            world.travel().await;
-            if world.strikes(Fault::Lose) {
+            world.wait_for_network().await;
+            if world.should_inject(Fault::Lose) {
                 return;
             }
             let output = run();
-            world.travel().await;
-            if !world.strikes(Fault::Lose) {
+            world.wait_for_network().await;
+            if !world.should_inject(Fault::Lose) {
                 let _ = sender.send(output);
             }
-            if world.strikes(Fault::Repeat) {
-                world.travel().await;
+            if world.should_inject(Fault::Repeat) {
+                world.wait_for_network().await;
                 run();
             }
         });
-        match select(answer, pin!(self.world.sleep_ms(DEADLINE_MS.into()))).await {
+        match select(response, pin!(self.world.sleep_ms(DEADLINE_MS.into()))).await {
             Either::Left((Ok(output), _)) => Ok(output),
             _ => Err(CallError::DeadlineExceeded {
                 deadline_ms: DEADLINE_MS,

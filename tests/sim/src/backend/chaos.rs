@@ -13,32 +13,32 @@ pub(super) async fn run(world: Rc<World>, edges: Rc<Vec<Edge>>) {
         let pause_ms = world.random.between(10, 400);
         world.sleep_ms(pause_ms).await;
         for object in world.objects() {
-            if world.strikes(Fault::Hibernate) {
+            if world.should_inject(Fault::Hibernate) {
                 object.hibernate(&world);
             }
-            if world.strikes(Fault::Succeed) {
-                object.succeed(&world);
+            if world.should_inject(Fault::Succeed) {
+                object.replace_run(&world);
             }
             // Twelve tries, so that idle objects crash too. Busy objects get a try at every await.
-            if (0..12).any(|_| world.strikes(Fault::Crash)) {
-                object.break_down(&world);
+            if (0..12).any(|_| world.should_inject(Fault::Crash)) {
+                object.crash(&world);
             }
-            if world.strikes(Fault::Clock) {
-                object.clock_offset_ns.set(jump(&world));
+            if world.should_inject(Fault::Clock) {
+                object.clock_offset_ns.set(random_clock_offset_ns(&world));
             }
         }
         for edge in edges.iter() {
-            if world.strikes(Fault::Edge) {
+            if world.should_inject(Fault::Edge) {
                 edge.restart();
             }
-            if world.strikes(Fault::Clock) {
-                edge.set_clock_offset_ns(jump(&world));
+            if world.should_inject(Fault::Clock) {
+                edge.set_clock_offset_ns(random_clock_offset_ns(&world));
             }
         }
     }
 }
 
-fn jump(world: &World) -> i64 {
+fn random_clock_offset_ns(world: &World) -> i64 {
     let span = CLOCK_OFFSET_NS_MAX.unsigned_abs();
     let sampled = world.random.between(0, 2 * span);
     i64::try_from(sampled).unwrap_or(0) - CLOCK_OFFSET_NS_MAX

@@ -29,7 +29,7 @@ use super::{
     bugs::Bug,
     edge::Edge,
     faults::Fault,
-    history::{Asked, Came, History, id_of, topic_of},
+    history::{History, RecordedRequest, RecordedResponse, meta_id, meta_topic},
     world::World,
 };
 
@@ -43,7 +43,7 @@ pub(super) struct Client {
 
 /// A publish request, reused for every attempt.
 #[derive(Clone)]
-pub(super) struct Prepared {
+pub(super) struct PreparedPublish {
     pub(super) number: usize,
     pub(super) request: PublishRequest,
     pub(super) expected_router_instance: Option<String>,
@@ -51,7 +51,7 @@ pub(super) struct Prepared {
 
 impl Client {
     /// Publishes until the outcome is known.
-    pub(super) async fn publish(&self, prepared: &Prepared) -> Result<Vec<EnvelopeMeta>, Status> {
+    pub(super) async fn publish(&self, prepared: &PreparedPublish) -> Result<Vec<EnvelopeMeta>, Status> {
         loop {
             match self.try_publish(prepared).await {
                 Err(status) if may_retry(&status) => self.back_off().await,
@@ -76,18 +76,18 @@ impl Client {
     /// Each client is a caller of its own, so the shards reorder their queues and count budgets.
     pub(super) fn context(&self) -> CallContext {
         let account = CallerId::api_key(&self.index.to_string());
-        CallContext::of(Caller::with_account(account, None))
+        CallContext::for_caller(Caller::with_account(account, None))
     }
 
     /// Publishes once.
-    pub(super) async fn try_publish(&self, prepared: &Prepared) -> Result<Vec<EnvelopeMeta>, Status> {
+    pub(super) async fn try_publish(&self, prepared: &PreparedPublish) -> Result<Vec<EnvelopeMeta>, Status> {
         let context = CallContext {
             expected_router_instance: prepared.expected_router_instance.clone(),
             ..self.context()
         };
-        let asked = Asked::Publish(prepared.number);
-        self.ask::<Publish, _>(asked, &prepared.request, context, |response| {
-            Came::Receipts(response.envelope_metas.clone())
+        let asked = RecordedRequest::Publish(prepared.number);
+        self.call_recorded::<Publish, _>(asked, &prepared.request, context, |response| {
+            RecordedResponse::Receipts(response.envelope_metas.clone())
         })
         .await
         .map(|response| response.envelope_metas)
@@ -103,12 +103,12 @@ impl Client {
             queries: positions.iter().map(to_query).collect(),
             limit,
         };
-        let asked = Asked::Query {
+        let asked = RecordedRequest::Query {
             positions: positions.to_vec(),
             limit,
         };
-        let came = |envelopes: &[ServerEnvelope], has_more| Came::Page {
-            metas: envelopes.iter().map(meta_of).collect(),
+        let came = |envelopes: &[ServerEnvelope], has_more| RecordedResponse::Page {
+            metas: envelopes.iter().map(stored_meta).collect(),
             has_more,
         };
         let has_more = |continuation: &Option<_>| {
@@ -117,11 +117,11 @@ impl Client {
             )
         };
         let response = self
-            .ask::<Query, _>(asked, &request, self.context(), |response| {
+            .call_recorded::<Query, _>(asked, &request, self.context(), |response| {
                 came(&response.envelopes, has_more(&response.continuation))
             })
             .await?;
-        let metas = response.envelopes.iter().map(meta_of).collect();
+        let metas = response.envelopes.iter().map(stored_meta).collect();
         Ok((metas, has_more(&response.continuation)))
     }
 
@@ -137,7 +137,10 @@ impl Client {
             match self.query(&positions, limit).await {
                 Ok((metas, has_more)) => {
                     for (topic, after) in &mut positions {
-                        let ids = metas.iter().filter(|meta| topic_of(meta) == *topic).map(id_of);
+                        let ids = metas
+                            .iter()
+                            .filter(|meta| meta_topic(meta) == *topic)
+                            .map(meta_id);
                         *after = ids.max().unwrap_or(*after).max(*after);
                     }
                     let is_stuck = metas.is_empty();
@@ -155,27 +158,32 @@ impl Client {
     }
 
     /// Asks for the newest envelope of each topic, once.
-    pub(super) async fn newest(&self, topics: Vec<Bytes>) {
+    pub(super) async fn query_newest(&self, topics: Vec<Bytes>) {
         let request = QueryNewestRequest {
             topics: topics.iter().map(to_topic).collect(),
             include_full_envelope: self.world.random.chance(500),
         };
         let _ = self
-            .ask::<QueryNewest, _>(Asked::Newest(topics), &request, self.context(), |response| {
-                let metas = response.results.iter().filter_map(|result| result.meta.clone());
-                Came::Newest(metas.collect())
-            })
+            .call_recorded::<QueryNewest, _>(
+                RecordedRequest::Newest(topics),
+                &request,
+                self.context(),
+                |response| {
+                    let metas = response.results.iter().filter_map(|result| result.meta.clone());
+                    RecordedResponse::Newest(metas.collect())
+                },
+            )
             .await;
     }
 
     /// Requests the boundary and the last allocated id, without retrying.
     pub(super) async fn status(&self) -> Result<(Option<u64>, u64), Status> {
         let response = self
-            .ask::<GetStatus, _>(
-                Asked::Status,
+            .call_recorded::<GetStatus, _>(
+                RecordedRequest::Status,
                 &GetStatusRequest {},
                 CallContext::operator(),
-                |response| Came::Status {
+                |response| RecordedResponse::Status {
                     boundary: response.closed_allocation_boundary,
                     last_allocated: response.last_allocated_sequence_id,
                 },
@@ -192,22 +200,22 @@ impl Client {
         self.world.sleep_ms(milliseconds).await;
     }
 
-    async fn ask<R: Rpc, F>(
+    async fn call_recorded<R: Rpc, F>(
         &self,
-        asked: Asked,
+        asked: RecordedRequest,
         request: &R::Request,
         context: CallContext,
         came: F,
     ) -> Result<R::Response, Status>
     where
-        F: FnOnce(&R::Response) -> Came,
+        F: FnOnce(&R::Response) -> RecordedResponse,
     {
         let edge = self.world.random.below(self.edges.len());
         let invoked_ns = self.world.executor.now_ns();
         let attempt = self
             .history
             .borrow_mut()
-            .invoke(self.index, edge, invoked_ns, asked);
+            .record_request(self.index, edge, invoked_ns, asked);
         let message = request.encode_to_vec().into();
         let outcome = self.send(edge, R::PATH, message, context).await;
         let outcome = outcome.and_then(|bytes| {
@@ -215,9 +223,9 @@ impl Client {
         });
         let recorded = match &outcome {
             Ok(response) => came(response),
-            Err(status) => Came::Failure(status.code, status.message.clone()),
+            Err(status) => RecordedResponse::Failure(status.code, status.message.clone()),
         };
-        self.history.borrow_mut().conclude(attempt, recorded);
+        self.history.borrow_mut().record_response(attempt, recorded);
         outcome
     }
 
@@ -241,15 +249,15 @@ impl Client {
         let (cancellation, backend) = self.edges[edge].current();
         let is_publish = path == Publish::PATH;
         self.world.executor.spawn(async move {
-            world.travel().await;
-            if world.strikes(Fault::Edge) {
+            world.wait_for_network().await;
+            if world.should_inject(Fault::Edge) {
                 return;
             }
             let length = message.len();
             let mut sender = Some(sender);
-            if is_publish && world.has(Bug::StoredAfterOutOfRange) && world.random.chance(100) {
-                let refusal = Status::out_of_range("the response is too long");
-                let _ = sender.take().map(|sender| sender.send(Err(refusal)));
+            if is_publish && world.has_bug(Bug::StoredAfterOutOfRange) && world.random.chance(100) {
+                let rejection = Status::out_of_range("the response is too long");
+                let _ = sender.take().map(|sender| sender.send(Err(rejection)));
                 world.sleep_ms(world.random.between(100, 2_000)).await;
             }
             let running = async { backend.unary(path, message, length, &context).await };
@@ -257,11 +265,11 @@ impl Client {
                 return;
             };
             let mut result = reply.result.map(|response| response.to_vec());
-            if is_publish && world.has(Bug::MetadataOfTheAnswer) {
-                result = result.map(|bytes| retimed(&bytes, world.wall_ns()));
+            if is_publish && world.has_bug(Bug::MetadataOfTheAnswer) {
+                result = result.map(|bytes| with_server_time(&bytes, world.wall_ns()));
             }
-            world.travel().await;
-            if world.strikes(Fault::Edge) {
+            world.wait_for_network().await;
+            if world.should_inject(Fault::Edge) {
                 return;
             }
             let _ = sender.map(|sender| sender.send(result));
@@ -281,7 +289,7 @@ pub(super) fn may_retry(status: &Status) -> bool {
 }
 
 /// Computes an envelope's hash (API-211). The simulation encodes envelopes exactly as the backend does.
-pub(super) fn hash_of(envelope: &impl Message) -> Bytes {
+pub(super) fn envelope_hash(envelope: &impl Message) -> Bytes {
     Bytes::copy_from_slice(&Sha256::digest(envelope.encode_to_vec()))
 }
 
@@ -298,16 +306,16 @@ fn to_topic(topic: &Bytes) -> Topic {
 
 /// Returns a stored envelope's metadata. Clears the hash if the body does not match it, so that checkers
 /// notice.
-pub(super) fn meta_of(stored: &ServerEnvelope) -> EnvelopeMeta {
+pub(super) fn stored_meta(stored: &ServerEnvelope) -> EnvelopeMeta {
     let mut meta = stored.meta.clone().unwrap_or_default();
-    let body = stored.envelope.as_ref().map(hash_of).unwrap_or_default();
-    if super::history::key_of(&meta).1 != body {
+    let body = stored.envelope.as_ref().map(envelope_hash).unwrap_or_default();
+    if super::history::envelope_key(&meta).1 != body {
         meta.message_hash = None;
     }
     meta
 }
 
-fn retimed(bytes: &[u8], now_ns: u64) -> Vec<u8> {
+fn with_server_time(bytes: &[u8], now_ns: u64) -> Vec<u8> {
     let mut response = PublishResponse::decode(bytes).expect("a response decodes");
     response
         .envelope_metas

@@ -25,7 +25,7 @@ pub(super) struct Edge {
 impl Edge {
     pub(super) fn new(world: &Rc<World>) -> Self {
         let clock_offset_ns = Rc::new(Cell::new(0));
-        let now = RefCell::new(start(world, &clock_offset_ns));
+        let now = RefCell::new(start_worker(world, &clock_offset_ns));
         Self {
             world: Rc::clone(world),
             clock_offset_ns,
@@ -39,14 +39,14 @@ impl Edge {
     }
 
     /// From now on, publishes here use the connections of a stream while they are open.
-    pub(super) fn publish_over(&self, links: ShardLinks<Worker>) {
+    pub(super) fn set_shard_links(&self, links: ShardLinks<Worker>) {
         let (_, backend) = &mut *self.now.borrow_mut();
-        *backend = Rc::new(backend.publishing_over(links));
+        *backend = Rc::new(backend.with_shard_links(links));
     }
 
     /// Replaces the Worker and cancels all its running work.
     pub(super) fn restart(&self) {
-        let fresh = start(&self.world, &self.clock_offset_ns);
+        let fresh = start_worker(&self.world, &self.clock_offset_ns);
         let (cancellation, _) = self.now.replace(fresh);
         cancellation.cancel();
     }
@@ -56,7 +56,10 @@ impl Edge {
     }
 }
 
-fn start(world: &Rc<World>, clock_offset_ns: &Rc<Cell<i64>>) -> (CancellationToken, Rc<Backend<Worker>>) {
+fn start_worker(
+    world: &Rc<World>,
+    clock_offset_ns: &Rc<Cell<i64>>,
+) -> (CancellationToken, Rc<Backend<Worker>>) {
     let worker = Worker::new(world, Rc::clone(clock_offset_ns));
     let cancellation = worker.cancellation.clone();
     let mut configuration = world.configuration();
@@ -95,7 +98,7 @@ pub struct Connection {
 }
 
 impl Platform for Worker {
-    type Passed = bytes::Bytes;
+    type EncodedBody = bytes::Bytes;
     type Upstream = Connection;
 
     fn now_ns(&self) -> u64 {
@@ -104,7 +107,7 @@ impl Platform for Worker {
             .saturating_add_signed(self.clock_offset_ns.get())
     }
 
-    fn random(&self, bytes: &mut [u8]) {
+    fn fill_random(&self, bytes: &mut [u8]) {
         self.world.random.fill(bytes);
     }
 
@@ -119,7 +122,7 @@ impl Platform for Worker {
     }
 
     async fn connect(&self, shard: u32) -> Result<Connection, CallError> {
-        self.world.travel().await;
+        self.world.wait_for_network().await;
         let object = self.world.object(ObjectName::Shard(shard));
         let (socket, pipe) = object.connect(&self.world);
         Ok(Connection {

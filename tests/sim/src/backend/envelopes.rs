@@ -43,8 +43,8 @@ impl Destination {
             Self::Installation(installation) => topic(1, &installation),
             Self::Inbox(inbox) => topic(2, &inbox),
             Self::CommitLog(group) => topic(4, &group),
-            Self::SignedGroup(name) => topic(0, &Signer::named(&name).id()),
-            Self::SealedLog(name) => topic(4, &Signer::named(&name).id()),
+            Self::SignedGroup(name) => topic(0, &Signer::from_name(&name).id()),
+            Self::SealedLog(name) => topic(4, &Signer::from_name(&name).id()),
         }
     }
 
@@ -53,10 +53,12 @@ impl Destination {
         let payload = match self {
             Self::Group(group) => Payload::GroupMessage(message(&group, is_commit, number)),
             Self::SignedGroup(name) => {
-                let signer = Signer::named(&name);
+                let signer = Signer::from_name(&name);
                 Payload::GroupMessage(signer.sign_message(message(&signer.id(), is_commit, number)))
             }
-            Self::SealedLog(name) => Payload::SealedCommitLogEntry(Signer::named(&name).sealed_entry(number)),
+            Self::SealedLog(name) => {
+                Payload::SealedCommitLogEntry(Signer::from_name(&name).sealed_entry(number))
+            }
             Self::Installation(installation) => {
                 let v1 = welcome_message::V1 {
                     installation_key: Bytes::copy_from_slice(&installation),
@@ -91,19 +93,19 @@ impl Destination {
 }
 
 /// Returns the epoch of a group message other than a commit, or 0 for any other envelope.
-pub(super) fn epoch_of(envelope: &ClientEnvelope) -> u64 {
+pub(super) fn envelope_epoch(envelope: &ClientEnvelope) -> u64 {
     let Some(Payload::GroupMessage(message)) = &envelope.payload else {
         return 0;
     };
     match message.data.split_last_chunk() {
-        Some(([.., APPLICATION, 0, 0, 8], number)) => epoch_for(u64::from_be_bytes(*number)),
+        Some(([.., APPLICATION, 0, 0, 8], number)) => choose_epoch(u64::from_be_bytes(*number)),
         _ => 0,
     }
 }
 
 /// Chooses the epoch of a message. As in a conversation, epochs rise and repeat, some messages arrive after a
 /// higher epoch, and some have none. Draws no random number, so that it does not change what a seed does.
-const fn epoch_for(number: u64) -> u64 {
+const fn choose_epoch(number: u64) -> u64 {
     match number % 4 {
         0 => 0,
         1 => number / 16,
@@ -117,7 +119,7 @@ fn message(group: &[u8], is_commit: bool, number: u64) -> GroupMessage {
     let data = [
         &[0, 1, 0, 2][..],
         &mls_vector(group),
-        &epoch_for(number).to_be_bytes(),
+        &choose_epoch(number).to_be_bytes(),
         &[content_type, 0, 0, 8],
         &number.to_be_bytes(),
     ];

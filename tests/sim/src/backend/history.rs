@@ -12,7 +12,7 @@ use super::{subscription::Subscription, world::Note};
 pub(super) type Moment = u64;
 
 /// The idempotency key of an envelope: topic and hash.
-pub(super) type Key = (Bytes, Bytes);
+pub(super) type EnvelopeKey = (Bytes, Bytes);
 
 /// What clients saw.
 #[derive(Debug, Default)]
@@ -20,7 +20,7 @@ pub(super) struct History {
     next_moment: Moment,
     pub(super) publishes: Vec<Publish>,
     /// The epochs of the published envelopes. An envelope that is not listed has the epoch 0.
-    pub(super) epochs: BTreeMap<Key, u64>,
+    pub(super) epochs: BTreeMap<EnvelopeKey, u64>,
     pub(super) attempts: Vec<Attempt>,
     pub(super) streams: Vec<Stream>,
     pub(super) subscriptions: Vec<Subscription>,
@@ -29,15 +29,15 @@ pub(super) struct History {
     /// The complete log of each topic, read at the end.
     pub(super) logs: Vec<(Bytes, Vec<EnvelopeMeta>)>,
     /// The topics after expiry and deletion, if this seed simulates that.
-    pub(super) swept: Option<Swept>,
+    pub(super) swept: Option<LogsAfterExpiry>,
     /// Descriptions of liveness failures.
-    pub(super) unended: Vec<String>,
+    pub(super) liveness_failures: Vec<String>,
     pub(super) notes: Vec<Note>,
 }
 
 /// The topics after deletion.
 #[derive(Debug)]
-pub(super) struct Swept {
+pub(super) struct LogsAfterExpiry {
     /// When they were read, in nanoseconds since the Unix epoch.
     pub(super) at_ns: u64,
     pub(super) logs: Vec<(Bytes, Vec<EnvelopeMeta>)>,
@@ -49,7 +49,7 @@ pub(super) struct Swept {
 #[derive(Debug, Default)]
 pub(super) struct Publish {
     /// The key of each envelope, in the order of the request.
-    pub(super) keys: Vec<Key>,
+    pub(super) keys: Vec<EnvelopeKey>,
     /// The publish expects the wrong Router instance, so it must store nothing.
     pub(super) is_misdirected: bool,
     pub(super) conditions: Vec<Condition>,
@@ -75,13 +75,13 @@ pub(super) struct Attempt {
     pub(super) invoked_ns: u64,
     pub(super) invoked: Moment,
     pub(super) returned: Option<Moment>,
-    pub(super) asked: Asked,
-    pub(super) came: Option<Came>,
+    pub(super) request: RecordedRequest,
+    pub(super) response: Option<RecordedResponse>,
 }
 
 /// A request.
 #[derive(Clone, Debug)]
-pub(super) enum Asked {
+pub(super) enum RecordedRequest {
     /// The number of the publish.
     Publish(usize),
     Query {
@@ -94,7 +94,7 @@ pub(super) enum Asked {
 
 /// A response.
 #[derive(Clone, Debug)]
-pub(super) enum Came {
+pub(super) enum RecordedResponse {
     Receipts(Vec<EnvelopeMeta>),
     Page {
         metas: Vec<EnvelopeMeta>,
@@ -127,7 +127,13 @@ impl History {
     }
 
     /// Records that a client sends a request. Returns the attempt's index.
-    pub(super) fn invoke(&mut self, client: usize, edge: usize, invoked_ns: u64, asked: Asked) -> usize {
+    pub(super) fn record_request(
+        &mut self,
+        client: usize,
+        edge: usize,
+        invoked_ns: u64,
+        request: RecordedRequest,
+    ) -> usize {
         let invoked = self.now();
         self.attempts.push(Attempt {
             client,
@@ -135,51 +141,51 @@ impl History {
             invoked_ns,
             invoked,
             returned: None,
-            asked,
-            came: None,
+            request,
+            response: None,
         });
         self.attempts.len() - 1
     }
 
     /// Records an attempt's response.
-    pub(super) fn conclude(&mut self, attempt: usize, came: Came) {
+    pub(super) fn record_response(&mut self, attempt: usize, response: RecordedResponse) {
         let now = self.now();
         let attempt = &mut self.attempts[attempt];
         attempt.returned = Some(now);
-        attempt.came = Some(came);
+        attempt.response = Some(response);
     }
 }
 
 /// The sequence id of an envelope; 0 when its metadata has none, which no check accepts.
-pub(super) fn id_of(meta: &EnvelopeMeta) -> u64 {
+pub(super) fn meta_id(meta: &EnvelopeMeta) -> u64 {
     meta.cursor.as_ref().map_or(0, |cursor| cursor.sequence_id)
 }
 
-pub(super) fn topic_of(meta: &EnvelopeMeta) -> Bytes {
+pub(super) fn meta_topic(meta: &EnvelopeMeta) -> Bytes {
     meta.topic
         .as_ref()
         .map(|topic| topic.topic.clone())
         .unwrap_or_default()
 }
 
-pub(super) fn key_of(meta: &EnvelopeMeta) -> Key {
+pub(super) fn envelope_key(meta: &EnvelopeMeta) -> EnvelopeKey {
     let hash = match meta.message_hash.as_ref().and_then(|hash| hash.hash.clone()) {
         Some(Hash::Sha256(hash)) => hash,
         None => Bytes::new(),
     };
-    (topic_of(meta), hash)
+    (meta_topic(meta), hash)
 }
 
 /// The first bytes of a topic or hash, enough to tell it from others in a report.
-pub(super) fn short(bytes: &[u8]) -> String {
+pub(super) fn short_hex(bytes: &[u8]) -> String {
     let shown = bytes.iter().take(5);
     shown.map(|byte| format!("{byte:02x}")).collect()
 }
 
-pub(super) fn list_ids(metas: &[EnvelopeMeta]) -> String {
+pub(super) fn format_ids(metas: &[EnvelopeMeta]) -> String {
     let shown = metas
         .iter()
-        .map(|meta| format!("{}:{}", short(&topic_of(meta)), id_of(meta)));
+        .map(|meta| format!("{}:{}", short_hex(&meta_topic(meta)), meta_id(meta)));
     shown.collect::<Vec<_>>().join(" ")
 }
 
@@ -193,29 +199,31 @@ impl fmt::Display for Attempt {
             self.client,
             self.edge
         )?;
-        match &self.asked {
-            Asked::Publish(number) => write!(out, "publishes #{number}")?,
-            Asked::Query { positions, limit } => {
+        match &self.request {
+            RecordedRequest::Publish(number) => write!(out, "publishes #{number}")?,
+            RecordedRequest::Query { positions, limit } => {
                 write!(out, "queries, limit {limit},")?;
                 for (topic, after) in positions {
-                    write!(out, " {}>{after}", short(topic))?;
+                    write!(out, " {}>{after}", short_hex(topic))?;
                 }
             }
-            Asked::Newest(topics) => write!(out, "asks the newest of {} topics", topics.len())?,
-            Asked::Status => write!(out, "asks the status")?,
+            RecordedRequest::Newest(topics) => write!(out, "asks the newest of {} topics", topics.len())?,
+            RecordedRequest::Status => write!(out, "asks the status")?,
         }
-        match &self.came {
+        match &self.response {
             None => write!(out, ": no answer"),
-            Some(Came::Receipts(metas) | Came::Newest(metas)) => write!(out, ": {}", list_ids(metas)),
-            Some(Came::Page { metas, has_more }) => {
-                let more = if *has_more { ", and more" } else { "" };
-                write!(out, ": {}{more}", list_ids(metas))
+            Some(RecordedResponse::Receipts(metas) | RecordedResponse::Newest(metas)) => {
+                write!(out, ": {}", format_ids(metas))
             }
-            Some(Came::Status {
+            Some(RecordedResponse::Page { metas, has_more }) => {
+                let more = if *has_more { ", and more" } else { "" };
+                write!(out, ": {}{more}", format_ids(metas))
+            }
+            Some(RecordedResponse::Status {
                 boundary,
                 last_allocated,
             }) => write!(out, ": boundary {boundary:?} of {last_allocated}"),
-            Some(Came::Failure(code, message)) => write!(out, ": {code}, {message}"),
+            Some(RecordedResponse::Failure(code, message)) => write!(out, ": {code}, {message}"),
         }
     }
 }
@@ -224,10 +232,10 @@ impl fmt::Display for Stream {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "stream of client {} over", self.client)?;
         for ((topic, after), target) in self.positions.iter().zip(&self.targets) {
-            write!(out, " {}>{after} to {target}", short(topic))?;
+            write!(out, " {}>{after} to {target}", short_hex(topic))?;
         }
         for (moment, metas) in &self.frames {
-            write!(out, "; [{moment}] {}", list_ids(metas))?;
+            write!(out, "; [{moment}] {}", format_ids(metas))?;
         }
         match self.ended {
             Some(code) => write!(out, "; ended {code}"),

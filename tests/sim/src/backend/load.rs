@@ -1,5 +1,5 @@
 //! Shows what a publish waits for when many shards share one Sequencer (decision 0004). Start at
-//! [`Load::run`].
+//! [`LoadOptions::run`].
 //!
 //! The real Worker, shards and Sequencer run in virtual time, without faults. Calls arrive as a Poisson
 //! process, whether or not the earlier ones are answered. Only the network, the disks and the Sequencer take
@@ -41,7 +41,7 @@ const DAY_NS: u64 = 86_400 * SECOND_NS;
 
 /// The assumptions of a run. The defaults are those of decision 0004.
 #[derive(Clone, Debug, clap::Parser)]
-pub struct Load {
+pub struct LoadOptions {
     /// The numbers of users. Each gets a run, at the peak of its day.
     #[arg(long, value_delimiter = ',', default_value = "1000,200000,1000000")]
     users: Vec<NonZeroU32>,
@@ -65,13 +65,13 @@ pub struct Load {
     seed: u64,
 }
 
-impl Load {
+impl LoadOptions {
     /// Runs once for each number of users.
-    pub fn run(&self) -> impl Iterator<Item = Figures> {
+    pub fn run(&self) -> impl Iterator<Item = LoadReport> {
         self.users.iter().map(|users| self.run_with(users.get()))
     }
 
-    fn run_with(&self, users: u32) -> Figures {
+    fn run_with(&self, users: u32) -> LoadReport {
         let configuration = Configuration {
             shard_count: self.shards,
             ..Configuration::default()
@@ -84,18 +84,18 @@ impl Load {
         let traffic = Traffic::start(&world, users, self.starts);
         let count = self.publishes.get();
 
-        traffic.take_answers(count / 2);
-        speeds.take_served();
-        let began_ns = world.executor.now_ns();
-        let mut answers = traffic.take_answers(count);
-        let served = speeds.take_served();
-        let seconds = (world.executor.now_ns() - began_ns) as f64 / SECOND_NS as f64;
+        traffic.collect_timed_calls(count / 2);
+        speeds.take_totals();
+        let started_ns = world.executor.now_ns();
+        let mut timed_calls = traffic.collect_timed_calls(count);
+        let served = speeds.take_totals();
+        let seconds = (world.executor.now_ns() - started_ns) as f64 / SECOND_NS as f64;
         world.clear();
 
-        answers.sort_by_key(|answer| answer.wait_ns);
+        timed_calls.sort_by_key(|timed_call| timed_call.wait_ns);
         let in_ms = |nanoseconds: u64| nanoseconds as f64 / MILLI_NS as f64;
-        let percentile_ms = |percent: usize| in_ms(answers[(count - 1) * percent / 100].wait_ns);
-        Figures {
+        let percentile_ms = |percent: usize| in_ms(timed_calls[(count - 1) * percent / 100].wait_ns);
+        LoadReport {
             users,
             publish_rate: count as f64 / seconds,
             sequencer_rate: served.calls as f64 / seconds,
@@ -104,13 +104,16 @@ impl Load {
             median_ms: percentile_ms(50),
             p99_ms: percentile_ms(99),
             longest_ms: percentile_ms(100),
-            failures: answers.iter().filter(|answer| !answer.is_success).count(),
+            failures: timed_calls
+                .iter()
+                .filter(|timed_call| !timed_call.is_success)
+                .count(),
         }
     }
 }
 
 /// How a call ended, and its time in the Worker.
-struct Answer {
+struct TimedCall {
     wait_ns: u64,
     is_success: bool,
 }
@@ -121,7 +124,7 @@ struct Traffic {
     backend: Backend<Worker>,
     users: u64,
     /// Of publishes only.
-    answers: RefCell<Vec<Answer>>,
+    timed_calls: RefCell<Vec<TimedCall>>,
 }
 
 impl Traffic {
@@ -130,7 +133,7 @@ impl Traffic {
             world: Rc::clone(world),
             backend: Backend::new(Worker::new(world, Rc::default()), world.configuration()),
             users: users.into(),
-            answers: RefCell::default(),
+            timed_calls: RefCell::default(),
         });
         let calls_a_day = PUBLISHES_A_DAY + CALLS_A_START * u64::from(starts);
         world.executor.spawn(Rc::clone(&traffic).generate(calls_a_day));
@@ -138,12 +141,12 @@ impl Traffic {
     }
 
     /// Runs until `count` more publishes are answered. Each has a deadline, so this also ends in an overload.
-    fn take_answers(&self, count: usize) -> Vec<Answer> {
+    fn collect_timed_calls(&self, count: usize) -> Vec<TimedCall> {
         let World { executor, random, .. } = &*self.world;
         executor.run(random, u64::MAX, u64::MAX, || {
-            self.answers.borrow().len() == count
+            self.timed_calls.borrow().len() == count
         });
-        self.answers.take()
+        self.timed_calls.take()
     }
 
     async fn generate(self: Rc<Self>, calls_a_day: u64) {
@@ -171,18 +174,18 @@ impl Traffic {
         let request = PublishRequest {
             envelopes: vec![Destination::Group(group).envelope(0, false)],
         };
-        let answer = self.call(Publish::PATH, request.encode_to_vec()).await;
-        self.answers.borrow_mut().push(answer);
+        let timed_call = self.call(Publish::PATH, request.encode_to_vec()).await;
+        self.timed_calls.borrow_mut().push(timed_call);
     }
 
-    async fn call(&self, path: &str, request: Vec<u8>) -> Answer {
+    async fn call(&self, path: &str, request: Vec<u8>) -> TimedCall {
         let user = CallerId::api_key(&self.world.random.between(1, self.users).to_string());
-        let context = CallContext::of(Caller::with_account(user, None));
-        let began_ns = self.world.executor.now_ns();
+        let context = CallContext::for_caller(Caller::with_account(user, None));
+        let started_ns = self.world.executor.now_ns();
         let length = request.len();
         let reply = self.backend.unary(path, request.into(), length, &context).await;
-        Answer {
-            wait_ns: self.world.executor.now_ns() - began_ns,
+        TimedCall {
+            wait_ns: self.world.executor.now_ns() - started_ns,
             is_success: reply.result.is_ok(),
         }
     }
@@ -190,7 +193,7 @@ impl Traffic {
 
 /// The result of one run, in virtual time. It displays as a row of a Markdown table.
 #[derive(Clone, Copy, Debug)]
-pub struct Figures {
+pub struct LoadReport {
     /// The number of users.
     pub users: u32,
     /// The publishes answered in a second.
@@ -211,13 +214,13 @@ pub struct Figures {
     pub failures: usize,
 }
 
-impl Figures {
+impl LoadReport {
     /// The head of the table.
     pub const HEAD: &str = "| users | publishes/s | calls/s to the Sequencer | publishes in a batch | \
         a batch at the Sequencer | a publish: median | p99 | longest | failed |\n|---|---|---|---|---|---|---|---|---|";
 }
 
-impl fmt::Display for Figures {
+impl fmt::Display for LoadReport {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             out,

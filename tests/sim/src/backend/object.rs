@@ -20,9 +20,9 @@ use super::{
     bugs::Bug,
     cancellation::CancellationToken,
     faults::Fault,
-    machine::Machine,
+    object_run::{ObjectRun, WorkKind},
+    object_runtime::ObjectRuntime,
     pipe::Pipe,
-    run::{Run, Work},
     storage::Disk,
     world::{MILLI_NS, World},
 };
@@ -30,7 +30,7 @@ use super::{
 pub(super) struct Object {
     pub(super) name: ObjectName,
     pub(super) disk: Rc<Disk>,
-    pub(super) run: RefCell<Option<Rc<Run>>>,
+    pub(super) run: RefCell<Option<Rc<ObjectRun>>>,
     pub(super) sockets: RefCell<BTreeMap<SocketId, Rc<Pipe>>>,
     /// How far this object's clock is from the true one.
     pub(super) clock_offset_ns: Cell<i64>,
@@ -64,14 +64,14 @@ impl Object {
     ) -> oneshot::Receiver<Vec<u8>> {
         let (sender, receiver) = oneshot::channel();
         let method = method.to_owned();
-        let run = self.open(world);
+        let run = self.current_or_new_run(world);
         let gate = Rc::clone(&run);
         let gate_world = Rc::clone(world);
-        self.start(world, &run, Work::Request, async move {
+        self.spawn_work(world, &run, WorkKind::Request, async move {
             let Some(host) = gate.program() else { return };
-            let answer = host.call(&method, request.into()).await.encode();
-            if gate.pass_gate(&gate_world).await.is_ok() {
-                let _ = sender.send(answer);
+            let response = host.call(&method, request.into()).await.encode();
+            if gate.wait_for_output_gate(&gate_world).await.is_ok() {
+                let _ = sender.send(response);
             }
         });
         receiver
@@ -81,20 +81,20 @@ impl Object {
     pub(super) fn spawn(
         self: &Rc<Self>,
         world: &Rc<World>,
-        run: &Rc<Run>,
+        run: &Rc<ObjectRun>,
         work: impl Future<Output = ()> + 'static,
     ) {
-        self.start(world, run, Work::Task, work);
+        self.spawn_work(world, run, WorkKind::Task, work);
     }
 
-    fn start(
+    fn spawn_work(
         self: &Rc<Self>,
         world: &Rc<World>,
-        run: &Rc<Run>,
-        kind: Work,
+        run: &Rc<ObjectRun>,
+        kind: WorkKind,
         work: impl Future<Output = ()> + 'static,
     ) {
-        let guarded = self.guard(world, run, kind, work);
+        let guarded = self.with_crash_points(world, run, kind, work);
         world.executor.spawn(async move {
             guarded.await;
         });
@@ -102,25 +102,27 @@ impl Object {
 
     /// Wraps a run's work so that the object may crash at each await. The result is `None` if the run ends
     /// first.
-    pub(super) fn guard<T: 'static>(
+    pub(super) fn with_crash_points<T: 'static>(
         self: &Rc<Self>,
         world: &Rc<World>,
-        run: &Rc<Run>,
-        kind: Work,
+        run: &Rc<ObjectRun>,
+        kind: WorkKind,
         work: impl Future<Output = T> + 'static,
     ) -> impl Future<Output = Option<T>> + 'static {
         let object = Rc::clone(self);
         let world = Rc::clone(world);
         let run = Rc::clone(run);
-        let busy = run.begin(kind);
+        let busy = run.start_work(kind);
         let mut work = Box::pin(work);
         let mut is_registered = false;
         async move {
             let _busy = busy;
             poll_fn(move |context| {
-                if !run.cancellation.is_cancelled() && object.is_current(&run) && world.strikes(Fault::Crash)
+                if !run.cancellation.is_cancelled()
+                    && object.is_current(&run)
+                    && world.should_inject(Fault::Crash)
                 {
-                    object.break_down(&world);
+                    object.crash(&world);
                 }
                 if run.cancellation.is_cancelled() {
                     return Poll::Ready(None);
@@ -129,14 +131,14 @@ impl Object {
                     run.cancellation.register(context.waker());
                 }
                 let polled = Pin::new(&mut work).poll(context).map(Some);
-                object.flush_soon(&world, &run);
+                object.schedule_flush(&world, &run);
                 polled
             })
             .await
         }
     }
 
-    pub(super) fn is_current(&self, run: &Rc<Run>) -> bool {
+    pub(super) fn is_current(&self, run: &Rc<ObjectRun>) -> bool {
         self.run
             .borrow()
             .as_ref()
@@ -144,8 +146,8 @@ impl Object {
     }
 
     /// Makes the pending writes durable after a delay.
-    fn flush_soon(self: &Rc<Self>, world: &Rc<World>, run: &Rc<Run>) {
-        if run.view.durable() == run.view.written() || run.is_flushing.replace(true) {
+    fn schedule_flush(self: &Rc<Self>, world: &Rc<World>, run: &Rc<ObjectRun>) {
+        if run.view.durable_count() == run.view.written_count() || run.is_flushing.replace(true) {
             return;
         }
         let object = Rc::clone(self);
@@ -172,22 +174,22 @@ impl Object {
                 run.end();
                 return;
             }
-            object.arm(&world);
+            object.schedule_alarm(&world);
             run.waiting.take().iter().for_each(Waker::wake_by_ref);
-            object.open_gate(&world, &run);
+            object.flush_output_gate(&world, &run);
         });
     }
 
     /// Returns the current run, starting one if necessary.
-    pub(super) fn open(self: &Rc<Self>, world: &Rc<World>) -> Rc<Run> {
+    pub(super) fn current_or_new_run(self: &Rc<Self>, world: &Rc<World>) -> Rc<ObjectRun> {
         if let Some(run) = self.run.borrow().clone() {
             return run;
         }
         let steps = Rc::downgrade(world);
-        let view = self.disk.begin_run(Rc::new(move || {
+        let view = self.disk.start_run(Rc::new(move || {
             steps.upgrade().map_or(0, |world| world.executor.steps())
         }));
-        let run = Rc::new(Run {
+        let run = Rc::new(ObjectRun {
             program: RefCell::new(None),
             view,
             cancellation: CancellationToken::default(),
@@ -197,7 +199,7 @@ impl Object {
             waiting: RefCell::default(),
             gated: RefCell::default(),
         });
-        let machine = Machine::new(Rc::clone(world), Rc::clone(self), Rc::clone(&run));
+        let machine = ObjectRuntime::new(Rc::clone(world), Rc::clone(self), Rc::clone(&run));
         // The simulated Registry answers every call with its request.
         let host = Host::new(machine, self.name, world.configuration(), |_| {
             Ok(Rc::new(|_, request| Ok(request.into())))
@@ -206,23 +208,23 @@ impl Object {
         let _ = host.open();
         *run.program.borrow_mut() = Some(Rc::new(host));
         *self.run.borrow_mut() = Some(Rc::clone(&run));
-        self.flush_soon(world, &run);
+        self.schedule_flush(world, &run);
         run
     }
 
     /// Crashes the object, which loses its memory and its non-durable writes. Its streams close, but may
     /// survive if no request was running (docs/decisions/0001-worker-build.md).
-    pub(super) fn break_down(self: &Rc<Self>, world: &Rc<World>) {
+    pub(super) fn crash(self: &Rc<Self>, world: &Rc<World>) {
         let Some(run) = self.run.borrow_mut().take() else {
             return;
         };
-        let torn = world.has(Bug::TornTransactions);
+        let torn = world.has_bug(Bug::TornTransactions);
         if torn || world.random.chance(300) {
             run.view.flush_some(|bound| world.random.below(bound), torn);
-            self.arm(world);
+            self.schedule_alarm(world);
         }
         let keeps_streams = run.requests.get() == 0 && world.random.chance(500);
-        world.note(format!("{:?} breaks", self.name));
+        world.add_note(format!("{:?} breaks", self.name));
         run.end();
         if !keeps_streams {
             self.close_sockets();
@@ -232,27 +234,28 @@ impl Object {
     /// Hibernates the object if it is idle. Returns whether it did.
     pub(super) fn hibernate(&self, world: &World) -> bool {
         let run = self.run.borrow().clone();
-        let Some(run) = run.filter(|run| run.busy.get() == 0 && run.view.durable() == run.view.written())
+        let Some(run) =
+            run.filter(|run| run.busy.get() == 0 && run.view.durable_count() == run.view.written_count())
         else {
             return false;
         };
-        world.note(format!("{:?} sleeps", self.name));
+        world.add_note(format!("{:?} sleeps", self.name));
         *self.run.borrow_mut() = None;
         run.end();
         true
     }
 
     /// Starts a new run. The old run continues for a while, but cannot make writes durable.
-    pub(super) fn succeed(self: &Rc<Self>, world: &Rc<World>) {
+    pub(super) fn replace_run(self: &Rc<Self>, world: &Rc<World>) {
         let Some(run) = self.run.borrow_mut().take() else {
             return;
         };
-        world.note(format!("{:?} is succeeded", self.name));
+        world.add_note(format!("{:?} is succeeded", self.name));
         self.close_sockets();
         run.view.detach();
         let lasts_ms = world.random.between(0, 5_000);
         let ending = Rc::clone(world);
-        self.open(world);
+        self.current_or_new_run(world);
         world.executor.spawn(async move {
             ending.sleep_ms(lasts_ms).await;
             run.end();

@@ -12,7 +12,7 @@ use conclave_proto::conclave::internal::v1::{ToShard, to_shard};
 use conclave_topiclog::platform::SocketId;
 use prost::Message as _;
 
-use super::{faults::Fault, object::Object, planted, script::Fate, world::World};
+use super::{fault_script::MessageFate, faults::Fault, object::Object, planted_bugs, world::World};
 
 /// Both directions of one stream.
 #[derive(Default)]
@@ -23,7 +23,7 @@ pub(super) struct Pipe {
     pub(super) arrived: RefCell<VecDeque<Vec<u8>>>,
     to_shard: RefCell<VecDeque<Vec<u8>>>,
     overtaken: RefCell<Option<Vec<u8>>>,
-    filter: planted::StreamFilter,
+    filter: planted_bugs::StreamFilter,
     is_carrying: Cell<bool>,
     is_delivering: Cell<bool>,
     pub(super) attachment: RefCell<Option<Vec<u8>>>,
@@ -42,11 +42,11 @@ impl Pipe {
     }
 
     pub(super) fn send_to_worker(self: &Rc<Self>, world: &Rc<World>, message: Vec<u8>) {
-        let Some(message) = self.filter.pass(world, message) else {
+        let Some(message) = self.filter.filter_message(world, message) else {
             return;
         };
         let overtaken = self.overtaken.borrow_mut().take();
-        let fate = if world.strikes(Fault::Stream) {
+        let fate = if world.should_inject(Fault::Stream) {
             match world.random.below(8) {
                 // A socket is reliable until it breaks. Only pushes are dropped, repeated or reordered,
                 // because a session must treat them as hints (docs/decisions/0012-streams-on-the-wire.md).
@@ -54,19 +54,19 @@ impl Pipe {
                     self.close();
                     return;
                 }
-                1 | 2 if planted::is_push(&message) => Fate::Drop,
-                3 | 4 if planted::is_push(&message) => Fate::Duplicate,
-                5 | 6 if planted::is_push(&message) => Fate::Overtake,
-                _ => Fate::Deliver,
+                1 | 2 if planted_bugs::is_push(&message) => MessageFate::Drop,
+                3 | 4 if planted_bugs::is_push(&message) => MessageFate::Duplicate,
+                5 | 6 if planted_bugs::is_push(&message) => MessageFate::Overtake,
+                _ => MessageFate::Deliver,
             }
         } else {
             world.script.fate_of_message(&message)
         };
         match fate {
-            Fate::Deliver => self.sent.borrow_mut().push_back(message),
-            Fate::Drop => {}
-            Fate::Duplicate => self.sent.borrow_mut().extend([message.clone(), message]),
-            Fate::Overtake => *self.overtaken.borrow_mut() = Some(message),
+            MessageFate::Deliver => self.sent.borrow_mut().push_back(message),
+            MessageFate::Drop => {}
+            MessageFate::Duplicate => self.sent.borrow_mut().extend([message.clone(), message]),
+            MessageFate::Overtake => *self.overtaken.borrow_mut() = Some(message),
         }
         self.sent.borrow_mut().extend(overtaken);
         if self.is_carrying.replace(true) {
@@ -76,7 +76,7 @@ impl Pipe {
         let carrier = Rc::clone(world);
         world.executor.spawn(async move {
             loop {
-                carrier.travel().await;
+                carrier.wait_for_network().await;
                 let Some(message) = pipe.sent.borrow_mut().pop_front() else {
                     break;
                 };
@@ -104,7 +104,7 @@ impl Pipe {
         let object = Rc::clone(object);
         world.executor.spawn(async move {
             loop {
-                carrier.travel().await;
+                carrier.wait_for_network().await;
                 let Some(message) = pipe.to_shard.borrow_mut().pop_front() else {
                     break;
                 };

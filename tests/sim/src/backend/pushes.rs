@@ -34,8 +34,8 @@ use super::{
     edge::Edge,
     envelopes::Destination,
     faults::{LIKELY, Rates},
-    history::{History, id_of},
-    receivers::Arrival,
+    history::{History, meta_id},
+    receivers::ReceivedRequest,
     simulation::{Options, QUIET_MS, STEPS_MAX, stop_faults},
     workload::Plan,
     world::{MILLI_NS, World},
@@ -56,7 +56,7 @@ const FAULTS_MS: u64 = QUIET_MS + 40_000;
 const SEED_MS_MAX: u64 = 20 * QUIET_MS;
 
 /// One subscription. The ids are the topic's head before it was asked for, and after it was confirmed.
-struct Promise {
+struct TrackedSubscription {
     subscriber: usize,
     destination: Destination,
     include_commits: bool,
@@ -68,30 +68,31 @@ struct Promise {
 #[derive(Clone)]
 struct Subscriber {
     client: Client,
-    promises: Rc<RefCell<Vec<Promise>>>,
+    subscriptions: Rc<RefCell<Vec<TrackedSubscription>>>,
 }
 
-fn url_of(subscriber: usize) -> String {
+fn webhook_url(subscriber: usize) -> String {
     // Two subscribers share each host.
     format!("https://host-{}.example.org/{subscriber}/", subscriber / 2)
 }
 
 impl Subscriber {
     /// Subscribes to one more topic in each half of the seed.
-    async fn stay(&self) {
+    async fn keep_subscribing(&self) {
         let first = self.client.world.random.below(DESTINATIONS.len());
         self.register("first").await;
-        self.add(DESTINATIONS[first]).await;
+        self.subscribe(DESTINATIONS[first]).await;
         self.wait(QUIET_MS).await;
-        self.add(DESTINATIONS[(first + 1) % DESTINATIONS.len()]).await;
+        self.subscribe(DESTINATIONS[(first + 1) % DESTINATIONS.len()])
+            .await;
     }
 
     /// Leaves a topic, which its shard then ceases to watch while others subscribe to it.
-    async fn leave(&self) {
+    async fn subscribe_and_leave(&self) {
         let world = &self.client.world;
         let destination = *world.random.pick(&DESTINATIONS);
         self.register("first").await;
-        self.add(destination).await;
+        self.subscribe(destination).await;
         self.wait(QUIET_MS).await;
         self.set_heads_after(None);
         self.update(Vec::new(), vec![destination.topic()]).await;
@@ -99,15 +100,17 @@ impl Subscriber {
     }
 
     /// Registers another URL while the old one is answering that it is gone.
-    async fn move_away(&self) {
+    async fn change_url(&self) {
         let world = &self.client.world;
         let destination = *world.random.pick(&DESTINATIONS);
         self.register("old").await;
-        self.add(destination).await;
+        self.subscribe(destination).await;
         self.wait(QUIET_MS).await;
         self.set_heads_after(None);
-        let old = format!("{}old", url_of(self.client.index));
-        world.receivers.answer(&old, 410, world.random.between(0, 5_000));
+        let old = format!("{}old", webhook_url(self.client.index));
+        world
+            .receivers
+            .set_response(&old, 410, world.random.between(0, 5_000));
         self.wait(0).await;
         if self.register("new").await.topic_count > 0 {
             self.set_heads_after(Some(self.head(destination).await));
@@ -124,7 +127,7 @@ impl Subscriber {
             recipient_id: self.id(),
             recipient_secret: self.id(),
             delivery: Some(Delivery::Http(HttpDelivery {
-                url: format!("{}{path}", url_of(self.client.index)),
+                url: format!("{}{path}", webhook_url(self.client.index)),
                 signing_key: self.id(),
             })),
         };
@@ -133,7 +136,7 @@ impl Subscriber {
             .expect("a registration succeeds")
     }
 
-    async fn add(&self, destination: Destination) {
+    async fn subscribe(&self, destination: Destination) {
         let head_before = self.head(destination).await;
         let include_commits = self.client.world.random.chance(500);
         let add = Subscription {
@@ -143,7 +146,7 @@ impl Subscriber {
         };
         self.update(vec![add], Vec::new()).await;
         let head_after = Some(self.head(destination).await);
-        self.promises.borrow_mut().push(Promise {
+        self.subscriptions.borrow_mut().push(TrackedSubscription {
             subscriber: self.client.index,
             destination,
             include_commits,
@@ -168,15 +171,18 @@ impl Subscriber {
     }
 
     fn set_heads_after(&self, head: Option<u64>) {
-        let mut promises = self.promises.borrow_mut();
-        let own = promises
+        let mut subscriptions = self.subscriptions.borrow_mut();
+        let own = subscriptions
             .iter_mut()
             .filter(|promise| promise.subscriber == self.client.index);
         own.for_each(|promise| promise.head_after = head);
     }
 
     async fn head(&self, destination: Destination) -> u64 {
-        log_of(&self.client, destination).await.last().map_or(0, id_of)
+        read_log(&self.client, destination)
+            .await
+            .last()
+            .map_or(0, meta_id)
     }
 
     fn id(&self) -> Bytes {
@@ -191,22 +197,22 @@ impl Subscriber {
         loop {
             let edge = client.world.random.below(client.edges.len());
             let message = request.encode_to_vec().into();
-            let answer = client.send(edge, R::PATH, message, client.context()).await;
-            client.world.note(format!(
+            let result = client.send(edge, R::PATH, message, client.context()).await;
+            client.world.add_note(format!(
                 "{} of {}: {:?}",
                 R::PATH,
                 client.index,
-                answer.as_ref().map(drop)
+                result.as_ref().map(drop)
             ));
-            match answer {
+            match result {
                 Err(status) if may_retry(&status) => client.back_off().await,
-                answer => return Ok(RecipientState::decode(&answer?[..]).expect("a response decodes")),
+                result => return Ok(RecipientState::decode(&result?[..]).expect("a response decodes")),
             }
         }
     }
 }
 
-async fn log_of(client: &Client, destination: Destination) -> Vec<EnvelopeMeta> {
+async fn read_log(client: &Client, destination: Destination) -> Vec<EnvelopeMeta> {
     client.read_to_end(vec![(destination.topic(), 0)], 100).await
 }
 
@@ -227,23 +233,25 @@ async fn publish(client: &Client, plan: &Plan) {
 }
 
 /// Runs the clients, waits until all is quiet, and checks the attempts.
-async fn scenario(client: impl Fn(usize) -> Client) -> Vec<Violation> {
+async fn run_scenario(client: impl Fn(usize) -> Client) -> Vec<Violation> {
     let publishers = [client(10), client(11)];
-    let promises = Rc::default();
+    let subscriptions = Rc::default();
     let world = &publishers[0].world;
-    let plan = Plan::draw(&world.random, None);
+    let plan = Plan::generate(&world.random, None);
     let stories = (0..2 + world.random.below(4)).map(async |index| {
         let subscriber = Subscriber {
             client: client(index),
-            promises: Rc::clone(&promises),
+            subscriptions: Rc::clone(&subscriptions),
         };
         // Some hosts are slow or failing. That must not cost anybody an attempt.
         let (status, after_ms) = *world.random.pick(&[(200, 0), (200, 0), (200, 700), (503, 0)]);
-        world.receivers.answer(&url_of(index), status, after_ms);
+        world
+            .receivers
+            .set_response(&webhook_url(index), status, after_ms);
         match world.random.below(3) {
-            0 => subscriber.stay().await,
-            1 => subscriber.leave().await,
-            _ => subscriber.move_away().await,
+            0 => subscriber.keep_subscribing().await,
+            1 => subscriber.subscribe_and_leave().await,
+            _ => subscriber.change_url().await,
         }
     });
     join(
@@ -262,8 +270,8 @@ async fn scenario(client: impl Fn(usize) -> Client) -> Vec<Violation> {
     world.sleep_ms(QUIET_MS).await;
     let mut violations = Vec::new();
     for destination in DESTINATIONS {
-        let log = log_of(&publishers[0], destination).await;
-        violations.extend(check(world, destination, &log, &promises.borrow()));
+        let log = read_log(&publishers[0], destination).await;
+        violations.extend(check(world, destination, &log, &subscriptions.borrow()));
     }
     violations
 }
@@ -272,17 +280,17 @@ fn check(
     world: &World,
     destination: Destination,
     log: &[EnvelopeMeta],
-    promises: &[Promise],
+    subscriptions: &[TrackedSubscription],
 ) -> Vec<Violation> {
     let mut violations = Vec::new();
-    for subscriber in BTreeSet::from_iter(promises.iter().map(|promise| promise.subscriber)) {
-        let arrivals = world.receivers.arrivals(&url_of(subscriber));
-        let attempted = BTreeSet::from_iter(arrivals.iter().filter_map(Arrival::sequence_id));
-        let promise = promises
+    for subscriber in BTreeSet::from_iter(subscriptions.iter().map(|promise| promise.subscriber)) {
+        let arrivals = world.receivers.arrivals(&webhook_url(subscriber));
+        let attempted = BTreeSet::from_iter(arrivals.iter().filter_map(ReceivedRequest::sequence_id));
+        let promise = subscriptions
             .iter()
             .find(|promise| (promise.subscriber, promise.destination) == (subscriber, destination));
         for meta in log {
-            let id = id_of(meta);
+            let id = meta_id(meta);
             let promise = promise.filter(|promise| promise.include_commits || !meta.is_commit_or_proposal);
             let may = promise.is_some_and(|promise| id > promise.head_before);
             let must = promise
@@ -311,7 +319,7 @@ pub(super) fn run(seed: u64, options: &Options) -> Outcome {
     };
     configuration.push.webhook_domains = "*.example.org".parse().expect("a domain");
     configuration.push.max_attempts = *random.pick(&[1, 1, 3]);
-    let rates = Rates::draw(&options.faults, LIKELY, &random);
+    let rates = Rates::generate(&options.faults, LIKELY, &random);
     let world = World::new(configuration, rates, random, options.bug);
     let edges: Rc<Vec<Edge>> = Rc::new((0..3).map(|_| Edge::new(&world)).collect());
     let history = Rc::new(RefCell::new(History::default()));
@@ -329,7 +337,7 @@ pub(super) fn run(seed: u64, options: &Options) -> Outcome {
     executor.spawn(chaos::run(Rc::clone(&world), Rc::clone(&edges)));
     executor.spawn(async move {
         slot.set(Some(
-            scenario(|index| Client {
+            run_scenario(|index| Client {
                 index,
                 ..first.clone()
             })

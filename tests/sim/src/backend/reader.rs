@@ -15,22 +15,22 @@ use conclave_topiclog::CallContext;
 use prost::Message as _;
 
 use super::{
-    client::{Client, meta_of, to_query},
+    client::{Client, stored_meta, to_query},
     faults::Fault,
-    history::{History, Stream, id_of, topic_of},
+    history::{History, Stream, meta_id, meta_topic},
 };
 
 /// Reads for as long as the simulation runs.
 pub(super) async fn run(client: Client, topics: Vec<Bytes>) {
     let mut positions: Vec<(Bytes, u64)> = topics.into_iter().map(|topic| (topic, 0)).collect();
     loop {
-        let status = read_one(&client, &mut positions).await;
+        let status = read_stream(&client, &mut positions).await;
         if !matches!(
             status.code,
             Code::Ok | Code::Unavailable | Code::ResourceExhausted | Code::DeadlineExceeded
         ) {
             let text = format!("a stream ended with {status}");
-            client.history.borrow_mut().unended.push(text);
+            client.history.borrow_mut().liveness_failures.push(text);
             return;
         }
         client.back_off().await;
@@ -38,7 +38,7 @@ pub(super) async fn run(client: Client, topics: Vec<Bytes>) {
 }
 
 /// Reads one stream to its end, advancing `positions`.
-async fn read_one(client: &Client, positions: &mut [(Bytes, u64)]) -> Status {
+async fn read_stream(client: &Client, positions: &mut [(Bytes, u64)]) -> Status {
     let world = Rc::clone(&client.world);
     let edge = world.random.below(client.edges.len());
     let (cancellation, backend) = client.edges[edge].current();
@@ -47,7 +47,7 @@ async fn read_one(client: &Client, positions: &mut [(Bytes, u64)]) -> Status {
     };
     let message: Bytes = request.encode_to_vec().into();
     let context = CallContext::operator();
-    world.travel().await;
+    world.wait_for_network().await;
     let opening = backend.stream(SubscribeStatic::PATH, message.clone(), message.len(), &context);
     let mut session = match cancellation.clone().run_until_cancelled(opening).await {
         None => return Status::unavailable("the Worker was lost"),
@@ -74,8 +74,8 @@ async fn read_one(client: &Client, positions: &mut [(Bytes, u64)]) -> Status {
             Some(Some(Ok(frame))) => frame,
         };
         let frame = SubscribeStaticResponse::decode(&frame[..]).expect("a frame decodes");
-        record(&mut client.history.borrow_mut(), stream, frame, positions);
-        if world.strikes(Fault::Edge) {
+        record_frame(&mut client.history.borrow_mut(), stream, frame, positions);
+        if world.should_inject(Fault::Edge) {
             break Status::new(Code::Ok, "the client leaves");
         }
         if world.random.chance(100) {
@@ -89,7 +89,7 @@ async fn read_one(client: &Client, positions: &mut [(Bytes, u64)]) -> Status {
 }
 
 /// Records a frame and advances `positions`.
-fn record(
+fn record_frame(
     history: &mut History,
     stream: usize,
     frame: SubscribeStaticResponse,
@@ -105,9 +105,12 @@ fn record(
                 .collect();
         }
         Some(Response::Messages(messages)) => {
-            let metas: Vec<_> = messages.envelopes.iter().map(meta_of).collect();
+            let metas: Vec<_> = messages.envelopes.iter().map(stored_meta).collect();
             for (topic, after) in positions.iter_mut() {
-                let ids = metas.iter().filter(|meta| topic_of(meta) == *topic).map(id_of);
+                let ids = metas
+                    .iter()
+                    .filter(|meta| meta_topic(meta) == *topic)
+                    .map(meta_id);
                 *after = ids.max().unwrap_or(*after);
             }
             history.streams[stream].frames.push((moment, metas));

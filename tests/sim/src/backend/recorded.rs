@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::{
     checkers,
-    history::{self, Asked, Attempt, Came, History, Moment},
+    history::{self, Attempt, History, Moment, RecordedRequest, RecordedResponse},
 };
 use crate::report::Violation;
 
@@ -106,21 +106,26 @@ impl From<Recording> for History {
     fn from(recording: Recording) -> Self {
         let mut history = Self::default();
         // A recording names no client, Worker or time. Only reports use them.
-        let mut add_attempt = |invoked, returned, asked, came| {
+        let mut add_attempt = |invoked, returned, request, response| {
             history.attempts.push(Attempt {
                 client: 0,
                 edge: 0,
                 invoked_ns: 0,
                 invoked,
                 returned,
-                asked,
-                came,
+                request,
+                response,
             });
         };
         for (number, publish) in recording.publishes.into_iter().enumerate() {
             for attempt in publish.attempts {
-                let came = attempt.metas.map(metas).map(Came::Receipts);
-                add_attempt(attempt.invoked, attempt.returned, Asked::Publish(number), came);
+                let came = attempt.metas.map(metas).map(RecordedResponse::Receipts);
+                add_attempt(
+                    attempt.invoked,
+                    attempt.returned,
+                    RecordedRequest::Publish(number),
+                    came,
+                );
             }
             let keys = publish.keys.into_iter();
             history.publishes.push(history::Publish {
@@ -129,22 +134,27 @@ impl From<Recording> for History {
             });
         }
         for query in recording.queries {
-            let asked = Asked::Query {
+            let asked = RecordedRequest::Query {
                 positions: positions(query.positions),
                 limit: query.limit,
             };
-            let came = Came::Page {
+            let came = RecordedResponse::Page {
                 metas: metas(query.metas),
                 has_more: query.has_more,
             };
             add_attempt(query.invoked, Some(query.returned), asked, Some(came));
         }
         for status in recording.statuses {
-            let came = Came::Status {
+            let came = RecordedResponse::Status {
                 boundary: status.boundary,
                 last_allocated: status.last_allocated,
             };
-            add_attempt(status.invoked, Some(status.returned), Asked::Status, Some(came));
+            add_attempt(
+                status.invoked,
+                Some(status.returned),
+                RecordedRequest::Status,
+                Some(came),
+            );
         }
         for stream in recording.streams {
             let frames = stream.frames.into_iter();

@@ -2,7 +2,7 @@
 //! places. In half of the reshards, the command is not run again once the pause has begun, unless the
 //! deployment gives up.
 //!
-//! The usual checkers notice a lost, repeated or reordered envelope, and [`shares`] checks the disks.
+//! The usual checkers notice a lost, repeated or reordered envelope, and [`reshard_checks`] checks the disks.
 
 use std::{cell::Cell, rc::Rc};
 
@@ -14,7 +14,7 @@ use super::{
     client::Client,
     edge::Edge,
     envelopes::Destination,
-    shares,
+    reshard_checks,
     workload::{self, Plan},
     world::World,
 };
@@ -55,8 +55,8 @@ pub(super) async fn run(client: Client, plan: Rc<Plan>) {
     client
         .history
         .borrow_mut()
-        .unended
-        .extend(shares::flaws(world, count));
+        .liveness_failures
+        .extend(reshard_checks::find_misplaced_rows(world, count));
 }
 
 /// Makes rows vanish, and return under new ids. It has its own topics and history, because the checkers
@@ -67,14 +67,14 @@ async fn delete_and_publish_again(client: &Client, is_done: &Cell<bool>) {
         ..client.clone()
     };
     let world = &client.world;
-    let plan = Plan::draw(&client.world.random, None);
+    let plan = Plan::generate(&client.world.random, None);
     for _ in (0..OPERATIONS_MAX).take_while(|_| !is_done.get()) {
         world.sleep_ms(world.random.between(0, 2_000)).await;
         let group = Destination::Group([world.random.below(3) as u8; 16]);
         if world.random.chance(400) {
             let fields = json!({ "topic": hex::encode(group.topic()) });
             let command = Command::parse("delete-topic", &fields.into()).expect("a command");
-            send(world, &client.edges, command).await;
+            send_command(world, &client.edges, command).await;
         }
         let envelopes = (0..world.random.between(1, 5)).map(|number| (group, group.envelope(number, false)));
         let _ = client
@@ -89,21 +89,21 @@ async fn reshard(world: &Rc<World>, edges: &Rc<Vec<Edge>>, shards: u32) {
         id: None,
         accepts_pause: false,
     };
-    world.note(format!("the operator reshards to {shards}"));
+    world.add_note(format!("the operator reshards to {shards}"));
     let dies = world.random.chance(500);
     loop {
-        match send(world, edges, reshard.clone()).await["stage"].as_str() {
+        match send_command(world, edges, reshard.clone()).await["stage"].as_str() {
             Some("done") => return,
             Some(_) => {}
             None => world.reshard_faults.after_failure(world),
         }
         if dies
             && matches!(
-                first_state(world, edges).await.as_str(),
+                first_shard_state(world, edges).await.as_str(),
                 Some("paused" | "pruning")
             )
         {
-            world.note("the operator's command dies");
+            world.add_note("the operator's command dies");
             wait_for_end(world, edges).await;
         } else if world.are_faults_on() && world.random.chance(200) {
             let command = match world.random.chance(200) {
@@ -114,15 +114,15 @@ async fn reshard(world: &Rc<World>, edges: &Rc<Vec<Edge>>, shards: u32) {
             let edges = Rc::clone(edges);
             world
                 .executor
-                .spawn(async move { drop(send(&other, &edges, command).await) });
+                .spawn(async move { drop(send_command(&other, &edges, command).await) });
         }
         world.sleep_ms(world.random.between(0, 300)).await;
     }
 }
 
 /// The state of shard 0, or null after any failure.
-async fn first_state(world: &World, edges: &[Edge]) -> Value {
-    let status = send(world, edges, Command::Status).await;
+async fn first_shard_state(world: &World, edges: &[Edge]) -> Value {
+    let status = send_command(world, edges, Command::Status).await;
     let mut objects = status["objects"].as_array().into_iter().flatten();
     objects
         .find(|object| object["name"] == "shard-0")
@@ -135,11 +135,11 @@ async fn wait_for_end(world: &Rc<World>, edges: &[Edge]) {
         world.sleep_ms(2_000).await;
         if !world.are_faults_on() {
             // A simulated alarm misses a forward jump of the clock, and could otherwise be late by all of it.
-            world.object(ObjectName::Shard(0)).hear_of_skipped_time(world);
+            world.object(ObjectName::Shard(0)).reschedule_alarm(world);
         }
         // After the deployment has given up, a second command may begin again.
         if matches!(
-            first_state(world, edges).await.as_str(),
+            first_shard_state(world, edges).await.as_str(),
             Some("serving" | "copying")
         ) {
             return;
@@ -148,14 +148,17 @@ async fn wait_for_end(world: &Rc<World>, edges: &[Edge]) {
 }
 
 /// Returns the answer, or null after any failure.
-async fn send(world: &World, edges: &[Edge], command: Command) -> Value {
+async fn send_command(world: &World, edges: &[Edge], command: Command) -> Value {
     let (cancellation, backend) = world.random.pick(edges).current();
-    let Some(answer) = cancellation.run_until_cancelled(backend.operate(&command)).await else {
+    let Some(response) = cancellation
+        .run_until_cancelled(backend.run_command(&command))
+        .await
+    else {
         return Value::Null;
     };
-    world.note(format!(
+    world.add_note(format!(
         "{command:?}: {:?}",
-        answer.as_ref().map(|body| body.fields.to_string())
+        response.as_ref().map(|body| body.fields.to_string())
     ));
-    answer.map_or(Value::Null, |body| body.fields)
+    response.map_or(Value::Null, |body| body.fields)
 }

@@ -10,7 +10,7 @@ use std::{
 use conclave_topiclog::command::Body;
 
 use super::{
-    shares,
+    reshard_checks,
     world::{MILLI_NS, World},
 };
 
@@ -19,7 +19,7 @@ const CALM_MS_MAX: u64 = 30_000;
 
 #[derive(Default)]
 pub(super) struct ReshardFaults {
-    has_begun: Cell<bool>,
+    has_started: Cell<bool>,
     /// The virtual time until which no fault strikes.
     calm_until_ns: Cell<u64>,
     /// For each reshard that has come to its pause, by its id: whether faults could strike in it.
@@ -29,7 +29,7 @@ pub(super) struct ReshardFaults {
 impl ReshardFaults {
     /// Call it before an object receives a step.
     pub(super) fn before_step(&self, world: &World, request: &[u8]) {
-        self.has_begun.set(true);
+        self.has_started.set(true);
         let request = Body::decode(request.to_vec().into()).expect("a step").fields;
         if request["step"] == "Freeze" {
             self.pauses
@@ -43,7 +43,7 @@ impl ReshardFaults {
                 });
         }
         if request["step"].get("Switch").is_some() {
-            shares::check_before_switch(world, &request["plan"]);
+            reshard_checks::check_before_switch(world, &request["plan"]);
         }
     }
 
@@ -60,8 +60,8 @@ impl ReshardFaults {
     }
 
     /// Whether any object has received a step.
-    pub(super) fn has_begun(&self) -> bool {
-        self.has_begun.get()
+    pub(super) fn has_started(&self) -> bool {
+        self.has_started.get()
     }
 
     /// For the report, so that a run shows what it has tried. Empty without a pause.

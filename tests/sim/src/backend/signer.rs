@@ -12,7 +12,7 @@ pub struct Signer(SigningKey);
 impl Signer {
     /// Derives a key from `name`.
     #[must_use]
-    pub fn named(name: &[u8]) -> Self {
+    pub fn from_name(name: &[u8]) -> Self {
         Self(SigningKey::from_bytes(&Sha256::digest(name).into()))
     }
 

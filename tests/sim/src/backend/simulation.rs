@@ -15,13 +15,13 @@ use super::{
     archive,
     bugs::Bug,
     chaos, checkers,
-    checkers::{facts::Facts, subscriptions},
-    client::{Client, Prepared},
+    checkers::{indexes::HistoryIndexes, subscriptions},
+    client::{Client, PreparedPublish},
     edge::Edge,
     faults::{Fault, FaultSet, LIKELY, Rates},
-    history::{Came, History, id_of},
+    history::{History, RecordedResponse, meta_id},
     reader, reshard, subscriber,
-    subscription::Manner,
+    subscription::ClientBehaviour,
     sweep,
     workload::{self, Plan},
     world::{MILLI_NS, World},
@@ -30,7 +30,7 @@ use crate::{
     Simulation,
     random::Random,
     report::{Outcome, Violation},
-    simulation::name_of,
+    simulation::cli_name,
 };
 
 /// Virtual milliseconds for which faults are injected, at most.
@@ -42,7 +42,7 @@ const SETTLE_MS_MAX: u64 = 300_000;
 /// After this many steps, the simulation is assumed to be in an endless loop.
 pub(super) const STEPS_MAX: u64 = 2_000_000;
 /// How many times, one virtual second apart, to check whether the boundary and the streams have caught up.
-const LOOKS_MAX: usize = 120;
+const POLLS_MAX: usize = 120;
 /// The virtual time to wait before reading the final state. Longer than any message delay.
 pub(super) const QUIET_MS: u64 = 90_000;
 /// A low response limit that some seeds use, and a number of envelopes whose publish response exceeds it.
@@ -94,11 +94,11 @@ impl Simulation for Options {
     fn arguments(&self) -> Vec<(&'static str, Option<String>)> {
         let workload = (self.workload != Workload::default()).then_some(self.workload);
         vec![
-            ("workload", workload.map(name_of)),
+            ("workload", workload.map(cli_name)),
             ("shards", self.shards.map(|count| count.to_string())),
             ("reshard", self.reshard.map(|is_on| is_on.to_string())),
-            ("faults", self.faults.argument()),
-            ("bug", self.bug.map(name_of)),
+            ("faults", self.faults.to_argument()),
+            ("bug", self.bug.map(cli_name)),
         ]
     }
 
@@ -121,7 +121,7 @@ fn run(seed: u64, options: &Options) -> Outcome {
     };
     let has_streams = options.workload == Workload::Streams;
     let is_short = random.chance(if has_streams { 600 } else { 300 });
-    let rates = Rates::draw(&options.faults, LIKELY, &random);
+    let rates = Rates::generate(&options.faults, LIKELY, &random);
     let mut configuration = Configuration {
         shard_count: options.shards.unwrap_or(shard_count),
         ..Configuration::default()
@@ -135,7 +135,7 @@ fn run(seed: u64, options: &Options) -> Outcome {
     }
     let moves_bodies = archive::is_simulated(seed);
     if moves_bodies {
-        configuration.archive = archive::settings(&random);
+        configuration.archive = archive::random_settings(&random);
     }
     let mut history = History::default();
     if has_streams {
@@ -148,7 +148,7 @@ fn run(seed: u64, options: &Options) -> Outcome {
             configuration.stream_output_bytes_max = SHORT_OUTPUT_BYTES;
         }
     }
-    let mut plan = Plan::draw(&random, is_short.then_some(TOO_MANY_ENVELOPES));
+    let mut plan = Plan::generate(&random, is_short.then_some(TOO_MANY_ENVELOPES));
     // No deletion here, because streams from a topic's start are compared with its complete log.
     plan.is_swept &= !has_streams;
     let world = World::new(configuration, rates, random, options.bug);
@@ -170,10 +170,10 @@ fn run(seed: u64, options: &Options) -> Outcome {
     history.notes = world.take_notes();
     let mut violations = checkers::check(&history);
     if let Err(panic) = ran {
-        violations.insert(0, Violation::of_panic(&*panic));
+        violations.insert(0, Violation::from_panic(&*panic));
     }
-    let answers = history.attempts.iter().flat_map(|attempt| &attempt.came);
-    let successes = answers.filter(|came| !matches!(came, Came::Failure(..)));
+    let responses = history.attempts.iter().flat_map(|attempt| &attempt.response);
+    let successes = responses.filter(|came| !matches!(came, RecordedResponse::Failure(..)));
     Outcome {
         setup: format!("{:>2} shards", world.configuration().shard_count),
         counts: [
@@ -252,17 +252,17 @@ impl Scenario {
         }
         if self.workload == Workload::Streams {
             for index in clients..clients + 1 + world.random.below(3) {
-                let manner = Manner {
-                    answers_pings: !world.random.chance(150),
+                let behaviour = ClientBehaviour {
+                    responds_to_pings: !world.random.chance(150),
                 };
-                let work = subscriber::run(self.client(index), self.plan.topics(), manner);
+                let work = subscriber::run(self.client(index), self.plan.topics(), behaviour);
                 world.executor.spawn(work);
             }
         }
         let watcher = self.client(clients + 3);
         world
             .executor
-            .spawn(workload::watch(watcher, Rc::clone(&self.plan)));
+            .spawn(workload::watch_boundary(watcher, Rc::clone(&self.plan)));
         let are_done = || running.get() == 0;
         self.run_for(
             if self.reshards {
@@ -274,9 +274,9 @@ impl Scenario {
         );
         stop_faults(&self.world, &self.edges);
         if !self.run_for(SETTLE_MS_MAX, are_done) {
-            self.complain(format!("{} clients still wait for an answer", running.get()));
+            self.report_liveness_failure(format!("{} clients still wait for an answer", running.get()));
         }
-        self.conclude(clients + 4);
+        self.check_liveness(clients + 4);
     }
 
     /// Runs until `is_done`, for at most this virtual time. Returns whether it became true.
@@ -286,13 +286,13 @@ impl Scenario {
         executor.run(&self.world.random, end_ns, STEPS_MAX, is_done)
     }
 
-    fn complain(&self, text: String) {
-        self.history.borrow_mut().unended.push(text);
+    fn report_liveness_failure(&self, text: String) {
+        self.history.borrow_mut().liveness_failures.push(text);
     }
 
     /// Checks that, without faults, topics accept publishes, the boundary reaches the last id, and streams
     /// catch up.
-    fn conclude(&self, index: usize) {
+    fn check_liveness(&self, index: usize) {
         let moves_bodies = self.moves_bodies;
         let is_over = Rc::new(Cell::new(false));
         let client = self.client(index);
@@ -303,31 +303,31 @@ impl Scenario {
             client.world.sleep_ms(QUIET_MS).await;
             // Only a lost push may need a later publish to repair it. Otherwise, streams must be complete
             // now.
-            if !client.world.may_have(Fault::Stream) {
+            if !client.world.is_fault_enabled(Fault::Stream) {
                 read_logs(&client, &plan).await;
-                let late = late_streams(&client.history.borrow());
+                let late = lagging_streams(&client.history.borrow());
                 let mut history = client.history.borrow_mut();
-                history.unended.extend(late);
+                history.liveness_failures.extend(late);
                 history.logs.clear();
             }
             publish_to_each(&client, &plan).await;
             read_logs(&client, &plan).await;
-            come_to_rest(&client).await;
+            wait_until_caught_up(&client).await;
             if moves_bodies {
-                archive::come_to_rest(&client).await;
+                archive::settle_and_check(&client).await;
             }
             if plan.is_swept {
                 sweep::run(&client, &plan).await;
-                come_to_rest(&client).await;
+                wait_until_caught_up(&client).await;
                 if moves_bodies {
                     archive::delete_under_faults(&client).await;
-                    archive::come_to_rest(&client).await;
+                    archive::settle_and_check(&client).await;
                 }
             }
             over.set(true);
         });
         if !self.run_for(2 * SETTLE_MS_MAX, || is_over.get()) {
-            self.complain("the last publishes and reads do not end".to_owned());
+            self.report_liveness_failure("the last publishes and reads do not end".to_owned());
         }
     }
 }
@@ -343,21 +343,21 @@ pub(super) fn stop_faults(world: &World, edges: &[Edge]) {
 
 pub(super) async fn publish_to_each(client: &Client, plan: &Plan) {
     for destination in &plan.destinations {
-        let prepared: Prepared = plan.prepare(client, vec![plan.envelope(*destination, false)], None);
+        let prepared: PreparedPublish = plan.prepare(client, vec![plan.envelope(*destination, false)], None);
         if let Err(status) = client.publish(&prepared).await {
             let text = format!("a topic takes no publish any more: {status}");
-            client.history.borrow_mut().unended.push(text);
+            client.history.borrow_mut().liveness_failures.push(text);
         }
     }
 }
 
 async fn read_logs(client: &Client, plan: &Plan) {
-    let logs = read_each(client, plan).await;
+    let logs = read_each_topic(client, plan).await;
     client.history.borrow_mut().logs = logs;
 }
 
 /// Reads the complete log of each topic.
-pub(super) async fn read_each(client: &Client, plan: &Plan) -> Vec<(Bytes, Vec<EnvelopeMeta>)> {
+pub(super) async fn read_each_topic(client: &Client, plan: &Plan) -> Vec<(Bytes, Vec<EnvelopeMeta>)> {
     let mut logs = Vec::new();
     for topic in plan.all_topics() {
         let log = client.read_to_end(vec![(topic.clone(), 0)], 8).await;
@@ -367,11 +367,11 @@ pub(super) async fn read_each(client: &Client, plan: &Plan) -> Vec<(Bytes, Vec<E
 }
 
 /// Waits until the boundary is the last id and no open stream is behind.
-async fn come_to_rest(client: &Client) {
+async fn wait_until_caught_up(client: &Client) {
     let mut missing = Vec::new();
-    for _ in 0..LOOKS_MAX {
+    for _ in 0..POLLS_MAX {
         let status = client.status().await;
-        missing = late_streams(&client.history.borrow());
+        missing = lagging_streams(&client.history.borrow());
         match status {
             Ok((Some(boundary), last)) if boundary >= last => {}
             other => missing.push(format!("the boundary does not reach the last id: {other:?}")),
@@ -381,38 +381,38 @@ async fn come_to_rest(client: &Client) {
         }
         client.world.sleep_ms(1_000).await;
     }
-    client.history.borrow_mut().unended.append(&mut missing);
+    client.history.borrow_mut().liveness_failures.append(&mut missing);
 }
 
-fn late_streams(history: &History) -> Vec<String> {
+fn lagging_streams(history: &History) -> Vec<String> {
     let open = history.streams.iter().filter(|stream| stream.is_open);
     let is_late = |(topic, after): &(Bytes, u64), stream: &super::history::Stream| {
         let log = history.logs.iter().find(|(known, _)| known == topic);
-        let head = log.and_then(|(_, log)| log.last()).map_or(0, id_of);
+        let head = log.and_then(|(_, log)| log.last()).map_or(0, meta_id);
         let frames = stream.frames.iter().flat_map(|(_, metas)| metas);
         let delivered = frames
-            .filter(|meta| super::history::topic_of(meta) == *topic)
-            .map(id_of)
+            .filter(|meta| super::history::meta_topic(meta) == *topic)
+            .map(meta_id)
             .max();
         delivered.unwrap_or(*after).max(*after) < head
     };
     let late = open.filter(|stream| stream.positions.iter().any(|position| is_late(position, stream)));
     let late = late.map(|stream| format!("it stays behind: {stream}"));
-    late.chain(late_subscriptions(history)).collect()
+    late.chain(lagging_subscriptions(history)).collect()
 }
 
-fn late_subscriptions(history: &History) -> Vec<String> {
+fn lagging_subscriptions(history: &History) -> Vec<String> {
     if history.subscriptions.is_empty() {
         return Vec::new();
     }
-    let facts = Facts::of(history);
+    let facts = HistoryIndexes::from_history(history);
     // Skip clients that ignore Pings: their streams restart forever.
     let open = history
         .subscriptions
         .iter()
-        .filter(|stream| stream.is_open && stream.manner.answers_pings);
+        .filter(|stream| stream.is_open && stream.behaviour.responds_to_pings);
     open.flat_map(|stream| {
-        let missing = subscriptions::missing(stream, &facts).into_iter();
+        let missing = subscriptions::describe_undelivered(stream, &facts).into_iter();
         missing.map(move |missing| format!("{missing}: {stream}"))
     })
     .collect()

@@ -8,19 +8,19 @@ use futures_util::FutureExt as _;
 use super::{
     bugs::Bug,
     object::Object,
+    object_run::{ObjectRun, WorkKind},
     pipe::Pipe,
-    run::{Run, Work},
     world::World,
 };
 
 impl Object {
     /// Delivers the queued messages whose preceding writes are durable.
-    pub(super) fn open_gate(self: &Rc<Self>, world: &Rc<World>, run: &Rc<Run>) {
+    pub(super) fn flush_output_gate(self: &Rc<Self>, world: &Rc<World>, run: &Rc<ObjectRun>) {
         loop {
             let next = {
                 let mut gated = run.gated.borrow_mut();
                 match gated.front() {
-                    Some((position, ..)) if *position <= run.view.durable() => gated.pop_front(),
+                    Some((position, ..)) if *position <= run.view.durable_count() => gated.pop_front(),
                     _ => None,
                 }
             };
@@ -33,7 +33,7 @@ impl Object {
     pub(super) fn send(
         self: &Rc<Self>,
         world: &Rc<World>,
-        run: &Rc<Run>,
+        run: &Rc<ObjectRun>,
         socket: SocketId,
         message: Vec<u8>,
     ) {
@@ -42,10 +42,10 @@ impl Object {
         }
         let position = match world.bug {
             Some(Bug::OutputGateIgnored | Bug::DurabilityRelaxed) => 0,
-            _ => run.view.written(),
+            _ => run.view.written_count(),
         };
         run.gated.borrow_mut().push_back((position, socket, message));
-        self.open_gate(world, run);
+        self.flush_output_gate(world, run);
     }
 
     fn deliver(&self, world: &Rc<World>, socket: SocketId, message: Vec<u8>) {
@@ -69,12 +69,12 @@ impl Object {
 
     /// Accepts a stream.
     pub(super) fn connect(self: &Rc<Self>, world: &Rc<World>) -> (SocketId, Rc<Pipe>) {
-        let run = self.open(world);
+        let run = self.current_or_new_run(world);
         let socket = SocketId(world.next_socket());
         let pipe = Rc::new(Pipe::default());
         self.sockets.borrow_mut().insert(socket, Rc::clone(&pipe));
         if let Some(host) = run.program() {
-            host.opened(socket);
+            host.on_socket_open(socket);
         }
         (socket, pipe)
     }
@@ -84,7 +84,7 @@ impl Object {
         self.sockets.borrow_mut().remove(&socket);
         let run = self.run.borrow().clone();
         if let Some(host) = run.and_then(|run| run.program()) {
-            host.closed(socket);
+            host.on_socket_close(socket);
         }
     }
 
@@ -95,10 +95,11 @@ impl Object {
         socket: SocketId,
         message: Vec<u8>,
     ) -> impl Future<Output = ()> + use<> {
-        let run = self.open(world);
+        let run = self.current_or_new_run(world);
         let guarded = run.program().map(|host| {
-            let work = async move { host.message(socket, message.into()).await };
-            self.guard(world, &run, Work::Request, work).boxed_local()
+            let work = async move { host.on_message(socket, message.into()).await };
+            self.with_crash_points(world, &run, WorkKind::Request, work)
+                .boxed_local()
         });
         async move {
             if let Some(guarded) = guarded {

@@ -11,12 +11,12 @@ pub(super) struct Speeds {
     flush_ns: u64,
     service_ns: u64,
     busy_until_ns: Cell<u64>,
-    served: Cell<Served>,
+    totals: Cell<SequencerTotals>,
 }
 
 /// Totals of the calls that have reached the Sequencer.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Served {
+pub(super) struct SequencerTotals {
     pub(super) calls: u64,
     /// The calls that ask for the ids of a batch.
     pub(super) allocations: u64,
@@ -30,7 +30,7 @@ impl Speeds {
             flush_ns,
             service_ns,
             busy_until_ns: Cell::default(),
-            served: Cell::default(),
+            totals: Cell::default(),
         }
     }
 
@@ -46,18 +46,18 @@ impl Speeds {
         }
         let wait_ns = self.busy_until_ns.get().saturating_sub(now_ns) + self.service_ns;
         self.busy_until_ns.set(now_ns + wait_ns);
-        let mut served = self.served.get();
-        served.calls += 1;
+        let mut totals = self.totals.get();
+        totals.calls += 1;
         if method == "allocate" {
-            served.allocations += 1;
-            served.allocations_ns += wait_ns;
+            totals.allocations += 1;
+            totals.allocations_ns += wait_ns;
         }
-        self.served.set(served);
+        self.totals.set(totals);
         wait_ns
     }
 
     /// Returns the totals since the last call of this method.
-    pub(super) fn take_served(&self) -> Served {
-        self.served.take()
+    pub(super) fn take_totals(&self) -> SequencerTotals {
+        self.totals.take()
     }
 }

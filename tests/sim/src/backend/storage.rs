@@ -1,6 +1,6 @@
 //! Simulates an object's SQLite storage, where a crash loses the writes that are not durable yet.
 //!
-//! The [`Disk`] is a database with a savepoint at the durable state. A run writes through a [`View`], which
+//! The [`Disk`] is a database with a savepoint at the durable state. A run writes through a [`StorageView`], which
 //! records its statements since the savepoint. A crash rolls back to the savepoint. A replaced run continues
 //! on a copy, and can no longer make writes durable.
 
@@ -36,7 +36,7 @@ pub(super) struct Disk {
 impl Default for Disk {
     fn default() -> Self {
         let database = Database::in_memory().expect("a database in memory");
-        command(&database, SAVE);
+        execute_sql(&database, SAVE);
         Self {
             database: Rc::new(database),
             alarm_ms: Cell::default(),
@@ -52,7 +52,7 @@ const SAVE: &str = "SAVEPOINT durable";
 const ROLL_BACK: &str = "ROLLBACK TO durable";
 const RELEASE: &str = "RELEASE durable";
 
-fn command(database: &Database, statement: &str) {
+fn execute_sql(database: &Database, statement: &str) {
     database.execute(statement, &[]).expect("a transaction command");
 }
 
@@ -72,7 +72,7 @@ impl Disk {
     }
 
     pub(super) fn instructions(&self) -> u64 {
-        self.database.instructions()
+        self.database.instruction_count()
     }
 
     /// Runs a query without disturbing the current run.
@@ -87,10 +87,10 @@ impl Disk {
     }
 
     /// Begins a run and locks out the previous run, which must have ended or been detached.
-    pub(super) fn begin_run(self: &Rc<Self>, steps: Rc<dyn Fn() -> u64>) -> View {
+    pub(super) fn start_run(self: &Rc<Self>, steps: Rc<dyn Fn() -> u64>) -> StorageView {
         self.owner.set(self.owner.get() + 1);
-        command(&self.database, ROLL_BACK);
-        View {
+        execute_sql(&self.database, ROLL_BACK);
+        StorageView {
             disk: Rc::clone(self),
             run: self.owner.get(),
             database: RefCell::new(Rc::clone(&self.database)),
@@ -102,13 +102,13 @@ impl Disk {
     }
 
     /// Makes the owner's writes durable.
-    fn keep(&self) {
+    fn make_durable(&self) {
         self.syncs.set(self.syncs.get() + 1);
-        command(&self.database, RELEASE);
-        command(&self.database, SAVE);
+        execute_sql(&self.database, RELEASE);
+        execute_sql(&self.database, SAVE);
     }
 
-    fn keep_alarm(&self, change: &Change) {
+    fn persist_alarm(&self, change: &Change) {
         if let Change::Alarm(at_ms) = change {
             self.alarm_ms.set(*at_ms);
         }
@@ -127,7 +127,7 @@ fn replay<'a>(database: &Database, changes: impl Iterator<Item = &'a Change>) {
 }
 
 /// One run's view of the storage.
-pub(super) struct View {
+pub(super) struct StorageView {
     disk: Rc<Disk>,
     run: u64,
     database: RefCell<Rc<Database>>,
@@ -138,14 +138,14 @@ pub(super) struct View {
     steps: Rc<dyn Fn() -> u64>,
 }
 
-impl View {
+impl StorageView {
     /// How many changes this run has made.
-    pub(super) fn written(&self) -> u64 {
+    pub(super) fn written_count(&self) -> u64 {
         self.written.get()
     }
 
     /// How many of them are durable.
-    pub(super) fn durable(&self) -> u64 {
+    pub(super) fn durable_count(&self) -> u64 {
         self.written.get() - self.pending.borrow().len() as u64
     }
 
@@ -155,9 +155,9 @@ impl View {
             return false;
         }
         for (_, change) in self.pending.take() {
-            self.disk.keep_alarm(&change);
+            self.disk.persist_alarm(&change);
         }
-        self.disk.keep();
+        self.disk.make_durable();
         true
     }
 
@@ -178,19 +178,19 @@ impl View {
             pending.retain(|(turn, _)| *turn < lost);
         }
         let kept = || pending.iter().map(|(_, change)| change);
-        command(&self.disk.database, ROLL_BACK);
+        execute_sql(&self.disk.database, ROLL_BACK);
         replay(&self.disk.database, kept());
-        self.disk.keep();
-        kept().for_each(|change| self.disk.keep_alarm(change));
+        self.disk.make_durable();
+        kept().for_each(|change| self.disk.persist_alarm(change));
     }
 
     /// Moves this run to a copy of the database, so that it can continue beside its successor.
     pub(super) fn detach(&self) {
         let shared = &self.disk.database;
-        command(shared, ROLL_BACK);
-        command(shared, RELEASE);
+        execute_sql(shared, ROLL_BACK);
+        execute_sql(shared, RELEASE);
         let copy = shared.copy().expect("a copy of a database in memory");
-        command(shared, SAVE);
+        execute_sql(shared, SAVE);
         let pending = self.pending.borrow();
         replay(&copy, pending.iter().map(|(_, change)| change));
         self.database.replace(Rc::new(copy));
@@ -206,7 +206,7 @@ impl View {
     }
 
     /// Clears the alarm just before it runs.
-    pub(super) fn alarm_fires(&self) {
+    pub(super) fn on_alarm_fired(&self) {
         self.alarm_ms.set(None);
     }
 
@@ -216,7 +216,7 @@ impl View {
     }
 }
 
-impl Sql for View {
+impl Sql for StorageView {
     fn query(&self, statement: &str, parameters: &[Value]) -> Result<Vec<Row>, SqlError> {
         assert!(
             parameters.len() <= 100,
@@ -264,11 +264,11 @@ mod tests {
     use super::*;
 
     /// A disk with one durable row, and a run that has written two more, each in a turn of its own.
-    fn begun() -> (Rc<Disk>, View) {
+    fn started_run() -> (Rc<Disk>, StorageView) {
         let disk = Rc::new(Disk::default());
         let turn = Rc::new(Cell::new(0));
         let steps = Rc::clone(&turn);
-        let view = disk.begin_run(Rc::new(move || steps.replace(steps.get() + 1)));
+        let view = disk.start_run(Rc::new(move || steps.replace(steps.get() + 1)));
         view.execute("CREATE TABLE row (value INTEGER)", &[])
             .expect("a table");
         write(&view, 1);
@@ -278,16 +278,16 @@ mod tests {
         (disk, view)
     }
 
-    fn begin(disk: &Rc<Disk>) -> View {
-        disk.begin_run(Rc::new(|| 0))
+    fn start_run(disk: &Rc<Disk>) -> StorageView {
+        disk.start_run(Rc::new(|| 0))
     }
 
-    fn write(view: &View, value: u32) {
+    fn write(view: &StorageView, value: u32) {
         view.execute("INSERT INTO row VALUES (?)", &[value.into()])
             .expect("a row");
     }
 
-    fn rows(view: &View) -> Vec<i64> {
+    fn rows(view: &StorageView) -> Vec<i64> {
         let rows = view.query("SELECT value FROM row ORDER BY value", &[]);
         let rows = rows.expect("rows");
         rows.iter().map(|row| row.integer(0).expect("a number")).collect()
@@ -295,43 +295,43 @@ mod tests {
 
     #[test]
     fn a_crash_takes_what_was_not_durable_and_leaves_the_rest() {
-        let (disk, view) = begun();
+        let (disk, view) = started_run();
         assert_eq!(rows(&view), [1, 2, 3]);
-        assert_eq!(rows(&begin(&disk)), [1]);
+        assert_eq!(rows(&start_run(&disk)), [1]);
     }
 
     #[test]
     fn whole_turns_may_have_become_durable_before_a_crash() {
         for kept in 0..=2 {
-            let (disk, view) = begun();
+            let (disk, view) = started_run();
             view.flush_some(|_| kept, false);
             let expected: Vec<i64> = (1..=3).take(kept + 1).collect();
-            assert_eq!(rows(&begin(&disk)), expected);
+            assert_eq!(rows(&start_run(&disk)), expected);
         }
     }
 
     #[test]
     fn a_run_with_a_successor_sees_its_own_writes_and_makes_none_durable() {
-        let (disk, view) = begun();
+        let (disk, view) = started_run();
         view.detach();
-        let successor = begin(&disk);
+        let successor = start_run(&disk);
         write(&view, 4);
         write(&successor, 5);
         assert_eq!(rows(&view), [1, 2, 3, 4]);
         assert_eq!(rows(&successor), [1, 5]);
         assert!(!view.flush() && successor.flush());
-        assert_eq!(rows(&begin(&disk)), [1, 5]);
+        assert_eq!(rows(&start_run(&disk)), [1, 5]);
     }
 
     #[test]
     fn a_transaction_that_fails_is_forgotten_as_a_whole() {
-        let (disk, view) = begun();
+        let (disk, view) = started_run();
         let failed: Result<(), SqlError> = view.transaction(|| {
             write(&view, 4);
             view.execute("nonsense", &[])
         });
         assert!(failed.is_err());
         assert!(view.flush());
-        assert_eq!(rows(&begin(&disk)), [1, 2, 3]);
+        assert_eq!(rows(&start_run(&disk)), [1, 2, 3]);
     }
 }

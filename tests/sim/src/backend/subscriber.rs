@@ -19,11 +19,11 @@ use futures_util::future::{Either, select};
 use prost::Message as _;
 
 use super::{
-    client::{Client, meta_of, to_query},
+    client::{Client, stored_meta, to_query},
     edge::Worker,
     faults::Fault,
-    history::{id_of, topic_of},
-    subscription::{Asked, Event, Manner, Subscription},
+    history::{meta_id, meta_topic},
+    subscription::{ClientBehaviour, Event, SentUpdate, Subscription},
     world::MILLI_NS,
 };
 
@@ -34,20 +34,20 @@ struct Subscriber {
     client: Client,
     /// Every topic it may be interested in, and how far it has read.
     positions: BTreeMap<Bytes, u64>,
-    manner: Manner,
+    behaviour: ClientBehaviour,
     pinged_ns: u64,
 }
 
 /// Runs for as long as the simulation does.
-pub(super) async fn run(client: Client, topics: Vec<Bytes>, manner: Manner) {
+pub(super) async fn run(client: Client, topics: Vec<Bytes>, behaviour: ClientBehaviour) {
     let mut subscriber = Subscriber {
         positions: topics.into_iter().map(|topic| (topic, 0)).collect(),
-        manner,
+        behaviour,
         pinged_ns: 0,
         client,
     };
     loop {
-        let status = subscriber.follow().await;
+        let status = subscriber.follow_stream().await;
         let is_fair = matches!(
             status.code,
             Code::Ok
@@ -58,7 +58,12 @@ pub(super) async fn run(client: Client, topics: Vec<Bytes>, manner: Manner) {
         );
         if !is_fair {
             let text = format!("a Subscribe stream ended with {status}");
-            subscriber.client.history.borrow_mut().unended.push(text);
+            subscriber
+                .client
+                .history
+                .borrow_mut()
+                .liveness_failures
+                .push(text);
             return;
         }
         subscriber.client.back_off().await;
@@ -71,16 +76,16 @@ struct OpenStream {
     /// Its number in the history.
     number: usize,
     last_update: u64,
-    has_ended_its_half: bool,
+    is_half_closed: bool,
 }
 
 impl Subscriber {
     /// Follows one stream to its end.
-    async fn follow(&mut self) -> Status {
+    async fn follow_stream(&mut self) -> Status {
         let world = Rc::clone(&self.client.world);
         let edge = world.random.below(self.client.edges.len());
         let (cancellation, backend) = self.client.edges[edge].current();
-        world.travel().await;
+        world.wait_for_network().await;
         let context = CallContext::operator();
         let opening = backend.duplex(Subscribe::PATH, &context);
         let (mut session, requests) = match cancellation.clone().run_until_cancelled(opening).await {
@@ -88,19 +93,19 @@ impl Subscriber {
             Some(Err(status)) => return status,
             Some(Ok(opened)) => opened,
         };
-        self.client.edges[edge].publish_over(requests.shard_links());
+        self.client.edges[edge].set_shard_links(requests.shard_links());
         let number = {
             let mut history = self.client.history.borrow_mut();
             history
                 .subscriptions
-                .push(Subscription::new(self.client.index, self.manner));
+                .push(Subscription::new(self.client.index, self.behaviour));
             history.subscriptions.len() - 1
         };
         let mut stream = OpenStream {
             requests,
             number,
             last_update: 0,
-            has_ended_its_half: false,
+            is_half_closed: false,
         };
         self.update(&mut stream, 700, 0);
         let status = loop {
@@ -114,13 +119,13 @@ impl Subscriber {
                 }
             };
             match next {
-                None => self.act(&mut stream).await,
+                None => self.act_randomly(&mut stream).await,
                 Some(None) => break Status::unavailable("the Worker was lost"),
                 Some(Some(None)) => break Status::ok(),
                 Some(Some(Some(Err(status)))) => break status,
-                Some(Some(Some(Ok(frame)))) => self.take(&stream, &frame),
+                Some(Some(Some(Ok(frame)))) => self.handle_frame(&stream, &frame),
             }
-            if world.strikes(Fault::Edge) {
+            if world.should_inject(Fault::Edge) {
                 let mut history = self.client.history.borrow_mut();
                 history.subscriptions[number].is_open = false;
                 return Status::new(Code::Unavailable, "the client leaves");
@@ -134,7 +139,7 @@ impl Subscriber {
     }
 
     /// Records a frame, advances the positions, and answers a Ping.
-    fn take(&mut self, stream: &OpenStream, frame: &[u8]) {
+    fn handle_frame(&mut self, stream: &OpenStream, frame: &[u8]) {
         let frame = SubscribeResponse::decode(frame).expect("a frame decodes");
         let event = match frame.response.expect("a response") {
             Response::Started(_) => Event::Started,
@@ -146,10 +151,10 @@ impl Subscriber {
                 Event::Applied(applied.id, targets.collect())
             }
             Response::Messages(messages) => {
-                let metas: Vec<_> = messages.envelopes.iter().map(meta_of).collect();
+                let metas: Vec<_> = messages.envelopes.iter().map(stored_meta).collect();
                 for meta in &metas {
-                    if let Some(position) = self.positions.get_mut(&topic_of(meta)) {
-                        *position = (*position).max(id_of(meta));
+                    if let Some(position) = self.positions.get_mut(&meta_topic(meta)) {
+                        *position = (*position).max(meta_id(meta));
                     }
                 }
                 Event::Messages(metas)
@@ -162,15 +167,15 @@ impl Subscriber {
             _ => None,
         };
         self.record(stream, event);
-        if let Some(nonce) = pinged.filter(|_| self.manner.answers_pings) {
+        if let Some(nonce) = pinged.filter(|_| self.behaviour.responds_to_pings) {
             self.send(stream, Request::Pong(Pong { nonce }), Event::SentPong(nonce));
         }
     }
 
     /// Takes a random action, or pauses without reading.
-    async fn act(&mut self, stream: &mut OpenStream) {
+    async fn act_randomly(&mut self, stream: &mut OpenStream) {
         let world = Rc::clone(&self.client.world);
-        if !world.are_faults_on() || stream.has_ended_its_half {
+        if !world.are_faults_on() || stream.is_half_closed {
             return;
         }
         match world.random.below(24) {
@@ -181,14 +186,14 @@ impl Subscriber {
                 world.sleep_ms(pause_ms).await;
             }
             15 if world.random.chance(300) => {
-                stream.has_ended_its_half = true;
+                stream.is_half_closed = true;
                 self.record(stream, Event::EndedItsHalf);
                 stream.requests.end();
             }
             16 if world.random.chance(200) => {
-                let asked = Asked {
+                let asked = SentUpdate {
                     id: stream.last_update,
-                    ..Asked::default()
+                    ..SentUpdate::default()
                 };
                 self.client.history.borrow_mut().subscriptions[stream.number].breaks_rules = true;
                 self.send_update(stream, asked);
@@ -202,9 +207,9 @@ impl Subscriber {
     fn update(&mut self, stream: &mut OpenStream, adds: u64, removes: u64) {
         let random = &self.client.world.random;
         stream.last_update += random.between(1, 3);
-        let mut asked = Asked {
+        let mut asked = SentUpdate {
             id: stream.last_update,
-            ..Asked::default()
+            ..SentUpdate::default()
         };
         for (topic, position) in &self.positions {
             if random.chance(adds) {
@@ -220,7 +225,7 @@ impl Subscriber {
         self.send_update(stream, asked);
     }
 
-    fn send_update(&self, stream: &OpenStream, asked: Asked) {
+    fn send_update(&self, stream: &OpenStream, asked: SentUpdate) {
         let update = Update {
             id: asked.id,
             adds: asked.adds.iter().map(to_query).collect(),

@@ -6,18 +6,18 @@ use bytes::Bytes;
 use conclave_grpc_web::Code;
 use conclave_proto::xmtp::backend::v1::EnvelopeMeta;
 
-use super::history::{Moment, list_ids, short};
+use super::history::{Moment, format_ids, short_hex};
 
 /// How a client behaves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Manner {
+pub(super) struct ClientBehaviour {
     /// Whether the client answers Pings, as the contract requires.
-    pub(super) answers_pings: bool,
+    pub(super) responds_to_pings: bool,
 }
 
 /// An update.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Asked {
+pub(super) struct SentUpdate {
     pub(super) id: u64,
     pub(super) adds: Vec<(Bytes, u64)>,
     pub(super) removes: Vec<Bytes>,
@@ -27,7 +27,7 @@ pub(super) struct Asked {
 #[derive(Clone, Debug)]
 pub(super) enum Event {
     Started,
-    Sent(Asked),
+    Sent(SentUpdate),
     Applied(u64, Vec<(Bytes, u64)>),
     Messages(Vec<EnvelopeMeta>),
     /// A Ping from the server. `SentPong` answers it.
@@ -43,7 +43,7 @@ pub(super) enum Event {
 #[derive(Debug)]
 pub(super) struct Subscription {
     pub(super) client: usize,
-    pub(super) manner: Manner,
+    pub(super) behaviour: ClientBehaviour,
     /// With their moments, and the virtual time in nanoseconds.
     pub(super) events: Vec<(Moment, u64, Event)>,
     /// The client sent an invalid request.
@@ -55,10 +55,10 @@ pub(super) struct Subscription {
 }
 
 impl Subscription {
-    pub(super) fn new(client: usize, manner: Manner) -> Self {
+    pub(super) fn new(client: usize, behaviour: ClientBehaviour) -> Self {
         Self {
             client,
-            manner,
+            behaviour,
             events: Vec::new(),
             breaks_rules: false,
             is_open: true,
@@ -75,10 +75,10 @@ impl Subscription {
     }
 }
 
-fn list_positions(positions: &[(Bytes, u64)]) -> String {
+fn format_positions(positions: &[(Bytes, u64)]) -> String {
     let shown = positions
         .iter()
-        .map(|(topic, number)| format!("{}>{number}", short(topic)));
+        .map(|(topic, number)| format!("{}>{number}", short_hex(topic)));
     shown.collect::<Vec<_>>().join(" ")
 }
 
@@ -87,8 +87,8 @@ impl fmt::Display for Event {
         match self {
             Self::Started => write!(out, "started"),
             Self::Sent(asked) => {
-                let removes: Vec<_> = asked.removes.iter().map(|topic| short(topic)).collect();
-                let adds = list_positions(&asked.adds);
+                let removes: Vec<_> = asked.removes.iter().map(|topic| short_hex(topic)).collect();
+                let adds = format_positions(&asked.adds);
                 write!(
                     out,
                     "update {} adds {adds} removes {}",
@@ -96,8 +96,8 @@ impl fmt::Display for Event {
                     removes.join(" ")
                 )
             }
-            Self::Applied(id, targets) => write!(out, "applied {id} {}", list_positions(targets)),
-            Self::Messages(metas) => write!(out, "{}", list_ids(metas)),
+            Self::Applied(id, targets) => write!(out, "applied {id} {}", format_positions(targets)),
+            Self::Messages(metas) => write!(out, "{}", format_ids(metas)),
             Self::Pinged(nonce) => write!(out, "pinged {nonce}"),
             Self::SentPong(nonce) => write!(out, "pongs {nonce}"),
             Self::SentPing(nonce) => write!(out, "pings {nonce}"),

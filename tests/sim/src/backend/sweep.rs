@@ -8,8 +8,8 @@ use conclave_proto::xmtp::backend::v1::EnvelopeMeta;
 use super::{
     chaos,
     client::Client,
-    history::{History, Swept, id_of},
-    simulation::{QUIET_MS, publish_to_each, read_each, stop_faults},
+    history::{History, LogsAfterExpiry, meta_id},
+    simulation::{QUIET_MS, publish_to_each, read_each_topic, stop_faults},
     workload::Plan,
     world::MILLI_NS,
 };
@@ -47,26 +47,26 @@ pub(super) async fn run(client: &Client, plan: &Rc<Plan>) {
         history: Rc::new(RefCell::new(History::default())),
         ..client.clone()
     };
-    let logs = read_each(&unrecorded, plan).await;
+    let logs = read_each_topic(&unrecorded, plan).await;
     {
         let mut history = client.history.borrow_mut();
         append_new_envelopes(&mut history, &logs);
         let newest = history.logs.iter();
-        history.swept = Some(Swept {
-            newest: newest.map(|(_, whole)| whole.last().map_or(0, id_of)).collect(),
+        history.swept = Some(LogsAfterExpiry {
+            newest: newest.map(|(_, whole)| whole.last().map_or(0, meta_id)).collect(),
             at_ns: world.wall_ns(),
             logs,
         });
     }
     publish_to_each(client, plan).await;
-    let logs = read_each(&unrecorded, plan).await;
+    let logs = read_each_topic(&unrecorded, plan).await;
     append_new_envelopes(&mut client.history.borrow_mut(), &logs);
 }
 
 /// Appends the new envelopes in `logs` to the history's complete logs.
 fn append_new_envelopes(history: &mut History, logs: &[(Bytes, Vec<EnvelopeMeta>)]) {
     for ((_, whole), (_, read)) in history.logs.iter_mut().zip(logs) {
-        let last = whole.last().map_or(0, id_of);
-        whole.extend(read.iter().filter(|meta| id_of(meta) > last).cloned());
+        let last = whole.last().map_or(0, meta_id);
+        whole.extend(read.iter().filter(|meta| meta_id(meta) > last).cloned());
     }
 }

@@ -18,7 +18,7 @@ impl Timeline for History {
         streams.chain(subscriptions).collect()
     }
 
-    fn mentions(&self, ids: &[u64]) -> Vec<String> {
+    fn entries_mentioning(&self, ids: &[u64]) -> Vec<String> {
         let has_id = |text: &String| {
             text.split(|letter: char| !letter.is_ascii_digit())
                 .any(|word| word.parse().is_ok_and(|id| ids.contains(&id)))

@@ -8,10 +8,10 @@ use conclave_proto::xmtp::backend::v1::{ClientEnvelope, PublishRequest};
 use futures_util::future::join;
 
 use super::{
-    client::{Client, Prepared, hash_of},
-    contest,
-    envelopes::{Destination, epoch_of},
+    client::{Client, PreparedPublish, envelope_hash},
+    envelopes::{Destination, envelope_epoch},
     history::Publish,
+    identity_races,
 };
 use crate::random::Random;
 
@@ -22,10 +22,10 @@ const HANDLES: usize = 2;
 /// The topics and publishes that all clients of a simulation share.
 pub(super) struct Plan {
     pub(super) destinations: Vec<Destination>,
-    /// The inboxes that clients compete for in [`super::contest`].
+    /// The inboxes that clients compete for in [`super::identity_races`].
     pub(super) inboxes: Vec<Destination>,
     pub(super) handles: Vec<Bytes>,
-    prepared: RefCell<Vec<Prepared>>,
+    prepared: RefCell<Vec<PreparedPublish>>,
     next_number: std::cell::Cell<u64>,
     /// The number of envelopes that makes a publish response too large, if this seed uses a low limit.
     pub(super) too_many: Option<usize>,
@@ -36,7 +36,7 @@ pub(super) struct Plan {
 impl Plan {
     /// Creates a random plan with a few destinations, mostly groups. A third of the groups are of the newest
     /// edition.
-    pub(super) fn draw(random: &Random, too_many: Option<usize>) -> Self {
+    pub(super) fn generate(random: &Random, too_many: Option<usize>) -> Self {
         let count = random.between(2, 7);
         let destination = |_| {
             let mut bytes = [0; 32];
@@ -100,14 +100,14 @@ impl Plan {
         client: &Client,
         envelopes: Vec<(Destination, ClientEnvelope)>,
         expected_router_instance: Option<String>,
-    ) -> Prepared {
+    ) -> PreparedPublish {
         let keys: Vec<_> = envelopes
             .iter()
-            .map(|(destination, envelope)| (destination.topic(), hash_of(envelope)))
+            .map(|(destination, envelope)| (destination.topic(), envelope_hash(envelope)))
             .collect();
         let number = {
             let mut history = client.history.borrow_mut();
-            let epochs = envelopes.iter().map(|(_, envelope)| epoch_of(envelope));
+            let epochs = envelopes.iter().map(|(_, envelope)| envelope_epoch(envelope));
             history.epochs.extend(keys.iter().cloned().zip(epochs));
             history.publishes.push(Publish {
                 keys,
@@ -116,7 +116,7 @@ impl Plan {
             });
             history.publishes.len() - 1
         };
-        let prepared = Prepared {
+        let prepared = PreparedPublish {
             number,
             request: PublishRequest {
                 envelopes: envelopes.into_iter().map(|(_, envelope)| envelope).collect(),
@@ -145,9 +145,9 @@ pub(super) async fn run(client: Client, plan: Rc<Plan>, operations: usize) {
             13 => publish_mixed(&client, &plan).await,
             14 => publish_misdirected(&client, &plan).await,
             15 => publish_too_long(&client, &plan).await,
-            16 => client.newest(plan.topics()).await,
+            16 => client.query_newest(plan.topics()).await,
             17 => drop(client.status().await),
-            18..=21 => contest::run(&client, &plan).await,
+            18..=21 => identity_races::run(&client, &plan).await,
             _ => read(&client, &plan).await,
         }
     }
@@ -171,7 +171,7 @@ pub(super) async fn run_publisher(client: Client, plan: Rc<Plan>, operations: us
 }
 
 /// Repeatedly reads the boundary, then queries the envelopes since the previous boundary.
-pub(super) async fn watch(client: Client, plan: Rc<Plan>) {
+pub(super) async fn watch_boundary(client: Client, plan: Rc<Plan>) {
     let mut last = 0;
     while client.world.are_faults_on() {
         let pause_ms = client.world.random.between(1, 300);
@@ -188,7 +188,7 @@ pub(super) async fn watch(client: Client, plan: Rc<Plan>) {
 }
 
 /// Picks a random destination, preferring the first.
-fn hot(client: &Client, plan: &Plan) -> Destination {
+fn pick_destination(client: &Client, plan: &Plan) -> Destination {
     let random = &client.world.random;
     if random.chance(500) {
         plan.destinations[0]
@@ -197,22 +197,22 @@ fn hot(client: &Client, plan: &Plan) -> Destination {
     }
 }
 
-fn is_commit(client: &Client) -> bool {
+fn random_is_commit(client: &Client) -> bool {
     client.world.random.chance(200)
 }
 
 async fn publish_one(client: &Client, plan: &Plan) {
-    let envelope = plan.envelope(hot(client, plan), is_commit(client));
+    let envelope = plan.envelope(pick_destination(client, plan), random_is_commit(client));
     let prepared = plan.prepare(client, vec![envelope], None);
     let _ = client.publish(&prepared).await;
 }
 
 /// Publishes several envelopes to one topic, sometimes with a duplicate.
 async fn publish_batch(client: &Client, plan: &Plan) {
-    let destination = hot(client, plan);
+    let destination = pick_destination(client, plan);
     let count = client.world.random.between(2, 6);
     let mut envelopes: Vec<_> = (0..count)
-        .map(|_| plan.envelope(destination, is_commit(client)))
+        .map(|_| plan.envelope(destination, random_is_commit(client)))
         .collect();
     if client.world.random.chance(300) {
         let copy = envelopes[0].clone();
@@ -243,9 +243,9 @@ async fn publish_spanning(client: &Client, plan: &Plan) {
 
 /// Sends the same publish twice, concurrently.
 async fn publish_twice_at_once(client: &Client, plan: &Plan) {
-    let mut envelopes = vec![plan.envelope(hot(client, plan), false)];
+    let mut envelopes = vec![plan.envelope(pick_destination(client, plan), false)];
     if client.world.random.chance(500) {
-        envelopes.push(plan.envelope(hot(client, plan), false));
+        envelopes.push(plan.envelope(pick_destination(client, plan), false));
     }
     let prepared = plan.prepare(client, envelopes, None);
     let _ = join(client.publish(&prepared), client.publish(&prepared)).await;
@@ -255,9 +255,9 @@ async fn publish_twice_at_once(client: &Client, plan: &Plan) {
 async fn publish_again(client: &Client, plan: &Plan) {
     let earlier = {
         let all = plan.prepared.borrow();
-        let allowed: Vec<&Prepared> = all
+        let allowed: Vec<&PreparedPublish> = all
             .iter()
-            .filter(|prepared| may_come_again(plan, prepared))
+            .filter(|prepared| is_repeatable(plan, prepared))
             .collect();
         match allowed.is_empty() {
             true => return,
@@ -268,7 +268,7 @@ async fn publish_again(client: &Client, plan: &Plan) {
 }
 
 /// Excludes misdirected publishes, which store nothing, and oversized ones, which must not be resent.
-fn may_come_again(plan: &Plan, prepared: &Prepared) -> bool {
+fn is_repeatable(plan: &Plan, prepared: &PreparedPublish) -> bool {
     prepared.expected_router_instance.is_none()
         && plan
             .too_many
@@ -277,12 +277,12 @@ fn may_come_again(plan: &Plan, prepared: &Prepared) -> bool {
 
 /// Publishes a new envelope together with one from an earlier publish.
 async fn publish_mixed(client: &Client, plan: &Plan) {
-    let fresh = plan.envelope(hot(client, plan), false);
+    let fresh = plan.envelope(pick_destination(client, plan), false);
     let earlier = {
         let all = plan.prepared.borrow();
-        let allowed: Vec<&Prepared> = all
+        let allowed: Vec<&PreparedPublish> = all
             .iter()
-            .filter(|prepared| may_come_again(plan, prepared))
+            .filter(|prepared| is_repeatable(plan, prepared))
             .collect();
         if allowed.is_empty() {
             return;
@@ -300,7 +300,7 @@ async fn publish_mixed(client: &Client, plan: &Plan) {
 }
 
 async fn publish_misdirected(client: &Client, plan: &Plan) {
-    let envelope = plan.envelope(hot(client, plan), false);
+    let envelope = plan.envelope(pick_destination(client, plan), false);
     let prepared = plan.prepare(client, vec![envelope], Some("rti_of_another".to_owned()));
     let _ = client.publish(&prepared).await;
 }
@@ -309,7 +309,7 @@ async fn publish_too_long(client: &Client, plan: &Plan) {
     let Some(too_many) = plan.too_many else {
         return publish_one(client, plan).await;
     };
-    let destination = hot(client, plan);
+    let destination = pick_destination(client, plan);
     let envelopes = (0..too_many).map(|_| plan.envelope(destination, false)).collect();
     let prepared = plan.prepare(client, envelopes, None);
     let _ = client.publish(&prepared).await;

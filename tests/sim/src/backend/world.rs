@@ -17,12 +17,12 @@ use futures_util::future::{Either, select};
 use super::{
     bucket::SimulatedBucket,
     bugs::Bug,
+    fault_script::{CallFate, FaultScript},
     faults::{Fault, Rates},
     object::Object,
-    planted::Plants,
-    receivers::Receivers,
+    planted_bugs::PlantedBugState,
+    receivers::PushReceivers,
     reshard_faults::ReshardFaults,
-    script::{CallFate, Script},
     speeds::Speeds,
 };
 use crate::{executor::Executor, random::Random};
@@ -41,12 +41,12 @@ pub(super) struct World {
     pub(super) shard_count: Cell<u32>,
     pub(super) reshard_faults: ReshardFaults,
     pub(super) bucket: SimulatedBucket,
-    pub(super) receivers: Receivers,
-    pub(super) script: Script,
+    pub(super) receivers: PushReceivers,
+    pub(super) script: FaultScript,
     /// Set only in a load run.
     pub(super) speeds: OnceCell<Speeds>,
     pub(super) bug: Option<Bug>,
-    pub(super) plants: Plants,
+    pub(super) bug_state: PlantedBugState,
     rates: Rates,
     are_faults_on: Cell<bool>,
     objects: RefCell<BTreeMap<ObjectName, Rc<Object>>>,
@@ -54,7 +54,7 @@ pub(super) struct World {
     /// How far time was skipped, in nanoseconds. Wraps around when a test sets the clock back.
     skipped_ns: Cell<u64>,
     /// For each object, the virtual time until which `apply` calls to it are lost.
-    deaf_until_ns: RefCell<BTreeMap<ObjectName, u64>>,
+    blocked_until_ns: RefCell<BTreeMap<ObjectName, u64>>,
     notes: RefCell<Vec<Note>>,
 }
 
@@ -79,22 +79,22 @@ impl World {
             configuration: RefCell::new(Rc::new(configuration)),
             reshard_faults: ReshardFaults::default(),
             bucket: SimulatedBucket::default(),
-            receivers: Receivers::default(),
-            script: Script::default(),
+            receivers: PushReceivers::default(),
+            script: FaultScript::default(),
             speeds: OnceCell::new(),
             bug,
-            plants: Plants::default(),
+            bug_state: PlantedBugState::default(),
             rates,
             are_faults_on: Cell::new(true),
             objects: RefCell::default(),
             next_socket: Cell::new(1),
             skipped_ns: Cell::new(0),
-            deaf_until_ns: RefCell::default(),
+            blocked_until_ns: RefCell::default(),
             notes: RefCell::default(),
         })
     }
 
-    pub(super) fn has(&self, bug: Bug) -> bool {
+    pub(super) fn has_bug(&self, bug: Bug) -> bool {
         self.bug == Some(bug)
     }
 
@@ -103,10 +103,10 @@ impl World {
     }
 
     /// Decides at random whether to inject `fault` now.
-    pub(super) fn strikes(&self, fault: Fault) -> bool {
+    pub(super) fn should_inject(&self, fault: Fault) -> bool {
         self.are_faults_on.get()
             && !self.reshard_faults.is_calm(self)
-            && self.random.chance(self.rates.of(fault))
+            && self.random.chance(self.rates.get(fault))
     }
 
     pub(super) fn are_faults_on(&self) -> bool {
@@ -114,19 +114,19 @@ impl World {
     }
 
     /// Whether a fault may happen in this simulation.
-    pub(super) fn may_have(&self, fault: Fault) -> bool {
-        self.rates.of(fault) > 0
+    pub(super) fn is_fault_enabled(&self, fault: Fault) -> bool {
+        self.rates.get(fault) > 0
     }
 
     pub(super) fn start_faults(&self) {
         self.are_faults_on.set(true);
-        self.note("faults start");
+        self.add_note("faults start");
     }
 
     pub(super) fn stop_faults(&self) {
         self.are_faults_on.set(false);
-        self.deaf_until_ns.borrow_mut().clear();
-        self.note("faults stop");
+        self.blocked_until_ns.borrow_mut().clear();
+        self.add_note("faults stop");
     }
 
     /// The true time, in nanoseconds since the Unix epoch.
@@ -136,15 +136,15 @@ impl World {
 
     /// Moves the wall clock forward without running anything.
     pub(super) fn skip_ns(self: &Rc<Self>, nanoseconds: u64) {
-        self.note("time passes");
+        self.add_note("time passes");
         self.skipped_ns
             .set(self.skipped_ns.get().wrapping_add(nanoseconds));
         for object in self.objects() {
-            object.hear_of_skipped_time(self);
+            object.reschedule_alarm(self);
         }
     }
 
-    pub(super) fn note(&self, text: impl Into<String>) {
+    pub(super) fn add_note(&self, text: impl Into<String>) {
         let at_ns = self.executor.now_ns();
         self.notes.borrow_mut().push(Note {
             at_ns,
@@ -174,8 +174,8 @@ impl World {
     }
 
     /// Waits for a random network latency.
-    pub(super) async fn travel(&self) {
-        let latency_ns = if self.strikes(Fault::Delay) {
+    pub(super) async fn wait_for_network(&self) {
+        let latency_ns = if self.should_inject(Fault::Delay) {
             match self.random.below(8) {
                 0 => self.random.between(3_000, 40_000) * MILLI_NS,
                 1 | 2 => self.random.between(300, 3_000) * MILLI_NS,
@@ -209,36 +209,41 @@ impl World {
         let lost = || CallError::OutcomeUnknown {
             reason: "the call was lost".to_owned(),
         };
-        let fate = self.script.begin_call(to, method);
+        let fate = self.script.record_call(to, method);
         if fate == CallFate::LoseRequest {
             return Err(lost());
         }
-        if fate == CallFate::Repeat || self.strikes(Fault::Repeat) {
-            drop(self.carry(to, method, request.clone()));
+        if fate == CallFate::Repeat || self.should_inject(Fault::Repeat) {
+            drop(self.deliver_call(to, method, request.clone()));
         }
-        let answer = self.carry(to, method, request);
+        let response = self.deliver_call(to, method, request);
         let deadline = pin!(self.sleep_ms(deadline_ms.into()));
-        let Either::Left((answer, _)) = select(answer, deadline).await else {
+        let Either::Left((response, _)) = select(response, deadline).await else {
             return Err(CallError::DeadlineExceeded { deadline_ms });
         };
-        let answer = answer.map_err(|_| lost())?;
+        let response = response.map_err(|_| lost())?;
         match fate {
-            CallFate::LoseAnswer => return Err(lost()),
-            CallFate::HoldAnswer => self.script.hold_answer().await,
+            CallFate::LoseResponse => return Err(lost()),
+            CallFate::HoldResponse => self.script.hold_response().await,
             _ => {}
         }
-        Ok(answer)
+        Ok(response)
     }
 
     /// Delivers one copy of a call and returns its answer.
-    fn carry(self: &Rc<Self>, to: ObjectName, method: &str, request: Vec<u8>) -> oneshot::Receiver<Vec<u8>> {
+    fn deliver_call(
+        self: &Rc<Self>,
+        to: ObjectName,
+        method: &str,
+        request: Vec<u8>,
+    ) -> oneshot::Receiver<Vec<u8>> {
         let (sender, receiver) = oneshot::channel();
         let world = Rc::clone(self);
         let method = method.to_owned();
         self.executor.spawn(async move {
-            let answer = world.try_carry(to, &method, request).await;
-            match answer {
-                Some(answer) => drop(sender.send(answer)),
+            let response = world.try_deliver_call(to, &method, request).await;
+            match response {
+                Some(response) => drop(sender.send(response)),
                 None => {
                     // The caller sees the loss either immediately or only at its deadline.
                     if !world.script.is_active.get() && world.random.chance(300) {
@@ -251,10 +256,15 @@ impl World {
         receiver
     }
 
-    async fn try_carry(self: &Rc<Self>, to: ObjectName, method: &str, request: Vec<u8>) -> Option<Vec<u8>> {
-        self.travel().await;
-        if self.strikes(Fault::Lose) || self.is_deaf(to, method) {
-            self.note(format!("{method} to {to:?} is lost"));
+    async fn try_deliver_call(
+        self: &Rc<Self>,
+        to: ObjectName,
+        method: &str,
+        request: Vec<u8>,
+    ) -> Option<Vec<u8>> {
+        self.wait_for_network().await;
+        if self.should_inject(Fault::Lose) || self.is_call_blocked(to, method) {
+            self.add_note(format!("{method} to {to:?} is lost"));
             return None;
         }
         if method == "reshard" {
@@ -264,40 +274,40 @@ impl World {
             let wait_ns = speeds.enqueue(to, method, self.executor.now_ns());
             self.executor.sleep_ns(wait_ns).await;
         }
-        let answer = self.run_call(to, method, request).await?;
-        if method == "allocate" && self.strikes(Fault::Ambush) {
-            self.object(to).break_down(self);
+        let response = self.run_call(to, method, request).await?;
+        if method == "allocate" && self.should_inject(Fault::Ambush) {
+            self.object(to).crash(self);
             self.sleep_ms(self.random.between(100, 4_500)).await;
         }
-        self.travel().await;
-        if self.strikes(Fault::Lose) {
-            self.note(format!("the answer of {method} from {to:?} is lost"));
+        self.wait_for_network().await;
+        if self.should_inject(Fault::Lose) {
+            self.add_note(format!("the answer of {method} from {to:?} is lost"));
             return None;
         }
-        Some(answer)
+        Some(response)
     }
 
     /// May crash an object as it sends a decision, and then block all decisions to the target for a while.
-    pub(super) fn decision_leaves(self: &Rc<Self>, from: &Rc<Object>, to: ObjectName) {
-        if !self.strikes(Fault::Ambush) {
+    pub(super) fn on_decision_sent(self: &Rc<Self>, from: &Rc<Object>, to: ObjectName) {
+        if !self.should_inject(Fault::Ambush) {
             return;
         }
         let until_ns = self.executor.now_ns() + self.random.between(100, 8_000) * MILLI_NS;
-        self.deaf_until_ns.borrow_mut().insert(to, until_ns);
+        self.blocked_until_ns.borrow_mut().insert(to, until_ns);
         let world = Rc::clone(self);
         let from = Rc::clone(from);
-        self.executor.spawn(async move { from.break_down(&world) });
+        self.executor.spawn(async move { from.crash(&world) });
     }
 
-    fn is_deaf(&self, to: ObjectName, method: &str) -> bool {
-        let deaf = self.deaf_until_ns.borrow();
+    fn is_call_blocked(&self, to: ObjectName, method: &str) -> bool {
+        let deaf = self.blocked_until_ns.borrow();
         method == "apply" && deaf.get(&to).is_some_and(|until| self.executor.now_ns() < *until)
     }
 
     /// Runs a call in its object, applying the planted bug if there is one.
     async fn run_call(self: &Rc<Self>, to: ObjectName, method: &str, request: Vec<u8>) -> Option<Vec<u8>> {
         if self.bug.is_some() {
-            return super::planted::run_call(self, to, method, request).await;
+            return super::planted_bugs::run_call(self, to, method, request).await;
         }
         self.object(to).call(self, method, request).await.ok()
     }

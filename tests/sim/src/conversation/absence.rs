@@ -4,41 +4,41 @@
 use std::collections::BTreeMap;
 
 use conclave_conversation::{
-    engine::{Delivered, Feed, Step, Unread},
+    engine::{DeliveredEnvelope, Feed, Step, UnreadEnvelopes},
     store::Transition,
 };
 
 use super::{
     history::Event,
-    member::Reader,
+    member::FeedReader,
     router::Router,
-    world::{Future, MS, SECOND, World},
+    world::{MS, SECOND, ScheduledEvent, World},
 };
 
 /// An entry has reached the shell when it is this old. On a steady link it has been handled by then.
 const ARRIVAL_US: u64 = 1_500 * MS;
 
 /// The entries that wait at a member's shell.
-pub(super) struct Waiting<'a> {
+pub(super) struct PendingEntries<'a> {
     pub(super) router: &'a Router,
-    pub(super) readers: &'a BTreeMap<Feed, Reader>,
+    pub(super) readers: &'a BTreeMap<Feed, FeedReader>,
     /// How many entries of a feed the shell has at most. With a short page, the look-ahead often meets its
     /// end.
     pub(super) page: u64,
 }
 
-impl Unread for Waiting<'_> {
-    fn after(&self, reading: u64, position: u64) -> Option<Delivered> {
+impl UnreadEnvelopes for PendingEntries<'_> {
+    fn peek_after(&self, reader_id: u64, position: u64) -> Option<DeliveredEnvelope> {
         let mut readers = self.readers.iter();
-        let (feed, reader) = readers.find(|(_, reader)| reader.reading == reading)?;
+        let (feed, reader) = readers.find(|(_, reader)| reader.reading == reader_id)?;
         let log = self.router.log(&reader.topic)?;
-        let next = log.after(position.max(reader.last))?;
+        let next = log.first_after(position.max(reader.last))?;
         let has_arrived = reader.instance == self.router.instance()
             && next.position - reader.last <= self.page
             && next.at_us + ARRIVAL_US <= self.router.now_us;
-        has_arrived.then(|| Delivered {
+        has_arrived.then(|| DeliveredEnvelope {
             feed: *feed,
-            reading,
+            reader_id,
             data: next.data.to_vec(),
             position: next.position,
             stored_ms: next.at_us / MS,
@@ -63,28 +63,28 @@ impl World {
         let member = others.swap_remove(self.random.below(others.len()));
         self.members[member].page = *self.random.pick(&[30, 60, u64::MAX]);
         let mut at_us = self.random.between(3 * SECOND, 8 * SECOND);
-        self.schedule(at_us, Future::Offline { member });
+        self.schedule(at_us, ScheduledEvent::Offline { member });
         for _ in 0..self.random.between(4, 7) {
             at_us += self.random.between(200 * MS, 1_500 * MS);
             for _ in 0..1 + usize::from(self.random.chance(400)) {
                 let member = *self.random.pick(&others);
                 let conversation = 0;
-                self.schedule(at_us, Future::Post { member, conversation });
+                self.schedule(at_us, ScheduledEvent::Post { member, conversation });
             }
         }
         self.schedule(
             at_us + self.random.between(0, 5 * SECOND),
-            Future::Online { member },
+            ScheduledEvent::Online { member },
         );
     }
 
     pub(super) fn go_offline(&mut self, member: usize) {
         self.members[member].is_online = false;
-        self.disturb(&format!("{member} is away"));
+        self.record_disturbance(&format!("{member} is away"));
     }
 
     /// Records the record that a step applied early, which is the first that it certifies.
-    pub(super) fn record_early(&mut self, member: usize, step: &Step) {
+    pub(super) fn record_early_apply(&mut self, member: usize, step: &Step) {
         let first = step.transitions.iter().find_map(|transition| match transition {
             Transition::CertifyRecord(certify) => Some(certify.record.record_hash),
             _ => None,
@@ -92,7 +92,7 @@ impl World {
         if let Some(record) = first.filter(|_| step.is_behind) {
             // The member sends nothing for this post.
             self.history.is_disturbed = true;
-            self.record(member, Event::AppliedEarly(record));
+            self.record_event(member, Event::AppliedEarly(record));
         }
     }
 }

@@ -23,6 +23,6 @@ pub(super) fn agents(count: usize) -> Vec<Rc<Agent>> {
 }
 
 /// The number of an agent.
-pub(super) fn number_of(agents: &[Rc<Agent>], id: &AgentId) -> Option<usize> {
+pub(super) fn agent_number(agents: &[Rc<Agent>], id: &AgentId) -> Option<usize> {
     agents.iter().position(|agent| agent.id() == *id)
 }

@@ -5,75 +5,75 @@ use conclave_conversation::{binding::Epoch, engine::Feed};
 use super::{
     bugs::Bug,
     faults::{Fault, Rates},
-    history::Loss,
-    world::{Future, MS, SECOND, World},
+    history::RouterLoss,
+    world::{MS, SECOND, ScheduledEvent, World},
 };
 use crate::random::Random;
 
 impl World {
     /// Runs one round, in which each kind of fault may occur, and schedules the next.
-    pub(super) fn chaos(&mut self) {
+    pub(super) fn inject_faults(&mut self) {
         let member = self.random.below(self.members.len());
-        if self.rolls(Fault::Restart) {
+        if self.should_inject(Fault::Restart) {
             self.restart_router();
         }
-        if self.rolls(Fault::Forget) {
+        if self.should_inject(Fault::Forget) {
             self.expire_oldest();
         }
-        if self.rolls(Fault::Offline) && self.members[member].is_online {
+        if self.should_inject(Fault::Offline) && self.members[member].is_online {
             self.members[member].is_online = false;
             let delay = self.random.between(SECOND, 60 * SECOND);
-            self.schedule(delay, Future::Online { member });
-            self.disturb(&format!("{member} is offline"));
+            self.schedule(delay, ScheduledEvent::Online { member });
+            self.record_disturbance(&format!("{member} is offline"));
         }
-        if self.rolls(Fault::Stream) {
+        if self.should_inject(Fault::Stream) {
             self.break_streams(member);
         }
-        if self.rolls(Fault::Clock) {
+        if self.should_inject(Fault::Clock) {
             let jump_ms = i64::try_from(self.random.between(0, 600_000)).unwrap_or(0) - 300_000;
             self.jump_clock(member, jump_ms);
-            self.disturb(&format!("the clock of {member} jumps by {jump_ms} ms"));
+            self.record_disturbance(&format!("the clock of {member} jumps by {jump_ms} ms"));
         }
-        if self.rolls(Fault::Garbage) {
+        if self.should_inject(Fault::Garbage) {
             self.write_garbage();
         }
         let delay = self.random.between(100 * MS, 3 * SECOND);
-        self.schedule(delay, Future::Chaos);
+        self.schedule(delay, ScheduledEvent::Chaos);
     }
 
     /// Sometimes restarts the Router when the first member has staged a record, so that no other member has
     /// it. Recovery has special rules for that member, and a restart at a random time almost never meets
     /// them.
-    pub(super) fn isolate_holder(&mut self) {
-        if self.rates.of(Fault::Restart) > 0 && self.random.chance(150) {
-            self.schedule(0, Future::Restart);
+    pub(super) fn maybe_restart_after_staging(&mut self) {
+        if self.rates.get(Fault::Restart) > 0 && self.random.chance(150) {
+            self.schedule(0, ScheduledEvent::Restart);
         }
     }
 
     pub(super) fn restart_router(&mut self) {
         self.router.restart();
-        self.lose(Loss::Instance);
+        self.record_loss(RouterLoss::Instance);
         for member in 0..self.members.len() {
             // Some members reconnect soon. The others notice at their next send or delivery.
             let life = self.members[member].life;
             let delay = self.random.between(MS, 10 * SECOND);
             if self.random.chance(500) {
-                self.schedule(delay, Future::Attach { member, life });
+                self.schedule(delay, ScheduledEvent::Attach { member, life });
             }
         }
         // End the old instance's streams.
         for member in 0..self.members.len() {
-            self.read_on(member);
+            self.resume_feeds(member);
         }
     }
 
     /// Expires envelopes. `unexpired` maps a topic's length to the number of its newest envelopes that stay
     /// in any case.
     pub(super) fn expire(&mut self, unexpired: impl Fn(&Random, usize) -> usize) {
-        let spares_latest_post = !self.breaks(Bug::LatestPostExpires);
+        let spares_latest_post = !self.has_bug(Bug::LatestPostExpires);
         self.router
             .expire(spares_latest_post, |length| unexpired(&self.random, length));
-        self.lose(Loss::Expiry);
+        self.record_loss(RouterLoss::Expiry);
     }
 
     /// Expires a random number of the oldest envelopes on about half of the topics.
@@ -95,7 +95,7 @@ impl World {
         envelope.data[index] ^= 1;
         // A wrong epoch would make the backend delete the latest post, and only dishonest members may cause
         // that here.
-        if conclave_topiclog::Epoch::of_frame(&envelope.data) == conclave_topiclog::Epoch::default() {
+        if conclave_topiclog::Epoch::from_frame(&envelope.data) == conclave_topiclog::Epoch::default() {
             self.write_junk(&envelope.topic, envelope.data.into());
         }
     }
@@ -109,44 +109,44 @@ impl World {
         let feeds: Vec<Feed> = self.members[member].readers.keys().copied().collect();
         let life = self.members[member].life;
         for feed in feeds {
-            self.schedule(MS, Future::Hand { member, life, feed });
+            self.schedule(MS, ScheduledEvent::Deliver { member, life, feed });
         }
         self.history
-            .note(self.now_us, format!("the streams of {member} go back by {back}"));
+            .add_note(self.now_us, format!("the streams of {member} go back by {back}"));
     }
 
     /// Records that the Router has lost envelopes.
-    pub(super) fn lose(&mut self, loss: Loss) {
+    pub(super) fn record_loss(&mut self, loss: RouterLoss) {
         self.history.losses.push((self.history.events.len(), loss));
-        if self.host.is_some() && loss == Loss::Instance {
-            self.tell_host_of_restart();
+        if self.host.is_some() && loss == RouterLoss::Instance {
+            self.drop_push_subscriptions();
         }
-        self.disturb(match loss {
-            Loss::Instance => "the Router is another instance",
-            Loss::Expiry => "envelopes expire",
+        self.record_disturbance(match loss {
+            RouterLoss::Instance => "the Router is another instance",
+            RouterLoss::Expiry => "envelopes expire",
         });
     }
 
-    pub(super) fn disturb(&mut self, what: &str) {
+    pub(super) fn record_disturbance(&mut self, what: &str) {
         self.history.is_disturbed = true;
-        self.history.note(self.now_us, what);
+        self.history.add_note(self.now_us, what);
     }
 
     /// Stops all faults, and brings every member back up and online.
-    pub(super) fn heal(&mut self) {
+    pub(super) fn stop_faults(&mut self) {
         self.rates = Rates::none();
-        self.history.note(self.now_us, "faults stop");
-        self.drop_chaos();
-        self.silence();
+        self.history.add_note(self.now_us, "faults stop");
+        self.cancel_fault_events();
+        self.silence_adversary();
         for member in 0..self.members.len() {
             let was_offline = !self.members[member].is_online;
             self.members[member].is_online = true;
             let life = self.members[member].life;
             // Waking a lazy member would hide an alarm that is missing.
             if self.members[member].engine.is_none() && !self.is_lazy(member) {
-                self.schedule(MS, Future::Open { member });
+                self.schedule(MS, ScheduledEvent::Open { member });
             } else if was_offline || self.members[member].instance() != Some(self.router.instance()) {
-                self.schedule(MS, Future::Attach { member, life });
+                self.schedule(MS, ScheduledEvent::Attach { member, life });
             }
         }
     }

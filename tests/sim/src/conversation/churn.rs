@@ -1,16 +1,16 @@
 //! Lets members come and go at any moment, from the first post onwards, while envelopes expire often. Owners
-//! also block each other and let their quotas run out. Start at `World::churn`.
+//! also block each other and let their quotas run out. Start at `World::run_churn`.
 //!
 //! Unlike a visitor, a member here does not wait for its endpoint to settle, so it often leaves in the middle
 //! of a post.
 
-use conclave_conversation::engine::{Choice, Input, timing::REINVITE_AFTER_MS};
+use conclave_conversation::engine::{ConsentChoice, Input, timing::REINVITE_AFTER_MS};
 
-use super::world::{Future, MS, SECOND, World};
+use super::world::{MS, SECOND, ScheduledEvent, World};
 
 /// One thing that happens to the conversation.
 #[derive(Clone, Copy, Debug)]
-enum Turn {
+enum ChurnEvent {
     Arrive,
     Leave,
     Post,
@@ -27,8 +27,10 @@ enum Turn {
 }
 
 /// The turns to pick from. One that is listed several times is that much more likely.
-const TURNS: [Turn; 16] = {
-    use Turn::{Arrive, Block, ExpireAll, ExpireOldest, Leave, MeetWithout, Post, PostAndLeave, Unblock};
+const EVENTS: [ChurnEvent; 16] = {
+    use ChurnEvent::{
+        Arrive, Block, ExpireAll, ExpireOldest, Leave, MeetWithout, Post, PostAndLeave, Unblock,
+    };
     [
         Arrive,
         Arrive,
@@ -61,23 +63,23 @@ const SILENCE_US: u64 = 700 * SECOND;
 impl World {
     /// Runs random turns in the first conversation, then brings every member back and lifts every block.
     /// Returns false if the members take too many inputs.
-    pub(super) fn churn(&mut self) -> bool {
+    pub(super) fn run_churn(&mut self) -> bool {
         self.history.is_disturbed = true;
         if self.random.chance(500) {
-            self.schedule(2 * SECOND, Future::Chaos);
+            self.schedule(2 * SECOND, ScheduledEvent::Chaos);
         }
         // A first post needs every member, so most runs would never get past it without this meeting.
-        if self.random.chance(500) && !self.meet(None) {
+        if self.random.chance(500) && !self.gather_and_post(None) {
             return false;
         }
         let mut blocks = Vec::new();
         for _ in 0..self.random.between(15, 50) {
             let longest_us = *self.random.pick(&[POST_US / 5, POST_US, POST_US, 5 * SECOND]);
-            if !self.take_turn(&mut blocks) || !self.pass(self.random.between(0, longest_us)) {
+            if !self.run_churn_event(&mut blocks) || !self.advance_time(self.random.between(0, longest_us)) {
                 return false;
             }
         }
-        self.heal();
+        self.stop_faults();
         for member in 0..self.members.len() {
             self.open(member);
         }
@@ -87,40 +89,41 @@ impl World {
         }
         // An endpoint repeats expired invitations only after days. Without this wait, the run would need to
         // restart it.
-        self.rest() && self.pass(REINVITE_AFTER_MS * MS)
+        self.run_until_idle() && self.advance_time(REINVITE_AFTER_MS * MS)
     }
 
     /// Runs one random turn. `blocks` lists every pair of an owner and a member that it has ever blocked.
-    fn take_turn(&mut self, blocks: &mut Vec<(usize, usize)>) -> bool {
+    fn run_churn_event(&mut self, blocks: &mut Vec<(usize, usize)>) -> bool {
         let member = self.random.below(self.members.len());
-        match *self.random.pick(&TURNS) {
-            Turn::Arrive => self.open(member),
-            Turn::Leave => self.depart(member),
-            Turn::Post => self.come_and_post(member),
-            Turn::PostAndLeave => {
-                self.come_and_post(member);
-                if !self.pass(self.random.between(0, POST_US)) {
+        match *self.random.pick(&EVENTS) {
+            ChurnEvent::Arrive => self.open(member),
+            ChurnEvent::Leave => self.depart(member),
+            ChurnEvent::Post => self.open_and_post(member),
+            ChurnEvent::PostAndLeave => {
+                self.open_and_post(member);
+                if !self.advance_time(self.random.between(0, POST_US)) {
                     return false;
                 }
                 self.depart(member);
             }
-            Turn::MeetWithout => return self.meet(Some(member)),
-            Turn::ExpireAll => {
-                if self.random.chance(500) && !self.pass(SILENCE_US) {
+            ChurnEvent::MeetWithout => return self.gather_and_post(Some(member)),
+            ChurnEvent::ExpireAll => {
+                if self.random.chance(500) && !self.advance_time(SILENCE_US) {
                     return false;
                 }
                 self.expire(|_, _| 0);
             }
-            Turn::ExpireOldest => self.expire_oldest(),
-            Turn::Block => {
+            ChurnEvent::ExpireOldest => self.expire_oldest(),
+            ChurnEvent::Block => {
                 let other = self.random.below(self.members.len());
-                self.history.note(self.now_us, format!("{member} blocks {other}"));
-                let choice = Choice::Block(self.members[other].agent.card.clone());
-                self.input(member, Input::Choice(Box::new(choice)));
+                self.history
+                    .add_note(self.now_us, format!("{member} blocks {other}"));
+                let choice = ConsentChoice::Block(self.members[other].agent.card.clone());
+                self.handle_input(member, Input::Choice(Box::new(choice)));
                 blocks.push((member, other));
             }
-            Turn::Unblock if blocks.is_empty() => {}
-            Turn::Unblock => {
+            ChurnEvent::Unblock if blocks.is_empty() => {}
+            ChurnEvent::Unblock => {
                 let (owner, other) = *self.random.pick(blocks);
                 self.unblock(owner, other);
             }
@@ -129,7 +132,7 @@ impl World {
     }
 
     /// Brings all members together, except one that is `absent`, and lets them post.
-    fn meet(&mut self, absent: Option<usize>) -> bool {
+    fn gather_and_post(&mut self, absent: Option<usize>) -> bool {
         let mut present: Vec<usize> = (0..self.members.len()).collect();
         if let Some(absent) = absent {
             present.remove(absent);
@@ -139,12 +142,12 @@ impl World {
             self.open(*member);
         }
         (0..self.random.between(1, 3)).all(|_| {
-            self.come_and_post(*self.random.pick(&present));
-            self.pass(self.random.between(POST_US, 10 * SECOND))
+            self.open_and_post(*self.random.pick(&present));
+            self.advance_time(self.random.between(POST_US, 10 * SECOND))
         })
     }
 
-    fn come_and_post(&mut self, member: usize) {
+    fn open_and_post(&mut self, member: usize) {
         self.open(member);
         if self.requests < POSTS_MAX {
             self.post(member, 0);
@@ -159,8 +162,8 @@ impl World {
 
     fn unblock(&mut self, owner: usize, other: usize) {
         self.history
-            .note(self.now_us, format!("{owner} unblocks {other}"));
-        let choice = Choice::Unblock(self.members[other].agent.card.clone());
-        self.input(owner, Input::Choice(Box::new(choice)));
+            .add_note(self.now_us, format!("{owner} unblocks {other}"));
+        let choice = ConsentChoice::Unblock(self.members[other].agent.card.clone());
+        self.handle_input(owner, Input::Choice(Box::new(choice)));
     }
 }

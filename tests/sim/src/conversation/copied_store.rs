@@ -4,10 +4,10 @@ use std::rc::Rc;
 
 use conclave_conversation::store::MemoryStore;
 
-use super::{history::Copied, member::Member, world::World};
+use super::{history::CopiedStoreRun, member::Member, world::World};
 
 impl World {
-    /// Runs two endpoints with one key, and moves their events to [`Copied`]. Does nothing if the run already
+    /// Runs two endpoints with one key, and moves their events to [`CopiedStoreRun`]. Does nothing if the run already
     /// failed.
     pub(super) fn copy_store(&mut self) {
         if self.is_broken() || !self.history.end.is_at_rest || !self.history.end.unfinished.is_empty() {
@@ -16,7 +16,7 @@ impl World {
         let original = self.random.below(self.members.len());
         let copy = self.members.len();
         let first_event = self.history.events.len();
-        self.history.note(
+        self.history.add_note(
             self.now_us,
             format!("the store of {original} is copied to {copy}"),
         );
@@ -32,7 +32,7 @@ impl World {
         self.history.honest.push(true);
         self.members.push(twin);
         self.open(copy);
-        self.rest();
+        self.run_until_idle();
         let mut outdated = vec![original];
         match self.random.below(3) {
             0 => self.post(copy, 0),
@@ -43,9 +43,9 @@ impl World {
             }
             _ => self.post_unseen(copy, original),
         }
-        self.history.end.is_at_rest = self.rest();
+        self.history.end.is_at_rest = self.run_until_idle();
         let events = self.history.events.split_off(first_event);
-        self.history.copied = Some(Copied { outdated, events });
+        self.history.copied = Some(CopiedStoreRun { outdated, events });
         self.history.agents.pop();
         self.history.honest.pop();
     }
@@ -54,13 +54,13 @@ impl World {
     fn post_unseen(&mut self, author: usize, absent: usize) {
         self.members[absent].is_online = false;
         self.post(author, 0);
-        self.rest();
+        self.run_until_idle();
         self.restart_router();
         self.members[absent].is_online = true;
         self.attach_all();
         // A program that sleeps recovers a finished conversation only when somebody writes.
         if self.members[absent].policy.sleeps {
-            self.rest();
+            self.run_until_idle();
             self.post(author, 0);
         }
     }

@@ -37,21 +37,23 @@ thread_local! {
 pub(super) fn start() {
     RESULTS.take();
     SECRETS.take();
-    hook::install(answer);
+    hook::install(run_operation);
 }
 
-fn answer(operation: Operation<'_>, compute: Box<dyn FnOnce() -> Value + '_>) -> Value {
+fn run_operation(operation: Operation<'_>, compute: Box<dyn FnOnce() -> Value + '_>) -> Value {
     match operation {
         Operation::Sign(key, message) => {
             let result = compute();
             let signature: &Signature = result.downcast_ref().expect("signing returns a signature");
-            cached("verify", &[key, message, signature.as_bytes()], || {
+            get_or_compute("verify", &[key, message, signature.as_bytes()], || {
                 Rc::new(Ok::<(), SignatureVerificationError>(()))
             });
             result
         }
-        Operation::Verify(key, message, signature) => cached("verify", &[key, message, signature], compute),
-        Operation::PublicKey(secret) => cached("public key", &[secret], || {
+        Operation::Verify(key, message, signature) => {
+            get_or_compute("verify", &[key, message, signature], compute)
+        }
+        Operation::PublicKey(secret) => get_or_compute("public key", &[secret], || {
             let result = compute();
             let public: &Key = result.downcast_ref().expect("a public key is 32 bytes");
             SECRETS.with_borrow_mut(|secrets| insert(secrets, RESULTS_MAX, *public, *secret));
@@ -60,17 +62,17 @@ fn answer(operation: Operation<'_>, compute: Box<dyn FnOnce() -> Value + '_>) ->
         Operation::SharedSecret(secret, public) => {
             match SECRETS.with_borrow(|all| all.get(public).copied()) {
                 // The recipient's side: look up what the sender computed.
-                Some(ephemeral) => cached("agree", &[&ephemeral, &recipient_key(secret)], compute),
-                None => cached("agree", &[secret, public], || {
+                Some(ephemeral) => get_or_compute("agree", &[&ephemeral, &recipient_key(secret)], compute),
+                None => get_or_compute("agree", &[secret, public], || {
                     agree_by_table(secret, public).unwrap_or_else(compute)
                 }),
             }
         }
-        Operation::Decode(name, input) => cached(name, input, compute),
+        Operation::Decode(name, input) => get_or_compute(name, input, compute),
     }
 }
 
-fn cached(name: &str, input: &[&[u8]], compute: impl FnOnce() -> Value) -> Value {
+fn get_or_compute(name: &str, input: &[&[u8]], compute: impl FnOnce() -> Value) -> Value {
     let mut hash = Xxh3Default::new();
     for part in [name.as_bytes()].iter().chain(input) {
         hash.update(&part.len().to_le_bytes());
@@ -95,7 +97,7 @@ fn insert<K: Eq + Hash, V>(map: &mut HashMap<K, V>, entries_max: usize, key: K, 
 /// The public key of a recipient's secret. It bypasses the hook, which would record the key as an ephemeral
 /// one.
 fn recipient_key(secret: &Key) -> Key {
-    let key = cached("recipient key", &[secret], || {
+    let key = get_or_compute("recipient key", &[secret], || {
         Rc::new(MontgomeryPoint::mul_base_clamped(*secret).to_bytes())
     });
     *key.downcast_ref().expect("a public key is 32 bytes")
@@ -132,7 +134,7 @@ mod tests {
                 .map(|(key, message)| key.public_key().verify(message, &signature));
             let ephemeral = [7; 32];
             let mut shared = vec![
-                x25519::shared_secret(&ephemeral, &key.public_key().x25519().unwrap()),
+                x25519::shared_secret(&ephemeral, &key.public_key().to_x25519().unwrap()),
                 x25519::shared_secret(&key.x25519_secret(), &x25519::public_key(&ephemeral)),
                 x25519::shared_secret(&other.x25519_secret(), &x25519::public_key(&ephemeral)),
             ];

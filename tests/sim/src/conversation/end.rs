@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 
 use conclave_conversation::{
-    certificates::{conversion_votes, quorum},
+    certificates::{quorum, successor_votes_needed},
     engine::{ConversationStatus, Engine, Feed, history},
     store::{
         Corruption, Key, Snapshot,
@@ -20,8 +20,8 @@ use conclave_conversation::{
 };
 
 use super::{
-    history::{Certified, End, Known},
-    world::{Future, MS, SECOND, World},
+    history::{ConversationInfo, FinalState, StoredRecord},
+    world::{MS, SECOND, ScheduledEvent, World},
 };
 
 /// The input limit for becoming idle, per pair of members. In a permitted stall, each member uses up its
@@ -32,21 +32,21 @@ const END_US: u64 = 20_000 * SECOND;
 
 impl World {
     /// Stops the faults and runs the stages until no work remains.
-    pub(super) fn end(&mut self) {
-        self.heal();
+    pub(super) fn finish_run(&mut self) {
+        self.stop_faults();
         self.let_liar_post();
-        let mut is_at_rest = self.rest();
-        self.history.is_exact &= !self.history.is_disturbed && self.history.byzantine() == 0;
+        let mut is_at_rest = self.run_until_idle();
+        self.history.is_exact &= !self.history.is_disturbed && self.history.byzantine_count() == 0;
         self.history.exact_until = self.history.events.len();
         let mut stages = 0;
         let mut router_restarted_at = None;
         for stage in 0..4 {
-            if self.is_broken() || !is_at_rest || self.unfinished().is_empty() {
+            if self.is_broken() || !is_at_rest || self.unfinished_reasons().is_empty() {
                 break;
             }
             stages = stage + 1;
             self.history
-                .note(self.now_us, format!("stage {stage} of the end"));
+                .add_note(self.now_us, format!("stage {stage} of the end"));
             match stage {
                 0 => self.attach_all(),
                 1 => self.reopen_all(),
@@ -56,35 +56,36 @@ impl World {
                     self.attach_all();
                 }
             }
-            is_at_rest = self.rest();
+            is_at_rest = self.run_until_idle();
         }
-        let unfinished = self.unfinished();
+        let unfinished = self.unfinished_reasons();
         // The final state must also survive a restart.
         if is_at_rest {
             self.reopen_all();
-            is_at_rest = self.rest();
+            is_at_rest = self.run_until_idle();
         }
-        self.history.end = End {
+        self.history.end = FinalState {
             is_at_rest,
             stages,
             router_restarted_at,
             unfinished,
-            ..End::default()
+            ..FinalState::default()
         };
         self.read_stores();
     }
 
-    pub(super) fn rest(&mut self) -> bool {
+    pub(super) fn run_until_idle(&mut self) -> bool {
         let members = self.members.len() as u64;
         let inputs_max = INPUTS_MAX * members * members;
-        self.run(self.now_us + END_US, inputs_max) && (self.host.is_none() || self.look_for_work(inputs_max))
+        self.run(self.now_us + END_US, inputs_max)
+            && (self.host.is_none() || self.record_overlooked_work(inputs_max))
     }
 
     pub(super) fn attach_all(&mut self) {
         for member in 0..self.members.len() {
             let life = self.members[member].life;
             let delay = self.random.between(MS, SECOND);
-            self.schedule(delay, Future::Attach { member, life });
+            self.schedule(delay, ScheduledEvent::Attach { member, life });
         }
     }
 
@@ -94,22 +95,23 @@ impl World {
         }
     }
 
-    fn twin(&mut self) -> Option<Engine> {
+    fn reference_engine(&mut self) -> Option<Engine> {
         self.history.lazy?;
-        Some(self.open_twin()?.0)
+        Some(self.open_reference_engine()?.0)
     }
 
     /// An engine that has all of a member's conversations. Loading them into a lazy one would hide the work
     /// that it forgot.
-    fn whole_engine<'a>(&'a self, member: usize, twin: Option<&'a Engine>) -> Option<&'a Engine> {
-        twin.filter(|_| self.is_lazy(member))
+    fn fully_loaded_engine<'a>(&'a self, member: usize, reference: Option<&'a Engine>) -> Option<&'a Engine> {
+        reference
+            .filter(|_| self.is_lazy(member))
             .or(self.members[member].engine.as_ref())
     }
 
     /// Lists the reasons why each unfinished conversation is unfinished.
-    fn unfinished(&mut self) -> BTreeMap<ConversationId, Vec<String>> {
+    fn unfinished_reasons(&mut self) -> BTreeMap<ConversationId, Vec<String>> {
         let mut all = BTreeMap::new();
-        let twin = self.twin();
+        let reference = self.reference_engine();
         for known in &self.history.conversations {
             let mut reasons = Vec::new();
             let mut lengths = Vec::new();
@@ -118,7 +120,7 @@ impl World {
                 .iter()
                 .filter(|member| self.history.honest[**member])
             {
-                let Some(engine) = self.whole_engine(*member, twin.as_ref()) else {
+                let Some(engine) = self.fully_loaded_engine(*member, reference.as_ref()) else {
                     reasons.push(format!("{member} is down"));
                     continue;
                 };
@@ -159,7 +161,7 @@ impl World {
     /// - The other members are too few to re-anchor without them.
     /// - The holders' votes are too few for another member to stage the record during a re-anchor, or too
     ///   many members may not stage it because they already voted to leave the anchor.
-    fn may_stall(&self, known: &Known, lengths: &[u64]) -> bool {
+    fn may_stall(&self, known: &ConversationInfo, lengths: &[u64]) -> bool {
         let honest: Vec<usize> = known
             .members
             .iter()
@@ -173,7 +175,7 @@ impl World {
         let mut leaving = 0;
         for member in &honest {
             let store = self.members[*member].store.snapshot();
-            let Ok((successor, is_leaving)) = standing(&store, &known.id) else {
+            let Ok((successor, is_leaving)) = head_status(&store, &known.id) else {
                 return false;
             };
             if let Some(successor) = successor {
@@ -182,7 +184,7 @@ impl World {
             leaving += usize::from(is_leaving);
         }
         let quorum = quorum(known.members.len());
-        let conversion = conversion_votes(known.members.len());
+        let conversion = successor_votes_needed(known.members.len());
         if lengths.iter().all(|length| *length == 0) {
             return holders.len() != 1 && holders.values().all(|holders| *holders < quorum);
         }
@@ -196,7 +198,7 @@ impl World {
     /// Reads and verifies every honest member's store, and records its contents in the history.
     pub(super) fn read_stores(&mut self) {
         let conversations = self.history.conversations.clone();
-        let twin = self.twin();
+        let reference = self.reference_engine();
         for known in &conversations {
             let honest = &self.history.honest;
             let members: Vec<usize> = known
@@ -211,15 +213,18 @@ impl World {
                     &store,
                     &known.id,
                     &test_support::registry(),
-                    &test_support::history(),
+                    &test_support::history_versions(),
                 );
                 match found {
                     Err(error) => {
-                        self.broken(member, "startup", format!("the history does not verify: {error}"))
+                        self.mark_broken(member, "startup", format!("the history does not verify: {error}"))
                     }
                     Ok(found) => {
                         let entries = found.map_or_else(Vec::new, |history| history.entries);
-                        let chain: Vec<_> = entries.into_iter().map(|entry| self.certified(entry)).collect();
+                        let chain: Vec<_> = entries
+                            .into_iter()
+                            .map(|entry| self.summarize_certified(entry))
+                            .collect();
                         self.history.end.chains.insert((known.id, member), chain);
                     }
                 }
@@ -233,7 +238,7 @@ impl World {
                     self.history.end.topics.insert((known.id, member), topic);
                 }
                 let bound: Vec<_> = self
-                    .whole_engine(member, twin.as_ref())
+                    .fully_loaded_engine(member, reference.as_ref())
                     .into_iter()
                     .flat_map(|engine| engine.unfinished_posts(&known.id).map(|intent| intent.post_id))
                     .collect();
@@ -242,15 +247,15 @@ impl World {
         }
     }
 
-    fn certified(&mut self, entry: history::HistoryEntry) -> Certified {
-        self.history.learn_record(entry.record_hash, &entry.record_core);
+    fn summarize_certified(&mut self, entry: history::HistoryEntry) -> StoredRecord {
+        self.history.index_record(entry.record_hash, &entry.record_core);
         let (action, slot) = self.history.records[&entry.record_hash];
         let intent = entry.record_core.post_intent();
         let text = match intent.content.parts().as_slice() {
             [ContentPart::Text { text }] => text.clone(),
             _ => String::new(),
         };
-        Certified {
+        StoredRecord {
             record: entry.record_hash,
             action,
             slot,
@@ -264,19 +269,19 @@ impl World {
 }
 
 /// The staged successor of a store's head, and whether its member voted to leave its anchor.
-fn standing(
+fn head_status(
     store: &Snapshot,
     conversation: &ConversationId,
 ) -> Result<(Option<RecordHash>, bool), Corruption> {
-    let below = Key::of(conversation);
+    let below = Key::single(conversation);
     let Some(state) = store.row::<ConversationStateRow>(&below)? else {
         return Ok((None, false));
     };
-    let staged = store.below::<StagedRecordRow>(&below)?;
+    let staged = store.with_prefix::<StagedRecordRow>(&below)?;
     let successor = staged
         .into_iter()
         .find(|row| row.previous_record_hash == state.head_record_hash);
-    let is_leaving = store.below::<ReanchorRow>(&below)?.iter().any(|row| {
+    let is_leaving = store.with_prefix::<ReanchorRow>(&below)?.iter().any(|row| {
         row.canonical_completed_reanchor.is_none() && row.previous_anchor_hash == state.current_anchor_hash
     });
     Ok((successor.map(|row| row.record_hash), is_leaving))

@@ -3,14 +3,14 @@
 
 use conclave_conversation::{
     binding::Hint,
-    engine::Delivered,
+    engine::DeliveredEnvelope,
     outer_message::seal_outer_message,
     test_support::wire,
     values::{Content, Plaintext, PostId, PostIntent, PostIntentKind},
 };
 use conclave_crypto::{WIRE_VERSION, randomness::random_array};
 
-use super::world::{Future, MS, SECOND, World};
+use super::world::{MS, SECOND, ScheduledEvent, World};
 
 /// How many lies one run has at most.
 const LIES_MAX: usize = 6;
@@ -29,11 +29,11 @@ impl World {
             notices: Vec::new(),
         });
         self.history.has_false_notices = true;
-        self.schedule(2 * SECOND, Future::FalseNotice);
+        self.schedule(2 * SECOND, ScheduledEvent::FalseNotice);
     }
 
     /// Publishes one false notice in the first conversation, and schedules the next.
-    pub(super) fn lie_in_notice(&mut self) {
+    pub(super) fn send_false_notice(&mut self) {
         let Some(liar) = self.liar.as_ref().filter(|liar| liar.notices.len() < LIES_MAX) else {
             return;
         };
@@ -66,7 +66,10 @@ impl World {
         if is_proposed {
             self.post_as(Some(post.post_id), member, 0);
         }
-        self.schedule(self.random.between(100 * MS, 10 * SECOND), Future::FalseNotice);
+        self.schedule(
+            self.random.between(100 * MS, 10 * SECOND),
+            ScheduledEvent::FalseNotice,
+        );
     }
 
     fn publish_lie(&mut self, member: usize, post: &PostIntent) {
@@ -85,18 +88,21 @@ impl World {
             &mut this.randomness,
         )
         .expect("a member can seal");
-        let envelope = wire::envelope(&keys, &[wire::hinted(signed.encoded(), membership, &this.agent)]);
+        let envelope = wire::envelope(
+            &keys,
+            &[wire::hinted_message(signed.encoded(), membership, &this.agent)],
+        );
         if let Some(liar) = &mut self.liar {
             liar.notices.push(post.clone());
         }
         self.history
-            .note(self.now_us, format!("{member} lies in a notice"));
+            .add_note(self.now_us, format!("{member} lies in a notice"));
         self.publish(&envelope);
     }
 
     /// Keeps all notices from the liar's engine. Its own would stop it as if its key were stolen, and the
     /// others' would make it wait for their posts, which no liar does.
-    pub(super) fn hide_notices_from_liar(&mut self, member: usize, delivered: &mut Delivered) {
+    pub(super) fn hide_notices_from_liar(&mut self, member: usize, delivered: &mut DeliveredEnvelope) {
         if self.liar.as_ref().is_some_and(|liar| liar.member == member) {
             self.change_delivered(member, delivered, |_, _, messages| {
                 messages.retain(|message| !matches!(message.hint(), Hint::Notice(..)));

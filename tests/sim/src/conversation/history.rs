@@ -1,6 +1,6 @@
 //! Records a run's events in order: commits, sent messages, and deliveries to hosts.
 //!
-//! A message is stored as a summary ([`Said`]). The actions, records and re-anchors that it refers to are in
+//! A message is stored as a summary ([`MessageSummary`]). The actions, records and re-anchors that it refers to are in
 //! separate maps.
 
 use std::{
@@ -11,7 +11,7 @@ use std::{
 use conclave_conversation::{
     engine::{Delivery, Feed, RequestId, SendError, SentPost},
     store::{Transition, rows::StagedRecordRow},
-    test_support::history as history_versions,
+    test_support::history_versions,
     values::{
         ActionCore, ActionHash, AnchorBody, AnchorHash, CatchUpItem, ClosedValue, ConversationId,
         DirectPacket, EvidenceStatement, Plaintext, PostId, RecordCore, RecordHash,
@@ -19,7 +19,7 @@ use conclave_conversation::{
 };
 use conclave_crypto::{AgentId, MessageId, RouterInstanceId};
 
-use super::{damage::Trial, router::Topic};
+use super::{damage::StartupTrial, router::Topic};
 
 /// A record's position: its conversation, predecessor and anchor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -47,7 +47,7 @@ pub(super) struct Reanchor {
 
 /// A summary of a message's content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Said {
+pub(super) enum MessageSummary {
     Proposal(ActionHash),
     Signature {
         signer: AgentId,
@@ -75,14 +75,14 @@ pub(super) enum Said {
 
 /// How the Router lost envelopes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Loss {
+pub(super) enum RouterLoss {
     Instance,
     Expiry,
 }
 
 /// Why a host opened its endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Cause {
+pub(super) enum WakeCause {
     Post,
     Visit,
     Webhook,
@@ -91,7 +91,7 @@ pub(super) enum Cause {
 
 /// What a member has of the first conversation when it leaves.
 #[derive(Clone, Debug)]
-pub(super) struct Standing {
+pub(super) struct VisitSnapshot {
     /// The posts that it shows, certified or not.
     pub(super) shown: Vec<PostId>,
     /// Its own posts that are not certified.
@@ -108,9 +108,9 @@ pub(super) enum Event {
     /// An engine crashed or was closed, and lost its non-durable state.
     Crashed,
     /// A host opened its endpoint, or keeps it open.
-    Woken(Cause),
+    Woken(WakeCause),
     /// A visit ends.
-    Settled(Standing),
+    Settled(VisitSnapshot),
     /// Transitions are durable.
     Durable(Vec<Transition>),
     /// A publish began. Its messages follow as `Left`.
@@ -121,7 +121,7 @@ pub(super) enum Event {
     Left {
         id: MessageId,
         conversation: ConversationId,
-        said: Said,
+        said: MessageSummary,
     },
     /// A feed entry, either a message or garbage, was passed to the engine.
     Handed {
@@ -188,7 +188,7 @@ pub(super) enum Event {
 
 /// One event with its time and member.
 #[derive(Clone, Debug)]
-pub(super) struct Happened {
+pub(super) struct TimedEvent {
     pub(super) at_us: u64,
     pub(super) member: usize,
     pub(super) event: Event,
@@ -196,7 +196,7 @@ pub(super) struct Happened {
 
 /// The final state of a run.
 #[derive(Clone, Debug, Default)]
-pub(super) struct End {
+pub(super) struct FinalState {
     /// The simulation became idle.
     pub(super) is_at_rest: bool,
     /// How many stages it took.
@@ -206,7 +206,7 @@ pub(super) struct End {
     /// For each unfinished conversation, the reasons.
     pub(super) unfinished: BTreeMap<ConversationId, Vec<String>>,
     /// For each conversation and member: the certified records its store holds, verified, in order.
-    pub(super) chains: BTreeMap<(ConversationId, usize), Vec<Certified>>,
+    pub(super) chains: BTreeMap<(ConversationId, usize), Vec<StoredRecord>>,
     /// For each conversation and member: the topic that is being read.
     pub(super) topics: BTreeMap<(ConversationId, usize), Topic>,
     /// Posts still bound, by member.
@@ -215,7 +215,7 @@ pub(super) struct End {
 
 /// A certified record as a member's store holds it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Certified {
+pub(super) struct StoredRecord {
     pub(super) record: RecordHash,
     pub(super) action: ActionHash,
     pub(super) slot: Slot,
@@ -228,7 +228,7 @@ pub(super) struct Certified {
 
 /// A conversation of the simulation.
 #[derive(Clone, Debug)]
-pub(super) struct Known {
+pub(super) struct ConversationInfo {
     pub(super) id: ConversationId,
     /// Numbers of its members.
     pub(super) members: Vec<usize>,
@@ -250,11 +250,11 @@ pub(super) struct Envelope {
 
 /// What happened after a member's store was copied to a second endpoint.
 #[derive(Clone, Debug)]
-pub(super) struct Copied {
+pub(super) struct CopiedStoreRun {
     /// The endpoints whose twin posted.
     pub(super) outdated: Vec<usize>,
     /// Kept apart from the other events, because two endpoints with one key are not one honest member.
-    pub(super) events: Vec<Happened>,
+    pub(super) events: Vec<TimedEvent>,
 }
 
 /// Everything that happened.
@@ -263,7 +263,7 @@ pub(super) struct History {
     pub(super) agents: Vec<AgentId>,
     /// Whether each member is honest, which means that it only runs its engine.
     pub(super) honest: Vec<bool>,
-    pub(super) conversations: Vec<Known>,
+    pub(super) conversations: Vec<ConversationInfo>,
     /// The member whose engine loads its conversations on demand.
     pub(super) lazy: Option<usize>,
     /// Whether all members know each other from the start, and have the default quotas.
@@ -275,9 +275,9 @@ pub(super) struct History {
     /// The conversations that only forged invitations name.
     pub(super) forged: BTreeSet<ConversationId>,
     pub(super) envelopes: Vec<Envelope>,
-    pub(super) copied: Option<Copied>,
+    pub(super) copied: Option<CopiedStoreRun>,
     /// The starts from copies of the stores, most of them damaged.
-    pub(super) trials: Vec<Trial>,
+    pub(super) trials: Vec<StartupTrial>,
     /// Faults lost, repeated, broke or forgot something.
     pub(super) is_disturbed: bool,
     /// Whether there were no faults or delays before the event `exact_until`, so that message counts are
@@ -285,7 +285,7 @@ pub(super) struct History {
     pub(super) is_exact: bool,
     pub(super) exact_until: usize,
     /// Each loss of the Router, with the index of the next event.
-    pub(super) losses: Vec<(usize, Loss)>,
+    pub(super) losses: Vec<(usize, RouterLoss)>,
     /// Whether a member lies in its notices, and whether quotas are so small that notices are dropped.
     pub(super) has_false_notices: bool,
     pub(super) has_small_quotas: bool,
@@ -294,40 +294,40 @@ pub(super) struct History {
     pub(super) is_disturbed_asleep: bool,
     /// The time to the Router and back, if it is the same for every message.
     pub(super) trip_us: Option<u64>,
-    pub(super) events: Vec<Happened>,
+    pub(super) events: Vec<TimedEvent>,
     pub(super) actions: BTreeMap<ActionHash, Action>,
     pub(super) records: BTreeMap<RecordHash, (ActionHash, Slot)>,
     pub(super) reanchors: BTreeMap<AnchorHash, Reanchor>,
     /// Human-readable notes about events outside the engines.
     pub(super) notes: Vec<(u64, String)>,
-    pub(super) end: End,
+    pub(super) end: FinalState,
 }
 
 impl History {
     pub(super) fn push(&mut self, at_us: u64, member: usize, event: Event) {
-        self.events.push(Happened { at_us, member, event });
+        self.events.push(TimedEvent { at_us, member, event });
     }
 
-    pub(super) fn note(&mut self, at_us: u64, text: impl Into<String>) {
+    pub(super) fn add_note(&mut self, at_us: u64, text: impl Into<String>) {
         self.notes.push((at_us, text.into()));
     }
 
     /// The number of an agent.
-    pub(super) fn number(&self, id: &AgentId) -> Option<usize> {
+    pub(super) fn agent_number(&self, id: &AgentId) -> Option<usize> {
         self.agents.iter().position(|known| known == id)
     }
 
     pub(super) fn is_honest(&self, id: &AgentId) -> bool {
-        self.number(id).is_some_and(|number| self.honest[number])
+        self.agent_number(id).is_some_and(|number| self.honest[number])
     }
 
     /// How many members are Byzantine.
-    pub(super) fn byzantine(&self) -> usize {
+    pub(super) fn byzantine_count(&self) -> usize {
         self.honest.iter().filter(|is_honest| !**is_honest).count()
     }
 
     /// Each member with each post that it has certified before the event `until`.
-    pub(super) fn certified(&self, until: usize) -> BTreeSet<(usize, PostId)> {
+    pub(super) fn certified_posts(&self, until: usize) -> BTreeSet<(usize, PostId)> {
         let mut certified = BTreeSet::new();
         for happened in &self.events[..until] {
             let Event::Durable(transitions) = &happened.event else {
@@ -344,8 +344,8 @@ impl History {
 
     /// Each member with each bound post that it has not certified before the event `until`. For runs with one
     /// conversation.
-    pub(super) fn uncertified(&self, until: usize) -> Vec<(usize, PostId)> {
-        let certified = self.certified(until);
+    pub(super) fn uncertified_posts(&self, until: usize) -> Vec<(usize, PostId)> {
+        let certified = self.certified_posts(until);
         let mut missing = Vec::new();
         for happened in &self.events[..until] {
             if let Event::Bound { post, .. } = happened.event {
@@ -357,24 +357,26 @@ impl History {
     }
 
     /// Indexes the record in a stored row.
-    pub(super) fn learn_row(&mut self, row: &StagedRecordRow) {
+    pub(super) fn index_row(&mut self, row: &StagedRecordRow) {
         let record = row.record_hash;
         if self.records.contains_key(&record) {
             return;
         }
-        if let Ok(core) = RecordCore::decode_over(&history_versions(), row.canonical_record_core.as_bytes()) {
-            self.learn_record(record, &core);
+        if let Ok(core) =
+            RecordCore::decode_with_versions(&history_versions(), row.canonical_record_core.as_bytes())
+        {
+            self.index_record(record, &core);
         }
     }
 
     /// Indexes a record core and its action.
-    pub(super) fn learn_record(&mut self, record: RecordHash, core: &RecordCore) {
-        let action = self.learn_action(&core.to_action());
+    pub(super) fn index_record(&mut self, record: RecordHash, core: &RecordCore) {
+        let action = self.index_action(&core.to_action());
         let slot = self.actions[&action].slot;
         self.records.insert(record, (action, slot));
     }
 
-    pub(super) fn learn_action(&mut self, core: &ActionCore) -> ActionHash {
+    pub(super) fn index_action(&mut self, core: &ActionCore) -> ActionHash {
         let anchor = match core {
             ActionCore::Genesis(genesis) => AnchorBody::from(genesis.anchor.clone()).hash(),
             ActionCore::Post(post) => post.anchor_hash,
@@ -396,47 +398,53 @@ impl History {
 
     /// Summarizes a plaintext and indexes the values it refers to. `statement` is its decoded evidence, if
     /// any.
-    pub(super) fn learn(&mut self, plaintext: &Plaintext, statement: Option<EvidenceStatement>) -> Said {
+    pub(super) fn index_plaintext(
+        &mut self,
+        plaintext: &Plaintext,
+        statement: Option<EvidenceStatement>,
+    ) -> MessageSummary {
         match plaintext {
             Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => {
-                Said::Proposal(self.learn_action(&proposal.action))
+                MessageSummary::Proposal(self.index_action(&proposal.action))
             }
             Plaintext::Packet(DirectPacket::ActionCertifiedRecord(record)) => {
-                self.learn_record(record.record_hash, &record.record_core);
-                Said::Copy(record.record_hash)
+                self.index_record(record.record_hash, &record.record_core);
+                MessageSummary::Copy(record.record_hash)
             }
             Plaintext::Packet(DirectPacket::CertifiedRecord(record)) => {
                 let inner = &record.action_certified_record;
-                self.learn_record(inner.record_hash, &inner.record_core);
-                Said::Certified(inner.record_hash)
+                self.index_record(inner.record_hash, &inner.record_core);
+                MessageSummary::Certified(inner.record_hash)
             }
             Plaintext::Packet(DirectPacket::CompletedReanchor(completed)) => {
-                Said::Completed(completed.anchor_hash)
+                MessageSummary::Completed(completed.anchor_hash)
             }
             Plaintext::Packet(DirectPacket::CatchUpRequest(request)) => {
-                Said::Request(request.known_record_hash)
+                MessageSummary::Request(request.known_record_hash)
             }
             Plaintext::Packet(DirectPacket::CatchUpPage(page)) => match &page.item {
                 CatchUpItem::CertifiedRecord(record) => {
-                    Said::PageOfRecord(record.action_certified_record.record_hash)
+                    MessageSummary::PageOfRecord(record.action_certified_record.record_hash)
                 }
-                CatchUpItem::CompletedReanchor(completed) => Said::PageOfAnchor(completed.anchor_hash),
+                CatchUpItem::CompletedReanchor(completed) => {
+                    MessageSummary::PageOfAnchor(completed.anchor_hash)
+                }
             },
-            Plaintext::Packet(DirectPacket::CatchUpIncomplete(_)) => Said::Incomplete,
-            Plaintext::Notice(post) => Said::Notice(post.post_id),
+            Plaintext::Packet(DirectPacket::CatchUpIncomplete(_)) => MessageSummary::Incomplete,
+            Plaintext::Notice(post) => MessageSummary::Notice(post.post_id),
             Plaintext::Evidence(_) => {
-                statement.map_or(Said::Junk, |statement| self.learn_statement(&statement))
+                statement.map_or(MessageSummary::Junk, |statement| self.index_statement(&statement))
             }
         }
     }
 
-    pub(super) fn learn_statement(&mut self, statement: &EvidenceStatement) -> Said {
+    pub(super) fn index_statement(&mut self, statement: &EvidenceStatement) -> MessageSummary {
         match statement {
-            EvidenceStatement::ActionSignature(statement) => Said::Signature {
+            EvidenceStatement::ActionSignature(statement) => MessageSummary::Signature {
                 signer: statement.signer_agent_id,
                 action: statement.action_hash,
             },
-            EvidenceStatement::DurabilityVote(statement) => Said::Vote {
+            EvidenceStatement::DurabilityVote(statement) => MessageSummary::Vote {
                 signer: statement.signer_agent_id,
                 record: statement.record_hash,
             },
@@ -449,47 +457,47 @@ impl History {
                         instance: body.router_instance_id,
                     },
                 );
-                Said::ReanchorVote {
+                MessageSummary::ReanchorVote {
                     signer: statement.signer_agent_id,
                     anchor: statement.anchor_hash,
                 }
             }
-            EvidenceStatement::CatchUpAttestation(_) => Said::Junk,
+            EvidenceStatement::CatchUpAttestation(_) => MessageSummary::Junk,
         }
     }
 }
 
 /// Decodes a statement without checking its signer.
-pub(super) fn statement_of(body: &[u8]) -> Option<EvidenceStatement> {
+pub(super) fn decode_statement(body: &[u8]) -> Option<EvidenceStatement> {
     EvidenceStatement::decode(body).ok()
 }
 
 /// The first letters of a long name.
-pub(super) fn short(name: &impl ToString) -> String {
+pub(super) fn abbreviate(name: &impl ToString) -> String {
     name.to_string().chars().take(10).collect()
 }
 
-impl fmt::Display for Said {
+impl fmt::Display for MessageSummary {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Proposal(action) => write!(out, "proposal {}", short(action)),
-            Self::Signature { action, .. } => write!(out, "signature on {}", short(action)),
-            Self::Copy(record) => write!(out, "copy of {}", short(record)),
-            Self::Vote { record, .. } => write!(out, "vote for {}", short(record)),
-            Self::Certified(record) => write!(out, "certified record {}", short(record)),
-            Self::ReanchorVote { anchor, .. } => write!(out, "re-anchor vote for {}", short(anchor)),
-            Self::Completed(anchor) => write!(out, "completed re-anchor {}", short(anchor)),
+            Self::Proposal(action) => write!(out, "proposal {}", abbreviate(action)),
+            Self::Signature { action, .. } => write!(out, "signature on {}", abbreviate(action)),
+            Self::Copy(record) => write!(out, "copy of {}", abbreviate(record)),
+            Self::Vote { record, .. } => write!(out, "vote for {}", abbreviate(record)),
+            Self::Certified(record) => write!(out, "certified record {}", abbreviate(record)),
+            Self::ReanchorVote { anchor, .. } => write!(out, "re-anchor vote for {}", abbreviate(anchor)),
+            Self::Completed(anchor) => write!(out, "completed re-anchor {}", abbreviate(anchor)),
             Self::Request(known) => {
                 write!(
                     out,
                     "request after {}",
-                    known.map_or("nothing".to_owned(), |known| short(&known))
+                    known.map_or("nothing".to_owned(), |known| abbreviate(&known))
                 )
             }
-            Self::PageOfRecord(record) => write!(out, "page with {}", short(record)),
-            Self::PageOfAnchor(anchor) => write!(out, "page with {}", short(anchor)),
+            Self::PageOfRecord(record) => write!(out, "page with {}", abbreviate(record)),
+            Self::PageOfAnchor(anchor) => write!(out, "page with {}", abbreviate(anchor)),
             Self::Incomplete => out.write_str("incomplete"),
-            Self::Notice(post) => write!(out, "notice of {}", short(post)),
+            Self::Notice(post) => write!(out, "notice of {}", abbreviate(post)),
             Self::Junk => out.write_str("junk"),
         }
     }

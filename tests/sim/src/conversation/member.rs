@@ -6,7 +6,7 @@ use std::{
 };
 
 use conclave_conversation::{
-    engine::{Batch, Engine, Feed, Local, Policy, RouterKind, TimerId},
+    engine::{Batch, Engine, Feed, LocalAgent, Policy, RouterKind, TimerId},
     store::{MemoryStore, Snapshot, Transition},
     test_support::{self, Agent},
 };
@@ -16,15 +16,15 @@ use super::router::Topic;
 use crate::random::Random;
 
 /// The engine's source of random bytes.
-pub(super) struct Bytes(Random);
+pub(super) struct RandomBytes(Random);
 
-impl Bytes {
+impl RandomBytes {
     pub(super) fn new(seed: u64) -> Self {
         Self(Random::new(seed))
     }
 }
 
-impl Randomness for Bytes {
+impl Randomness for RandomBytes {
     fn fill(&mut self, bytes: &mut [u8]) {
         for chunk in bytes.chunks_mut(8) {
             chunk.copy_from_slice(&self.0.next().to_le_bytes()[..chunk.len()]);
@@ -34,7 +34,7 @@ impl Randomness for Bytes {
 
 /// A member's read position in a feed.
 #[derive(Clone, Debug)]
-pub(super) struct Reader {
+pub(super) struct FeedReader {
     pub(super) topic: Topic,
     /// The engine's number for this reader.
     pub(super) reading: u64,
@@ -57,14 +57,14 @@ pub(super) struct Member {
     pub(super) is_batch_open: bool,
     /// How often the endpoint has been opened. Events scheduled for an earlier life are dropped.
     pub(super) life: u32,
-    pub(super) randomness: Bytes,
+    pub(super) randomness: RandomBytes,
     pub(super) is_online: bool,
     /// The engine had a fatal error. This is allowed for a Byzantine member, because the adversary also uses
     /// its key.
     pub(super) is_broken: bool,
     /// How far this member's clock is ahead, in milliseconds.
     pub(super) clock_ms: i64,
-    pub(super) readers: BTreeMap<Feed, Reader>,
+    pub(super) readers: BTreeMap<Feed, FeedReader>,
     /// Every topic that it has read. A program's push subscriptions outlast its sleep.
     pub(super) subscribed: BTreeSet<Topic>,
     /// When it was last opened or handed an envelope.
@@ -93,7 +93,7 @@ impl Member {
             batch: Batch::default(),
             is_batch_open: false,
             life: 0,
-            randomness: Bytes::new(seed),
+            randomness: RandomBytes::new(seed),
             is_online: true,
             is_broken: false,
             clock_ms: 0,
@@ -108,24 +108,24 @@ impl Member {
         }
     }
 
-    pub(super) fn local(&self) -> Local {
+    pub(super) fn local(&self) -> LocalAgent {
         let Agent { card, key } = &*self.agent;
-        Local {
+        LocalAgent {
             policy: self.policy,
             router: self.router,
-            ..Local::new(card.clone(), key.clone(), test_support::registry())
+            ..LocalAgent::new(card.clone(), key.clone(), test_support::registry())
         }
     }
 
     /// Reads this member's clock, in milliseconds.
-    pub(super) fn clock(&self, now_us: u64) -> u64 {
+    pub(super) fn clock_now_ms(&self, now_us: u64) -> u64 {
         let now_ms = i64::try_from(now_us / 1_000).unwrap_or(i64::MAX - CLOCK_START_MS);
         u64::try_from(CLOCK_START_MS + now_ms + self.clock_ms).unwrap_or(0)
     }
 
     /// The virtual microseconds until this member's clock reaches `at_ms`.
-    pub(super) fn until(&self, at_ms: u64, now_us: u64) -> u64 {
-        at_ms.saturating_sub(self.clock(now_us)) * 1_000
+    pub(super) fn delay_until_us(&self, at_ms: u64, now_us: u64) -> u64 {
+        at_ms.saturating_sub(self.clock_now_ms(now_us)) * 1_000
     }
 
     /// The Router instance that the engine knows.

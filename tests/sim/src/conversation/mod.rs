@@ -4,7 +4,7 @@
 //! - `world`: the event queue; `shell`, `timers`: run each engine; `network`: connects the engines to the
 //!   Router;
 //! - `member`, `router`, `agents`: the participants; `crypto_cache`: results that members share, for speed;
-//! - [`faults`], `chaos`: injected faults; [`bugs`], `planted`: planted bugs; `adversary`: Byzantine members;
+//! - [`faults`], `chaos`: injected faults; [`bugs`], `planted_bugs`: planted bugs; `adversary`: Byzantine members;
 //! - `damage`: starts from damaged copies of the stores;
 //! - `strangers`: attackers outside the conversations; `copied_store`: two endpoints with one key;
 //! - `visits`: members that never overlap; `sleepers`: programs that webhooks wake; `false_notices`: a member
@@ -32,7 +32,7 @@ pub mod faults;
 mod history;
 mod member;
 mod network;
-mod planted;
+mod planted_bugs;
 mod router;
 mod shell;
 pub mod simulation;

@@ -1,17 +1,17 @@
 //! Simulates the network: sends messages to the Router, returns their outcomes, and delivers feeds in order.
 
-use super::world::{Future, MS, SECOND, World};
+use super::world::{MS, SECOND, ScheduledEvent, World};
 use super::{
     agents,
     bugs::Bug,
     faults::Fault,
-    history::{Event, Said, statement_of},
-    member::Reader,
+    history::{Event, MessageSummary, decode_statement},
+    member::FeedReader,
     router::Topic,
 };
 use conclave_conversation::{
     binding::Publication,
-    engine::{AttemptId, Delivered, Feed, Input, SendOutcome, Transmit},
+    engine::{AttemptId, DeliveredEnvelope, Feed, Input, PublishAttempt, SendOutcome},
     outer_message::open_outer_message,
     test_support,
     values::{ConversationId, Plaintext},
@@ -24,17 +24,17 @@ use std::rc::Rc;
 const WRITE_US: u64 = 100;
 
 impl World {
-    pub(super) fn transmit(&mut self, member: usize, transmit: Transmit) {
+    pub(super) fn transmit(&mut self, member: usize, transmit: PublishAttempt) {
         let life = self.members[member].life;
         let id = transmit.attempt;
-        self.record(member, Event::Published);
+        self.record_event(member, Event::Published);
         for message in &transmit.messages {
-            let said = self.said(message, &transmit.conversation_id);
+            let said = self.cached_summary(message, &transmit.conversation_id);
             if self.withholds(member, said) {
-                return self.pretend(member, life, &transmit);
+                return self.fake_acceptance(member, life, &transmit);
             }
             let conversation = transmit.conversation_id;
-            self.record(
+            self.record_event(
                 member,
                 Event::Left {
                     id: message.message_id(),
@@ -45,54 +45,54 @@ impl World {
         }
         self.record_envelopes(member, &transmit);
         if !self.members[member].is_online {
-            return self.fail(member, life, id);
+            return self.schedule_transport_failure(member, life, id);
         }
         let transmit = Rc::new(transmit);
-        let Some(transmit) = self.bend(member, Rc::clone(&transmit)) else {
+        let Some(transmit) = self.intercept_outgoing(member, Rc::clone(&transmit)) else {
             // A Byzantine member intercepted the message. Its engine believes that it was sent.
-            return self.pretend(member, life, &transmit);
+            return self.fake_acceptance(member, life, &transmit);
         };
-        if self.rolls(Fault::Repeat) {
+        if self.should_inject(Fault::Repeat) {
             self.history.is_disturbed = true;
-            let delay = self.latency() + self.random.between(0, 60 * SECOND);
+            let delay = self.latency_us() + self.random.between(0, 60 * SECOND);
             let transmit = Rc::clone(&transmit);
             self.schedule(
                 delay,
-                Future::Arrive {
+                ScheduledEvent::Arrive {
                     member,
                     life,
                     transmit,
-                    is_answered: false,
+                    sends_response: false,
                 },
             );
         }
-        let loses = self.rolls(Fault::Lose);
-        let loses_answer = self.rolls(Fault::Lose);
-        if loses || loses_answer {
+        let loses = self.should_inject(Fault::Lose);
+        let loses_response = self.should_inject(Fault::Lose);
+        if loses || loses_response {
             self.history.is_disturbed = true;
-            self.fail(member, life, id);
+            self.schedule_transport_failure(member, life, id);
         }
         if !loses {
-            let delay = self.latency();
-            let is_answered = !loses_answer;
+            let delay = self.latency_us();
+            let sends_response = !loses_response;
             self.schedule(
                 delay,
-                Future::Arrive {
+                ScheduledEvent::Arrive {
                     member,
                     life,
                     transmit,
-                    is_answered,
+                    sends_response,
                 },
             );
         }
     }
 
-    pub(super) fn fail(&mut self, member: usize, life: u32, id: AttemptId) {
+    pub(super) fn schedule_transport_failure(&mut self, member: usize, life: u32, id: AttemptId) {
         let delay = self.random.between(50 * MS, 10 * SECOND);
         let outcome = SendOutcome::TransportFailure;
         self.schedule(
             delay,
-            Future::Outcome {
+            ScheduledEvent::Outcome {
                 member,
                 life,
                 id,
@@ -101,43 +101,49 @@ impl World {
         );
     }
 
-    pub(super) fn arrive(&mut self, member: usize, life: u32, transmit: &Transmit, is_answered: bool) {
-        let (outcome, stored) = if self.breaks(Bug::AcceptedNotOrdered) && self.random.chance(20) {
-            self.pretend(member, life, transmit);
+    pub(super) fn deliver_to_router(
+        &mut self,
+        member: usize,
+        life: u32,
+        transmit: &PublishAttempt,
+        sends_response: bool,
+    ) {
+        let (outcome, stored) = if self.has_bug(Bug::AcceptedNotOrdered) && self.random.chance(20) {
+            self.fake_acceptance(member, life, transmit);
             return;
         } else {
-            self.run_ahead(member, transmit);
+            self.publish_forgeries_first(member, transmit);
             self.router.send(transmit)
         };
         if let SendOutcome::Accepted { .. } = outcome {
             for message in &transmit.messages {
-                self.record(member, Event::Ordered(message.message_id()));
+                self.record_event(member, Event::Ordered(message.message_id()));
             }
         }
         for envelope in &stored {
             if let Some(pushed) = &mut self.pushed {
                 pushed.push((*envelope).clone());
             }
-            self.call_host(envelope);
-            self.ordered(&envelope.topic);
-            self.carry_over_bridge(envelope);
+            self.send_webhooks_to_host(envelope);
+            self.notify_readers(&envelope.topic);
+            self.relay_over_bridge(envelope);
             self.read_as_stranger(envelope);
         }
         let with_messages = transmit
-            .carriers
+            .envelope_indexes
             .first()
             .map_or(0, |first| transmit.envelopes.len() - first);
         if stored.len() > with_messages {
-            self.lure_victims();
+            self.resend_false_secret();
         }
-        if is_answered {
+        if sends_response {
             // On a steady link only answers can be late: no post may wait for one.
             let late_us = self.history.trip_us.filter(|_| self.random.chance(500));
-            let delay = self.latency() + late_us.unwrap_or(0);
+            let delay = self.latency_us() + late_us.unwrap_or(0);
             let id = transmit.attempt;
             self.schedule(
                 delay,
-                Future::Outcome {
+                ScheduledEvent::Outcome {
                     member,
                     life,
                     id,
@@ -150,18 +156,18 @@ impl World {
     /// Stores an attacker's envelope at once, unless the Router already has it.
     pub(super) fn publish(&mut self, envelope: &Publication) {
         if self.router.publish(envelope) {
-            self.ordered(&envelope.topic);
+            self.notify_readers(&envelope.topic);
         }
     }
 
     /// Stores bytes that no engine may accept.
     pub(super) fn write_junk(&mut self, topic: &[u8], data: Rc<[u8]>) {
         self.router.append(topic, data, true);
-        self.ordered(topic);
+        self.notify_readers(topic);
     }
 
     /// Schedules a delivery to every reader of a topic that has a new entry.
-    pub(super) fn ordered(&mut self, topic: &[u8]) {
+    pub(super) fn notify_readers(&mut self, topic: &[u8]) {
         for member in 0..self.members.len() {
             let readers = self.members[member].readers.iter();
             let feeds: Vec<Feed> = readers
@@ -169,39 +175,47 @@ impl World {
                 .map(|(feed, _)| *feed)
                 .collect();
             for feed in feeds {
-                self.due(member, feed);
+                self.schedule_delivery(member, feed);
             }
         }
     }
 
     /// Summarizes a message of an engine. Opens it with the key of its sender, who is also a recipient.
-    pub(super) fn said(&mut self, message: &EncodedSignedMessage, conversation: &ConversationId) -> Said {
-        if let Some(said) = self.said.get(&message.message_id()) {
+    pub(super) fn cached_summary(
+        &mut self,
+        message: &EncodedSignedMessage,
+        conversation: &ConversationId,
+    ) -> MessageSummary {
+        if let Some(said) = self.summaries.get(&message.message_id()) {
             return *said;
         }
-        let said = self.read_message(message, conversation);
-        self.said.insert(message.message_id(), said);
+        let said = self.open_and_summarize(message, conversation);
+        self.summaries.insert(message.message_id(), said);
         said
     }
 
-    fn read_message(&mut self, message: &EncodedSignedMessage, conversation: &ConversationId) -> Said {
+    fn open_and_summarize(
+        &mut self,
+        message: &EncodedSignedMessage,
+        conversation: &ConversationId,
+    ) -> MessageSummary {
         let membership = self.membership(conversation);
-        let sender = self.history.number(&message.sender());
+        let sender = self.history.agent_number(&message.sender());
         let (Some(membership), Some(sender)) = (membership, sender) else {
-            return Said::Junk;
+            return MessageSummary::Junk;
         };
         let agent = &self.members[sender].agent;
         let live = WireVersions::live();
         let Ok(outer) = open_outer_message(message, membership, &agent.card, &agent.key, &live) else {
-            return Said::Junk;
+            return MessageSummary::Junk;
         };
         self.summarize(&outer.plaintext)
     }
 
     /// Summarizes a plaintext, and adds what it tells to the history.
-    pub(super) fn summarize(&mut self, plaintext: &Plaintext) -> Said {
+    pub(super) fn summarize(&mut self, plaintext: &Plaintext) -> MessageSummary {
         let statement = match plaintext {
-            Plaintext::Evidence(evidence) => agents::number_of(
+            Plaintext::Evidence(evidence) => agents::agent_number(
                 &self
                     .members
                     .iter()
@@ -211,16 +225,19 @@ impl World {
             )
             .and_then(|signer| {
                 evidence
-                    .verify(&self.members[signer].agent.card, &test_support::history())
+                    .verify(
+                        &self.members[signer].agent.card,
+                        &test_support::history_versions(),
+                    )
                     .ok()
             })
-            .and_then(|signed| statement_of(signed.body())),
+            .and_then(|signed| decode_statement(signed.body())),
             Plaintext::Packet(_) | Plaintext::Notice(_) => None,
         };
-        self.history.learn(plaintext, statement)
+        self.history.index_plaintext(plaintext, statement)
     }
 
-    pub(super) fn watch(
+    pub(super) fn watch_feed(
         &mut self,
         member: usize,
         feed: Feed,
@@ -236,10 +253,10 @@ impl World {
             self.members[member].subscribed.insert(topic.clone());
         }
         let mut last = after.unwrap_or(0);
-        if self.breaks(Bug::TopicReadFromHead) && after.is_none() {
+        if self.has_bug(Bug::TopicReadFromHead) && after.is_none() {
             last = self.router.log(&topic).map_or(0, |log| log.last);
         }
-        if self.breaks(Bug::CursorBeforeEffects)
+        if self.has_bug(Bug::CursorBeforeEffects)
             && let Some((handed_of, handed)) = self.members[member].handed.get(&feed)
             && *handed_of == instance
         {
@@ -252,7 +269,7 @@ impl World {
         {
             readers.insert(
                 feed,
-                Reader {
+                FeedReader {
                     topic,
                     reading,
                     instance,
@@ -261,49 +278,49 @@ impl World {
                     is_due: false,
                 },
             );
-            self.due(member, feed);
+            self.schedule_delivery(member, feed);
         }
     }
 
     /// Schedules the next delivery of a feed to a member, unless one is already scheduled.
-    pub(super) fn due(&mut self, member: usize, feed: Feed) {
+    pub(super) fn schedule_delivery(&mut self, member: usize, feed: Feed) {
         let life = self.members[member].life;
-        let Some(delay) = self.delivery_delay(member, feed) else {
+        let Some(delay) = self.delivery_delay_us(member, feed) else {
             return;
         };
         if let Some(reader) = self.members[member].readers.get_mut(&feed)
             && !reader.is_due
         {
             reader.is_due = true;
-            self.schedule(delay, Future::Hand { member, life, feed });
+            self.schedule(delay, ScheduledEvent::Deliver { member, life, feed });
         }
     }
 
     /// On a steady link an entry arrives half a trip after it was stored, and a subscription takes a whole
     /// trip.
-    fn delivery_delay(&self, member: usize, feed: Feed) -> Option<u64> {
+    fn delivery_delay_us(&self, member: usize, feed: Feed) -> Option<u64> {
         let reader = self.members[member].readers.get(&feed)?;
         let Some(trip_us) = self
             .history
             .trip_us
             .filter(|_| reader.instance == self.router.instance())
         else {
-            return Some(self.latency());
+            return Some(self.latency_us());
         };
-        let next = self.router.log(&reader.topic)?.after(reader.last)?;
+        let next = self.router.log(&reader.topic)?.first_after(reader.last)?;
         let at_us = (next.at_us + WRITE_US + trip_us / 2).max(reader.since_us + trip_us);
         Some(at_us.saturating_sub(self.now_us))
     }
 
-    pub(super) fn read_on(&mut self, member: usize) {
+    pub(super) fn resume_feeds(&mut self, member: usize) {
         let feeds: Vec<Feed> = self.members[member].readers.keys().copied().collect();
         for feed in feeds {
-            self.due(member, feed);
+            self.schedule_delivery(member, feed);
         }
     }
 
     /// Delivers a feed's next message. Like the backend, reports nothing if earlier ones have expired.
-    pub(super) fn hand(&mut self, member: usize, feed: Feed) {
+    pub(super) fn deliver_next(&mut self, member: usize, feed: Feed) {
         let current = self.router.instance();
         let life = self.members[member].life;
         let is_online = self.members[member].is_online;
@@ -317,49 +334,49 @@ impl World {
         if reader.instance != current {
             // The connection ended with the old instance. Reconnecting reports the new instance.
             let delay = self.random.between(MS, 5 * SECOND);
-            return self.schedule(delay, Future::Attach { member, life });
+            return self.schedule(delay, ScheduledEvent::Attach { member, life });
         }
         let Some(log) = self.router.log(&reader.topic) else {
             return;
         };
         let swaps = self.bug == Some(Bug::OrderOfItsOwn) && self.random.chance(150);
-        let Some(next) = log.after(reader.last) else {
+        let Some(next) = log.first_after(reader.last) else {
             return;
         };
         if next.position > reader.last + 1 {
             self.history.push(self.now_us, member, Event::Gap(feed));
         }
-        let next = match log.after(next.position) {
+        let next = match log.first_after(next.position) {
             // The planted bug: this member gets a later message in place of the next.
             Some(later) if swaps => later.clone(),
             _ => next.clone(),
         };
         reader.last = next.position;
-        let reading = reader.reading;
+        let reader_id = reader.reading;
         self.members[member].handed.insert(feed, (current, next.position));
-        let mut delivered = Delivered {
+        let mut delivered = DeliveredEnvelope {
             feed,
-            reading,
+            reader_id,
             data: next.data.to_vec(),
             position: next.position,
             router_instance_id: current,
-            stored_ms: self.members[member].clock(next.at_us),
-            router_ms: self.members[member].clock(next.at_us),
+            stored_ms: self.members[member].clock_now_ms(next.at_us),
+            router_ms: self.members[member].clock_now_ms(next.at_us),
         };
         self.members[member].active_us = self.now_us;
         self.hide_notices_from_liar(member, &mut delivered);
-        self.intercept(member, &mut delivered);
+        self.intercept_incoming(member, &mut delivered);
         let handed = Event::Handed {
             feed,
             instance: current,
             position: next.position,
         };
-        self.record(member, handed);
+        self.record_event(member, handed);
         self.handle(member, Input::Delivered(Box::new(delivered)), next.is_junk);
-        self.due_if_more(member, feed);
+        self.schedule_delivery_if_more(member, feed);
     }
 
-    pub(super) fn due_if_more(&mut self, member: usize, feed: Feed) {
+    pub(super) fn schedule_delivery_if_more(&mut self, member: usize, feed: Feed) {
         let Some(reader) = self.members[member].readers.get(&feed) else {
             return;
         };
@@ -367,9 +384,9 @@ impl World {
             || self
                 .router
                 .log(&reader.topic)
-                .is_some_and(|log| log.after(reader.last).is_some())
+                .is_some_and(|log| log.first_after(reader.last).is_some())
         {
-            self.due(member, feed);
+            self.schedule_delivery(member, feed);
         }
     }
 }

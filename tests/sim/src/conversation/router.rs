@@ -11,7 +11,7 @@ use std::{
 
 use conclave_conversation::{
     binding::Publication,
-    engine::{RouterKind, SendMode, SendOutcome, Transmit},
+    engine::{PublishAttempt, RouterKind, SendMode, SendOutcome},
     test_support::router_instance,
 };
 use conclave_crypto::{AgentId, MessageId, RouterInstanceId, SignedMessageDigest};
@@ -42,20 +42,20 @@ pub(super) struct Log {
 
 impl Log {
     /// The first entry after a position.
-    pub(super) fn after(&self, position: u64) -> Option<&Entry> {
+    pub(super) fn first_after(&self, position: u64) -> Option<&Entry> {
         let index = self.entries.partition_point(|entry| entry.position <= position);
         self.entries.get(index)
     }
 
     /// Deletes the first `count` entries, except those that the backend's sweep would keep.
     fn expire(&mut self, count: usize, spares_latest_post: bool) {
-        let epochs = self.entries.iter().map(|entry| Epoch::of_frame(&entry.data));
+        let epochs = self.entries.iter().map(|entry| Epoch::from_frame(&entry.data));
         let highest = epochs.max().unwrap_or_default();
         let first_unexpired = self.entries.get(count).map_or(u64::MAX, |entry| entry.position);
         self.entries.retain(|entry| {
             let is_kept = entry.position >= first_unexpired
                 || (entry.position == self.last && entry.data.len() <= KEPT_HEAD_BYTES as usize)
-                || (spares_latest_post && Epoch::of_frame(&entry.data).is_spared(highest));
+                || (spares_latest_post && Epoch::from_frame(&entry.data).is_retained(highest));
             if !is_kept {
                 self.held.remove(&entry.data);
             }
@@ -138,7 +138,7 @@ impl Router {
     }
 
     /// Handles a transmission. Returns its outcome and the envelopes that were stored.
-    pub(super) fn send<'a>(&mut self, transmit: &'a Transmit) -> (SendOutcome, Vec<&'a Publication>) {
+    pub(super) fn send<'a>(&mut self, transmit: &'a PublishAttempt) -> (SendOutcome, Vec<&'a Publication>) {
         let router_instance_id = self.instance();
         let mut stored = Vec::new();
         if transmit.expected_router_instance_id != router_instance_id {
@@ -147,7 +147,7 @@ impl Router {
         if transmit.messages.len() > self.messages_max {
             return (SendOutcome::MessageInvalid, stored);
         }
-        let accepted = transmit.accepted();
+        let accepted = transmit.accepted_outcome();
         let identified = transmit
             .messages
             .first()

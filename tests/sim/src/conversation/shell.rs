@@ -1,12 +1,12 @@
 //! Runs each engine: a batch of inputs, one commit, then the effects in order, with a possible crash at each
 //! point. Also simulates the host.
 
-use super::world::{Future, MS, SECOND, World};
-use super::{absence::Waiting, bugs::Bug, crowd::Call, faults::Fault, history::Event};
+use super::world::{MS, SECOND, ScheduledEvent, World};
+use super::{absence::PendingEntries, bugs::Bug, crowd::HostEvent, faults::Fault, history::Event};
 use conclave_conversation::{
     engine::{
-        Batch, Choice, Context, ConversationStatus, DeliveredMessage, Effect, Engine, Fatal, Ignored, Input,
-        OpenError, RequestId, SendRequest, Step,
+        Batch, ConsentChoice, Context, ConversationStatus, DeliveredMessage, Effect, Engine, FatalError,
+        IgnoreReason, Input, OpenError, RequestId, SendRequest, Step,
     },
     store::{MemoryStore, Transition, rows::StagedRecordRow},
     values::{Content, ConversationId, PostId},
@@ -17,7 +17,7 @@ impl World {
         if self.members[member].engine.is_some() {
             return;
         }
-        self.try_starts(member);
+        self.run_startup_trials(member);
         let now_us = self.now_us;
         let is_lazy = self.is_lazy(member);
         let this = &mut self.members[member];
@@ -25,7 +25,7 @@ impl World {
         this.active_us = now_us;
         let life = this.life;
         let local = this.local();
-        let now_ms = this.clock(now_us);
+        let now_ms = this.clock_now_ms(now_us);
         let context = Context {
             now_ms,
             randomness: &mut this.randomness,
@@ -36,30 +36,30 @@ impl World {
             Engine::open(local, &this.store.snapshot(), context)
         };
         match opened {
-            Err(OpenError::KeyUsedElsewhere) => self.record(member, Event::StaysRetired),
-            Err(error) => self.broken(member, "startup", format!("the store does not open: {error}")),
+            Err(OpenError::KeyUsedElsewhere) => self.record_event(member, Event::StaysRetired),
+            Err(error) => self.mark_broken(member, "startup", format!("the store does not open: {error}")),
             Ok((engine, step)) => {
                 self.members[member].engine = Some(engine);
-                self.record(member, Event::Opened);
-                self.finish(member, step);
-                self.name_friends(member);
+                self.record_event(member, Event::Opened);
+                self.commit_and_run_effects(member, step);
+                self.mark_members_known(member);
                 if is_lazy {
                     self.on_lazy_opened();
                 }
-                let delay = self.latency();
-                self.schedule(delay, Future::Attach { member, life });
+                let delay = self.latency_us();
+                self.schedule(delay, ScheduledEvent::Attach { member, life });
             }
         }
     }
 
     /// Makes all other members known, as a host does that names them in its options.
-    fn name_friends(&mut self, member: usize) {
+    fn mark_members_known(&mut self, member: usize) {
         if !self.history.are_friends {
             return;
         }
         for other in (0..self.members.len()).filter(|other| *other != member) {
-            let choice = Choice::Know(self.members[other].agent.card.clone());
-            self.input(member, Input::Choice(Box::new(choice)));
+            let choice = ConsentChoice::MarkKnown(self.members[other].agent.card.clone());
+            self.handle_input(member, Input::Choice(Box::new(choice)));
         }
     }
 
@@ -70,14 +70,14 @@ impl World {
             .iter()
             .find(|known| known.conversation_id() == id)
         {
-            let input = Box::new(Input::Choice(Box::new(Choice::Accept(known.clone()))));
+            let input = Box::new(Input::Choice(Box::new(ConsentChoice::Accept(known.clone()))));
             let life = self.members[member].life;
             let delay = self.random.between(MS, 5 * SECOND);
             if self.is_lazy(member) {
                 // The owner's answer wakes the agent.
-                return self.plan_call(delay, Call::Tell(*input));
+                return self.schedule_host_event(delay, HostEvent::Notify(*input));
             }
-            self.schedule(delay, Future::Answer { member, life, input });
+            self.schedule(delay, ScheduledEvent::Respond { member, life, input });
         }
     }
 
@@ -89,12 +89,12 @@ impl World {
         }
         self.leave(member);
         self.history.is_disturbed = true;
-        if self.members[member].is_broken && self.is_silent() {
+        if self.members[member].is_broken && self.is_adversary_silent() {
             // Restarting would fail again, endlessly.
             return;
         }
         let life = self.members[member].life;
-        self.schedule(delay, Future::Reopen { member, life });
+        self.schedule(delay, ScheduledEvent::Reopen { member, life });
     }
 
     /// Drops a member's engine and in-memory state.
@@ -108,11 +108,11 @@ impl World {
             this.store = MemoryStore::from_snapshot(synced);
             this.unsynced.clear();
         }
-        self.record(member, Event::Crashed);
+        self.record_event(member, Event::Crashed);
     }
 
     /// Handles an input, and adds its step to the member's batch.
-    pub(super) fn input(&mut self, member: usize, input: Input) {
+    pub(super) fn handle_input(&mut self, member: usize, input: Input) {
         self.handle(member, input, false);
     }
 
@@ -123,7 +123,7 @@ impl World {
         let now_us = self.now_us;
         let is_forgery = self.is_forgery(&input);
         let this = &mut self.members[member];
-        let now_ms = this.clock(now_us);
+        let now_ms = this.clock_now_ms(now_us);
         let Some(engine) = &mut this.engine else { return };
         let context = Context {
             now_ms,
@@ -132,21 +132,21 @@ impl World {
         // A step for a lie must show what the lie alone costs. A liar's engine gets only what `intercept` has
         // seen.
         let sees_unread = self.history.honest[member] && this.is_online && !is_junk && !is_forgery;
-        let unread = Waiting {
+        let unread = PendingEntries {
             router: &self.router,
             readers: &this.readers,
             page: if sees_unread { this.page } else { 0 },
         };
-        let step = engine.handle_before(input, &unread, context);
-        self.record_early(member, &step);
+        let step = engine.handle_with_unread(input, &unread, context);
+        self.record_early_apply(member, &step);
         if is_forgery {
-            self.require_refused(member, &step);
+            self.check_forgery_rejected(member, &step);
         }
         let this = &mut self.members[member];
         // Junk that waited in the backlog is handled on a timer.
-        let is_junk = is_junk || matches!(step.ignored[..], [Ignored::InvalidInvitation(_)]);
+        let is_junk = is_junk || matches!(step.ignored[..], [IgnoreReason::InvalidInvitation(_)]);
         let transitions = step.transitions.len();
-        let mut calls = calls_of(&step);
+        let mut calls = count_calls(&step);
         this.batch.add(step);
         if !is_junk {
             return self.open_batch(member);
@@ -154,10 +154,10 @@ impl World {
         // Publishes begin at the end of a batch. They are the junk's fault only if it is alone in the batch.
         if !this.is_batch_open {
             let step = self.end_batch(member);
-            calls = calls_of(&step);
-            self.finish(member, step);
+            calls = count_calls(&step);
+            self.commit_and_run_effects(member, step);
         }
-        self.record(member, Event::Junk { transitions, calls });
+        self.record_event(member, Event::Junk { transitions, calls });
     }
 
     /// Schedules the end of a member's batch. The inputs that arrive until then join it.
@@ -172,14 +172,14 @@ impl World {
             1
         };
         let life = self.members[member].life;
-        self.schedule(delay, Future::EndBatch { member, life });
+        self.schedule(delay, ScheduledEvent::EndBatch { member, life });
     }
 
     pub(super) fn end_batch(&mut self, member: usize) -> Step {
         let this = &mut self.members[member];
         this.is_batch_open = false;
         let context = Context {
-            now_ms: this.clock(self.now_us),
+            now_ms: this.clock_now_ms(self.now_us),
             randomness: &mut this.randomness,
         };
         this.batch
@@ -187,33 +187,33 @@ impl World {
     }
 
     /// Commits a step and runs its effects, unless a crash interrupts.
-    pub(super) fn finish(&mut self, member: usize, step: Step) {
+    pub(super) fn commit_and_run_effects(&mut self, member: usize, step: Step) {
         let Step {
             transitions, effects, ..
         } = step;
-        let crash = self.rolls(Fault::Crash).then(|| self.random.below(3));
-        let is_full = self.rolls(Fault::Store) && !transitions.is_empty();
+        let crash = self.should_inject(Fault::Crash).then(|| self.random.below(3));
+        let is_full = self.should_inject(Fault::Store) && !transitions.is_empty();
         if is_full || crash == Some(0) {
-            if self.breaks(Bug::TornTransactions) {
+            if self.has_bug(Bug::TornTransactions) {
                 let part = self.random.below(transitions.len() + 1);
                 self.commit(member, transitions[..part].to_vec());
             }
-            if self.breaks(Bug::EffectsBeforeCommit) {
-                self.carry_out_all(member, effects);
+            if self.has_bug(Bug::EffectsBeforeCommit) {
+                self.run_effects(member, effects);
             }
             return self.crash(member);
         }
         if !self.commit(member, transitions) {
             return self.crash(member);
         }
-        self.compare_after(&effects);
+        self.compare_after_load(&effects);
         match crash {
-            None => self.carry_out_all(member, effects),
+            None => self.run_effects(member, effects),
             Some(1) => self.crash(member),
             Some(_) => {
                 let part = self.random.below(effects.len() + 1);
                 let first = effects.into_iter().take(part).collect();
-                self.carry_out_all(member, first);
+                self.run_effects(member, first);
                 self.crash(member);
             }
         }
@@ -225,22 +225,22 @@ impl World {
         }
         self.alter_commit(&mut transitions);
         let undeleted = self.undeleted_rows(member, &transitions);
-        let is_relaxed = self.breaks(Bug::DurabilityRelaxed);
+        let is_relaxed = self.has_bug(Bug::DurabilityRelaxed);
         let this = &mut self.members[member];
         if is_relaxed && this.synced.is_none() {
             this.synced = Some(this.store.snapshot());
         }
         if let Err(error) = this.store.apply(&transitions) {
-            self.broken(member, "transitions", format!("a commit is refused: {error}"));
+            self.mark_broken(member, "transitions", format!("a commit is refused: {error}"));
             return false;
         }
-        this.store.put_by_hand(undeleted);
-        self.learn_transitions(member, &transitions);
-        if let Some(vandal) = &mut self.vandal {
-            vandal.watch(member, &transitions);
+        this.store.put_raw_rows(undeleted);
+        self.index_transitions(member, &transitions);
+        if let Some(vandal) = &mut self.tamperer {
+            vandal.remember_macs(member, &transitions);
         }
         if !is_relaxed {
-            self.record(member, Event::Durable(transitions));
+            self.record_event(member, Event::Durable(transitions));
             return true;
         }
         let this = &mut self.members[member];
@@ -249,18 +249,18 @@ impl World {
             let this = &mut self.members[member];
             this.synced = None;
             for transitions in std::mem::take(&mut this.unsynced) {
-                self.record(member, Event::Durable(transitions));
+                self.record_event(member, Event::Durable(transitions));
             }
         }
         true
     }
 
-    pub(super) fn learn_transitions(&mut self, member: usize, transitions: &[Transition]) {
+    pub(super) fn index_transitions(&mut self, member: usize, transitions: &[Transition]) {
         for transition in transitions {
             let (row, is_certified) = match transition {
                 Transition::StageRecord(stage) => (&stage.record, false),
                 Transition::CertifyRecord(certify) => (&certify.record, true),
-                Transition::LeaveAnchor(leave) => {
+                Transition::SwitchAnchor(leave) => {
                     if let Some(tip) = self.tips.get_mut(&leave.anchor.conversation_id) {
                         tip.1 = leave.anchor.anchor_hash;
                     }
@@ -269,16 +269,16 @@ impl World {
                 _ => continue,
             };
             if !self.history.records.contains_key(&row.record_hash) {
-                self.isolate_holder();
+                self.maybe_restart_after_staging();
             }
-            self.history.learn_row(row);
+            self.history.index_row(row);
             if is_certified && self.history.honest[member] {
-                self.learn_tip(row);
+                self.update_tip(row);
             }
         }
     }
 
-    pub(super) fn learn_tip(&mut self, row: &StagedRecordRow) {
+    pub(super) fn update_tip(&mut self, row: &StagedRecordRow) {
         let tip = self.tips.get(&row.conversation_id).map(|(record, _)| *record);
         if row.previous_record_hash == tip {
             self.tips
@@ -286,13 +286,13 @@ impl World {
         }
     }
 
-    pub(super) fn carry_out_all(&mut self, member: usize, effects: Vec<Effect>) {
+    pub(super) fn run_effects(&mut self, member: usize, effects: Vec<Effect>) {
         for effect in effects {
-            self.carry_out(member, effect);
+            self.run_effect(member, effect);
         }
     }
 
-    pub(super) fn carry_out(&mut self, member: usize, effect: Effect) {
+    pub(super) fn run_effect(&mut self, member: usize, effect: Effect) {
         let life = self.members[member].life;
         match effect {
             Effect::Transmit(transmit) => self.transmit(member, *transmit),
@@ -300,8 +300,8 @@ impl World {
                 feed,
                 topic,
                 after,
-                reading,
-            } => self.watch(member, feed, topic, after, reading),
+                reader_id,
+            } => self.watch_feed(member, feed, topic, after, reader_id),
             Effect::Unwatch { feed } => {
                 self.members[member].readers.remove(&feed);
             }
@@ -309,10 +309,10 @@ impl World {
                 self.queued += 1;
                 let set = self.queued;
                 self.members[member].timers.insert(id, (set, at_ms));
-                let delay = self.members[member].until(at_ms, self.now_us);
+                let delay = self.members[member].delay_until_us(at_ms, self.now_us);
                 self.schedule(
                     delay,
-                    Future::Timer {
+                    ScheduledEvent::Timer {
                         member,
                         life,
                         id,
@@ -323,29 +323,29 @@ impl World {
             Effect::CancelTimer { id } => {
                 self.members[member].timers.remove(&id);
             }
-            Effect::Bound {
+            Effect::IntentStored {
                 request_id: request,
                 post_id: post,
                 ..
             } => {
-                let text = text_of(request);
-                self.record(member, Event::Bound { request, post, text });
+                let text = post_text(request);
+                self.record_event(member, Event::Bound { request, post, text });
             }
             Effect::Sent {
                 request_id: request,
                 result,
             } => {
-                self.record(member, Event::Sent { request, result });
+                self.record_event(member, Event::Sent { request, result });
             }
             Effect::Deliver(delivery) if self.drops_delivery(member, &delivery) => {}
             Effect::Deliver(mut delivery) => {
                 let message = delivery.canonical_message(&self.members[member].store);
                 delivery.message = DeliveredMessage::Text(message.expect("a delivery's message is stored"));
                 let token = delivery.delivery_token;
-                self.record(member, Event::Delivered(delivery));
+                self.record_event(member, Event::Delivered(delivery));
                 if self.random.chance(750) {
                     let delay = self.random.between(0, 5 * SECOND);
-                    self.schedule(delay, Future::Acknowledge { member, life, token });
+                    self.schedule(delay, ScheduledEvent::Acknowledge { member, life, token });
                 }
             }
             Effect::Acknowledged {
@@ -353,7 +353,7 @@ impl World {
                 result,
             } => {
                 if result.is_ok() {
-                    self.record(member, Event::Acknowledged(delivery_token.to_string()));
+                    self.record_event(member, Event::Acknowledged(delivery_token.to_string()));
                 }
             }
             Effect::Read { read_id, reads } => {
@@ -363,26 +363,26 @@ impl World {
                     rows: Box::new(rows),
                 });
                 let delay = self.random.between(0, 20 * MS);
-                self.schedule(delay, Future::Answer { member, life, input });
+                self.schedule(delay, ScheduledEvent::Respond { member, life, input });
             }
-            Effect::InvitationWaits { conversation_id }
+            Effect::InvitationPending { conversation_id }
             | Effect::Quota {
                 conversation_id,
-                used_up_by: Some(_),
+                exhausted_by: Some(_),
             } => self.ask_owner(member, &conversation_id),
             Effect::Fatal {
-                reason: Fatal::KeyUsedElsewhere,
+                reason: FatalError::KeyUsedElsewhere,
             } => {
-                self.record(member, Event::Retired);
+                self.record_event(member, Event::Retired);
                 self.crash(member);
             }
-            Effect::Fatal { reason } => self.broken(member, "fatal", reason.to_string()),
+            Effect::Fatal { reason } => self.mark_broken(member, "fatal", reason.to_string()),
             Effect::ConversationState {
                 conversation_id: conversation,
                 status,
             } => {
                 let is_fenced = status != ConversationStatus::Recovered;
-                self.record(
+                self.record_event(
                     member,
                     Event::Fenced {
                         conversation,
@@ -397,11 +397,11 @@ impl World {
             | Effect::Recovery { .. }
             | Effect::Stalled { .. }
             | Effect::Quota { .. }
-            | Effect::MemberFull { .. } => {}
+            | Effect::MemberQuotaFull { .. } => {}
         }
     }
 
-    pub(super) fn record(&mut self, member: usize, event: Event) {
+    pub(super) fn record_event(&mut self, member: usize, event: Event) {
         self.history.push(self.now_us, member, event);
     }
 
@@ -409,16 +409,16 @@ impl World {
         self.is_broken
     }
 
-    pub(super) fn broken(&mut self, member: usize, what: &'static str, text: String) {
+    pub(super) fn mark_broken(&mut self, member: usize, what: &'static str, text: String) {
         self.is_broken |= self.history.honest[member];
         self.members[member].is_broken = true;
-        self.record(member, Event::Broken { what, text });
+        self.record_event(member, Event::Broken { what, text });
     }
 
-    pub(super) fn online(&mut self, member: usize) {
+    pub(super) fn go_online(&mut self, member: usize) {
         self.members[member].is_online = true;
         let life = self.members[member].life;
-        self.schedule(0, Future::Attach { member, life });
+        self.schedule(0, ScheduledEvent::Attach { member, life });
     }
 
     /// Sends a post with a unique text.
@@ -432,11 +432,11 @@ impl World {
             self.open(member);
         }
         if self.members[member].engine.is_none() {
-            return self.schedule(SECOND, Future::Post { member, conversation });
+            return self.schedule(SECOND, ScheduledEvent::Post { member, conversation });
         }
         self.requests += 1;
         let request_id = RequestId(self.requests);
-        let content = Content::text(text_of(request_id)).expect("a short text is content");
+        let content = Content::text(post_text(request_id)).expect("a short text is content");
         let request = SendRequest {
             request_id,
             membership: self.conversations[conversation].clone(),
@@ -444,17 +444,17 @@ impl World {
             post_id,
             key: None,
         };
-        self.input(member, Input::Send(Box::new(request)));
+        self.handle_input(member, Input::Send(Box::new(request)));
     }
 }
 
 /// Counts a step's calls to the Router and the store.
-fn calls_of(step: &Step) -> usize {
+fn count_calls(step: &Step) -> usize {
     let is_call = |effect: &&Effect| matches!(effect, Effect::Transmit(_) | Effect::Read { .. });
     step.effects.iter().filter(is_call).count()
 }
 
 /// The text of a send.
-pub(super) fn text_of(request: RequestId) -> String {
+pub(super) fn post_text(request: RequestId) -> String {
     format!("post {}", request.0)
 }

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use conclave_conversation::{
-    certificates::faults as faults_of,
-    engine::{Accept, Policy, RouterKind},
+    certificates::tolerated_faults as faults_of,
+    engine::{AcceptPolicy, Policy, RouterKind},
     membership::Membership,
     test_support,
 };
@@ -14,15 +14,15 @@ use super::{
     agents::agents,
     bugs::Bug,
     checkers, crowd, crypto_cache,
-    damage::{self, Vandal},
+    damage::{self, StoreTamperer},
     faults::{Fault, FaultSet, Rates},
-    history::{Event, Happened, History, Known},
+    history::{ConversationInfo, Event, History, TimedEvent},
     member::Member,
     router::Router,
     strangers::Strangers,
-    world::{Future, MS, SECOND, World},
+    world::{MS, SECOND, ScheduledEvent, World},
 };
-use crate::{Simulation, random::Random, report::Outcome, simulation::name_of};
+use crate::{Simulation, random::Random, report::Outcome, simulation::cli_name};
 
 /// What to simulate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args)]
@@ -98,10 +98,12 @@ enum Presence {
 
 impl Options {
     /// Decides when the members are there. A planted bug or another scenario keeps them online.
-    fn draw_presence(&self, seed: u64, members: usize, byzantine: usize) -> Presence {
+    fn choose_presence(&self, seed: u64, members: usize, byzantine: usize) -> Presence {
         let random = Random::new(!seed);
         let is_free = self.scenario.is_none() && self.bug.is_none();
-        let has = |scenario| self.scenario == Some(scenario) || (is_free && self.draws(scenario, &random));
+        let has = |scenario| {
+            self.scenario == Some(scenario) || (is_free && self.includes_scenario(scenario, &random))
+        };
         let may_take_turns = members <= SMALL && byzantine == 0;
         if may_take_turns && has(Scenario::Visits) {
             Presence::Visits
@@ -116,21 +118,23 @@ impl Options {
         }
     }
 
-    fn draw_rates(&self, random: &Random) -> Rates {
+    fn choose_rates(&self, random: &Random) -> Rates {
         let likely = if self.faults == FaultSet::default() {
             FAULT_LIKELY
         } else {
             NAMED_FAULT_LIKELY
         };
-        Rates::draw(&self.faults, likely, random)
+        Rates::generate(&self.faults, likely, random)
     }
 
-    fn vandal(&self, seed: u64) -> Option<Vandal> {
-        self.faults.allows(Fault::Damage).then(|| Vandal::new(seed))
+    fn store_tamperer(&self, seed: u64) -> Option<StoreTamperer> {
+        self.faults
+            .allows(Fault::Damage)
+            .then(|| StoreTamperer::new(seed))
     }
 
     /// Decides whether a seed has a scenario.
-    fn draws(&self, scenario: Scenario, random: &Random) -> bool {
+    fn includes_scenario(&self, scenario: Scenario, random: &Random) -> bool {
         let thousandths = match scenario {
             Scenario::Steady => 500,
             Scenario::Together | Scenario::Friends | Scenario::Away => 350,
@@ -156,9 +160,9 @@ impl Simulation for Options {
         vec![
             ("members", self.members.map(|count| count.to_string())),
             ("byzantine", self.byzantine.map(|count| count.to_string())),
-            ("faults", self.faults.argument()),
-            ("scenario", self.scenario.map(name_of)),
-            ("bug", self.bug.map(name_of)),
+            ("faults", self.faults.to_argument()),
+            ("scenario", self.scenario.map(cli_name)),
+            ("bug", self.bug.map(cli_name)),
         ]
     }
 
@@ -206,7 +210,7 @@ fn run(seed: u64, options: &Options) -> Outcome {
     let sampled = if options.scenario == Some(Scenario::Churn) {
         2 + random.below(CHURN_MEMBERS_MAX - 1)
     } else {
-        draw_size(random.below(100))
+        conversation_size(random.below(100))
     };
     let members = options.members.unwrap_or(sampled);
     let most = faults_of(members);
@@ -217,54 +221,55 @@ fn run(seed: u64, options: &Options) -> Outcome {
         fewer
     };
     let byzantine = options.byzantine.unwrap_or(sampled).min(members);
-    let presence = options.draw_presence(seed, members, byzantine);
-    let mut world = build(seed, random, members, byzantine, presence, options);
+    let presence = options.choose_presence(seed, members, byzantine);
+    let mut world = build_world(seed, random, members, byzantine, presence, options);
     world.bug = options.bug;
-    world.vandal = options.vandal(seed);
+    world.tamperer = options.store_tamperer(seed);
     if byzantine > 0 {
-        world.adversary = Some(Adversary::draw(&world.random, seed));
+        world.adversary = Some(Adversary::generate(&world.random, seed));
     }
     let has_ended = match presence {
         Presence::Online | Presence::Away => run_online(&mut world, byzantine, presence, options),
         Presence::Churn => {
-            schedule_mischief(&mut world);
-            world.churn()
+            schedule_attacks(&mut world);
+            world.run_churn()
         }
-        Presence::Visits => world.visit_in_turn(),
+        Presence::Visits => world.run_visits(),
         Presence::Sleepers => world.sleep_and_wake(),
     };
     if has_ended {
-        world.end();
-        if byzantine == 0 && world.liar.is_none() && options.draws(Scenario::Copy, &world.random) {
+        world.finish_run();
+        if byzantine == 0 && world.liar.is_none() && options.includes_scenario(Scenario::Copy, &world.random)
+        {
             world.copy_store();
         }
     } else {
         world.read_stores();
     }
-    outcome(world)
+    build_outcome(world)
 }
 
 fn run_crowd(seed: u64, options: &Options) -> Outcome {
     let random = Random::new(seed);
     let members = options.members.unwrap_or(CROWD);
-    let rates = options.draw_rates(&random);
+    let rates = options.choose_rates(&random);
     let mut world = crowd::build(seed, random, members, rates, options.bug);
-    world.vandal = options.vandal(seed);
+    world.tamperer = options.store_tamperer(seed);
     if crowd::run(&mut world) {
-        world.end();
+        world.finish_run();
     } else {
         world.read_stores();
     }
-    outcome(world)
+    build_outcome(world)
 }
 
 /// Counts what happened, and runs the checkers.
-fn outcome(world: World) -> Outcome {
+fn build_outcome(world: World) -> Outcome {
     let history = world.history;
     let members = history.agents.len();
-    let byzantine = history.byzantine();
+    let byzantine = history.byzantine_count();
     let records = history.end.chains.values().map(Vec::len).max().unwrap_or(0);
-    let is_early = |happened: &&Happened| matches!(happened.event, Event::AppliedEarly(_));
+    let is_early = |happened: &&TimedEvent| matches!(happened.event, Event::AppliedEarly(_));
     let early = history.events.iter().filter(is_early).count();
     let mut counts = vec![
         ("records applied early".to_owned(), early as u64),
@@ -273,9 +278,9 @@ fn outcome(world: World) -> Outcome {
         ("virtual ms".to_owned(), world.now_us / 1_000),
         (format!("ended in {} stages", history.end.stages), 1),
     ];
-    counts.extend(damage::counts(&history.trials));
+    counts.extend(damage::count_trials(&history.trials));
     if history.lazy.is_some() {
-        let is_load = |happened: &&Happened| matches!(happened.event, Event::Loaded(_));
+        let is_load = |happened: &&TimedEvent| matches!(happened.event, Event::Loaded(_));
         counts.push((
             "loads".to_owned(),
             history.events.iter().filter(is_load).count() as u64,
@@ -294,19 +299,22 @@ fn outcome(world: World) -> Outcome {
 
 /// Runs the time of faults and attacks. Returns false if the members take too many inputs.
 fn run_online(world: &mut World, byzantine: usize, presence: Presence, options: &Options) -> bool {
-    if byzantine > 0 && options.draws(Scenario::Bridge, &world.random) {
+    if byzantine > 0 && options.includes_scenario(Scenario::Bridge, &world.random) {
         world.build_bridge();
     }
     world.record_true_topics();
-    if world.history.trip_us.is_none() && options.draws(Scenario::Strangers, &world.random) {
-        world.strangers = Some(Strangers::draw(world));
-        world.schedule(world.random.between(0, 2 * SECOND), Future::Flood);
+    if world.history.trip_us.is_none() && options.includes_scenario(Scenario::Strangers, &world.random) {
+        world.strangers = Some(Strangers::generate(world));
+        world.schedule(world.random.between(0, 2 * SECOND), ScheduledEvent::Flood);
     }
-    if byzantine == 0 && !world.history.is_exact && options.draws(Scenario::FalseNotices, &world.random) {
+    if byzantine == 0
+        && !world.history.is_exact
+        && options.includes_scenario(Scenario::FalseNotices, &world.random)
+    {
         world.choose_liar();
     }
-    world.forgeries.has_forger = options.draws(Scenario::Forger, &world.random);
-    begin(world, options);
+    world.forgeries.has_forger = options.includes_scenario(Scenario::Forger, &world.random);
+    schedule_initial_events(world, options);
     if presence == Presence::Away {
         world.plan_absence();
     }
@@ -317,7 +325,7 @@ fn run_online(world: &mut World, byzantine: usize, presence: Presence, options: 
 }
 
 /// Maps a random number below 100 to a conversation size.
-fn draw_size(sampled: usize) -> usize {
+fn conversation_size(sampled: usize) -> usize {
     let mut seeds = 0;
     let found = SIZES.iter().find(|(_, share)| {
         seeds += share;
@@ -326,7 +334,7 @@ fn draw_size(sampled: usize) -> usize {
     found.map_or(SIZES[0].0, |(size, _)| *size)
 }
 
-fn build(
+fn build_world(
     seed: u64,
     random: Random,
     members: usize,
@@ -344,11 +352,11 @@ fn build(
         && byzantine == 0
         && options.bug.is_none()
         && matches!(options.scenario, None | Some(Scenario::Steady))
-        && options.draws(Scenario::Steady, &random);
+        && options.includes_scenario(Scenario::Steady, &random);
     let mut rates = if is_quiet {
         Rates::none()
     } else {
-        options.draw_rates(&random)
+        options.choose_rates(&random)
     };
     if matches!(presence, Presence::Sleepers | Presence::Churn) {
         // A new Router instance has no push subscriptions, and would release the locks that churn is meant to
@@ -386,34 +394,35 @@ fn build(
         .iter()
         .map(|group| {
             let cards = group.iter().map(|member| agents[*member].card.clone()).collect();
-            Membership::from_cards(cards, &test_support::history()).expect("agents form a membership")
+            Membership::from_cards(cards, &test_support::history_versions())
+                .expect("agents form a membership")
         })
         .collect();
     // A stranger's conversation gets no look-ahead.
-    let are_friends = (options.draws(Scenario::Friends, &random)
+    let are_friends = (options.includes_scenario(Scenario::Friends, &random)
         || (presence == Presence::Away && random.chance(600)))
         && options.scenario != Some(Scenario::Owners);
     let mut policy = Policy::default();
     let has_owners = match presence {
         Presence::Online | Presence::Away => {
-            !are_friends && !is_steady && options.draws(Scenario::Owners, &random)
+            !are_friends && !is_steady && options.includes_scenario(Scenario::Owners, &random)
         }
         Presence::Churn => !are_friends && random.chance(500),
         Presence::Visits | Presence::Sleepers => false,
     };
     if has_owners {
-        policy.accept = Accept::Nobody;
+        policy.accept = AcceptPolicy::Nobody;
         policy.contact_bytes = random.between(1, 3_000);
     }
     let history = History {
         are_friends,
-        has_small_quotas: policy.accept == Accept::Nobody,
+        has_small_quotas: policy.accept == AcceptPolicy::Nobody,
         agents: agents.iter().map(|agent| agent.id()).collect(),
         honest,
         conversations: conversations
             .iter()
             .zip(&groups)
-            .map(|(membership, group)| Known {
+            .map(|(membership, group)| ConversationInfo {
                 id: *membership.conversation_id(),
                 members: group.clone(),
             })
@@ -452,10 +461,10 @@ fn build(
 }
 
 /// Schedules the opening of every endpoint, the posts, the faults and the attacks.
-fn begin(world: &mut World, options: &Options) {
+fn schedule_initial_events(world: &mut World, options: &Options) {
     for member in 0..world.members.len() {
         let delay = world.random.between(0, SECOND);
-        world.schedule(delay, Future::Open { member });
+        world.schedule(delay, ScheduledEvent::Open { member });
     }
     let groups: Vec<Vec<usize>> = world
         .history
@@ -471,44 +480,50 @@ fn begin(world: &mut World, options: &Options) {
         };
         let is_long = options.scenario == Some(Scenario::Long);
         let posts = world.random.between(2, most) * if is_long { 3 } else { 1 };
-        let mut beginners = group.clone();
-        let count = if options.draws(Scenario::Together, &world.random) {
+        let mut initiators = group.clone();
+        let count = if options.includes_scenario(Scenario::Together, &world.random) {
             2 + world.random.below(3)
         } else {
             1
         };
-        while beginners.len() > count {
-            beginners.swap_remove(world.random.below(beginners.len()));
+        while initiators.len() > count {
+            initiators.swap_remove(world.random.below(initiators.len()));
         }
-        for _ in 1..posts + beginners.len() as u64 {
-            let beginner = beginners.pop();
-            let member = beginner.unwrap_or_else(|| *world.random.pick(&group));
+        for _ in 1..posts + initiators.len() as u64 {
+            let initiator = initiators.pop();
+            let member = initiator.unwrap_or_else(|| *world.random.pick(&group));
             // Random times give both concurrent posts and posts after a long silence.
-            let delay = if beginner.is_some() {
+            let delay = if initiator.is_some() {
                 SECOND
             } else {
                 world.random.between(SECOND, longest)
             };
             // Trips are counted only after every member has connected and subscribed.
             let connecting_us = 2 * world.history.trip_us.unwrap_or(0);
-            world.schedule(connecting_us + delay, Future::Post { member, conversation });
+            world.schedule(
+                connecting_us + delay,
+                ScheduledEvent::Post { member, conversation },
+            );
         }
     }
-    if world.rates.of(Fault::Restart) > 0 && world.random.chance(400) {
+    if world.rates.get(Fault::Restart) > 0 && world.random.chance(400) {
         // The fault injector's rounds are too far apart to hit the few trips of a beginning.
-        let beginning_us = 150 * MS * world.members.len() as u64;
-        world.schedule(SECOND + world.random.between(0, beginning_us), Future::Restart);
+        let startup_us = 150 * MS * world.members.len() as u64;
+        world.schedule(
+            SECOND + world.random.between(0, startup_us),
+            ScheduledEvent::Restart,
+        );
     }
-    world.schedule(2 * SECOND, Future::Chaos);
-    schedule_mischief(world);
+    world.schedule(2 * SECOND, ScheduledEvent::Chaos);
+    schedule_attacks(world);
 }
 
 /// Schedules the first attack of each Byzantine member.
-fn schedule_mischief(world: &mut World) {
+fn schedule_attacks(world: &mut World) {
     for member in (0..world.members.len())
         .filter(|member| !world.history.honest[*member])
         .collect::<Vec<_>>()
     {
-        world.schedule(2 * SECOND, Future::Mischief { member });
+        world.schedule(2 * SECOND, ScheduledEvent::Attack { member });
     }
 }

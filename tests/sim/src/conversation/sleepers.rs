@@ -5,15 +5,15 @@
 use std::collections::BTreeMap;
 
 use conclave_conversation::{
-    binding::{Publication, PushKey, Wakes},
+    binding::{Publication, PushAudience, PushKey},
     engine::{Input, timing::AWAKE_MS},
 };
 use conclave_crypto::invitation_topic;
 
 use super::{
     bugs::Bug,
-    history::{Cause, Event},
-    visits::LOOK_US,
+    history::{Event, WakeCause},
+    visits::POLL_INTERVAL_US,
     world::{MS, SECOND, World},
 };
 use crate::random::Random;
@@ -31,16 +31,16 @@ const DAYS_MAX: u64 = 40;
 const WAKES_MAX: usize = 400;
 
 /// How webhooks fail in one run, in thousandths.
-pub(super) struct Webhooks {
+pub(super) struct WebhookFaults {
     lost: u64,
     late: u64,
     repeated: u64,
 }
 
-impl Webhooks {
-    pub(super) fn draw(random: &Random) -> Self {
+impl WebhookFaults {
+    pub(super) fn generate(random: &Random) -> Self {
         let share = |likely| u64::from(random.chance(likely)) * random.between(100, 1_000);
-        Webhooks {
+        WebhookFaults {
             lost: share(300),
             late: share(700),
             repeated: share(500),
@@ -71,21 +71,21 @@ impl Webhooks {
 /// The hosts of all members.
 struct Hosts {
     person: Option<usize>,
-    webhooks: Webhooks,
+    webhooks: WebhookFaults,
     /// What will open a member, by time and then by a running number.
-    calls: BTreeMap<(u64, usize), (usize, Cause)>,
+    calls: BTreeMap<(u64, usize), (usize, WakeCause)>,
     scheduled: usize,
     /// The members that are open, and whether each must still nudge.
     awake: BTreeMap<usize, bool>,
 }
 
 impl Hosts {
-    fn call(&mut self, at_us: u64, member: usize, cause: Cause) {
+    fn schedule_wake(&mut self, at_us: u64, member: usize, cause: WakeCause) {
         self.scheduled += 1;
         self.calls.insert((at_us, self.scheduled), (member, cause));
     }
 
-    fn take_due(&mut self, now_us: u64) -> Option<(usize, Cause)> {
+    fn take_due(&mut self, now_us: u64) -> Option<(usize, WakeCause)> {
         let first = self.calls.first_entry()?;
         (first.key().0 <= now_us).then(|| first.remove())
     }
@@ -95,7 +95,7 @@ impl World {
     /// Runs the first conversation until a day after its last post has finished. Returns false if the
     /// programs never stop.
     pub(super) fn sleep_and_wake(&mut self) -> bool {
-        let mut hosts = self.draw_hosts();
+        let mut hosts = self.generate_hosts();
         let mut end_us = DAYS_MAX * DAY;
         let mut wakes = 0;
         self.pushed = Some(Vec::new());
@@ -107,12 +107,12 @@ impl World {
             let idle_us = next_us.min(end_us).saturating_sub(self.now_us);
             // A request can still be on its way for a while after its sender has closed.
             let is_still = hosts.awake.is_empty() && !self.has_publish_under_way();
-            if !self.pass(if is_still { idle_us } else { LOOK_US }) || wakes > WAKES_MAX {
+            if !self.advance_time(if is_still { idle_us } else { POLL_INTERVAL_US }) || wakes > WAKES_MAX {
                 return false;
             }
             self.send_webhooks(&mut hosts);
             while let Some((member, cause)) = hosts.take_due(self.now_us) {
-                wakes += usize::from(cause == Cause::Webhook && !hosts.awake.contains_key(&member));
+                wakes += usize::from(cause == WakeCause::Webhook && !hosts.awake.contains_key(&member));
                 self.wake(member, cause, &mut hosts);
             }
             self.close_settled(&mut hosts);
@@ -127,35 +127,37 @@ impl World {
         true
     }
 
-    fn draw_hosts(&mut self) -> Hosts {
+    fn generate_hosts(&mut self) -> Hosts {
         let random = &self.random;
         let members = self.history.conversations[0].members.clone();
         let mut hosts = Hosts {
             person: random.chance(700).then(|| *random.pick(&members)),
-            webhooks: Webhooks::draw(random),
+            webhooks: WebhookFaults::generate(random),
             calls: BTreeMap::new(),
             scheduled: 0,
             awake: BTreeMap::new(),
         };
         for member in &members {
             // The first opening subscribes to the topics.
-            hosts.call(0, *member, Cause::Visit);
+            hosts.schedule_wake(0, *member, WakeCause::Visit);
         }
         for _ in 0..random.between(1, 4) {
-            hosts.call(
+            hosts.schedule_wake(
                 random.between(300, 900) * SECOND,
                 *random.pick(&members),
-                Cause::Post,
+                WakeCause::Post,
             );
         }
         for member in members {
             let is_person = hosts.person == Some(member);
-            self.members[member].policy.sleeps = !is_person && !self.breaks(Bug::NudgeWithResend);
+            self.members[member].policy.sleeps = !is_person && !self.has_bug(Bug::NudgeWithResend);
             if is_person {
                 // Often enough to finish every post before the first daily alarm.
-                (0..30).for_each(|visit| hosts.call(4 * HOUR + visit * HOUR / 2, member, Cause::Visit));
+                (0..30).for_each(|visit| {
+                    hosts.schedule_wake(4 * HOUR + visit * HOUR / 2, member, WakeCause::Visit)
+                });
             }
-            hosts.call(DAY + self.random.between(0, HOUR), member, Cause::Alarm);
+            hosts.schedule_wake(DAY + self.random.between(0, HOUR), member, WakeCause::Alarm);
         }
         hosts
     }
@@ -170,7 +172,7 @@ impl World {
                 let delays_us = hosts.webhooks.delays_us(&self.random);
                 self.history.is_disturbed |= delays_us.is_empty();
                 for delay_us in delays_us {
-                    hosts.call(self.now_us + delay_us, member, Cause::Webhook);
+                    hosts.schedule_wake(self.now_us + delay_us, member, WakeCause::Webhook);
                 }
             }
         }
@@ -178,35 +180,35 @@ impl World {
 
     pub(super) fn is_notified(&self, member: usize, envelope: &Publication) -> bool {
         let this = &self.members[member];
-        if envelope.topic == invitation_topic::of(this.agent.id()) {
+        if envelope.topic == invitation_topic::for_agent(this.agent.id()) {
             return true;
         }
         let keys = self.keys.get(&envelope.topic);
         let Some(keys) = keys.filter(|_| this.subscribed.contains(&envelope.topic)) else {
             return false;
         };
-        match envelope.wakes {
-            Wakes::Nobody => false,
-            Wakes::Programs => !self.breaks(Bug::NoNudge),
-            Wakes::Others { sender_hmac } => {
+        match envelope.push_audience {
+            PushAudience::Nobody => false,
+            PushAudience::Programs => !self.has_bug(Bug::NoNudge),
+            PushAudience::Others { sender_hmac } => {
                 PushKey::derive(&this.agent.key, &keys.topic()).sender_hmac(&envelope.data) != sender_hmac
             }
         }
     }
 
-    fn wake(&mut self, member: usize, cause: Cause, hosts: &mut Hosts) {
+    fn wake(&mut self, member: usize, cause: WakeCause, hosts: &mut Hosts) {
         let is_person = hosts.person == Some(member);
-        if is_person && cause == Cause::Visit && self.now_us > HOUR && self.is_finished() {
+        if is_person && cause == WakeCause::Visit && self.now_us > HOUR && self.is_finished() {
             return;
         }
-        self.record(member, Event::Woken(cause));
+        self.record_event(member, Event::Woken(cause));
         self.open(member);
         self.members[member].active_us = self.now_us;
-        *hosts.awake.entry(member).or_default() |= cause == Cause::Alarm && !is_person;
+        *hosts.awake.entry(member).or_default() |= cause == WakeCause::Alarm && !is_person;
         match cause {
-            Cause::Post => self.post(member, 0),
-            Cause::Alarm if !self.breaks(Bug::AlarmNotSetAgain) => {
-                hosts.call(self.now_us + DAY, member, cause)
+            WakeCause::Post => self.post(member, 0),
+            WakeCause::Alarm if !self.has_bug(Bug::AlarmNotSetAgain) => {
+                hosts.schedule_wake(self.now_us + DAY, member, cause)
             }
             _ => {}
         }
@@ -219,7 +221,7 @@ impl World {
                 continue;
             }
             if must_nudge {
-                self.input(member, Input::Nudge);
+                self.handle_input(member, Input::Nudge);
                 self.members[member].active_us = self.now_us;
                 hosts.awake.insert(member, false);
             } else {
@@ -230,6 +232,8 @@ impl World {
     }
 
     fn is_finished(&self) -> bool {
-        self.history.uncertified(self.history.events.len()).is_empty()
+        self.history
+            .uncertified_posts(self.history.events.len())
+            .is_empty()
     }
 }

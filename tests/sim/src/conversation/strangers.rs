@@ -8,7 +8,7 @@ use conclave_conversation::{
         ConversationSecret, FRAME_BYTES_MAX, Hint, HintedMessage, Invitation, Publication, TopicKeys,
         open_invitation, seal_invitation,
     },
-    engine::limits::{INVITATIONS_MAX, INVITATIONS_PER_BEGINNER_MAX},
+    engine::limits::{INVITATIONS_MAX, INVITATIONS_PER_INITIATOR_MAX},
     membership::Membership,
     outer_message::seal_outer_message,
     test_support::wire,
@@ -24,12 +24,12 @@ use sha2::Sha256;
 
 use super::{
     agents::{AGENTS_MAX, agents},
-    member::Bytes,
-    world::{Future, MS, SECOND, World},
+    member::RandomBytes,
+    world::{MS, SECOND, ScheduledEvent, World},
 };
 
 /// Enough strangers to form more pairs than a member keeps invitations, with no stranger over its own limit.
-const STRANGERS: usize = 2 * INVITATIONS_PER_BEGINNER_MAX + 4;
+const STRANGERS: usize = 2 * INVITATIONS_PER_INITIATOR_MAX + 4;
 /// The attacks of one seed.
 const ROUNDS: usize = 12;
 /// The groups in which strangers propose. Each one that is signed must recover at every new Router instance.
@@ -40,14 +40,14 @@ pub(super) struct Strangers {
     /// Sorted by id.
     agents: Vec<Rc<Agent>>,
     target: AgentCard,
-    randomness: Bytes,
+    randomness: RandomBytes,
     rounds: usize,
     /// The groups in which they proposed a first post.
     pub(super) groups: BTreeMap<ConversationId, Membership>,
 }
 
-fn group_of(cards: [&AgentCard; 3]) -> Membership {
-    Membership::from_cards(cards.map(Clone::clone).into(), &test_support::history())
+fn group_membership(cards: [&AgentCard; 3]) -> Membership {
+    Membership::from_cards(cards.map(Clone::clone).into(), &test_support::history_versions())
         .expect("three different agents")
 }
 
@@ -56,7 +56,7 @@ impl Strangers {
     pub(super) const INPUTS_MAX: u64 = 15_000;
 
     /// Chooses the target, an honest member if there is one.
-    pub(super) fn draw(world: &World) -> Self {
+    pub(super) fn generate(world: &World) -> Self {
         let members = 0..world.members.len();
         let target = members.max_by_key(|member| (world.history.honest[*member], world.random.next()));
         let mut agents = agents(AGENTS_MAX + STRANGERS).split_off(AGENTS_MAX);
@@ -64,7 +64,7 @@ impl Strangers {
         Strangers {
             agents,
             target: world.members[target.unwrap_or(0)].agent.card.clone(),
-            randomness: Bytes::new(world.random.next()),
+            randomness: RandomBytes::new(world.random.next()),
             rounds: 0,
             groups: BTreeMap::new(),
         }
@@ -96,7 +96,7 @@ impl Strangers {
     fn invite(&mut self, world: &mut World, sender: usize, number: usize) -> Membership {
         let target = self.target.clone();
         let partner = (sender + 1 + number) % STRANGERS;
-        let group = group_of([&target, &self.agents[sender].card, &self.agents[partner].card]);
+        let group = group_membership([&target, &self.agents[sender].card, &self.agents[partner].card]);
         let secret = ConversationSecret::derive(&group, &self.agents[sender].key);
         let invitation = self.sign(sender, &group, secret, &target);
         world.publish(&self.seal(&invitation, &target));
@@ -106,12 +106,12 @@ impl Strangers {
     /// Sends more valid invitations than one stranger may have, and rarely more than all strangers together.
     fn send_invitations(&mut self, world: &mut World) {
         let senders = if world.random.chance(30) {
-            INVITATIONS_MAX / INVITATIONS_PER_BEGINNER_MAX + 1
+            INVITATIONS_MAX / INVITATIONS_PER_INITIATOR_MAX + 1
         } else {
             1
         };
         for sender in 0..senders {
-            for number in 0..=INVITATIONS_PER_BEGINNER_MAX {
+            for number in 0..=INVITATIONS_PER_INITIATOR_MAX {
                 self.invite(world, sender, number);
             }
         }
@@ -142,7 +142,7 @@ impl Strangers {
             post_intent_hash: post_intent.hash(),
             post_intent,
         });
-        world.history.learn_action(&action);
+        world.history.index_action(&action);
         let packet = DirectPacket::from(ActionProposal {
             sharness_version: WIRE_VERSION,
             kind: ActionProposalKind,
@@ -158,7 +158,8 @@ impl Strangers {
         )
         .expect("a short proposal can be sealed");
         let keys = TopicKeys::derive(&group, key).expect("the lowest stranger is one of the first two");
-        let hinted = HintedMessage::packed(Hint::of(&packet.into()), message.encoded());
+        let hinted =
+            HintedMessage::from_signed_packed(Hint::for_plaintext(&packet.into()), message.encoded());
         world.publish(&wire::envelope(&keys, &[hinted]));
         self.groups.insert(conversation_id, group);
     }
@@ -175,7 +176,7 @@ impl Strangers {
             .expect("two members")
             .clone();
         if world.random.chance(500) {
-            group = group_of([&target, &other, &self.agents[1].card]);
+            group = group_membership([&target, &other, &self.agents[1].card]);
             world.history.forged.insert(*group.conversation_id());
         }
         let secret = Some(ConversationSecret::from_bytes(random_array(&mut self.randomness)));
@@ -199,7 +200,7 @@ impl Strangers {
     fn send_junk(&self, world: &mut World) {
         let mut data = vec![0; *world.random.pick(&[0, 31, 304, FRAME_BYTES_MAX, FRAME_BYTES_MAX])];
         world.random.fill(&mut data);
-        let topic = invitation_topic::of(self.target.agent_id());
+        let topic = invitation_topic::for_agent(self.target.agent_id());
         let data = Rc::from(data);
         for _ in 0..40 {
             world.write_junk(&topic, Rc::clone(&data));
@@ -208,7 +209,7 @@ impl Strangers {
 
     /// Tries public values as secrets. Also begins a group with the members' first two, to be told one of
     /// their secrets.
-    fn probe(&mut self, world: &mut World) {
+    fn probe_secrets(&mut self, world: &mut World) {
         let known = world.conversations[0].clone();
         for material in [
             &[0; 32],
@@ -219,7 +220,7 @@ impl Strangers {
         }
         let sender = STRANGERS - 1;
         let first_two = &known.cards()[..2];
-        let group = group_of([&first_two[0], &first_two[1], &self.agents[sender].card]);
+        let group = group_membership([&first_two[0], &first_two[1], &self.agents[sender].card]);
         for receiver in first_two {
             let invitation = self.sign(sender, &group, None, receiver);
             world.publish(&self.seal(&invitation, receiver));
@@ -234,7 +235,7 @@ impl World {
             return;
         };
         match (strangers.rounds, self.random.below(4)) {
-            (0, _) => strangers.probe(self),
+            (0, _) => strangers.probe_secrets(self),
             (_, 0) => strangers.send_junk(self),
             (_, 1) => (0..10).for_each(|_| strangers.forge(self)),
             (_, 2) => strangers.send_invitations(self),
@@ -244,7 +245,7 @@ impl World {
         if strangers.rounds < ROUNDS {
             // Half of the attacks come at once, so that some meet the beginning.
             let longest = *self.random.pick(&[10 * MS, 6 * SECOND]);
-            self.schedule(self.random.between(0, longest), Future::Flood);
+            self.schedule(self.random.between(0, longest), ScheduledEvent::Flood);
         }
         self.strangers = Some(strangers);
     }

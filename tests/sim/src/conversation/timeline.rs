@@ -1,6 +1,6 @@
 //! Formats the history of a conversation for reports.
 
-use super::history::{Event, History, short};
+use super::history::{Event, History, abbreviate};
 use crate::report::Timeline;
 
 impl Timeline for History {
@@ -28,7 +28,7 @@ fn describe(event: &Event) -> Option<String> {
                 let text = format!("{transition:?}");
                 text.split(['(', ' ']).next().unwrap_or_default().to_owned()
             };
-            let boring = ["BeginOutbound", "CompleteOutbound", "AdvanceCursor", "Enqueue"];
+            let boring = ["StartOutbound", "CompleteOutbound", "AdvanceCursor", "Enqueue"];
             let kinds: Vec<_> = transitions
                 .iter()
                 .map(kind)
@@ -44,43 +44,47 @@ fn describe(event: &Event) -> Option<String> {
             conversation,
             said,
         } => {
-            format!("sends {} of {} {said}", short(id), short(conversation))
+            format!("sends {} of {} {said}", abbreviate(id), abbreviate(conversation))
         }
         Event::Published => "publishes".to_owned(),
         Event::Ordered(_) | Event::Handed { .. } | Event::Junk { .. } => return None,
         Event::Reads { conversation, topic } => {
-            format!("reads {} on {}", short(conversation), short(&hex::encode(topic)))
+            format!(
+                "reads {} on {}",
+                abbreviate(conversation),
+                abbreviate(&hex::encode(topic))
+            )
         }
         Event::Retired => "stops: its key is used elsewhere".to_owned(),
         Event::StaysRetired => "does not open: its key is used elsewhere".to_owned(),
         Event::Gap(feed) => format!("misses expired envelopes of {feed}"),
-        Event::AppliedEarly(record) => format!("applies {} early", short(record)),
-        Event::Bound { post, text, .. } => format!("binds {} {text:?}", short(post)),
+        Event::AppliedEarly(record) => format!("applies {} early", abbreviate(record)),
+        Event::Bound { post, text, .. } => format!("binds {} {text:?}", abbreviate(post)),
         Event::Sent { request, result } => format!("send {} ends: {result:?}", request.0),
         Event::Fenced {
             conversation,
             is_fenced,
         } => format!(
             "{} is {}",
-            short(conversation),
+            abbreviate(conversation),
             if *is_fenced { "fenced" } else { "open" }
         ),
-        Event::Delivered(delivery) => format!("is given {}", short(&delivery.record_hash)),
-        Event::Acknowledged(token) => format!("accepts {}", short(token)),
-        Event::Loaded(conversation) => format!("loads {}", short(conversation)),
+        Event::Delivered(delivery) => format!("is given {}", abbreviate(&delivery.record_hash)),
+        Event::Acknowledged(token) => format!("accepts {}", abbreviate(token)),
+        Event::Loaded(conversation) => format!("loads {}", abbreviate(conversation)),
         Event::Unloaded {
             conversation,
             is_done,
         } => {
             format!(
                 "unloads {}{}",
-                short(conversation),
+                abbreviate(conversation),
                 if *is_done { "" } else { ", which stays due" }
             )
         }
         Event::Differs { what, .. } => format!("DIFFERS from a whole start in {what}"),
         Event::Overlooked { conversation, work } => {
-            format!("OVERLOOKS that it could {work} in {}", short(conversation))
+            format!("OVERLOOKS that it could {work} in {}", abbreviate(conversation))
         }
         Event::Broken { what, text } => format!("BROKEN {what}: {text}"),
     };

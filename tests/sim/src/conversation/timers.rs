@@ -2,21 +2,21 @@
 
 use conclave_conversation::engine::{Engine, Input, TimerId};
 
-use super::world::{Future, World};
+use super::world::{ScheduledEvent, World};
 
 impl World {
-    pub(super) fn ring(&mut self, member: usize, life: u32, id: TimerId, set: u64) {
+    pub(super) fn fire_timer(&mut self, member: usize, life: u32, id: TimerId, set: u64) {
         if !self.is_alive(member, life) {
             return;
         }
         match self.members[member].timers.get(&id) {
             Some((found, at_ms)) if *found == set => {
-                let delay = self.members[member].until(*at_ms, self.now_us);
+                let delay = self.members[member].delay_until_us(*at_ms, self.now_us);
                 if delay > 0 {
                     // The clock went back meanwhile.
                     return self.schedule(
                         delay,
-                        Future::Timer {
+                        ScheduledEvent::Timer {
                             member,
                             life,
                             id,
@@ -29,15 +29,15 @@ impl World {
         }
         self.members[member].timers.remove(&id);
         if id == TimerId::Commit {
-            self.members[member].batch.hurry();
+            self.members[member].batch.force_commit();
         }
         if id == TimerId::CacheTick {
-            let step = self.with_heads(Engine::tick_cache);
+            let step = self.step_with_heads(Engine::tick_cache);
             self.inputs += 1;
             self.members[member].batch.add(step);
             return self.open_batch(member);
         }
-        self.input(member, Input::Timer(id));
+        self.handle_input(member, Input::Timer(id));
     }
 
     pub(super) fn jump_clock(&mut self, member: usize, jump_ms: i64) {
@@ -49,10 +49,10 @@ impl World {
             .map(|(id, timer)| (*id, *timer))
             .collect();
         for (id, (set, at_ms)) in timers {
-            let delay = self.members[member].until(at_ms, self.now_us);
+            let delay = self.members[member].delay_until_us(at_ms, self.now_us);
             self.schedule(
                 delay,
-                Future::Timer {
+                ScheduledEvent::Timer {
                     member,
                     life,
                     id,

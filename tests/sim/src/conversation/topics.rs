@@ -3,7 +3,7 @@
 
 use conclave_conversation::{
     binding::{HintedMessage, Invitation, TopicKeys},
-    engine::{Delivered, Feed, Transmit},
+    engine::{DeliveredEnvelope, Feed, PublishAttempt},
     membership::Membership,
     outer_message::OuterMessage,
     test_support::wire,
@@ -60,11 +60,11 @@ impl World {
             self.keys.insert(keys.topic().as_bytes().to_vec(), keys.clone());
         }
         let topic = topic.to_vec();
-        self.record(member, Event::Reads { conversation, topic });
+        self.record_event(member, Event::Reads { conversation, topic });
     }
 
     /// Records the envelopes that an honest member sends to conversations' topics.
-    pub(super) fn record_envelopes(&mut self, member: usize, transmit: &Transmit) {
+    pub(super) fn record_envelopes(&mut self, member: usize, transmit: &PublishAttempt) {
         if !self.history.honest[member] {
             return;
         }
@@ -78,8 +78,9 @@ impl World {
             let Some(keys) = self.keys.get(&envelope.topic) else {
                 continue;
             };
-            let (Ok(nonce), Ok(content)) = (keys.nonce_of(&envelope.data), keys.open(&envelope.data)) else {
-                return self.broken(member, "envelope", "its own envelope does not open".to_owned());
+            let (Ok(nonce), Ok(content)) = (keys.read_nonce(&envelope.data), keys.open(&envelope.data))
+            else {
+                return self.mark_broken(member, "envelope", "its own envelope does not open".to_owned());
             };
             self.history.envelopes.push(Envelope {
                 id,
@@ -97,7 +98,7 @@ impl World {
     pub(super) fn filter_delivered(
         &mut self,
         member: usize,
-        delivered: &mut Delivered,
+        delivered: &mut DeliveredEnvelope,
         mut keeps: impl FnMut(&mut World, &ConversationId, &HintedMessage, OuterMessage) -> bool,
     ) {
         self.change_delivered(member, delivered, |world, id, messages| {
@@ -115,7 +116,7 @@ impl World {
     pub(super) fn change_delivered(
         &mut self,
         member: usize,
-        delivered: &mut Delivered,
+        delivered: &mut DeliveredEnvelope,
         change: impl FnOnce(&mut World, &ConversationId, &mut Vec<HintedMessage>),
     ) {
         let (Feed::Conversation(id), Some(engine)) = (delivered.feed, &self.members[member].engine) else {

@@ -1,30 +1,30 @@
 //! Lets members come one at a time: each opens its endpoint, reads, may write, and leaves when it has
-//! settled. Start at `World::visit_in_turn`.
+//! settled. Start at `World::run_visits`.
 
 use conclave_conversation::{engine::ConversationStatus, values::PostId};
 
 use super::{
     faults::{Fault, Rates},
-    history::{Event, Standing},
-    member::Reader,
+    history::{Event, VisitSnapshot},
+    member::FeedReader,
     world::{MS, SECOND, World},
 };
 
 /// How often a host looks whether its endpoint has settled.
-pub(super) const LOOK_US: u64 = 500 * MS;
+pub(super) const POLL_INTERVAL_US: u64 = 500 * MS;
 
 /// The most inputs between two looks. More means that the members never stop.
 const INPUTS_MAX: u64 = 20_000;
 
 /// The most looks in one wait: enough for every retry of a recovery.
-const LOOKS_MAX: usize = 4_000;
+const POLLS_MAX: usize = 4_000;
 
 /// The looks of one wait after which the faults pause: five minutes.
-const FAULTY_LOOKS_MAX: usize = 600;
+const FAULTY_POLLS_MAX: usize = 600;
 
 impl World {
     /// Runs a series of visits in the first conversation. Returns false if a member never settles.
-    pub(super) fn visit_in_turn(&mut self) -> bool {
+    pub(super) fn run_visits(&mut self) -> bool {
         let members = self.history.conversations[0].members.clone();
         let mut posts_left = self.random.between(3, 9);
         let mut index = self.random.below(members.len());
@@ -43,13 +43,13 @@ impl World {
             if !self.settle(member, SECOND) {
                 return false;
             }
-            self.record_standing(member);
+            self.record_visit_snapshot(member);
             self.leave(member);
             // Requests that are still on their way arrive before the next member does.
-            self.pass(120 * SECOND);
-            if self.random.chance(self.rates.of(Fault::Restart)) {
+            self.advance_time(120 * SECOND);
+            if self.random.chance(self.rates.get(Fault::Restart)) {
                 self.restart_router();
-            } else if self.random.chance(2 * self.rates.of(Fault::Forget)) {
+            } else if self.random.chance(2 * self.rates.get(Fault::Forget)) {
                 self.expire(|_, _| 0);
             }
         }
@@ -57,7 +57,7 @@ impl World {
     }
 
     /// Lets time pass. Returns false if the members take too many inputs.
-    pub(super) fn pass(&mut self, duration_us: u64) -> bool {
+    pub(super) fn advance_time(&mut self, duration_us: u64) -> bool {
         let until_us = self.now_us + duration_us;
         let has_ended = self.run(until_us, INPUTS_MAX) && !self.is_broken();
         (self.now_us, self.router.now_us) = (until_us, until_us);
@@ -72,13 +72,14 @@ impl World {
     /// one before.
     pub(super) fn settle(&mut self, member: usize, quiet_us: u64) -> bool {
         let rates = self.rates.clone();
-        let is_settled = (0..LOOKS_MAX)
+        let is_settled = (0..POLLS_MAX)
             .map_while(|look| {
-                if look == FAULTY_LOOKS_MAX {
-                    self.history.note(self.now_us, "faults pause");
+                if look == FAULTY_POLLS_MAX {
+                    self.history.add_note(self.now_us, "faults pause");
                     self.rates = Rates::none();
                 }
-                self.pass(LOOK_US).then(|| self.is_settled(member, quiet_us))
+                self.advance_time(POLL_INTERVAL_US)
+                    .then(|| self.is_settled(member, quiet_us))
             })
             .any(|is_settled| is_settled);
         self.rates = rates;
@@ -90,9 +91,9 @@ impl World {
     pub(super) fn is_settled(&self, member: usize, quiet_us: u64) -> bool {
         let this = &self.members[member];
         let Some(engine) = &this.engine else { return false };
-        let has_more = |reader: &Reader| {
+        let has_more = |reader: &FeedReader| {
             let log = self.router.log(&reader.topic);
-            log.is_some_and(|log| log.after(reader.last).is_some())
+            log.is_some_and(|log| log.first_after(reader.last).is_some())
         };
         this.instance() == Some(self.router.instance())
             && !this.is_batch_open
@@ -102,21 +103,21 @@ impl World {
     }
 
     /// Records what a member that is about to leave shows of the first conversation.
-    fn record_standing(&mut self, member: usize) {
+    fn record_visit_snapshot(&mut self, member: usize) {
         let id = *self.conversations[0].conversation_id();
         let engine = self.members[member].engine.as_ref().expect("a settled member");
         let view = engine
             .conversations()
             .find(|view| *view.membership.conversation_id() == id);
         let mut shown: Vec<PostId> = engine.open_posts(&id).map(|post| post.intent.post_id).collect();
-        let certified = self.history.certified(self.history.events.len());
+        let certified = self.history.certified_posts(self.history.events.len());
         shown.extend(
             certified
                 .iter()
                 .filter(|(holder, _)| *holder == member)
                 .map(|(_, post)| *post),
         );
-        let standing = Standing {
+        let standing = VisitSnapshot {
             shown,
             unfinished: engine.unfinished_posts(&id).map(|post| post.post_id).collect(),
             is_stored: view.is_some(),
@@ -125,6 +126,6 @@ impl World {
                     && (view.records > 0 || engine.locked_post(&id).is_some())
             }),
         };
-        self.record(member, Event::Settled(standing));
+        self.record_event(member, Event::Settled(standing));
     }
 }

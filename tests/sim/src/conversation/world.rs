@@ -4,11 +4,11 @@
 use super::{
     adversary::{Adversary, Forgeries},
     bugs::Bug,
-    crowd::{Call, Host},
-    damage::Vandal,
+    crowd::{Host, HostEvent},
+    damage::StoreTamperer,
     false_notices::Liar,
     faults::{Fault, Rates},
-    history::{History, Said},
+    history::{History, MessageSummary},
     member::Member,
     router::{Router, Topic},
     strangers::Strangers,
@@ -16,7 +16,7 @@ use super::{
 use crate::random::Random;
 use conclave_conversation::{
     binding::{Publication, TopicKeys},
-    engine::{AttemptId, Feed, Input, SendOutcome, TimerId, Transmit},
+    engine::{AttemptId, Feed, Input, PublishAttempt, SendOutcome, TimerId},
     membership::Membership,
     values::{AnchorHash, ConversationId, DeliveryToken, RecordHash},
 };
@@ -28,7 +28,7 @@ pub(super) const MS: u64 = 1_000;
 pub(super) const SECOND: u64 = 1_000 * MS;
 
 /// A scheduled event.
-pub(super) enum Future {
+pub(super) enum ScheduledEvent {
     Open {
         member: usize,
     },
@@ -41,13 +41,13 @@ pub(super) enum Future {
         member: usize,
         life: u32,
     },
-    /// A transmission reaches the Router. `is_answered` is false for a duplicate, or if the answer will be
+    /// A transmission reaches the Router. `sends_response` is false for a duplicate, or if the answer will be
     /// lost.
     Arrive {
         member: usize,
         life: u32,
-        transmit: Rc<Transmit>,
-        is_answered: bool,
+        transmit: Rc<PublishAttempt>,
+        sends_response: bool,
     },
     Outcome {
         member: usize,
@@ -60,7 +60,7 @@ pub(super) enum Future {
         member: usize,
         life: u32,
     },
-    Hand {
+    Deliver {
         member: usize,
         life: u32,
         feed: Feed,
@@ -72,7 +72,7 @@ pub(super) enum Future {
         set: u64,
     },
     /// The store or the host answers the engine.
-    Answer {
+    Respond {
         member: usize,
         life: u32,
         input: Box<Input>,
@@ -87,7 +87,7 @@ pub(super) enum Future {
         token: DeliveryToken,
     },
     /// Something happens to the lazy member's host.
-    Host(Box<Call>),
+    Host(Box<HostEvent>),
     /// A round of the fault injector.
     Chaos,
     /// The Router becomes a new instance.
@@ -103,11 +103,11 @@ pub(super) enum Future {
         member: usize,
     },
     /// A Byzantine member runs an attack.
-    Mischief {
+    Attack {
         member: usize,
     },
     /// A Byzantine member sends a delayed message.
-    Tell {
+    SendDelayed {
         member: usize,
         conversation: ConversationId,
         plaintext: Vec<u8>,
@@ -119,7 +119,7 @@ pub(super) struct World {
     pub(super) rates: Rates,
     pub(super) bug: Option<Bug>,
     pub(super) now_us: u64,
-    queue: BTreeMap<(u64, u64), Future>,
+    queue: BTreeMap<(u64, u64), ScheduledEvent>,
     pub(super) queued: u64,
     pub(super) router: Router,
     pub(super) members: Vec<Member>,
@@ -128,7 +128,7 @@ pub(super) struct World {
     pub(super) forgeries: Forgeries,
     pub(super) strangers: Option<Strangers>,
     pub(super) liar: Option<Liar>,
-    pub(super) vandal: Option<Vandal>,
+    pub(super) tamperer: Option<StoreTamperer>,
     /// The host of the lazy member, if there is one.
     pub(super) host: Option<Host>,
     /// The stored envelopes for which no webhooks were sent yet. `None` unless members sleep.
@@ -141,7 +141,7 @@ pub(super) struct World {
     pub(super) inputs: u64,
     /// An honest member had a fatal error. The seed has failed, so the run can stop.
     pub(super) is_broken: bool,
-    pub(super) said: BTreeMap<MessageId, Said>,
+    pub(super) summaries: BTreeMap<MessageId, MessageSummary>,
     pub(super) requests: u64,
 }
 
@@ -168,7 +168,7 @@ impl World {
             forgeries: Forgeries::default(),
             strangers: None,
             liar: None,
-            vandal: None,
+            tamperer: None,
             host: None,
             pushed: None,
             keys: BTreeMap::new(),
@@ -176,14 +176,14 @@ impl World {
             history,
             inputs: 0,
             is_broken: false,
-            said: BTreeMap::new(),
+            summaries: BTreeMap::new(),
             requests: 0,
         }
     }
 
-    pub(super) fn schedule(&mut self, delay_us: u64, future: Future) {
+    pub(super) fn schedule(&mut self, delay_us: u64, event: ScheduledEvent) {
         self.queued += 1;
-        self.queue.insert((self.now_us + delay_us, self.queued), future);
+        self.queue.insert((self.now_us + delay_us, self.queued), event);
     }
 
     /// Runs events until none are left or until `end_us`. Returns false if that takes more than `inputs_max`
@@ -194,9 +194,9 @@ impl World {
             if next.key().0 > end_us || self.is_broken {
                 break;
             }
-            let ((at_us, _), future) = next.remove_entry();
+            let ((at_us, _), event) = next.remove_entry();
             (self.now_us, self.router.now_us) = (at_us, at_us);
-            self.happen(future);
+            self.handle_event(event);
             if self.inputs > last {
                 return false;
             }
@@ -205,11 +205,14 @@ impl World {
     }
 
     /// Stops the fault injector, the strangers and the false notices.
-    pub(super) fn drop_chaos(&mut self) {
-        self.queue.retain(|_, future| {
+    pub(super) fn cancel_fault_events(&mut self) {
+        self.queue.retain(|_, event| {
             !matches!(
-                future,
-                Future::Chaos | Future::Flood | Future::FalseNotice | Future::Offline { .. }
+                event,
+                ScheduledEvent::Chaos
+                    | ScheduledEvent::Flood
+                    | ScheduledEvent::FalseNotice
+                    | ScheduledEvent::Offline { .. }
             )
         });
     }
@@ -218,108 +221,108 @@ impl World {
     pub(super) fn has_publish_under_way(&self) -> bool {
         self.queue
             .values()
-            .any(|future| matches!(future, Future::Arrive { .. }))
+            .any(|event| matches!(event, ScheduledEvent::Arrive { .. }))
     }
 
-    pub(super) fn breaks(&self, bug: Bug) -> bool {
+    pub(super) fn has_bug(&self, bug: Bug) -> bool {
         self.bug == Some(bug)
     }
 
-    pub(super) fn rolls(&self, fault: Fault) -> bool {
-        self.random.chance(self.rates.of(fault))
+    pub(super) fn should_inject(&self, fault: Fault) -> bool {
+        self.random.chance(self.rates.get(fault))
     }
 
     /// Returns the latency of one way, in microseconds.
-    pub(super) fn latency(&self) -> u64 {
+    pub(super) fn latency_us(&self) -> u64 {
         if let Some(trip_us) = self.history.trip_us {
             return trip_us / 2;
         }
         let usual = self.random.between(MS, 40 * MS);
-        if self.rolls(Fault::Delay) {
+        if self.should_inject(Fault::Delay) {
             usual + self.random.between(0, 20 * SECOND)
         } else {
             usual
         }
     }
 
-    pub(super) fn happen(&mut self, future: Future) {
-        match future {
-            Future::Open { member } => self.open(member),
-            Future::Reopen { member, life } => {
+    pub(super) fn handle_event(&mut self, event: ScheduledEvent) {
+        match event {
+            ScheduledEvent::Open { member } => self.open(member),
+            ScheduledEvent::Reopen { member, life } => {
                 if self.members[member].life == life {
                     self.open(member);
                 }
             }
-            Future::Attach { member, life } => {
+            ScheduledEvent::Attach { member, life } => {
                 if self.is_alive(member, life) && self.members[member].is_online {
                     let router_instance_id = self.router.instance();
-                    self.input(member, Input::RouterInstance { router_instance_id });
-                    self.read_on(member);
+                    self.handle_input(member, Input::RouterInstance { router_instance_id });
+                    self.resume_feeds(member);
                 }
             }
-            Future::Arrive {
+            ScheduledEvent::Arrive {
                 member,
                 life,
                 transmit,
-                is_answered,
+                sends_response,
             } => {
-                self.arrive(member, life, &transmit, is_answered);
+                self.deliver_to_router(member, life, &transmit, sends_response);
             }
-            Future::Outcome {
+            ScheduledEvent::Outcome {
                 member,
                 life,
                 id: attempt,
                 outcome,
             } => {
                 if self.is_alive(member, life) {
-                    self.input(member, Input::SendOutcome { attempt, outcome });
+                    self.handle_input(member, Input::SendOutcome { attempt, outcome });
                 }
             }
-            Future::EndBatch { member, life } => {
+            ScheduledEvent::EndBatch { member, life } => {
                 if self.is_alive(member, life) {
                     let step = self.end_batch(member);
-                    self.finish(member, step);
+                    self.commit_and_run_effects(member, step);
                 }
             }
-            Future::Hand { member, life, feed } => {
+            ScheduledEvent::Deliver { member, life, feed } => {
                 if self.is_alive(member, life) {
-                    self.hand(member, feed);
+                    self.deliver_next(member, feed);
                 }
             }
-            Future::Timer {
+            ScheduledEvent::Timer {
                 member,
                 life,
                 id,
                 set,
-            } => self.ring(member, life, id, set),
-            Future::Answer { member, life, input } => {
+            } => self.fire_timer(member, life, id, set),
+            ScheduledEvent::Respond { member, life, input } => {
                 if self.is_alive(member, life) {
-                    self.input(member, *input);
+                    self.handle_input(member, *input);
                 }
             }
-            Future::Post { member, conversation } => self.post(member, conversation),
-            Future::Acknowledge {
+            ScheduledEvent::Post { member, conversation } => self.post(member, conversation),
+            ScheduledEvent::Acknowledge {
                 member,
                 life,
                 token: delivery_token,
             } => {
                 if self.is_alive(member, life) {
-                    self.input(member, Input::Acknowledge { delivery_token });
+                    self.handle_input(member, Input::Acknowledge { delivery_token });
                 }
             }
-            Future::Host(call) => self.on_call(*call),
-            Future::Chaos => self.chaos(),
-            Future::Restart => self.restart_router(),
-            Future::FalseNotice => self.lie_in_notice(),
-            Future::Flood => self.attack_as_strangers(),
-            Future::Offline { member } => self.go_offline(member),
-            Future::Online { member } => self.online(member),
-            Future::Mischief { member } => self.mischief(member),
-            Future::Tell {
+            ScheduledEvent::Host(call) => self.on_host_event(*call),
+            ScheduledEvent::Chaos => self.inject_faults(),
+            ScheduledEvent::Restart => self.restart_router(),
+            ScheduledEvent::FalseNotice => self.send_false_notice(),
+            ScheduledEvent::Flood => self.attack_as_strangers(),
+            ScheduledEvent::Offline { member } => self.go_offline(member),
+            ScheduledEvent::Online { member } => self.go_online(member),
+            ScheduledEvent::Attack { member } => self.run_attack(member),
+            ScheduledEvent::SendDelayed {
                 member,
                 conversation,
                 plaintext,
-            } => self.tell_prepared(member, &conversation, &plaintext),
+            } => self.send_delayed(member, &conversation, &plaintext),
         }
     }
 

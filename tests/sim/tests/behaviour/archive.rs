@@ -15,9 +15,9 @@ use conclave_topiclog::{Configuration, platform::ObjectName};
 use serde_json::{Value, json};
 
 use super::{
-    budgets::by,
+    budgets::api_key_context,
     client::*,
-    subscribe::delivered,
+    subscribe::delivered_ids,
     world::{CallFate, World},
 };
 
@@ -32,18 +32,18 @@ pub(crate) fn world_with(has_bucket: bool, change: impl FnOnce(&mut Configuratio
         ..Configuration::default()
     };
     change(&mut configuration);
-    let world = World::with(configuration);
+    let world = World::with_configuration(configuration);
     world.bucket().is_bound.set(has_bucket);
     world
 }
 
-fn sized(topic: u32, kind: u8, number: u32, bytes: usize) -> ClientEnvelope {
-    message_of(&group(topic), kind, &number.to_be_bytes().repeat(bytes / 4))
+fn sized_message(topic: u32, kind: u8, number: u32, bytes: usize) -> ClientEnvelope {
+    typed_message(&group(topic), kind, &number.to_be_bytes().repeat(bytes / 4))
 }
 
 /// Publishes 30 KB for each number, in turn to the groups 0, 1 and 2.
 pub(crate) fn fill(world: &World, numbers: std::ops::Range<u32>) {
-    let envelopes = numbers.map(|number| sized(number % 3, APPLICATION, number, 30_000));
+    let envelopes = numbers.map(|number| sized_message(number % 3, APPLICATION, number, 30_000));
     world.publish(envelopes.collect()).expect("published");
 }
 
@@ -57,19 +57,19 @@ pub(crate) fn logs(world: &World) -> [Vec<ServerEnvelope>; 3] {
 
 pub(crate) fn delete_topic(world: &World, n: usize) {
     world
-        .operate("delete-topic", &json!({ "topic": hex::encode(&topics()[n]) }))
+        .run_command("delete-topic", &json!({ "topic": hex::encode(&topics()[n]) }))
         .expect("deleted");
 }
 
 /// Lets `days` pass. Every body must then have moved, and the archive must have no other byte.
 #[track_caller]
-pub(crate) fn assert_at_rest(world: &World, days: u64) {
+pub(crate) fn assert_archived_after(world: &World, days: u64) {
     world.advance_ms(days * DAY_MS);
-    assert_eq!(world.archive_flaws(), [""; 0]);
+    assert_eq!(world.archive_problems(), [""; 0]);
 }
 
 fn report(world: &World) -> Value {
-    world.operate("status", &Value::Null).expect("a status")["objects"][0].take()
+    world.run_command("status", &Value::Null).expect("a status")["objects"][0].take()
 }
 
 fn shard_bytes(world: &World) -> u64 {
@@ -79,9 +79,13 @@ fn shard_bytes(world: &World) -> u64 {
 /// Publishes 3 MB as a caller with limits.
 fn publish_large(world: &World, number: u32) -> Result<(), Code> {
     let envelopes = (0..3)
-        .map(|topic| sized(topic, APPLICATION, number, 1_000_000))
+        .map(|topic| sized_message(topic, APPLICATION, number, 1_000_000))
         .collect();
-    let published = call::<Publish>(&world.client(), &PublishRequest { envelopes }, by("writer"));
+    let published = call::<Publish>(
+        &world.client(),
+        &PublishRequest { envelopes },
+        api_key_context("writer"),
+    );
     world.run(published).map(drop).map_err(|status| status.code)
 }
 
@@ -91,13 +95,13 @@ fn reads_and_duplicates_are_the_same_after_the_bodies_have_moved() {
     for has_bucket in [false, true] {
         let world = world_with(has_bucket, |_| {});
         fill(&world, 0..45);
-        world.say(&group(0), "too short to move");
+        world.publish_text(&group(0), "too short to move");
         let observe = || {
             let mut stream = world
-                .subscribe(vec![query_of(&topics()[0], 0)])
+                .subscribe(vec![topic_query(&topics()[0], 0)])
                 .expect("a stream");
-            let duplicate = world.publish(vec![sized(1, APPLICATION, 1, 30_000)]);
-            let sizes = world.operate("largest-topics", &json!({ "object": "shard-0", "limit": 3 }));
+            let duplicate = world.publish(vec![sized_message(1, APPLICATION, 1, 30_000)]);
+            let sizes = world.run_command("largest-topics", &json!({ "object": "shard-0", "limit": 3 }));
             (
                 logs(&world),
                 world.newest(&topics(), true),
@@ -109,7 +113,7 @@ fn reads_and_duplicates_are_the_same_after_the_bodies_have_moved() {
         world.advance_ms(DAY_MS - 1);
         let before = observe();
         assert!(!world.is_awake(VOLUME) && world.bucket().requests.get() == 0);
-        assert_at_rest(&world, 1);
+        assert_archived_after(&world, 1);
         assert!(shard_bytes(&world) < 200_000);
         assert!(observe() == before);
         assert_eq!(world.is_awake(VOLUME), !has_bucket);
@@ -127,11 +131,11 @@ fn a_response_that_would_be_too_long_loads_nothing_and_neighbours_load_together(
         configuration.limits.max_response_bytes = 80_000
     });
     fill(&world, 0..9);
-    assert_at_rest(&world, 2);
+    assert_archived_after(&world, 2);
     world.bucket().requests.set(0);
     let page = |limit| {
         world
-            .query(vec![query_of(&topics()[0], 0)], limit)
+            .query(vec![topic_query(&topics()[0], 0)], limit)
             .err()
             .map(|status| status.code)
     };
@@ -147,15 +151,15 @@ fn full_volumes_are_followed_by_new_ones_and_a_bucket_can_be_bound_later() {
         configuration.archive.volume_bytes = 500_000
     });
     fill(&world, 0..60);
-    assert_at_rest(&world, 2);
+    assert_archived_after(&world, 2);
     assert_eq!(
-        [0, 1].map(|volume| world.calls(ObjectName::Archive { shard: 0, volume }, "put")),
+        [0, 1].map(|volume| world.call_count(ObjectName::Archive { shard: 0, volume }, "put")),
         [1, 1]
     );
     world.bucket().is_bound.set(true);
     fill(&world, 60..63);
     let before = logs(&world);
-    assert_at_rest(&world, 2);
+    assert_archived_after(&world, 2);
     assert!(logs(&world) == before);
     world.bucket().is_bound.set(false);
     assert_eq!(
@@ -170,9 +174,12 @@ fn expired_bodies_leave_the_archive_although_their_neighbours_stay() {
     for has_bucket in [false, true] {
         let world = world_with(has_bucket, |_| {});
         fill(&world, 0..9);
-        let kept = vec![sized(0, COMMIT, 0, 5_000), sized(1, APPLICATION, 0, 1_000)];
+        let kept = vec![
+            sized_message(0, COMMIT, 0, 5_000),
+            sized_message(1, APPLICATION, 0, 1_000),
+        ];
         world.publish(kept.clone()).expect("published");
-        assert_at_rest(&world, 95);
+        assert_archived_after(&world, 95);
         assert!(
             Vec::from_iter(
                 logs(&world)
@@ -190,18 +197,18 @@ fn a_topic_that_is_deleted_during_a_move_or_a_rewrite_leaves_the_archive() {
     let world = world_with(false, |_| {});
     fill(&world, 0..9);
     let [_, _, kept] = logs(&world);
-    world.on_method("put", CallFate::HoldAnswer);
+    world.on_method("put", CallFate::HoldResponse);
     for topic in [0, 1] {
         world.advance_ms(2 * DAY_MS);
-        assert_eq!(world.calls(VOLUME, "put"), topic + 1);
+        assert_eq!(world.call_count(VOLUME, "put"), topic + 1);
         delete_topic(&world, topic);
-        world.let_answers_go();
+        world.release_responses();
     }
-    world.without_faults();
-    assert_at_rest(&world, 3);
+    world.clear_faults();
+    assert_archived_after(&world, 3);
     assert!(logs(&world) == [Vec::new(), Vec::new(), kept]);
     delete_topic(&world, 2);
-    assert_at_rest(&world, 3);
+    assert_archived_after(&world, 3);
 }
 
 #[test]
@@ -213,7 +220,7 @@ fn a_crash_at_any_step_of_a_move_loses_nothing_and_leaves_nothing_behind() {
         world.set_clock_ns(world.now_ns() + 2 * DAY_MS * 1_000_000);
         world.step(steps / 2);
         world.crash(SHARD);
-        assert_at_rest(&world, 1);
+        assert_archived_after(&world, 1);
         assert!(logs(&world) == before);
     }
 }
@@ -222,7 +229,7 @@ fn a_crash_at_any_step_of_a_move_loses_nothing_and_leaves_nothing_behind() {
 fn a_changed_or_missing_segment_fails_the_read() {
     let world = world_with(true, |_| {});
     fill(&world, 0..3);
-    assert_at_rest(&world, 2);
+    assert_archived_after(&world, 2);
     let failure = || world.newest(&topics(), true).expect_err("damage").code;
     for (_, data) in world.bucket().folders.borrow_mut().values_mut().flatten() {
         *data = Bytes::from(vec![7; data.len()]);
@@ -233,19 +240,19 @@ fn a_changed_or_missing_segment_fails_the_read() {
 }
 
 #[test]
-fn a_caller_that_loads_too_many_ranges_is_refused_and_its_stream_waits() {
+fn a_caller_that_loads_too_many_ranges_is_rejected_and_its_stream_waits() {
     let world = world_with(true, |configuration| {
         configuration.archive.segment_bytes = 1;
-        configuration.archive.reads = Rates::of(&[Rate::new(4, 10)]);
+        configuration.archive.reads = Rates::from_slice(&[Rate::new(4, 10)]);
     });
     fill(&world, 0..9);
-    assert_at_rest(&world, 2);
+    assert_archived_after(&world, 2);
     let [topic, ..] = topics();
     let request = QueryRequest {
-        queries: vec![query_of(&topic, 0)],
+        queries: vec![topic_query(&topic, 0)],
         limit: 10,
     };
-    let read = |name| world.run(call::<Query>(&world.client(), &request, by(name)));
+    let read = |name| world.run(call::<Query>(&world.client(), &request, api_key_context(name)));
     let page = read("stranger").expect("a page");
     world.bucket().requests.set(0);
     assert_eq!(
@@ -253,17 +260,21 @@ fn a_caller_that_loads_too_many_ranges_is_refused_and_its_stream_waits() {
         Some("archive_read")
     );
     let backend = world.client();
-    let opened = world.run(async move { backend.duplex(Subscribe::PATH, &by("stranger")).await });
+    let opened = world.run(async move {
+        backend
+            .duplex(Subscribe::PATH, &api_key_context("stranger"))
+            .await
+    });
     let mut stream = opened
         .map(|(stream, requests)| Duplex { stream, requests })
         .expect("a stream");
     stream.update(1, request.queries.clone(), &[]);
-    assert!(delivered(&stream.frames(&world).0).is_empty());
+    assert!(delivered_ids(&stream.frames(&world).0).is_empty());
     assert_eq!(world.bucket().requests.get(), 0);
     assert!(read("other").is_ok());
     world.advance_ms(10_000);
     assert_eq!(
-        delivered(&stream.frames(&world).0)[&topic],
+        delivered_ids(&stream.frames(&world).0)[&topic],
         stored_ids(&page.envelopes)
     );
 }
@@ -272,19 +283,19 @@ fn a_caller_that_loads_too_many_ranges_is_refused_and_its_stream_waits() {
 fn reads_that_wait_for_a_slow_archive_use_only_their_callers_quota_of_the_shards_memory() {
     let world = world_with(false, |_| {});
     fill(&world, 0..60);
-    assert_at_rest(&world, 2);
-    world.on_method("get", CallFate::HoldAnswer);
+    assert_archived_after(&world, 2);
+    world.on_method("get", CallFate::HoldResponse);
     let request = QueryRequest {
-        queries: topics().map(|topic| query_of(&topic, 0)).into(),
+        queries: topics().map(|topic| topic_query(&topic, 0)).into(),
         limit: 100,
     };
     // Each read comes from another isolate, so only the shard can count them.
-    let read = |name| world.try_run(call::<Query>(&world.client(), &request, by(name)));
-    let refusal = (0..6)
+    let read = |name| world.try_run(call::<Query>(&world.client(), &request, api_key_context(name)));
+    let rejection = (0..6)
         .find_map(|_| read("stranger"))
         .expect("an answer")
         .expect_err("no room");
-    assert_eq!(limited_category(&refusal).as_deref(), Some("memory"));
+    assert_eq!(limited_category(&rejection).as_deref(), Some("memory"));
     assert!(read("other").is_none());
     for name in ["a", "b", "c", "d"].repeat(4) {
         read(name);
@@ -299,7 +310,7 @@ fn a_filling_archive_lowers_the_budgets() {
             (configuration.budgets.all.mib, configuration.archive.capacity_mib) = (64, capacity_mib);
         });
         fill(&world, 0..60);
-        assert_at_rest(&world, 2);
+        assert_archived_after(&world, 2);
         assert_eq!(
             [0, 1].map(|number| publish_large(&world, number)),
             [Ok(()), second]
@@ -336,16 +347,16 @@ fn a_shard_that_is_short_of_room_moves_sooner_until_its_archive_is_full() {
 fn the_operator_sees_why_bodies_do_not_move() {
     let world = world_with(false, |_| {});
     fill(&world, 0..3);
-    world.on_method("put", CallFate::LoseAnswer);
+    world.on_method("put", CallFate::LoseResponse);
     world.advance_ms(27 * HOUR_MS + 150_000);
-    assert_eq!(world.calls(VOLUME, "put"), 3, "one attempt a minute");
+    assert_eq!(world.call_count(VOLUME, "put"), 3, "one attempt a minute");
     assert!(
         report(&world)["archive"]["advice"]
             .to_string()
             .contains("the call was lost")
     );
-    world.without_faults();
-    assert_at_rest(&world, 1);
+    world.clear_faults();
+    assert_archived_after(&world, 1);
     assert_eq!(report(&world)["archive"]["advice"], json!([]));
 }
 
@@ -362,7 +373,7 @@ mod thorough {
             10_800,
         ];
         let world = world_with(true, |configuration| configuration.archive.after_seconds = 240);
-        world.say(&group(0), "first");
+        world.publish_text(&group(0), "first");
         // Numbers take as many bytes as in a full shard.
         for statement in [
             "UPDATE sequencer SET mark = 60000000",
@@ -375,12 +386,12 @@ mod thorough {
         for post in 0..POSTS {
             let envelopes = (post * 14..)
                 .zip(BYTES)
-                .map(|(number, bytes)| sized(post % 50, APPLICATION, number, bytes));
+                .map(|(number, bytes)| sized_message(post % 50, APPLICATION, number, bytes));
             world.publish(envelopes.collect()).expect("published");
             world.advance_ms(DAY_MS / POSTS_A_DAY);
         }
         assert_eq!(report(&world)["archive"]["lagSeconds"], 0);
-        assert_at_rest(&world, 1);
+        assert_archived_after(&world, 1);
         let post_bytes = (shard_bytes(&world) - empty) / u64::from(POSTS);
         println!("{post_bytes} bytes stay of a post");
         // Retention deletes up to two days late, and the bodies of the last 34 minutes are still in the

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use conclave_topiclog::{Configuration, platform::ObjectName};
 
 use super::{
-    archive::{DAY_MS, SHARD, assert_at_rest, delete_topic, fill, logs, world_with},
+    archive::{DAY_MS, SHARD, assert_archived_after, delete_topic, fill, logs, world_with},
     files::world_with_files,
     world::{CallFate, World},
 };
@@ -14,27 +14,27 @@ fn a_backup_has_the_archived_bodies_of_its_moment_and_restores_to_either_locatio
     for from_bucket in [false, true] {
         let world = world_with(from_bucket, |_| {});
         fill(&world, 0..45);
-        assert_at_rest(&world, 2);
+        assert_archived_after(&world, 2);
         // The snapshot has used and unused segments, and bodies that move while it is copied.
         delete_topic(&world, 0);
         fill(&world, 45..51);
         world.advance_ms(DAY_MS);
         let before = logs(&world);
-        let manifest = world.begin_backup();
+        let manifest = world.start_backup();
         delete_topic(&world, 1);
         world.advance_ms(DAY_MS - 1_000);
-        let backup = world.copy(manifest, || {}).expect("a backup");
+        let backup = world.finish_backup(manifest, || {}).expect("a backup");
         for target in [world_with(!from_bucket, |_| {}), world] {
             target.on_call(|_, method| {
                 if method.ends_with("restore-page") {
                     CallFate::Repeat
                 } else {
-                    CallFate::Answer
+                    CallFate::Respond
                 }
             });
             target.restore(&backup).expect("restored");
             assert!(logs(&target) == before);
-            assert_at_rest(&target, 5);
+            assert_archived_after(&target, 5);
             assert!(logs(&target) == before);
         }
     }
@@ -50,7 +50,7 @@ fn a_shard_that_returns_to_yesterday_finds_its_bodies_and_deletes_the_later_segm
             }
         };
         fill(&world, 0..9);
-        assert_at_rest(&world, 2);
+        assert_archived_after(&world, 2);
         fill(&world, 9..18);
         let before = logs(&world);
         for_each_table("CREATE TABLE earlier_% AS SELECT * FROM %");
@@ -63,7 +63,7 @@ fn a_shard_that_returns_to_yesterday_finds_its_bodies_and_deletes_the_later_segm
             ..(*world.configuration()).clone()
         });
         assert!(logs(&world) == before);
-        assert_at_rest(&world, 3);
+        assert_archived_after(&world, 3);
         assert!(logs(&world) == before);
     }
 }
@@ -82,7 +82,7 @@ fn start_search(world: &World, owner: ObjectName, label: &str) {
         ..(*world.configuration()).clone()
     });
     world
-        .operate("status", &serde_json::Value::Null)
+        .run_command("status", &serde_json::Value::Null)
         .expect("a status");
     assert!(world.is_awake(owner));
 }

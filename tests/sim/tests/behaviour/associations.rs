@@ -3,18 +3,18 @@
 use bytes::Bytes;
 use conclave_proto::conclave::internal::v1::{Association, ResolveRequest, ResolveResponse, StoreRequest};
 use conclave_topiclog::{
-    answer,
+    call_result,
     platform::{ObjectName, Platform as _},
     routing::Routing,
 };
 use prost::Message as _;
 
 use super::{
-    conditions::{envelope, key_on, store, topic_on},
+    conditions::{envelope, key_on_shard, store, topic_on_shard},
     world::World,
 };
 
-fn change(key: &Bytes, inbox: &'static str, is_live: bool, envelope: u32) -> Association {
+fn association(key: &Bytes, inbox: &'static str, is_live: bool, envelope: u32) -> Association {
     Association {
         key: key.clone(),
         inbox: Bytes::from_static(inbox.as_bytes()),
@@ -23,20 +23,20 @@ fn change(key: &Bytes, inbox: &'static str, is_live: bool, envelope: u32) -> Ass
     }
 }
 
-fn inbox_of(world: &World, key: &Bytes) -> String {
-    let shard = Routing::initial(world.configuration().shard_count).shard_of(key);
+fn look_up_inbox(world: &World, key: &Bytes) -> String {
+    let shard = Routing::initial(world.configuration().shard_count).shard_for(key);
     let request = ResolveRequest {
         associations: vec![key.clone()],
         ..Default::default()
     };
     let worker = world.worker();
     let request = request.encode_to_vec();
-    let answered = world.run(async move {
+    let encoded = world.run(async move {
         worker
             .call(ObjectName::Shard(shard), "resolve", request, 60_000)
             .await
     });
-    let response = answer::decode(answered.expect("an answer"))
+    let response = call_result::decode(encoded.expect("an answer"))
         .result
         .expect("found");
     let response = ResolveResponse::decode(response).expect("decodes");
@@ -52,10 +52,10 @@ fn request(
     body: &str,
     live: bool,
 ) -> StoreRequest {
-    let other = topic_on(world, 0, 70);
+    let other = topic_on_shard(world, 0, 70);
     StoreRequest {
         envelopes: vec![envelope(&other, body), envelope(topic, body)],
-        associations: vec![change(key, inbox, live, 1)],
+        associations: vec![association(key, inbox, live, 1)],
         ..Default::default()
     }
 }
@@ -66,9 +66,9 @@ fn the_latest_live_association_is_found_and_a_revocation_brings_an_older_one_bac
     for shards in [1, 4] {
         let world = World::new(shards);
         for shard in 0..shards {
-            let key = key_on(&world, shard);
-            let one = topic_on(&world, shards - 1, shard);
-            let two = topic_on(&world, 0, 10 + shard);
+            let key = key_on_shard(&world, shard);
+            let one = topic_on_shard(&world, shards - 1, shard);
+            let two = topic_on_shard(&world, 0, 10 + shard);
             let store = |topic, inbox, body: &str, live| {
                 store(
                     &world,
@@ -76,26 +76,26 @@ fn the_latest_live_association_is_found_and_a_revocation_brings_an_older_one_bac
                 )
                 .expect("stored");
             };
-            assert_eq!(inbox_of(&world, &key), "");
+            assert_eq!(look_up_inbox(&world, &key), "");
             store(&one, "one", "added", true);
-            assert_eq!(inbox_of(&world, &key), "one");
+            assert_eq!(look_up_inbox(&world, &key), "one");
             store(&two, "two", "added too", true);
-            assert_eq!(inbox_of(&world, &key), "two");
+            assert_eq!(look_up_inbox(&world, &key), "two");
             store(&two, "two", "revoked", false);
-            assert_eq!(inbox_of(&world, &key), "one");
+            assert_eq!(look_up_inbox(&world, &key), "one");
             store(&two, "two", "added again", true);
             store(&one, "one", "revoked too", false);
-            assert_eq!(inbox_of(&world, &key), "two");
+            assert_eq!(look_up_inbox(&world, &key), "two");
             // A late copy of an earlier update changes nothing.
             store(&two, "two", "revoked", false);
-            assert_eq!(inbox_of(&world, &key), "two");
+            assert_eq!(look_up_inbox(&world, &key), "two");
             store(&one, "one", "added", true);
-            assert_eq!(inbox_of(&world, &key), "two");
+            assert_eq!(look_up_inbox(&world, &key), "two");
             // A late copy also changes nothing when it is published with a new envelope.
             let mut late = request(&world, &two, &key, "two", &format!("{shard} revoked"), false);
-            late.envelopes[0] = envelope(&topic_on(&world, 0, 71), &format!("{shard} new"));
+            late.envelopes[0] = envelope(&topic_on_shard(&world, 0, 71), &format!("{shard} new"));
             super::conditions::store(&world, &late).expect("stored");
-            assert_eq!(inbox_of(&world, &key), "two");
+            assert_eq!(look_up_inbox(&world, &key), "two");
         }
     }
 }
@@ -106,12 +106,18 @@ fn updates_of_two_inboxes_in_one_publish_have_the_order_of_their_ids() {
     for shards in [1, 4] {
         let world = World::new(shards);
         for (n, shard) in (0..shards).enumerate() {
-            let key = key_on(&world, shard);
+            let key = key_on_shard(&world, shard);
             let n = u32::try_from(n).expect("few");
-            let topics = [topic_on(&world, shards - 1, 20 + n), topic_on(&world, 0, 30 + n)];
+            let topics = [
+                topic_on_shard(&world, shards - 1, 20 + n),
+                topic_on_shard(&world, 0, 30 + n),
+            ];
             let both = StoreRequest {
                 envelopes: topics.iter().map(|topic| envelope(topic, "x")).collect(),
-                associations: vec![change(&key, "first", true, 0), change(&key, "second", true, 1)],
+                associations: vec![
+                    association(&key, "first", true, 0),
+                    association(&key, "second", true, 1),
+                ],
                 ..Default::default()
             };
             let receipts = store(&world, &both).expect("stored");
@@ -119,7 +125,7 @@ fn updates_of_two_inboxes_in_one_publish_have_the_order_of_their_ids() {
                 true => "first",
                 false => "second",
             };
-            assert_eq!(inbox_of(&world, &key), later);
+            assert_eq!(look_up_inbox(&world, &key), later);
         }
     }
 }
@@ -131,18 +137,18 @@ fn an_association_and_its_update_on_another_shard_survive_a_crash_at_any_step_to
     loop {
         let world = World::new(4);
         for shard in 0..4 {
-            let envelopes = vec![envelope(&topic_on(&world, shard, 50), "warm")];
+            let envelopes = vec![envelope(&topic_on_shard(&world, shard, 50), "warm")];
             let warm = StoreRequest {
                 envelopes,
                 ..Default::default()
             };
             assert!(store(&world, &warm).is_ok());
         }
-        let key = key_on(&world, 3);
-        let topic = topic_on(&world, 1, 1);
+        let key = key_on_shard(&world, 3);
+        let topic = topic_on_shard(&world, 1, 1);
         let update = StoreRequest {
             envelopes: vec![envelope(&topic, "x")],
-            associations: vec![change(&key, "one", true, 0)],
+            associations: vec![association(&key, "one", true, 0)],
             ..Default::default()
         };
         // A lost answer is no failure of this test.
@@ -160,7 +166,11 @@ fn an_association_and_its_update_on_another_shard_survive_a_crash_at_any_step_to
         world.crash(ObjectName::Shard(1));
         world.advance_ms(30_000);
         let is_stored = !world.read_all(&topic).is_empty();
-        assert_eq!(inbox_of(&world, &key) == "one", is_stored, "after {steps} steps");
+        assert_eq!(
+            look_up_inbox(&world, &key) == "one",
+            is_stored,
+            "after {steps} steps"
+        );
         if has_ended {
             assert!(is_stored);
             break;

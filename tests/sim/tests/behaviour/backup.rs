@@ -23,7 +23,7 @@ const PUBLISHES: [&[u32]; 6] = [&[0, 1, 2], &[2], &[0], &[1, 2], &[1], &[0, 2]];
 
 /// Starts a writer, and returns how many of its publishes were acknowledged so far.
 fn start_writer(world: &World, writer: u32) -> Rc<Cell<usize>> {
-    let groups = [0, 1, 2].map(|shard| group_on(world, shard, writer));
+    let groups = [0, 1, 2].map(|shard| group_on_shard(world, shard, writer));
     let client = world.client();
     let acknowledged = Rc::new(Cell::new(0));
     let count = Rc::clone(&acknowledged);
@@ -43,7 +43,7 @@ fn start_writer(world: &World, writer: u32) -> Rc<Cell<usize>> {
 fn stored_prefix(world: &World, writer: u32) -> Option<usize> {
     let stored = [0, 1, 2].map(|shard| {
         world
-            .read_all(&group_topic(&group_on(world, shard, writer)))
+            .read_all(&group_topic(&group_on_shard(world, shard, writer)))
             .len()
     });
     let after = |count| {
@@ -65,7 +65,7 @@ fn start_step(world: &World, object: ObjectName, step: &'static str) {
 }
 
 fn three_shards(seed: u64) -> World {
-    World::seeded(
+    World::with_seed(
         Configuration {
             shard_count: 3,
             ..Configuration::default()
@@ -78,7 +78,7 @@ fn three_shards(seed: u64) -> World {
 fn restored_prefixes(world: &World, manifest: Value) -> [Option<usize>; 2] {
     let restored = World::new(3);
     restored
-        .restore(&world.copy(manifest, || {}).expect("a backup"))
+        .restore(&world.finish_backup(manifest, || {}).expect("a backup"))
         .expect("restored");
     restored.advance_ms(30_000);
     let prefixes = [0, 1].map(|writer| stored_prefix(&restored, writer));
@@ -95,17 +95,17 @@ fn a_restart_during_the_pause_fails_the_backup() {
     let world = World::new(1);
     world.on_call(|_, method| {
         if method.ends_with("pause") {
-            CallFate::HoldAnswer
+            CallFate::HoldResponse
         } else {
-            CallFate::Answer
+            CallFate::Respond
         }
     });
-    let begun = world.start(world.command("backup-begin", Body::default()));
+    let started = world.start(world.command("backup-begin", Body::default()));
     world.hibernate(SHARD);
-    world.let_answers_go();
+    world.release_responses();
     world.settle();
     assert_eq!(
-        begun.take().expect("an answer").map_err(|status| status.code),
+        started.take().expect("an answer").map_err(|status| status.code),
         Err(Code::Unavailable)
     );
 }
@@ -114,13 +114,13 @@ fn a_restart_during_the_pause_fails_the_backup() {
 fn an_abandoned_backup_ends_its_pause_and_later_drops_its_snapshot() {
     let world = World::new(1);
     let schema = || world.run_sql(SHARD, "SELECT name FROM sqlite_master ORDER BY name");
-    world.say(&group(1), "before");
+    world.publish_text(&group(1), "before");
     let before = schema();
     world.on_call(|_, method| match method {
         "operator/backup-resume" | "operator/backup-end" => CallFate::LoseRequest,
-        _ => CallFate::Answer,
+        _ => CallFate::Respond,
     });
-    assert!(world.operate("backup-begin", &Value::Null).is_err());
+    assert!(world.run_command("backup-begin", &Value::Null).is_err());
     let waiting = world.start(publish(&world.client(), vec![message(&group(1), "during")]));
     world.settle();
     assert!(waiting.take().is_none());
@@ -156,7 +156,7 @@ fn a_backup_has_the_old_rows_of_any_table_whatever_changes_between_its_pages() {
     ];
     let before = run(&contents);
     let mut round = 0;
-    let backup = world.copy(world.begin_backup(), || {
+    let backup = world.finish_backup(world.start_backup(), || {
         round += 1;
         run(&[
             "UPDATE pair SET note = coalesce(note, '') || 'x' WHERE b % 50 = 0",
@@ -180,12 +180,17 @@ fn a_backup_has_the_old_rows_of_any_table_whatever_changes_between_its_pages() {
 #[test]
 fn a_later_backup_or_a_change_of_the_tables_aborts_a_backup() {
     let world = World::new(1);
-    let failure = |manifest| world.copy(manifest, || {}).err().map(|status| status.code);
-    let first = world.begin_backup();
-    let second = world.begin_backup();
-    world.operate("backup-end", &first).expect("nothing to end");
+    let failure = |manifest| {
+        world
+            .finish_backup(manifest, || {})
+            .err()
+            .map(|status| status.code)
+    };
+    let first = world.start_backup();
+    let second = world.start_backup();
+    world.run_command("backup-end", &first).expect("nothing to end");
     assert_eq!((failure(first), failure(second)), (Some(Code::Aborted), None));
-    let third = world.begin_backup();
+    let third = world.start_backup();
     world.run_sql(SHARD, "ALTER TABLE topic ADD COLUMN note TEXT");
     assert_eq!(failure(third), Some(Code::Aborted));
 }
@@ -198,7 +203,7 @@ mod thorough {
     fn snapshots_that_are_taken_far_apart_still_show_one_moment() {
         for seed in 0..24 {
             let world = three_shards(seed);
-            let mut manifest = world.begin_backup();
+            let mut manifest = world.start_backup();
             manifest["backup"] = "by hand".into();
             let writers = [0, 1].map(|writer| start_writer(&world, writer));
             world.step(seed as usize * 9);
@@ -240,7 +245,7 @@ mod thorough {
             let writers = [0, 1].map(|writer| start_writer(&world, writer));
             world.step(150);
             let before = writers.each_ref().map(|writer| writer.get());
-            let begun = world.start(world.command("backup-begin", Body::default()));
+            let started = world.start(world.command("backup-begin", Body::default()));
             world.step(seed as usize * 14);
             world.crash([SHARD, ObjectName::Shard(2), ObjectName::Sequencer][seed as usize % 3]);
             world.advance_ms(60_000);
@@ -249,7 +254,7 @@ mod thorough {
                 [PUBLISHES.len(); 2],
                 "seed {seed}"
             );
-            let Ok(manifest) = begun.take().expect("an answer") else {
+            let Ok(manifest) = started.take().expect("an answer") else {
                 failed += 1;
                 continue;
             };

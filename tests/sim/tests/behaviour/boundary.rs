@@ -15,7 +15,7 @@ fn a_quiet_deployment_has_its_boundary_at_the_last_allocated_id() {
         let world = World::new(shards);
         let mut last = 0;
         for n in 0..8 {
-            last = world.say(&group_on(&world, n % shards, n), "x");
+            last = world.publish_text(&group_on_shard(&world, n % shards, n), "x");
         }
         let status = world.status();
         assert_eq!(status.closed_allocation_boundary, Some(last));
@@ -31,14 +31,14 @@ fn a_quiet_deployment_has_its_boundary_at_the_last_allocated_id() {
 #[test]
 fn the_boundary_stays_below_ids_that_may_still_be_stored() {
     let world = World::new(4);
-    let slow = group_on(&world, 0, 1);
-    let quick = group_on(&world, 3, 2);
-    world.say(&slow, "warm");
-    let before = world.say(&quick, "before");
+    let slow = group_on_shard(&world, 0, 1);
+    let quick = group_on_shard(&world, 3, 2);
+    world.publish_text(&slow, "warm");
+    let before = world.publish_text(&quick, "before");
     world.hold_syncs(ObjectName::Shard(0), true);
     let pending = world.start(publish(&world.client(), vec![message(&slow, "slow")]));
     world.settle();
-    let after = world.say(&quick, "meanwhile");
+    let after = world.publish_text(&quick, "meanwhile");
     // The slow shard's own report waits for its disk as well; the others have answered.
     let looked = world.start(status(&world));
     world.advance_ms(6_000);
@@ -47,7 +47,7 @@ fn the_boundary_stays_below_ids_that_may_still_be_stored() {
     assert_eq!(looked.last_allocated_sequence_id, after);
     world.hold_syncs(ObjectName::Shard(0), false);
     world.settle();
-    let stored = id_of(&pending.take().expect("answered").expect("published")[0]);
+    let stored = meta_id(&pending.take().expect("answered").expect("published")[0]);
     assert!(before < stored && stored < after);
     assert_eq!(world.status().closed_allocation_boundary, Some(after));
 }
@@ -57,18 +57,18 @@ fn the_boundary_stays_below_ids_that_may_still_be_stored() {
 fn a_restarted_sequencer_computes_no_boundary_before_every_shard_has_spoken() {
     let world = World::new(4);
     for shard in 0..4 {
-        world.say(&group_on(&world, shard, 1), "x");
+        world.publish_text(&group_on_shard(&world, shard, 1), "x");
     }
     let before = world.status();
     world.crash(ObjectName::Sequencer);
     world.on_call(|to, method| match (to, method) {
-        (ObjectName::Shard(2), "report") => CallFate::LoseAnswer,
-        _ => CallFate::Answer,
+        (ObjectName::Shard(2), "report") => CallFate::LoseResponse,
+        _ => CallFate::Respond,
     });
     let after = world.status();
     assert_eq!(after.closed_allocation_boundary, None);
     assert!(after.sequencer_epoch > before.sequencer_epoch);
-    world.without_faults();
+    world.clear_faults();
     assert!(world.status().closed_allocation_boundary >= before.closed_allocation_boundary);
 }
 
@@ -76,9 +76,9 @@ fn a_restarted_sequencer_computes_no_boundary_before_every_shard_has_spoken() {
 #[test]
 fn ids_whose_answer_was_lost_do_not_hold_the_boundary() {
     let world = World::new(4);
-    world.on_method("allocate", CallFate::LoseAnswer);
+    world.on_method("allocate", CallFate::LoseResponse);
     assert!(world.publish(vec![message(&group(1), "x")]).is_err());
-    world.without_faults();
+    world.clear_faults();
     let status = world.status();
     assert_eq!(
         status.closed_allocation_boundary,
@@ -90,20 +90,20 @@ fn ids_whose_answer_was_lost_do_not_hold_the_boundary() {
 #[test]
 fn ids_that_arrive_after_the_sequencer_restarted_are_not_used_under_its_new_boundary() {
     let world = World::new(4);
-    let group = group_on(&world, 0, 1);
-    world.say(&group, "warm");
+    let group = group_on_shard(&world, 0, 1);
+    world.publish_text(&group, "warm");
     world.on_call(|_, method| match method {
-        "allocate" => CallFate::HoldAnswer,
-        _ => CallFate::Answer,
+        "allocate" => CallFate::HoldResponse,
+        _ => CallFate::Respond,
     });
     let late = world.start(publish(&world.client(), vec![message(&group, "late")]));
     world.settle();
     world.crash(ObjectName::Sequencer);
-    world.without_faults();
+    world.clear_faults();
     let boundary = world.status().closed_allocation_boundary.expect("a boundary");
-    world.let_answers_go();
+    world.release_responses();
     world.settle();
-    let stored = id_of(&late.take().expect("answered").expect("published")[0]);
+    let stored = meta_id(&late.take().expect("answered").expect("published")[0]);
     assert!(stored > boundary, "{stored} under {boundary}");
 }
 
@@ -146,8 +146,8 @@ proptest! {
     ) {
         let configuration =
             conclave_topiclog::Configuration { shard_count: shards, ..Default::default() };
-        let world = World::seeded(configuration, seed);
-        let groups: Vec<GroupId> = (0..4).map(|n| group_on(&world, n % shards, n)).collect();
+        let world = World::with_seed(configuration, seed);
+        let groups: Vec<GroupId> = (0..4).map(|n| group_on_shard(&world, n % shards, n)).collect();
         let mut highest: Option<(u64, Vec<u64>)> = None;
         let mut running = Vec::new();
         for (n, event) in script.into_iter().enumerate() {
@@ -164,16 +164,16 @@ proptest! {
                 Event::CrashShard(shard) => world.crash(ObjectName::Shard(shard % shards)),
                 Event::CrashSequencer => world.crash(ObjectName::Sequencer),
                 Event::FailSync(shard) => world.fail_next_sync(ObjectName::Shard(shard % shards)),
-                Event::LoseCalls(0) => world.without_faults(),
+                Event::LoseCalls(0) => world.clear_faults(),
                 Event::LoseCalls(kind) => {
                     let mut count = 0u32;
                     world.on_call(move |_, _| {
                         count += 1;
                         match (count % 3, kind) {
-                            (0, 1) => CallFate::LoseAnswer,
+                            (0, 1) => CallFate::LoseResponse,
                             (0, 2) => CallFate::LoseRequest,
                             (0, _) => CallFate::Repeat,
-                            _ => CallFate::Answer,
+                            _ => CallFate::Respond,
                         }
                     });
                 }
@@ -183,7 +183,7 @@ proptest! {
                     world.settle();
                     let boundary = looked.take().and_then(Result::ok).and_then(|s| s.closed_allocation_boundary);
                     if let Some(boundary) = boundary {
-                        world.without_faults();
+                        world.clear_faults();
                         let stored = stored_up_to(&world, &groups, boundary);
                         if let Some((before, stored_before)) = &highest {
                             prop_assert!(boundary >= *before, "{boundary} after {before}");
@@ -195,7 +195,7 @@ proptest! {
                 }
             }
         }
-        world.without_faults();
+        world.clear_faults();
         world.settle();
         world.advance_ms(30_000);
         // Every answered id is stored, once, and ids rise on every topic.
@@ -203,8 +203,8 @@ proptest! {
         let mut distinct = all.clone();
         distinct.dedup();
         prop_assert_eq!(&all, &distinct);
-        for answer in running.iter().filter_map(|slot| slot.take()).flatten() {
-            prop_assert!(answer.iter().all(|meta| all.contains(&id_of(meta))));
+        for response in running.iter().filter_map(|slot| slot.take()).flatten() {
+            prop_assert!(response.iter().all(|meta| all.contains(&meta_id(meta))));
         }
         if let Some((boundary, stored)) = highest {
             let still: Vec<u64> = all.into_iter().filter(|id| *id <= boundary).collect();

@@ -12,8 +12,8 @@ use conclave_topiclog::{CallContext, Configuration, budgets::Budgets, platform::
 use super::{client::*, world::World};
 
 /// A call by the holder of the API key `name`.
-pub(crate) fn by(name: &str) -> CallContext {
-    CallContext::of(Caller::with_account(CallerId::api_key(name), None))
+pub(crate) fn api_key_context(name: &str) -> CallContext {
+    CallContext::for_caller(Caller::with_account(CallerId::api_key(name), None))
 }
 
 fn world_with(shard_count: u32, change: impl FnOnce(&mut Budgets)) -> World {
@@ -22,11 +22,11 @@ fn world_with(shard_count: u32, change: impl FnOnce(&mut Budgets)) -> World {
         ..Configuration::default()
     };
     change(&mut configuration.budgets);
-    World::with(configuration)
+    World::with_configuration(configuration)
 }
 
 fn store(world: &World, name: &str, envelopes: Vec<ClientEnvelope>) -> Result<PublishResponse, Status> {
-    store_as(world, by(name), envelopes)
+    store_as(world, api_key_context(name), envelopes)
 }
 
 /// Publishes `make(0)`, `make(1)` and so on. Returns how many were stored, and the first refusal.
@@ -36,8 +36,8 @@ fn fill(world: &World, name: &str, make: impl Fn(u32) -> Vec<ClientEnvelope>) ->
         .expect("a refusal")
 }
 
-fn sized(group: &GroupId, content_type: u8, n: u32, bytes: usize) -> ClientEnvelope {
-    message_of(group, content_type, &n.to_be_bytes().repeat(bytes / 4))
+fn sized_message(group: &GroupId, content_type: u8, n: u32, bytes: usize) -> ClientEnvelope {
+    typed_message(group, content_type, &n.to_be_bytes().repeat(bytes / 4))
 }
 
 pub(crate) fn category(status: &Status) -> String {
@@ -48,12 +48,12 @@ pub(crate) fn category(status: &Status) -> String {
 #[test]
 fn a_caller_over_its_budget_can_repeat_a_publish_and_is_served_after_the_delay() {
     let world = world_with(1, |budgets| budgets.all.mib = 1);
-    let make = |n| vec![sized(&group(n % 4), APPLICATION, n, 100_000)];
+    let make = |n| vec![sized_message(&group(n % 4), APPLICATION, n, 100_000)];
     let first = store(&world, "eve", make(0));
-    let (stored, refusal) = fill(&world, "eve", make);
-    assert_eq!((stored, category(&refusal).as_str()), (11, "storage"));
+    let (stored, rejection) = fill(&world, "eve", make);
+    assert_eq!((stored, category(&rejection).as_str()), (11, "storage"));
     assert_eq!(store(&world, "eve", make(0)), first);
-    world.advance_ms(retry_delay_ms(&refusal).expect("a delay") - 1);
+    world.advance_ms(retry_delay_ms(&rejection).expect("a delay") - 1);
     let written = world.rows_written(ObjectName::Shard(0));
     assert!(store(&world, "eve", make(stored)).is_err());
     assert_eq!(world.rows_written(ObjectName::Shard(0)), written);
@@ -64,18 +64,18 @@ fn a_caller_over_its_budget_can_repeat_a_publish_and_is_served_after_the_delay()
 #[test]
 fn a_stranger_cannot_use_up_the_budget_of_another_callers_topic() {
     let world = world_with(1, |budgets| budgets.all.envelopes = 32);
-    let (stored, refusal) = fill(&world, "eve", |n| vec![welcome([1; 32], &n.to_string())]);
-    assert_eq!((stored, category(&refusal).as_str()), (17, "topic_storage"));
+    let (stored, rejection) = fill(&world, "eve", |n| vec![welcome([1; 32], &n.to_string())]);
+    assert_eq!((stored, category(&rejection).as_str()), (17, "topic_storage"));
     assert!(store(&world, "alice", vec![welcome([1; 32], "hello")]).is_ok());
     assert!(store(&world, "eve", vec![welcome([2; 32], "hello")]).is_ok());
 }
 
 /// A call with the API key `app` from 192.0.2.`host`, by the agent numbered `agent`.
-fn by_user(host: u8, agent: u32) -> CallContext {
+fn user_context(host: u8, agent: u32) -> CallContext {
     let address = CallerId::address([192, 0, 2, host].into());
     let mut caller = Caller::with_account(CallerId::api_key("app"), Some(address));
     caller.set_proven_agent(AgentId::from_bytes(u128::from(agent).to_be_bytes()));
-    CallContext::of(caller)
+    CallContext::for_caller(caller)
 }
 
 fn store_as(
@@ -96,33 +96,39 @@ fn a_user_of_a_shared_key_spends_only_its_own_budget_and_new_agents_add_nothing_
         let world = world_with(1, |budgets| {
             (budgets.permanent.envelopes, budgets.exempt) = (16, exempt)
         });
-        let begin = |host, n| store_as(&world, by_user(host, n), vec![message(&group(n), "a new topic")]);
-        let refusal = (0..40).find_map(|n| begin(1, n).err()).expect("a refusal");
-        assert_eq!(category(&refusal), "permanent_storage");
-        assert!(begin(2, 99).is_ok());
+        let start_topic = |host, n| {
+            store_as(
+                &world,
+                user_context(host, n),
+                vec![message(&group(n), "a new topic")],
+            )
+        };
+        let rejection = (0..40).find_map(|n| start_topic(1, n).err()).expect("a refusal");
+        assert_eq!(category(&rejection), "permanent_storage");
+        assert!(start_topic(2, 99).is_ok());
     }
 }
 
 #[test]
 fn an_invitation_topic_takes_the_largest_invitation_and_no_more() {
     let world = World::new(1);
-    let topic = invitation_topic::of(AgentId::from_bytes([7; 16]));
+    let topic = invitation_topic::for_agent(AgentId::from_bytes([7; 16]));
     let invitation = |bytes| welcome(topic[1..].try_into().expect("a key"), &"x".repeat(bytes));
     let too_large = vec![message(&group(0), "first"), invitation(INVITATION_BYTES_MAX + 64)];
-    let refusal = store_as(&world, by_user(1, 1), too_large).expect_err("too large");
-    assert_eq!(refusal.code, Code::InvalidArgument);
+    let rejection = store_as(&world, user_context(1, 1), too_large).expect_err("too large");
+    assert_eq!(rejection.code, Code::InvalidArgument);
     assert!(
-        refusal
+        rejection
             .message
             .starts_with("envelope 1: an envelope on an invitation topic"),
-        "{refusal}"
+        "{rejection}"
     );
     assert_eq!(world.read_all(&group_topic(&group(0))), []);
     let other_topic = welcome([1; 32], &"x".repeat(2 * INVITATION_BYTES_MAX));
     assert!(
         store_as(
             &world,
-            by_user(1, 1),
+            user_context(1, 1),
             vec![invitation(INVITATION_BYTES_MAX), other_topic]
         )
         .is_ok()
@@ -132,16 +138,16 @@ fn an_invitation_topic_takes_the_largest_invitation_and_no_more() {
 #[test]
 fn commits_commit_log_entries_and_new_topics_have_a_stricter_budget() {
     let kinds: [fn(u32) -> ClientEnvelope; 3] = [
-        |n| sized(&group(n % 4), COMMIT, n, 4),
+        |n| sized_message(&group(n % 4), COMMIT, n, 4),
         |n| commit_log_entry(&group(n % 4), n.into()),
         |n| message(&group(n), "a new topic"),
     ];
     for make in kinds {
         let world = world_with(1, |budgets| budgets.permanent.envelopes = 16);
-        world.say(&group(99), "an old topic");
-        let (stored, refusal) = fill(&world, "eve", |n| vec![make(n)]);
+        world.publish_text(&group(99), "an old topic");
+        let (stored, rejection) = fill(&world, "eve", |n| vec![make(n)]);
         assert!((13..=17).contains(&stored), "{stored}");
-        assert_eq!(category(&refusal), "permanent_storage");
+        assert_eq!(category(&rejection), "permanent_storage");
         assert!(store(&world, "eve", vec![message(&group(99), "expires")]).is_ok());
     }
 }
@@ -151,24 +157,31 @@ fn a_budget_is_reached_although_the_shard_restarts_after_every_small_publish() {
     let world = world_with(1, |budgets| budgets.all.envelopes = 1_600);
     let (stored, _) = fill(&world, "eve", |n| {
         world.hibernate(ObjectName::Shard(0));
-        vec![sized(&group(0), APPLICATION, n, 4)]
+        vec![sized_message(&group(0), APPLICATION, n, 4)]
     });
     assert!((640..=960).contains(&stored), "{stored} of 800");
 }
 
 // API-220
 #[test]
-fn a_publish_that_one_shard_refuses_is_stored_and_charged_on_none() {
+fn a_publish_that_one_shard_rejects_is_stored_and_charged_on_none() {
     for (busy, other) in [(0, 2), (2, 0)] {
         let world = world_with(4, |budgets| budgets.all.envelopes = 16);
-        let busy = group_on(&world, busy, 0);
-        let other = group_on(&world, other, 0);
-        let both =
-            |second: GroupId, n| vec![sized(&busy, APPLICATION, n, 4), sized(&second, APPLICATION, n, 4)];
-        assert_eq!(fill(&world, "eve", |n| both(group_on(&world, 1, n), n)).0, 9);
+        let busy = group_on_shard(&world, busy, 0);
+        let other = group_on_shard(&world, other, 0);
+        let both = |second: GroupId, n| {
+            vec![
+                sized_message(&busy, APPLICATION, n, 4),
+                sized_message(&second, APPLICATION, n, 4),
+            ]
+        };
+        assert_eq!(
+            fill(&world, "eve", |n| both(group_on_shard(&world, 1, n), n)).0,
+            9
+        );
         for n in 100..120 {
-            let refusal = store(&world, "eve", both(other, n)).expect_err("over the budget");
-            assert_eq!(category(&refusal), "topic_storage");
+            let rejection = store(&world, "eve", both(other, n)).expect_err("over the budget");
+            assert_eq!(category(&rejection), "topic_storage");
         }
         assert_eq!(world.read_all(&group_topic(&other)), []);
         assert!(store(&world, "eve", vec![message(&other, "not charged")]).is_ok());
@@ -185,13 +198,13 @@ fn budgets_shrink_as_a_shard_fills_and_a_full_shard_still_serves_reads_and_dupli
         (budgets.shard_mib, budgets.all.mib, budgets.topic_percent) = (4, 1, 100);
         budgets.exempt = vec![CallerId::api_key("app")];
     });
-    let make = |topic| move |n| vec![sized(&group(topic), APPLICATION, n, 100_000)];
+    let make = |topic| move |n| vec![sized_message(&group(topic), APPLICATION, n, 100_000)];
     let stored = [0, 1, 2].map(|caller| fill(&world, &caller.to_string(), make(caller)).0);
     assert!(stored[0] > stored[1] && stored[1] > stored[2], "{stored:?}");
-    let (_, refusal) = fill(&world, "app", make(3));
-    assert_eq!(category(&refusal), "shard_capacity");
+    let (_, rejection) = fill(&world, "app", make(3));
+    assert_eq!(category(&rejection), "shard_capacity");
     assert_eq!(
-        retry_delay_ms(&refusal),
+        retry_delay_ms(&rejection),
         Some(60_000),
         "clients return soon after a reshard"
     );
@@ -209,14 +222,19 @@ fn counting_adds_no_call_and_less_than_three_percent_of_rows_and_statements() {
             ..Configuration::default()
         };
         configuration.limit_scale.is_enabled = is_enabled;
-        let world = World::with(configuration);
+        let world = World::with_configuration(configuration);
         for n in 0..1_000 {
-            store(&world, "alice", vec![sized(&group(n % 5), APPLICATION, n, 2_000)]).expect("stored");
+            store(
+                &world,
+                "alice",
+                vec![sized_message(&group(n % 5), APPLICATION, n, 2_000)],
+            )
+            .expect("stored");
         }
         (
-            world.all_calls(),
+            world.total_call_count(),
             world.rows_written(ObjectName::Shard(0)),
-            world.statements(),
+            world.statement_count(),
         )
     });
     assert_eq!(on.0, off.0);
@@ -235,7 +253,7 @@ mod thorough {
         let world = World::new(1);
         for n in 0..1_000 {
             let change = vec![
-                sized(&group(0), COMMIT, n, 41_600),
+                sized_message(&group(0), COMMIT, n, 41_600),
                 commit_log_entry(&group(0), n.into()),
             ];
             store(&world, "admin", change).expect("within the budget");
@@ -249,7 +267,7 @@ mod thorough {
             let mut installation = [0; 32];
             installation[..4].copy_from_slice(&n.to_be_bytes());
             [
-                sized(&group(n), COMMIT, n, 2_900),
+                sized_message(&group(n), COMMIT, n, 2_900),
                 welcome(installation, &"w".repeat(4_200)),
                 commit_log_entry(&group(n), 1),
             ]
@@ -269,14 +287,14 @@ mod thorough {
             configuration.budgets.permanent.mib,
             configuration.archive.capacity_mib,
         ) = (1, 0);
-        let world = World::with(configuration);
+        let world = World::with_configuration(configuration);
         for day in 0..365 {
-            let (_, refusal) = fill(&world, "eve", |n| {
-                vec![sized(&group(n % 4), COMMIT, day * 2_000 + n, 32_000)]
+            let (_, rejection) = fill(&world, "eve", |n| {
+                vec![sized_message(&group(n % 4), COMMIT, day * 2_000 + n, 32_000)]
             });
-            assert_ne!(category(&refusal), "shard_capacity", "day {day}");
+            assert_ne!(category(&rejection), "shard_capacity", "day {day}");
             world.advance_ms(DAY_MS);
         }
-        assert!(store(&world, "alice", vec![sized(&group(9), COMMIT, 0, 41_600)]).is_ok());
+        assert!(store(&world, "alice", vec![sized_message(&group(9), COMMIT, 0, 41_600)]).is_ok());
     }
 }

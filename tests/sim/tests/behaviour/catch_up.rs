@@ -10,8 +10,8 @@ use conclave_topiclog::platform::ObjectName;
 
 use super::{
     client::*,
-    subscribe::delivered,
-    world::{Fate, World},
+    subscribe::delivered_ids,
+    world::{MessageFate, World},
 };
 
 /// Publishes the numbered messages on each topic. Returns their sequence ids by topic.
@@ -26,38 +26,38 @@ fn fill(world: &World, topics: u32, messages: Range<u32>) -> BTreeMap<Vec<u8>, V
     for batch in envelopes.chunks(500) {
         for meta in world.publish(batch.to_vec()).expect("stored") {
             let topic = meta.topic.as_ref().expect("a topic").topic.to_vec();
-            stored.entry(topic).or_default().push(id_of(&meta));
+            stored.entry(topic).or_default().push(meta_id(&meta));
         }
     }
     stored
 }
 
-fn from_start(topics: u32) -> Vec<TopicQuery> {
+fn queries_from_start(topics: u32) -> Vec<TopicQuery> {
     (0..topics)
-        .map(|n| query_of(&group_topic(&group(n)), 0))
+        .map(|n| topic_query(&group_topic(&group(n)), 0))
         .collect()
 }
 
 /// Records how many heads or envelopes each answer of a shard carries.
-fn record_answers(world: &World) -> Rc<RefCell<Vec<usize>>> {
-    let answers = Rc::new(RefCell::new(Vec::new()));
-    let recorded = Rc::clone(&answers);
-    world.on_message(move |answer| {
-        recorded.borrow_mut().push(match &answer.message {
+fn record_response_sizes(world: &World) -> Rc<RefCell<Vec<usize>>> {
+    let responses = Rc::new(RefCell::new(Vec::new()));
+    let recorded = Rc::clone(&responses);
+    world.on_message(move |response| {
+        recorded.borrow_mut().push(match &response.message {
             Some(Message::Registered(registered)) => registered.heads.len(),
             Some(Message::Page(page)) => page.runs.iter().map(|run| run.envelopes.len()).sum(),
             _ => 0,
         });
-        Fate::Deliver
+        MessageFate::Deliver
     });
-    answers
+    responses
 }
 
 // API-254
 #[test]
 fn a_catch_up_costs_a_few_messages_and_statements_for_each_thousand_rows() {
-    // `each` is envelopes per topic. `answers_max` counts answers to both registrations and reads.
-    for (shards, topics, each, answers_max) in [
+    // `each` is envelopes per topic. `responses_max` counts answers to both registrations and reads.
+    for (shards, topics, each, responses_max) in [
         (4, 1_000, 1, 8),
         (16, 1_000, 1, 32),
         (1, 5_000, 1, 8),
@@ -65,19 +65,19 @@ fn a_catch_up_costs_a_few_messages_and_statements_for_each_thousand_rows() {
     ] {
         let world = World::new(shards);
         let stored = fill(&world, topics, 0..each);
-        let mut stream = world.duplex();
-        let answers = record_answers(&world);
-        let calls = world.all_calls();
-        let statements = world.statements();
-        stream.update(1, from_start(topics), &[]);
-        assert_eq!(delivered(&stream.frames(&world).0), stored);
-        let answers = answers.take().len();
-        let statements = world.statements() - statements;
+        let mut stream = world.open_duplex();
+        let responses = record_response_sizes(&world);
+        let calls = world.total_call_count();
+        let statements = world.statement_count();
+        stream.update(1, queries_from_start(topics), &[]);
+        assert_eq!(delivered_ids(&stream.frames(&world).0), stored);
+        let responses = responses.take().len();
+        let statements = world.statement_count() - statements;
         assert!(
-            answers <= answers_max && statements <= 2 * answers,
-            "{topics} topics on {shards} shards: {answers} answers, {statements} statements"
+            responses <= responses_max && statements <= 2 * responses,
+            "{topics} topics on {shards} shards: {responses} answers, {statements} statements"
         );
-        assert_eq!(world.all_calls(), calls);
+        assert_eq!(world.total_call_count(), calls);
     }
 }
 
@@ -86,18 +86,18 @@ fn a_catch_up_pauses_after_a_limited_number_of_rows() {
     for (shards, topics, each) in [(1, 4_000, 1), (4, 4_000, 1), (1, 40, 100)] {
         let world = World::new(shards);
         let stored = fill(&world, topics, 0..each);
-        let mut stream = world.duplex();
-        let answers = record_answers(&world);
-        world.make_pauses_last_ms(1);
-        stream.update(1, from_start(topics), &[]);
+        let mut stream = world.open_duplex();
+        let responses = record_response_sizes(&world);
+        world.set_min_delay_ms(1);
+        stream.update(1, queries_from_start(topics), &[]);
         let mut frames = Vec::new();
         for _ in 0..12 {
             frames.extend(stream.frames(&world).0);
-            let rows: usize = answers.take().iter().sum();
+            let rows: usize = responses.take().iter().sum();
             assert!(rows <= 3_072, "{rows} rows without a pause");
             world.advance_ms(1);
         }
-        assert_eq!(delivered(&frames), stored);
+        assert_eq!(delivered_ids(&frames), stored);
     }
 }
 
@@ -105,10 +105,10 @@ fn a_catch_up_pauses_after_a_limited_number_of_rows() {
 #[test]
 fn a_shard_that_restarts_between_the_parts_of_a_registration_loses_no_topic() {
     let world = World::new(1);
-    let mut stream = world.duplex();
+    let mut stream = world.open_duplex();
     stream.frames(&world);
-    world.make_pauses_last_ms(1);
-    stream.update(1, from_start(5_000), &[]);
+    world.set_min_delay_ms(1);
+    stream.update(1, queries_from_start(5_000), &[]);
     assert_eq!(stream.frames(&world).0, [], "Applied waits for the last part");
     world.hibernate(ObjectName::Shard(0));
     world.advance_ms(10);
@@ -116,12 +116,12 @@ fn a_shard_that_restarts_between_the_parts_of_a_registration_loses_no_topic() {
 
     // The first publish starts another registration. Its last part is not sent yet when its topics change.
     world.hibernate(ObjectName::Shard(0));
-    let say = |n| (group_topic(&group(n)), vec![world.say(&group(n), "new")]);
+    let say = |n| (group_topic(&group(n)), vec![world.publish_text(&group(n), "new")]);
     let stored = BTreeMap::from([say(0), say(4_999)]);
     stream.update(2, Vec::new(), &[say(4_998).0]);
     world.advance_ms(10);
     let (frames, ended) = stream.frames(&world);
-    assert_eq!((delivered(&frames), ended), (stored, None));
+    assert_eq!((delivered_ids(&frames), ended), (stored, None));
 }
 
 // API-254
@@ -137,8 +137,8 @@ fn no_frame_has_more_than_128_envelopes_of_history_or_of_new_messages() {
     for (topics, each) in [(1, 129), (129, 1)] {
         let world = World::new(1);
         fill(&world, topics, 0..each);
-        let mut stream = world.duplex();
-        stream.update(1, from_start(topics), &[]);
+        let mut stream = world.open_duplex();
+        stream.update(1, queries_from_start(topics), &[]);
         assert_eq!(counts(stream.frames(&world).0), [128, 1]);
         fill(&world, topics, each..2 * each);
         assert_eq!(counts(stream.frames(&world).0), [128, 1]);

@@ -35,7 +35,7 @@ pub(crate) const COMMIT: u8 = 3;
 pub(crate) type GroupId = [u8; 16];
 
 /// Returns a group id whose topic is on `shard`. Each `n` gives a different group.
-pub(crate) fn group_on(world: &World, shard: u32, n: u32) -> GroupId {
+pub(crate) fn group_on_shard(world: &World, shard: u32, n: u32) -> GroupId {
     let routing = Routing::initial(world.configuration().shard_count);
     (0u32..)
         .map(|salt| {
@@ -44,7 +44,7 @@ pub(crate) fn group_on(world: &World, shard: u32, n: u32) -> GroupId {
             group[4..8].copy_from_slice(&salt.to_be_bytes());
             group
         })
-        .find(|group| routing.shard_of(&group_topic(group)) == shard)
+        .find(|group| routing.shard_for(&group_topic(group)) == shard)
         .expect("some group lies there")
 }
 
@@ -56,16 +56,16 @@ pub(crate) fn group(n: u32) -> GroupId {
 }
 
 pub(crate) fn group_topic(group: &GroupId) -> Vec<u8> {
-    Edition::of_this_run().group_topic(group)
+    Edition::current().group_topic(group)
 }
 
 /// A group message: an MLS PrivateMessage around a ciphertext.
-pub(crate) fn message_of(group: &GroupId, content_type: u8, ciphertext: &[u8]) -> ClientEnvelope {
-    Edition::of_this_run().message(group, content_type, ciphertext)
+pub(crate) fn typed_message(group: &GroupId, content_type: u8, ciphertext: &[u8]) -> ClientEnvelope {
+    Edition::current().message(group, content_type, ciphertext)
 }
 
 pub(crate) fn message(group: &GroupId, text: &str) -> ClientEnvelope {
-    message_of(group, APPLICATION, text.as_bytes())
+    typed_message(group, APPLICATION, text.as_bytes())
 }
 
 pub(crate) fn welcome(installation_key: [u8; 32], text: &str) -> ClientEnvelope {
@@ -81,29 +81,29 @@ pub(crate) fn welcome(installation_key: [u8; 32], text: &str) -> ClientEnvelope 
 }
 
 pub(crate) fn commit_log_entry(group: &GroupId, sequence_id: u64) -> ClientEnvelope {
-    Edition::of_this_run().commit_log_entry(group, sequence_id)
+    Edition::current().commit_log_entry(group, sequence_id)
 }
 
-pub(crate) fn code<T>(result: Result<T, Status>) -> Code {
+pub(crate) fn error_code<T>(result: Result<T, Status>) -> Code {
     result.map_or_else(|status| status.code, |_| Code::Ok)
 }
 
-pub(crate) fn id_of(meta: &EnvelopeMeta) -> u64 {
+pub(crate) fn meta_id(meta: &EnvelopeMeta) -> u64 {
     meta.cursor.as_ref().expect("a cursor").sequence_id
 }
 
 pub(crate) fn ids(metas: &[EnvelopeMeta]) -> Vec<u64> {
-    metas.iter().map(id_of).collect()
+    metas.iter().map(meta_id).collect()
 }
 
 pub(crate) fn stored_ids(envelopes: &[ServerEnvelope]) -> Vec<u64> {
     envelopes
         .iter()
-        .map(|stored| id_of(stored.meta.as_ref().expect("metadata")))
+        .map(|stored| meta_id(stored.meta.as_ref().expect("metadata")))
         .collect()
 }
 
-pub(crate) fn query_of(topic: &[u8], cursor: u64) -> TopicQuery {
+pub(crate) fn topic_query(topic: &[u8], cursor: u64) -> TopicQuery {
     TopicQuery {
         topic: Some(Topic {
             topic: Bytes::copy_from_slice(topic),
@@ -181,8 +181,8 @@ impl World {
     }
 
     /// Publishes one message and returns its sequence id.
-    pub(crate) fn say(&self, group: &GroupId, text: &str) -> u64 {
-        id_of(&self.publish(vec![message(group, text)]).expect("published")[0])
+    pub(crate) fn publish_text(&self, group: &GroupId, text: &str) -> u64 {
+        meta_id(&self.publish(vec![message(group, text)]).expect("published")[0])
     }
 
     pub(crate) fn query(&self, queries: Vec<TopicQuery>, limit: u32) -> Result<QueryResponse, Status> {
@@ -191,7 +191,7 @@ impl World {
 
     /// Every envelope of a topic, in order.
     pub(crate) fn read_all(&self, topic: &[u8]) -> Vec<ServerEnvelope> {
-        self.query(vec![query_of(topic, 0)], 1_000)
+        self.query(vec![topic_query(topic, 0)], 1_000)
             .expect("a page")
             .envelopes
     }
@@ -260,7 +260,7 @@ impl World {
     }
 
     /// Opens a Subscribe stream.
-    pub(crate) fn duplex(&self) -> Duplex {
+    pub(crate) fn open_duplex(&self) -> Duplex {
         let backend = self.client();
         let opened = self.run(async move { backend.duplex(Subscribe::PATH, &CallContext::operator()).await });
         let (stream, requests) = opened.expect("a stream");

@@ -11,7 +11,7 @@ use conclave_proto::{
     xmtp::backend::v1::PublishError,
 };
 use conclave_topiclog::{
-    answer,
+    call_result,
     placement::Placement,
     platform::{ObjectName, Platform as _},
     routing::Routing,
@@ -20,20 +20,20 @@ use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 
 use super::{
-    client::{group_on, group_topic, message},
+    client::{group_on_shard, group_topic, message},
     world::World,
 };
 
 /// Different `n` give different topics.
-pub(crate) fn topic_on(world: &World, shard: u32, n: u32) -> Bytes {
-    group_topic(&group_on(world, shard, n)).into()
+pub(crate) fn topic_on_shard(world: &World, shard: u32, n: u32) -> Bytes {
+    group_topic(&group_on_shard(world, shard, n)).into()
 }
 
-pub(crate) fn key_on(world: &World, shard: u32) -> Bytes {
+pub(crate) fn key_on_shard(world: &World, shard: u32) -> Bytes {
     let routing = Routing::initial(world.configuration().shard_count);
     (0u32..)
         .map(|n| Bytes::copy_from_slice(&[&b"handle"[..], &n.to_be_bytes()].concat()))
-        .find(|key| routing.shard_of(key) == shard)
+        .find(|key| routing.shard_for(key) == shard)
         .expect("some key lies there")
 }
 
@@ -47,7 +47,7 @@ pub(crate) fn envelope(topic: &Bytes, text: &str) -> NewEnvelope {
     }
 }
 
-fn expecting(topic: &Bytes, expected_head: u64, index: u32) -> Precondition {
+fn head_precondition(topic: &Bytes, expected_head: u64, index: u32) -> Precondition {
     Precondition {
         topic: topic.clone(),
         expected_head: Some(expected_head),
@@ -64,31 +64,31 @@ fn claim(key: &Bytes, owner: &'static str, index: u32) -> Claim {
     }
 }
 
-pub(crate) type Stored = Result<Vec<Receipt>, Status>;
+pub(crate) type StoreResult = Result<Vec<Receipt>, Status>;
 
-fn start(world: &World, request: &StoreRequest) -> Rc<std::cell::Cell<Option<Stored>>> {
+fn start_store(world: &World, request: &StoreRequest) -> Rc<std::cell::Cell<Option<StoreResult>>> {
     let routing = Routing::initial(world.configuration().shard_count);
-    let home = Placement::of(request, &routing).home();
+    let home = Placement::compute(request, &routing).coordinator_shard();
     let worker = world.worker();
     let request = request.encode_to_vec();
     world.start(async move {
-        let answered = worker
+        let encoded = worker
             .call(ObjectName::Shard(home), "store", request, 60_000)
             .await
             .expect("an answer");
-        answer::decode(answered)
+        call_result::decode(encoded)
             .result
             .map(|bytes| StoreResponse::decode(bytes).expect("decodes").receipts)
     })
 }
 
-pub(crate) fn store(world: &World, request: &StoreRequest) -> Stored {
-    let slot = start(world, request);
+pub(crate) fn store(world: &World, request: &StoreRequest) -> StoreResult {
+    let slot = start_store(world, request);
     world.settle();
     slot.take().expect("answered")
 }
 
-fn detail(status: &Status) -> (Option<u32>, i32) {
+fn error_detail(status: &Status) -> (Option<u32>, i32) {
     let detail = status
         .detail("type.googleapis.com/xmtp.backend.v1.PublishError")
         .expect("a detail");
@@ -104,19 +104,22 @@ const INVALID_IDENTITY_UPDATE: i32 = 3;
 fn a_topic_that_has_grown_aborts_the_whole_publish_and_a_duplicate_does_not_look() {
     let world = World::new(4);
     // On one shard, and with a second envelope elsewhere.
-    for others in [vec![], vec![topic_on(&world, 3, 9), topic_on(&world, 0, 9)]] {
-        let topic = topic_on(&world, 2, others.len() as u32);
+    for others in [
+        vec![],
+        vec![topic_on_shard(&world, 3, 9), topic_on_shard(&world, 0, 9)],
+    ] {
+        let topic = topic_on_shard(&world, 2, others.len() as u32);
         let request = |body, head| StoreRequest {
             envelopes: [envelope(&topic, body)]
                 .into_iter()
                 .chain(others.iter().map(|other| envelope(other, body)))
                 .collect(),
-            preconditions: vec![expecting(&topic, head, 0)],
+            preconditions: vec![head_precondition(&topic, head, 0)],
             ..Default::default()
         };
         let first = store(&world, &request("one", 0)).expect("stored");
-        let refused = store(&world, &request("two", 0)).expect_err("aborted");
-        assert_eq!(refused.code, Code::Aborted);
+        let rejected = store(&world, &request("two", 0)).expect_err("aborted");
+        assert_eq!(rejected.code, Code::Aborted);
         for other in others.iter().chain([&topic]) {
             assert_eq!(world.read_all(other).len(), 1);
         }
@@ -129,8 +132,8 @@ fn a_topic_that_has_grown_aborts_the_whole_publish_and_a_duplicate_does_not_look
 #[test]
 fn of_publishes_that_expect_the_same_head_one_is_stored_and_the_others_abort() {
     let world = World::new(4);
-    let topic = topic_on(&world, 2, 1);
-    let other = topic_on(&world, 0, 1);
+    let topic = topic_on_shard(&world, 2, 1);
+    let other = topic_on_shard(&world, 0, 1);
     let bodies = ["a", "b", "c", "d"];
     let running: Vec<_> = bodies
         .into_iter()
@@ -140,10 +143,10 @@ fn of_publishes_that_expect_the_same_head_one_is_stored_and_the_others_abort() {
             envelopes.extend((n % 2 == 0).then(|| envelope(&other, body)));
             let request = StoreRequest {
                 envelopes,
-                preconditions: vec![expecting(&topic, 0, 0)],
+                preconditions: vec![head_precondition(&topic, 0, 0)],
                 ..Default::default()
             };
-            start(&world, &request)
+            start_store(&world, &request)
         })
         .collect();
     world.settle();
@@ -158,11 +161,11 @@ fn of_publishes_that_expect_the_same_head_one_is_stored_and_the_others_abort() {
 
 // API-234
 #[test]
-fn a_full_topic_refuses_new_envelopes_and_answers_duplicates() {
+fn a_full_topic_rejects_new_envelopes_and_answers_duplicates() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let topic = topic_on(&world, shards - 1, 1);
-        let other = topic_on(&world, 0, 2);
+        let topic = topic_on_shard(&world, shards - 1, 1);
+        let other = topic_on_shard(&world, 0, 2);
         let request = |body| StoreRequest {
             envelopes: vec![envelope(&other, body), envelope(&topic, body)],
             preconditions: vec![Precondition {
@@ -174,9 +177,9 @@ fn a_full_topic_refuses_new_envelopes_and_answers_duplicates() {
             ..Default::default()
         };
         assert!(store(&world, &request("a")).is_ok() && store(&world, &request("b")).is_ok());
-        let refused = store(&world, &request("c")).expect_err("full");
+        let rejected = store(&world, &request("c")).expect_err("full");
         assert_eq!(
-            (refused.code, detail(&refused)),
+            (rejected.code, error_detail(&rejected)),
             (Code::InvalidArgument, (Some(1), INVALID_IDENTITY_UPDATE))
         );
         assert!(store(&world, &request("a")).is_ok());
@@ -193,21 +196,24 @@ fn a_claim_has_one_owner_even_among_publishes_in_progress() {
                 shard_count: shards,
                 ..Default::default()
             };
-            let world = World::seeded(configuration, seed);
-            let key = key_on(&world, shards / 2);
+            let world = World::with_seed(configuration, seed);
+            let key = key_on_shard(&world, shards / 2);
             let owners = ["one", "two", "three"];
             let requests: Vec<StoreRequest> = owners
                 .into_iter()
                 .zip(0..)
                 .map(|(owner, n)| StoreRequest {
-                    envelopes: vec![envelope(&topic_on(&world, n % shards, n), owner)],
+                    envelopes: vec![envelope(&topic_on_shard(&world, n % shards, n), owner)],
                     claims: vec![claim(&key, owner, 0)],
                     ..Default::default()
                 })
                 .collect();
-            let running: Vec<_> = requests.iter().map(|request| start(&world, request)).collect();
+            let running: Vec<_> = requests
+                .iter()
+                .map(|request| start_store(&world, request))
+                .collect();
             world.settle();
-            let outcomes: Vec<Stored> = running
+            let outcomes: Vec<StoreResult> = running
                 .iter()
                 .map(|slot| slot.take().expect("answered"))
                 .collect();
@@ -217,7 +223,7 @@ fn a_claim_has_one_owner_even_among_publishes_in_progress() {
                     Ok(receipts) => assert_eq!(&store(&world, request).expect("a duplicate"), receipts),
                     Err(status) => {
                         assert_eq!(status.code, Code::InvalidArgument, "{status:?}");
-                        assert_eq!(detail(status), (Some(0), HANDLE_TAKEN));
+                        assert_eq!(error_detail(status), (Some(0), HANDLE_TAKEN));
                         assert!(world.read_all(&request.envelopes[0].topic).is_empty());
                     }
                 }
@@ -231,17 +237,17 @@ fn a_claim_has_one_owner_even_among_publishes_in_progress() {
 fn a_claim_made_twice_in_one_publish_fails_at_the_second_owner() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let key = key_on(&world, 0);
+        let key = key_on_shard(&world, 0);
         let request = StoreRequest {
             envelopes: vec![
-                envelope(&topic_on(&world, 0, 1), "one"),
-                envelope(&topic_on(&world, shards - 1, 2), "two"),
+                envelope(&topic_on_shard(&world, 0, 1), "one"),
+                envelope(&topic_on_shard(&world, shards - 1, 2), "two"),
             ],
             claims: vec![claim(&key, "one", 0), claim(&key, "two", 1)],
             ..Default::default()
         };
-        let refused = store(&world, &request).expect_err("taken");
-        assert_eq!(detail(&refused), (Some(1), HANDLE_TAKEN));
+        let rejected = store(&world, &request).expect_err("taken");
+        assert_eq!(error_detail(&rejected), (Some(1), HANDLE_TAKEN));
     }
 }
 
@@ -249,7 +255,7 @@ fn a_claim_made_twice_in_one_publish_fails_at_the_second_owner() {
 #[test]
 fn the_lowest_failing_index_over_all_shards_is_reported() {
     let world = World::new(4);
-    let topics: Vec<Bytes> = (0..4).map(|shard| topic_on(&world, shard, 1)).collect();
+    let topics: Vec<Bytes> = (0..4).map(|shard| topic_on_shard(&world, shard, 1)).collect();
     let full = |shard: usize, index| Precondition {
         topic: topics[shard].clone(),
         max_entries: Some(0),
@@ -268,9 +274,9 @@ fn the_lowest_failing_index_over_all_shards_is_reported() {
                 .collect(),
             ..Default::default()
         };
-        let refused = store(&world, &request).expect_err("full");
+        let rejected = store(&world, &request).expect_err("full");
         assert_eq!(
-            detail(&refused),
+            error_detail(&rejected),
             (Some(lowest), INVALID_IDENTITY_UPDATE),
             "{failing:?}"
         );
@@ -290,10 +296,10 @@ fn a_claim_and_its_envelope_on_another_shard_survive_a_crash_at_any_step_togethe
     let mut steps = 0;
     loop {
         let world = World::new(4);
-        let key = key_on(&world, 3);
-        let topic = topic_on(&world, 1, 1);
+        let key = key_on_shard(&world, 3);
+        let topic = topic_on_shard(&world, 1, 1);
         for shard in 0..4 {
-            let warm = topic_on(&world, shard, 50);
+            let warm = topic_on_shard(&world, shard, 50);
             let envelopes = vec![envelope(&warm, "warm")];
             assert!(
                 store(
@@ -327,7 +333,7 @@ fn a_claim_and_its_envelope_on_another_shard_survive_a_crash_at_any_step_togethe
         world.advance_ms(30_000);
         let is_stored = !world.read_all(&topic).is_empty();
         let rival = StoreRequest {
-            envelopes: vec![envelope(&topic_on(&world, 2, 2), "rival")],
+            envelopes: vec![envelope(&topic_on_shard(&world, 2, 2), "rival")],
             claims: vec![claim(&key, "two", 0)],
             ..Default::default()
         };
@@ -345,10 +351,10 @@ fn a_claim_and_its_envelope_on_another_shard_survive_a_crash_at_any_step_togethe
 fn a_precondition_on_a_topic_without_envelopes_does_not_fail_the_publish_on_any_shard() {
     let world = World::new(4);
     for shard in 0..4 {
-        let topic = topic_on(&world, 2, shard);
+        let topic = topic_on_shard(&world, 2, shard);
         let request = StoreRequest {
             envelopes: vec![envelope(&topic, "one")],
-            preconditions: vec![expecting(&topic_on(&world, shard, 99), 0, 0)],
+            preconditions: vec![head_precondition(&topic_on_shard(&world, shard, 99), 0, 0)],
             ..Default::default()
         };
         store(&world, &request).expect("stored");

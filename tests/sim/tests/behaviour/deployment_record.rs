@@ -18,7 +18,7 @@ fn the_router_instance_is_minted_once_and_outlives_every_restart() {
             "{instance}"
         );
         for shard in 0..shards {
-            world.say(&group_on(&world, shard, 1), "x");
+            world.publish_text(&group_on_shard(&world, shard, 1), "x");
             world.crash(ObjectName::Shard(shard));
         }
         world.crash(ObjectName::Sequencer);
@@ -46,17 +46,17 @@ fn the_router_instance_is_minted_once_and_outlives_every_restart() {
 
 #[test]
 fn different_deployments_have_different_router_instances() {
-    let instance = |seed| World::seeded(with_shards(4), seed).status().router_instance_id;
+    let instance = |seed| World::with_seed(with_shards(4), seed).status().router_instance_id;
     assert_ne!(instance(1), instance(2));
 }
 
 #[test]
 fn a_new_deployment_has_one_shard_and_a_publish_to_many_topics_is_one_call() {
-    let world = World::with(Configuration::default());
+    let world = World::with_configuration(Configuration::default());
     world
         .publish((0..9).map(|n| message(&group(n), "x")).collect())
         .expect("published");
-    assert_eq!(world.all_calls(), 1);
+    assert_eq!(world.total_call_count(), 1);
     assert_eq!(world.status().shard_count, 1);
 }
 
@@ -66,15 +66,15 @@ fn a_deployment_keeps_its_shards_whatever_the_variable_says_later() {
     for (before, after) in [(1, 4), (16, 1), (4, 8), (16, 4)] {
         let world = World::new(before);
         for n in 0..8 {
-            world.say(&group(n), "x");
+            world.publish_text(&group(n), "x");
         }
         let instance = world.status().router_instance_id;
         world.redeploy(with_shards(after));
         // Each call below comes from a new Worker, which guesses wrong.
         let topics = Vec::from_iter((0..8).map(|n| group_topic(&group(n))));
-        let queries = Vec::from_iter(topics.iter().map(|topic| query_of(topic, 0)));
+        let queries = Vec::from_iter(topics.iter().map(|topic| topic_query(topic, 0)));
         let mut stream = world.subscribe(queries.clone()).expect("a stream");
-        let mut duplex = world.duplex();
+        let mut duplex = world.open_duplex();
         duplex.update(1, queries.clone(), &[]);
         world
             .publish((0..8).map(|n| message(&group(n), "y")).collect())
@@ -92,7 +92,7 @@ fn a_deployment_keeps_its_shards_whatever_the_variable_says_later() {
         for topic in &topics {
             let request = serde_json::json!({ "topic": hex::encode(topic) });
             assert_eq!(
-                world.operate("delete-topic", &request).expect("deleted")["deleted"],
+                world.run_command("delete-topic", &request).expect("deleted")["deleted"],
                 2
             );
         }
@@ -107,14 +107,14 @@ fn a_worker_guesses_wrong_once_and_the_objects_that_it_woke_keep_no_record() {
     world.status();
     world.redeploy(with_shards(4));
     let worker = world.client();
-    let group = group_on(&world, 3, 0);
+    let group = group_on_shard(&world, 3, 0);
     for text in ["a", "b", "c"] {
         world
             .run(publish(&worker, vec![message(&group, text)]))
             .expect("published");
     }
     assert_eq!(
-        [3, 0].map(|shard| world.calls(ObjectName::Shard(shard), "store")),
+        [3, 0].map(|shard| world.call_count(ObjectName::Shard(shard), "store")),
         [1, 3]
     );
     world.status();
@@ -128,10 +128,10 @@ fn a_worker_guesses_wrong_once_and_the_objects_that_it_woke_keep_no_record() {
 }
 
 #[test]
-fn another_identifier_is_refused_with_both_values() {
+fn another_identifier_is_rejected_with_both_values() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        world.say(&group(1), "x");
+        world.publish_text(&group(1), "x");
         world.redeploy(Configuration {
             identifier: "another".to_owned(),
             ..with_shards(shards)
@@ -153,24 +153,24 @@ fn a_first_start_interrupted_anywhere_ends_with_one_router_instance() {
         world.on_call(move |_, _| {
             left -= 1;
             match left {
-                -1 => CallFate::LoseAnswer,
+                -1 => CallFate::LoseResponse,
                 -2 => CallFate::LoseRequest,
                 -3 => CallFate::Repeat,
-                _ => CallFate::Answer,
+                _ => CallFate::Respond,
             }
         });
         let running: Vec<_> = (0..4)
             .map(|shard| {
-                let group = group_on(&world, shard, 1);
+                let group = group_on_shard(&world, shard, 1);
                 world.start(publish(&world.client(), vec![message(&group, "x")]))
             })
             .collect();
         world.settle();
         drop(running);
-        world.without_faults();
+        world.clear_faults();
         let instance = world.status().router_instance_id;
         for shard in 0..4 {
-            let group = group_on(&world, shard, 1);
+            let group = group_on_shard(&world, shard, 1);
             assert!(
                 world
                     .publish_expecting(vec![message(&group, "x")], &instance)

@@ -24,14 +24,14 @@ pub(crate) enum Edition {
 }
 
 impl Edition {
-    pub(crate) fn of_this_run() -> Self {
+    pub(crate) fn current() -> Self {
         env::var_os(NEWEST_VARIABLE).map_or(Self::Contract, |_| Self::Newest)
     }
 
     pub(crate) fn group_topic(self, group: &GroupId) -> Vec<u8> {
         match self {
             Self::Contract => [&[0][..], group].concat(),
-            Self::Newest => [&[0][..], &Signer::named(group).id()].concat(),
+            Self::Newest => [&[0][..], &Signer::from_name(group).id()].concat(),
         }
     }
 
@@ -63,7 +63,7 @@ impl Edition {
         };
         let message = match self {
             Self::Contract => message,
-            Self::Newest => Signer::named(group).sign_message(message),
+            Self::Newest => Signer::from_name(group).sign_message(message),
         };
         ClientEnvelope {
             payload: Some(Payload::GroupMessage(message)),
@@ -81,7 +81,7 @@ impl Edition {
                 serialized_commit_log_entry: plaintext.encode_to_vec().into(),
                 signature: None,
             }),
-            Self::Newest => Payload::SealedCommitLogEntry(Signer::named(group).sealed_entry(sequence_id)),
+            Self::Newest => Payload::SealedCommitLogEntry(Signer::from_name(group).sealed_entry(sequence_id)),
         };
         ClientEnvelope {
             payload: Some(payload),

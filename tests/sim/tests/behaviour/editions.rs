@@ -11,19 +11,19 @@ use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
 use super::{
-    archive::{SHARD, assert_at_rest, world_with},
+    archive::{SHARD, assert_archived_after, world_with},
     client::*,
     edition::Edition::{Contract, Newest},
-    identities::refused,
-    subscribe::delivered,
+    identities::expect_rejection,
+    subscribe::delivered_ids,
     world::World,
 };
 
-fn signed(text: &str) -> ClientEnvelope {
+fn signed_message(text: &str) -> ClientEnvelope {
     Newest.message(&group(1), APPLICATION, text.as_bytes())
 }
 
-fn changed(
+fn with_changed_message(
     mut envelope: ClientEnvelope,
     change: impl FnOnce(GroupMessage) -> GroupMessage,
 ) -> ClientEnvelope {
@@ -35,9 +35,9 @@ fn changed(
     }
 }
 
-fn forged(text: &str) -> ClientEnvelope {
-    changed(signed(text), |message| {
-        Signer::named(b"stranger").sign_message(message)
+fn forged_message(text: &str) -> ClientEnvelope {
+    with_changed_message(signed_message(text), |message| {
+        Signer::from_name(b"stranger").sign_message(message)
     })
 }
 
@@ -48,25 +48,33 @@ fn bodies(stored: Vec<ServerEnvelope>) -> Vec<ClientEnvelope> {
 // API-220, API-223
 #[test]
 fn a_stranger_cannot_write_to_a_signed_topic_and_nothing_of_its_publish_is_stored() {
-    let unsigned = changed(signed("x"), |message| GroupMessage {
+    let unsigned = with_changed_message(signed_message("x"), |message| GroupMessage {
         signature: Vec::new().into(),
         ..message
     });
-    let mut entry = Signer::named(b"stranger").sealed_entry(1);
-    entry.commit_log_id = Signer::named(&group(1)).id().to_vec().into();
+    let mut entry = Signer::from_name(b"stranger").sealed_entry(1);
+    entry.commit_log_id = Signer::from_name(&group(1)).id().to_vec().into();
     let entry = ClientEnvelope {
         payload: Some(Payload::SealedCommitLogEntry(entry)),
     };
     for shards in [1, 4] {
         let world = World::new(shards);
         for (bad, reason) in [
-            (forged("x"), Reason::InvalidSignature),
+            (forged_message("x"), Reason::InvalidSignature),
             (entry.clone(), Reason::InvalidSignature),
             (unsigned.clone(), Reason::MalformedPayload),
         ] {
-            let envelopes = vec![signed("good"), bad, forged("later"), ClientEnvelope::default()];
-            assert_eq!(refused(world.publish(envelopes[..2].to_vec())), (Some(1), reason));
-            assert_eq!(refused(world.publish(envelopes)), (Some(1), reason));
+            let envelopes = vec![
+                signed_message("good"),
+                bad,
+                forged_message("later"),
+                ClientEnvelope::default(),
+            ];
+            assert_eq!(
+                expect_rejection(world.publish(envelopes[..2].to_vec())),
+                (Some(1), reason)
+            );
+            assert_eq!(expect_rejection(world.publish(envelopes)), (Some(1), reason));
         }
         assert_eq!(world.read_all(&Newest.group_topic(&group(1))), []);
     }
@@ -74,13 +82,13 @@ fn a_stranger_cannot_write_to_a_signed_topic_and_nothing_of_its_publish_is_store
 
 // API-222
 #[test]
-fn a_duplicate_is_not_refused_for_its_signature() {
+fn a_duplicate_is_not_rejected_for_its_signature() {
     let world = World::new(1);
-    let stored = world.publish(vec![signed("x")]).expect("published");
-    let hash = hex::encode(Sha256::digest(forged("x").encode_to_vec()));
+    let stored = world.publish(vec![signed_message("x")]).expect("published");
+    let hash = hex::encode(Sha256::digest(forged_message("x").encode_to_vec()));
     world.run_sql(SHARD, &format!("UPDATE envelope SET hash = x'{hash}'"));
     assert_eq!(
-        ids(&world.publish(vec![forged("x")]).expect("a duplicate")),
+        ids(&world.publish(vec![forged_message("x")]).expect("a duplicate")),
         ids(&stored)
     );
 }
@@ -88,32 +96,35 @@ fn a_duplicate_is_not_refused_for_its_signature() {
 #[test]
 fn a_publish_has_at_most_a_thousand_signed_envelopes() {
     let world = World::new(1);
-    let mut envelopes = vec![signed("x"); SIGNED_ENVELOPES_MAX as usize];
+    let mut envelopes = vec![signed_message("x"); SIGNED_ENVELOPES_MAX as usize];
     envelopes.push(Contract.message(&group(1), APPLICATION, b"not counted"));
     world.publish(envelopes.clone()).expect("published");
-    envelopes.push(signed("x"));
-    assert_eq!(refused(world.publish(envelopes)), (None, Reason::TooLarge));
+    envelopes.push(signed_message("x"));
+    assert_eq!(
+        expect_rejection(world.publish(envelopes)),
+        (None, Reason::TooLarge)
+    );
 }
 
 #[test]
 fn a_short_topic_and_a_signed_one_that_begins_with_it_stay_apart_everywhere() {
     let long = Newest.group_topic(&group(1));
-    let beginning: GroupId = long[1..17].try_into().expect("16 bytes");
-    let topics = [Contract.group_topic(&beginning), long];
+    let prefix: GroupId = long[1..17].try_into().expect("16 bytes");
+    let topics = [Contract.group_topic(&prefix), long];
     let padded = [&topics[0][..], &[0; 16]].concat();
     let sent = [
-        Contract.message(&beginning, COMMIT, &[1; 1_000]),
+        Contract.message(&prefix, COMMIT, &[1; 1_000]),
         Newest.message(&group(1), COMMIT, &[2; 1_000]),
     ];
 
     let world = world_with(false, |_| {});
-    let mut stream = world.duplex();
+    let mut stream = world.open_duplex();
     stream.update(
         1,
         vec![
-            query_of(&padded, 0),
-            query_of(&topics[0], 0),
-            query_of(&topics[1], 0),
+            topic_query(&padded, 0),
+            topic_query(&topics[0], 0),
+            topic_query(&topics[1], 0),
         ],
         &[],
     );
@@ -121,18 +132,18 @@ fn a_short_topic_and_a_signed_one_that_begins_with_it_stay_apart_everywhere() {
     assert_eq!(stream.frames(&world).1, None);
     let ids = ids(&world.publish(sent.to_vec()).expect("published"));
     let expected = [0, 1].map(|n| (topics[n].clone(), vec![ids[n]]));
-    assert_eq!(delivered(&stream.frames(&world).0), expected.into());
+    assert_eq!(delivered_ids(&stream.frames(&world).0), expected.into());
     drop(stream);
 
-    assert_at_rest(&world, 2);
+    assert_archived_after(&world, 2);
     let restored = world_with(true, |_| {});
     restored.restore(&world.back_up()).expect("restored");
     for world in [&world, &restored] {
-        let both = world.query(vec![query_of(&padded, 0), query_of(&topics[0], 0)], 9);
+        let both = world.query(vec![topic_query(&padded, 0), topic_query(&topics[0], 0)], 9);
         assert_eq!(bodies(both.expect("a page").envelopes), sent[..1]);
         assert_eq!(world.newest(&topics, true).expect("heads").results.len(), 2);
         world
-            .operate("delete-topic", &json!({ "topic": hex::encode(&topics[0]) }))
+            .run_command("delete-topic", &json!({ "topic": hex::encode(&topics[0]) }))
             .expect("deleted");
         assert_eq!(world.read_all(&topics[0]), []);
         assert_eq!(bodies(world.read_all(&topics[1])), sent[1..]);
@@ -141,13 +152,13 @@ fn a_short_topic_and_a_signed_one_that_begins_with_it_stay_apart_everywhere() {
 
 // API-230, API-281
 #[test]
-fn a_deployment_of_the_contracts_edition_refuses_signed_envelopes_and_topics() {
+fn a_deployment_of_the_contracts_edition_rejects_signed_envelopes_and_topics() {
     let world = world_with(false, |configuration| {
         configuration.limits.editions = Editions::Contract
     });
-    for envelope in [signed("x"), Newest.commit_log_entry(&group(1), 1)] {
+    for envelope in [signed_message("x"), Newest.commit_log_entry(&group(1), 1)] {
         assert_eq!(
-            refused(world.publish(vec![envelope])),
+            expect_rejection(world.publish(vec![envelope])),
             (Some(0), Reason::MalformedPayload)
         );
     }
@@ -157,10 +168,10 @@ fn a_deployment_of_the_contracts_edition_refuses_signed_envelopes_and_topics() {
     ];
     world.publish(plain).expect("published");
     let topic = Newest.group_topic(&group(1));
-    let entries = vec![query_of(&topic, 0)];
+    let entries = vec![topic_query(&topic, 0)];
     let topics = [topic];
     let updated = |adds, removes: &[Vec<u8>]| {
-        let mut stream = world.duplex();
+        let mut stream = world.open_duplex();
         stream.update(1, adds, removes);
         stream.frames(&world).1.and_then(Result::err)
     };

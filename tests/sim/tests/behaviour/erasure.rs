@@ -18,11 +18,11 @@ fn a_repeated_erasure_removes_the_budgets_tickets_and_recipients_of_one_user() {
     configuration.files.base_url = "https://talk.example/files".parse().ok();
     // So that every publish writes a row.
     configuration.budgets.all.envelopes = 100;
-    let world = World::with(configuration);
+    let world = World::with_configuration(configuration);
     let recipients = [(1, "dana"), (2, "erin")].map(|(number, user)| {
         let login = Login::User(user.parse().expect("an id"));
         let caller = Caller::with_account(CallerId::api_key("app"), None).with_login(login);
-        let context = || CallContext::of(caller.clone());
+        let context = || CallContext::for_caller(caller.clone());
         let envelopes = Vec::from_iter((0..8).map(|n| message(&group(n), user)));
         world
             .run(call::<Publish>(
@@ -31,10 +31,10 @@ fn a_repeated_erasure_removes_the_budgets_tickets_and_recipients_of_one_user() {
                 context(),
             ))
             .expect("published");
-        world.create_as(context(), &[1; 32], 1).expect("created");
+        world.create_upload_as(context(), &[1; 32], 1).expect("created");
         let mut recipient = world.recipient(number);
         recipient.caller = caller;
-        recipient.subscribed(&group_topic(&group(9)))
+        recipient.with_subscription(&group_topic(&group(9)))
     });
     let payers = || {
         [
@@ -50,13 +50,13 @@ fn a_repeated_erasure_removes_the_budgets_tickets_and_recipients_of_one_user() {
     };
     assert_eq!(payers(), ["user:dana user:erin"; 4]);
 
-    let erase = || world.operate("erase-user", &json!({ "user": "dana", "listed": 0 }));
+    let erase = || world.run_command("erase-user", &json!({ "user": "dana", "listed": 0 }));
     world.on_call(|object, _| match object {
         ObjectName::Shard(1) => CallFate::LoseRequest,
-        _ => CallFate::Answer,
+        _ => CallFate::Respond,
     });
     assert!(erase().is_err());
-    world.on_call(|_, _| CallFate::Answer);
+    world.on_call(|_, _| CallFate::Respond);
     erase().expect("erased");
     assert_eq!(payers(), ["user:erin"; 4]);
     assert_eq!(

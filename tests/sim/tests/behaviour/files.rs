@@ -20,7 +20,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::{
     archive::{DAY_MS, world_with},
-    budgets::by,
+    budgets::api_key_context,
     client::call,
     world::{Worker, World},
 };
@@ -79,11 +79,16 @@ pub(crate) async fn send(
 }
 
 impl World {
-    fn create(&self, name: &str, digest: &[u8], length: usize) -> Result<CreateUploadResponse, Status> {
-        self.create_as(by(name), digest, length)
+    fn create_upload(
+        &self,
+        name: &str,
+        digest: &[u8],
+        length: usize,
+    ) -> Result<CreateUploadResponse, Status> {
+        self.create_upload_as(api_key_context(name), digest, length)
     }
 
-    pub(crate) fn create_as(
+    pub(crate) fn create_upload_as(
         &self,
         context: CallContext,
         digest: &[u8],
@@ -97,13 +102,19 @@ impl World {
     }
 
     pub(crate) fn ticket(&self, name: &str, file: &File) -> Result<String, Status> {
-        let mut response = self.create(name, &file.digest.0, file.bytes.len())?;
+        let mut response = self.create_upload(name, &file.digest.0, file.bytes.len())?;
         Ok(response.headers.remove(0).value)
     }
 
     pub(crate) fn put(&self, head: PutFile, body: Bytes) -> Result<(), Code> {
-        self.run(send(self.client(), head, body, false, by("uploader")))
-            .map_err(|status| status.code)
+        self.run(send(
+            self.client(),
+            head,
+            body,
+            false,
+            api_key_context("uploader"),
+        ))
+        .map_err(|status| status.code)
     }
 
     pub(crate) fn upload(&self, name: &str, file: &File) -> Result<(), Code> {
@@ -113,9 +124,9 @@ impl World {
 
     fn download_in(&self, isolate: &Rc<Isolate>, name: &str, file: &File) -> Result<Vec<u8>, Status> {
         let backend = Backend::in_isolate(self.worker(), self.configuration(), Rc::clone(isolate));
-        let begun = backend.get_file(file.digest, by(name));
+        let started = backend.get_file(file.digest, api_key_context(name));
         self.run(async move {
-            let mut download = begun.await?;
+            let mut download = started.await?;
             let mut bytes = Vec::new();
             while let Some(next) = download.read().await? {
                 bytes.extend_from_slice(&next);
@@ -126,7 +137,7 @@ impl World {
 
     /// Whether the file is served. Fails the test if it is served with other bytes, or only in part.
     #[track_caller]
-    pub(crate) fn serves(&self, file: &File) -> bool {
+    pub(crate) fn is_served(&self, file: &File) -> bool {
         match self.download_in(&Rc::default(), "reader", file) {
             Ok(bytes) => assert!(bytes == file.bytes),
             Err(status) if status.code == Code::NotFound => return false,
@@ -150,8 +161,8 @@ impl World {
     }
 }
 
-fn category_of<T: std::fmt::Debug>(refused: Result<T, Status>) -> String {
-    limited_category(&refused.expect_err("a refusal")).expect("a limit")
+fn rejection_category<T: std::fmt::Debug>(rejected: Result<T, Status>) -> String {
+    limited_category(&rejected.expect_err("a refusal")).expect("a limit")
 }
 
 // ATCH-001, ATCH-021, ATCH-028
@@ -164,14 +175,16 @@ fn create_upload_checks_its_request_and_names_the_address_of_the_file() {
         (offer.max_upload_bytes, offer.retention_seconds),
         (26_214_416, 7_776_000)
     );
-    let response = world.create("a", &file.digest.0, 10).expect("created");
+    let response = world.create_upload("a", &file.digest.0, 10).expect("created");
     assert_eq!(response.url, format!("{}/{}", offer.base_url, file.digest));
     assert_eq!((&response.method[..], response.expires_in_seconds), ("PUT", 900));
     let longest = FILE_BYTES_MAX as usize;
-    assert!(world.create("a", &[0; 32], longest).is_ok());
+    assert!(world.create_upload("a", &[0; 32], longest).is_ok());
     for (digest, length) in [(31, 1), (33, 1), (32, 0), (32, longest + 1)] {
-        let refusal = world.create("a", &vec![0; digest], length).expect_err("invalid");
-        assert_eq!(refusal.code, Code::InvalidArgument);
+        let rejection = world
+            .create_upload("a", &vec![0; digest], length)
+            .expect_err("invalid");
+        assert_eq!(rejection.code, Code::InvalidArgument);
     }
 }
 
@@ -191,8 +204,8 @@ fn a_deployment_that_turns_files_off_serves_none_and_still_deletes_them() {
         world.put(file.head(&ticket), file.bytes.clone()),
         Err(Code::Unimplemented)
     );
-    let refusal = world.download_in(&Rc::default(), "a", &file).expect_err("off");
-    assert_eq!(refusal.code, Code::Unimplemented);
+    let rejection = world.download_in(&Rc::default(), "a", &file).expect_err("off");
+    assert_eq!(rejection.code, Code::Unimplemented);
     world.advance_ms(93 * DAY_MS);
     assert_eq!(world.piece_bytes(), 0);
 }
@@ -219,7 +232,7 @@ fn the_base_url_is_one_that_clients_accept() {
         ("http://127.0.0.1:81/a.B/C", "http://127.0.0.1:81/files"),
         ("http://talk.example/a.B/C", "https://talk.example/files"),
     ] {
-        assert_eq!(BaseUrl::of_request(request), expected.parse().ok());
+        assert_eq!(BaseUrl::from_request_url(request), expected.parse().ok());
     }
 }
 
@@ -246,14 +259,14 @@ fn only_the_announced_bytes_become_the_file() {
             (other.head(&ticket), other.bytes.clone(), Code::PermissionDenied),
         ] {
             assert_eq!(world.put(head, body), Err(expected));
-            assert!(!world.serves(&file) && !world.serves(&other));
+            assert!(!world.is_served(&file) && !world.is_served(&other));
         }
         world.advance_ms(1_000);
         assert_eq!(world.piece_bytes(), 0);
 
         assert_eq!(world.put(head.clone(), file.bytes.clone()), Ok(()));
         assert_eq!(world.put(head.clone(), other.bytes), Err(Code::AlreadyExists));
-        assert!(world.serves(&file));
+        assert!(world.is_served(&file));
         assert_eq!(world.is_awake(ObjectName::FileVolume(0)), !has_bucket);
         world.advance_ms(900_000);
         assert_eq!(world.put(head, file.bytes), Err(Code::PermissionDenied));
@@ -264,20 +277,20 @@ fn only_the_announced_bytes_become_the_file() {
 fn a_caller_that_has_used_its_budget_waits_and_others_do_not() {
     let world = world_with_files(true, |files| files.budget_mib = 1);
     // Each of these short files counts as 64 KiB.
-    let created = (0..40).take_while(|_| world.create("a", &[0; 32], 1).is_ok());
+    let created = (0..40).take_while(|_| world.create_upload("a", &[0; 32], 1).is_ok());
     assert_eq!(created.count(), 16);
     world.crash(FILES);
     world.advance_ms(1);
-    assert!(world.create("a", &[0; 32], MIB).is_ok());
-    let refusal = world.create("a", &[0; 32], 1).expect_err("used up");
-    assert_eq!(limited_category(&refusal).as_deref(), Some("file_storage"));
-    assert!(world.create("b", &[0; 32], 1).is_ok());
-    let listed = world.operate("largest-callers", &json!({ "object": "files" }));
+    assert!(world.create_upload("a", &[0; 32], MIB).is_ok());
+    let rejection = world.create_upload("a", &[0; 32], 1).expect_err("used up");
+    assert_eq!(limited_category(&rejection).as_deref(), Some("file_storage"));
+    assert!(world.create_upload("b", &[0; 32], 1).is_ok());
+    let listed = world.run_command("largest-callers", &json!({ "object": "files" }));
     assert_eq!(listed.expect("a list")["callers"][0]["bytes"], MIB + 16);
-    world.advance_ms(retry_delay_ms(&refusal).expect("a delay") - 1);
-    assert!(world.create("a", &[0; 32], 1).is_err());
+    world.advance_ms(retry_delay_ms(&rejection).expect("a delay") - 1);
+    assert!(world.create_upload("a", &[0; 32], 1).is_err());
     world.advance_ms(1);
-    assert!(world.create("a", &[0; 32], 1).is_ok());
+    assert!(world.create_upload("a", &[0; 32], 1).is_ok());
 }
 
 #[test]
@@ -289,7 +302,7 @@ fn each_replay_of_a_ticket_is_charged_to_the_caller_that_created_it() {
     let results = [(); 4].map(|()| world.put(head.clone(), junk.bytes.clone()));
     assert_eq!(results[..3], [Err(Code::InvalidArgument); 3]);
     assert_eq!(results[3], Err(Code::ResourceExhausted));
-    assert_eq!(world.calls(FILES, "put"), 3);
+    assert_eq!(world.call_count(FILES, "put"), 3);
 }
 
 #[test]
@@ -297,17 +310,22 @@ fn budgets_shrink_as_the_storage_fills_and_tickets_reserve_nothing() {
     let world = world_with_files(true, |files| (files.budget_mib, files.capacity_mib) = (1, 2));
     let late = File::new(3, 10);
     let ticket = world.ticket("late", &late).expect("a ticket");
-    world.create("stranger", &[0; 32], 25 * MIB).expect("created");
+    world
+        .create_upload("stranger", &[0; 32], 25 * MIB)
+        .expect("created");
     world.upload("a", &File::new(1, MIB)).expect("stored");
-    let created = (0..40).take_while(|_| world.create("b", &[0; 32], 1).is_ok());
+    let created = (0..40).take_while(|_| world.create_upload("b", &[0; 32], 1).is_ok());
     assert_eq!(created.count(), 4, "half full leaves a quarter of the budget");
     world.upload("c", &File::new(2, MIB)).expect("stored");
-    assert_eq!(category_of(world.create("d", &[0; 32], 1)), "file_capacity");
+    assert_eq!(
+        rejection_category(world.create_upload("d", &[0; 32], 1)),
+        "file_capacity"
+    );
     assert_eq!(
         world.put(late.head(&ticket), late.bytes),
         Err(Code::ResourceExhausted)
     );
-    assert!(world.serves(&File::new(1, MIB)));
+    assert!(world.is_served(&File::new(1, MIB)));
 }
 
 #[test]
@@ -323,10 +341,10 @@ fn the_downloader_pays_for_a_whole_file_before_its_first_byte() {
         assert!(world.download_in(&isolate, "greedy", &file).is_ok());
     }
     assert_eq!(
-        category_of(world.download_in(&isolate, "greedy", &file)),
+        rejection_category(world.download_in(&isolate, "greedy", &file)),
         "download"
     );
-    assert_eq!(world.calls(FILES, "read"), 2);
+    assert_eq!(world.call_count(FILES, "read"), 2);
     assert!(world.download_in(&isolate, "a", &file).is_ok());
 }
 
@@ -340,7 +358,11 @@ fn a_download_that_is_given_up_costs_only_the_bytes_that_were_read() {
     world.upload("a", &file).expect("stored");
     let isolate = Rc::default();
     let backend = Backend::in_isolate(world.worker(), world.configuration(), Rc::clone(&isolate));
-    drop(world.run(backend.get_file(file.digest, by("b"))).expect("begun"));
+    drop(
+        world
+            .run(backend.get_file(file.digest, api_key_context("b")))
+            .expect("begun"),
+    );
     assert!(world.download_in(&isolate, "b", &file).is_ok());
 }
 
@@ -356,7 +378,7 @@ fn strangers_whose_transfers_never_end_stop_nobody() {
         let head = file.head(&world.ticket(name, file).expect("a ticket"));
         let body = file.bytes.slice(..sent);
         let hangs = sent < file.bytes.len();
-        world.start(send(Rc::new(backend()), head, body, hangs, by(name)))
+        world.start(send(Rc::new(backend()), head, body, hangs, api_key_context(name)))
     };
     let strangers = Vec::from_iter((0..40).map(|number| format!("stranger-{number}")));
 
@@ -364,30 +386,35 @@ fn strangers_whose_transfers_never_end_stop_nobody() {
     let honest = start_upload("honest", &File::new(3, MIB + 1), MIB + 1);
     world.advance_ms(1_000);
     assert_eq!(honest.take(), Some(Ok(())));
-    assert_eq!(world.calls(FILES, "put"), 2 + 2, "it went in large steps");
+    assert_eq!(world.call_count(FILES, "put"), 2 + 2, "it went in large steps");
     assert!(silent.iter().all(|upload| upload.take().is_none()));
 
     let mut downloads = Vec::new();
     for name in strangers.iter().flat_map(|name| [name; 4]) {
-        downloads.push(world.start(backend().get_file(earlier.digest, by(name))));
+        downloads.push(world.start(backend().get_file(earlier.digest, api_key_context(name))));
     }
     world.advance_ms(6_000);
     let honest = start_upload("honest", &file, MIB + 1);
     world.advance_ms(30_000);
     assert_eq!(honest.take(), Some(Ok(())));
-    let refusals = Vec::from_iter(silent.iter().filter_map(|upload| upload.take()));
-    assert!(!refusals.is_empty());
+    let rejections = Vec::from_iter(silent.iter().filter_map(|upload| upload.take()));
+    assert!(!rejections.is_empty());
     assert!(
-        refusals
+        rejections
             .into_iter()
-            .all(|refused| category_of(refused) == "file_transfers")
+            .all(|rejected| rejection_category(rejected) == "file_transfers")
     );
-    assert!(backend().memory(&by(&strangers[0])).room() >= 16 * MIB as u64);
-    let served = world.start(backend().get_file(file.digest, by("honest")));
+    assert!(
+        backend()
+            .memory_lease(&api_key_context(&strangers[0]))
+            .available_units()
+            >= 16 * MIB as u64
+    );
+    let served = world.start(backend().get_file(file.digest, api_key_context("honest")));
     world.advance_ms(6_000);
     assert!(matches!(served.take(), Some(Ok(_))));
-    let mut begun = downloads.iter().filter_map(|download| download.take()?.ok());
-    assert!(begun.any(|download| download.is_evicted()));
+    let mut started = downloads.iter().filter_map(|download| download.take()?.ok());
+    assert!(started.any(|download| download.is_evicted()));
 }
 
 // ATCH-004
@@ -400,15 +427,15 @@ fn a_file_lasts_from_its_latest_upload_and_then_the_object_sleeps() {
         world.advance_ms(10 * DAY_MS);
         assert_eq!(world.upload("b", &file), Err(Code::AlreadyExists));
         world.advance_ms(10 * DAY_MS);
-        let cheap = world.create("c", &file.digest.0, 1).expect("created");
+        let cheap = world.create_upload("c", &file.digest.0, 1).expect("created");
         assert_eq!(
             world.put(file.head(&cheap.headers[0].value), Bytes::new()),
             Err(Code::InvalidArgument)
         );
         world.advance_ms(80 * DAY_MS - 1);
-        assert!(world.serves(&file));
+        assert!(world.is_served(&file));
         world.advance_ms(1);
-        assert!(!world.serves(&file));
+        assert!(!world.is_served(&file));
         world.advance_ms(3 * DAY_MS);
         assert_eq!((world.piece_bytes(), world.alarm_in_ms(FILES)), (0, None));
     }
@@ -421,12 +448,12 @@ fn a_file_without_retention_stays_until_the_operator_deletes_it() {
     let file = File::new(1, 100);
     world.upload("a", &file).expect("stored");
     world.advance_ms(10_000 * DAY_MS);
-    assert!(world.serves(&file) && world.alarm_in_ms(FILES).is_none());
+    assert!(world.is_served(&file) && world.alarm_in_ms(FILES).is_none());
     for deleted in [1, 0] {
-        let response = world.operate("delete-file", &json!({ "digest": file.digest.to_string() }));
+        let response = world.run_command("delete-file", &json!({ "digest": file.digest.to_string() }));
         assert_eq!(response, Ok(json!({ "deleted": deleted })));
     }
-    assert!(!world.serves(&file));
+    assert!(!world.is_served(&file));
     world.advance_ms(3 * DAY_MS);
     assert_eq!(world.piece_bytes(), 0);
 }

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::{
     archive::{DAY_MS, world_with},
-    budgets::by,
+    budgets::api_key_context,
     files::{File, MIB, send, world_with_files},
     world::{CallFate, World},
 };
@@ -31,7 +31,7 @@ fn start_slow_upload(
             }
             Ok(body.split_to(bytes.min(body.len())))
         };
-        let stored = backend.put_file(head, read, &by("a")).await;
+        let stored = backend.put_file(head, read, &api_key_context("a")).await;
         stored.map_err(|status| status.code)
     });
     world.settle();
@@ -42,15 +42,21 @@ fn start_slow_upload(
 fn a_lost_or_repeated_call_neither_fails_an_upload_nor_stores_a_byte_twice() {
     let file = File::new(1, MIB + 1);
     for method in ["put", "finish"] {
-        for fate in [CallFate::LoseRequest, CallFate::LoseAnswer, CallFate::Repeat] {
+        for fate in [CallFate::LoseRequest, CallFate::LoseResponse, CallFate::Repeat] {
             let world = world_with_files(true, |_| {});
             let mut fate = Some(fate);
             let head = file.head(&world.ticket("a", &file).expect("a ticket"));
-            world.on_call(move |_, called| fate.take_if(|_| called == method).unwrap_or(CallFate::Answer));
-            let result = world.start(send(world.client(), head, file.bytes.clone(), false, by("a")));
+            world.on_call(move |_, called| fate.take_if(|_| called == method).unwrap_or(CallFate::Respond));
+            let result = world.start(send(
+                world.client(),
+                head,
+                file.bytes.clone(),
+                false,
+                api_key_context("a"),
+            ));
             world.advance_ms(3 * HOUR_MS);
             assert_eq!(result.take(), Some(Ok(())), "{method}");
-            assert!(world.serves(&file));
+            assert!(world.is_served(&file));
             assert_eq!(world.piece_bytes(), file.bytes.len());
         }
     }
@@ -65,16 +71,16 @@ fn the_pieces_of_an_upload_that_stalls_are_deleted_and_never_become_a_file() {
         assert_eq!(world.piece_bytes(), MIB);
         // The piece is gone, but the object does not learn that and keeps it listed.
         world.on_call(move |_, method| match is_deletion_failing && method == "delete" {
-            true => CallFate::LoseAnswer,
-            false => CallFate::Answer,
+            true => CallFate::LoseResponse,
+            false => CallFate::Respond,
         });
         world.advance_ms(HOUR_MS + 1_000);
         assert_eq!(world.piece_bytes(), 0);
         drop(go_on);
         world.settle();
         assert_eq!(result(), Some(Err(Code::Aborted)));
-        assert!(!world.serves(&file));
-        world.without_faults();
+        assert!(!world.is_served(&file));
+        world.clear_faults();
         world.advance_ms(2 * HOUR_MS);
         assert_eq!(world.piece_bytes(), 0);
     }
@@ -89,7 +95,7 @@ fn two_uploads_of_one_file_both_succeed_and_leave_one_copy() {
     drop(go_on);
     world.advance_ms(1_000);
     assert_eq!(result(), Some(Ok(())));
-    assert!(world.serves(&file));
+    assert!(world.is_served(&file));
     assert_eq!(world.piece_bytes(), file.bytes.len());
 }
 
@@ -102,13 +108,13 @@ fn a_backup_has_the_files_of_its_moment_and_restores_to_either_location() {
             world.upload("uploader-7", file).expect("stored");
         }
         let (go_on, result) = start_slow_upload(&world, &unfinished);
-        let manifest = world.begin_backup();
+        let manifest = world.start_backup();
         world
-            .operate("delete-file", &json!({ "digest": deleted.digest.to_string() }))
+            .run_command("delete-file", &json!({ "digest": deleted.digest.to_string() }))
             .expect("deleted");
         world.upload("a", &later).expect("stored");
         world.advance_ms(1_000);
-        let backup = world.copy(manifest, || {}).expect("a backup");
+        let backup = world.finish_backup(manifest, || {}).expect("a backup");
         let rows = backup.pages.iter().filter(|page| page.data.len() < MIB);
         assert!(
             !rows
@@ -117,7 +123,7 @@ fn a_backup_has_the_files_of_its_moment_and_restores_to_either_location() {
         );
 
         // With the same seed, it could draw a name that a piece in the backup already has.
-        let elsewhere = World::seeded((*world.configuration()).clone(), 2);
+        let elsewhere = World::with_seed((*world.configuration()).clone(), 2);
         elsewhere.bucket().is_bound.set(!from_bucket);
         for target in [&elsewhere, &world] {
             target.restore(&backup).expect("restored");
@@ -125,7 +131,7 @@ fn a_backup_has_the_files_of_its_moment_and_restores_to_either_location() {
         drop(go_on);
         for target in [&elsewhere, &world] {
             target.advance_ms(3 * HOUR_MS);
-            let served = [&kept, &deleted, &later, &unfinished].map(|file| target.serves(file));
+            let served = [&kept, &deleted, &later, &unfinished].map(|file| target.is_served(file));
             assert_eq!(served, [true, true, false, false]);
             assert_eq!(target.piece_bytes(), 2 * kept.bytes.len());
             target.advance_ms(93 * DAY_MS);
@@ -145,7 +151,7 @@ fn the_backup_and_not_the_settings_decides_whether_a_restore_replaces_the_files(
     with.restore(&backups.1).expect("restored");
     without.restore(&backups.0).expect("restored");
     without.redeploy(Configuration::clone(&with.configuration()));
-    assert!(with.serves(&file) && without.serves(&file));
+    assert!(with.is_served(&file) && without.is_served(&file));
 }
 
 mod thorough {
@@ -162,13 +168,19 @@ mod thorough {
             for steps in 0.. {
                 let world = world_with_files(has_bucket, |_| {});
                 let head = file.head(&world.ticket("a", &file).expect("a ticket"));
-                let result = world.start(send(world.client(), head, file.bytes.clone(), false, by("a")));
+                let result = world.start(send(
+                    world.client(),
+                    head,
+                    file.bytes.clone(),
+                    false,
+                    api_key_context("a"),
+                ));
                 world.step(steps);
                 let early = result.take();
                 world.crash(victim);
                 world.advance_ms(3 * HOUR_MS);
                 let is_stored = early.clone().or_else(|| result.take()).expect("an end").is_ok();
-                assert_eq!(world.serves(&file), is_stored, "{victim} after {steps}");
+                assert_eq!(world.is_served(&file), is_stored, "{victim} after {steps}");
                 assert_eq!(
                     world.piece_bytes(),
                     usize::from(is_stored) * file.bytes.len(),

@@ -4,14 +4,14 @@
 use conclave_grpc_web::{Code, Status};
 use conclave_identity::{
     HandlePolicy,
-    building::{Account, Installation, Step},
+    builder::{Account, ActionSpec, Installation},
 };
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, EnvelopeMeta, publish_error::Reason};
 use conclave_topiclog::Configuration;
 
 use super::{
     client::{group, message, publish},
-    identities::{HANDLE, Inbox, refused},
+    identities::{HANDLE, Inbox, expect_rejection},
     world::World,
 };
 
@@ -23,12 +23,12 @@ fn pass_a_week(world: &World) {
 }
 
 fn claim(inbox: &Inbox, seconds: u64, handle: &'static str, signer: &Account) -> ClientEnvelope {
-    inbox.update(seconds, &[Step::Claim(handle, signer)])
+    inbox.update(seconds, &[ActionSpec::Claim(handle, signer)])
 }
 
 /// Opens an inbox, and signs a claim for it without publishing the claim.
 fn inbox_and_claim(world: &World, owner: &Account, handle: &'static str) -> (Inbox, ClientEnvelope) {
-    let inbox = world.open(owner, 0);
+    let inbox = world.open_inbox(owner, 0);
     let update = claim(&inbox, 2, handle, owner);
     (inbox, update)
 }
@@ -40,8 +40,8 @@ fn a_handle_is_found_in_any_ascii_case_and_has_one_inbox() {
         let world = World::new(shards);
         let owner = Account::new(1);
         let other = Account::new(2);
-        let inbox = world.open(&owner, 0);
-        let rival = world.open(&other, 0);
+        let inbox = world.open_inbox(&owner, 0);
+        let rival = world.open_inbox(&other, 0);
         assert_eq!(world.look_up("alice#0042", HANDLE), None);
         world
             .publish(vec![claim(&inbox, 2, "alice#0042", &owner)])
@@ -53,7 +53,10 @@ fn a_handle_is_found_in_any_ascii_case_and_has_one_inbox() {
             message(&group(1), "beside"),
             claim(&rival, 2, "alice#0042", &other),
         ];
-        assert_eq!(refused(world.publish(taken)), (Some(1), Reason::HandleTaken));
+        assert_eq!(
+            expect_rejection(world.publish(taken)),
+            (Some(1), Reason::HandleTaken)
+        );
         assert_eq!(world.read_all(&rival.topic()).len(), 1);
         // A handle with the same name but another suffix is a different handle.
         world
@@ -71,7 +74,10 @@ fn a_handle_claimed_at_a_lower_index_is_taken() {
         let (one, first) = inbox_and_claim(&world, &Account::new(1), "alice");
         let (two, second) = inbox_and_claim(&world, &Account::new(2), "alice");
         let both = vec![first.clone(), message(&group(1), "beside"), second.clone()];
-        assert_eq!(refused(world.publish(both)), (Some(2), Reason::HandleTaken));
+        assert_eq!(
+            expect_rejection(world.publish(both)),
+            (Some(2), Reason::HandleTaken)
+        );
         for inbox in [&one, &two] {
             assert_eq!(world.read_all(&inbox.topic()).len(), 1);
         }
@@ -79,7 +85,7 @@ fn a_handle_claimed_at_a_lower_index_is_taken() {
         world.publish(vec![first.clone(), first]).expect("claimed");
         assert_eq!(world.look_up("alice", HANDLE), Some(one.id));
         assert_eq!(
-            refused(world.publish(vec![second])),
+            expect_rejection(world.publish(vec![second])),
             (Some(0), Reason::HandleTaken)
         );
     }
@@ -94,7 +100,7 @@ fn of_many_inboxes_that_claim_a_handle_at_once_one_has_it() {
                 shard_count: shards,
                 ..Configuration::default()
             };
-            let world = World::seeded(configuration, seed);
+            let world = World::with_seed(configuration, seed);
             let contenders: Vec<_> = (1..=5)
                 .map(|n| inbox_and_claim(&world, &Account::new(n), "alice"))
                 .collect();
@@ -120,7 +126,7 @@ fn of_many_inboxes_that_claim_a_handle_at_once_one_has_it() {
                 if inbox.id == winners[0].id {
                     assert_eq!(log.len(), 2);
                 } else {
-                    assert_eq!(refused(outcome), (Some(0), Reason::HandleTaken));
+                    assert_eq!(expect_rejection(outcome), (Some(0), Reason::HandleTaken));
                     assert_eq!(log.len(), 1);
                 }
             }
@@ -130,13 +136,13 @@ fn of_many_inboxes_that_claim_a_handle_at_once_one_has_it() {
 
 // API-297, API-299
 #[test]
-fn a_reserved_or_short_name_is_refused_even_to_its_inbox_and_is_still_found() {
+fn a_reserved_or_short_name_is_rejected_even_to_its_inbox_and_is_still_found() {
     let world = World::new(4);
     let owner = Account::new(1);
-    let inbox = world.open(&owner, 0);
+    let inbox = world.open_inbox(&owner, 0);
     for (handle, seconds) in [("admin", 2), ("support#0077", 3), ("al", 4), ("al#4242", 5)] {
-        let refusal = refused(world.publish(vec![claim(&inbox, seconds, handle, &owner)]));
-        assert_eq!(refusal, (Some(0), Reason::HandleNotAllowed), "{handle}");
+        let rejection = expect_rejection(world.publish(vec![claim(&inbox, seconds, handle, &owner)]));
+        assert_eq!(rejection, (Some(0), Reason::HandleNotAllowed), "{handle}");
     }
     world
         .publish(vec![claim(&inbox, 6, "bob#0042", &owner)])
@@ -151,7 +157,10 @@ fn a_reserved_or_short_name_is_refused_even_to_its_inbox_and_is_still_found() {
             ..(*world.configuration()).clone()
         });
         let again = vec![claim(&inbox, 7, "bob#0042", &owner)];
-        assert_eq!(refused(world.publish(again)), (Some(0), Reason::HandleNotAllowed));
+        assert_eq!(
+            expect_rejection(world.publish(again)),
+            (Some(0), Reason::HandleNotAllowed)
+        );
         assert_eq!(world.look_up("bob#0042", HANDLE), Some(inbox.id.clone()));
     }
     // A duplicate of a stored claim succeeds regardless of the current policy.
@@ -172,7 +181,7 @@ fn claims_are_seven_days_apart_by_the_time_they_were_stored() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = Account::new(1);
-        let inbox = world.open(&owner, 0);
+        let inbox = world.open_inbox(&owner, 0);
         let first = world
             .publish(vec![claim(&inbox, 2, "alice", &owner)])
             .expect("claimed");
@@ -180,12 +189,12 @@ fn claims_are_seven_days_apart_by_the_time_they_were_stored() {
         let next = claim(&inbox, 3, "alice#0042", &owner);
         for now_ns in [stored_ns, stored_ns + WEEK_NS - 1] {
             world.set_clock_ns(now_ns);
-            let refusal = refused(world.publish(vec![next.clone()]));
-            assert_eq!(refusal, (Some(0), Reason::HandleTooSoon));
+            let rejection = expect_rejection(world.publish(vec![next.clone()]));
+            assert_eq!(rejection, (Some(0), Reason::HandleTooSoon));
             // Updates without a claim, and duplicates of the claim, are always accepted and do not restart
             // the wait.
             let added = Installation::new(u8::try_from(now_ns % 251).expect("small"));
-            let update = inbox.update(now_ns / 1_000_000_000, &[Step::Add(&added, &owner)]);
+            let update = inbox.update(now_ns / 1_000_000_000, &[ActionSpec::Add(&added, &owner)]);
             world.publish(vec![update]).expect("stored");
             assert_eq!(
                 world
@@ -202,7 +211,7 @@ fn claims_are_seven_days_apart_by_the_time_they_were_stored() {
         // Returning to a handle the inbox already owns also counts as a claim.
         let back = claim(&inbox, 4, "alice", &owner);
         assert_eq!(
-            refused(world.publish(vec![back.clone()])),
+            expect_rejection(world.publish(vec![back.clone()])),
             (Some(0), Reason::HandleTooSoon)
         );
         world.set_clock_ns(second[0].server_ns + WEEK_NS);
@@ -212,12 +221,12 @@ fn claims_are_seven_days_apart_by_the_time_they_were_stored() {
 
 // API-230, API-296
 #[test]
-fn refusals_come_in_the_order_state_not_allowed_too_soon_taken() {
+fn rejections_come_in_the_order_state_not_allowed_too_soon_taken() {
     let world = World::new(4);
     let owner = Account::new(1);
     let other = Account::new(2);
-    let inbox = world.open(&owner, 0);
-    let rival = world.open(&other, 0);
+    let inbox = world.open_inbox(&owner, 0);
+    let rival = world.open_inbox(&other, 0);
     world
         .publish(vec![claim(&inbox, 2, "alice", &owner)])
         .expect("claimed");
@@ -230,7 +239,8 @@ fn refusals_come_in_the_order_state_not_allowed_too_soon_taken() {
             ..(*world.configuration()).clone()
         })
     };
-    let reason = |signer: &Account| refused(world.publish(vec![claim(&rival, 3, "alice", signer)])).1;
+    let reason =
+        |signer: &Account| expect_rejection(world.publish(vec![claim(&rival, 3, "alice", signer)])).1;
     reserve("alice");
     assert_eq!(reason(&Account::new(9)), Reason::InvalidIdentityUpdate);
     assert_eq!(reason(&other), Reason::HandleNotAllowed);

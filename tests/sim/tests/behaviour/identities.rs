@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
-use conclave_envelope::key_package::building::{Package, lifetime};
+use conclave_envelope::key_package::builder::{Package, encode_lifetime};
 use conclave_grpc_web::{Code, Status};
 use conclave_identity::{
-    building::{Account, Installation, Signer, Step, update},
+    builder::{Account, ActionSpec, Installation, Signer, build_update},
     inbox_id,
 };
 use conclave_proto::xmtp::{
@@ -27,7 +27,7 @@ pub(crate) struct Inbox {
 }
 
 impl Inbox {
-    pub(crate) fn of(owner: &dyn Signer, nonce: u64) -> Self {
+    pub(crate) fn from_owner(owner: &dyn Signer, nonce: u64) -> Self {
         Self {
             id: inbox_id::derive(&owner.identifier(), nonce),
         }
@@ -38,12 +38,12 @@ impl Inbox {
     }
 
     /// Builds an update for this inbox. The bytes are deterministic, except with passkeys.
-    pub(crate) fn update(&self, seconds: u64, steps: &[Step<'_>]) -> ClientEnvelope {
-        enveloped(update(&self.id, seconds, steps))
+    pub(crate) fn update(&self, seconds: u64, steps: &[ActionSpec<'_>]) -> ClientEnvelope {
+        update_envelope(build_update(&self.id, seconds, steps))
     }
 }
 
-pub(crate) fn enveloped(update: IdentityUpdate) -> ClientEnvelope {
+pub(crate) fn update_envelope(update: IdentityUpdate) -> ClientEnvelope {
     ClientEnvelope {
         payload: Some(Payload::IdentityUpdate(update)),
     }
@@ -54,8 +54,8 @@ pub(crate) fn package(world: &World, seed: u8) -> Package {
     let now = world.now_ns() / 1_000_000_000;
     Package {
         signer: [seed; 32],
-        source: lifetime(now - 1_800, now + 1_800),
-        ..Package::sound()
+        source: encode_lifetime(now - 1_800, now + 1_800),
+        ..Package::valid()
     }
 }
 
@@ -69,7 +69,7 @@ pub(crate) fn key_package(package: &Package) -> ClientEnvelope {
 }
 
 /// Asserts that a publish failed with INVALID_ARGUMENT, and returns the index and reason.
-pub(crate) fn refused(published: Result<Vec<EnvelopeMeta>, Status>) -> (Option<u32>, Reason) {
+pub(crate) fn expect_rejection(published: Result<Vec<EnvelopeMeta>, Status>) -> (Option<u32>, Reason) {
     let status = published.expect_err("refused");
     assert_eq!(status.code, Code::InvalidArgument, "{status:?}");
     let detail = status
@@ -80,7 +80,7 @@ pub(crate) fn refused(published: Result<Vec<EnvelopeMeta>, Status>) -> (Option<u
 }
 
 /// Asserts that a publish failed without details, and returns the code.
-pub(crate) fn code(published: Result<Vec<EnvelopeMeta>, Status>) -> Code {
+pub(crate) fn expect_error_code(published: Result<Vec<EnvelopeMeta>, Status>) -> Code {
     let status = published.expect_err("refused");
     assert!(status.details.is_empty());
     status.code
@@ -98,9 +98,9 @@ impl World {
     }
 
     /// Opens an inbox with its owner as the only member.
-    pub(crate) fn open(&self, owner: &dyn Signer, nonce: u64) -> Inbox {
-        let inbox = Inbox::of(owner, nonce);
-        self.publish(vec![inbox.update(1, &[Step::Create(owner, nonce)])])
+    pub(crate) fn open_inbox(&self, owner: &dyn Signer, nonce: u64) -> Inbox {
+        let inbox = Inbox::from_owner(owner, nonce);
+        self.publish(vec![inbox.update(1, &[ActionSpec::Create(owner, nonce)])])
             .expect("it opens");
         inbox
     }
@@ -131,13 +131,17 @@ impl World {
 }
 
 /// Builds one update per seed, each adding an installation.
-pub(crate) fn additions(inbox: &Inbox, owner: &Account, seeds: std::ops::Range<u8>) -> Vec<ClientEnvelope> {
+pub(crate) fn installation_updates(
+    inbox: &Inbox,
+    owner: &Account,
+    seeds: std::ops::Range<u8>,
+) -> Vec<ClientEnvelope> {
     seeds
-        .map(|seed| inbox.update(seed.into(), &[Step::Add(&Installation::new(seed), owner)]))
+        .map(|seed| inbox.update(seed.into(), &[ActionSpec::Add(&Installation::new(seed), owner)]))
         .collect()
 }
 
-pub(crate) fn log_of(world: &World, inbox: &Inbox) -> Vec<ClientEnvelope> {
+pub(crate) fn read_inbox_log(world: &World, inbox: &Inbox) -> Vec<ClientEnvelope> {
     let stored = world.read_all(&inbox.topic());
     stored.into_iter().filter_map(|stored| stored.envelope).collect()
 }

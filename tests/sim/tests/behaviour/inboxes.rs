@@ -2,7 +2,7 @@
 
 use conclave_envelope::Limits;
 use conclave_grpc_web::Code;
-use conclave_identity::building::{Account, Installation, Passkey, Signer, Step};
+use conclave_identity::builder::{Account, ActionSpec, Installation, Passkey, Signer};
 use conclave_topiclog::Configuration;
 
 use super::{
@@ -18,12 +18,12 @@ fn an_answer_has_the_order_of_the_request_and_echoes_it() {
         let owner = Account::new(1);
         let passkey = Passkey::new(3);
         let key = Installation::new(4);
-        let inbox = world.open(&owner, 0);
-        let other = world.open(&Account::new(2), 0);
-        let steps = [Step::Add(&passkey, &owner), Step::Add(&key, &owner)];
+        let inbox = world.open_inbox(&owner, 0);
+        let other = world.open_inbox(&Account::new(2), 0);
+        let steps = [ActionSpec::Add(&passkey, &owner), ActionSpec::Add(&key, &owner)];
         world.publish(vec![inbox.update(2, &steps)]).expect("added");
         world
-            .publish(vec![inbox.update(3, &[Step::Claim("alice", &owner)])])
+            .publish(vec![inbox.update(3, &[ActionSpec::Claim("alice", &owner)])])
             .expect("claimed");
         let address = owner.identifier().to_string();
         let mixed = address.to_uppercase();
@@ -64,11 +64,11 @@ fn the_latest_live_association_wins_and_revoking_it_brings_back_the_one_before()
         let owner = Account::new(1);
         let recovery = Account::new(2);
         let address = owner.identifier().to_string();
-        let inboxes: Vec<Inbox> = (0..3).map(|nonce| world.open(&owner, nonce)).collect();
+        let inboxes: Vec<Inbox> = (0..3).map(|nonce| world.open_inbox(&owner, nonce)).collect();
         let found = || world.look_up(&address, ETHEREUM);
         assert_eq!(found(), Some(inboxes[2].id.clone()));
         let revoke = |inbox: &Inbox, seconds| {
-            let update = inbox.update(seconds, &[Step::Revoke(owner.identifier(), &owner)]);
+            let update = inbox.update(seconds, &[ActionSpec::Revoke(owner.identifier(), &owner)]);
             world.publish(vec![update.clone()]).expect("revoked");
             update
         };
@@ -81,7 +81,10 @@ fn the_latest_live_association_wins_and_revoking_it_brings_back_the_one_before()
             "an older one changes nothing"
         );
         // The owner is still the recovery identifier, and adds itself again by way of another account.
-        let again = [Step::Add(&recovery, &owner), Step::Add(&owner, &recovery)];
+        let again = [
+            ActionSpec::Add(&recovery, &owner),
+            ActionSpec::Add(&owner, &recovery),
+        ];
         world
             .publish(vec![inboxes[2].update(4, &again)])
             .expect("added again");
@@ -105,13 +108,13 @@ fn the_recovery_identifier_alone_resolves_to_nothing() {
     let world = World::new(4);
     let owner = Account::new(1);
     let recovery = Account::new(2);
-    let inbox = world.open(&owner, 0);
+    let inbox = world.open_inbox(&owner, 0);
     let named = inbox.update(
         2,
         &[
-            Step::Add(&recovery, &owner),
-            Step::Recovery(recovery.identifier(), &owner),
-            Step::Revoke(recovery.identifier(), &recovery),
+            ActionSpec::Add(&recovery, &owner),
+            ActionSpec::Recovery(recovery.identifier(), &owner),
+            ActionSpec::Revoke(recovery.identifier(), &recovery),
         ],
     );
     world.publish(vec![named]).expect("named");
@@ -120,22 +123,22 @@ fn the_recovery_identifier_alone_resolves_to_nothing() {
 
 // API-220, API-270
 #[test]
-fn a_refused_update_leaves_no_trace_in_lookups() {
+fn a_rejected_update_leaves_no_trace_in_lookups() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = Account::new(1);
         let added = Account::new(2);
-        let inbox = world.open(&owner, 0);
+        let inbox = world.open_inbox(&owner, 0);
         let stranger = Account::new(9);
         let update = inbox.update(
             2,
             &[
-                Step::Add(&added, &owner),
-                Step::Revoke(owner.identifier(), &stranger),
+                ActionSpec::Add(&added, &owner),
+                ActionSpec::Revoke(owner.identifier(), &stranger),
             ],
         );
         assert!(world.publish(vec![update]).is_err());
-        let update = inbox.update(2, &[Step::Claim("alice", &stranger)]);
+        let update = inbox.update(2, &[ActionSpec::Claim("alice", &stranger)]);
         assert!(world.publish(vec![update]).is_err());
         assert_eq!(world.look_up(&added.identifier().to_string(), ETHEREUM), None);
         assert_eq!(world.look_up("alice", HANDLE), None);
@@ -149,12 +152,12 @@ fn more_entries_than_the_limit_are_an_invalid_argument() {
         max_lookup_identifiers: 3,
         ..Limits::default()
     };
-    let world = World::with(Configuration {
+    let world = World::with_configuration(Configuration {
         shard_count: 4,
         limits,
         ..Configuration::default()
     });
     assert!(world.try_look_up(&[("a", ETHEREUM); 3]).is_ok());
-    let refused = world.try_look_up(&[("a", ETHEREUM); 4]).expect_err("too many");
-    assert_eq!(refused.code, Code::InvalidArgument);
+    let rejected = world.try_look_up(&[("a", ETHEREUM); 4]).expect_err("too many");
+    assert_eq!(rejected.code, Code::InvalidArgument);
 }

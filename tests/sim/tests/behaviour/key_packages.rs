@@ -1,15 +1,15 @@
 //! Tests the admission of key packages, the reasons for rejection, and that duplicates are exempt.
 
-use conclave_envelope::key_package::building::{Package, credential_of, lifetime};
+use conclave_envelope::key_package::builder::{Package, encode_credential, encode_lifetime};
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, EnvelopeMeta, publish_error::Reason};
 
 use super::{
     client::{group, group_topic, message},
-    identities::{key_package, package, refused},
+    identities::{expect_rejection, key_package, package},
     world::World,
 };
 
-fn topic_of(meta: &EnvelopeMeta) -> Vec<u8> {
+fn meta_topic(meta: &EnvelopeMeta) -> Vec<u8> {
     meta.topic.as_ref().expect("a topic").topic.to_vec()
 }
 
@@ -27,8 +27,8 @@ fn a_sound_key_package_is_the_newest_of_its_installation_until_it_expires() {
         let metas = world
             .publish(vec![message(&group(1), "beside"), key_package(&second)])
             .expect("stored");
-        let topic = topic_of(&metas[1]);
-        assert_eq!((topic[0], topic.len(), &topic), (3, 33, &topic_of(&old[0])));
+        let topic = meta_topic(&metas[1]);
+        assert_eq!((topic[0], topic.len(), &topic), (3, 33, &meta_topic(&old[0])));
         let retention = world.configuration().retention.key_package;
         assert_eq!(metas[1].expiry_ns, metas[1].server_ns + retention * 1_000_000_000);
         let newest = world.newest(&[topic], true).expect("newest");
@@ -54,11 +54,11 @@ fn each_failure_has_its_reason_and_stores_nothing() {
             ..sound.clone()
         },
         Package {
-            source: lifetime(now - 10, now),
+            source: encode_lifetime(now - 10, now),
             ..sound.clone()
         },
         Package {
-            source: lifetime(now + 1, now + 10),
+            source: encode_lifetime(now + 1, now + 10),
             ..sound.clone()
         },
         Package {
@@ -77,7 +77,7 @@ fn each_failure_has_its_reason_and_stores_nothing() {
     for package in &invalid {
         let publish = vec![message(&group(7), "beside"), key_package(package)];
         assert_eq!(
-            refused(world.publish(publish)),
+            expect_rejection(world.publish(publish)),
             (Some(1), Reason::InvalidKeyPackage),
             "{package:?}"
         );
@@ -88,12 +88,12 @@ fn each_failure_has_its_reason_and_stores_nothing() {
     };
     let publish = vec![message(&group(7), "beside"), key_package(&malformed)];
     assert_eq!(
-        refused(world.publish(publish)),
+        expect_rejection(world.publish(publish)),
         (Some(1), Reason::MalformedPayload)
     );
     assert!(world.read_all(&group_topic(&group(7))).is_empty());
     // A lifetime includes its first and last second.
-    for source in [lifetime(now, now + 1), lifetime(0, u64::MAX)] {
+    for source in [encode_lifetime(now, now + 1), encode_lifetime(0, u64::MAX)] {
         let publish = vec![key_package(&Package {
             source,
             ..sound.clone()
@@ -110,11 +110,11 @@ fn the_shapes_that_installations_publish_are_accepted() {
     let sound = package(&world, 1);
     for shape in [
         Package {
-            credential: credential_of("not hexadecimal"),
+            credential: encode_credential("not hexadecimal"),
             ..sound.clone()
         },
         Package {
-            credential: credential_of(""),
+            credential: encode_credential(""),
             ..sound.clone()
         },
         Package {
@@ -128,11 +128,11 @@ fn the_shapes_that_installations_publish_are_accepted() {
             ..sound.clone()
         },
         Package {
-            source: lifetime(0, u64::MAX),
+            source: encode_lifetime(0, u64::MAX),
             ..sound.clone()
         },
         Package {
-            source: lifetime(now - 1, now + 100 * 365 * 86_400),
+            source: encode_lifetime(now - 1, now + 100 * 365 * 86_400),
             ..sound.clone()
         },
     ] {
@@ -161,11 +161,11 @@ fn a_key_package_published_again_after_its_lifetime_is_the_stored_one() {
         // The new package is validated, whether it comes before or after the duplicate.
         let publish = vec![stored.clone(), never_stored.clone(), never_stored.clone()];
         assert_eq!(
-            refused(world.publish(publish)),
+            expect_rejection(world.publish(publish)),
             (Some(1), Reason::InvalidKeyPackage)
         );
         assert_eq!(
-            refused(world.publish(vec![never_stored, stored])),
+            expect_rejection(world.publish(vec![never_stored, stored])),
             (Some(0), Reason::InvalidKeyPackage)
         );
     }
@@ -197,7 +197,7 @@ fn the_lowest_failing_index_is_named_whatever_it_takes_to_know() {
         ),
         (vec![stored, say(), invalid.clone()], 2, Reason::InvalidKeyPackage),
     ] {
-        assert_eq!(refused(world.publish(publish)), (Some(index), reason));
+        assert_eq!(expect_rejection(world.publish(publish)), (Some(index), reason));
     }
     assert!(world.read_all(&group_topic(&group(1))).is_empty());
 }

@@ -6,14 +6,14 @@ use conclave_proto::{
     Rpc as _,
     xmtp::backend::v1::{ClientEnvelope, subscription_service::Subscribe},
 };
-use conclave_topiclog::{Backend, CallContext, activity::Family, platform::ObjectName};
+use conclave_topiclog::{Backend, CallContext, activity::MetricFamily, platform::ObjectName};
 
 use super::{
     client::*,
     world::{Worker, World},
 };
 
-fn counts(backend: &Backend<Worker>, family: Family) -> Vec<(&'static str, i64)> {
+fn counts(backend: &Backend<Worker>, family: MetricFamily) -> Vec<(&'static str, i64)> {
     let of_family = backend
         .activity()
         .into_iter()
@@ -26,7 +26,7 @@ fn counts(backend: &Backend<Worker>, family: Family) -> Vec<(&'static str, i64)>
 fn every_envelope_counts_as_stored_duplicate_or_rejected() {
     let world = World::new(4);
     let backend = world.client();
-    let on = |shard| message(&group_on(&world, shard, 0), "x");
+    let on = |shard| message(&group_on_shard(&world, shard, 0), "x");
     for envelopes in [
         vec![on(0), on(0)],
         vec![on(0)],
@@ -36,11 +36,11 @@ fn every_envelope_counts_as_stored_duplicate_or_rejected() {
         let _ = world.run(publish(&backend, envelopes));
     }
     assert_eq!(
-        counts(&backend, Family::PublishEnvelopes),
+        counts(&backend, MetricFamily::PublishEnvelopes),
         [("stored", 3), ("duplicate", 3), ("rejected", 2)]
     );
     assert_eq!(
-        counts(&backend, Family::PublishRejections),
+        counts(&backend, MetricFamily::PublishRejections),
         [("REASON_MALFORMED_PAYLOAD", 1)]
     );
 }
@@ -56,9 +56,9 @@ fn a_stream_counts_as_open_until_it_ends_for_one_reason() {
             world.run(async move { opening.duplex(Subscribe::PATH, &CallContext::operator()).await });
         let (stream, requests) = opened.expect("a stream");
         let mut duplex = Duplex { stream, requests };
-        duplex.update(1, vec![query_of(&group_topic(&group(1)), 0)], &[]);
+        duplex.update(1, vec![topic_query(&group_topic(&group(1)), 0)], &[]);
         duplex.frames(&world);
-        assert_eq!(counts(&backend, Family::StreamSessions), [("bidi", 1)]);
+        assert_eq!(counts(&backend, MetricFamily::StreamSessions), [("bidi", 1)]);
         for id in 2..1_000 {
             match reason {
                 "client" => duplex.requests.end(),
@@ -72,7 +72,7 @@ fn a_stream_counts_as_open_until_it_ends_for_one_reason() {
             }
         }
         drop(duplex);
-        assert_eq!(counts(&backend, Family::StreamSessions), [("bidi", 0)]);
-        assert_eq!(counts(&backend, Family::StreamsEnded), [(reason, 1)]);
+        assert_eq!(counts(&backend, MetricFamily::StreamSessions), [("bidi", 0)]);
+        assert_eq!(counts(&backend, MetricFamily::StreamsEnded), [(reason, 1)]);
     }
 }

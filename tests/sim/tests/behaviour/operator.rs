@@ -26,20 +26,25 @@ impl World {
         request: Body,
     ) -> impl Future<Output = Result<Body, Status>> + use<> {
         let backend = self.client();
-        async move { backend.operate(&Command::parse(command, &request)?).await }
+        async move { backend.run_command(&Command::parse(command, &request)?).await }
     }
 
-    pub(crate) fn operate(&self, command: &'static str, fields: &Value) -> Result<Value, Status> {
+    pub(crate) fn run_command(&self, command: &'static str, fields: &Value) -> Result<Value, Status> {
         self.run(self.command(command, fields.clone().into()))
             .map(|body| body.fields)
     }
 
-    pub(crate) fn begin_backup(&self) -> Value {
-        self.operate("backup-begin", &Value::Null).expect("a snapshot")
+    pub(crate) fn start_backup(&self) -> Value {
+        self.run_command("backup-begin", &Value::Null)
+            .expect("a snapshot")
     }
 
     /// Reads all pages and ends the backup. Runs `meanwhile` before each page.
-    pub(crate) fn copy(&self, manifest: Value, mut meanwhile: impl FnMut()) -> Result<Backup, Status> {
+    pub(crate) fn finish_backup(
+        &self,
+        manifest: Value,
+        mut meanwhile: impl FnMut(),
+    ) -> Result<Backup, Status> {
         let mut pages = Vec::new();
         for object in manifest["objects"].as_array().expect("objects") {
             let mut request = json!({ "backup": manifest["backup"], "object": object, "cursor": "" });
@@ -51,12 +56,12 @@ impl World {
                 pages.push(page);
             }
         }
-        self.operate("backup-end", &manifest)?;
+        self.run_command("backup-end", &manifest)?;
         Ok(Backup { manifest, pages })
     }
 
     pub(crate) fn back_up(&self) -> Backup {
-        self.copy(self.begin_backup(), || {}).expect("a backup")
+        self.finish_backup(self.start_backup(), || {}).expect("a backup")
     }
 
     pub(crate) fn send_page(&self, restore: &Value, page: &Body) -> Result<(), Status> {
@@ -66,12 +71,12 @@ impl World {
     }
 
     pub(crate) fn restore(&self, backup: &Backup) -> Result<(), Status> {
-        let restore = self.operate("restore-begin", &backup.manifest)?;
+        let restore = self.run_command("restore-begin", &backup.manifest)?;
         backup
             .pages
             .iter()
             .try_for_each(|page| self.send_page(&restore, page))?;
-        self.operate("restore-finish", &restore).map(drop)
+        self.run_command("restore-finish", &restore).map(drop)
     }
 }
 
@@ -82,7 +87,7 @@ fn fill(world: &World, group: &GroupId, hundreds: u32) {
     }
 }
 
-fn named(group: &GroupId) -> Value {
+fn topic_fields(group: &GroupId) -> Value {
     json!({ "topic": hex::encode(group_topic(group)) })
 }
 
@@ -93,28 +98,27 @@ fn a_topic_that_takes_several_calls_to_measure_is_reported_whole() {
         fill(&world, &group(n), hundreds);
     }
     let mut request = json!({ "object": "shard-0", "limit": 1 });
-    request["cursor"] = world.operate("largest-topics", &request).expect("a step")["cursor"].take();
+    request["cursor"] = world.run_command("largest-topics", &request).expect("a step")["cursor"].take();
     assert!(!request["cursor"].is_null());
-    let last = world.operate("largest-topics", &request).expect("a step");
+    let last = world.run_command("largest-topics", &request).expect("a step");
     let sum = world.run_sql(
         ObjectName::Shard(0),
         "SELECT sum(length(body)) FROM envelope WHERE topic_id = 2",
     );
-    let expected =
-        json!([{ "topic": named(&group(2))["topic"], "envelopes": 2_100, "bytes": sum[0].integer(0).ok() }]);
+    let expected = json!([{ "topic": topic_fields(&group(2))["topic"], "envelopes": 2_100, "bytes": sum[0].integer(0).ok() }]);
     assert_eq!((&last["topics"], &last["cursor"]), (&expected, &Value::Null));
 }
 
 #[test]
 fn deleting_a_topic_keeps_other_topics_and_later_envelopes() {
     let world = World::new(1);
-    let other = world.say(&group(2), "other");
+    let other = world.publish_text(&group(2), "other");
     fill(&world, &group(1), 2);
-    let mut request = named(&group(1));
+    let mut request = topic_fields(&group(1));
     let mut later = Vec::new();
     while later.is_empty() || !request["cursor"].is_null() {
-        request["cursor"] = world.operate("delete-topic", &request).expect("a step")["cursor"].take();
-        later.push(world.say(&group(1), &format!("later {}", later.len())));
+        request["cursor"] = world.run_command("delete-topic", &request).expect("a step")["cursor"].take();
+        later.push(world.publish_text(&group(1), &format!("later {}", later.len())));
     }
     assert_eq!(stored_ids(&world.read_all(&group_topic(&group(1)))), later);
     assert_eq!(stored_ids(&world.read_all(&group_topic(&group(2)))), [other]);
@@ -124,11 +128,13 @@ fn deleting_a_topic_keeps_other_topics_and_later_envelopes() {
 fn a_deleted_topic_reads_as_empty_and_takes_the_publish_that_was_under_way() {
     let world = World::new(4);
     let topic = group_topic(&group(1));
-    world.say(&group(1), "old");
-    world.on_method("allocate", CallFate::HoldAnswer);
+    world.publish_text(&group(1), "old");
+    world.on_method("allocate", CallFate::HoldResponse);
     let running = world.start(publish(&world.client(), vec![message(&group(1), "new")]));
     world.settle();
-    world.operate("delete-topic", &named(&group(1))).expect("deleted");
+    world
+        .run_command("delete-topic", &topic_fields(&group(1)))
+        .expect("deleted");
     assert_eq!(
         world
             .newest(std::slice::from_ref(&topic), true)
@@ -136,9 +142,9 @@ fn a_deleted_topic_reads_as_empty_and_takes_the_publish_that_was_under_way() {
             .results,
         []
     );
-    let mut stream = world.subscribe(vec![query_of(&topic, 0)]).expect("a stream");
+    let mut stream = world.subscribe(vec![topic_query(&topic, 0)]).expect("a stream");
     assert_eq!(world.frames(&mut stream).1, None);
-    world.let_answers_go();
+    world.release_responses();
     let (frames, failure) = world.frames(&mut stream);
     assert_eq!((frames.len(), failure), (1, None));
     assert_eq!(
@@ -170,26 +176,29 @@ fn a_bad_command_reaches_no_object() {
         ),
     ] {
         assert_eq!(
-            world.operate(command, &fields).map_err(|status| status.code),
+            world.run_command(command, &fields).map_err(|status| status.code),
             Err(code),
             "{command} {fields}"
         );
     }
-    assert_eq!(world.all_calls(), world.calls(ObjectName::Shard(0), "layout"));
+    assert_eq!(
+        world.total_call_count(),
+        world.call_count(ObjectName::Shard(0), "layout")
+    );
 }
 
 #[test]
 fn the_status_reports_the_other_shards_while_one_is_unreachable() {
     let world = World::new(4);
-    world.say(&group_on(&world, 1, 0), &"x".repeat(100_000));
+    world.publish_text(&group_on_shard(&world, 1, 0), &"x".repeat(100_000));
     world.on_call(|to, _| {
         if to == ObjectName::Shard(2) {
             CallFate::LoseRequest
         } else {
-            CallFate::Answer
+            CallFate::Respond
         }
     });
-    let status = world.operate("status", &Value::Null).expect("a status");
+    let status = world.run_command("status", &Value::Null).expect("a status");
     let shard = |number: usize| &status["objects"][1 + number];
     assert!(shard(1)["bytes"].as_u64() > shard(0)["bytes"].as_u64().map(|empty| empty + 90_000));
     assert_eq!([&shard(2)["state"], &shard(3)["state"]], ["failing", "serving"]);

@@ -18,8 +18,8 @@ const SHARD_COUNTS: [u32; 2] = [1, 4];
 fn a_publish_answers_one_entry_per_envelope_in_order_duplicates_included() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let a = group_on(&world, 0, 1);
-        let b = group_on(&world, 0, 2);
+        let a = group_on_shard(&world, 0, 1);
+        let b = group_on_shard(&world, 0, 2);
         let envelopes = vec![
             message(&a, "one"),
             message(&b, "two"),
@@ -44,7 +44,7 @@ fn a_publish_answers_one_entry_per_envelope_in_order_duplicates_included() {
             .publish(vec![message(&b, "two"), message(&b, "four")])
             .expect("published");
         assert_eq!(mixed[0], metas[1]);
-        assert!(id_of(&mixed[1]) > id_of(&metas[3]));
+        assert!(meta_id(&mixed[1]) > meta_id(&metas[3]));
     }
 }
 
@@ -54,7 +54,10 @@ fn a_publish_answers_one_entry_per_envelope_in_order_duplicates_included() {
 fn the_ids_of_one_topic_follow_the_order_of_the_request() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let groups = [group_on(&world, 0, 1), group_on(&world, shards - 1, 2)];
+        let groups = [
+            group_on_shard(&world, 0, 1),
+            group_on_shard(&world, shards - 1, 2),
+        ];
         // With two topics and four shards, the publish crosses shards.
         for topics in [1, 2] {
             let envelope = |index: usize| message(&groups[index % topics], &format!("{index} of {topics}"));
@@ -62,7 +65,7 @@ fn the_ids_of_one_topic_follow_the_order_of_the_request() {
             world.publish(vec![envelope(0)]).expect("published");
             let metas = world.publish((0..16).map(envelope).collect()).expect("published");
             for (earlier, later) in metas.iter().zip(&metas[topics..]) {
-                assert!(id_of(earlier) < id_of(later));
+                assert!(meta_id(earlier) < meta_id(later));
             }
         }
     }
@@ -73,10 +76,10 @@ fn the_ids_of_one_topic_follow_the_order_of_the_request() {
 fn stored_envelopes_carry_the_metadata_the_backend_assigns() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let group = group_on(&world, 0, 7);
+        let group = group_on_shard(&world, 0, 7);
         let envelopes = vec![
             message(&group, "hello"),
-            message_of(&group, COMMIT, b"commit"),
+            typed_message(&group, COMMIT, b"commit"),
             message(&group, "again"),
         ];
         let metas = world.publish(envelopes.clone()).expect("published");
@@ -118,7 +121,7 @@ fn stored_envelopes_carry_the_metadata_the_backend_assigns() {
 fn each_kind_expires_by_its_own_retention() {
     let mut configuration = super::world::with_shards(16);
     configuration.retention.welcome = 60;
-    let world = World::with(configuration);
+    let world = World::with_configuration(configuration);
     let envelopes = vec![welcome([9; 32], "come"), commit_log_entry(&group(1), 5)];
     let metas = world.publish(envelopes).expect("published");
     assert_eq!(metas[0].expiry_ns, world.now_ns() + 60_000_000_000);
@@ -147,7 +150,7 @@ fn a_duplicate_keeps_the_time_and_expiry_of_the_stored_copy() {
 fn the_same_bytes_in_progress_at_the_same_time_are_stored_once() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let group = group_on(&world, shards - 1, 1);
+        let group = group_on_shard(&world, shards - 1, 1);
         let running: Vec<_> = (0..20)
             .map(|n| {
                 let envelopes = vec![
@@ -162,7 +165,7 @@ fn the_same_bytes_in_progress_at_the_same_time_are_stored_once() {
             .iter()
             .map(|slot| slot.take().expect("answered").expect("published"))
             .collect();
-        assert!(metas.iter().all(|answer| answer[0] == metas[0][0]));
+        assert!(metas.iter().all(|response| response[0] == metas[0][0]));
         assert_eq!(world.read_all(&group_topic(&group)).len(), 6);
     }
 }
@@ -174,7 +177,7 @@ fn ids_are_positive_unique_across_topics_and_rise_with_every_later_publish() {
         let world = World::new(shards);
         let mut last = 0;
         for n in 0..60 {
-            let id = world.say(&group_on(&world, n % shards, n % 7), &format!("{n}"));
+            let id = world.publish_text(&group_on_shard(&world, n % shards, n % 7), &format!("{n}"));
             assert!(id > last && id <= i64::MAX as u64, "{id} after {last}");
             last = id;
             if n % 10 == 9 {
@@ -189,9 +192,9 @@ fn ids_are_positive_unique_across_topics_and_rise_with_every_later_publish() {
 #[test]
 fn a_restart_leaves_a_gap_no_wider_than_the_mark() {
     let world = World::new(4);
-    let first = world.say(&group_on(&world, 1, 1), "before");
+    let first = world.publish_text(&group_on_shard(&world, 1, 1), "before");
     world.crash(ObjectName::Sequencer);
-    let second = world.say(&group_on(&world, 2, 1), "after");
+    let second = world.publish_text(&group_on_shard(&world, 2, 1), "after");
     assert!(
         second > first && second - first <= MARK_STEP + 1,
         "{first}, {second}"
@@ -204,10 +207,10 @@ fn a_restart_leaves_a_gap_no_wider_than_the_mark() {
 fn ids_do_not_change_and_reads_follow_every_answered_publish() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let group = group_on(&world, shards - 1, 3);
+        let group = group_on_shard(&world, shards - 1, 3);
         let mut published = Vec::new();
         for n in 0..30 {
-            published.push(world.say(&group, &format!("{n}")));
+            published.push(world.publish_text(&group, &format!("{n}")));
             assert_eq!(stored_ids(&world.read_all(&group_topic(&group))), published);
             match n % 9 {
                 4 => world.crash(ObjectName::Shard(shards - 1)),
@@ -220,10 +223,10 @@ fn ids_do_not_change_and_reads_follow_every_answered_publish() {
 
 // API-220, API-223
 #[test]
-fn a_refused_envelope_is_named_and_nothing_of_its_request_is_stored() {
+fn a_rejected_envelope_is_named_and_nothing_of_its_request_is_stored() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let group = group_on(&world, 0, 1);
+        let group = group_on_shard(&world, 0, 1);
         let mut bad = message(&group, "x");
         bad.payload = None;
         let status = world
@@ -251,14 +254,14 @@ fn a_publish_whose_response_is_too_long_has_committed_and_is_found_by_a_query() 
     let mut configuration = super::world::with_shards(16);
     configuration.limits.max_envelope_bytes = 200;
     configuration.limits.max_response_bytes = 500;
-    let world = World::with(configuration);
+    let world = World::with_configuration(configuration);
     let envelopes: Vec<_> = (0..10).map(|n| message(&group(1), &n.to_string())).collect();
     let status = world.publish(envelopes).expect_err("too long");
     assert_eq!(status.code, Code::OutOfRange);
     let mut cursor = 0;
     for _ in 0..10 {
         let page = world
-            .query(vec![query_of(&group_topic(&group(1)), cursor)], 1)
+            .query(vec![topic_query(&group_topic(&group(1)), cursor)], 1)
             .expect("a page");
         cursor = stored_ids(&page.envelopes)[0];
     }
@@ -270,11 +273,11 @@ fn an_expiry_beyond_the_clock_fails_the_publish_and_stores_nothing() {
     let world = World::new(1);
     let before = world.now_ns();
     world.set_clock_ns(i64::MAX as u64 - 1);
-    let refused = world.publish(vec![
-        message_of(&group(1), COMMIT, b"kept"),
+    let rejected = world.publish(vec![
+        typed_message(&group(1), COMMIT, b"kept"),
         message(&group(1), "x"),
     ]);
-    assert_eq!(refused.expect_err("refused").code, Code::Internal);
+    assert_eq!(rejected.expect_err("refused").code, Code::Internal);
     world.set_clock_ns(before);
     assert!(world.read_all(&group_topic(&group(1))).is_empty());
 }
@@ -283,14 +286,14 @@ fn an_expiry_beyond_the_clock_fails_the_publish_and_stores_nothing() {
 fn a_publish_that_expects_another_router_instance_stores_nothing_even_as_a_duplicate() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let group = group_on(&world, 0, 1);
+        let group = group_on_shard(&world, 0, 1);
         let instance = world.status().router_instance_id;
         let metas = world
             .publish_expecting(vec![message(&group, "a")], &instance)
             .expect("published");
         for text in ["a", "b"] {
-            let refused = world.publish_expecting(vec![message(&group, text)], "rti_another");
-            assert_eq!(refused.expect_err("refused").code, Code::FailedPrecondition);
+            let rejected = world.publish_expecting(vec![message(&group, text)], "rti_another");
+            assert_eq!(rejected.expect_err("refused").code, Code::FailedPrecondition);
         }
         assert_eq!(stored_ids(&world.read_all(&group_topic(&group))), ids(&metas));
         let again = world
@@ -304,10 +307,14 @@ fn a_publish_that_expects_another_router_instance_stores_nothing_even_as_a_dupli
 #[test]
 fn one_shard_publishes_without_calling_another_object() {
     let world = World::new(1);
-    world.say(&group(1), "warm");
-    let before = world.all_calls();
-    world.say(&group(1), "x");
-    assert_eq!(world.all_calls() - before, 1, "the Worker's call to the shard");
+    world.publish_text(&group(1), "warm");
+    let before = world.total_call_count();
+    world.publish_text(&group(1), "x");
+    assert_eq!(
+        world.total_call_count() - before,
+        1,
+        "the Worker's call to the shard"
+    );
 }
 
 // API-281
@@ -317,7 +324,7 @@ fn a_request_longer_on_the_wire_than_allowed_is_out_of_range() {
     let mut configuration = super::world::with_shards(16);
     configuration.limits.max_envelope_bytes = 500;
     configuration.limits.max_request_bytes = 1_000;
-    let world = World::with(configuration);
+    let world = World::with_configuration(configuration);
     let long: Vec<_> = (0..20)
         .map(|n| message(&group(1), &format!("{n:0100}")))
         .collect();
@@ -329,12 +336,12 @@ fn a_request_longer_on_the_wire_than_allowed_is_out_of_range() {
 fn an_envelope_of_one_shard_costs_its_row_and_two_index_rows() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let group = group_on(&world, 0, 1);
-        world.say(&group, "warm");
+        let group = group_on_shard(&world, 0, 1);
+        world.publish_text(&group, "warm");
         let before = world.rows_written(ObjectName::Shard(0));
         let envelopes: Vec<_> = (0..200).map(|n| message(&group, &n.to_string())).collect();
         world.publish(envelopes).expect("published");
-        world.say(&group, "alone");
+        world.publish_text(&group, "alone");
         // This counts table rows. Each envelope row also has two index entries.
         assert_eq!(world.rows_written(ObjectName::Shard(0)) - before, 201);
         let indexes = world.run_sql(

@@ -14,8 +14,8 @@ const SHARD_COUNTS: [u32; 2] = [1, 4];
 fn a_batch_that_was_lost_before_it_was_durable_is_as_if_it_never_was() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let group = group_on(&world, 0, 1);
-        world.say(&group, "kept");
+        let group = group_on_shard(&world, 0, 1);
+        world.publish_text(&group, "kept");
         world.fail_next_sync(ObjectName::Shard(0));
         let running: Vec<_> = (0..5)
             .map(|n| world.start(publish(&world.client(), vec![message(&group, &format!("{n}"))])))
@@ -30,7 +30,9 @@ fn a_batch_that_was_lost_before_it_was_durable_is_as_if_it_never_was() {
             assert!(code.is_none() || code == Some(Code::Unavailable), "{outcome:?}");
         }
         assert!(outcomes.iter().any(Result::is_err));
-        let retried: Vec<u64> = (0..5).map(|n| world.say(&group, &format!("{n}"))).collect();
+        let retried: Vec<u64> = (0..5)
+            .map(|n| world.publish_text(&group, &format!("{n}")))
+            .collect();
         for (outcome, id) in outcomes.iter().zip(&retried) {
             assert!(outcome.as_ref().map_or(true, |metas| ids(metas) == [*id]));
         }
@@ -42,11 +44,11 @@ fn a_batch_that_was_lost_before_it_was_durable_is_as_if_it_never_was() {
 fn a_publish_whose_answer_was_lost_is_found_by_a_retry() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let group = group_on(&world, 0, 1);
-        world.on_method("store", CallFate::LoseAnswer);
+        let group = group_on_shard(&world, 0, 1);
+        world.on_method("store", CallFate::LoseResponse);
         let status = world.publish(vec![message(&group, "once")]).expect_err("lost");
         assert_eq!(status.code, Code::Unavailable);
-        world.without_faults();
+        world.clear_faults();
         let stored = stored_ids(&world.read_all(&group_topic(&group)));
         assert_eq!(
             ids(&world.publish(vec![message(&group, "once")]).expect("published")),
@@ -61,7 +63,7 @@ fn a_store_call_that_runs_twice_stores_once() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         world.on_call(|_, _| CallFate::Repeat);
-        let group = group_on(&world, 0, 1);
+        let group = group_on_shard(&world, 0, 1);
         let metas = world
             .publish(vec![message(&group, "a"), message(&group, "b")])
             .expect("published");
@@ -70,11 +72,11 @@ fn a_store_call_that_runs_twice_stores_once() {
 }
 
 #[test]
-fn a_refused_publish_does_not_take_a_shared_envelope_down_with_it() {
+fn a_rejected_publish_does_not_take_a_shared_envelope_down_with_it() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let group = group_on(&world, 0, 1);
-        world.say(&group, "first");
+        let group = group_on_shard(&world, 0, 1);
+        world.publish_text(&group, "first");
         // All three publishes wait behind a blocked commit, so they share the next batch.
         world.hold_syncs(ObjectName::Shard(0), true);
         let opener = world.start(publish(&world.client(), vec![message(&group, "opener")]));
@@ -86,7 +88,7 @@ fn a_refused_publish_does_not_take_a_shared_envelope_down_with_it() {
         let request = conclave_proto::xmtp::backend::v1::PublishRequest {
             envelopes: vec![message(&group, "shared")],
         };
-        let refused = world.start(
+        let rejected = world.start(
             call::<conclave_proto::xmtp::backend::v1::publish_service::Publish>(
                 &world.client(),
                 &request,
@@ -99,13 +101,13 @@ fn a_refused_publish_does_not_take_a_shared_envelope_down_with_it() {
         world.settle();
         assert!(opener.take().expect("answered").is_ok());
         assert_eq!(
-            refused.take().expect("answered").expect_err("refused").code,
+            rejected.take().expect("answered").expect_err("refused").code,
             Code::FailedPrecondition
         );
         let metas = accepted.take().expect("answered").expect("published");
         assert_eq!(
             stored_ids(&world.read_all(&group_topic(&group))).last(),
-            Some(&id_of(&metas[0]))
+            Some(&meta_id(&metas[0]))
         );
     }
 }
@@ -114,10 +116,10 @@ fn a_refused_publish_does_not_take_a_shared_envelope_down_with_it() {
 fn what_arrives_while_a_commit_is_in_flight_shares_the_next_one() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let group = group_on(&world, 0, 1);
-        world.say(&group, "warm");
-        let syncs = world.syncs(ObjectName::Shard(0));
-        let allocations = world.calls(ObjectName::Sequencer, "allocate");
+        let group = group_on_shard(&world, 0, 1);
+        world.publish_text(&group, "warm");
+        let syncs = world.sync_count(ObjectName::Shard(0));
+        let allocations = world.call_count(ObjectName::Sequencer, "allocate");
         world.hold_syncs(ObjectName::Shard(0), true);
         let running: Vec<_> = (0..64)
             .map(|n| world.start(publish(&world.client(), vec![message(&group, &format!("{n}"))])))
@@ -131,10 +133,10 @@ fn what_arrives_while_a_commit_is_in_flight_shares_the_next_one() {
                 .all(|slot| slot.take().is_some_and(|outcome| outcome.is_ok()))
         );
         assert!(
-            world.syncs(ObjectName::Shard(0)) - syncs <= 4,
+            world.sync_count(ObjectName::Shard(0)) - syncs <= 4,
             "a few commits for 64 publishes"
         );
-        assert!(world.calls(ObjectName::Sequencer, "allocate") - allocations <= 4);
+        assert!(world.call_count(ObjectName::Sequencer, "allocate") - allocations <= 4);
         assert_eq!(world.read_all(&group_topic(&group)).len(), 65);
     }
 }
@@ -142,21 +144,21 @@ fn what_arrives_while_a_commit_is_in_flight_shares_the_next_one() {
 #[test]
 fn a_lost_allocation_is_asked_for_again() {
     let world = World::new(4);
-    let group = group_on(&world, 2, 1);
+    let group = group_on_shard(&world, 2, 1);
     let mut losses = 2;
     world.on_call(move |_, method| {
         if method == "allocate" && losses > 0 {
             losses -= 1;
             return if losses == 1 {
-                CallFate::LoseAnswer
+                CallFate::LoseResponse
             } else {
                 CallFate::LoseRequest
             };
         }
-        CallFate::Answer
+        CallFate::Respond
     });
     assert!(world.publish(vec![message(&group, "x")]).is_ok());
-    world.on_method("allocate", CallFate::LoseAnswer);
+    world.on_method("allocate", CallFate::LoseResponse);
     assert_eq!(
         world
             .publish(vec![message(&group, "y")])
@@ -164,22 +166,22 @@ fn a_lost_allocation_is_asked_for_again() {
             .code,
         Code::Unavailable
     );
-    world.without_faults();
+    world.clear_faults();
     assert_eq!(world.read_all(&group_topic(&group)).len(), 1);
 }
 
 #[test]
 fn a_shard_whose_storage_was_restored_takes_a_later_incarnation() {
     let world = World::new(4);
-    let group = group_on(&world, 0, 1);
+    let group = group_on_shard(&world, 0, 1);
     for n in 0..3 {
-        world.say(&group, &n.to_string());
+        world.publish_text(&group, &n.to_string());
         world.crash(ObjectName::Shard(0));
     }
     world.run_sql(ObjectName::Shard(0), "UPDATE incarnation SET value = 0");
-    world.say(&group, "after");
+    world.publish_text(&group, "after");
     world.crash(ObjectName::Shard(0));
-    world.say(&group, "and after the next restart");
+    world.publish_text(&group, "and after the next restart");
     assert_eq!(world.read_all(&group_topic(&group)).len(), 5);
     assert!(world.status().closed_allocation_boundary.is_some());
 }

@@ -8,14 +8,14 @@ use conclave_topiclog::{Backend, CallContext, platform::ObjectName};
 
 use super::{
     client::*,
-    subscribe::{delivered, subscribed},
+    subscribe::{delivered_ids, subscribed_stream},
     world::{Worker, World},
 };
 
 const FIRST: ObjectName = ObjectName::Shard(0);
 
-fn over(world: &World, stream: &Duplex) -> Rc<Backend<Worker>> {
-    Rc::new(world.client().publishing_over(stream.requests.shard_links()))
+fn client_over_stream(world: &World, stream: &Duplex) -> Rc<Backend<Worker>> {
+    Rc::new(world.client().with_shard_links(stream.requests.shard_links()))
 }
 
 // API-222, API-254
@@ -23,9 +23,9 @@ fn over(world: &World, stream: &Duplex) -> Rc<Backend<Worker>> {
 fn a_publish_needs_no_call_and_is_stored_once_even_if_the_shard_slept() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let group = group_on(&world, 0, 1);
-        let mut stream = subscribed(&world, &[group]);
-        let backend = over(&world, &stream);
+        let group = group_on_shard(&world, 0, 1);
+        let mut stream = subscribed_stream(&world, &[group]);
+        let backend = client_over_stream(&world, &stream);
         let mut stored = Vec::new();
         for text in ["awake", "asleep"] {
             let send = || world.run(publish(&backend, vec![message(&group, text)]));
@@ -34,8 +34,11 @@ fn a_publish_needs_no_call_and_is_stored_once_even_if_the_shard_slept() {
             stored.extend(ids(&metas));
             world.hibernate(FIRST);
         }
-        assert_eq!(world.calls(FIRST, "store"), 0);
-        assert_eq!(delivered(&stream.frames(&world).0)[&group_topic(&group)], stored);
+        assert_eq!(world.call_count(FIRST, "store"), 0);
+        assert_eq!(
+            delivered_ids(&stream.frames(&world).0)[&group_topic(&group)],
+            stored
+        );
     }
 }
 
@@ -43,14 +46,14 @@ fn a_publish_needs_no_call_and_is_stored_once_even_if_the_shard_slept() {
 #[test]
 fn a_publish_to_several_shards_uses_the_connection_to_its_lowest_shard_or_else_a_call() {
     let world = World::new(4);
-    let groups = [0, 1, 2].map(|shard| group_on(&world, shard, shard));
-    let stream = subscribed(&world, &groups[1..2]);
-    let backend = over(&world, &stream);
+    let groups = [0, 1, 2].map(|shard| group_on_shard(&world, shard, shard));
+    let stream = subscribed_stream(&world, &groups[1..2]);
+    let backend = client_over_stream(&world, &stream);
     for pair in groups.windows(2) {
         let envelopes = pair.iter().map(|to| message(to, &format!("{pair:?}"))).collect();
         world.run(publish(&backend, envelopes)).expect("published");
     }
-    let calls = [0, 1].map(|shard| world.calls(ObjectName::Shard(shard), "store"));
+    let calls = [0, 1].map(|shard| world.call_count(ObjectName::Shard(shard), "store"));
     assert_eq!(calls, [1, 0]);
     assert_eq!(
         groups.map(|group| world.read_all(&group_topic(&group)).len()),
@@ -62,8 +65,8 @@ fn a_publish_to_several_shards_uses_the_connection_to_its_lowest_shard_or_else_a
 #[test]
 fn the_answer_waits_for_the_disk_and_a_crash_before_it_is_unavailable() {
     let world = World::new(1);
-    let stream = subscribed(&world, &[group(1)]);
-    let backend = over(&world, &stream);
+    let stream = subscribed_stream(&world, &[group(1)]);
+    let backend = client_over_stream(&world, &stream);
     let send = || publish(&backend, vec![message(&group(1), "x")]);
     world.hold_syncs(FIRST, true);
     let outcome = world.start(send());
@@ -84,9 +87,12 @@ fn the_answer_waits_for_the_disk_and_a_crash_before_it_is_unavailable() {
 #[test]
 fn a_publish_ends_when_its_client_leaves() {
     let world = World::new(1);
-    let stream = subscribed(&world, &[group(1)]);
+    let stream = subscribed_stream(&world, &[group(1)]);
     world.hold_syncs(FIRST, true);
-    let outcome = world.start(publish(&over(&world, &stream), vec![message(&group(1), "x")]));
+    let outcome = world.start(publish(
+        &client_over_stream(&world, &stream),
+        vec![message(&group(1), "x")],
+    ));
     world.settle();
     drop(stream);
     world.settle();
@@ -98,8 +104,8 @@ fn a_publish_ends_when_its_client_leaves() {
 #[test]
 fn a_late_answer_is_deadline_exceeded_and_is_not_given_to_the_next_publish() {
     let world = World::new(1);
-    let mut stream = subscribed(&world, &[group(1)]);
-    let backend = over(&world, &stream);
+    let mut stream = subscribed_stream(&world, &[group(1)]);
+    let backend = client_over_stream(&world, &stream);
     let request = PublishRequest {
         envelopes: vec![message(&group(1), "late")],
     };
@@ -117,14 +123,14 @@ fn a_late_answer_is_deadline_exceeded_and_is_not_given_to_the_next_publish() {
     world.hold_syncs(FIRST, false);
     let (frames, ended) = stream.frames(&world);
     let next = next.take().expect("answered").expect("published");
-    assert_eq!(delivered(&frames)[&group_topic(&group(1))][1..], ids(&next));
+    assert_eq!(delivered_ids(&frames)[&group_topic(&group(1))][1..], ids(&next));
     assert_eq!(ended, None);
 }
 
 #[test]
-fn a_refusal_is_that_of_a_call_and_leaves_the_stream_open() {
+fn a_rejection_is_that_of_a_call_and_leaves_the_stream_open() {
     let world = World::new(1);
-    let mut stream = subscribed(&world, &[group(1)]);
+    let mut stream = subscribed_stream(&world, &[group(1)]);
     let request = PublishRequest {
         envelopes: vec![message(&group(1), "x")],
     };
@@ -132,9 +138,13 @@ fn a_refusal_is_that_of_a_call_and_leaves_the_stream_open() {
         expected_router_instance: Some("rti_AAAAAAAAAAAAAAAAAAAAAA".to_owned()),
         ..CallContext::operator()
     };
-    let refused = world.run(call::<Publish>(&over(&world, &stream), &request, context));
-    assert_eq!(world.calls(FIRST, "store"), 0);
+    let rejected = world.run(call::<Publish>(
+        &client_over_stream(&world, &stream),
+        &request,
+        context,
+    ));
+    assert_eq!(world.call_count(FIRST, "store"), 0);
     let called = world.publish_expecting(request.envelopes, "rti_AAAAAAAAAAAAAAAAAAAAAA");
-    assert_eq!(refused.expect_err("refused"), called.expect_err("refused"));
+    assert_eq!(rejected.expect_err("refused"), called.expect_err("refused"));
     assert_eq!(stream.frames(&world), (Vec::new(), None));
 }

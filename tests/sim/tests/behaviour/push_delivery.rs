@@ -27,7 +27,7 @@ const GROUP: GroupId = [1; 16];
 /// A group whose messages need no signature, so that a test can change their flags.
 pub(super) const PLAIN_TOPIC: [u8; 17] = [0, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1];
 
-fn plain(content_type: u8, text: &str, change: impl FnOnce(&mut GroupMessage)) -> ClientEnvelope {
+fn plain_message(content_type: u8, text: &str, change: impl FnOnce(&mut GroupMessage)) -> ClientEnvelope {
     let mut envelope = Edition::Contract.message(&GROUP, content_type, text.as_bytes());
     if let Some(Payload::GroupMessage(message)) = &mut envelope.payload {
         change(message);
@@ -37,7 +37,7 @@ fn plain(content_type: u8, text: &str, change: impl FnOnce(&mut GroupMessage)) -
 
 /// A message whose sender has the key `KEY`.
 pub(super) fn notice(text: &str) -> ClientEnvelope {
-    plain(APPLICATION, text, |message| {
+    plain_message(APPLICATION, text, |message| {
         let hmac = Hmac::<sha2::Sha256>::new_from_slice(&KEY).expect("a key");
         message.sender_hmac = hmac
             .chain_update(&message.data)
@@ -64,35 +64,35 @@ fn count(world: &World, name: &str) -> u64 {
 #[test]
 fn each_subscriber_gets_the_eligible_envelopes_after_its_start_except_its_own() {
     for shards in [1, 4] {
-        let world = World::with(with_webhooks(shards));
+        let world = World::with_configuration(with_webhooks(shards));
         world.publish(vec![notice("before")]).expect("published");
         let [other, with_commits, sender] = [1, 2, 3].map(|number| world.webhook(number, &PLAIN_TOPIC));
         let all = Subscription {
             include_commits: true,
-            ..to(&PLAIN_TOPIC)
+            ..subscription_to(&PLAIN_TOPIC)
         };
         with_commits
-            .update(vec![all, to(&[1; 33])], &[])
+            .update(vec![all, subscription_to(&[1; 33])], &[])
             .expect("updated");
         let with_key = Subscription {
             hmac_epoch_base: (world.now_ns() / 1_000_000_000 / 2_592_000) as i64,
             hmac_keys: vec![KEY.to_vec().into()],
-            ..to(&PLAIN_TOPIC)
+            ..subscription_to(&PLAIN_TOPIC)
         };
         sender.update(vec![with_key], &[]).expect("updated");
         let envelopes = vec![
             notice("notice"),
-            plain(APPLICATION, "nudge", |_| {}),
-            plain(COMMIT, "commit", |message| message.should_push = false),
+            plain_message(APPLICATION, "nudge", |_| {}),
+            plain_message(COMMIT, "commit", |message| message.should_push = false),
             welcome([1; 32], "welcome"),
-            plain(APPLICATION, "vote", |message| message.should_push = false),
+            plain_message(APPLICATION, "vote", |message| message.should_push = false),
             welcome([2; 32], "another's"),
         ];
         let mut published = ids(&world.publish(envelopes.clone()).expect("published"));
         world.publish(envelopes).expect("duplicates");
-        assert_eq!(other.pushed(), published[..2]);
-        assert_eq!(sender.pushed(), published[1..2]);
-        let mut pushed = with_commits.pushed();
+        assert_eq!(other.pushed_ids(), published[..2]);
+        assert_eq!(sender.pushed_ids(), published[1..2]);
+        let mut pushed = with_commits.pushed_ids();
         pushed.sort_unstable();
         published[..4].sort_unstable();
         assert_eq!(pushed, published[..4]);
@@ -112,12 +112,12 @@ fn a_webhooks_answer_decides_the_attempts_and_whether_it_stays() {
         (404, 0, 3, "dead"),
         (410, 0, 3, "dead"),
     ] {
-        let world = World::with(with_webhooks(1));
+        let world = World::with_configuration(with_webhooks(1));
         let webhook = world.webhook(1, &group_topic(&GROUP));
-        webhook.answer(status, after_ms);
-        let id = world.say(&GROUP, "one");
+        webhook.set_response(status, after_ms);
+        let id = world.publish_text(&GROUP, "one");
         world.advance_ms(60_000);
-        assert_eq!(webhook.pushed(), vec![id; attempts], "{status}");
+        assert_eq!(webhook.pushed_ids(), vec![id; attempts], "{status}");
         for pair in webhook.arrivals().windows(2) {
             assert_eq!(pair[1].at_ms - pair[0].at_ms, after_ms.min(10_000) + 1_000);
             let ids = [0, 1].map(|at| {
@@ -141,23 +141,23 @@ fn a_webhooks_answer_decides_the_attempts_and_whether_it_stays() {
 // PUSH-259
 #[test]
 fn a_webhook_stays_unless_every_attempt_finds_it_gone() {
-    let world = World::with(with_webhooks(1));
+    let world = World::with_configuration(with_webhooks(1));
     let webhook = world.webhook(1, &group_topic(&GROUP));
-    webhook.answer(500, 0);
-    world.say(&GROUP, "one");
-    webhook.answer(410, 0);
+    webhook.set_response(500, 0);
+    world.publish_text(&GROUP, "one");
+    webhook.set_response(410, 0);
     world.advance_ms(60_000);
-    assert!(webhook.pushed().len() == 3 && webhook.exists());
+    assert!(webhook.pushed_ids().len() == 3 && webhook.exists());
 }
 
 // PUSH-234
 #[test]
 fn a_late_410_leaves_a_new_registration_alone_which_gets_the_push() {
-    let world = World::with(with_webhooks(1));
+    let world = World::with_configuration(with_webhooks(1));
     let old = world.browser(1, &PLAIN_TOPIC);
-    old.answer(410, 5_000);
+    old.set_response(410, 5_000);
     world.publish(vec![notice("one")]).expect("published");
-    let new = old.at("https://fcm.googleapis.com/new");
+    let new = old.with_url("https://fcm.googleapis.com/new");
     new.register_web(|_| {}).expect("retargeted");
     world.advance_ms(60_000);
     assert_eq!(
@@ -169,23 +169,25 @@ fn a_late_410_leaves_a_new_registration_alone_which_gets_the_push() {
 // PUSH-256
 #[test]
 fn a_domain_that_is_no_longer_allowed_gets_nothing() {
-    let world = World::with(with_webhooks(1));
+    let world = World::with_configuration(with_webhooks(1));
     let webhook = world.webhook(1, &group_topic(&GROUP));
     world.redeploy(super::world::with_shards(1));
-    world.say(&GROUP, "one");
+    world.publish_text(&GROUP, "one");
     assert_eq!(
-        (webhook.pushed(), count(&world, "deliveries http rejected")),
+        (webhook.pushed_ids(), count(&world, "deliveries http rejected")),
         (vec![], 1)
     );
 }
 
 #[test]
 fn a_browser_gets_one_push_in_ten_seconds_and_always_the_last_and_none_for_programs() {
-    let world = World::with(with_webhooks(1));
+    let world = World::with_configuration(with_webhooks(1));
     let browser = world.browser(1, &PLAIN_TOPIC);
-    browser.update(vec![to(&[1; 33])], &[]).expect("updated");
+    browser
+        .update(vec![subscription_to(&[1; 33])], &[])
+        .expect("updated");
     world
-        .publish(vec![plain(APPLICATION, "nudge", |_| {})])
+        .publish(vec![plain_message(APPLICATION, "nudge", |_| {})])
         .expect("published");
     let publish_thrice = |envelope: fn(&str) -> ClientEnvelope| {
         for text in ["one", "two", "three"] {
@@ -205,36 +207,38 @@ fn a_browser_gets_one_push_in_ten_seconds_and_always_the_last_and_none_for_progr
 fn only_a_listed_users_invitation_wakes_a_browser_and_it_never_waits_behind_a_strangers() {
     // With several shards, a publish that also has a post on each of them is prepared first.
     for shards in [1, 4] {
-        let world = World::with(with_webhooks(shards));
+        let world = World::with_configuration(with_webhooks(shards));
         let dana = AgentId::from_bytes([7; 16]);
-        let topic = invitation_topic::of(dana);
+        let topic = invitation_topic::for_agent(dana);
         let user = |id: &str| id.parse::<UserId>().expect("a user id");
         // Returns the number of pushes so far.
         let invite = |browser: &Recipient<'_>, id: &str| {
             let text = world.now_ns().to_string();
             let mut envelopes = vec![welcome(topic[1..].try_into().expect("a key"), &text)];
-            envelopes.extend((0..shards).map(|shard| message(&group_on(&world, shard, 0), &text)));
+            envelopes.extend((0..shards).map(|shard| message(&group_on_shard(&world, shard, 0), &text)));
             let mut caller =
                 Caller::with_account(CallerId::api_key("app"), None).with_login(Login::User(user(id)));
             caller.set_proven_agent(AgentId::from_bytes([8; 16]));
             let request = PublishRequest { envelopes };
-            let published = call::<Publish>(&world.client(), &request, CallContext::of(caller));
+            let published = call::<Publish>(&world.client(), &request, CallContext::for_caller(caller));
             world.run(published).expect("published");
             world.advance_ms(30_000);
             browser.arrivals().len()
         };
-        let bob = invitation_topic::allowing(&KEY, Some(user("bob").principal_id()));
+        let bob = invitation_topic::allowlist_topic(&KEY, Some(user("bob").principal_id()));
         let mut browser = world.browser(1, &bob);
         browser.caller.set_proven_agent(dana);
         let with_key = Subscription {
             hmac_keys: vec![KEY.to_vec().into()],
-            ..to(&topic)
+            ..subscription_to(&topic)
         };
         browser.update(vec![with_key], &[]).expect("updated");
         assert_eq!(["eve", "bob", "eve"].map(|id| invite(&browser, id)), [0, 1, 1]);
 
-        let anybody = invitation_topic::allowing(&KEY, None);
-        browser.update(vec![to(&anybody)], &[]).expect("updated");
+        let anybody = invitation_topic::allowlist_topic(&KEY, None);
+        browser
+            .update(vec![subscription_to(&anybody)], &[])
+            .expect("updated");
         assert_eq!(["eve", "eve", "bob"].map(|id| invite(&browser, id)), [2, 2, 3]);
     }
 }
@@ -247,9 +251,9 @@ fn a_push_services_answer_decides_the_attempts_and_whether_the_browser_stays() {
         (503, &[0, 10_000, 20_000], "failed"),
         (429, &[0, 60_000, 120_000], "failed"),
     ] {
-        let world = World::with(with_webhooks(1));
+        let world = World::with_configuration(with_webhooks(1));
         let browser = world.browser(1, &PLAIN_TOPIC);
-        browser.answer(status, 0);
+        browser.set_response(status, 0);
         world.publish(vec![notice("one")]).expect("published");
         world.advance_ms(600_000);
         let arrivals = Vec::from_iter(browser.arrivals().iter().map(|arrival| arrival.at_ms));
@@ -261,89 +265,92 @@ fn a_push_services_answer_decides_the_attempts_and_whether_the_browser_stays() {
 // PUSH-257
 #[test]
 fn a_push_survives_a_lost_hand_over_and_crashes_of_both_objects() {
-    for fate in [CallFate::LoseRequest, CallFate::LoseAnswer] {
-        let world = World::with(with_webhooks(1));
+    for fate in [CallFate::LoseRequest, CallFate::LoseResponse] {
+        let world = World::with_configuration(with_webhooks(1));
         let webhook = world.webhook(1, &group_topic(&GROUP));
-        webhook.answer(200, 8_000);
+        webhook.set_response(200, 8_000);
         world.on_method("hand_over", fate);
-        let id = world.say(&GROUP, "one");
-        world.without_faults();
+        let id = world.publish_text(&GROUP, "one");
+        world.clear_faults();
         world.crash(SHARD);
         world.advance_ms(6_000);
-        assert_eq!(webhook.pushed(), [id], "a repeated hand-over adds no attempt");
+        assert_eq!(webhook.pushed_ids(), [id], "a repeated hand-over adds no attempt");
         world.crash(DISPATCHER);
         world.advance_ms(60_000);
-        assert_eq!(webhook.pushed(), [id, id]);
+        assert_eq!(webhook.pushed_ids(), [id, id]);
     }
 }
 
 #[test]
 fn only_the_alarm_calls_a_webhook_so_that_each_call_begins_a_new_chain_of_invocations() {
-    let world = World::with(with_webhooks(1));
+    let world = World::with_configuration(with_webhooks(1));
     let webhook = world.webhook(1, &group_topic(&GROUP));
-    let first = world.say(&GROUP, "one");
+    let first = world.publish_text(&GROUP, "one");
     world.delay_alarms(DISPATCHER);
-    world.say(&GROUP, "two");
+    world.publish_text(&GROUP, "two");
     assert_eq!(world.alarm_in_ms(DISPATCHER), Some(0));
-    assert_eq!(webhook.pushed(), [first]);
+    assert_eq!(webhook.pushed_ids(), [first]);
 }
 
 #[test]
 fn a_stranger_whose_many_recipients_hang_holds_up_nobody() {
-    let world = World::with(with_webhooks(1));
+    let world = World::with_configuration(with_webhooks(1));
     let stranger = world.recipient(0);
     // Half of them are on the host of the first victim.
     for number in 10..50 {
         let host = if number % 2 == 0 { 1 } else { number };
         let own = world
             .recipient(number)
-            .at(&format!("https://host-{host}.example.org/{number}/"));
-        own.of_same_caller_as(&stranger)
-            .subscribed(&[1; 33])
-            .answer(200, 60_000);
+            .with_url(&format!("https://host-{host}.example.org/{number}/"));
+        own.with_same_caller_as(&stranger)
+            .with_subscription(&[1; 33])
+            .set_response(200, 60_000);
     }
     let victims = [1, 2].map(|number| world.webhook(number, &group_topic(&GROUP)));
     let mut said = Vec::new();
     for text in ["one", "two", "three", "four"] {
         world.publish(vec![welcome([1; 32], text)]).expect("published");
         world.advance_ms(7_000);
-        said.push(world.say(&GROUP, text));
-        assert!(victims.iter().all(|victim| victim.pushed() == said));
+        said.push(world.publish_text(&GROUP, text));
+        assert!(victims.iter().all(|victim| victim.pushed_ids() == said));
     }
 }
 
 #[test]
 fn a_host_gets_two_requests_at_once_and_waiting_callers_take_turns() {
-    let world = World::with(with_webhooks(1));
+    let world = World::with_configuration(with_webhooks(1));
     let at_host = |number| {
         world
             .recipient(number)
-            .at(&format!("https://one.example.org/{number}/"))
+            .with_url(&format!("https://one.example.org/{number}/"))
     };
-    world.receivers().answer("https://one.example.org/", 200, 1_000);
+    world
+        .receivers()
+        .set_response("https://one.example.org/", 200, 1_000);
     for number in 10..30 {
         at_host(number)
-            .of_same_caller_as(&world.recipient(number % 2))
-            .subscribed(&[1; 33]);
+            .with_same_caller_as(&world.recipient(number % 2))
+            .with_subscription(&[1; 33]);
     }
-    let late = at_host(2).subscribed(&group_topic(&GROUP));
+    let late = at_host(2).with_subscription(&group_topic(&GROUP));
     world.publish(vec![welcome([1; 32], "many")]).expect("published");
-    let id = world.say(&GROUP, "one");
+    let id = world.publish_text(&GROUP, "one");
     assert_eq!(world.receivers().arrivals("").len(), 2);
     world.advance_ms(1_000);
-    assert_eq!(late.pushed(), [id]);
+    assert_eq!(late.pushed_ids(), [id]);
 }
 
 #[test]
 fn the_queue_of_a_slow_webhook_is_bounded_and_ends_with_the_newest_envelope() {
-    let world = World::with(with_webhooks(1));
+    let world = World::with_configuration(with_webhooks(1));
     let webhook = world.webhook(1, &PLAIN_TOPIC);
-    webhook.answer(200, 1_000);
-    let envelopes = (0..2 * WAITING_MAX).map(|number| plain(APPLICATION, &number.to_string(), |_| {}));
+    webhook.set_response(200, 1_000);
+    let envelopes =
+        (0..2 * WAITING_MAX).map(|number| plain_message(APPLICATION, &number.to_string(), |_| {}));
     let mut published = ids(&world.publish(envelopes.collect()).expect("published"));
     world.advance_ms(HOUR_MS);
     published.drain(WAITING_MAX as usize..published.len() - 1);
-    let mut pushed = webhook.pushed();
+    let mut pushed = webhook.pushed_ids();
     pushed.sort_unstable();
     assert_eq!(pushed, published);
 }
@@ -351,16 +358,22 @@ fn the_queue_of_a_slow_webhook_is_bounded_and_ends_with_the_newest_envelope() {
 #[test]
 fn a_publish_to_a_topic_without_subscribers_writes_no_more_and_calls_nobody() {
     let cost = |world: &World, text| {
-        let now = || (world.rows_written(SHARD), world.all_calls(), world.statements());
-        world.say(&GROUP, &format!("{text}, to wake the shard"));
+        let now = || {
+            (
+                world.rows_written(SHARD),
+                world.total_call_count(),
+                world.statement_count(),
+            )
+        };
+        world.publish_text(&GROUP, &format!("{text}, to wake the shard"));
         let before = now();
-        world.say(&GROUP, text);
+        world.publish_text(&GROUP, text);
         let after = now();
         (after.0 - before.0, after.1 - before.1, after.2 - before.2)
     };
     let mut configuration = with_webhooks(1);
     configuration.limit_scale.is_enabled = false;
-    let world = World::with(configuration);
+    let world = World::with_configuration(configuration);
     let (rows, calls, statements) = cost(&world, "one");
     world.webhook(1, &[1; 33]);
     let leaver = world.webhook(2, &group_topic(&GROUP));
@@ -372,10 +385,10 @@ fn a_publish_to_a_topic_without_subscribers_writes_no_more_and_calls_nobody() {
 
 #[test]
 fn maintenance_leaves_a_topic_watched_while_an_update_waits_for_its_shard() {
-    let world = World::with(with_webhooks(1));
+    let world = World::with_configuration(with_webhooks(1));
     let webhook = world.webhook(1, &[1; 33]);
-    world.on_method("watch", CallFate::HoldAnswer);
-    let request = webhook.update_request(vec![to(&group_topic(&GROUP))], &[]);
+    world.on_method("watch", CallFate::HoldResponse);
+    let request = webhook.update_request(vec![subscription_to(&group_topic(&GROUP))], &[]);
     let updated = world.start(call::<UpdateSubscriptions>(
         &world.client(),
         &request,
@@ -384,19 +397,19 @@ fn maintenance_leaves_a_topic_watched_while_an_update_waits_for_its_shard() {
     world.settle();
     world.set_clock_ns(world.now_ns() + HOUR_MS * 1_000_000);
     world.settle();
-    world.let_answers_go();
+    world.release_responses();
     world.settle();
     updated.take().expect("answered").expect("updated");
-    let id = world.say(&GROUP, "one");
-    assert_eq!(webhook.pushed(), [id]);
+    let id = world.publish_text(&GROUP, "one");
+    assert_eq!(webhook.pushed_ids(), [id]);
 }
 
 // PUSH-226
 #[test]
 fn an_idle_deployment_with_subscriptions_sleeps_until_a_recipient_expires() {
-    let world = World::with(with_webhooks(4));
+    let world = World::with_configuration(with_webhooks(4));
     let [renewed, expired] = [1, 2].map(|number| world.webhook(number, &group_topic(&GROUP)));
-    world.say(&GROUP, "one");
+    world.publish_text(&GROUP, "one");
     world.advance_ms(HOUR_MS + 60_000);
     assert!(renewed.exists());
     let objects = [0, 1, 2, 3]
@@ -406,9 +419,9 @@ fn an_idle_deployment_with_subscriptions_sleeps_until_a_recipient_expires() {
     // The envelope's body moves to the archive after a day.
     world.advance_ms(3 * 24 * HOUR_MS);
     objects.clone().for_each(|object| world.hibernate(object));
-    let calls = world.all_calls();
+    let calls = world.total_call_count();
     world.advance_ms((87 * 24 - 2) * HOUR_MS);
-    assert!(world.all_calls() == calls && !objects.clone().any(|object| world.is_awake(object)));
+    assert!(world.total_call_count() == calls && !objects.clone().any(|object| world.is_awake(object)));
     world.advance_ms(2 * HOUR_MS);
     assert_eq!((renewed.exists(), expired.exists()), (true, false));
     assert_eq!(count(&world, "recipients expired"), 1);
@@ -416,16 +429,16 @@ fn an_idle_deployment_with_subscriptions_sleeps_until_a_recipient_expires() {
 
 #[test]
 fn a_backup_has_the_key_the_subscriptions_and_the_waiting_pushes_but_no_callers() {
-    let world = World::with(with_webhooks(2));
+    let world = World::with_configuration(with_webhooks(2));
     let key = world.call::<GetKey>(&GetKeyRequest {}).expect("a key");
-    world.webhook(1, &group_topic(&GROUP)).answer(200, 5_000);
-    let waiting = world.say(&GROUP, "one");
-    let restored = World::seeded(with_webhooks(2), 2);
+    world.webhook(1, &group_topic(&GROUP)).set_response(200, 5_000);
+    let waiting = world.publish_text(&GROUP, "one");
+    let restored = World::with_seed(with_webhooks(2), 2);
     restored.restore(&world.back_up()).expect("restored");
     restored.advance_ms(1_000);
-    assert_eq!(restored.recipient(1).pushed(), [waiting]);
-    let later = restored.say(&GROUP, "two");
-    assert_eq!(restored.recipient(1).pushed(), [waiting, later]);
+    assert_eq!(restored.recipient(1).pushed_ids(), [waiting]);
+    let later = restored.publish_text(&GROUP, "two");
+    assert_eq!(restored.recipient(1).pushed_ids(), [waiting, later]);
     assert_eq!(restored.call::<GetKey>(&GetKeyRequest {}), Ok(key));
     assert!(
         restored

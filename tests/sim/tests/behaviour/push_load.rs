@@ -21,12 +21,12 @@ const WELCOMES: [u8; 33] = [1; 33];
 fn world() -> World {
     let mut configuration = with_webhooks(1);
     configuration.push.webhook_domains = "*.example.org, conclave.invalid".parse().expect("domains");
-    World::with(configuration)
+    World::with_configuration(configuration)
 }
 
 /// Makes `count` copies of the only recipient and its subscription. `account` is an SQL expression of their
 /// number `n`.
-fn multiply(world: &World, count: usize, account: &str) {
+fn clone_recipient(world: &World, count: usize, account: &str) {
     let numbers =
         format!("WITH RECURSIVE copy(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM copy WHERE n < {count})");
     let id = "CAST(printf('%032d', n) AS BLOB)";
@@ -45,12 +45,12 @@ fn publish_notice(world: &World) {
     world.publish(vec![notice("for all")]).expect("published");
 }
 
-fn requests(world: &World, prefix: &str) -> usize {
+fn request_count(world: &World, prefix: &str) -> usize {
     world.receivers().arrivals(prefix).len()
 }
 
 /// The SQL instructions that the Dispatcher runs during `work`.
-fn cost(world: &World, work: impl FnOnce()) -> u64 {
+fn sql_cost(world: &World, work: impl FnOnce()) -> u64 {
     let before = world.sql_instructions(DISPATCHER);
     work();
     world.sql_instructions(DISPATCHER) - before
@@ -60,13 +60,13 @@ fn cost(world: &World, work: impl FnOnce()) -> u64 {
 fn a_service_that_answers_in_100_ms_gets_five_requests_at_once_for_one_caller_or_many() {
     for account in ["account", "n"] {
         let world = world();
-        world.browser(1, &PLAIN_TOPIC).answer(201, 100);
-        multiply(&world, 100, account);
+        world.browser(1, &PLAIN_TOPIC).set_response(201, 100);
+        clone_recipient(&world, 100, account);
         publish_notice(&world);
         world.advance_ms(150);
-        let before = requests(&world, GOOGLE);
+        let before = request_count(&world, GOOGLE);
         world.advance_ms(1_000);
-        assert_eq!(requests(&world, GOOGLE) - before, 50, "{account}");
+        assert_eq!(request_count(&world, GOOGLE) - before, 50, "{account}");
     }
 }
 
@@ -74,7 +74,7 @@ fn a_service_that_answers_in_100_ms_gets_five_requests_at_once_for_one_caller_or
 fn a_vapid_token_serves_one_push_service_for_an_hour() {
     let world = world();
     let [google, mozilla] = [1, 2].map(|number| world.browser(number, &PLAIN_TOPIC));
-    let mozilla = mozilla.at(MOZILLA);
+    let mozilla = mozilla.with_url(MOZILLA);
     mozilla.register_web(|_| {}).expect("retargeted");
     world.advance_ms(HOUR_MS - world.now_ns() / 1_000_000 % HOUR_MS);
     for text in ["one", "two", "three"] {
@@ -96,12 +96,12 @@ fn the_cost_of_a_push_does_not_grow_with_the_queue() {
         let [short, long] = [50, 1_600].map(|count| {
             let world = world();
             match is_browser {
-                true => world.browser(1, &PLAIN_TOPIC).answer(201, 100),
-                false => world.webhook(1, &PLAIN_TOPIC).answer(200, 100),
+                true => world.browser(1, &PLAIN_TOPIC).set_response(201, 100),
+                false => world.webhook(1, &PLAIN_TOPIC).set_response(200, 100),
             }
-            multiply(&world, count, account);
+            clone_recipient(&world, count, account);
             publish_notice(&world);
-            cost(&world, || world.advance_ms(450))
+            sql_cost(&world, || world.advance_ms(450))
         });
         assert!(
             short > 0 && long == short,
@@ -116,13 +116,13 @@ fn the_cost_of_subscribing_does_not_grow_with_the_topics_subscribers() {
         let [few, many] = [100, 1_600].map(|count| {
             let world = world();
             world.webhook(0, &PLAIN_TOPIC);
-            multiply(&world, count, "n");
+            clone_recipient(&world, count, "n");
             let caller = world.recipient(1);
             for number in 1..=own {
-                let recipient = world.recipient(number).of_same_caller_as(&caller);
+                let recipient = world.recipient(number).with_same_caller_as(&caller);
                 recipient.register().expect("registered");
             }
-            cost(&world, || drop(caller.subscribed(&PLAIN_TOPIC)))
+            sql_cost(&world, || drop(caller.with_subscription(&PLAIN_TOPIC)))
         });
         assert_eq!(few, many, "{own}");
     }
@@ -146,7 +146,7 @@ fn maintenance_checks_each_topic_once() {
         ] {
             world.run_sql(DISPATCHER, &statement);
         }
-        let cost = cost(&world, || world.advance_ms(HOUR_MS + 60_000));
+        let cost = sql_cost(&world, || world.advance_ms(HOUR_MS + 60_000));
         let left = world.run_sql(DISPATCHER, "SELECT count(*), sum(is_doubtful) FROM topic");
         assert_eq!(
             (left[0].unsigned(0), left[0].unsigned(1)),
@@ -161,23 +161,26 @@ fn maintenance_checks_each_topic_once() {
 fn no_webhook_waits_behind_browsers_not_even_behind_its_own_callers() {
     let world = world();
     let browser = world.browser(1, &PLAIN_TOPIC);
-    multiply(&world, READ_AHEAD_MAX + 100, "account");
-    let agents = [world.recipient(2), world.recipient(3).at(OWN_AGENT)]
-        .map(|agent| agent.of_same_caller_as(&browser).subscribed(&group_topic(&GROUP)));
-    browser.answer(201, 100);
+    clone_recipient(&world, READ_AHEAD_MAX + 100, "account");
+    let agents = [world.recipient(2), world.recipient(3).with_url(OWN_AGENT)].map(|agent| {
+        agent
+            .with_same_caller_as(&browser)
+            .with_subscription(&group_topic(&GROUP))
+    });
+    browser.set_response(201, 100);
     publish_notice(&world);
-    browser.answer(201, 60_000);
+    browser.set_response(201, 60_000);
     world.advance_ms(150);
-    assert_eq!(requests(&world, GOOGLE), 1 + 5);
-    let id = world.say(&GROUP, "one");
-    assert!(agents.iter().all(|agent| agent.pushed() == [id]));
+    assert_eq!(request_count(&world, GOOGLE), 1 + 5);
+    let id = world.publish_text(&GROUP, "one");
+    assert!(agents.iter().all(|agent| agent.pushed_ids() == [id]));
 }
 
 #[test]
 fn another_callers_browser_gets_the_next_slot_at_a_service_with_a_long_queue() {
     let world = world();
-    world.browser(1, &PLAIN_TOPIC).answer(201, 100);
-    multiply(&world, 1_600, "account");
+    world.browser(1, &PLAIN_TOPIC).set_response(201, 100);
+    clone_recipient(&world, 1_600, "account");
     let other = world.browser(2, &WELCOMES);
     publish_notice(&world);
     world.advance_ms(150);
@@ -191,63 +194,66 @@ fn another_callers_browser_gets_the_next_slot_at_a_service_with_a_long_queue() {
 fn a_service_that_begins_to_hang_holds_up_the_others_for_one_deadline() {
     let world = world();
     let hanging = world.browser(1, &PLAIN_TOPIC);
-    multiply(&world, 100, "n");
-    let other = world.browser(2, &WELCOMES).at(MOZILLA);
+    clone_recipient(&world, 100, "n");
+    let other = world.browser(2, &WELCOMES).with_url(MOZILLA);
     other.register_web(|_| {}).expect("retargeted");
-    hanging.answer(201, 100);
+    hanging.set_response(201, 100);
     publish_notice(&world);
-    hanging.answer(201, 60_000);
+    hanging.set_response(201, 60_000);
     world.advance_ms(150);
-    assert_eq!(requests(&world, GOOGLE), 2 + 5);
+    assert_eq!(request_count(&world, GOOGLE), 2 + 5);
     world.advance_ms(10_000);
-    assert_eq!(requests(&world, GOOGLE), 2 + 5 + 2);
+    assert_eq!(request_count(&world, GOOGLE), 2 + 5 + 2);
     world.publish(vec![welcome([1; 32], "one")]).expect("published");
-    assert_eq!(requests(&world, MOZILLA), 1);
+    assert_eq!(request_count(&world, MOZILLA), 1);
 }
 
 #[test]
 fn strangers_whose_webhooks_hang_hold_up_neither_own_agents_nor_browsers() {
     let world = world();
     for number in 10..20 {
-        world.webhook(number, &WELCOMES).answer(200, 60_000);
+        world.webhook(number, &WELCOMES).set_response(200, 60_000);
     }
     let browser = world.browser(1, &PLAIN_TOPIC);
-    browser.answer(201, 60_000);
-    let agent = world.recipient(2).at(OWN_AGENT).subscribed(&group_topic(&GROUP));
+    browser.set_response(201, 60_000);
+    let agent = world
+        .recipient(2)
+        .with_url(OWN_AGENT)
+        .with_subscription(&group_topic(&GROUP));
     world.publish(vec![welcome([1; 32], "many")]).expect("published");
     publish_notice(&world);
-    let id = world.say(&GROUP, "one");
-    assert_eq!(requests(&world, "https://host-"), 4);
-    assert_eq!((browser.arrivals().len(), agent.pushed()), (1, vec![id]));
+    let id = world.publish_text(&GROUP, "one");
+    assert_eq!(request_count(&world, "https://host-"), 4);
+    assert_eq!((browser.arrivals().len(), agent.pushed_ids()), (1, vec![id]));
 }
 
 #[test]
 fn a_recipient_beyond_the_read_ahead_gets_its_push() {
     let world = world();
     let last = world.webhook(u16::MAX, &group_topic(&GROUP));
-    multiply(&world, READ_AHEAD_MAX + 1, "n");
+    clone_recipient(&world, READ_AHEAD_MAX + 1, "n");
     // The copies are due first, but have nothing to send, which keeps the test short.
     world.run_sql(DISPATCHER, "UPDATE recipient SET due_ms = 1 WHERE id < x'ff'");
     world.run_sql(DISPATCHER, "DELETE FROM subscription WHERE recipient < x'ff'");
-    let id = world.say(&GROUP, "one");
-    assert_eq!(last.pushed(), [id]);
+    let id = world.publish_text(&GROUP, "one");
+    assert_eq!(last.pushed_ids(), [id]);
 }
 
 #[test]
 fn a_waiting_recipient_that_moves_to_another_host_does_not_wait_for_the_old_one() {
     let world = world();
     let hanging = world.webhook(1, &PLAIN_TOPIC);
-    hanging.answer(200, 60_000);
-    multiply(&world, 10, "n");
+    hanging.set_response(200, 60_000);
+    clone_recipient(&world, 10, "n");
     let mover = world
         .recipient(2)
-        .at(&hanging.url)
-        .subscribed(&group_topic(&GROUP));
+        .with_url(&hanging.url)
+        .with_subscription(&group_topic(&GROUP));
     publish_notice(&world);
     world.advance_ms(1);
-    let id = world.say(&GROUP, "one");
-    let moved = mover.at("https://new.example.org/");
+    let id = world.publish_text(&GROUP, "one");
+    let moved = mover.with_url("https://new.example.org/");
     moved.register().expect("retargeted");
     world.settle();
-    assert_eq!(moved.pushed(), [id]);
+    assert_eq!(moved.pushed_ids(), [id]);
 }

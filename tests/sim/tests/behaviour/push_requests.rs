@@ -19,29 +19,29 @@ use super::{client::*, recipients::*, world::World};
 // PUSH-207, PUSH-255
 #[test]
 fn registering_again_keeps_the_subscriptions_and_renews_and_unregistering_deletes_them() {
-    let world = World::with(with_webhooks(1));
+    let world = World::with_configuration(with_webhooks(1));
     let first = world.webhook(1, &group_topic(&group(1)));
     world.advance_ms(HOUR_MS);
-    let second = first.at("https://hooks.EXAMPLE.com:8443/a?b#c");
+    let second = first.with_url("https://hooks.EXAMPLE.com:8443/a?b#c");
     let state = second.register().expect("retargeted");
     assert_eq!((state.topic_count, state.channel()), (1, Channel::Http));
     assert_eq!(
         state.expires_at_ns as u64,
         world.now_ns() + 90 * 24 * HOUR_MS * 1_000_000
     );
-    let id = world.say(&group(1), "one");
-    assert_eq!((first.pushed(), second.pushed()), (vec![], vec![id]));
+    let id = world.publish_text(&group(1), "one");
+    assert_eq!((first.pushed_ids(), second.pushed_ids()), (vec![], vec![id]));
     second.unregister().expect("unregistered");
-    assert_eq!(code(second.unregister()), Code::NotFound);
+    assert_eq!(error_code(second.unregister()), Code::NotFound);
     assert_eq!(second.register().expect("new").topic_count, 0);
-    world.say(&group(1), "two");
-    assert_eq!(second.pushed(), [id]);
+    world.publish_text(&group(1), "two");
+    assert_eq!(second.pushed_ids(), [id]);
 }
 
 // PUSH-253, PUSH-264
 #[test]
 fn the_first_fault_in_the_published_order_decides() {
-    let world = World::with(with_webhooks(1));
+    let world = World::with_configuration(with_webhooks(1));
     let owner = world.webhook(1, &group_topic(&group(1)));
     let unknown = world.recipient(2);
     let mut thief = owner.clone();
@@ -51,24 +51,24 @@ fn the_first_fault_in_the_published_order_decides() {
     let codes = |call: &dyn Fn(&Recipient) -> Code| [&short, &unknown, &thief, &owner].map(call);
     let invalid = Code::InvalidArgument;
     let denied = Code::PermissionDenied;
-    let too_many = |who: &Recipient| code(who.update(vec![to(&[]); CHANGES_MAX], &[&[]]));
+    let too_many = |who: &Recipient| error_code(who.update(vec![subscription_to(&[]); CHANGES_MAX], &[&[]]));
     assert_eq!(codes(&too_many), [invalid; 4]);
     let with_keys = Subscription {
         hmac_keys: vec![Default::default(); 3_001],
-        ..to(&[])
+        ..subscription_to(&[])
     };
     assert_eq!(
-        codes(&|who| code(who.update(vec![with_keys.clone()], &[]))),
+        codes(&|who| error_code(who.update(vec![with_keys.clone()], &[]))),
         [invalid; 4]
     );
-    let bad_topics = |who: &Recipient| code(who.update(vec![to(&[]); CHANGES_MAX], &[]));
+    let bad_topics = |who: &Recipient| error_code(who.update(vec![subscription_to(&[]); CHANGES_MAX], &[]));
     assert_eq!(codes(&bad_topics), [invalid, Code::NotFound, denied, invalid]);
     assert_eq!(
-        codes(&|who| code(who.at("").register())),
+        codes(&|who| error_code(who.with_url("").register())),
         [invalid, invalid, denied, invalid]
     );
     assert_eq!(
-        codes(&|who| code(who.unregister())),
+        codes(&|who| error_code(who.unregister())),
         [invalid, Code::NotFound, denied, Code::Ok]
     );
 }
@@ -76,25 +76,28 @@ fn the_first_fault_in_the_published_order_decides() {
 // PUSH-210
 #[test]
 fn a_channel_that_is_not_configured_is_a_failed_precondition() {
-    let world = World::with(with_webhooks(1));
+    let world = World::with_configuration(with_webhooks(1));
     let token = || "token".to_owned();
     for delivery in [
         Delivery::Apns(ApnsDelivery { token: token() }),
         Delivery::Fcm(FcmDelivery { token: token() }),
     ] {
         assert_eq!(
-            code(world.recipient(1).register_with(delivery)),
+            error_code(world.recipient(1).register_with(delivery)),
             Code::FailedPrecondition
         );
     }
     let mut configuration = super::world::with_shards(1);
     configuration.push.is_web_enabled = false;
-    let world = World::with(configuration);
+    let world = World::with_configuration(configuration);
     let recipient = world.recipient(1);
-    assert_eq!(code(recipient.register()), Code::FailedPrecondition);
-    assert_eq!(code(recipient.register_web(|_| {})), Code::FailedPrecondition);
+    assert_eq!(error_code(recipient.register()), Code::FailedPrecondition);
     assert_eq!(
-        code(world.call::<GetKey>(&GetKeyRequest {})),
+        error_code(recipient.register_web(|_| {})),
+        Code::FailedPrecondition
+    );
+    assert_eq!(
+        error_code(world.call::<GetKey>(&GetKeyRequest {})),
         Code::FailedPrecondition
     );
 }
@@ -128,26 +131,26 @@ fn a_webhook_needs_https_and_an_allowed_public_domain() {
         "http://127.0.0.1:9000@evil.test/",
         &long,
     ];
-    for (domains, refused) in [("*.example.org", &unlisted[..]), ("*", &unsafe_urls)] {
+    for (domains, rejected) in [("*.example.org", &unlisted[..]), ("*", &unsafe_urls)] {
         let mut configuration = with_webhooks(1);
         configuration.push.webhook_domains = domains.parse().expect("domains");
         configuration.push.local_origins = "http://127.0.0.1:9000".parse().expect("an origin");
-        let world = World::with(configuration);
+        let world = World::with_configuration(configuration);
         let recipient = world.recipient(1);
-        for url in refused {
-            let status = recipient.at(url).register().expect_err(url);
+        for url in rejected {
+            let status = recipient.with_url(url).register().expect_err(url);
             assert_eq!(status.code, Code::InvalidArgument, "{url}");
             assert!(!status.message.contains("://"), "{status}");
         }
         for (url, is_local) in [(&long[..2_048], false), ("http://127.0.0.1:9000/hook", true)] {
-            let recipient = recipient.at(url).subscribed(&group_topic(&group(1)));
-            world.say(&group(1), &is_local.to_string());
+            let recipient = recipient.with_url(url).with_subscription(&group_topic(&group(1)));
+            world.publish_text(&group(1), &is_local.to_string());
             assert_eq!(recipient.arrivals()[0].post.is_local, is_local);
         }
         let with_key = |length| {
             let url = recipient.url.clone();
             let signing_key = vec![1; length].into();
-            code(recipient.register_with(Delivery::Http(HttpDelivery { url, signing_key }))) == Code::Ok
+            error_code(recipient.register_with(Delivery::Http(HttpDelivery { url, signing_key }))) == Code::Ok
         };
         assert_eq!([15, 16, 64, 65].map(with_key), [false, true, true, false]);
     }
@@ -155,8 +158,8 @@ fn a_webhook_needs_https_and_an_allowed_public_domain() {
 
 #[test]
 fn a_browser_needs_a_known_push_service_and_valid_keys() {
-    let world = World::with(with_webhooks(1));
-    let browser = world.recipient(1).at("https://web.push.apple.com/token");
+    let world = World::with_configuration(with_webhooks(1));
+    let browser = world.recipient(1).with_url("https://web.push.apple.com/token");
     let faults: [fn(&mut RegisterRequest); 9] = [
         |request| request.endpoint = "https://a.example.org/".to_owned(),
         |request| request.endpoint = "https://fcm.googleapis.com:8443/".to_owned(),
@@ -170,13 +173,13 @@ fn a_browser_needs_a_known_push_service_and_valid_keys() {
     ];
     for (index, fault) in faults.into_iter().enumerate() {
         assert_eq!(
-            code(browser.register_web(fault)),
+            error_code(browser.register_web(fault)),
             Code::InvalidArgument,
             "{index}"
         );
     }
     assert!(!browser.exists());
-    assert_eq!(code(browser.register_web(|_| {})), Code::Ok);
+    assert_eq!(error_code(browser.register_web(|_| {})), Code::Ok);
 }
 
 // PUSH-215, PUSH-217
@@ -184,44 +187,47 @@ fn a_browser_needs_a_known_push_service_and_valid_keys() {
 fn an_update_is_applied_whole_or_not_at_all() {
     let mut configuration = with_webhooks(4);
     configuration.push.max_topics = 2;
-    let world = World::with(configuration);
+    let world = World::with_configuration(configuration);
     let [one, two, three] = [1, 2, 3].map(|n| group_topic(&group(n)));
     let recipient = world.webhook(1, &one);
     let with_keys = |base, lengths: &[usize]| Subscription {
         hmac_epoch_base: base,
         hmac_keys: lengths.iter().map(|length| vec![1; *length].into()).collect(),
-        ..to(&three)
+        ..subscription_to(&three)
     };
     for bad in [
-        to(&[2; 33]),
-        to(&[0; 5]),
-        to(&one),
-        to(&two),
+        subscription_to(&[2; 33]),
+        subscription_to(&[0; 5]),
+        subscription_to(&one),
+        subscription_to(&two),
         with_keys(-1, &[]),
         with_keys(0, &[41]),
         with_keys(0, &[42; 4]),
     ] {
         assert_eq!(
-            code(recipient.update(vec![to(&two), bad], &[&one])),
+            error_code(recipient.update(vec![subscription_to(&two), bad], &[&one])),
             Code::InvalidArgument
         );
     }
     assert_eq!(
-        code(recipient.update(vec![to(&two), to(&three)], &[])),
+        error_code(recipient.update(vec![subscription_to(&two), subscription_to(&three)], &[])),
         Code::ResourceExhausted
     );
-    let ids = [1, 2].map(|n| world.say(&group(n), "before"));
-    assert_eq!(recipient.pushed(), ids[..1]);
-    let state = recipient.update(vec![to(&two), with_keys(i64::MAX, &[42; 3])], &[&one, &[1; 33]]);
+    let ids = [1, 2].map(|n| world.publish_text(&group(n), "before"));
+    assert_eq!(recipient.pushed_ids(), ids[..1]);
+    let state = recipient.update(
+        vec![subscription_to(&two), with_keys(i64::MAX, &[42; 3])],
+        &[&one, &[1; 33]],
+    );
     assert_eq!(state.expect("updated").topic_count, 2);
-    let later = [1, 2, 3].map(|n| world.say(&group(n), "after"));
-    assert_eq!(recipient.pushed(), [ids[0], later[1], later[2]]);
+    let later = [1, 2, 3].map(|n| world.publish_text(&group(n), "after"));
+    assert_eq!(recipient.pushed_ids(), [ids[0], later[1], later[2]]);
 }
 
 #[test]
 fn a_full_dispatcher_still_renews_and_serves_its_recipients() {
     let mut configuration = with_webhooks(1);
-    let world = World::with(configuration.clone());
+    let world = World::with_configuration(configuration.clone());
     let known = world.webhook(1, &group_topic(&group(1)));
     world.run_sql(
         ObjectName::Dispatcher,
@@ -229,48 +235,50 @@ fn a_full_dispatcher_still_renews_and_serves_its_recipients() {
     );
     configuration.budgets.shard_mib = 1;
     world.redeploy(configuration);
-    assert_eq!(code(world.recipient(2).register()), Code::ResourceExhausted);
+    assert_eq!(error_code(world.recipient(2).register()), Code::ResourceExhausted);
     assert_eq!(
-        code(known.update(vec![to(&[1; 33])], &[])),
+        error_code(known.update(vec![subscription_to(&[1; 33])], &[])),
         Code::ResourceExhausted
     );
     known.register().expect("renewed");
-    let id = world.say(&group(1), "one");
-    assert_eq!(known.pushed(), [id]);
+    let id = world.publish_text(&group(1), "one");
+    assert_eq!(known.pushed_ids(), [id]);
 }
 
 #[test]
 fn only_its_agent_can_subscribe_to_an_invitation_topic() {
-    let world = World::with(with_webhooks(1));
+    let world = World::with_configuration(with_webhooks(1));
     let mut recipient = world.webhook(1, &[1; 33]);
     let agent = AgentId::from_bytes([7; 16]);
-    let add = || vec![to(&invitation_topic::of(agent))];
-    assert_eq!(code(recipient.update(add(), &[])), Code::PermissionDenied);
+    let add = || vec![subscription_to(&invitation_topic::for_agent(agent))];
+    assert_eq!(error_code(recipient.update(add(), &[])), Code::PermissionDenied);
     recipient.caller.set_proven_agent(agent);
-    assert_eq!(code(recipient.update(add(), &[])), Code::Ok);
+    assert_eq!(error_code(recipient.update(add(), &[])), Code::Ok);
 }
 
 #[test]
 fn a_caller_at_its_limits_of_recipients_leaves_room_for_others() {
-    let world = World::with(with_webhooks(1));
+    let world = World::with_configuration(with_webhooks(1));
     let stranger = world.recipient(0);
     let topic = group_topic(&group(1));
-    let own = |number: u64| world.recipient(number as u16).of_same_caller_as(&stranger);
+    let own = |number: u64| world.recipient(number as u16).with_same_caller_as(&stranger);
     for number in 0..ACCOUNT_RECIPIENTS_MAX {
         own(number).register().expect("registered");
     }
     for number in 0..ACCOUNT_SUBSCRIBERS_MAX {
-        own(number).update(vec![to(&topic)], &[]).expect("subscribed");
+        own(number)
+            .update(vec![subscription_to(&topic)], &[])
+            .expect("subscribed");
     }
     let unregistered = own(ACCOUNT_RECIPIENTS_MAX);
     let unsubscribed = own(ACCOUNT_SUBSCRIBERS_MAX);
-    assert_eq!(code(unregistered.register()), Code::ResourceExhausted);
+    assert_eq!(error_code(unregistered.register()), Code::ResourceExhausted);
     assert_eq!(
-        code(unsubscribed.update(vec![to(&topic)], &[])),
+        error_code(unsubscribed.update(vec![subscription_to(&topic)], &[])),
         Code::ResourceExhausted
     );
     world.webhook(5_000, &topic);
     assert_eq!(own(0).register().expect("renewed").topic_count, 1);
     own(0).unregister().expect("unregistered");
-    unregistered.subscribed(&topic);
+    unregistered.with_subscription(&topic);
 }

@@ -23,7 +23,7 @@ fn fill(world: &World, groups: u32, messages: u32) -> BTreeMap<Vec<u8>, Vec<u64>
     let mut ids_by_topic: BTreeMap<Vec<u8>, Vec<u64>> = BTreeMap::new();
     for n in 0..messages {
         for g in 0..groups {
-            let id = world.say(&group(g), &format!("{n}"));
+            let id = world.publish_text(&group(g), &format!("{n}"));
             ids_by_topic.entry(group_topic(&group(g))).or_default().push(id);
         }
     }
@@ -47,7 +47,7 @@ fn a_page_begins_above_the_cursor_and_says_exactly_whether_more_is_left() {
             ((1 << 53) + 1, 1, &[], false),
         ] {
             let page = world
-                .query(vec![query_of(&topic, cursor)], limit)
+                .query(vec![topic_query(&topic, cursor)], limit)
                 .expect("a page");
             assert_eq!(
                 (&stored_ids(&page.envelopes)[..], has_more(&page)),
@@ -67,9 +67,9 @@ fn the_limit_defaults_and_is_capped() {
         };
         configuration.limits.default_query_limit = 2;
         configuration.limits.max_query_limit = 3;
-        let world = World::with(configuration);
+        let world = World::with_configuration(configuration);
         fill(&world, 2, 4);
-        let queries: Vec<TopicQuery> = (0..2).map(|g| query_of(&group_topic(&group(g)), 0)).collect();
+        let queries: Vec<TopicQuery> = (0..2).map(|g| topic_query(&group_topic(&group(g)), 0)).collect();
         for (limit, length) in [(0, 2), (1, 1), (3, 3), (4, 3), (u32::MAX, 3)] {
             let page = world.query(queries.clone(), limit).expect("a page");
             assert_eq!((page.envelopes.len(), has_more(&page)), (length, true));
@@ -85,9 +85,9 @@ fn a_topic_that_is_named_twice_is_read_from_its_lowest_cursor() {
         let topic = group_topic(&group(0));
         let ids = fill(&world, 1, 4)[&topic].clone();
         let queries = vec![
-            query_of(&topic, ids[2]),
-            query_of(&topic, ids[0]),
-            query_of(&topic, ids[1]),
+            topic_query(&topic, ids[2]),
+            topic_query(&topic, ids[0]),
+            topic_query(&topic, ids[1]),
         ];
         let page = world.query(queries, 10).expect("a page");
         assert_eq!(stored_ids(&page.envelopes), ids[1..]);
@@ -104,21 +104,21 @@ fn what_no_query_may_name_is_an_invalid_argument() {
     configuration.limits.max_query_topics = 2;
     configuration.limits.max_newest_full_topics = 1;
     configuration.limits.max_newest_metadata_topics = 2;
-    let world = World::with(configuration);
+    let world = World::with_configuration(configuration);
     let good = group_topic(&group(0));
     let key_package = [&[3][..], &[1; 32]].concat();
-    let cursor_too_great = query_of(&good, i64::MAX as u64 + 1);
+    let cursor_too_great = topic_query(&good, i64::MAX as u64 + 1);
     let absent = TopicQuery {
         topic: None,
         cursor: None,
     };
     for queries in [
-        vec![query_of(&key_package, 0)],
-        vec![query_of(&good, 0), query_of(&[9; 17], 0)],
-        vec![query_of(&good[..16], 0)],
+        vec![topic_query(&key_package, 0)],
+        vec![topic_query(&good, 0), topic_query(&[9; 17], 0)],
+        vec![topic_query(&good[..16], 0)],
         vec![cursor_too_great],
         vec![absent],
-        vec![query_of(&good, 0); 3],
+        vec![topic_query(&good, 0); 3],
     ] {
         assert_eq!(
             world.query(queries, 1).expect_err("refused").code,
@@ -169,7 +169,10 @@ fn the_newest_envelope_of_each_topic_that_has_one_is_named_by_its_topic() {
                     let meta = result.meta.as_ref().expect("metadata");
                     assert_eq!(meta.topic, result.topic);
                     assert_eq!(result.envelope.is_some(), full);
-                    (result.topic.clone().expect("a topic").topic.to_vec(), id_of(meta))
+                    (
+                        result.topic.clone().expect("a topic").topic.to_vec(),
+                        meta_id(meta),
+                    )
                 })
                 .collect();
             let expected: BTreeMap<Vec<u8>, u64> = ids
@@ -192,16 +195,16 @@ fn a_page_longer_than_a_response_may_be_fails_whole() {
         };
         configuration.limits.max_envelope_bytes = 1_000;
         configuration.limits.max_response_bytes = 3_000;
-        let world = World::with(configuration);
-        let groups: Vec<_> = (0..4).map(|n| group_on(&world, n % shards, n)).collect();
+        let world = World::with_configuration(configuration);
+        let groups: Vec<_> = (0..4).map(|n| group_on_shard(&world, n % shards, n)).collect();
         for group in &groups {
             world
-                .publish(vec![message_of(group, APPLICATION, &[7; 700])])
+                .publish(vec![typed_message(group, APPLICATION, &[7; 700])])
                 .expect("published");
         }
         let queries: Vec<TopicQuery> = groups
             .iter()
-            .map(|group| query_of(&group_topic(group), 0))
+            .map(|group| topic_query(&group_topic(group), 0))
             .collect();
         assert_eq!(
             world.query(queries.clone(), 0).expect_err("too long").code,
@@ -229,27 +232,27 @@ fn a_page_longer_than_a_response_may_be_fails_whole() {
 fn a_query_calls_each_involved_shard_once() {
     let world = World::new(4);
     let queries: Vec<TopicQuery> = (0..12)
-        .map(|n| query_of(&group_topic(&group_on(&world, n % 3, n)), 0))
+        .map(|n| topic_query(&group_topic(&group_on_shard(&world, n % 3, n)), 0))
         .collect();
     world.query(queries.clone(), 10).expect("a page");
-    let before = world.all_calls();
+    let before = world.total_call_count();
     world.query(queries, 10).expect("a page");
-    assert_eq!(world.all_calls() - before, 3);
+    assert_eq!(world.total_call_count() - before, 3);
 }
 
 // API-281
 #[test]
 fn a_read_whose_shard_cannot_be_reached_is_unavailable() {
     let world = World::new(4);
-    world.say(&group(0), "x");
+    world.publish_text(&group(0), "x");
     world.on_call(|to, _| {
         if to == ObjectName::Shard(2) {
-            CallFate::LoseAnswer
+            CallFate::LoseResponse
         } else {
-            CallFate::Answer
+            CallFate::Respond
         }
     });
-    let queries = (0..20).map(|g| query_of(&group_topic(&group(g)), 0)).collect();
+    let queries = (0..20).map(|g| topic_query(&group_topic(&group(g)), 0)).collect();
     assert_eq!(
         world.query(queries, 10).expect_err("unreachable").code,
         Code::Unavailable
@@ -257,7 +260,7 @@ fn a_read_whose_shard_cannot_be_reached_is_unavailable() {
 }
 
 /// Generates a query: topics (some without envelopes), a position in each, and a limit.
-fn questions() -> impl Strategy<Value = (Vec<(u32, usize, u64)>, u32)> {
+fn query_strategy() -> impl Strategy<Value = (Vec<(u32, usize, u64)>, u32)> {
     (
         proptest::collection::vec((0u32..8, 0usize..8, 0u64..3), 1..12),
         1u32..12,
@@ -272,12 +275,12 @@ proptest! {
     fn paging_to_the_end_reads_every_envelope_once_and_in_order(
         shards in prop_oneof![Just(1u32), Just(4u32)],
         script in proptest::collection::vec(0u32..6, 0..40),
-        (asked, limit) in questions(),
+        (asked, limit) in query_strategy(),
     ) {
         let world = World::new(shards);
         let mut model: BTreeMap<Vec<u8>, Vec<u64>> = BTreeMap::new();
         for (n, g) in script.iter().enumerate() {
-            let id = world.say(&group(*g), &n.to_string());
+            let id = world.publish_text(&group(*g), &n.to_string());
             model.entry(group_topic(&group(*g))).or_default().push(id);
         }
         let mut cursors: BTreeMap<Vec<u8>, u64> = BTreeMap::new();
@@ -285,7 +288,7 @@ proptest! {
         for (g, index, offset) in asked {
             let topic = group_topic(&group(g));
             let cursor = model.get(&topic).and_then(|ids| ids.get(index)).map_or(0, |id| id + offset);
-            queries.push(query_of(&topic, cursor));
+            queries.push(topic_query(&topic, cursor));
             let lowest = cursors.entry(topic).or_insert(cursor);
             *lowest = cursor.min(*lowest);
         }
@@ -300,7 +303,7 @@ proptest! {
             let mut by_topic: BTreeMap<Vec<u8>, Vec<u64>> = BTreeMap::new();
             for stored in &page.envelopes {
                 let meta = stored.meta.as_ref().expect("metadata");
-                by_topic.entry(meta.topic.clone().expect("a topic").topic.to_vec()).or_default().push(id_of(meta));
+                by_topic.entry(meta.topic.clone().expect("a topic").topic.to_vec()).or_default().push(meta_id(meta));
             }
             for (topic, ids) in &by_topic {
                 prop_assert_eq!(&eligible(topic, cursors[topic])[..ids.len()], &ids[..]);
@@ -313,7 +316,7 @@ proptest! {
             for (topic, ids) in by_topic {
                 cursors.insert(topic, *ids.last().expect("an id"));
             }
-            queries = cursors.iter().map(|(topic, cursor)| query_of(topic, *cursor)).collect();
+            queries = cursors.iter().map(|(topic, cursor)| topic_query(topic, *cursor)).collect();
         }
     }
 }

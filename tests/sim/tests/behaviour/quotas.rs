@@ -20,14 +20,14 @@ use conclave_topiclog::{
 };
 
 use super::{
-    budgets::{by, category},
+    budgets::{api_key_context, category},
     client::*,
-    world::{Fate, Worker, World},
+    world::{MessageFate, Worker, World},
 };
 
 fn open(world: &World, backend: &Rc<Backend<Worker>>, name: &str) -> Duplex {
     let backend = Rc::clone(backend);
-    let context = by(name);
+    let context = api_key_context(name);
     let opened = world.run(async move { backend.duplex(Subscribe::PATH, &context).await });
     let (stream, requests) = opened.expect("a stream");
     Duplex { stream, requests }
@@ -35,14 +35,14 @@ fn open(world: &World, backend: &Rc<Backend<Worker>>, name: &str) -> Duplex {
 
 fn publish_large(world: &World, group: &GroupId, fill: u8) {
     world
-        .publish(vec![message_of(group, APPLICATION, &vec![fill; 1_000_000])])
+        .publish(vec![typed_message(group, APPLICATION, &vec![fill; 1_000_000])])
         .expect("stored");
 }
 
 #[test]
 fn a_publish_overtakes_the_backlog_of_another_caller() {
     let world = World::new(1);
-    let first = world.say(&group(0), "first");
+    let first = world.publish_text(&group(0), "first");
     world.hold_syncs(ObjectName::Shard(0), true);
     let start = |name, topic, count: u32| {
         let envelopes = (0..count)
@@ -51,7 +51,7 @@ fn a_publish_overtakes_the_backlog_of_another_caller() {
         let started = world.start(call::<Publish>(
             &world.client(),
             &PublishRequest { envelopes },
-            by(name),
+            api_key_context(name),
         ));
         world.settle();
         started
@@ -66,7 +66,11 @@ fn a_publish_overtakes_the_backlog_of_another_caller() {
         [first + 301],
         "only the running batch goes first"
     );
-    assert!(flood.iter().all(|answer| matches!(answer.take(), Some(Ok(_)))));
+    assert!(
+        flood
+            .iter()
+            .all(|response| matches!(response.take(), Some(Ok(_))))
+    );
 }
 
 #[test]
@@ -85,21 +89,21 @@ fn a_publish_has_a_limited_number_of_envelopes() {
 }
 
 #[test]
-fn a_call_waits_for_its_callers_memory_and_is_refused_if_none_comes_free() {
+fn a_call_waits_for_its_callers_memory_and_is_rejected_if_none_comes_free() {
     let world = World::new(1);
     let backend = world.client();
     let request = QueryRequest {
-        queries: vec![query_of(&group_topic(&group(0)), 0)],
+        queries: vec![topic_query(&group_topic(&group(0)), 0)],
         limit: 1,
     };
-    let read = |name| call::<Query>(&backend, &request, by(name));
-    let mut held = backend.memory(&by("eve"));
-    held.resize(held.room());
+    let read = |name| call::<Query>(&backend, &request, api_key_context(name));
+    let mut held = backend.memory_lease(&api_key_context("eve"));
+    held.resize(held.available_units());
     assert!(world.run(read("alice")).is_ok());
-    let refused = world.start(read("eve"));
+    let rejected = world.start(read("eve"));
     world.advance_ms(6_000);
     assert_eq!(
-        category(&refused.take().expect("an answer").expect_err("no room")),
+        category(&rejected.take().expect("an answer").expect_err("no room")),
         "memory"
     );
     let served = world.start(read("eve"));
@@ -113,7 +117,7 @@ fn a_call_waits_for_its_callers_memory_and_is_refused_if_none_comes_free() {
 #[test]
 fn a_read_that_needs_more_memory_than_it_first_acquired_is_complete() {
     let world = World::new(4);
-    let groups = [0, 1, 3].map(|shard| group_on(&world, shard, 0));
+    let groups = [0, 1, 3].map(|shard| group_on_shard(&world, shard, 0));
     let topics = groups.map(|group| group_topic(&group));
     for (fill, index) in [(0, 0), (1, 0), (2, 1), (3, 2)] {
         publish_large(&world, &groups[index], fill);
@@ -126,7 +130,7 @@ fn a_read_that_needs_more_memory_than_it_first_acquired_is_complete() {
         (9, (4, false)),
     ] {
         let page = world
-            .query(topics.iter().map(|topic| query_of(topic, 0)).collect(), limit)
+            .query(topics.iter().map(|topic| topic_query(topic, 0)).collect(), limit)
             .expect("a page");
         assert_eq!(
             (page.envelopes.len(), page.continuation.expect("set").has_more),
@@ -141,32 +145,35 @@ fn a_read_that_needs_more_memory_than_it_first_acquired_is_complete() {
 fn unread_streams_stay_within_their_callers_quota_and_return_its_memory() {
     let world = World::new(1);
     let backend = world.client();
-    let quota = backend.memory(&by("eve")).room();
+    let quota = backend.memory_lease(&api_key_context("eve")).available_units();
     let mut streams =
         ["alice", "eve", "eve", "eve", "eve", "eve", "eve"].map(|name| open(&world, &backend, name));
     for stream in &streams {
-        stream.update(1, vec![query_of(&group_topic(&group(0)), 0)], &[]);
+        stream.update(1, vec![topic_query(&group_topic(&group(0)), 0)], &[]);
     }
     world.settle();
     (0..4).for_each(|fill| publish_large(&world, &group(0), fill));
-    assert!((1..quota / 3).contains(&backend.memory(&by("eve")).room()));
-    let delivered = super::subscribe::delivered(&streams[0].frames(&world).0);
+    assert!((1..quota / 3).contains(&backend.memory_lease(&api_key_context("eve")).available_units()));
+    let delivered = super::subscribe::delivered_ids(&streams[0].frames(&world).0);
     assert_eq!(delivered[&group_topic(&group(0))].len(), 4);
     drop(streams);
-    assert_eq!(backend.memory(&by("eve")).room(), quota);
+    assert_eq!(
+        backend.memory_lease(&api_key_context("eve")).available_units(),
+        quota
+    );
 }
 
 /// Opens a stream of `name` on `group`. It is read only when the test asks for its frames.
 pub(crate) fn subscribe(world: &World, backend: &Rc<Backend<Worker>>, name: &str, group: &GroupId) -> Duplex {
     let mut stream = open(world, backend, name);
-    stream.update(1, vec![query_of(&group_topic(group), 0)], &[]);
+    stream.update(1, vec![topic_query(&group_topic(group), 0)], &[]);
     stream.frames(world);
     stream
 }
 
 // API-254, API-281
 #[test]
-fn a_stalled_stream_gives_up_its_memory_before_a_call_is_refused_and_a_slow_one_does_not() {
+fn a_stalled_stream_gives_up_its_memory_before_a_call_is_rejected_and_a_slow_one_does_not() {
     let world = World::new(1);
     let backend = world.client();
     let [mut slow, mut stalled] = [(); 2].map(|()| subscribe(&world, &backend, "office", &group(0)));
@@ -174,13 +181,17 @@ fn a_stalled_stream_gives_up_its_memory_before_a_call_is_refused_and_a_slow_one_
     world.settle();
     let waiting = world.start({
         let backend = Rc::clone(&backend);
-        async move { backend.acquire_for_request(4_000_000, &by("office")).await }
+        async move {
+            backend
+                .acquire_for_request(4_000_000, &api_key_context("office"))
+                .await
+        }
     });
     world.advance_ms(1_500);
     assert!(matches!(poll_once(&mut slow.stream), Some(Some(Ok(_)))));
     world.advance_ms(1_000);
     assert!(matches!(waiting.take(), Some(Ok(_))));
-    world.say(&group(0), "after the gap");
+    world.publish_text(&group(0), "after the gap");
     let (frames, ending) = stalled.frames(&world);
     let code = ending.and_then(Result::err).map(|status| status.code);
     assert_eq!((frames.len(), code), (0, Some(Code::ResourceExhausted)));
@@ -198,8 +209,8 @@ fn a_stream_that_is_read_evicts_a_stalled_one_and_its_half_sent_frame_if_it_must
     let frame = poll_once(&mut stalled.stream).flatten().expect("a frame");
     let piece = stalled.stream.first_piece(frame.expect("no failure").into());
     assert!(piece.len() < 100_000 && matches!(stalled.stream.next_piece(), Ok(Some(_))));
-    let mut held = backend.memory(&by("office"));
-    held.resize(held.room() - 1_500_000);
+    let mut held = backend.memory_lease(&api_key_context("office"));
+    held.resize(held.available_units() - 1_500_000);
     world.advance_ms(2_000);
     publish_large(&world, &group(1), 1);
     let (frames, ending) = reading.frames(&world);
@@ -213,13 +224,13 @@ fn a_caller_with_little_memory_left_still_gets_its_whole_history() {
     let world = World::new(1);
     let backend = world.client();
     (0..4).for_each(|fill| publish_large(&world, &group(0), fill));
-    let mut held = backend.memory(&by("alice"));
-    held.resize(held.room() - 2_500_000);
+    let mut held = backend.memory_lease(&api_key_context("alice"));
+    held.resize(held.available_units() - 2_500_000);
     let mut stream = open(&world, &backend, "alice");
-    stream.update(1, vec![query_of(&group_topic(&group(0)), 0)], &[]);
+    stream.update(1, vec![topic_query(&group_topic(&group(0)), 0)], &[]);
     let frames: Vec<_> = (0..4).flat_map(|_| stream.frames(&world).0).collect();
     assert_eq!(
-        super::subscribe::delivered(&frames)[&group_topic(&group(0))].len(),
+        super::subscribe::delivered_ids(&frames)[&group_topic(&group(0))].len(),
         4
     );
 }
@@ -234,7 +245,7 @@ fn upload(
     pause_ms: u32,
 ) -> impl Fn() -> Option<Result<usize, String>> + use<> {
     let backend = Rc::clone(backend);
-    let context = by(name);
+    let context = api_key_context(name);
     let worker = world.worker();
     let started = world.start(async move {
         let mut sent = 0;
@@ -261,9 +272,12 @@ fn upload(
 fn an_upload_holds_only_what_it_has_sent() {
     let world = World::new(1);
     let backend = world.client();
-    let quota = backend.memory(&by("eve")).room();
+    let quota = backend.memory_lease(&api_key_context("eve")).available_units();
     let _silent = [(); 27].map(|()| upload(&world, &backend, "eve", [4_000_000, 200], 50_000));
-    assert_eq!(quota - backend.memory(&by("eve")).room(), 27 * 4_096);
+    assert_eq!(
+        quota - backend.memory_lease(&api_key_context("eve")).available_units(),
+        27 * 4_096
+    );
     assert_eq!(
         upload(&world, &backend, "eve", [4_000_000; 2], 0)(),
         Some(Ok(4_000_000))
@@ -290,8 +304,8 @@ fn callers_that_fill_the_memory_with_uploads_lose_one_to_a_smaller_call_whether_
         for name in ["eve", "mallory", "trudy"] {
             held.extend((0..8).map(|_| upload(&world, &backend, name, [1_000_000, 900_000], pause_ms)));
         }
-        let mut rest = backend.memory(&by("others"));
-        rest.resize(rest.room());
+        let mut rest = backend.memory_lease(&api_key_context("others"));
+        rest.resize(rest.available_units());
         let honest = upload(&world, &backend, "alice", [500_000; 2], 0);
         assert_eq!(honest(), None);
         world.advance_ms(3_100);
@@ -306,13 +320,13 @@ fn fill_with_streams(world: &World, backend: &Rc<Backend<Worker>>) -> ([Duplex; 
     let mut streams = ["eve", "mallory", "trudy"].map(|name| open(world, backend, name));
     for (stream, updates) in streams.iter_mut().zip([2, 3, 2]) {
         for update in 1..=updates {
-            let adds = (0..8_000).map(|n| query_of(&group_topic(&group(update * 8_000 + n)), 0));
+            let adds = (0..8_000).map(|n| topic_query(&group_topic(&group(update * 8_000 + n)), 0));
             stream.update(update.into(), adds.collect(), &[]);
             assert_eq!(stream.frames(world).1, None);
         }
     }
     // Many more topics would fill the rest too, but slowly.
-    let leases = (0..).map(|n| backend.memory(&by(&format!("user {n}"))));
+    let leases = (0..).map(|n| backend.memory_lease(&api_key_context(&format!("user {n}"))));
     let rest = leases.map_while(|mut lease| lease.try_resize(410_000, 0).then_some(lease));
     (streams, rest.collect())
 }
@@ -341,7 +355,11 @@ fn callers_that_take_all_slots_for_waiting_do_not_prevent_an_eviction() {
     let _full = fill_with_streams(&world, &backend);
     let wait = |name: String| {
         let backend = Rc::clone(&backend);
-        world.start(async move { backend.acquire_for_request(4_000_000, &by(&name)).await })
+        world.start(async move {
+            backend
+                .acquire_for_request(4_000_000, &api_key_context(&name))
+                .await
+        })
     };
     let _waiting = Vec::from_iter((0..900).map(|n| wait(format!("waiter {n}"))));
     world.settle();
@@ -355,7 +373,7 @@ fn only_a_few_of_a_callers_streams_read_history_at_once_and_the_others_follow() 
     let world = World::new(1);
     let backend = world.client();
     let topic = group_topic(&group(0));
-    world.say(&group(0), "history");
+    world.publish_text(&group(0), "history");
     let mut streams = ["eve"; 10].map(|name| open(&world, &backend, name));
     // A lost page keeps its read under way.
     let pages = Rc::new(Cell::new(0));
@@ -363,21 +381,21 @@ fn only_a_few_of_a_callers_streams_read_history_at_once_and_the_others_follow() 
     world.on_message(move |message| match message.message {
         Some(from_shard::Message::Page(_)) => {
             counted.update(|count| count + 1);
-            Fate::Drop
+            MessageFate::Drop
         }
-        _ => Fate::Deliver,
+        _ => MessageFate::Deliver,
     });
     for stream in &streams {
-        stream.update(1, vec![query_of(&topic, 0)], &[]);
+        stream.update(1, vec![topic_query(&topic, 0)], &[]);
         world.advance_ms(10);
     }
     assert_eq!(pages.get(), 7);
-    world.without_faults();
+    world.clear_faults();
     streams[0].requests.fail(Status::cancelled("the client has gone"));
     world.advance_ms(1_000);
     for stream in &mut streams[7..] {
         assert_eq!(
-            super::subscribe::delivered(&stream.frames(&world).0)[&topic].len(),
+            super::subscribe::delivered_ids(&stream.frames(&world).0)[&topic].len(),
             1
         );
     }

@@ -10,27 +10,27 @@ use conclave_proto::xmtp::backend::v1::{
 use conclave_topiclog::platform::ObjectName;
 
 use super::{
-    archive::{SHARD, assert_at_rest, world_with},
-    budgets::by,
+    archive::{SHARD, assert_archived_after, world_with},
+    budgets::api_key_context,
     client::*,
     world::{CallFate, World},
 };
 
 /// Publishes an envelope of `bytes` for each of `fills` on `shard`, and returns their topic.
 fn fill(world: &World, shard: u32, fills: Range<u8>, bytes: usize) -> Vec<u8> {
-    let group = group_on(world, shard, 0);
-    let envelopes = fills.map(|fill| message_of(&group, APPLICATION, &vec![fill; bytes]));
+    let group = group_on_shard(world, shard, 0);
+    let envelopes = fills.map(|fill| typed_message(&group, APPLICATION, &vec![fill; bytes]));
     world.publish(envelopes.collect()).expect("stored");
     group_topic(&group)
 }
 
-fn page_of(topics: &[Vec<u8>], limit: u32) -> QueryRequest {
-    let queries = topics.iter().map(|topic| query_of(topic, 0)).collect();
+fn page_request(topics: &[Vec<u8>], limit: u32) -> QueryRequest {
+    let queries = topics.iter().map(|topic| topic_query(topic, 0)).collect();
     QueryRequest { queries, limit }
 }
 
 /// The bytes that `read` loads from SQLite.
-fn loaded_by(world: &World, read: impl FnOnce()) -> usize {
+fn bytes_loaded_by(world: &World, read: impl FnOnce()) -> usize {
     let before = world.loaded_bytes();
     read();
     world.loaded_bytes() - before
@@ -43,15 +43,15 @@ fn four_reads_at_a_time_load_each_page_once() {
         let world = World::new(shards);
         let topics = Vec::from_iter((0..shards).map(|shard| fill(&world, shard, 0..count, 10_000)));
         let backend = world.client();
-        let read = || call::<Query>(&backend, &page_of(&topics, 100), by("alice"));
+        let read = || call::<Query>(&backend, &page_request(&topics, 100), api_key_context("alice"));
         let expected = world.run(read()).expect("a page");
-        let alone = loaded_by(&world, || assert!(world.run(read()).is_ok()));
-        let together = loaded_by(&world, || {
-            world.on_method("page", CallFate::HoldAnswer);
+        let alone = bytes_loaded_by(&world, || assert!(world.run(read()).is_ok()));
+        let together = bytes_loaded_by(&world, || {
+            world.on_method("page", CallFate::HoldResponse);
             let pages = [(); 4].map(|()| world.start(read()));
             world.settle();
-            world.without_faults();
-            world.let_answers_go();
+            world.clear_faults();
+            world.release_responses();
             world.settle();
             assert!(pages.iter().all(|page| page.take() == Some(Ok(expected.clone()))));
         });
@@ -62,25 +62,29 @@ fn four_reads_at_a_time_load_each_page_once() {
 
 // API-240, API-283
 #[test]
-fn only_the_shard_that_refused_is_asked_again_and_archived_bodies_load_once() {
+fn only_the_shard_that_rejected_is_asked_again_and_archived_bodies_load_once() {
     let world = world_with(true, |configuration| configuration.shard_count = 4);
     let topics = [fill(&world, 0, 0..1, 20_000), fill(&world, 1, 0..1, 900_000)];
-    assert_at_rest(&world, 2);
+    assert_archived_after(&world, 2);
     world.bucket().requests.set(0);
     let backend = world.client();
-    let mut held = backend.memory(&by("alice"));
-    held.resize(held.room() / 2);
+    let mut held = backend.memory_lease(&api_key_context("alice"));
+    held.resize(held.available_units() / 2);
 
-    let page = world.run(call::<Query>(&backend, &page_of(&topics, 9), by("alice")));
+    let page = world.run(call::<Query>(
+        &backend,
+        &page_request(&topics, 9),
+        api_key_context("alice"),
+    ));
     assert_eq!(page.expect("a page").envelopes.len(), 2);
     let request = QueryNewestRequest {
         topics: topics.map(|topic| Topic { topic: topic.into() }).into(),
         include_full_envelope: true,
     };
-    let newest = world.run(call::<QueryNewest>(&backend, &request, by("alice")));
+    let newest = world.run(call::<QueryNewest>(&backend, &request, api_key_context("alice")));
     assert_eq!(newest.expect("results").results.len(), 2);
 
-    let calls = |method| [0, 1].map(|shard| world.calls(ObjectName::Shard(shard), method));
+    let calls = |method| [0, 1].map(|shard| world.call_count(ObjectName::Shard(shard), method));
     assert_eq!(
         (calls("page"), calls("newest"), world.bucket().requests.get()),
         ([1, 2], [1, 2], 4)
@@ -95,32 +99,38 @@ fn a_page_that_no_response_can_hold_takes_one_call_and_loads_nothing() {
     });
     // A shard reads a long list of topics in parts, and the first part alone would fit.
     let topics = Vec::from_iter((0..40).map(|n| group_topic(&group(n))));
-    let envelopes = [0, 39].map(|n| message_of(&group(n), APPLICATION, &vec![7; 50_000]));
+    let envelopes = [0, 39].map(|n| typed_message(&group(n), APPLICATION, &vec![7; 50_000]));
     world.publish(envelopes.into()).expect("stored");
-    let loaded = loaded_by(&world, || {
-        let refusal = world.call::<Query>(&page_of(&topics, 2)).expect_err("too long");
-        assert_eq!((refusal.code, refusal.details.len()), (Code::OutOfRange, 0));
+    let loaded = bytes_loaded_by(&world, || {
+        let rejection = world
+            .call::<Query>(&page_request(&topics, 2))
+            .expect_err("too long");
+        assert_eq!((rejection.code, rejection.details.len()), (Code::OutOfRange, 0));
     });
-    assert_eq!((world.calls(SHARD, "page"), loaded), (1, 0));
+    assert_eq!((world.call_count(SHARD, "page"), loaded), (1, 0));
 }
 
 // API-240
 #[test]
-fn a_page_that_grows_after_its_refusal_is_complete() {
+fn a_page_that_grows_after_its_rejection_is_complete() {
     let world = World::new(1);
     let topics = [fill(&world, 0, 0..1, 100_000)];
     let backend = world.client();
-    let mut held = backend.memory(&by("alice"));
-    held.resize(held.room() / 2);
-    world.on_method("page", CallFate::HoldAnswer);
-    let page = world.start(call::<Query>(&backend, &page_of(&topics, 9), by("alice")));
+    let mut held = backend.memory_lease(&api_key_context("alice"));
+    held.resize(held.available_units() / 2);
+    world.on_method("page", CallFate::HoldResponse);
+    let page = world.start(call::<Query>(
+        &backend,
+        &page_request(&topics, 9),
+        api_key_context("alice"),
+    ));
     world.settle();
     fill(&world, 0, 1..3, 100_000);
-    world.without_faults();
-    world.let_answers_go();
+    world.clear_faults();
+    world.release_responses();
     world.settle();
     let page = page.take().expect("an answer").expect("a page");
-    assert_eq!((page.envelopes.len(), world.calls(SHARD, "page")), (3, 3));
+    assert_eq!((page.envelopes.len(), world.call_count(SHARD, "page")), (3, 3));
 }
 
 // API-240
@@ -129,9 +139,13 @@ fn a_page_needs_no_memory_for_the_shards_beyond_its_limit() {
     let world = World::new(8);
     let topics = Vec::from_iter((0..8).map(|shard| fill(&world, shard, 0..2, 25_000)));
     let backend = world.client();
-    let mut held = backend.memory(&by("alice"));
-    held.resize(held.room() - 300_000);
-    let page = world.start(call::<Query>(&backend, &page_of(&topics, 3), by("alice")));
+    let mut held = backend.memory_lease(&api_key_context("alice"));
+    held.resize(held.available_units() - 300_000);
+    let page = world.start(call::<Query>(
+        &backend,
+        &page_request(&topics, 3),
+        api_key_context("alice"),
+    ));
     world.advance_ms(6_000);
     let page = page.take().expect("an answer").expect("a page");
     let has_more = page

@@ -13,7 +13,7 @@ use conclave_proto::{
         register_request::Delivery,
     },
 };
-use conclave_sim::backend::receivers::Arrival;
+use conclave_sim::backend::receivers::ReceivedRequest;
 use conclave_topiclog::{CallContext, Configuration};
 
 use super::{
@@ -33,7 +33,7 @@ pub(crate) fn with_webhooks(shard_count: u32) -> Configuration {
     configuration
 }
 
-pub(crate) fn to(topic: &[u8]) -> Subscription {
+pub(crate) fn subscription_to(topic: &[u8]) -> Subscription {
     Subscription {
         topic: Bytes::copy_from_slice(topic),
         ..Subscription::default()
@@ -63,36 +63,39 @@ impl World {
 
     /// A registered webhook that has subscribed to `topic`.
     pub(crate) fn webhook(&self, number: u16, topic: &[u8]) -> Recipient<'_> {
-        self.recipient(number).subscribed(topic)
+        self.recipient(number).with_subscription(topic)
     }
 
     /// A registered browser that has subscribed to `topic`.
     pub(crate) fn browser(&self, number: u16, topic: &[u8]) -> Recipient<'_> {
         let browser = self
             .recipient(number)
-            .at(&format!("https://fcm.googleapis.com/{number}/"));
+            .with_url(&format!("https://fcm.googleapis.com/{number}/"));
         browser.register_web(|_| {}).expect("registered");
-        browser.update(vec![to(topic)], &[]).expect("subscribed");
+        browser
+            .update(vec![subscription_to(topic)], &[])
+            .expect("subscribed");
         browser
     }
 }
 
 impl Recipient<'_> {
-    pub(crate) fn at(&self, url: &str) -> Self {
+    pub(crate) fn with_url(&self, url: &str) -> Self {
         Self {
             url: url.to_owned(),
             ..self.clone()
         }
     }
 
-    pub(crate) fn of_same_caller_as(self, other: &Self) -> Self {
+    pub(crate) fn with_same_caller_as(self, other: &Self) -> Self {
         let caller = other.caller.clone();
         Self { caller, ..self }
     }
 
-    pub(crate) fn subscribed(self, topic: &[u8]) -> Self {
+    pub(crate) fn with_subscription(self, topic: &[u8]) -> Self {
         self.register().expect("registered");
-        self.update(vec![to(topic)], &[]).expect("subscribed");
+        self.update(vec![subscription_to(topic)], &[])
+            .expect("subscribed");
         self
     }
 
@@ -162,21 +165,24 @@ impl Recipient<'_> {
         self.update(Vec::new(), &[]).is_ok()
     }
 
-    pub(crate) fn answer(&self, status: u16, after_ms: u64) {
-        self.world.receivers().answer(&self.url, status, after_ms);
+    pub(crate) fn set_response(&self, status: u16, after_ms: u64) {
+        self.world.receivers().set_response(&self.url, status, after_ms);
     }
 
-    pub(crate) fn arrivals(&self) -> Vec<Arrival> {
+    pub(crate) fn arrivals(&self) -> Vec<ReceivedRequest> {
         self.world.receivers().arrivals(&self.url)
     }
 
     /// The sequence id of each attempt so far.
-    pub(crate) fn pushed(&self) -> Vec<u64> {
-        self.arrivals().iter().filter_map(Arrival::sequence_id).collect()
+    pub(crate) fn pushed_ids(&self) -> Vec<u64> {
+        self.arrivals()
+            .iter()
+            .filter_map(ReceivedRequest::sequence_id)
+            .collect()
     }
 
     fn call<R: Rpc<Response: 'static>>(&self, request: &R::Request) -> Result<R::Response, Status> {
-        let context = CallContext::of(self.caller.clone());
+        let context = CallContext::for_caller(self.caller.clone());
         self.world.run(call::<R>(&self.world.client(), request, context))
     }
 }

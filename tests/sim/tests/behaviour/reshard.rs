@@ -1,15 +1,15 @@
 //! Tests that a reshard changes nothing that a client can see.
 
 use conclave_grpc_web::{Code, Status};
-use conclave_identity::building::{Account, Signer as _, Step};
+use conclave_identity::builder::{Account, ActionSpec, Signer as _};
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, ServerEnvelope, publish_error::Reason};
 use conclave_topiclog::{platform::ObjectName, routing::Routing};
 use serde_json::{Value, json};
 
 use super::{
-    archive::{DAY_MS, SHARD, assert_at_rest, delete_topic, fill, logs, world_with},
+    archive::{DAY_MS, SHARD, assert_archived_after, delete_topic, fill, logs, world_with},
     client::*,
-    identities::{ETHEREUM, HANDLE, refused},
+    identities::{ETHEREUM, HANDLE, expect_rejection},
     recipients::with_webhooks,
     world::{CallFate, World},
 };
@@ -20,7 +20,7 @@ pub(crate) const GROUPS: u32 = 12;
 impl World {
     /// Repeats the command until it reports `stage`.
     pub(crate) fn reshard_until(&self, shards: u32, stage: &str) -> Result<(), Status> {
-        while self.operate("reshard", &json!({ "shards": shards }))?["stage"] != stage {}
+        while self.run_command("reshard", &json!({ "shards": shards }))?["stage"] != stage {}
         Ok(())
     }
 
@@ -28,18 +28,18 @@ impl World {
     pub(crate) fn reshard(&self, shards: u32) {
         self.reshard_until(shards, "done").expect("resharded");
         assert_eq!(self.status().shard_count, shards);
-        assert_eq!(self.reshard_flaws(shards), [""; 0]);
+        assert_eq!(self.reshard_problems(shards), [""; 0]);
     }
 
     pub(crate) fn abort_reshard(&self) -> Result<Value, Status> {
-        self.operate("abort-reshard", &Value::Null)
+        self.run_command("abort-reshard", &Value::Null)
     }
 
     /// Asserts that each group has `count` envelopes and takes another, and that no object is left in a
     /// reshard.
     #[track_caller]
     pub(crate) fn assert_settled(&self, shards: u32, count: usize, case: &str) {
-        let status = self.operate("status", &Value::Null).expect("a status");
+        let status = self.run_command("status", &Value::Null).expect("a status");
         let objects = status["objects"].as_array().expect("objects");
         let is_settled =
             |object: &Value| object["state"] == "serving" && object["isAbortingReshard"].is_null();
@@ -47,18 +47,18 @@ impl World {
             objects.iter().all(is_settled) && status["shards"] == shards,
             "{case}: {status}"
         );
-        assert_eq!(self.reshard_flaws(shards), [""; 0], "{case}");
-        self.publish(to_every_group("settled")).expect(case);
+        assert_eq!(self.reshard_problems(shards), [""; 0], "{case}");
+        self.publish(message_for_every_group("settled")).expect(case);
         assert!(every_log(self).iter().all(|log| log.len() == count + 1), "{case}");
     }
 
     /// Runs a reshard whose command dies when all parents are frozen.
-    pub(crate) fn pause(&self, shards: u32) {
+    pub(crate) fn reshard_until_frozen(&self, shards: u32) {
         self.reshard_until(shards, "catching-up").expect("copied");
         // Shard 0's next steps are `Send`, `Freeze` and `Drain`.
         self.lose_steps(SHARD, 3);
-        assert_eq!(code(self.reshard_until(shards, "done")), Code::Unavailable);
-        self.without_faults();
+        assert_eq!(error_code(self.reshard_until(shards, "done")), Code::Unavailable);
+        self.clear_faults();
     }
 
     /// Loses every call to `object` from the step with this `number` on. It counts the steps of shard 0,
@@ -69,13 +69,13 @@ impl World {
             steps += usize::from(to == SHARD && method == "reshard");
             match to == object && steps >= number {
                 true => CallFate::LoseRequest,
-                false => CallFate::Answer,
+                false => CallFate::Respond,
             }
         });
     }
 }
 
-pub(crate) fn to_every_group(text: &str) -> Vec<ClientEnvelope> {
+pub(crate) fn message_for_every_group(text: &str) -> Vec<ClientEnvelope> {
     (0..GROUPS).map(|n| message(&group(n), text)).collect()
 }
 
@@ -91,13 +91,13 @@ fn envelopes_keep_their_ids_and_new_ones_are_higher_under_the_same_router_instan
     let world = World::new(1);
     let instance = world.status().router_instance_id;
     for shards in [4, 16, 64] {
-        let envelopes = to_every_group(&format!("before {shards}"));
+        let envelopes = message_for_every_group(&format!("before {shards}"));
         let stored = world.publish(envelopes.clone()).expect("published");
         let before = every_log(&world);
         world.reshard(shards);
         assert_eq!(every_log(&world), before);
         assert_eq!(world.publish(envelopes), Ok(stored.clone()));
-        let new = world.publish_expecting(to_every_group(&format!("after {shards}")), &instance);
+        let new = world.publish_expecting(message_for_every_group(&format!("after {shards}")), &instance);
         assert!(ids(&new.expect("published")).first() > ids(&stored).last());
     }
     let status = world.status();
@@ -113,15 +113,15 @@ fn identity_logs_identifiers_and_handles_are_found_on_their_new_shards() {
     const HANDLES: [&str; 6] = ["alice", "bobby", "carol", "david", "erika", "frank"];
     let world = World::new(1);
     let owners = [1, 2, 3, 4, 5, 6].map(Account::new);
-    let inboxes = owners.each_ref().map(|owner| world.open(owner, 0));
+    let inboxes = owners.each_ref().map(|owner| world.open_inbox(owner, 0));
     for ((owner, inbox), handle) in owners.iter().zip(&inboxes).zip(HANDLES) {
-        let claim = inbox.update(2, &[Step::Claim(handle, owner)]);
+        let claim = inbox.update(2, &[ActionSpec::Claim(handle, owner)]);
         world.publish(vec![claim]).expect("claimed");
     }
     world.reshard(4);
     world.reshard(16);
     let rival = Account::new(9);
-    let rivals_inbox = world.open(&rival, 0);
+    let rivals_inbox = world.open_inbox(&rival, 0);
     for ((owner, inbox), handle) in owners.iter().zip(&inboxes).zip(HANDLES) {
         assert_eq!(world.look_up(handle, HANDLE).as_ref(), Some(&inbox.id));
         assert_eq!(
@@ -129,8 +129,8 @@ fn identity_logs_identifiers_and_handles_are_found_on_their_new_shards() {
             Some(&inbox.id)
         );
         assert_eq!(world.read_all(&inbox.topic()).len(), 2);
-        let taken = world.publish(vec![rivals_inbox.update(2, &[Step::Claim(handle, &rival)])]);
-        assert_eq!(refused(taken), (Some(0), Reason::HandleTaken));
+        let taken = world.publish(vec![rivals_inbox.update(2, &[ActionSpec::Claim(handle, &rival)])]);
+        assert_eq!(expect_rejection(taken), (Some(0), Reason::HandleTaken));
     }
 }
 
@@ -138,63 +138,72 @@ fn identity_logs_identifiers_and_handles_are_found_on_their_new_shards() {
 #[test]
 fn a_push_that_was_listed_before_is_sent_once_and_old_and_new_subscriptions_work() {
     for parent_forgets in [false, true] {
-        let world = World::with(with_webhooks(1));
+        let world = World::with_configuration(with_webhooks(1));
         let subscribe = |first: u16| {
             Vec::from_iter((0..GROUPS).map(|n| world.webhook(first + n as u16, &group_topic(&group(n)))))
         };
         let early = subscribe(1);
         world.on_method("hand_over", CallFate::LoseRequest);
-        let listed = ids(&world.publish(to_every_group("listed")).expect("published"));
+        let listed = ids(&world
+            .publish(message_for_every_group("listed"))
+            .expect("published"));
         world.reshard(4);
         // Parent and child both list a moved push. Without the parent's list, each child's must be enough.
         let is_forgotten =
-            |n: usize| parent_forgets && Routing::initial(4).shard_of(&group_topic(&group(n as u32))) == 0;
+            |n: usize| parent_forgets && Routing::initial(4).shard_for(&group_topic(&group(n as u32))) == 0;
         if parent_forgets {
             world.run_sql(SHARD, "DELETE FROM push_event");
         }
-        world.without_faults();
+        world.clear_faults();
         world.advance_ms(60_000);
         let late = subscribe(101);
-        let later = ids(&world.publish(to_every_group("later")).expect("published"));
+        let later = ids(&world
+            .publish(message_for_every_group("later"))
+            .expect("published"));
         world.advance_ms(60_000);
         for n in 0..GROUPS as usize {
             assert_eq!(
-                early[n].pushed(),
+                early[n].pushed_ids(),
                 [listed[n], later[n]][usize::from(is_forgotten(n))..]
             );
-            assert_eq!(late[n].pushed(), [later[n]]);
+            assert_eq!(late[n].pushed_ids(), [later[n]]);
         }
     }
 }
 
 #[test]
-fn the_pause_refuses_writes_serves_reads_and_ends_the_streams_of_the_old_count() {
-    let world = World::with(with_webhooks(2));
-    world.publish(to_every_group("before")).expect("published");
+fn the_pause_rejects_writes_serves_reads_and_ends_the_streams_of_the_old_count() {
+    let world = World::with_configuration(with_webhooks(2));
+    world
+        .publish(message_for_every_group("before"))
+        .expect("published");
     let before = every_log(&world);
     let topic = group_topic(&group(0));
     let backup = world.back_up();
     let recipient = world.webhook(1, &topic);
-    world.pause(4);
+    world.reshard_until_frozen(4);
     world.redeploy((*world.configuration()).clone());
-    assert_eq!(code(world.publish(to_every_group("paused"))), Code::Unavailable);
     assert_eq!(
-        code(recipient.update(vec![super::recipients::to(&topic)], &[])),
+        error_code(world.publish(message_for_every_group("paused"))),
         Code::Unavailable
     );
     assert_eq!(
-        code(world.operate("delete-topic", &json!({ "topic": hex::encode(&topic) }))),
+        error_code(recipient.update(vec![super::recipients::subscription_to(&topic)], &[])),
+        Code::Unavailable
+    );
+    assert_eq!(
+        error_code(world.run_command("delete-topic", &json!({ "topic": hex::encode(&topic) }))),
         Code::Unavailable
     );
     assert_eq!(every_log(&world), before);
-    for refusal in [
-        code(world.operate("backup-begin", &Value::Null)),
-        code(world.restore(&backup)),
-        code(world.reshard_until(8, "done")),
+    for rejection in [
+        error_code(world.run_command("backup-begin", &Value::Null)),
+        error_code(world.restore(&backup)),
+        error_code(world.reshard_until(8, "done")),
     ] {
-        assert_eq!(refusal, Code::FailedPrecondition);
+        assert_eq!(rejection, Code::FailedPrecondition);
     }
-    let mut stream = world.subscribe(vec![query_of(&topic, 0)]).expect("a stream");
+    let mut stream = world.subscribe(vec![topic_query(&topic, 0)]).expect("a stream");
     assert_eq!(world.frames(&mut stream).1, None);
     world.reshard(4);
     assert_eq!(
@@ -208,9 +217,12 @@ fn the_pause_refuses_writes_serves_reads_and_ends_the_streams_of_the_old_count()
 fn a_publish_across_shards_that_was_decided_before_the_pause_arrives_whole() {
     let world = World::new(2);
     world.on_method("apply", CallFate::LoseRequest);
-    assert_eq!(code(world.publish(to_every_group("decided"))), Code::Unavailable);
-    assert_eq!(code(world.reshard_until(4, "done")), Code::Unavailable);
-    world.without_faults();
+    assert_eq!(
+        error_code(world.publish(message_for_every_group("decided"))),
+        Code::Unavailable
+    );
+    assert_eq!(error_code(world.reshard_until(4, "done")), Code::Unavailable);
+    world.clear_faults();
     world.reshard(4);
     assert!(every_log(&world).iter().all(|log| log.len() == 1));
 }
@@ -246,11 +258,11 @@ fn archived_bodies_stay_where_they_are_in_the_copy_and_end_with_their_own_shard(
     for has_bucket in [false, true] {
         let world = world_with(has_bucket, |_| {});
         fill(&world, 0..45);
-        assert_at_rest(&world, 2);
+        assert_archived_after(&world, 2);
         let before = logs(&world);
         let archive_calls = || {
             let volume = ObjectName::Archive { shard: 0, volume: 0 };
-            world.bucket().reads.get() + world.calls(volume, "get")
+            world.bucket().reads.get() + world.call_count(volume, "get")
         };
         let calls = archive_calls();
         world.reshard(4);
@@ -258,7 +270,7 @@ fn archived_bodies_stay_where_they_are_in_the_copy_and_end_with_their_own_shard(
         assert_eq!(archive_calls(), calls);
         assert!(logs(&world) == before);
         let is_copying = || {
-            let status = world.operate("status", &Value::Null).expect("a status");
+            let status = world.run_command("status", &Value::Null).expect("a status");
             status.to_string().contains("still copying")
         };
         assert!(is_copying());
@@ -266,10 +278,10 @@ fn archived_bodies_stay_where_they_are_in_the_copy_and_end_with_their_own_shard(
         restored.set_clock_ns(world.now_ns());
         restored.restore(&world.back_up()).expect("restored");
         delete_topic(&world, 0);
-        assert_at_rest(&world, 3);
+        assert_archived_after(&world, 3);
         assert!(!is_copying());
         assert!(logs(&world)[1..] == before[1..]);
-        assert_at_rest(&restored, 3);
+        assert_archived_after(&restored, 3);
         assert!(logs(&restored) == before);
     }
 }
@@ -278,14 +290,14 @@ fn archived_bodies_stay_where_they_are_in_the_copy_and_end_with_their_own_shard(
 fn a_lender_keeps_its_segments_for_a_child_that_cannot_copy_them() {
     let world = world_with(true, |_| {});
     fill(&world, 0..45);
-    assert_at_rest(&world, 2);
+    assert_archived_after(&world, 2);
     let before = logs(&world);
     (1..4).for_each(|child| world.delay_alarms(ObjectName::Shard(child)));
     world.reshard(4);
     world.advance_ms(10 * DAY_MS);
     assert!(logs(&world) == before);
     assert!(
-        world.calls(ObjectName::Shard(1), "borrows") <= 4 * 10,
+        world.call_count(ObjectName::Shard(1), "borrows") <= 4 * 10,
         "it asks every six hours"
     );
 }

@@ -2,28 +2,30 @@
 //! switch, the simulation also compares their rows with their parents'.
 
 use conclave_grpc_web::Code;
-use conclave_topiclog::{Configuration, host::GIVE_UP_AFTER_MS, platform::ObjectName};
+use conclave_topiclog::{Configuration, host::ABORT_AFTER_MS, platform::ObjectName};
 use serde_json::{Value, json};
 
 use super::{
-    archive::{DAY_MS, SHARD, assert_at_rest, fill, logs, world_with},
+    archive::{DAY_MS, SHARD, assert_archived_after, fill, logs, world_with},
     client::*,
     recipients::with_webhooks,
-    reshard::{GROUPS, every_log, to_every_group},
+    reshard::{GROUPS, every_log, message_for_every_group},
     world::{CallFate, World},
 };
 
 /// One shard with an envelope in each group, whose pages have this many rows.
-fn with_pages_of(rows: u32) -> World {
+fn world_with_page_rows(rows: u32) -> World {
     let world = world_with(false, |configuration| configuration.reshard_page_rows = rows);
-    world.publish(to_every_group("before")).expect("published");
+    world
+        .publish(message_for_every_group("before"))
+        .expect("published");
     world
 }
 
 fn delete_group(world: &World, n: u32) {
     let topic = hex::encode(group_topic(&group(n)));
     world
-        .operate("delete-topic", &json!({ "topic": topic }))
+        .run_command("delete-topic", &json!({ "topic": topic }))
         .expect("deleted");
 }
 
@@ -34,13 +36,13 @@ fn count_rows(world: &World, rows: &str) -> u64 {
 }
 
 /// Lets shard 1 write the next page of a reshard to two shards, and loses its answer.
-fn lose_next_answer(world: &World) {
+fn lose_next_response(world: &World) {
     world.on_call(|to, _| match to {
-        ObjectName::Shard(1) => CallFate::LoseAnswer,
-        _ => CallFate::Answer,
+        ObjectName::Shard(1) => CallFate::LoseResponse,
+        _ => CallFate::Respond,
     });
-    assert_eq!(code(world.reshard_until(2, "done")), Code::Unavailable);
-    world.without_faults();
+    assert_eq!(error_code(world.reshard_until(2, "done")), Code::Unavailable);
+    world.clear_faults();
 }
 
 #[track_caller]
@@ -53,12 +55,12 @@ fn assert_reshard_keeps_logs(world: &World, shards: u32) {
 // API-222, API-254
 #[test]
 fn publishes_and_streams_go_on_while_the_command_copies_dies_and_is_given_up() {
-    let world = with_pages_of(2);
+    let world = world_with_page_rows(2);
     let mut stream = world
-        .subscribe(vec![query_of(&group_topic(&group(0)), 0)])
+        .subscribe(vec![topic_query(&group_topic(&group(0)), 0)])
         .expect("a stream");
     let mut assert_serves = |text| {
-        world.publish(to_every_group(text)).expect(text);
+        world.publish(message_for_every_group(text)).expect(text);
         let (frames, end) = world.frames(&mut stream);
         assert!(!frames.is_empty() && end.is_none(), "{text}: {end:?}");
     };
@@ -69,8 +71,8 @@ fn publishes_and_streams_go_on_while_the_command_copies_dies_and_is_given_up() {
     world.abort_reshard().expect("given up");
     assert_serves("given up");
     world.reshard_until(4, "copying").expect("begun");
-    world.advance_ms(GIVE_UP_AFTER_MS - 1);
-    world.publish(to_every_group("dead")).expect("published");
+    world.advance_ms(ABORT_AFTER_MS - 1);
+    world.publish(message_for_every_group("dead")).expect("published");
     world.advance_ms(1);
     world.assert_settled(1, 5, "after an hour");
     assert_eq!(
@@ -81,16 +83,16 @@ fn publishes_and_streams_go_on_while_the_command_copies_dies_and_is_given_up() {
 
 #[test]
 fn a_worker_that_guesses_the_new_count_is_served_during_the_copy() {
-    let world = with_pages_of(1_000);
+    let world = world_with_page_rows(1_000);
     world.redeploy(Configuration {
         shard_count: 4,
         ..(*world.configuration()).clone()
     });
     world.reshard_until(4, "copying").expect("begun");
     for n in 0..GROUPS {
-        world.say(&group(n), "meanwhile");
+        world.publish_text(&group(n), "meanwhile");
         let mut stream = world
-            .subscribe(vec![query_of(&group_topic(&group(n)), 0)])
+            .subscribe(vec![topic_query(&group_topic(&group(n)), 0)])
             .expect("a stream");
         assert_eq!(world.frames(&mut stream).1, None);
     }
@@ -100,9 +102,9 @@ fn a_worker_that_guesses_the_new_count_is_served_during_the_copy() {
 // API-222
 #[test]
 fn a_repeated_page_of_the_snapshot_loses_nothing_although_its_rows_have_changed() {
-    let world = with_pages_of(6);
+    let world = world_with_page_rows(6);
     world.reshard_until(2, "copying").expect("begun");
-    lose_next_answer(&world);
+    lose_next_response(&world);
     (0..6).for_each(|n| delete_group(&world, n));
     assert_reshard_keeps_logs(&world, 2);
 }
@@ -110,23 +112,27 @@ fn a_repeated_page_of_the_snapshot_loses_nothing_although_its_rows_have_changed(
 // API-222
 #[test]
 fn a_repeated_page_of_changes_loses_none_that_came_in_between() {
-    let world = with_pages_of(1_000);
+    let world = world_with_page_rows(1_000);
     world.reshard_until(2, "catching-up").expect("copied");
-    world.publish(to_every_group("sent")).expect("published");
-    lose_next_answer(&world);
+    world.publish(message_for_every_group("sent")).expect("published");
+    lose_next_response(&world);
     (0..GROUPS).for_each(|n| delete_group(&world, n));
-    world.publish(to_every_group("in between")).expect("published");
+    world
+        .publish(message_for_every_group("in between"))
+        .expect("published");
     assert_reshard_keeps_logs(&world, 2);
 }
 
 // API-222
 #[test]
 fn a_deleted_envelope_stays_deleted_or_returns_with_its_new_id() {
-    let world = with_pages_of(2);
-    world.publish(to_every_group("gone")).expect("published");
+    let world = world_with_page_rows(2);
+    world.publish(message_for_every_group("gone")).expect("published");
     world.reshard_until(4, "catching-up").expect("copied");
     (0..GROUPS).for_each(|n| delete_group(&world, n));
-    world.publish(to_every_group("before")).expect("published");
+    world
+        .publish(message_for_every_group("before"))
+        .expect("published");
     assert_reshard_keeps_logs(&world, 4);
 }
 
@@ -134,16 +140,21 @@ fn a_deleted_envelope_stays_deleted_or_returns_with_its_new_id() {
 #[test]
 fn the_alarm_finishes_publishes_and_hands_over_pushes_during_the_copy() {
     for lost in ["apply", "hand_over"] {
-        let world = World::with(with_webhooks(2));
+        let world = World::with_configuration(with_webhooks(2));
         world.reshard_until(4, "copying").expect("begun");
         let recipients =
             Vec::from_iter((0..GROUPS).map(|n| world.webhook(1 + n as u16, &group_topic(&group(n)))));
         world.on_method(lost, CallFate::LoseRequest);
-        assert_eq!(world.publish(to_every_group("late")).is_err(), lost == "apply");
-        world.without_faults();
+        assert_eq!(
+            world.publish(message_for_every_group("late")).is_err(),
+            lost == "apply"
+        );
+        world.clear_faults();
         world.advance_ms(60_000);
         assert!(
-            recipients.iter().all(|recipient| recipient.pushed().len() == 1),
+            recipients
+                .iter()
+                .all(|recipient| recipient.pushed_ids().len() == 1),
             "{lost}"
         );
         assert_reshard_keeps_logs(&world, 4);
@@ -152,9 +163,9 @@ fn the_alarm_finishes_publishes_and_hands_over_pushes_during_the_copy() {
 
 /// Lets days pass in a reshard whose command lives, and cannot reach shard 1.
 fn copy_for_days(world: &World, days: u64) {
-    let wait_ms = GIVE_UP_AFTER_MS - 1;
+    let wait_ms = ABORT_AFTER_MS - 1;
     for _ in 0..days * DAY_MS / wait_ms {
-        lose_next_answer(world);
+        lose_next_response(world);
         world.advance_ms(wait_ms);
     }
 }
@@ -168,7 +179,7 @@ fn bodies_move_to_the_archive_during_the_copy() {
     copy_for_days(&world, 2);
     assert_eq!(count_rows(&world, "envelope WHERE segment IS NULL"), 0);
     world.reshard(2);
-    assert_at_rest(&world, 3);
+    assert_archived_after(&world, 3);
     assert!(logs(&world) == before);
 }
 
@@ -176,8 +187,8 @@ fn bodies_move_to_the_archive_during_the_copy() {
 #[test]
 fn expiry_rests_during_the_copy_and_resumes_when_it_is_given_up() {
     let world = world_with(false, |configuration| configuration.retention.group_message = 60);
-    world.say(&group(0), "old");
-    world.say(&group(0), "newest");
+    world.publish_text(&group(0), "old");
+    world.publish_text(&group(0), "newest");
     world.reshard_until(2, "copying").expect("begun");
     copy_for_days(&world, 2);
     assert_eq!(every_log(&world)[0].len(), 2);
@@ -188,26 +199,26 @@ fn expiry_rests_during_the_copy_and_resumes_when_it_is_given_up() {
 
 #[test]
 fn a_parent_rests_twice_as_long_as_its_page_took() {
-    let world = with_pages_of(2);
+    let world = world_with_page_rows(2);
     world.reshard_until(2, "copying").expect("begun");
     world.hold_syncs(SHARD, true);
     world.start(world.command("reshard", json!({ "shards": 2 }).into()));
     world.advance_ms(100);
-    let steps = world.calls(SHARD, "reshard");
+    let steps = world.call_count(SHARD, "reshard");
     world.hold_syncs(SHARD, false);
     world.advance_ms(199);
-    assert_eq!(world.calls(SHARD, "reshard"), steps);
+    assert_eq!(world.call_count(SHARD, "reshard"), steps);
     world.advance_ms(1);
-    assert!(world.calls(SHARD, "reshard") > steps);
+    assert!(world.call_count(SHARD, "reshard") > steps);
 }
 
 #[test]
 fn a_few_large_changes_are_sent_before_the_pause() {
-    let world = with_pages_of(1_000);
+    let world = world_with_page_rows(1_000);
     world.reshard_until(2, "catching-up").expect("copied");
     (0..4).for_each(|batch| fill(&world, batch * 90..(batch + 1) * 90));
     let progress = world
-        .operate("reshard", &json!({ "shards": 2 }))
+        .run_command("reshard", &json!({ "shards": 2 }))
         .expect("progress");
     assert_eq!(progress["stage"], "catching-up");
     assert!(
@@ -219,7 +230,7 @@ fn a_few_large_changes_are_sent_before_the_pause() {
 #[test]
 fn a_page_of_changes_costs_no_more_in_a_longer_log() {
     let [short, long] = [2, 20].map(|batches| {
-        let world = with_pages_of(5);
+        let world = world_with_page_rows(5);
         world.reshard_until(2, "catching-up").expect("copied");
         for batch in 0..batches {
             let envelopes = (0..100).map(|n| message(&group(0), &format!("{batch} {n}")));
@@ -237,7 +248,7 @@ fn a_page_of_changes_costs_no_more_in_a_longer_log() {
 #[test]
 fn a_page_of_the_snapshot_costs_no_more_after_more_new_or_changed_rows() {
     let cost = |batches: u32, are_new: bool| {
-        let world = with_pages_of(5);
+        let world = world_with_page_rows(5);
         let publish = || {
             for batch in 0..batches {
                 let envelopes = (0..100).map(|n| message(&group(0), &format!("{batch} {n}")));
@@ -246,8 +257,12 @@ fn a_page_of_the_snapshot_costs_no_more_after_more_new_or_changed_rows() {
         };
         if are_new {
             // Keeps the measured pages within the snapshot.
-            world.publish(to_every_group("second")).expect("published");
-            world.publish(to_every_group("third")).expect("published");
+            world
+                .publish(message_for_every_group("second"))
+                .expect("published");
+            world
+                .publish(message_for_every_group("third"))
+                .expect("published");
             world.reshard_until(2, "copying").expect("begun");
             publish();
         } else {
@@ -266,23 +281,23 @@ fn a_page_of_the_snapshot_costs_no_more_after_more_new_or_changed_rows() {
 
 #[test]
 fn a_copy_that_cannot_catch_up_pauses_only_if_the_operator_accepts_that() {
-    let world = with_pages_of(1);
+    let world = world_with_page_rows(1);
     world.reshard_until(2, "catching-up").expect("copied");
     let race = |request: Value| {
-        let mut answers = (0..50).map(|n| {
+        let mut responses = (0..50).map(|n| {
             world
-                .publish(to_every_group(&format!("{request} {n}")))
+                .publish(message_for_every_group(&format!("{request} {n}")))
                 .expect("published");
             world
-                .operate("reshard", &request)
-                .map(|mut answer| answer["stage"].take())
+                .run_command("reshard", &request)
+                .map(|mut response| response["stage"].take())
         });
-        answers
+        responses
             .find(|stage| *stage != Ok(json!("catching-up")))
             .expect("an end")
     };
-    let refusal = race(json!({ "shards": 2 })).expect_err("too fast");
-    assert!(refusal.message.contains("--accept-pause"), "{refusal:?}");
+    let rejection = race(json!({ "shards": 2 })).expect_err("too fast");
+    assert!(rejection.message.contains("--accept-pause"), "{rejection:?}");
     assert_eq!(
         race(json!({ "shards": 2, "acceptPause": true })),
         Ok(json!("paused"))
@@ -292,11 +307,13 @@ fn a_copy_that_cannot_catch_up_pauses_only_if_the_operator_accepts_that() {
 
 #[test]
 fn an_upgrade_during_the_copy_fails_the_reshard_and_no_publish() {
-    let world = with_pages_of(1_000);
+    let world = world_with_page_rows(1_000);
     world.reshard_until(2, "catching-up").expect("copied");
     world.run_sql(SHARD, "ALTER TABLE claim ADD COLUMN later INTEGER");
-    assert_eq!(code(world.reshard_until(2, "done")), Code::Aborted);
-    world.publish(to_every_group("served")).expect("published");
+    assert_eq!(error_code(world.reshard_until(2, "done")), Code::Aborted);
+    world
+        .publish(message_for_every_group("served"))
+        .expect("published");
     world.abort_reshard().expect("given up");
     assert_reshard_keeps_logs(&world, 2);
 }
@@ -304,35 +321,40 @@ fn an_upgrade_during_the_copy_fails_the_reshard_and_no_publish() {
 // API-222
 #[test]
 fn a_parent_that_cannot_open_drops_its_triggers_and_never_switches_without_them() {
-    let world = with_pages_of(1_000);
+    let world = world_with_page_rows(1_000);
     world.reshard_until(2, "catching-up").expect("copied");
     // No release has a migration that the triggers could block, so another failure of the migration stands
     // in.
     world.run_sql(SHARD, "INSERT INTO migration VALUES (99)");
-    assert_eq!(code(world.publish(to_every_group("refused"))), Code::Unavailable);
+    assert_eq!(
+        error_code(world.publish(message_for_every_group("refused"))),
+        Code::Unavailable
+    );
     assert_eq!(
         count_rows(&world, "sqlite_master WHERE name GLOB 'maintenance_*'"),
         0
     );
     world.run_sql(SHARD, "DELETE FROM migration WHERE version = 99");
-    world.publish(to_every_group("unmarked")).expect("published");
-    assert_eq!(code(world.reshard_until(2, "done")), Code::Aborted);
+    world
+        .publish(message_for_every_group("unmarked"))
+        .expect("published");
+    assert_eq!(error_code(world.reshard_until(2, "done")), Code::Aborted);
     world.abort_reshard().expect("given up");
     assert_reshard_keeps_logs(&world, 2);
 }
 
 #[test]
 fn a_deletion_that_the_switch_overtakes_succeeds_only_where_it_has_deleted() {
-    let world = with_pages_of(1_000);
-    world.on_method("layout", CallFate::HoldAnswer);
+    let world = world_with_page_rows(1_000);
+    world.on_method("layout", CallFate::HoldResponse);
     let deletions = Vec::from_iter((0..GROUPS).map(|n| {
         let request = json!({ "topic": hex::encode(group_topic(&group(n))) });
         world.start(world.command("delete-topic", request.into()))
     }));
     world.settle();
-    world.without_faults();
+    world.clear_faults();
     world.reshard_until(2, "pruning").expect("switched");
-    world.let_answers_go();
+    world.release_responses();
     world.settle();
     for (deletion, log) in deletions.iter().zip(every_log(&world)) {
         assert_eq!(deletion.take().expect("an answer").is_ok(), log.is_empty());

@@ -11,15 +11,20 @@ use super::{
     world::{CallFate, World, with_shards},
 };
 
-fn say_everywhere(world: &World, text: &str) -> Vec<u64> {
+fn publish_to_every_shard(world: &World, text: &str) -> Vec<u64> {
     let shards = 0..world.configuration().shard_count;
-    let envelopes = shards.map(|shard| message(&group_on(world, shard, 0), text));
+    let envelopes = shards.map(|shard| message(&group_on_shard(world, shard, 0), text));
     ids(&world.publish(envelopes.collect()).expect("published"))
 }
 
 /// The number of envelopes on each shard that answers.
 fn counts(world: &World) -> Vec<usize> {
-    let read = |shard| world.query(vec![query_of(&group_topic(&group_on(world, shard, 0)), 0)], 10);
+    let read = |shard| {
+        world.query(
+            vec![topic_query(&group_topic(&group_on_shard(world, shard, 0)), 0)],
+            10,
+        )
+    };
     (0..world.configuration().shard_count)
         .flat_map(read)
         .map(|page| page.envelopes.len())
@@ -30,12 +35,12 @@ fn counts(world: &World) -> Vec<usize> {
 fn a_restore_brings_back_the_envelopes_under_a_new_router_instance_and_reuses_no_id() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        say_everywhere(&world, "kept");
-        let topic = group_topic(&group_on(&world, 0, 0));
+        publish_to_every_shard(&world, "kept");
+        let topic = group_topic(&group_on_shard(&world, 0, 0));
         let kept = world.read_all(&topic);
         let backup = world.back_up();
         world.redeploy((*world.configuration()).clone());
-        let mut last = say_everywhere(&world, "lost");
+        let mut last = publish_to_every_shard(&world, "lost");
         let lost = last.clone();
         let mut instances = vec![world.status().router_instance_id];
         let empty = World::new(shards);
@@ -48,14 +53,14 @@ fn a_restore_brings_back_the_envelopes_under_a_new_router_instance_and_reuses_no
             );
             for old in &instances {
                 assert_eq!(
-                    code(target.publish_expecting(vec![message(&group(1), "x")], old)),
+                    error_code(target.publish_expecting(vec![message(&group(1), "x")], old)),
                     Code::FailedPrecondition
                 );
             }
             instances.push(target.status().router_instance_id);
-            let stream = target.subscribe(vec![query_of(&topic, 0)]).expect("a stream");
+            let stream = target.subscribe(vec![topic_query(&topic, 0)]).expect("a stream");
             assert_eq!(stream.router_instance(), instances.last().map(String::as_str));
-            let new = say_everywhere(target, "new");
+            let new = publish_to_every_shard(target, "new");
             assert!(new.first() > if is_same { last.last() } else { lost.last() });
             last = new;
         }
@@ -65,24 +70,24 @@ fn a_restore_brings_back_the_envelopes_under_a_new_router_instance_and_reuses_no
 #[test]
 fn a_restore_that_breaks_off_at_any_call_mixes_no_states_and_can_run_again() {
     let world = World::new(2);
-    say_everywhere(&world, "kept");
+    publish_to_every_shard(&world, "kept");
     let backup = world.back_up();
     for delivered in 0.. {
-        say_everywhere(&world, "lost");
+        publish_to_every_shard(&world, "lost");
         let mut calls = 0;
         world.on_call(move |_, method| {
             calls += usize::from(method.starts_with("operator/"));
             if calls > delivered {
                 CallFate::LoseRequest
             } else {
-                CallFate::Answer
+                CallFate::Respond
             }
         });
         if world.restore(&backup).is_ok() {
             assert!(delivered >= 16);
             break;
         }
-        world.without_faults();
+        world.clear_faults();
         world.redeploy((*world.configuration()).clone());
         let seen = BTreeSet::from_iter(counts(&world));
         assert!(
@@ -102,7 +107,7 @@ fn a_restore_that_breaks_off_at_any_call_mixes_no_states_and_can_run_again() {
 fn a_restore_whose_command_and_runtime_die_while_the_objects_start_is_finished_by_the_deployment() {
     for shards in [1, 3] {
         let world = World::new(shards);
-        say_everywhere(&world, "kept");
+        publish_to_every_shard(&world, "kept");
         let backup = world.back_up();
         for delivered in 1.. {
             let mut calls = 0;
@@ -110,7 +115,7 @@ fn a_restore_whose_command_and_runtime_die_while_the_objects_start_is_finished_b
                 calls += usize::from(method == "operator/restore-start");
                 match calls > delivered {
                     true => CallFate::LoseRequest,
-                    false => CallFate::Answer,
+                    false => CallFate::Respond,
                 }
             });
             if world.restore(&backup).is_ok() {
@@ -118,11 +123,14 @@ fn a_restore_whose_command_and_runtime_die_while_the_objects_start_is_finished_b
                 break;
             }
             world.redeploy((*world.configuration()).clone());
-            world.without_faults();
+            world.clear_faults();
             world.advance_ms(FINISH_AFTER_MS + 1);
-            let status = world.operate("status", &json!({})).expect("a status").to_string();
+            let status = world
+                .run_command("status", &json!({}))
+                .expect("a status")
+                .to_string();
             assert!(!status.contains("restoring"), "after {delivered} calls: {status}");
-            say_everywhere(&world, "new");
+            publish_to_every_shard(&world, "new");
             assert_eq!(counts(&world), vec![2; shards as usize]);
         }
     }
@@ -132,11 +140,11 @@ fn a_restore_whose_command_and_runtime_die_while_the_objects_start_is_finished_b
 fn every_step_of_a_backup_and_a_restore_may_arrive_twice() {
     // The seed decides which copy of a call runs first.
     for seed in 1..=8 {
-        let world = World::seeded(with_shards(2), seed);
-        say_everywhere(&world, "kept");
+        let world = World::with_seed(with_shards(2), seed);
+        publish_to_every_shard(&world, "kept");
         world.on_call(|_, _| CallFate::Repeat);
         let backup = world.back_up();
-        say_everywhere(&world, "lost");
+        publish_to_every_shard(&world, "lost");
         world.restore(&backup).expect("restored");
         assert_eq!(counts(&world), [1, 1], "seed {seed}");
     }
@@ -145,107 +153,119 @@ fn every_step_of_a_backup_and_a_restore_may_arrive_twice() {
 #[test]
 fn a_restore_ends_the_publishes_and_streams_that_began_before_it() {
     let world = World::new(2);
-    say_everywhere(&world, "kept");
+    publish_to_every_shard(&world, "kept");
     let backup = world.back_up();
-    let group = group_on(&world, 0, 0);
-    let topics = vec![query_of(&group_topic(&group), 0)];
+    let group = group_on_shard(&world, 0, 0);
+    let topics = vec![topic_query(&group_topic(&group), 0)];
     let mut stream = world.subscribe(topics.clone()).expect("a stream");
-    let mut idle = world.duplex();
-    world.on_method("allocate", CallFate::HoldAnswer);
+    let mut idle = world.open_duplex();
+    world.on_method("allocate", CallFate::HoldResponse);
     let running = world.start(publish(&world.client(), vec![message(&group, "late")]));
     world.settle();
     world.restore(&backup).expect("restored");
-    world.let_answers_go();
+    world.release_responses();
     world.settle();
     assert_eq!(counts(&world), [1, 1]);
-    assert_eq!(running.take().map(code), Some(Code::Unavailable));
+    assert_eq!(running.take().map(error_code), Some(Code::Unavailable));
     assert_eq!(
         world.frames(&mut stream).1.map(|status| status.code),
         Some(Code::Unavailable)
     );
     idle.update(1, topics, &[]);
-    assert_eq!(idle.frames(&world).1.map(code), Some(Code::Unavailable));
+    assert_eq!(idle.frames(&world).1.map(error_code), Some(Code::Unavailable));
 }
 
 #[test]
-fn a_backup_that_does_not_fit_is_refused_before_anything_stops() {
+fn a_backup_that_does_not_fit_is_rejected_before_anything_stops() {
     let world = World::new(2);
     let mut manifest = world.back_up().manifest;
     manifest["hasFiles"] = true.into();
-    let assert_refused = |changed: &Value, reason: &str| {
-        let refusal = world.operate("restore-begin", changed).expect_err(reason);
-        assert_eq!(refusal.code, Code::FailedPrecondition);
-        assert!(refusal.message.contains(reason), "{}", refusal.message);
-        say_everywhere(&world, &changed.to_string());
+    let assert_rejected = |changed: &Value, reason: &str| {
+        let rejection = world.run_command("restore-begin", changed).expect_err(reason);
+        assert_eq!(rejection.code, Code::FailedPrecondition);
+        assert!(rejection.message.contains(reason), "{}", rejection.message);
+        publish_to_every_shard(&world, &changed.to_string());
     };
     for kind in ["dispatcher", "files", "sequencer", "shard"] {
         for version in [json!(0), json!(1_000), Value::Null] {
             let mut changed = manifest.clone();
             changed["schemaVersions"][kind] = version;
-            assert_refused(&changed, kind);
+            assert_rejected(&changed, kind);
         }
     }
     let mut unpublished = manifest.clone();
     unpublished["schemaVersions"]["shard"] = 6.into();
-    assert_refused(&unpublished, "requires at least 7");
+    assert_rejected(&unpublished, "requires at least 7");
     manifest["identifier"] = "other".into();
-    assert_refused(&manifest, "CONCLAVE_IDENTIFIER");
+    assert_rejected(&manifest, "CONCLAVE_IDENTIFIER");
 }
 
 #[test]
 fn a_new_deployment_with_one_shard_takes_the_shard_count_of_the_backup() {
     let world = World::new(4);
     let new = World::new(1);
-    say_everywhere(&world, "kept");
+    publish_to_every_shard(&world, "kept");
     let backup = world.back_up();
-    let lost = say_everywhere(&world, "lost");
+    let lost = publish_to_every_shard(&world, "lost");
     assert_eq!(new.status().shard_count, 1);
-    new.operate("restore-begin", &backup.manifest).expect("stopped");
+    new.run_command("restore-begin", &backup.manifest)
+        .expect("stopped");
     new.crash(ObjectName::Shard(0));
     new.restore(&backup).expect("restored");
     assert_eq!(new.status().shard_count, 4);
     for shard in 0..4 {
-        assert_eq!(new.read_all(&group_topic(&group_on(&world, shard, 0))).len(), 1);
+        assert_eq!(
+            new.read_all(&group_topic(&group_on_shard(&world, shard, 0)))
+                .len(),
+            1
+        );
     }
-    assert!(say_everywhere(&new, "new").first() > lost.last());
+    assert!(publish_to_every_shard(&new, "new").first() > lost.last());
 }
 
 #[test]
-fn a_damaged_foreign_or_missing_page_is_refused() {
+fn a_damaged_foreign_or_missing_page_is_rejected() {
     let world = World::new(1);
     for letter in ["a", "b", "c"] {
-        say_everywhere(&world, &letter.repeat(600_000));
+        publish_to_every_shard(&world, &letter.repeat(600_000));
     }
     let backup = world.back_up();
     let other = world.back_up();
-    let replaced = world.operate("restore-begin", &backup.manifest).expect("stopped");
-    let restore = world.operate("restore-begin", &backup.manifest).expect("stopped");
+    let replaced = world
+        .run_command("restore-begin", &backup.manifest)
+        .expect("stopped");
+    let restore = world
+        .run_command("restore-begin", &backup.manifest)
+        .expect("stopped");
     let mut damaged = backup.pages[0].clone();
     let mut misplaced = backup.pages[0].clone();
     damaged.data.truncate(100);
     misplaced.fields["object"] = "registry".into();
-    assert_eq!(code(world.send_page(&restore, &damaged)), Code::DataLoss);
+    assert_eq!(error_code(world.send_page(&restore, &damaged)), Code::DataLoss);
     for page in [&misplaced, &other.pages[0], &backup.pages[1]] {
-        assert_eq!(code(world.send_page(&restore, page)), Code::InvalidArgument);
+        assert_eq!(error_code(world.send_page(&restore, page)), Code::InvalidArgument);
     }
-    assert_eq!(code(world.send_page(&replaced, &backup.pages[0])), Code::Aborted);
+    assert_eq!(
+        error_code(world.send_page(&replaced, &backup.pages[0])),
+        Code::Aborted
+    );
     for page in &backup.pages {
         assert_eq!(
-            code(world.operate("restore-finish", &restore)),
+            error_code(world.run_command("restore-finish", &restore)),
             Code::FailedPrecondition
         );
         assert!(counts(&world).is_empty());
         world.send_page(&restore, page).expect("written");
         world.crash(ObjectName::Shard(0));
     }
-    world.operate("restore-finish", &restore).expect("finished");
+    world.run_command("restore-finish", &restore).expect("finished");
     assert_eq!(counts(&world), [3]);
 }
 
 #[test]
 fn a_shard_that_cannot_open_can_be_restored() {
     let world = World::new(1);
-    say_everywhere(&world, "kept");
+    publish_to_every_shard(&world, "kept");
     let backup = world.back_up();
     world.run_sql(ObjectName::Shard(0), "DROP TABLE decision");
     assert!(counts(&world).is_empty());

@@ -24,7 +24,7 @@ fn world_with(shard_count: u32) -> World {
         ..Default::default()
     };
     configuration.retention.group_message = HOUR_S;
-    World::with(configuration)
+    World::with_configuration(configuration)
 }
 
 // OPS-001, OPS-002
@@ -32,25 +32,25 @@ fn world_with(shard_count: u32) -> World {
 fn expired_envelopes_are_deleted_after_their_slack_and_exempt_ones_and_heads_never() {
     for shards in [1, 4] {
         let world = world_with(shards);
-        let busy = group_on(&world, 0, 1);
-        let quiet = group_on(&world, 0, 2);
-        world.say(&busy, "a");
-        let commit = id_of(
+        let busy = group_on_shard(&world, 0, 1);
+        let quiet = group_on_shard(&world, 0, 2);
+        world.publish_text(&busy, "a");
+        let commit = meta_id(
             &world
-                .publish(vec![message_of(&busy, COMMIT, b"c")])
+                .publish(vec![typed_message(&busy, COMMIT, b"c")])
                 .expect("published")[0],
         );
-        world.say(&busy, "b");
-        let head = world.say(&busy, "head");
-        let only = world.say(&quiet, "only");
+        world.publish_text(&busy, "b");
+        let head = world.publish_text(&busy, "head");
+        let only = world.publish_text(&quiet, "only");
         world.advance_ms(HOUR_S * 1_000 + EXPIRY_SLACK_MS - 60_000);
         assert_eq!(world.read_all(&group_topic(&busy)).len(), 4, "never hidden");
         world.advance_ms(120_000);
         assert_eq!(stored_ids(&world.read_all(&group_topic(&busy))), [commit, head]);
         assert_eq!(stored_ids(&world.read_all(&group_topic(&quiet))), [only]);
         // Publishing a deleted envelope stores it as new. A remaining envelope is still a duplicate.
-        assert_eq!(world.say(&busy, "head"), head);
-        assert!(world.say(&busy, "a") > head);
+        assert_eq!(world.publish_text(&busy, "head"), head);
+        assert!(world.publish_text(&busy, "a") > head);
     }
 }
 
@@ -58,7 +58,7 @@ fn expired_envelopes_are_deleted_after_their_slack_and_exempt_ones_and_heads_nev
 #[test]
 fn deletion_is_bounded_per_turn_survives_restarts_and_ends() {
     let world = world_with(1);
-    let group = group_on(&world, 0, 1);
+    let group = group_on_shard(&world, 0, 1);
     let total = SWEEP_ROWS as usize * 2 + 10;
     let envelopes: Vec<_> = (0..total).map(|n| message(&group, &n.to_string())).collect();
     world.publish(envelopes).expect("published");
@@ -110,11 +110,11 @@ fn the_status_reports_a_pass_that_has_not_finished_a_day_after_it_was_due() {
     let shard = ObjectName::Shard(0);
     let world = world_with(1);
     let advice = || {
-        let mut status = world.operate("status", &Value::Null).expect("a status");
+        let mut status = world.run_command("status", &Value::Null).expect("a status");
         status["objects"][0]["archive"]["advice"].take()
     };
-    world.say(&group(0), "expires");
-    world.say(&group(0), "head");
+    world.publish_text(&group(0), "expires");
+    world.publish_text(&group(0), "head");
     world.run_sql(
         shard,
         "CREATE TRIGGER failing BEFORE DELETE ON envelope BEGIN SELECT RAISE(ABORT, 'failed'); END",
@@ -139,12 +139,12 @@ const KEEPALIVE_MS: u64 = 30_000;
 fn a_live_stream_goes_on_over_deleted_envelopes() {
     for shards in [1, 4] {
         let world = world_with(shards);
-        let group = group_on(&world, 0, 1);
+        let group = group_on_shard(&world, 0, 1);
         let topic = group_topic(&group);
         for n in 0..5 {
-            world.say(&group, &n.to_string());
+            world.publish_text(&group, &n.to_string());
         }
-        let mut stream = world.subscribe(vec![query_of(&topic, 0)]).expect("a stream");
+        let mut stream = world.subscribe(vec![topic_query(&topic, 0)]).expect("a stream");
         let delivered = |frames: Vec<conclave_proto::xmtp::backend::v1::SubscribeStaticResponse>| {
             frames
                 .into_iter()
@@ -165,10 +165,10 @@ fn a_live_stream_goes_on_over_deleted_envelopes() {
             assert!(delivered(world.frames(&mut stream).0).is_empty());
         }
         assert_eq!(world.read_all(&topic).len(), 1);
-        let next = world.say(&group, "next");
+        let next = world.publish_text(&group, "next");
         assert_eq!(delivered(world.frames(&mut stream).0), [next]);
         // A client with an old cursor gets the remaining envelopes.
-        let mut late = world.subscribe(vec![query_of(&topic, 1)]).expect("a stream");
+        let mut late = world.subscribe(vec![topic_query(&topic, 1)]).expect("a stream");
         assert_eq!(delivered(world.frames(&mut late).0).last(), Some(&next));
     }
 }
@@ -177,9 +177,9 @@ fn a_live_stream_goes_on_over_deleted_envelopes() {
 #[test]
 fn steady_traffic_causes_one_pass_a_day() {
     let world = world_with(1);
-    let group = group_on(&world, 0, 1);
+    let group = group_on_shard(&world, 0, 1);
     for n in 0..4 {
-        world.say(&group, &n.to_string());
+        world.publish_text(&group, &n.to_string());
         world.advance_ms(60_000);
     }
     // All four can be deleted by now, but the first pass ran when only one could.
@@ -193,17 +193,17 @@ fn steady_traffic_causes_one_pass_a_day() {
 #[test]
 fn a_large_envelope_expires_although_it_is_the_newest_of_its_topic() {
     let world = world_with(1);
-    let large = message_of(&group(0), APPLICATION, &[7; 3_000]);
+    let large = typed_message(&group(0), APPLICATION, &[7; 3_000]);
     let topic = group_topic(&group(0));
     let deleted = ids(&world.publish(vec![large]).expect("published"))[0];
     world.advance_ms(HOUR_S * 1_000 + EXPIRY_SLACK_MS + 60_000);
     assert_eq!(world.read_all(&topic), []);
-    let mut stream = world.duplex();
-    stream.update(1, vec![query_of(&topic, deleted)], &[]);
+    let mut stream = world.open_duplex();
+    stream.update(1, vec![topic_query(&topic, deleted)], &[]);
     world.settle();
-    let next = world.say(&group(0), "next");
+    let next = world.publish_text(&group(0), "next");
     assert_eq!(
-        super::subscribe::delivered(&stream.frames(&world).0)[&topic],
+        super::subscribe::delivered_ids(&stream.frames(&world).0)[&topic],
         [next]
     );
 }
@@ -223,7 +223,7 @@ fn the_commits_of_an_idle_group_end_only_if_the_operator_says_so() {
     };
     for group in [&idle, &active] {
         world
-            .publish(vec![message_of(group, COMMIT, b"c"), message(group, "last")])
+            .publish(vec![typed_message(group, COMMIT, b"c"), message(group, "last")])
             .expect("published");
     }
     world.advance_ms(100 * PASS_INTERVAL_MS);
@@ -233,7 +233,7 @@ fn the_commits_of_an_idle_group_end_only_if_the_operator_says_so() {
     world.redeploy(configuration);
     // This message expires long before the group counts as idle.
     world
-        .publish(vec![message_of(&active, APPLICATION, &[7; 3_000])])
+        .publish(vec![typed_message(&active, APPLICATION, &[7; 3_000])])
         .expect("published");
     world.advance_ms(10 * PASS_INTERVAL_MS);
     assert_eq!((commits(&idle), commits(&active)), (0, 1));
@@ -249,8 +249,8 @@ fn a_pass_skips_unexpired_rows_in_one_step_and_returns_when_they_expire() {
         let welcomes = (0..1_000).map(|n| welcome([1; 32], &format!("{thousand} {n}")));
         world.publish(welcomes.collect()).expect("published");
     }
-    world.say(&group(0), "expires");
-    let head = world.say(&group(0), "head");
+    world.publish_text(&group(0), "expires");
+    let head = world.publish_text(&group(0), "head");
     world.advance_ms(HOUR_S * 1_000 + EXPIRY_SLACK_MS + 3 * SWEEP_PAUSE_MS / 2);
     assert_eq!(stored_ids(&world.read_all(&group_topic(&group(0)))), [head]);
     world.advance_ms(92 * PASS_INTERVAL_MS);
@@ -263,7 +263,7 @@ fn a_conversation_has_its_own_retention_and_an_mls_group_keeps_the_published_one
         let mut configuration = with_shards(shards);
         configuration.retention.conversation = Some(HOUR_S);
         let published = configuration.retention.to_wire().group_message_seconds;
-        let world = World::with(configuration);
+        let world = World::with_configuration(configuration);
         let of_mls = GroupMessage {
             // A PrivateMessage whose sender data is "s", and whose ciphertext is "c".
             data: [&[0, 1, 0, 2, 16][..], &group(2), &[0; 8], b"\x01\x00\x01s\x01c"]
@@ -275,7 +275,7 @@ fn a_conversation_has_its_own_retention_and_an_mls_group_keeps_the_published_one
             payload: Some(Payload::GroupMessage(of_mls)),
         };
         let mut envelopes =
-            Vec::from_iter((0..shards).map(|shard| message(&group_on(&world, shard, 1), "x")));
+            Vec::from_iter((0..shards).map(|shard| message(&group_on_shard(&world, shard, 1), "x")));
         envelopes.push(of_mls);
         let metas = world.publish(envelopes).expect("published");
         let kept_s = |meta: &EnvelopeMeta| (meta.expiry_ns - meta.server_ns + 500_000_000) / 1_000_000_000;

@@ -42,7 +42,7 @@ fn the_published_configuration_is_the_enforced_one() {
         ..Configuration::default()
     };
     configuration.limits.max_query_topics = 1;
-    let world = World::with(configuration);
+    let world = World::with_configuration(configuration);
     let published = world
         .call::<GetConfiguration>(&GetConfigurationRequest {})
         .expect("a configuration");
@@ -50,8 +50,8 @@ fn the_published_configuration_is_the_enforced_one() {
     assert_eq!(published.limits.map(|limits| limits.max_query_topics), Some(1));
     assert!(!published.auth.expect("auth").enabled);
     let topic = group_topic(&group(1));
-    assert!(world.query(vec![query_of(&topic, 0)], 1).is_ok());
-    assert!(world.query(vec![query_of(&topic, 0); 2], 1).is_err());
+    assert!(world.query(vec![topic_query(&topic, 0)], 1).is_ok());
+    assert!(world.query(vec![topic_query(&topic, 0); 2], 1).is_err());
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn the_configuration_is_not_bound_by_the_response_budget() {
     configuration.limits.max_envelope_bytes = 1;
     configuration.limits.max_response_bytes = 257;
     configuration.identifier = "x".repeat(256);
-    let world = World::with(configuration);
+    let world = World::with_configuration(configuration);
     assert!(
         world
             .call::<GetConfiguration>(&GetConfigurationRequest {})
@@ -92,7 +92,7 @@ fn every_service_shares_one_health() {
                 .all(|status| status.status() == ServingStatus::Serving)
         );
         assert!(list.statuses.contains_key("xmtp.backend.v1.SubscriptionService"));
-        world.on_call(|_, _| CallFate::LoseAnswer);
+        world.on_call(|_, _| CallFate::LoseResponse);
         let check = world.call::<health::Check>(&HealthCheckRequest::default());
         assert_eq!(check.expect("a status").status(), ServingStatus::NotServing);
     }
@@ -102,8 +102,8 @@ fn every_service_shares_one_health() {
 fn a_deployment_whose_registry_does_not_answer_is_not_serving() {
     let world = World::new(1);
     world.on_call(|to, _| match to {
-        ObjectName::Registry => CallFate::LoseAnswer,
-        _ => CallFate::Answer,
+        ObjectName::Registry => CallFate::LoseResponse,
+        _ => CallFate::Respond,
     });
     let check = world.call::<health::Check>(&HealthCheckRequest::default());
     assert_eq!(check.expect("a status").status(), ServingStatus::NotServing);
@@ -155,7 +155,7 @@ fn a_watch_reports_the_health_now_and_whenever_it_changes() {
         if to == ObjectName::Shard(0) {
             CallFate::LoseRequest
         } else {
-            CallFate::Answer
+            CallFate::Respond
         }
     });
     world.advance_ms(60_000);
@@ -182,7 +182,7 @@ fn what_is_called_in_another_way_and_what_does_not_exist_are_unimplemented() {
             Code::Unimplemented,
             "{path}"
         );
-        assert_eq!(Backend::<Worker>::kind(path).is_some(), known, "{path}");
+        assert_eq!(Backend::<Worker>::rpc_kind(path).is_some(), known, "{path}");
     }
     let kinds = [
         ("/xmtp.backend.v1.PublishService/Publish", RpcKind::Unary),
@@ -197,7 +197,7 @@ fn what_is_called_in_another_way_and_what_does_not_exist_are_unimplemented() {
         ("/grpc.health.v1.Health/Watch", RpcKind::ServerStream),
     ];
     for (path, kind) in kinds {
-        assert_eq!(Backend::<Worker>::kind(path), Some(kind));
+        assert_eq!(Backend::<Worker>::rpc_kind(path), Some(kind));
     }
 }
 
@@ -218,7 +218,7 @@ fn registry_calls_reach_the_registry_as_they_are() {
     });
     assert_eq!(reply.result.expect("echoed"), b"\x0a\x01x"[..]);
     assert_eq!(
-        world.calls(
+        world.call_count(
             ObjectName::Registry,
             "/conclave.registry.v1.RegistryService/Lookup"
         ),
@@ -269,13 +269,13 @@ fn a_request_that_does_not_decode_is_an_invalid_argument() {
 #[test]
 fn push_and_attachments_are_answered_as_by_a_deployment_that_has_none() {
     let world = World::new(1);
-    for (length, refused) in [(0, true), (31, true), (32, false), (33, true)] {
+    for (length, rejected) in [(0, true), (31, true), (32, false), (33, true)] {
         let bytes = || Bytes::from(vec![7; length]);
         for (id, secret) in [
             (bytes(), Bytes::from(vec![7; 32])),
             (Bytes::from(vec![7; 32]), bytes()),
         ] {
-            let expected = |code| if refused { Code::InvalidArgument } else { code };
+            let expected = |code| if rejected { Code::InvalidArgument } else { code };
             let register = world.call::<Register>(&RegisterRequest {
                 recipient_id: id.clone(),
                 recipient_secret: secret.clone(),

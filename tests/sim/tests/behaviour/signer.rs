@@ -14,13 +14,13 @@ use super::{
 };
 
 /// Calls GetSigner, and returns how often the Registry has been asked for it.
-fn ask(world: &World, backend: &Rc<Backend<Worker>>) -> usize {
+fn call_get_signer(world: &World, backend: &Rc<Backend<Worker>>) -> usize {
     let _ = world.run(call::<GetSigner>(
         backend,
         &GetSignerRequest {},
         CallContext::operator(),
     ));
-    world.calls(ObjectName::Registry, GetSigner::PATH)
+    world.call_count(ObjectName::Registry, GetSigner::PATH)
 }
 
 #[test]
@@ -28,34 +28,34 @@ fn the_registry_is_asked_once_in_ten_seconds_and_a_failure_is_not_kept() {
     let world = World::new(1);
     let backend = world.client();
     world.on_call(|_, _| CallFate::LoseRequest);
-    assert_eq!(ask(&world, &backend), 1);
-    world.without_faults();
-    assert_eq!(ask(&world, &backend), 2);
+    assert_eq!(call_get_signer(&world, &backend), 1);
+    world.clear_faults();
+    assert_eq!(call_get_signer(&world, &backend), 2);
     world.advance_ms(9_999);
-    assert_eq!(ask(&world, &backend), 2);
+    assert_eq!(call_get_signer(&world, &backend), 2);
     world.advance_ms(1);
-    assert_eq!(ask(&world, &backend), 3);
+    assert_eq!(call_get_signer(&world, &backend), 3);
     world.set_clock_ns(world.now_ns() - 1);
-    assert_eq!(ask(&world, &backend), 4);
+    assert_eq!(call_get_signer(&world, &backend), 4);
 }
 
 #[test]
 fn an_answer_from_before_a_change_of_keys_is_not_kept() {
     let world = World::new(1);
     let backend = world.client();
-    world.on_call(|_, _| CallFate::HoldAnswer);
+    world.on_call(|_, _| CallFate::HoldResponse);
     let early = world.start(call::<GetSigner>(
         &backend,
         &GetSignerRequest {},
         CallContext::operator(),
     ));
     world.settle();
-    world.without_faults();
+    world.clear_faults();
     // A rotation and a restore end with this.
     let changed = Rc::clone(&backend);
     world.run(async move { changed.refresh_access_list().await });
-    world.let_answers_go();
+    world.release_responses();
     world.settle();
     assert!(early.take().expect("answered").is_ok());
-    assert_eq!(ask(&world, &backend), 2);
+    assert_eq!(call_get_signer(&world, &backend), 2);
 }

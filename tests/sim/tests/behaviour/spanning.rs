@@ -7,11 +7,14 @@ use conclave_topiclog::platform::ObjectName;
 use super::{client::*, world::World};
 
 /// The groups a test publishes to: one on each of the named shards.
-fn groups_on(world: &World, shards: &[u32]) -> Vec<GroupId> {
-    shards.iter().map(|shard| group_on(world, *shard, 1)).collect()
+fn groups_on_shards(world: &World, shards: &[u32]) -> Vec<GroupId> {
+    shards
+        .iter()
+        .map(|shard| group_on_shard(world, *shard, 1))
+        .collect()
 }
 
-fn to_each(groups: &[GroupId], text: &str) -> Vec<ClientEnvelope> {
+fn message_for_each(groups: &[GroupId], text: &str) -> Vec<ClientEnvelope> {
     groups.iter().map(|group| message(group, text)).collect()
 }
 
@@ -35,15 +38,15 @@ fn assert_visible(world: &World, groups: &[GroupId], metas: &[EnvelopeMeta]) {
 #[test]
 fn a_publish_across_shards_is_stored_everywhere_with_one_time_and_answered_in_order() {
     let world = World::new(4);
-    let groups = groups_on(&world, &[3, 0, 2, 1]);
-    let mut envelopes = to_each(&groups, "x");
+    let groups = groups_on_shards(&world, &[3, 0, 2, 1]);
+    let mut envelopes = message_for_each(&groups, "x");
     envelopes.push(message(&groups[0], "x"));
     envelopes.push(message(&groups[0], "y"));
     let metas = world.publish(envelopes).expect("published");
     assert_eq!(metas.len(), 6);
     assert_eq!(metas[4], metas[0]);
     assert!(metas.iter().all(|meta| meta.server_ns == world.now_ns()));
-    assert!(id_of(&metas[5]) > id_of(&metas[0]));
+    assert!(meta_id(&metas[5]) > meta_id(&metas[0]));
     assert_visible(&world, &groups, &metas);
     let mut distinct = ids(&metas);
     distinct.sort_unstable();
@@ -57,7 +60,7 @@ fn a_publish_across_shards_is_stored_everywhere_with_one_time_and_answered_in_or
 fn a_commit_and_its_welcomes_travel_in_one_publish() {
     let world = World::new(16);
     let group = group(1);
-    let mut envelopes = vec![message_of(&group, COMMIT, b"commit")];
+    let mut envelopes = vec![typed_message(&group, COMMIT, b"commit")];
     envelopes.extend((0..8).map(|n| welcome([n; 32], "come")));
     let metas = world.publish(envelopes.clone()).expect("published");
     assert!(metas[0].is_commit_or_proposal && metas[0].expiry_ns == 0);
@@ -81,19 +84,22 @@ fn a_commit_and_its_welcomes_travel_in_one_publish() {
 #[test]
 fn a_publish_whose_every_envelope_is_a_duplicate_stores_nothing_and_takes_no_ids() {
     let world = World::new(4);
-    let groups = groups_on(&world, &[0, 1, 2, 3]);
-    let first = world.publish(to_each(&groups, "x")).expect("published");
+    let groups = groups_on_shards(&world, &[0, 1, 2, 3]);
+    let first = world.publish(message_for_each(&groups, "x")).expect("published");
     let last = world.status().last_allocated_sequence_id;
-    assert_eq!(world.publish(to_each(&groups, "x")).expect("again"), first);
-    assert_eq!(world.status().last_allocated_sequence_id, last);
-    let mut mixed = to_each(&groups, "x");
-    mixed[2] = message(&groups[2], "new");
-    let answer = world.publish(mixed).expect("published");
     assert_eq!(
-        (&answer[0], &answer[1], &answer[3]),
+        world.publish(message_for_each(&groups, "x")).expect("again"),
+        first
+    );
+    assert_eq!(world.status().last_allocated_sequence_id, last);
+    let mut mixed = message_for_each(&groups, "x");
+    mixed[2] = message(&groups[2], "new");
+    let response = world.publish(mixed).expect("published");
+    assert_eq!(
+        (&response[0], &response[1], &response[3]),
         (&first[0], &first[1], &first[3])
     );
-    assert!(id_of(&answer[2]) > last);
+    assert!(meta_id(&response[2]) > last);
 }
 
 // API-220, API-221
@@ -108,8 +114,11 @@ fn a_thousand_topics_and_two_thousand_five_hundred_envelopes_are_one_publish() {
     assert_eq!(metas.len(), 2_500);
     for number in [0, 499, 999] {
         let stored = stored_ids(&world.read_all(&group_topic(&groups[number])));
-        let answered: Vec<u64> = (number..2_500).step_by(1_000).map(|n| id_of(&metas[n])).collect();
-        assert_eq!(stored, answered);
+        let returned_ids: Vec<u64> = (number..2_500)
+            .step_by(1_000)
+            .map(|n| meta_id(&metas[n]))
+            .collect();
+        assert_eq!(stored, returned_ids);
     }
     assert_eq!(world.publish(envelopes).expect("again"), metas);
     assert_settled(&world);
@@ -123,17 +132,20 @@ fn the_same_bytes_from_two_edges_at_once_are_stored_once() {
             shard_count: 4,
             ..Default::default()
         };
-        let world = World::seeded(configuration, seed);
-        let groups = groups_on(&world, &[0, 1, 3]);
+        let world = World::with_seed(configuration, seed);
+        let groups = groups_on_shards(&world, &[0, 1, 3]);
         let running: Vec<_> = (0..3)
-            .map(|_| world.start(publish(&world.client(), to_each(&groups, "same"))))
+            .map(|_| world.start(publish(&world.client(), message_for_each(&groups, "same"))))
             .collect();
         world.settle();
-        let answers: Vec<_> = running
+        let responses: Vec<_> = running
             .iter()
             .map(|slot| slot.take().expect("answered").expect("published"))
             .collect();
-        assert!(answers.iter().all(|answer| *answer == answers[0]), "seed {seed}");
+        assert!(
+            responses.iter().all(|response| *response == responses[0]),
+            "seed {seed}"
+        );
         for group in &groups {
             assert_eq!(world.read_all(&group_topic(group)).len(), 1, "seed {seed}");
         }
@@ -149,15 +161,15 @@ fn two_publishes_that_span_the_same_shards_in_opposite_order_both_end() {
             shard_count: 4,
             ..Default::default()
         };
-        let world = World::seeded(configuration, seed);
-        let groups = groups_on(&world, &[0, 1, 2, 3]);
+        let world = World::with_seed(configuration, seed);
+        let groups = groups_on_shards(&world, &[0, 1, 2, 3]);
         let mut reversed = groups.clone();
         reversed.reverse();
         let running = [
-            world.start(publish(&world.client(), to_each(&groups, "one"))),
-            world.start(publish(&world.client(), to_each(&reversed, "two"))),
-            world.start(publish(&world.client(), to_each(&groups[1..], "three"))),
-            world.start(publish(&world.client(), to_each(&groups[2..3], "four"))),
+            world.start(publish(&world.client(), message_for_each(&groups, "one"))),
+            world.start(publish(&world.client(), message_for_each(&reversed, "two"))),
+            world.start(publish(&world.client(), message_for_each(&groups[1..], "three"))),
+            world.start(publish(&world.client(), message_for_each(&groups[2..3], "four"))),
         ];
         world.settle();
         for slot in &running {
@@ -176,17 +188,19 @@ fn two_publishes_that_span_the_same_shards_in_opposite_order_both_end() {
 #[test]
 fn a_prepared_topic_blocks_later_publishes_to_it_and_no_other() {
     let world = World::new(4);
-    let groups = groups_on(&world, &[0, 2]);
-    let other = group_on(&world, 2, 77);
-    world.publish(to_each(&groups, "warm")).expect("published");
+    let groups = groups_on_shards(&world, &[0, 2]);
+    let other = group_on_shard(&world, 2, 77);
+    world
+        .publish(message_for_each(&groups, "warm"))
+        .expect("published");
     world.hold_syncs(ObjectName::Shard(0), true);
     // Prepared on shard 2, and not decided while shard 0 cannot write.
-    let spanning = world.start(publish(&world.client(), to_each(&groups, "spanning")));
+    let spanning = world.start(publish(&world.client(), message_for_each(&groups, "spanning")));
     world.settle();
     let behind = world.start(publish(&world.client(), vec![message(&groups[1], "behind")]));
     let aside = world.start(publish(&world.client(), vec![message(&other, "aside")]));
     world.settle();
-    assert!(aside.take().is_some_and(|answer| answer.is_ok()));
+    assert!(aside.take().is_some_and(|response| response.is_ok()));
     assert!(behind.take().is_none() && spanning.take().is_none());
     assert_eq!(world.read_all(&group_topic(&groups[1])).len(), 1);
     world.hold_syncs(ObjectName::Shard(0), false);
@@ -195,31 +209,31 @@ fn a_prepared_topic_blocks_later_publishes_to_it_and_no_other() {
     let second = behind.take().expect("answered").expect("published");
     assert_eq!(
         stored_ids(&world.read_all(&group_topic(&groups[1])))[1..],
-        [id_of(&first[1]), id_of(&second[0])]
+        [meta_id(&first[1]), meta_id(&second[0])]
     );
 }
 
 #[test]
 fn a_publish_across_shards_that_expects_another_router_instance_stores_nothing() {
     let world = World::new(4);
-    let groups = groups_on(&world, &[1, 2, 3]);
+    let groups = groups_on_shards(&world, &[1, 2, 3]);
     let instance = world.status().router_instance_id;
-    let refused = world.publish_expecting(to_each(&groups, "x"), "rti_another");
-    assert_eq!(refused.expect_err("refused").code, Code::FailedPrecondition);
+    let rejected = world.publish_expecting(message_for_each(&groups, "x"), "rti_another");
+    assert_eq!(rejected.expect_err("refused").code, Code::FailedPrecondition);
     assert!(
         groups
             .iter()
             .all(|group| world.read_all(&group_topic(group)).is_empty())
     );
     let metas = world
-        .publish_expecting(to_each(&groups, "x"), &instance)
+        .publish_expecting(message_for_each(&groups, "x"), &instance)
         .expect("published");
     assert_visible(&world, &groups, &metas);
-    let duplicate = world.publish_expecting(to_each(&groups, "x"), "rti_another");
+    let duplicate = world.publish_expecting(message_for_each(&groups, "x"), "rti_another");
     assert_eq!(duplicate.expect_err("refused").code, Code::FailedPrecondition);
     assert_eq!(
         world
-            .publish_expecting(to_each(&groups, "x"), &instance)
+            .publish_expecting(message_for_each(&groups, "x"), &instance)
             .expect("again"),
         metas
     );
@@ -229,11 +243,11 @@ fn a_publish_across_shards_that_expects_another_router_instance_stores_nothing()
 #[test]
 fn an_expiry_beyond_the_clock_fails_a_publish_across_shards_everywhere() {
     let world = World::new(4);
-    let groups = groups_on(&world, &[1, 2]);
+    let groups = groups_on_shards(&world, &[1, 2]);
     let before = world.now_ns();
     world.set_clock_ns(i64::MAX as u64 - 1);
-    let refused = world.publish(to_each(&groups, "x"));
-    assert_eq!(refused.expect_err("refused").code, Code::Internal);
+    let rejected = world.publish(message_for_each(&groups, "x"));
+    assert_eq!(rejected.expect_err("refused").code, Code::Internal);
     world.set_clock_ns(before);
     assert!(
         groups
@@ -245,10 +259,12 @@ fn an_expiry_beyond_the_clock_fails_a_publish_across_shards_everywhere() {
 #[test]
 fn a_publish_across_shards_costs_three_rounds_of_calls() {
     let world = World::new(4);
-    let groups = groups_on(&world, &[0, 1, 2, 3]);
-    world.publish(to_each(&groups, "warm")).expect("published");
-    let before = world.all_calls();
-    world.publish(to_each(&groups, "x")).expect("published");
+    let groups = groups_on_shards(&world, &[0, 1, 2, 3]);
+    world
+        .publish(message_for_each(&groups, "warm"))
+        .expect("published");
+    let before = world.total_call_count();
+    world.publish(message_for_each(&groups, "x")).expect("published");
     // The client's call, three prepares, one allocation, three applies.
-    assert_eq!(world.all_calls() - before, 8);
+    assert_eq!(world.total_call_count() - before, 8);
 }

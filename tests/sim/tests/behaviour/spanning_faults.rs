@@ -7,7 +7,7 @@ use conclave_proto::{
     xmtp::backend::v1::ClientEnvelope,
 };
 use conclave_topiclog::{
-    answer,
+    call_result,
     platform::{ObjectName, Platform as _},
 };
 use prost::Message as _;
@@ -22,15 +22,18 @@ use super::{
 /// Long enough for every pending alarm to fire a few times.
 const ALARMS_MS: u64 = 30_000;
 
-fn groups_on(world: &World, shards: &[u32]) -> Vec<GroupId> {
-    shards.iter().map(|shard| group_on(world, *shard, 1)).collect()
+fn groups_on_shards(world: &World, shards: &[u32]) -> Vec<GroupId> {
+    shards
+        .iter()
+        .map(|shard| group_on_shard(world, *shard, 1))
+        .collect()
 }
 
-fn to_each(groups: &[GroupId], text: &str) -> Vec<ClientEnvelope> {
+fn message_for_each(groups: &[GroupId], text: &str) -> Vec<ClientEnvelope> {
     groups.iter().map(|group| message(group, text)).collect()
 }
 
-fn copies(world: &World, groups: &[GroupId], text: &str) -> Vec<usize> {
+fn count_copies(world: &World, groups: &[GroupId], text: &str) -> Vec<usize> {
     let count = |group: &GroupId| {
         let wanted = message(group, text);
         let stored = world.read_all(&group_topic(group));
@@ -49,22 +52,22 @@ fn is_done(world: &World, shard: u32) -> bool {
 }
 
 /// Asserts that once faults stop, the publish is stored fully or not at all, and a retry finds that result.
-fn assert_recovers(world: &World, groups: &[GroupId], text: &str, answered: Option<Vec<u64>>, what: &str) {
-    world.without_faults();
+fn assert_recovers(world: &World, groups: &[GroupId], text: &str, returned: Option<Vec<u64>>, what: &str) {
+    world.clear_faults();
     world.advance_ms(ALARMS_MS);
-    let before = copies(world, groups, text);
+    let before = count_copies(world, groups, text);
     let all_or_nothing = before.iter().all(|count| *count == 1) || before.iter().all(|count| *count == 0);
     assert!(all_or_nothing, "{what}: {before:?}");
     for shard in 0..world.configuration().shard_count {
         assert!(is_done(world, shard), "{what}: shard {shard} is not done");
     }
-    let retried = ids(&world.publish(to_each(groups, text)).expect("a retry"));
+    let retried = ids(&world.publish(message_for_each(groups, text)).expect("a retry"));
     assert!(
-        copies(world, groups, text).iter().all(|count| *count == 1),
+        count_copies(world, groups, text).iter().all(|count| *count == 1),
         "{what}"
     );
-    if let Some(answered) = answered {
-        assert_eq!(answered, retried, "{what}");
+    if let Some(returned) = returned {
+        assert_eq!(returned, retried, "{what}");
         assert!(before.iter().all(|count| *count == 1), "{what}");
     }
     for (group, id) in groups.iter().zip(&retried) {
@@ -86,25 +89,27 @@ fn publish_with_fault_at(steps: usize, seed: u64, fault: impl Fn(&World), what: 
         shard_count: 4,
         ..Default::default()
     };
-    let world = World::seeded(configuration, seed);
-    let groups = groups_on(&world, &[0, 1, 2]);
-    world.publish(to_each(&groups, "warm")).expect("published");
-    let running = world.start(publish(&world.client(), to_each(&groups, "x")));
+    let world = World::with_seed(configuration, seed);
+    let groups = groups_on_shards(&world, &[0, 1, 2]);
+    world
+        .publish(message_for_each(&groups, "warm"))
+        .expect("published");
+    let running = world.start(publish(&world.client(), message_for_each(&groups, "x")));
     world.step(steps);
-    let answer = running.take();
-    let ended = answer.is_some();
+    let response = running.take();
+    let ended = response.is_some();
     fault(&world);
     world.settle();
     world.advance_ms(ALARMS_MS);
-    let answer = answer
+    let response = response
         .or_else(|| running.take())
         .expect("every publish is answered");
-    let answered = answer.ok().map(|metas| ids(&metas));
+    let returned = response.ok().map(|metas| ids(&metas));
     assert_recovers(
         &world,
         &groups,
         "x",
-        answered,
+        returned,
         &format!("{what} after {steps} steps"),
     );
     ended
@@ -126,30 +131,32 @@ fn a_crash_of_coordinator_and_participant_at_any_step_leaves_all_or_nothing() {
 // API-220, API-222, API-224
 #[test]
 fn every_call_may_be_lost_lose_its_answer_or_run_twice() {
-    for fate in [CallFate::LoseRequest, CallFate::LoseAnswer, CallFate::Repeat] {
+    for fate in [CallFate::LoseRequest, CallFate::LoseResponse, CallFate::Repeat] {
         for method in ["prepare", "apply", "abort", "allocate", "store"] {
             for nth in 0..4 {
                 let world = World::new(4);
-                let groups = groups_on(&world, &[0, 1, 2]);
-                world.publish(to_each(&groups, "warm")).expect("published");
+                let groups = groups_on_shards(&world, &[0, 1, 2]);
+                world
+                    .publish(message_for_each(&groups, "warm"))
+                    .expect("published");
                 let mut seen = 0;
                 world.on_call(move |_, called| {
                     seen += usize::from(called == method);
                     // With `nth == 3`, the fault hits every call.
                     match called == method && (seen == nth + 1 || nth == 3) {
                         true => fate,
-                        false => CallFate::Answer,
+                        false => CallFate::Respond,
                     }
                 });
-                let running = world.start(publish(&world.client(), to_each(&groups, "x")));
+                let running = world.start(publish(&world.client(), message_for_each(&groups, "x")));
                 world.advance_ms(ALARMS_MS);
-                let answer = running.take().expect("answered");
-                let answered = answer.ok().map(|metas| ids(&metas));
+                let response = running.take().expect("answered");
+                let returned = response.ok().map(|metas| ids(&metas));
                 assert_recovers(
                     &world,
                     &groups,
                     "x",
-                    answered,
+                    returned,
                     &format!("{fate:?} of {method} {nth}"),
                 );
             }
@@ -162,8 +169,8 @@ fn every_call_may_be_lost_lose_its_answer_or_run_twice() {
 fn a_repeated_prepare_gets_the_same_answer_at_once_unless_a_duplicate_was_deleted() {
     for wait in [false, true] {
         let world = World::new(2);
-        let [old, new] = [1, 2].map(|number| group_on(&world, 1, number));
-        world.say(&old, "x");
+        let [old, new] = [1, 2].map(|number| group_on_shard(&world, 1, number));
+        world.publish_text(&old, "x");
         let envelopes = [old, new].map(|group| {
             let body = message(&group, "x").encode_to_vec();
             NewEnvelope {
@@ -183,12 +190,12 @@ fn a_repeated_prepare_gets_the_same_answer_at_once_unless_a_duplicate_was_delete
             let worker = world.worker();
             let request = request.encode_to_vec();
             let call = async move { worker.call(ObjectName::Shard(1), "prepare", request, 5_000).await };
-            answer::decode(world.run(call).expect("answered")).result
+            call_result::decode(world.run(call).expect("answered")).result
         };
         let first = prepare().expect("prepared");
         assert_eq!(prepare(), Ok(first));
         world
-            .operate(
+            .run_command(
                 "delete-topic",
                 &json!({ "topic": hex::encode(group_topic(&old)) }),
             )
@@ -201,23 +208,25 @@ fn a_repeated_prepare_gets_the_same_answer_at_once_unless_a_duplicate_was_delete
 #[test]
 fn a_publish_is_not_answered_with_success_before_it_is_visible_everywhere() {
     let world = World::new(4);
-    let groups = groups_on(&world, &[0, 1, 2]);
-    world.publish(to_each(&groups, "warm")).expect("published");
+    let groups = groups_on_shards(&world, &[0, 1, 2]);
+    world
+        .publish(message_for_each(&groups, "warm"))
+        .expect("published");
     world.on_call(|to, method| match (to, method) {
         (ObjectName::Shard(2), "apply") => CallFate::LoseRequest,
-        _ => CallFate::Answer,
+        _ => CallFate::Respond,
     });
-    assert!(world.publish(to_each(&groups, "x")).is_err());
-    assert_eq!(copies(&world, &groups, "x"), [1, 1, 0]);
+    assert!(world.publish(message_for_each(&groups, "x")).is_err());
+    assert_eq!(count_copies(&world, &groups, "x"), [1, 1, 0]);
     // The publish is decided. The retry waits until the alarm applies it.
-    let retry = world.start(publish(&world.client(), to_each(&groups, "x")));
+    let retry = world.start(publish(&world.client(), message_for_each(&groups, "x")));
     world.settle();
     assert!(retry.take().is_none());
-    world.without_faults();
+    world.clear_faults();
     world.advance_ms(ALARMS_MS);
-    assert_eq!(copies(&world, &groups, "x"), [1, 1, 1]);
+    assert_eq!(count_copies(&world, &groups, "x"), [1, 1, 1]);
     // API-212: all parts have the same timestamp, however late they were applied.
-    let metas = world.publish(to_each(&groups, "x")).expect("published");
+    let metas = world.publish(message_for_each(&groups, "x")).expect("published");
     assert!(metas.iter().all(|meta| meta.server_ns == metas[0].server_ns));
     assert!(metas[0].server_ns < world.now_ns() - 1_000_000_000);
 }
@@ -226,35 +235,39 @@ fn a_publish_is_not_answered_with_success_before_it_is_visible_everywhere() {
 #[test]
 fn a_participant_that_asks_too_early_keeps_what_it_prepared() {
     let world = World::new(4);
-    let groups = groups_on(&world, &[0, 1, 2]);
-    world.publish(to_each(&groups, "warm")).expect("published");
+    let groups = groups_on_shards(&world, &[0, 1, 2]);
+    world
+        .publish(message_for_each(&groups, "warm"))
+        .expect("published");
     world.hold_syncs(ObjectName::Shard(2), true);
-    let running = world.start(publish(&world.client(), to_each(&groups, "x")));
+    let running = world.start(publish(&world.client(), message_for_each(&groups, "x")));
     world.settle();
     // Only shard 1 is prepared so far. The first call after its restart makes it ask for the outcome.
     world.crash(ObjectName::Shard(1));
-    let asked = world.calls(ObjectName::Shard(0), "outcome");
-    assert_eq!(copies(&world, &groups[1..2], "x"), [0]);
-    assert_eq!(world.calls(ObjectName::Shard(0), "outcome"), asked + 1);
+    let asked = world.call_count(ObjectName::Shard(0), "outcome");
+    assert_eq!(count_copies(&world, &groups[1..2], "x"), [0]);
+    assert_eq!(world.call_count(ObjectName::Shard(0), "outcome"), asked + 1);
     world.hold_syncs(ObjectName::Shard(2), false);
     world.settle();
-    let answered = running.take().expect("answered").expect("published");
-    assert_recovers(&world, &groups, "x", Some(ids(&answered)), "an early question");
+    let returned = running.take().expect("answered").expect("published");
+    assert_recovers(&world, &groups, "x", Some(ids(&returned)), "an early question");
 }
 
 // API-203, API-291
 #[test]
 fn the_boundary_stays_below_what_is_decided_and_not_applied_across_restarts() {
     let world = World::new(4);
-    let groups = groups_on(&world, &[0, 1, 2]);
-    world.publish(to_each(&groups, "warm")).expect("published");
+    let groups = groups_on_shards(&world, &[0, 1, 2]);
+    world
+        .publish(message_for_each(&groups, "warm"))
+        .expect("published");
     let before = world.status().closed_allocation_boundary;
     world.on_call(|_, method| match method {
         "apply" | "outcome" => CallFate::LoseRequest,
-        _ => CallFate::Answer,
+        _ => CallFate::Respond,
     });
-    assert!(world.publish(to_each(&groups, "x")).is_err());
-    let later = world.say(&group_on(&world, 3, 9), "later");
+    assert!(world.publish(message_for_each(&groups, "x")).is_err());
+    let later = world.publish_text(&group_on_shard(&world, 3, 9), "later");
     for crashed in [
         vec![],
         vec![ObjectName::Shard(0)],
@@ -264,12 +277,12 @@ fn the_boundary_stays_below_what_is_decided_and_not_applied_across_restarts() {
         crashed.into_iter().for_each(|name| world.crash(name));
         assert_eq!(world.status().closed_allocation_boundary, before);
         // Another publish on the coordinator must not close the open ids either.
-        world.say(&group_on(&world, 0, 5), "another");
+        world.publish_text(&group_on_shard(&world, 0, 5), "another");
         assert_eq!(world.status().closed_allocation_boundary, before);
     }
-    world.without_faults();
+    world.clear_faults();
     world.advance_ms(ALARMS_MS);
-    assert_eq!(copies(&world, &groups, "x"), [1, 1, 1]);
+    assert_eq!(count_copies(&world, &groups, "x"), [1, 1, 1]);
     assert!(world.status().closed_allocation_boundary > Some(later));
 }
 
@@ -277,27 +290,29 @@ fn the_boundary_stays_below_what_is_decided_and_not_applied_across_restarts() {
 #[test]
 fn a_prepared_part_outlives_restarts_and_is_released_when_its_coordinator_forgot_it() {
     let world = World::new(4);
-    let groups = groups_on(&world, &[0, 1, 2]);
-    world.publish(to_each(&groups, "warm")).expect("published");
+    let groups = groups_on_shards(&world, &[0, 1, 2]);
+    world
+        .publish(message_for_each(&groups, "warm"))
+        .expect("published");
     // Shard 1 prepares, shard 2 never does, and the abort is lost.
     world.on_call(|to, method| match (to, method) {
         (ObjectName::Shard(2), "prepare") | (_, "abort") => CallFate::LoseRequest,
-        _ => CallFate::Answer,
+        _ => CallFate::Respond,
     });
-    assert!(world.publish(to_each(&groups, "x")).is_err());
-    world.without_faults();
+    assert!(world.publish(message_for_each(&groups, "x")).is_err());
+    world.clear_faults();
     world.on_call(|_, method| match method {
-        "outcome" => CallFate::LoseAnswer,
-        _ => CallFate::Answer,
+        "outcome" => CallFate::LoseResponse,
+        _ => CallFate::Respond,
     });
     world.crash(ObjectName::Shard(1));
     let held = world.start(publish(&world.client(), vec![message(&groups[1], "behind")]));
     world.settle();
     assert!(held.take().is_none(), "the topic is locked across the restart");
-    world.without_faults();
+    world.clear_faults();
     world.advance_ms(9_000);
-    assert!(held.take().is_some_and(|answer| answer.is_ok()));
-    assert_eq!(copies(&world, &groups, "x"), [0, 0, 0]);
+    assert!(held.take().is_some_and(|response| response.is_ok()));
+    assert_eq!(count_copies(&world, &groups, "x"), [0, 0, 0]);
     assert_recovers(&world, &groups, "x", None, "a forgotten publish");
 }
 
@@ -305,50 +320,54 @@ fn a_prepared_part_outlives_restarts_and_is_released_when_its_coordinator_forgot
 #[test]
 fn a_clock_that_is_set_back_does_not_put_off_the_question_how_a_publish_ended() {
     let world = World::new(4);
-    let groups = groups_on(&world, &[0, 1, 2]);
-    world.publish(to_each(&groups, "warm")).expect("published");
+    let groups = groups_on_shards(&world, &[0, 1, 2]);
+    world
+        .publish(message_for_each(&groups, "warm"))
+        .expect("published");
     let before_ns = world.now_ns();
     world.set_clock_ns(before_ns + 600_000_000_000);
     // Shard 1 prepares, shard 2 never does, and the abort is lost.
     world.on_call(|to, method| match (to, method) {
         (ObjectName::Shard(2), "prepare") | (_, "abort") => CallFate::LoseRequest,
-        _ => CallFate::Answer,
+        _ => CallFate::Respond,
     });
-    assert!(world.publish(to_each(&groups, "x")).is_err());
-    world.without_faults();
+    assert!(world.publish(message_for_each(&groups, "x")).is_err());
+    world.clear_faults();
     world.set_clock_ns(before_ns);
     let behind = world.start(publish(&world.client(), vec![message(&groups[1], "behind")]));
     world.advance_ms(9_000);
-    assert!(behind.take().is_some_and(|answer| answer.is_ok()));
+    assert!(behind.take().is_some_and(|response| response.is_ok()));
 }
 
 // API-220
 #[test]
 fn an_alarm_that_does_not_come_is_made_up_for_by_whoever_calls_the_shard() {
     let world = World::new(4);
-    let groups = groups_on(&world, &[0, 1, 2]);
-    world.publish(to_each(&groups, "warm")).expect("published");
+    let groups = groups_on_shards(&world, &[0, 1, 2]);
+    world
+        .publish(message_for_each(&groups, "warm"))
+        .expect("published");
     world.delay_alarms(ObjectName::Shard(1));
     // Shard 1 prepares, shard 2 never does, and the abort is lost.
     world.on_call(|to, method| match (to, method) {
         (ObjectName::Shard(2), "prepare") | (_, "abort") => CallFate::LoseRequest,
-        _ => CallFate::Answer,
+        _ => CallFate::Respond,
     });
-    assert!(world.publish(to_each(&groups, "x")).is_err());
-    world.without_faults();
+    assert!(world.publish(message_for_each(&groups, "x")).is_err());
+    world.clear_faults();
     world.advance_ms(ALARMS_MS);
     let behind = world.start(publish(&world.client(), vec![message(&groups[1], "behind")]));
     world.advance_ms(3_000);
-    assert!(behind.take().is_some_and(|answer| answer.is_ok()));
+    assert!(behind.take().is_some_and(|response| response.is_ok()));
 }
 
 #[test]
 fn an_idle_deployment_has_no_alarm_but_for_retention_after_publishes_across_shards() {
     let world = World::new(4);
-    let groups = groups_on(&world, &[0, 1, 2, 3]);
+    let groups = groups_on_shards(&world, &[0, 1, 2, 3]);
     for n in 0..10 {
         world
-            .publish(to_each(&groups, &n.to_string()))
+            .publish(message_for_each(&groups, &n.to_string()))
             .expect("published");
     }
     world.advance_ms(ALARMS_MS);
@@ -361,8 +380,8 @@ fn an_idle_deployment_has_no_alarm_but_for_retention_after_publishes_across_shar
 fn damaged_prepared_rows_give_an_error_that_names_the_damage() {
     let world = World::new(4);
     let shard = ObjectName::Shard(1);
-    let group = group_on(&world, 1, 0);
-    world.say(&group, "before");
+    let group = group_on_shard(&world, 1, 0);
+    world.publish_text(&group, "before");
     for number in 1..=2 {
         let row = format!("x'{number:040x}', 0, x'00', zeroblob(32), 0, 1, x'00', x''");
         world.run_sql(shard, &format!("INSERT INTO prepared VALUES ({row})"));
@@ -372,7 +391,7 @@ fn damaged_prepared_rows_give_an_error_that_names_the_damage() {
         .expect_err("damaged");
     assert!(failure.message.contains("two prepared publishes"), "{failure}");
     world.run_sql(shard, "DELETE FROM prepared");
-    world.say(&group, "after");
+    world.publish_text(&group, "after");
 }
 
 mod thorough {

@@ -15,12 +15,12 @@ use conclave_proto::{
 use conclave_topiclog::{Backend, Configuration};
 
 use super::{
-    budgets::{by, category},
+    budgets::{api_key_context, category},
     client::*,
     world::{Worker, World},
 };
 
-fn limited(name: &str, rates: &str) -> (World, Rc<Backend<Worker>>) {
+fn rate_limited_world(name: &str, rates: &str) -> (World, Rc<Backend<Worker>>) {
     let mut configuration = Configuration {
         shard_count: 1,
         keepalive_interval_ms: 3_600_000,
@@ -28,14 +28,14 @@ fn limited(name: &str, rates: &str) -> (World, Rc<Backend<Worker>>) {
         ..Configuration::default()
     };
     configuration.rates.set(name, rates).expect("valid rates");
-    let world = World::with(configuration);
+    let world = World::with_configuration(configuration);
     let backend = world.client();
     (world, backend)
 }
 
 /// Opens a stream and takes its Started frame.
 fn open(world: &World, backend: &Rc<Backend<Worker>>) -> Result<Duplex, Status> {
-    let mut context = by("app");
+    let mut context = api_key_context("app");
     context.caller.set_proven_agent(AgentId::from_bytes([1; 16]));
     let backend = Rc::clone(backend);
     let (stream, requests) = world.run(async move { backend.duplex(Subscribe::PATH, &context).await })?;
@@ -45,11 +45,11 @@ fn open(world: &World, backend: &Rc<Backend<Worker>>) -> Result<Duplex, Status> 
 }
 
 fn topics(numbers: Range<u32>) -> Vec<TopicQuery> {
-    numbers.map(|n| query_of(&group_topic(&group(n)), 0)).collect()
+    numbers.map(|n| topic_query(&group_topic(&group(n)), 0)).collect()
 }
 
 /// The ids that a stream has ready. The stream must still be open.
-fn delivered(world: &World, stream: &mut Duplex) -> Vec<u64> {
+fn delivered_ids(world: &World, stream: &mut Duplex) -> Vec<u64> {
     let (frames, ended) = stream.frames(world);
     assert_eq!(ended, None);
     let ids = frames.into_iter().flat_map(|frame| match frame.response {
@@ -59,7 +59,7 @@ fn delivered(world: &World, stream: &mut Duplex) -> Vec<u64> {
     ids.collect()
 }
 
-fn assert_refused(world: &World, stream: &mut Duplex, category: &str, delay_ms: u64) {
+fn assert_rejected(world: &World, stream: &mut Duplex, category: &str, delay_ms: u64) {
     assert_eq!(
         stream.frames(world),
         (Vec::new(), Some(Err(rate_limited(category, delay_ms))))
@@ -68,86 +68,86 @@ fn assert_refused(world: &World, stream: &mut Duplex, category: &str, delay_ms: 
 
 #[test]
 fn rent_is_paid_at_the_start_and_every_minute_until_it_is_denied() {
-    let (world, backend) = limited("STREAM_RENT", "2/3600");
+    let (world, backend) = rate_limited_world("STREAM_RENT", "2/3600");
     let mut stream = open(&world, &backend).expect("a stream");
     world.advance_ms(60_000);
     assert_eq!(stream.frames(&world).1, None);
     world.advance_ms(60_000);
-    assert_refused(&world, &mut stream, "stream_rent", 1_680_000);
+    assert_rejected(&world, &mut stream, "stream_rent", 1_680_000);
     assert!(open(&world, &backend).is_err());
 }
 
 #[test]
-fn an_update_pays_the_added_rent_and_a_refusal_has_the_delay_of_the_whole_rent() {
-    let (world, backend) = limited("STREAM_RENT", "3/60");
+fn an_update_pays_the_added_rent_and_a_rejection_has_the_delay_of_the_whole_rent() {
+    let (world, backend) = rate_limited_world("STREAM_RENT", "3/60");
     let _other = open(&world, &backend).expect("a stream");
     let mut stream = open(&world, &backend).expect("a stream");
     stream.update(1, topics(0..1), &[]);
     stream.update(2, topics(1..1_000), &[]);
     assert_eq!(stream.frames(&world).0.len(), 2);
     stream.update(3, topics(1_000..1_001), &[]);
-    assert_refused(&world, &mut stream, "stream_rent", 60_000);
+    assert_rejected(&world, &mut stream, "stream_rent", 60_000);
 }
 
 #[test]
 fn only_an_update_with_a_new_topic_costs_a_request() {
-    let (world, backend) = limited("REQUEST", "3/60");
+    let (world, backend) = rate_limited_world("REQUEST", "3/60");
     let mut stream = open(&world, &backend).expect("a stream");
     for (id, count) in (1..).zip([1, 2, 3, 3]) {
         stream.update(id, topics(0..count), &[]);
     }
     assert_eq!(stream.frames(&world).0.len(), 4);
     stream.update(5, topics(0..4), &[]);
-    assert_refused(&world, &mut stream, "request", 40_000);
+    assert_rejected(&world, &mut stream, "request", 40_000);
 }
 
 // API-254
 #[test]
 fn a_denied_read_waits_and_skips_nothing_while_live_delivery_goes_on() {
-    let (world, backend) = limited("REQUEST", "1/40");
-    let old = world.say(&group(0), "old");
+    let (world, backend) = rate_limited_world("REQUEST", "1/40");
+    let old = world.publish_text(&group(0), "old");
     let mut stream = open(&world, &backend).expect("a stream");
     stream.update(1, topics(0..2), &[]);
-    assert!(delivered(&world, &mut stream).is_empty());
-    let behind = world.say(&group(0), "behind");
-    let live = world.say(&group(1), "live");
+    assert!(delivered_ids(&world, &mut stream).is_empty());
+    let behind = world.publish_text(&group(0), "behind");
+    let live = world.publish_text(&group(1), "live");
     world.advance_ms(39_000);
-    assert_eq!(delivered(&world, &mut stream), [live]);
+    assert_eq!(delivered_ids(&world, &mut stream), [live]);
     world.advance_ms(1_000);
-    assert_eq!(delivered(&world, &mut stream), [old, behind]);
+    assert_eq!(delivered_ids(&world, &mut stream), [old, behind]);
 }
 
 /// Publishes an envelope that costs 10 KiB to deliver, and returns its id.
-fn say_much(world: &World, topic: u32, n: u32) -> u64 {
-    world.say(&group(topic), &format!("{n:09900}"))
+fn publish_large(world: &World, topic: u32, n: u32) -> u64 {
+    world.publish_text(&group(topic), &format!("{n:09900}"))
 }
 
 // API-254
 #[test]
 fn a_flooded_topic_falls_behind_and_skips_nothing_while_another_stays_live() {
-    let (world, backend) = limited("TRANSFER_AGENT", "55/55");
+    let (world, backend) = rate_limited_world("TRANSFER_AGENT", "55/55");
     let mut stream = open(&world, &backend).expect("a stream");
     stream.update(1, topics(0..2), &[]);
     stream.frames(&world);
-    let flood = Vec::from_iter((0..13).map(|n| say_much(&world, 0, n)));
-    let mut seen = delivered(&world, &mut stream);
+    let flood = Vec::from_iter((0..13).map(|n| publish_large(&world, 0, n)));
+    let mut seen = delivered_ids(&world, &mut stream);
     assert!(seen.len() < flood.len(), "{seen:?}");
-    let friend = world.say(&group(1), "hello");
-    assert_eq!(delivered(&world, &mut stream), [friend]);
+    let friend = world.publish_text(&group(1), "hello");
+    assert_eq!(delivered_ids(&world, &mut stream), [friend]);
     world.advance_ms(30_000);
-    seen.extend(delivered(&world, &mut stream));
+    seen.extend(delivered_ids(&world, &mut stream));
     assert_eq!(seen, flood);
 }
 
 #[test]
 fn many_streams_on_one_topic_get_only_their_callers_rate_and_end_when_the_shard_sends_in_vain() {
-    let (world, backend) = limited("TRANSFER", "100/100");
+    let (world, backend) = rate_limited_world("TRANSFER", "100/100");
     let mut streams = [(); 40].map(|()| open(&world, &backend).expect("a stream"));
     for stream in &mut streams {
         stream.update(1, topics(0..1), &[]);
         stream.frames(&world);
     }
-    say_much(&world, 0, 0);
+    publish_large(&world, 0, 0);
     let outcomes = streams.each_mut().map(|stream| stream.frames(&world));
     let served = outcomes.iter().filter(|(frames, _)| !frames.is_empty()).count();
     let endings = outcomes
@@ -161,18 +161,18 @@ fn many_streams_on_one_topic_get_only_their_callers_rate_and_end_when_the_shard_
     let mut replacement = open(&world, &backend).expect("a stream");
     replacement.update(1, topics(0..1), &[]);
     // One envelope of 10 KiB already exceeds the cap on the overdraft, so the other nine streams add nothing.
-    assert_refused(&world, &mut replacement, "transfer", 11_000);
+    assert_rejected(&world, &mut replacement, "transfer", 11_000);
 }
 
 #[test]
 fn a_caller_that_has_read_too_much_can_still_publish() {
-    let (world, backend) = limited("TRANSFER", "15/15");
-    let _stored = [0, 1].map(|n| say_much(&world, 0, n));
+    let (world, backend) = rate_limited_world("TRANSFER", "15/15");
+    let _stored = [0, 1].map(|n| publish_large(&world, 0, n));
     let query = QueryRequest {
         queries: topics(0..1),
         limit: 2,
     };
-    let read = || world.run(call::<Query>(&backend, &query, by("app")));
+    let read = || world.run(call::<Query>(&backend, &query, api_key_context("app")));
     assert!(read().is_ok());
     assert_eq!(category(&read().expect_err("no room")), "transfer");
     let envelopes = vec![message(&group(1), "to a friend")];
@@ -181,7 +181,7 @@ fn a_caller_that_has_read_too_much_can_still_publish() {
             .run(call::<Publish>(
                 &backend,
                 &PublishRequest { envelopes },
-                by("app")
+                api_key_context("app")
             ))
             .is_ok()
     );

@@ -5,10 +5,10 @@ use conclave_grpc_web::Code;
 
 use super::{
     archive::world_with,
-    budgets::{by, category},
+    budgets::{api_key_context, category},
     client::*,
     quotas::subscribe,
-    subscribe::delivered,
+    subscribe::delivered_ids,
     world::World,
 };
 
@@ -33,7 +33,7 @@ fn world_with_rate(transfer: &str) -> World {
 
 /// Publishes three envelopes at once, and returns their ids.
 fn publish_burst(world: &World, number: u8) -> Vec<u64> {
-    let envelope = |n| message_of(&group(0), APPLICATION, &vec![3 * number + n; ENVELOPE_BYTES]);
+    let envelope = |n| typed_message(&group(0), APPLICATION, &vec![3 * number + n; ENVELOPE_BYTES]);
     let stored = world.publish((0..3).map(envelope).collect());
     ids(&stored.expect("stored"))
 }
@@ -49,7 +49,7 @@ fn read(world: &World, stream: &mut Duplex) -> Vec<u64> {
         if frames.is_empty() {
             return received;
         }
-        received.extend(delivered(&frames).into_values().flatten());
+        received.extend(delivered_ids(&frames).into_values().flatten());
     }
 }
 
@@ -59,21 +59,21 @@ fn of_four_streams_the_one_that_is_read_gets_everything_and_the_stalled_ones_end
     for index in 0..4 {
         let world = small_world();
         let backend = world.client();
-        let mut held = backend.memory(&by("office"));
-        held.resize(held.room() - QUOTA_BYTES);
+        let mut held = backend.memory_lease(&api_key_context("office"));
+        held.resize(held.available_units() - QUOTA_BYTES);
         let mut stalled = Vec::from_iter((0..4).map(|_| subscribe(&world, &backend, "office", &group(0))));
         let mut reading = stalled.remove(index);
         let mut sent = Vec::new();
         let mut received = Vec::new();
         for number in 0..6 {
             // The caller's own request holds its bytes twice, until the envelopes have reached the streams.
-            let mut request = backend.memory(&by("office"));
+            let mut request = backend.memory_lease(&api_key_context("office"));
             request.resize(6 * ENVELOPE_BYTES as u64);
             sent.extend(publish_burst(&world, number));
             drop(request);
             received.extend(read(&world, &mut reading));
         }
-        assert_eq!(world.open_streams(0), 1);
+        assert_eq!(world.open_stream_count(0), 1);
         world.advance_ms(100);
         received.extend(read(&world, &mut reading));
         assert_eq!(received, sent);
@@ -92,8 +92,8 @@ fn a_stream_that_waits_for_memory_evicts_a_stalled_one_of_its_caller_and_none_of
     let backend = world.client();
     let [mut other, mut own] = ["alice", "eve"].map(|name| subscribe(&world, &backend, name, &group(0)));
     let sent = [0, 1].map(|number| publish_burst(&world, number)).concat();
-    let mut held = backend.memory(&by("eve"));
-    held.resize(held.room() - 50_000);
+    let mut held = backend.memory_lease(&api_key_context("eve"));
+    held.resize(held.available_units() - 50_000);
     let mut waiting = subscribe(&world, &backend, "eve", &group(0));
     let loaded = world.loaded_bytes();
     world.advance_ms(1_900);
@@ -110,8 +110,8 @@ fn a_stream_that_gets_no_memory_for_five_seconds_ends() {
     let world = small_world();
     let backend = world.client();
     let mut stream = subscribe(&world, &backend, "eve", &group(0));
-    let mut held = backend.memory(&by("eve"));
-    held.resize(held.room());
+    let mut held = backend.memory_lease(&api_key_context("eve"));
+    held.resize(held.available_units());
     publish_burst(&world, 0);
     world.advance_ms(4_900);
     assert!(read(&world, &mut stream).is_empty());
@@ -126,17 +126,17 @@ fn a_stalled_stream_that_lags_on_a_quiet_topic_reads_nothing_and_ends_within_thr
     let world = small_world();
     let backend = world.client();
     let mut stream = subscribe(&world, &backend, "eve", &group(0));
-    let mut held = backend.memory(&by("eve"));
-    held.resize(held.room() - 250_000);
+    let mut held = backend.memory_lease(&api_key_context("eve"));
+    held.resize(held.available_units() - 250_000);
     publish_burst(&world, 0);
     world.settle();
     // The network takes the only frame, so the queue is empty.
     assert!(matches!(poll_once(&mut stream.stream), Some(Some(Ok(_)))));
     let loaded = world.loaded_bytes();
     world.advance_ms(10_000);
-    assert_eq!((world.open_streams(0), world.loaded_bytes()), (1, loaded));
+    assert_eq!((world.open_stream_count(0), world.loaded_bytes()), (1, loaded));
     world.advance_ms(170_000);
-    assert_eq!(world.open_streams(0), 0);
+    assert_eq!(world.open_stream_count(0), 0);
     let failure = stream.frames(&world).1.and_then(Result::err).expect("a failure");
     assert!(failure.message.contains("is not reading"), "{failure}");
 }
@@ -153,7 +153,7 @@ fn a_stream_that_is_read_stays_live_after_stalled_ones_have_used_up_the_live_lim
         sent.extend(publish_burst(&world, number));
         received.extend(read(&world, &mut reading));
     }
-    assert_eq!((received, world.open_streams(0)), (sent, 1));
+    assert_eq!((received, world.open_stream_count(0)), (sent, 1));
 }
 
 // API-254
@@ -162,7 +162,7 @@ fn a_flood_does_not_end_a_slow_stream_that_began_behind() {
     let world = small_world();
     let mut sent = [0, 1].map(|number| publish_burst(&world, number)).concat();
     let mut slow = subscribe(&world, &world.client(), "alice", &group(1));
-    slow.update(2, vec![query_of(&group_topic(&group(0)), 0)], &[]);
+    slow.update(2, vec![topic_query(&group_topic(&group(0)), 0)], &[]);
     world.settle();
     sent.extend((2..6).flat_map(|number| publish_burst(&world, number)));
     assert_eq!(read(&world, &mut slow), sent);
@@ -189,7 +189,7 @@ fn streams_that_read_slower_than_a_flood_get_all_of_it_and_are_live_again_afterw
         world.advance_ms(1_000);
         read_all();
     }
-    sent.push(world.say(&group(0), "live"));
+    sent.push(world.publish_text(&group(0), "live"));
     read_all();
     assert!(streams.iter().all(|(_, received)| *received == sent));
 }

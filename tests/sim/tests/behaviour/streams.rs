@@ -18,7 +18,7 @@ use super::{
 
 const SHARD_COUNTS: [u32; 2] = [1, 4];
 
-fn started(frame: &SubscribeStaticResponse) -> &Started {
+fn started_frame(frame: &SubscribeStaticResponse) -> &Started {
     match frame.response.as_ref().expect("a response") {
         Response::Started(started) => started,
         other => panic!("{other:?} came before Started"),
@@ -26,14 +26,14 @@ fn started(frame: &SubscribeStaticResponse) -> &Started {
 }
 
 /// Collects the sequence ids in `frames` by topic, in delivery order.
-pub(crate) fn delivered(frames: &[SubscribeStaticResponse]) -> BTreeMap<Vec<u8>, Vec<u64>> {
+pub(crate) fn delivered_ids(frames: &[SubscribeStaticResponse]) -> BTreeMap<Vec<u8>, Vec<u64>> {
     let mut ids: BTreeMap<Vec<u8>, Vec<u64>> = BTreeMap::new();
     for frame in frames {
         if let Some(Response::Messages(messages)) = &frame.response {
             for stored in &messages.envelopes {
                 let meta = stored.meta.as_ref().expect("metadata");
                 let topic = meta.topic.clone().expect("a topic").topic.to_vec();
-                ids.entry(topic).or_default().push(id_of(meta));
+                ids.entry(topic).or_default().push(meta_id(meta));
             }
         }
     }
@@ -47,16 +47,16 @@ fn open(world: &World, topics: Vec<TopicQuery>) -> (StreamSession<Worker>, Vec<S
     (stream, frames)
 }
 
-fn from_start(groups: &[GroupId]) -> Vec<TopicQuery> {
+fn queries_from_start(groups: &[GroupId]) -> Vec<TopicQuery> {
     groups
         .iter()
-        .map(|group| query_of(&group_topic(group), 0))
+        .map(|group| topic_query(&group_topic(group), 0))
         .collect()
 }
 
-fn spread(world: &World, count: u32) -> Vec<GroupId> {
+fn groups_across_shards(world: &World, count: u32) -> Vec<GroupId> {
     (0..count)
-        .map(|n| group_on(world, n % world.configuration().shard_count, n))
+        .map(|n| group_on_shard(world, n % world.configuration().shard_count, n))
         .collect()
 }
 
@@ -65,13 +65,19 @@ fn spread(world: &World, count: u32) -> Vec<GroupId> {
 fn a_stream_starts_with_a_target_for_every_topic_in_request_order() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let groups = spread(&world, 6);
+        let groups = groups_across_shards(&world, 6);
         let heads: Vec<u64> = groups
             .iter()
-            .map(|group| if group[3] == 4 { 0 } else { world.say(group, "x") })
+            .map(|group| {
+                if group[3] == 4 {
+                    0
+                } else {
+                    world.publish_text(group, "x")
+                }
+            })
             .collect();
-        let (stream, frames) = open(&world, from_start(&groups));
-        let started = started(&frames[0]);
+        let (stream, frames) = open(&world, queries_from_start(&groups));
+        let started = started_frame(&frames[0]);
         assert_eq!(started.keepalive_interval_ms, 30_000);
         let targets: Vec<(Vec<u8>, u64)> = started
             .targets
@@ -97,14 +103,14 @@ fn a_stream_starts_with_a_target_for_every_topic_in_request_order() {
 fn a_stream_of_nothing_or_of_one_topic_twice_is_an_invalid_argument() {
     let mut configuration = super::world::with_shards(16);
     configuration.limits.max_static_topics = 3;
-    let world = World::with(configuration);
-    let topic = |n| query_of(&group_topic(&group(n)), 0);
+    let world = World::with_configuration(configuration);
+    let topic = |n| topic_query(&group_topic(&group(n)), 0);
     for topics in [
         vec![],
         vec![topic(1), topic(2), topic(1)],
         (0..4).map(topic).collect(),
-        vec![query_of(&[0; 3], 0)],
-        vec![query_of(&group_topic(&group(1)), u64::MAX)],
+        vec![topic_query(&[0; 3], 0)],
+        vec![topic_query(&group_topic(&group(1)), u64::MAX)],
     ] {
         assert_eq!(
             world.subscribe(topics).expect_err("refused").code,
@@ -118,29 +124,29 @@ fn a_stream_of_nothing_or_of_one_topic_twice_is_an_invalid_argument() {
 fn history_and_what_follows_arrive_once_and_in_order() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let groups = spread(&world, 5);
+        let groups = groups_across_shards(&world, 5);
         let mut expected: BTreeMap<Vec<u8>, Vec<u64>> = BTreeMap::new();
         for n in 0..40 {
             let group = &groups[n % 4];
             expected
                 .entry(group_topic(group))
                 .or_default()
-                .push(world.say(group, &n.to_string()));
+                .push(world.publish_text(group, &n.to_string()));
         }
-        let (mut stream, mut frames) = open(&world, from_start(&groups));
-        assert_eq!(delivered(&frames), expected);
+        let (mut stream, mut frames) = open(&world, queries_from_start(&groups));
+        assert_eq!(delivered_ids(&frames), expected);
         for n in 40..80 {
             let group = &groups[n % 5];
             expected
                 .entry(group_topic(group))
                 .or_default()
-                .push(world.say(group, &n.to_string()));
+                .push(world.publish_text(group, &n.to_string()));
             if n % 3 == 0 {
                 frames.extend(world.frames(&mut stream).0);
             }
         }
         frames.extend(world.frames(&mut stream).0);
-        assert_eq!(delivered(&frames), expected);
+        assert_eq!(delivered_ids(&frames), expected);
     }
 }
 
@@ -149,18 +155,21 @@ fn history_and_what_follows_arrive_once_and_in_order() {
 fn a_stream_begins_above_each_cursor() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let groups = spread(&world, 2);
+        let groups = groups_across_shards(&world, 2);
         let ids: Vec<u64> = (0..6)
-            .map(|n| world.say(&groups[n % 2], &n.to_string()))
+            .map(|n| world.publish_text(&groups[n % 2], &n.to_string()))
             .collect();
         let topics = vec![
-            query_of(&group_topic(&groups[0]), ids[2]),
-            query_of(&group_topic(&groups[1]), ids[5] + 1_000),
+            topic_query(&group_topic(&groups[0]), ids[2]),
+            topic_query(&group_topic(&groups[1]), ids[5] + 1_000),
         ];
         let (mut stream, mut frames) = open(&world, topics);
-        let late = [world.say(&groups[0], "late"), world.say(&groups[1], "late")];
+        let late = [
+            world.publish_text(&groups[0], "late"),
+            world.publish_text(&groups[1], "late"),
+        ];
         frames.extend(world.frames(&mut stream).0);
-        let delivered = delivered(&frames);
+        let delivered = delivered_ids(&frames);
         assert_eq!(delivered[&group_topic(&groups[0])], [ids[4], late[0]]);
         assert_eq!(
             delivered.get(&group_topic(&groups[1])),
@@ -175,17 +184,17 @@ fn a_stream_begins_above_each_cursor() {
 fn history_longer_than_many_frames_arrives_whole() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let group = group_on(&world, 0, 1);
+        let group = group_on_shard(&world, 0, 1);
         let mut expected = Vec::new();
         for n in 0..30u8 {
             let envelopes = (0..20u8)
-                .map(|m| message_of(&group, APPLICATION, &[n, m].repeat(15_000)))
+                .map(|m| typed_message(&group, APPLICATION, &[n, m].repeat(15_000)))
                 .collect();
             expected.extend(ids(&world.publish(envelopes).expect("published")));
         }
-        let (_stream, frames) = open(&world, from_start(&[group]));
+        let (_stream, frames) = open(&world, queries_from_start(&[group]));
         assert!(frames.len() > 5);
-        assert_eq!(delivered(&frames)[&group_topic(&group)], expected);
+        assert_eq!(delivered_ids(&frames)[&group_topic(&group)], expected);
     }
 }
 
@@ -194,7 +203,7 @@ fn history_longer_than_many_frames_arrives_whole() {
 fn topics_with_little_history_do_not_wait_for_those_with_much() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let groups = spread(&world, 6);
+        let groups = groups_across_shards(&world, 6);
         let say_300 = |group, first: u32| {
             let messages = (first..first + 300).map(|n| message(group, &n.to_string()));
             world.publish(messages.collect()).expect("published");
@@ -210,13 +219,13 @@ fn topics_with_little_history_do_not_wait_for_those_with_much() {
         configuration.limits.max_envelope_bytes = 4_000;
         configuration.limits.max_response_bytes = 16_000;
         world.redeploy(configuration);
-        let (_stream, frames) = open(&world, from_start(&groups));
+        let (_stream, frames) = open(&world, queries_from_start(&groups));
         // Count the frames each topic appears in: while others are unfinished, none is two ahead of another.
-        let totals = delivered(&frames);
+        let totals = delivered_ids(&frames);
         assert_eq!(totals.values().map(Vec::len).sum::<usize>(), 3_000);
         let mut got: BTreeMap<Vec<u8>, (usize, usize)> = BTreeMap::new();
         for frame in &frames {
-            for (topic, ids) in delivered(std::slice::from_ref(frame)) {
+            for (topic, ids) in delivered_ids(std::slice::from_ref(frame)) {
                 let entry = got.entry(topic).or_default();
                 *entry = (entry.0 + 1, entry.1 + ids.len());
             }
@@ -238,8 +247,8 @@ fn topics_with_little_history_do_not_wait_for_those_with_much() {
 fn silence_is_broken_by_a_keepalive_every_interval_and_only_silence() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let group = group_on(&world, 0, 1);
-        let (mut stream, _) = open(&world, from_start(&[group]));
+        let group = group_on_shard(&world, 0, 1);
+        let (mut stream, _) = open(&world, queries_from_start(&[group]));
         let mut kinds = |milliseconds| -> Vec<&'static str> {
             world.advance_ms(milliseconds);
             let (frames, ended) = world.frames(&mut stream);
@@ -254,7 +263,7 @@ fn silence_is_broken_by_a_keepalive_every_interval_and_only_silence() {
         assert!(kinds(29_999).is_empty());
         assert_eq!(kinds(1), ["keepalive"]);
         assert!(kinds(20_000).is_empty());
-        world.say(&group, "x");
+        world.publish_text(&group, "x");
         assert_eq!(kinds(0), ["messages"]);
         assert!(kinds(29_999).is_empty());
         assert_eq!(kinds(1), ["keepalive"]);
@@ -267,15 +276,15 @@ fn silence_is_broken_by_a_keepalive_every_interval_and_only_silence() {
 fn a_healthy_stream_stays_open_and_costs_its_shards_nothing() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let group = group_on(&world, 0, 1);
-        let (mut stream, _) = open(&world, from_start(&[group]));
+        let group = group_on_shard(&world, 0, 1);
+        let (mut stream, _) = open(&world, queries_from_start(&[group]));
         world.hibernate(ObjectName::Shard(0));
-        let calls = world.all_calls();
+        let calls = world.total_call_count();
         for _ in 0..100 {
             world.advance_ms(60_000);
             assert_eq!(world.frames(&mut stream).1, None);
         }
-        assert_eq!(world.all_calls(), calls);
+        assert_eq!(world.total_call_count(), calls);
         assert!(!world.is_awake(ObjectName::Shard(0)));
     }
 }
@@ -284,18 +293,22 @@ fn a_healthy_stream_stays_open_and_costs_its_shards_nothing() {
 fn a_client_that_goes_closes_every_stream_to_a_shard_at_once() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let groups = spread(&world, 4);
-        let (stream, _) = open(&world, from_start(&groups));
+        let groups = groups_across_shards(&world, 4);
+        let (stream, _) = open(&world, queries_from_start(&groups));
         assert_eq!(
-            (0..shards).map(|shard| world.open_streams(shard)).sum::<usize>(),
+            (0..shards)
+                .map(|shard| world.open_stream_count(shard))
+                .sum::<usize>(),
             shards as usize
         );
         drop(stream);
         assert_eq!(
-            (0..shards).map(|shard| world.open_streams(shard)).sum::<usize>(),
+            (0..shards)
+                .map(|shard| world.open_stream_count(shard))
+                .sum::<usize>(),
             0
         );
-        world.say(&groups[0], "x");
+        world.publish_text(&groups[0], "x");
     }
 }
 
@@ -304,17 +317,19 @@ fn a_client_that_goes_closes_every_stream_to_a_shard_at_once() {
 fn a_stream_whose_shard_is_lost_ends_unavailable_after_what_was_queued() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let groups = spread(&world, 4);
-        let (mut stream, _) = open(&world, from_start(&groups));
-        let id = world.say(&groups[0], "x");
+        let groups = groups_across_shards(&world, 4);
+        let (mut stream, _) = open(&world, queries_from_start(&groups));
+        let id = world.publish_text(&groups[0], "x");
         world.settle();
         world.crash(ObjectName::Shard(shards - 1));
         let (frames, ended) = world.frames(&mut stream);
-        assert_eq!(delivered(&frames)[&group_topic(&groups[0])], [id]);
+        assert_eq!(delivered_ids(&frames)[&group_topic(&groups[0])], [id]);
         assert_eq!(ended.map(|status| status.code), Some(Code::Unavailable));
         assert_eq!(poll_once(&mut stream), Some(None));
         assert_eq!(
-            (0..shards).map(|shard| world.open_streams(shard)).sum::<usize>(),
+            (0..shards)
+                .map(|shard| world.open_stream_count(shard))
+                .sum::<usize>(),
             0
         );
     }
@@ -325,15 +340,15 @@ fn a_stream_whose_shard_is_lost_ends_unavailable_after_what_was_queued() {
 fn a_client_that_does_not_read_loses_its_stream_and_nobody_else_does() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let group = group_on(&world, 0, 1);
-        let (mut idle, _) = open(&world, from_start(&[group]));
-        let (mut busy, _) = open(&world, from_start(&[group]));
+        let group = group_on_shard(&world, 0, 1);
+        let (mut idle, _) = open(&world, queries_from_start(&[group]));
+        let (mut busy, _) = open(&world, queries_from_start(&[group]));
         let mut seen = 0;
         for n in 0..12u8 {
             world
-                .publish(vec![message_of(&group, APPLICATION, &vec![n; 1_000_000])])
+                .publish(vec![typed_message(&group, APPLICATION, &vec![n; 1_000_000])])
                 .expect("published");
-            seen += delivered(&world.frames(&mut busy).0)
+            seen += delivered_ids(&world.frames(&mut busy).0)
                 .values()
                 .map(Vec::len)
                 .sum::<usize>();
@@ -355,19 +370,19 @@ fn no_frame_exceeds_its_budget_and_no_envelope_is_split() {
     };
     configuration.limits.max_envelope_bytes = 2_000;
     configuration.limits.max_response_bytes = 2_500;
-    let world = World::with(configuration);
-    let groups = spread(&world, 3);
+    let world = World::with_configuration(configuration);
+    let groups = groups_across_shards(&world, 3);
     for n in 0..60usize {
         let body = vec![7; 1 + n * 30];
         world
-            .publish(vec![message_of(&groups[n % 3], APPLICATION, &body)])
+            .publish(vec![typed_message(&groups[n % 3], APPLICATION, &body)])
             .expect("published");
     }
-    let (mut stream, mut frames) = open(&world, from_start(&groups));
+    let (mut stream, mut frames) = open(&world, queries_from_start(&groups));
     for n in 0..60usize {
         let body = vec![8; 1 + n * 30];
         world
-            .publish(vec![message_of(&groups[n % 3], APPLICATION, &body)])
+            .publish(vec![typed_message(&groups[n % 3], APPLICATION, &body)])
             .expect("published");
     }
     frames.extend(world.frames(&mut stream).0);
@@ -376,14 +391,14 @@ fn no_frame_exceeds_its_budget_and_no_envelope_is_split() {
             .iter()
             .all(|frame| prost::Message::encoded_len(frame) <= 2_500)
     );
-    assert_eq!(delivered(&frames).values().map(Vec::len).sum::<usize>(), 120);
+    assert_eq!(delivered_ids(&frames).values().map(Vec::len).sum::<usize>(), 120);
 }
 
 #[test]
 fn a_stream_ends_at_the_time_its_client_allows() {
     let world = World::new(1);
     let backend = world.client();
-    let topics = from_start(&[group(1)]);
+    let topics = queries_from_start(&[group(1)]);
     let request = conclave_proto::xmtp::backend::v1::SubscribeStaticRequest { topics };
     let message = bytes::Bytes::from(prost::Message::encode_to_vec(&request));
     let mut stream = world

@@ -10,8 +10,8 @@ use proptest::prelude::*;
 
 use super::{
     client::*,
-    streams::delivered,
-    world::{CallFate, Fate, Worker, World},
+    streams::delivered_ids,
+    world::{CallFate, MessageFate, Worker, World},
 };
 
 /// Long enough for the recovery alarm to run.
@@ -24,7 +24,7 @@ fn is_push(message: &FromShard) -> bool {
 fn subscribe(world: &World, groups: &[GroupId]) -> StreamSession<Worker> {
     let topics = groups
         .iter()
-        .map(|group| query_of(&group_topic(group), 0))
+        .map(|group| topic_query(&group_topic(group), 0))
         .collect();
     world.subscribe(topics).expect("a stream")
 }
@@ -34,28 +34,30 @@ fn subscribe(world: &World, groups: &[GroupId]) -> StreamSession<Worker> {
 fn a_push_that_is_lost_is_made_up_for_by_the_next_one() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let group = group_on(&world, 0, 1);
+        let group = group_on_shard(&world, 0, 1);
         let mut stream = subscribe(&world, &[group]);
         let mut count = 0;
         world.on_message(move |message| {
             count += u32::from(is_push(message));
             if is_push(message) && count % 3 != 0 {
-                Fate::Drop
+                MessageFate::Drop
             } else {
-                Fate::Deliver
+                MessageFate::Deliver
             }
         });
-        let expected: Vec<u64> = (0..9).map(|n| world.say(&group, &n.to_string())).collect();
+        let expected: Vec<u64> = (0..9)
+            .map(|n| world.publish_text(&group, &n.to_string()))
+            .collect();
         let (frames, ended) = world.frames(&mut stream);
         assert_eq!(ended, None);
-        assert_eq!(delivered(&frames)[&group_topic(&group)], expected);
+        assert_eq!(delivered_ids(&frames)[&group_topic(&group)], expected);
     }
 }
 
 // API-254
 #[test]
 fn pushes_that_are_repeated_or_overtake_each_other_are_delivered_once_in_order() {
-    for fate in [Fate::Duplicate, Fate::Overtake] {
+    for fate in [MessageFate::Duplicate, MessageFate::Overtake] {
         let world = World::new(1);
         let mut stream = subscribe(&world, &[group(1)]);
         let mut count = 0;
@@ -64,12 +66,14 @@ fn pushes_that_are_repeated_or_overtake_each_other_are_delivered_once_in_order()
             if is_push(message) && count % 2 == 1 {
                 fate
             } else {
-                Fate::Deliver
+                MessageFate::Deliver
             }
         });
-        let expected: Vec<u64> = (0..10).map(|n| world.say(&group(1), &n.to_string())).collect();
+        let expected: Vec<u64> = (0..10)
+            .map(|n| world.publish_text(&group(1), &n.to_string()))
+            .collect();
         assert_eq!(
-            delivered(&world.frames(&mut stream).0)[&group_topic(&group(1))],
+            delivered_ids(&world.frames(&mut stream).0)[&group_topic(&group(1))],
             expected
         );
     }
@@ -80,7 +84,7 @@ fn pushes_that_are_repeated_or_overtake_each_other_are_delivered_once_in_order()
 fn a_shard_that_slept_finds_its_streams_again_with_the_next_publish() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let groups: Vec<GroupId> = (0..4).map(|n| group_on(&world, n % shards, n)).collect();
+        let groups: Vec<GroupId> = (0..4).map(|n| group_on_shard(&world, n % shards, n)).collect();
         let mut streams: Vec<_> = (0..3).map(|_| subscribe(&world, &groups)).collect();
         let mut expected: BTreeMap<Vec<u8>, Vec<u64>> = BTreeMap::new();
         let mut seen: Vec<Vec<_>> = vec![Vec::new(); 3];
@@ -89,7 +93,7 @@ fn a_shard_that_slept_finds_its_streams_again_with_the_next_publish() {
             expected
                 .entry(group_topic(group))
                 .or_default()
-                .push(world.say(group, &n.to_string()));
+                .push(world.publish_text(group, &n.to_string()));
             for (stream, seen) in streams.iter_mut().zip(&mut seen) {
                 let (frames, ended) = world.frames(stream);
                 assert_eq!(ended, None);
@@ -100,7 +104,7 @@ fn a_shard_that_slept_finds_its_streams_again_with_the_next_publish() {
             }
         }
         for seen in seen {
-            assert_eq!(delivered(&seen), expected);
+            assert_eq!(delivered_ids(&seen), expected);
         }
     }
 }
@@ -113,18 +117,18 @@ fn an_envelope_whose_push_died_with_its_shard_arrives_with_the_retry_of_its_publ
     world.frames(&mut stream);
     world.on_message(|message| {
         if is_push(message) {
-            Fate::Drop
+            MessageFate::Drop
         } else {
-            Fate::Deliver
+            MessageFate::Deliver
         }
     });
-    let id = world.say(&group(1), "x");
+    let id = world.publish_text(&group(1), "x");
     world.crash_keeping_streams(ObjectName::Shard(0));
-    world.without_faults();
+    world.clear_faults();
     assert!(world.frames(&mut stream).0.is_empty());
-    assert_eq!(world.say(&group(1), "x"), id, "the retry stores nothing");
+    assert_eq!(world.publish_text(&group(1), "x"), id, "the retry stores nothing");
     assert_eq!(
-        delivered(&world.frames(&mut stream).0)[&group_topic(&group(1))],
+        delivered_ids(&world.frames(&mut stream).0)[&group_topic(&group(1))],
         [id]
     );
 }
@@ -133,21 +137,21 @@ fn an_envelope_whose_push_died_with_its_shard_arrives_with_the_retry_of_its_publ
 #[test]
 fn what_a_run_applied_and_did_not_push_arrives_without_another_publish() {
     let world = World::new(4);
-    let groups = [group_on(&world, 0, 1), group_on(&world, 1, 1)];
+    let groups = [group_on_shard(&world, 0, 1), group_on_shard(&world, 1, 1)];
     let both = || groups.iter().map(|group| message(group, "x")).collect();
     let mut stream = subscribe(&world, &groups[1..]);
     world.frames(&mut stream);
     world.on_message(|message| {
         if is_push(message) {
-            Fate::Drop
+            MessageFate::Drop
         } else {
-            Fate::Deliver
+            MessageFate::Deliver
         }
     });
     // The publish is decided, but shard 1 has to ask for the outcome.
     world.on_call(|_, method| match method {
         "apply" => CallFate::LoseRequest,
-        _ => CallFate::Answer,
+        _ => CallFate::Respond,
     });
     assert!(world.publish(both()).is_err());
     let stored = || stored_ids(&world.read_all(&group_topic(&groups[1])));
@@ -161,10 +165,10 @@ fn what_a_run_applied_and_did_not_push_arrives_without_another_publish() {
     assert!(world.frames(&mut stream).0.is_empty());
     // No caller is waiting and the streams stay open, so nobody notices this crash.
     world.crash_keeping_streams(ObjectName::Shard(1));
-    world.without_faults();
+    world.clear_faults();
     world.advance_ms(ALARMS_MS);
     assert_eq!(
-        delivered(&world.frames(&mut stream).0)[&group_topic(&groups[1])],
+        delivered_ids(&world.frames(&mut stream).0)[&group_topic(&groups[1])],
         stored
     );
 }
@@ -173,10 +177,10 @@ fn what_a_run_applied_and_did_not_push_arrives_without_another_publish() {
 #[test]
 fn a_shard_that_does_not_answer_a_read_fails_the_stream() {
     let world = World::new(1);
-    world.say(&group(1), "x");
+    world.publish_text(&group(1), "x");
     world.on_message(|message| match message.message {
-        Some(Message::Page(_)) => Fate::Drop,
-        _ => Fate::Deliver,
+        Some(Message::Page(_)) => MessageFate::Drop,
+        _ => MessageFate::Deliver,
     });
     let mut stream = subscribe(&world, &[group(1)]);
     assert_eq!(world.frames(&mut stream).0.len(), 1);
@@ -191,10 +195,10 @@ fn a_shard_that_does_not_answer_a_read_fails_the_stream() {
 #[test]
 fn a_stream_that_cannot_start_is_unavailable() {
     let world = World::new(4);
-    world.on_message(|_| Fate::Drop);
+    world.on_message(|_| MessageFate::Drop);
     let backend = world.client();
     let request = conclave_proto::xmtp::backend::v1::SubscribeStaticRequest {
-        topics: vec![query_of(&group_topic(&group(1)), 0)],
+        topics: vec![topic_query(&group_topic(&group(1)), 0)],
     };
     let message = bytes::Bytes::from(prost::Message::encode_to_vec(&request));
     let opened = world.start(async move {
@@ -214,7 +218,10 @@ fn a_stream_that_cannot_start_is_unavailable() {
     world.advance_ms(10_000);
     let status = opened.take().expect("answered").expect("refused");
     assert_eq!(status.code, Code::Unavailable);
-    assert_eq!((0..4).map(|shard| world.open_streams(shard)).sum::<usize>(), 0);
+    assert_eq!(
+        (0..4).map(|shard| world.open_stream_count(shard)).sum::<usize>(),
+        0
+    );
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -250,7 +257,7 @@ struct Watcher {
 }
 
 impl Watcher {
-    fn look(&mut self) {
+    fn drain_frames(&mut self) {
         while let Some(next) = poll_once(&mut self.stream) {
             match next {
                 Some(Ok(frame)) => self
@@ -284,9 +291,9 @@ proptest! {
             configuration.limits.max_response_bytes = 1_000;
             // Responses to large publishes exceed this limit, but the test ignores their results.
         }
-        let world = World::seeded(configuration, seed);
-        let groups: Vec<GroupId> = (0..5).map(|n| group_on(&world, n % shards, n)).collect();
-        let topics = || groups.iter().map(|group| query_of(&group_topic(group), 0)).collect();
+        let world = World::with_seed(configuration, seed);
+        let groups: Vec<GroupId> = (0..5).map(|n| group_on_shard(&world, n % shards, n)).collect();
+        let topics = || groups.iter().map(|group| topic_query(&group_topic(group), 0)).collect();
         let mut watchers: Vec<Watcher> = Vec::new();
         for (n, event) in script.into_iter().enumerate() {
             match event {
@@ -297,7 +304,7 @@ proptest! {
                 }
                 Event::Read(w) => {
                     if let Some(watcher) = watchers.get_mut(w) {
-                        watcher.look();
+                        watcher.drain_frames();
                     }
                 }
                 Event::Open if watchers.len() < 4 => {
@@ -312,36 +319,36 @@ proptest! {
                     world.crash_keeping_streams(ObjectName::Shard(shard % shards));
                 }
                 Event::Step(steps) => world.step(steps),
-                Event::Faults(0) => world.without_faults(),
+                Event::Faults(0) => world.clear_faults(),
                 Event::Faults(kind) => {
                     let mut count = u32::from(kind);
                     world.on_message(move |message| {
                         count = count.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
                         match (is_push(message), (count >> 16) % 6) {
-                            (true, 0) => Fate::Drop,
-                            (true, 1) => Fate::Duplicate,
-                            (true, 2) => Fate::Overtake,
-                            _ => Fate::Deliver,
+                            (true, 0) => MessageFate::Drop,
+                            (true, 1) => MessageFate::Duplicate,
+                            (true, 2) => MessageFate::Overtake,
+                            _ => MessageFate::Deliver,
                         }
                     });
                 }
             }
         }
         // Once faults stop, a publish on every topic brings every open stream up to date.
-        world.without_faults();
+        world.clear_faults();
         world.settle();
         for shard in (0..shards).filter(|_| seed % 2 == 0) {
             world.hibernate(ObjectName::Shard(shard));
         }
         for group in &groups {
-            world.say(group, "last");
+            world.publish_text(group, "last");
         }
         let mut expected: BTreeMap<Vec<u8>, Vec<u64>> = BTreeMap::new();
         for group in &groups {
             let topic = group_topic(group);
             let mut cursor = 0;
             loop {
-                let page = world.query(vec![query_of(&topic, cursor)], 3).expect("a page");
+                let page = world.query(vec![topic_query(&topic, cursor)], 3).expect("a page");
                 let ids = stored_ids(&page.envelopes);
                 let Some(last) = ids.last() else { break };
                 cursor = *last;
@@ -352,12 +359,12 @@ proptest! {
             for _ in 0..2_000 {
                 let before = watcher.frames.len();
                 world.settle();
-                watcher.look();
+                watcher.drain_frames();
                 if watcher.frames.len() == before {
                     break;
                 }
             }
-            let shown = delivered(&watcher.frames);
+            let shown = delivered_ids(&watcher.frames);
             for (topic, ids) in &shown {
                 prop_assert_eq!(&expected[topic][..ids.len()], &ids[..]);
             }

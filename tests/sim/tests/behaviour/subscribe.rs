@@ -13,20 +13,20 @@ use conclave_topiclog::{Configuration, platform::ObjectName};
 
 use super::{
     client::*,
-    world::{Fate, World},
+    world::{MessageFate, World},
 };
 
 const SHARD_COUNTS: [u32; 2] = [1, 4];
 
 /// Collects the sequence ids in `frames` by topic, in delivery order.
-pub(crate) fn delivered(frames: &[SubscribeResponse]) -> BTreeMap<Vec<u8>, Vec<u64>> {
+pub(crate) fn delivered_ids(frames: &[SubscribeResponse]) -> BTreeMap<Vec<u8>, Vec<u64>> {
     let mut ids: BTreeMap<Vec<u8>, Vec<u64>> = BTreeMap::new();
     for frame in frames {
         if let Some(Response::Messages(messages)) = &frame.response {
             for stored in &messages.envelopes {
                 let meta = stored.meta.as_ref().expect("metadata");
                 let topic = meta.topic.clone().expect("a topic").topic.to_vec();
-                ids.entry(topic).or_default().push(id_of(meta));
+                ids.entry(topic).or_default().push(meta_id(meta));
             }
         }
     }
@@ -34,10 +34,10 @@ pub(crate) fn delivered(frames: &[SubscribeResponse]) -> BTreeMap<Vec<u8>, Vec<u
 }
 
 /// The id of an acknowledgement, and its topics with their targets.
-type Acknowledged = (u64, Vec<(Vec<u8>, u64)>);
+type Acknowledgement = (u64, Vec<(Vec<u8>, u64)>);
 
 /// The acknowledgements among frames.
-fn applied(frames: &[SubscribeResponse]) -> Vec<Acknowledged> {
+fn acknowledgements(frames: &[SubscribeResponse]) -> Vec<Acknowledgement> {
     let applied = frames.iter().filter_map(|frame| match &frame.response {
         Some(Response::Applied(applied)) => Some(applied),
         _ => None,
@@ -61,23 +61,23 @@ fn pings(frames: &[SubscribeResponse]) -> Vec<u64> {
     pings.collect()
 }
 
-fn from_start(groups: &[GroupId]) -> Vec<TopicQuery> {
-    let queries = groups.iter().map(|group| query_of(&group_topic(group), 0));
+fn queries_from_start(groups: &[GroupId]) -> Vec<TopicQuery> {
+    let queries = groups.iter().map(|group| topic_query(&group_topic(group), 0));
     queries.collect()
 }
 
-fn spread(world: &World, count: u32) -> Vec<GroupId> {
+fn groups_across_shards(world: &World, count: u32) -> Vec<GroupId> {
     (0..count)
-        .map(|n| group_on(world, n % world.configuration().shard_count, n))
+        .map(|n| group_on_shard(world, n % world.configuration().shard_count, n))
         .collect()
 }
 
 /// Subscribes to `groups` from the start and waits for the acknowledgement.
-pub(crate) fn subscribed(world: &World, groups: &[GroupId]) -> Duplex {
-    let mut stream = world.duplex();
-    stream.update(1, from_start(groups), &[]);
+pub(crate) fn subscribed_stream(world: &World, groups: &[GroupId]) -> Duplex {
+    let mut stream = world.open_duplex();
+    stream.update(1, queries_from_start(groups), &[]);
     let (frames, ended) = stream.frames(world);
-    assert_eq!((applied(&frames).len(), ended), (1, None));
+    assert_eq!((acknowledgements(&frames).len(), ended), (1, None));
     stream
 }
 
@@ -86,7 +86,7 @@ pub(crate) fn subscribed(world: &World, groups: &[GroupId]) -> Duplex {
 fn a_stream_starts_before_its_client_sends_anything_and_names_its_router_instance() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let mut stream = world.duplex();
+        let mut stream = world.open_duplex();
         let instance = stream.stream.router_instance().map(str::to_owned);
         assert_eq!(instance, Some(world.status().router_instance_id));
         let (frames, ended) = stream.frames(&world);
@@ -95,7 +95,9 @@ fn a_stream_starts_before_its_client_sends_anything_and_names_its_router_instanc
                 if started.keepalive_interval_ms == 30_000)
         );
         assert_eq!(ended, None);
-        let open = (0..shards).map(|shard| world.open_streams(shard)).sum::<usize>();
+        let open = (0..shards)
+            .map(|shard| world.open_stream_count(shard))
+            .sum::<usize>();
         assert_eq!(open, 0, "no topic, no shard");
     }
 }
@@ -105,30 +107,42 @@ fn a_stream_starts_before_its_client_sends_anything_and_names_its_router_instanc
 fn topics_come_and_go_while_a_stream_runs() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let groups = spread(&world, 6);
-        let first: Vec<u64> = groups.iter().map(|group| world.say(group, "first")).collect();
-        let mut stream = world.duplex();
-        stream.update(1, from_start(&groups[..3]), &[]);
-        stream.update(2, from_start(&groups[2..5]), &[group_topic(&groups[0])]);
+        let groups = groups_across_shards(&world, 6);
+        let first: Vec<u64> = groups
+            .iter()
+            .map(|group| world.publish_text(group, "first"))
+            .collect();
+        let mut stream = world.open_duplex();
+        stream.update(1, queries_from_start(&groups[..3]), &[]);
+        stream.update(2, queries_from_start(&groups[2..5]), &[group_topic(&groups[0])]);
         let (frames, ended) = stream.frames(&world);
         assert_eq!(ended, None);
         let targets = |range: std::ops::Range<usize>| -> Vec<(Vec<u8>, u64)> {
             range.map(|n| (group_topic(&groups[n]), first[n])).collect()
         };
-        assert_eq!(applied(&frames), [(1, targets(0..3)), (2, targets(3..5))]);
-        let late: Vec<u64> = groups.iter().map(|group| world.say(group, "late")).collect();
+        assert_eq!(
+            acknowledgements(&frames),
+            [(1, targets(0..3)), (2, targets(3..5))]
+        );
+        let late: Vec<u64> = groups
+            .iter()
+            .map(|group| world.publish_text(group, "late"))
+            .collect();
         let (more, _) = stream.frames(&world);
-        let shown = delivered(&more);
+        let shown = delivered_ids(&more);
         assert_eq!(shown.get(&group_topic(&groups[0])), None, "removed");
         assert_eq!(shown.get(&group_topic(&groups[5])), None, "never added");
         for n in 1..5 {
             assert_eq!(shown[&group_topic(&groups[n])], [late[n]]);
         }
         // A topic that is added again starts from the new cursor.
-        stream.update(7, vec![query_of(&group_topic(&groups[0]), first[0])], &[]);
+        stream.update(7, vec![topic_query(&group_topic(&groups[0]), first[0])], &[]);
         let (again, _) = stream.frames(&world);
-        assert_eq!(applied(&again), [(7, vec![(group_topic(&groups[0]), late[0])])]);
-        assert_eq!(delivered(&again)[&group_topic(&groups[0])], [late[0]]);
+        assert_eq!(
+            acknowledgements(&again),
+            [(7, vec![(group_topic(&groups[0]), late[0])])]
+        );
+        assert_eq!(delivered_ids(&again)[&group_topic(&groups[0])], [late[0]]);
     }
 }
 
@@ -137,23 +151,23 @@ fn topics_come_and_go_while_a_stream_runs() {
 fn lost_pushes_and_shards_that_sleep_skip_and_repeat_nothing() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let groups = spread(&world, 4);
-        let mut stream = subscribed(&world, &groups);
+        let groups = groups_across_shards(&world, 4);
+        let mut stream = subscribed_stream(&world, &groups);
         let mut count = 0;
         world.on_message(move |message| {
             let is_push = matches!(message.message, Some(Message::Push(_)));
             count += u32::from(is_push);
             if is_push && count % 3 == 0 {
-                Fate::Drop
+                MessageFate::Drop
             } else {
-                Fate::Deliver
+                MessageFate::Deliver
             }
         });
         let mut expected = BTreeMap::<Vec<u8>, Vec<u64>>::new();
         let mut frames = Vec::new();
         for n in 0..60usize {
             let group = &groups[n % 4];
-            let id = world.say(group, &n.to_string());
+            let id = world.publish_text(group, &n.to_string());
             expected.entry(group_topic(group)).or_default().push(id);
             if n % 7 == 6 {
                 (0..shards).for_each(|shard| world.hibernate(ObjectName::Shard(shard)));
@@ -162,13 +176,13 @@ fn lost_pushes_and_shards_that_sleep_skip_and_repeat_nothing() {
                 frames.extend(stream.frames(&world).0);
             }
         }
-        world.without_faults();
+        world.clear_faults();
         for group in &groups {
-            let id = world.say(group, "last");
+            let id = world.publish_text(group, "last");
             expected.entry(group_topic(group)).or_default().push(id);
         }
         frames.extend(stream.frames(&world).0);
-        assert_eq!(delivered(&frames), expected);
+        assert_eq!(delivered_ids(&frames), expected);
     }
 }
 
@@ -177,15 +191,18 @@ fn lost_pushes_and_shards_that_sleep_skip_and_repeat_nothing() {
 fn a_topic_added_after_its_shard_slept_does_not_make_it_forget_the_others() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let groups = [group_on(&world, 0, 1), group_on(&world, 0, 2)];
-        let mut stream = subscribed(&world, &groups[..1]);
+        let groups = [group_on_shard(&world, 0, 1), group_on_shard(&world, 0, 2)];
+        let mut stream = subscribed_stream(&world, &groups[..1]);
         world.hibernate(ObjectName::Shard(0));
-        stream.update(2, from_start(&groups[1..]), &[]);
+        stream.update(2, queries_from_start(&groups[1..]), &[]);
         let (frames, _) = stream.frames(&world);
-        assert_eq!(applied(&frames), [(2, vec![(group_topic(&groups[1]), 0)])]);
-        let id = world.say(&groups[0], "x");
         assert_eq!(
-            delivered(&stream.frames(&world).0)[&group_topic(&groups[0])],
+            acknowledgements(&frames),
+            [(2, vec![(group_topic(&groups[1]), 0)])]
+        );
+        let id = world.publish_text(&groups[0], "x");
+        assert_eq!(
+            delivered_ids(&stream.frames(&world).0)[&group_topic(&groups[0])],
             [id]
         );
     }
@@ -196,7 +213,7 @@ fn a_topic_added_after_its_shard_slept_does_not_make_it_forget_the_others() {
 fn a_silent_stream_is_pinged_and_ends_when_nobody_answers() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let mut stream = subscribed(&world, &spread(&world, 2));
+        let mut stream = subscribed_stream(&world, &groups_across_shards(&world, 2));
         for _ in 0..50 {
             world.advance_ms(30_000);
             let (frames, ended) = stream.frames(&world);
@@ -217,7 +234,9 @@ fn a_silent_stream_is_pinged_and_ends_when_nobody_answers() {
         let (_, ended) = stream.frames(&world);
         let code = ended.and_then(Result::err).map(|status| status.code);
         assert_eq!(code, Some(Code::DeadlineExceeded));
-        let open = (0..shards).map(|shard| world.open_streams(shard)).sum::<usize>();
+        let open = (0..shards)
+            .map(|shard| world.open_stream_count(shard))
+            .sum::<usize>();
         assert_eq!(open, 0);
     }
 }
@@ -227,9 +246,9 @@ fn a_silent_stream_is_pinged_and_ends_when_nobody_answers() {
 fn an_idle_stream_costs_its_shards_nothing_for_as_long_as_its_client_likes() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let mut stream = subscribed(&world, &spread(&world, 4));
+        let mut stream = subscribed_stream(&world, &groups_across_shards(&world, 4));
         (0..shards).for_each(|shard| world.hibernate(ObjectName::Shard(shard)));
-        let calls = world.all_calls();
+        let calls = world.total_call_count();
         for _ in 0..100 {
             world.advance_ms(30_000);
             let (frames, ended) = stream.frames(&world);
@@ -238,7 +257,7 @@ fn an_idle_stream_costs_its_shards_nothing_for_as_long_as_its_client_likes() {
                 stream.send(Request::Pong(Pong { nonce }));
             }
         }
-        assert_eq!(world.all_calls(), calls);
+        assert_eq!(world.total_call_count(), calls);
         assert!((0..shards).all(|shard| !world.is_awake(ObjectName::Shard(shard))));
     }
 }
@@ -248,12 +267,14 @@ fn an_idle_stream_costs_its_shards_nothing_for_as_long_as_its_client_likes() {
 fn a_client_that_ends_its_half_is_answered_and_then_the_stream_ends_without_an_error() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let mut stream = world.duplex();
-        stream.update(1, from_start(&spread(&world, 3)), &[]);
+        let mut stream = world.open_duplex();
+        stream.update(1, queries_from_start(&groups_across_shards(&world, 3)), &[]);
         stream.requests.end();
         let (frames, ended) = stream.frames(&world);
-        assert_eq!((applied(&frames).len(), ended), (1, Some(Ok(()))));
-        let open = (0..shards).map(|shard| world.open_streams(shard)).sum::<usize>();
+        assert_eq!((acknowledgements(&frames).len(), ended), (1, Some(Ok(()))));
+        let open = (0..shards)
+            .map(|shard| world.open_stream_count(shard))
+            .sum::<usize>();
         assert_eq!(open, 0);
     }
 }
@@ -262,9 +283,9 @@ fn a_client_that_ends_its_half_is_answered_and_then_the_stream_ends_without_an_e
 #[test]
 fn what_a_client_may_not_send_ends_its_stream_and_no_other() {
     let world = World::new(4);
-    let groups = spread(&world, 2);
-    let mut other = subscribed(&world, &groups);
-    let mut stream = subscribed(&world, &groups);
+    let groups = groups_across_shards(&world, 2);
+    let mut other = subscribed_stream(&world, &groups);
+    let mut stream = subscribed_stream(&world, &groups);
     stream.update(1, Vec::new(), &[]);
     let (_, ended) = stream.frames(&world);
     let code = ended.and_then(Result::err).map(|status| status.code);
@@ -275,27 +296,30 @@ fn what_a_client_may_not_send_ends_its_stream_and_no_other() {
         Some(Ok(())),
         "nothing comes after the status"
     );
-    let id = world.say(&groups[0], "x");
-    assert_eq!(delivered(&other.frames(&world).0)[&group_topic(&groups[0])], [id]);
+    let id = world.publish_text(&groups[0], "x");
+    assert_eq!(
+        delivered_ids(&other.frames(&world).0)[&group_topic(&groups[0])],
+        [id]
+    );
 }
 
 // API-281
 #[test]
 fn a_shard_that_is_lost_or_cannot_be_reached_ends_the_stream_unavailable() {
     let world = World::new(4);
-    let groups = spread(&world, 4);
-    let mut stream = subscribed(&world, &groups);
+    let groups = groups_across_shards(&world, 4);
+    let mut stream = subscribed_stream(&world, &groups);
     world.crash(ObjectName::Shard(2));
     let (_, ended) = stream.frames(&world);
     let code = ended.and_then(Result::err).map(|status| status.code);
     assert_eq!(code, Some(Code::Unavailable));
 
-    let mut stream = world.duplex();
-    world.on_message(|_| Fate::Drop);
-    stream.update(1, from_start(&groups), &[]);
+    let mut stream = world.open_duplex();
+    world.on_message(|_| MessageFate::Drop);
+    stream.update(1, queries_from_start(&groups), &[]);
     world.advance_ms(30_000);
     let (frames, ended) = stream.frames(&world);
-    assert!(applied(&frames).is_empty());
+    assert!(acknowledgements(&frames).is_empty());
     let code = ended.and_then(Result::err).map(|status| status.code);
     assert_eq!(code, Some(Code::Unavailable));
 }
@@ -305,16 +329,16 @@ fn a_shard_that_is_lost_or_cannot_be_reached_ends_the_stream_unavailable() {
 fn a_client_that_stops_reading_loses_its_stream_while_others_go_on() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let group = group_on(&world, 0, 1);
-        let mut idle = subscribed(&world, &[group]);
-        let mut busy = subscribed(&world, &[group]);
+        let group = group_on_shard(&world, 0, 1);
+        let mut idle = subscribed_stream(&world, &[group]);
+        let mut busy = subscribed_stream(&world, &[group]);
         let mut seen = Vec::new();
         let mut expected = Vec::new();
         for n in 0..12u8 {
             let body = vec![n; 1_000_000];
-            let published = world.publish(vec![message_of(&group, APPLICATION, &body)]);
+            let published = world.publish(vec![typed_message(&group, APPLICATION, &body)]);
             expected.extend(ids(&published.expect("published")));
-            let shown = delivered(&busy.frames(&world).0);
+            let shown = delivered_ids(&busy.frames(&world).0);
             seen.extend(shown.into_values().flatten());
         }
         assert_eq!(seen, expected);
@@ -337,31 +361,31 @@ fn a_topic_added_beside_one_with_a_long_history_does_not_wait_for_it() {
         // Frames small enough that every turn fills one.
         configuration.limits.max_envelope_bytes = 4_000;
         configuration.limits.max_response_bytes = 16_000;
-        let world = World::with(configuration);
-        let groups = spread(&world, 2);
+        let world = World::with_configuration(configuration);
+        let groups = groups_across_shards(&world, 2);
         for n in 0..1_500u32 {
-            world.say(&groups[0], &n.to_string());
+            world.publish_text(&groups[0], &n.to_string());
         }
-        let id = world.say(&groups[1], "x");
-        let mut stream = world.duplex();
-        stream.update(1, from_start(&groups[..1]), &[]);
+        let id = world.publish_text(&groups[1], "x");
+        let mut stream = world.open_duplex();
+        stream.update(1, queries_from_start(&groups[..1]), &[]);
         world.settle();
-        stream.update(2, from_start(&groups[1..]), &[]);
+        stream.update(2, queries_from_start(&groups[1..]), &[]);
         let (frames, _) = stream.frames(&world);
         let index_of =
             |wanted: &dyn Fn(&SubscribeResponse) -> bool| frames.iter().position(wanted).expect("it comes");
         let acknowledged = index_of(&|frame| {
-            applied(std::slice::from_ref(frame))
+            acknowledgements(std::slice::from_ref(frame))
                 .iter()
                 .any(|(id, _)| *id == 2)
         });
         let shown = index_of(&|frame| {
-            let ids = delivered(std::slice::from_ref(frame));
+            let ids = delivered_ids(std::slice::from_ref(frame));
             ids.get(&group_topic(&groups[1])).is_some_and(|ids| ids == &[id])
         });
         let between = frames[acknowledged..shown]
             .iter()
-            .filter(|frame| !delivered(std::slice::from_ref(*frame)).is_empty())
+            .filter(|frame| !delivered_ids(std::slice::from_ref(*frame)).is_empty())
             .count();
         assert!(between <= 1, "{between} frames of the other came first");
         assert!(frames.len() - shown > 5, "and most of it comes later");
@@ -373,16 +397,16 @@ fn a_topic_added_beside_one_with_a_long_history_does_not_wait_for_it() {
 fn what_a_failed_stream_left_for_a_client_that_never_reads_is_not_kept() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let mut stream = world.duplex();
+        let mut stream = world.open_duplex();
         stream.frames(&world);
-        stream.update(1, vec![query_of(&group_topic(&group(1)), 0)], &[]);
+        stream.update(1, vec![topic_query(&group_topic(&group(1)), 0)], &[]);
         world.settle();
         stream.update(1, vec![], &[]);
         world.settle();
-        assert!(!stream.stream.is_spent(), "an acknowledgement waits");
+        assert!(!stream.stream.is_drained(), "an acknowledgement waits");
         // Wait for the Pong timeout plus a few periodic checks.
         world.advance_ms(90_000 + 4 * 15_000);
-        assert!(stream.stream.is_spent());
+        assert!(stream.stream.is_drained());
         let (frames, ended) = stream.frames(&world);
         let code = ended.and_then(Result::err).map(|status| status.code);
         assert_eq!((frames.len(), code), (0, Some(Code::InvalidArgument)));

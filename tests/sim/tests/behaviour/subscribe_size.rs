@@ -8,7 +8,9 @@ use conclave_proto::xmtp::backend::v1::{
 use super::{client::*, world::World};
 
 fn queries(count: u32) -> Vec<TopicQuery> {
-    (0..count).map(|n| query_of(&group_topic(&group(n)), 0)).collect()
+    (0..count)
+        .map(|n| topic_query(&group_topic(&group(n)), 0))
+        .collect()
 }
 
 // API-252, API-254
@@ -16,11 +18,11 @@ fn queries(count: u32) -> Vec<TopicQuery> {
 fn a_stream_takes_a_hundred_thousand_topics_and_delivers_what_is_new_on_any() {
     let mut configuration = super::world::with_shards(16);
     configuration.limits.max_update_adds = 100_000;
-    let world = World::with(configuration);
+    let world = World::with_configuration(configuration);
     let count = world.configuration().limits.max_stream_topics;
     assert_eq!(count, 100_000);
-    let old = world.say(&group(99_999), "old");
-    let mut stream = world.duplex();
+    let old = world.publish_text(&group(99_999), "old");
+    let mut stream = world.open_duplex();
     stream.update(1, queries(count), &[]);
     let (frames, ended) = stream.frames(&world);
     assert_eq!(ended, None);
@@ -32,11 +34,11 @@ fn a_stream_takes_a_hundred_thousand_topics_and_delivers_what_is_new_on_any() {
     };
     assert_eq!(applied.added_targets.len(), 100_000);
     assert_eq!(applied.added_targets[99_999].through_sequence_id, old);
-    let shown = super::subscribe::delivered(&frames);
+    let shown = super::subscribe::delivered_ids(&frames);
     assert_eq!(shown[&group_topic(&group(99_999))], [old]);
     for n in [0, 54_321, 99_999] {
-        let id = world.say(&group(n), "new");
-        let shown = super::subscribe::delivered(&stream.frames(&world).0);
+        let id = world.publish_text(&group(n), "new");
+        let shown = super::subscribe::delivered_ids(&stream.frames(&world).0);
         assert_eq!(shown[&group_topic(&group(n))], [id]);
     }
 }

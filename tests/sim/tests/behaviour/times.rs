@@ -13,14 +13,14 @@ use super::{
 const HOUR_NS: u64 = 3_600_000_000_000;
 
 /// Publishes to one group on each of `shards`, and returns the time.
-fn time_of(world: &World, shards: &[u32], text: &str) -> u64 {
+fn publish_and_get_time(world: &World, shards: &[u32], text: &str) -> u64 {
     let envelopes = shards
         .iter()
-        .map(|shard| message(&group_on(world, *shard, 0), text));
-    one_time(&world.publish(envelopes.collect()).expect("published"))
+        .map(|shard| message(&group_on_shard(world, *shard, 0), text));
+    common_server_ns(&world.publish(envelopes.collect()).expect("published"))
 }
 
-fn one_time(metas: &[EnvelopeMeta]) -> u64 {
+fn common_server_ns(metas: &[EnvelopeMeta]) -> u64 {
     assert!(metas.iter().all(|meta| meta.server_ns == metas[0].server_ns));
     metas[0].server_ns
 }
@@ -33,14 +33,14 @@ fn restart(world: &World) {
 #[test]
 fn publishes_in_one_millisecond_have_times_in_the_order_of_their_ids() {
     for (shards, seed) in [(1, 1), (4, 1), (4, 2), (4, 3)] {
-        let world = World::seeded(with_shards(shards), seed);
+        let world = World::with_seed(with_shards(shards), seed);
         let running: Vec<_> = (0..60)
             .map(|n| {
                 // Every third publish crosses shards.
                 let on = [n % shards, (n + u32::from(n % 3 == 0)) % shards];
                 let envelopes = (0..)
                     .zip(on)
-                    .map(|(k, shard)| message(&group_on(&world, shard, n % 5), &format!("{n} {k}")));
+                    .map(|(k, shard)| message(&group_on_shard(&world, shard, n % 5), &format!("{n} {k}")));
                 world.start(publish(&world.client(), envelopes.collect()))
             })
             .collect();
@@ -48,7 +48,9 @@ fn publishes_in_one_millisecond_have_times_in_the_order_of_their_ids() {
         let stored = running
             .iter()
             .map(|slot| slot.take().expect("answered").expect("published"));
-        let by_id: BTreeSet<(u64, u64)> = stored.map(|metas| (id_of(&metas[0]), one_time(&metas))).collect();
+        let by_id: BTreeSet<(u64, u64)> = stored
+            .map(|metas| (meta_id(&metas[0]), common_server_ns(&metas)))
+            .collect();
         assert!(
             by_id.iter().is_sorted_by(|earlier, later| earlier.1 < later.1),
             "{by_id:?}"
@@ -68,7 +70,7 @@ fn times_rise_across_restarts_and_a_clock_that_is_set_back() {
         let world = World::new(shards);
         let mut last = 0;
         for (n, on) in publishes.into_iter().enumerate() {
-            let time = time_of(&world, on, &n.to_string());
+            let time = publish_and_get_time(&world, on, &n.to_string());
             assert!(time > last, "publish {n} of {shards} shards");
             last = time;
             world.set_clock_ns(world.now_ns() - HOUR_NS);
@@ -81,11 +83,11 @@ fn times_rise_across_restarts_and_a_clock_that_is_set_back() {
 fn times_rise_across_a_restore_on_a_machine_whose_clock_is_behind() {
     for (shards, on) in [(1, &[0][..]), (4, &[1, 3])] {
         let world = World::new(shards);
-        let kept = time_of(&world, on, "kept");
+        let kept = publish_and_get_time(&world, on, "kept");
         let restored = World::new(shards);
         restored.set_clock_ns(world.now_ns() - HOUR_NS);
         restored.restore(&world.back_up()).expect("restored");
-        assert!(time_of(&restored, &[shards - 1], "new") > kept);
+        assert!(publish_and_get_time(&restored, &[shards - 1], "new") > kept);
     }
 }
 
@@ -98,7 +100,7 @@ fn a_shard_remembers_a_late_time_that_is_not_on_its_newest_envelope() {
     world.on_method("apply", CallFate::LoseRequest);
     let both = || {
         [0, 1]
-            .map(|shard| message(&group_on(&world, shard, 0), "early"))
+            .map(|shard| message(&group_on_shard(&world, shard, 0), "early"))
             .to_vec()
     };
     assert!(world.publish(both()).is_err());
@@ -109,16 +111,16 @@ fn a_shard_remembers_a_late_time_that_is_not_on_its_newest_envelope() {
         if ["apply", "outcome"].contains(&method) {
             CallFate::LoseRequest
         } else {
-            CallFate::Answer
+            CallFate::Respond
         }
     });
-    let newest = world.publish(vec![message(&group_on(&world, 1, 1), "newest")]);
-    world.without_faults();
+    let newest = world.publish(vec![message(&group_on_shard(&world, 1, 1), "newest")]);
+    world.clear_faults();
     world.advance_ms(20_000);
-    let early = one_time(&world.publish(both()).expect("a duplicate"));
-    assert!(one_time(&newest.expect("published")) < early);
+    let early = common_server_ns(&world.publish(both()).expect("a duplicate"));
+    assert!(common_server_ns(&newest.expect("published")) < early);
     restart(&world);
-    assert!(time_of(&world, &[1], "next") > early);
+    assert!(publish_and_get_time(&world, &[1], "next") > early);
 }
 
 #[test]
@@ -127,10 +129,10 @@ fn a_clock_that_was_wrong_by_a_year_does_not_date_later_publishes() {
         let world = World::new(shards);
         let now_ns = world.now_ns();
         world.set_clock_ns(now_ns + 365 * 24 * HOUR_NS);
-        time_of(&world, on, "misdated");
+        publish_and_get_time(&world, on, "misdated");
         world.set_clock_ns(now_ns);
-        assert_eq!(time_of(&world, on, "next"), now_ns);
+        assert_eq!(publish_and_get_time(&world, on, "next"), now_ns);
         restart(&world);
-        assert!((now_ns + 1..now_ns + 9).contains(&time_of(&world, on, "last")));
+        assert!((now_ns + 1..now_ns + 9).contains(&publish_and_get_time(&world, on, "last")));
     }
 }

@@ -1,7 +1,7 @@
 //! Tests the validation and storage of identity updates.
 
 use conclave_envelope::Limits;
-use conclave_identity::building::{Account, Installation, Signer, Step, update};
+use conclave_identity::builder::{Account, ActionSpec, Installation, Signer, build_update};
 use conclave_proto::xmtp::{
     backend::v1::{ClientEnvelope, client_envelope::Payload, publish_error::Reason},
     identity::associations::{IdentityUpdate, identity_action::Kind},
@@ -10,7 +10,10 @@ use conclave_topiclog::Configuration;
 
 use super::{
     client::{group, group_topic, message},
-    identities::{ETHEREUM, Inbox, additions, enveloped, key_package, log_of, package, refused},
+    identities::{
+        ETHEREUM, Inbox, expect_rejection, installation_updates, key_package, package, read_inbox_log,
+        update_envelope,
+    },
     world::World,
 };
 
@@ -21,17 +24,17 @@ fn an_update_is_judged_against_those_just_confirmed() {
         let world = World::new(shards);
         let owner = Account::new(1);
         let second = Account::new(2);
-        let inbox = Inbox::of(&owner, 0);
-        let created = inbox.update(1, &[Step::Create(&owner, 0)]);
-        let added = inbox.update(2, &[Step::Add(&second, &owner)]);
-        let by_second = inbox.update(3, &[Step::Add(&Installation::new(3), &second)]);
+        let inbox = Inbox::from_owner(&owner, 0);
+        let created = inbox.update(1, &[ActionSpec::Create(&owner, 0)]);
+        let added = inbox.update(2, &[ActionSpec::Add(&second, &owner)]);
+        let by_second = inbox.update(3, &[ActionSpec::Add(&Installation::new(3), &second)]);
         let early = world.publish(vec![by_second.clone()]);
-        assert_eq!(refused(early), (Some(0), Reason::InvalidIdentityUpdate));
+        assert_eq!(expect_rejection(early), (Some(0), Reason::InvalidIdentityUpdate));
         for update in [&created, &added, &by_second] {
             let metas = world.publish(vec![update.clone()]).expect("stored");
             assert_eq!((metas[0].expiry_ns, metas[0].is_commit_or_proposal), (0, false));
         }
-        let log = log_of(&world, &inbox);
+        let log = read_inbox_log(&world, &inbox);
         assert_eq!(log, [created, added, by_second]);
     }
 }
@@ -42,8 +45,8 @@ fn each_failure_has_its_reason_and_stores_nothing() {
     let world = World::new(4);
     let owner = Account::new(1);
     let stranger = Account::new(2);
-    let inbox = world.open(&owner, 0);
-    let sound = inbox.update(2, &[Step::Add(&Installation::new(3), &owner)]);
+    let inbox = world.open_inbox(&owner, 0);
+    let sound = inbox.update(2, &[ActionSpec::Add(&Installation::new(3), &owner)]);
     let changed = |change: &dyn Fn(&mut IdentityUpdate)| {
         let mut envelope = sound.clone();
         if let Some(Payload::IdentityUpdate(update)) = &mut envelope.payload {
@@ -78,26 +81,26 @@ fn each_failure_has_its_reason_and_stores_nothing() {
             Reason::InvalidIdentityUpdate,
         ),
         (
-            inbox.update(3, &[Step::Create(&owner, 0)]),
+            inbox.update(3, &[ActionSpec::Create(&owner, 0)]),
             Reason::InvalidIdentityUpdate,
         ),
         (
-            inbox.update(3, &[Step::Add(&Installation::new(3), &stranger)]),
+            inbox.update(3, &[ActionSpec::Add(&Installation::new(3), &stranger)]),
             Reason::InvalidIdentityUpdate,
         ),
         (
-            enveloped(update(
+            update_envelope(build_update(
                 &inbox.id.to_uppercase(),
                 3,
-                &[Step::Add(&stranger, &owner)],
+                &[ActionSpec::Add(&stranger, &owner)],
             )),
             Reason::InvalidIdentityUpdate,
         ),
     ] {
         let publish = vec![message(&group(7), "beside"), envelope];
-        assert_eq!(refused(world.publish(publish)), (Some(1), reason));
+        assert_eq!(expect_rejection(world.publish(publish)), (Some(1), reason));
     }
-    assert_eq!(log_of(&world, &inbox).len(), 1);
+    assert_eq!(read_inbox_log(&world, &inbox).len(), 1);
     assert!(world.read_all(&group_topic(&group(7))).is_empty());
     world
         .publish(vec![message(&group(7), "beside"), sound])
@@ -111,8 +114,8 @@ fn an_update_is_stored_with_everything_beside_it() {
         let world = World::new(shards);
         let owner = Account::new(1);
         let key = Installation::new(2);
-        let inbox = Inbox::of(&owner, 0);
-        let opened = inbox.update(1, &[Step::Create(&owner, 0), Step::Add(&key, &owner)]);
+        let inbox = Inbox::from_owner(&owner, 0);
+        let opened = inbox.update(1, &[ActionSpec::Create(&owner, 0), ActionSpec::Add(&key, &owner)]);
         let all = vec![
             key_package(&package(&world, 2)),
             opened,
@@ -125,7 +128,7 @@ fn an_update_is_stored_with_everything_beside_it() {
             world.look_up(&owner.identifier().to_string(), ETHEREUM),
             Some(inbox.id.clone())
         );
-        assert_eq!(log_of(&world, &inbox).len(), 1);
+        assert_eq!(read_inbox_log(&world, &inbox).len(), 1);
     }
 }
 
@@ -137,27 +140,27 @@ fn an_update_published_again_is_the_stored_one_whatever_came_after_it() {
             max_identity_entries: 3,
             ..Limits::default()
         };
-        let world = World::with(Configuration {
+        let world = World::with_configuration(Configuration {
             shard_count: shards,
             limits,
             ..Configuration::default()
         });
         let owner = Account::new(1);
-        let inbox = Inbox::of(&owner, 0);
-        let created = inbox.update(1, &[Step::Create(&owner, 0)]);
-        let added = inbox.update(2, &[Step::Add(&Installation::new(2), &owner)]);
+        let inbox = Inbox::from_owner(&owner, 0);
+        let created = inbox.update(1, &[ActionSpec::Create(&owner, 0)]);
+        let added = inbox.update(2, &[ActionSpec::Add(&Installation::new(2), &owner)]);
         let first = world
             .publish(vec![created.clone(), message(&group(1), "beside")])
             .expect("stored");
         world.publish(vec![added]).expect("stored");
-        let revoked = inbox.update(3, &[Step::Revoke(owner.identifier(), &owner)]);
+        let revoked = inbox.update(3, &[ActionSpec::Revoke(owner.identifier(), &owner)]);
         world.publish(vec![revoked]).expect("stored");
         // The log is full and the inbox exists; none of that matters to a duplicate.
         let again = world
             .publish(vec![created.clone(), created, message(&group(1), "more")])
             .expect("stored");
         assert_eq!((&again[0], &again[1]), (&first[0], &first[0]));
-        assert_eq!(log_of(&world, &inbox).len(), 3);
+        assert_eq!(read_inbox_log(&world, &inbox).len(), 3);
         assert_eq!(world.look_up(&owner.identifier().to_string(), ETHEREUM), None);
     }
 }
@@ -168,12 +171,12 @@ fn a_request_has_one_update_of_an_inbox_and_its_copies() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = Account::new(1);
-        let inbox = Inbox::of(&owner, 0);
-        let created = inbox.update(1, &[Step::Create(&owner, 0)]);
-        let added = inbox.update(2, &[Step::Add(&Installation::new(2), &owner)]);
+        let inbox = Inbox::from_owner(&owner, 0);
+        let created = inbox.update(1, &[ActionSpec::Create(&owner, 0)]);
+        let added = inbox.update(2, &[ActionSpec::Add(&Installation::new(2), &owner)]);
         let two = vec![created.clone(), message(&group(1), "x"), added.clone()];
         assert_eq!(
-            refused(world.publish(two)),
+            expect_rejection(world.publish(two)),
             (Some(2), Reason::InvalidIdentityUpdate)
         );
         let upper_case = |envelope: &ClientEnvelope| {
@@ -183,17 +186,17 @@ fn a_request_has_one_update_of_an_inbox_and_its_copies() {
             }
             envelope
         };
-        let refusal = refused(world.publish(vec![created.clone(), upper_case(&added)]));
-        assert_eq!(refusal, (Some(1), Reason::InvalidIdentityUpdate));
-        assert!(log_of(&world, &inbox).is_empty());
+        let rejection = expect_rejection(world.publish(vec![created.clone(), upper_case(&added)]));
+        assert_eq!(rejection, (Some(1), Reason::InvalidIdentityUpdate));
+        assert!(read_inbox_log(&world, &inbox).is_empty());
         // An earlier failure is reported instead of the inbox's second update.
-        let invalid = Inbox::of(&Account::new(2), 0).update(1, &[Step::Add(&owner, &owner)]);
+        let invalid = Inbox::from_owner(&Account::new(2), 0).update(1, &[ActionSpec::Add(&owner, &owner)]);
         let three = vec![created.clone(), invalid, added.clone()];
         assert_eq!(
-            refused(world.publish(three)),
+            expect_rejection(world.publish(three)),
             (Some(1), Reason::InvalidIdentityUpdate)
         );
-        let other = Inbox::of(&owner, 1).update(1, &[Step::Create(&owner, 1)]);
+        let other = Inbox::from_owner(&owner, 1).update(1, &[ActionSpec::Create(&owner, 1)]);
         world
             .publish(vec![created.clone(), other, created])
             .expect("copies and another inbox");
@@ -208,19 +211,19 @@ fn a_full_log_takes_no_more() {
             max_identity_entries: 3,
             ..Limits::default()
         };
-        let world = World::with(Configuration {
+        let world = World::with_configuration(Configuration {
             shard_count: shards,
             limits,
             ..Configuration::default()
         });
         let owner = Account::new(1);
-        let inbox = world.open(&owner, 0);
-        let updates = additions(&inbox, &owner, 10..13);
+        let inbox = world.open_inbox(&owner, 0);
+        let updates = installation_updates(&inbox, &owner, 10..13);
         for update in &updates[..2] {
             world.publish(vec![update.clone()]).expect("stored");
         }
-        let refusal = refused(world.publish(vec![updates[2].clone()]));
-        assert_eq!(refusal, (Some(0), Reason::InvalidIdentityUpdate));
+        let rejection = expect_rejection(world.publish(vec![updates[2].clone()]));
+        assert_eq!(rejection, (Some(0), Reason::InvalidIdentityUpdate));
         let raised = Limits {
             max_identity_entries: 4,
             ..Limits::default()
@@ -239,10 +242,10 @@ fn a_log_longer_than_a_page_is_read_whole() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = Account::new(1);
-        let inboxes = [world.open(&owner, 0), world.open(&owner, 1)];
+        let inboxes = [world.open_inbox(&owner, 0), world.open_inbox(&owner, 1)];
         // A field outside the signed text can be as large as an envelope.
         let long = |inbox: &Inbox, seconds: u64, seed| {
-            let mut envelope = inbox.update(seconds, &[Step::Add(&Installation::new(seed), &owner)]);
+            let mut envelope = inbox.update(seconds, &[ActionSpec::Add(&Installation::new(seed), &owner)]);
             if let Some(Payload::IdentityUpdate(update)) = &mut envelope.payload
                 && let Some(Kind::Add(add)) = &mut update.actions[0].kind
             {
@@ -256,24 +259,24 @@ fn a_log_longer_than_a_page_is_read_whole() {
                 .map(|inbox| long(inbox, n, u8::try_from(n).expect("small")));
             world.publish(both.to_vec()).expect("stored");
         }
-        let before = world.all_calls();
+        let before = world.total_call_count();
         // Sign with the last installation and revoke the first, so that validation needs the whole log.
         let last = [
-            Step::Add(&Account::new(9), &Installation::new(6)),
-            Step::Revoke(Installation::new(2).identifier(), &owner),
+            ActionSpec::Add(&Account::new(9), &Installation::new(6)),
+            ActionSpec::Revoke(Installation::new(2).identifier(), &owner),
         ];
         let both = inboxes.each_ref().map(|inbox| inbox.update(9, &last));
         world
             .publish(both.to_vec())
             .expect("judged against the whole log");
-        assert!(world.all_calls() > before + 2);
+        assert!(world.total_call_count() > before + 2);
         let again = both.to_vec();
         assert!(world.publish(again).is_ok(), "found at the end of the log");
         let lost = inboxes
             .each_ref()
-            .map(|inbox| inbox.update(10, &[Step::Add(&Account::new(8), &Installation::new(2))]));
+            .map(|inbox| inbox.update(10, &[ActionSpec::Add(&Account::new(8), &Installation::new(2))]));
         assert_eq!(
-            refused(world.publish(lost.to_vec())),
+            expect_rejection(world.publish(lost.to_vec())),
             (Some(0), Reason::InvalidIdentityUpdate)
         );
     }

@@ -4,13 +4,15 @@
 use std::cell::RefCell;
 
 use conclave_grpc_web::{Code, Status};
-use conclave_identity::building::{Account, Signer, Step};
+use conclave_identity::builder::{Account, ActionSpec, Signer};
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, EnvelopeMeta, publish_error::Reason};
 use conclave_topiclog::{Configuration, platform::ObjectName};
 
 use super::{
     client::{group, group_topic, message, publish},
-    identities::{ETHEREUM, HANDLE, Inbox, additions, code, log_of, refused},
+    identities::{
+        ETHEREUM, HANDLE, Inbox, expect_error_code, expect_rejection, installation_updates, read_inbox_log,
+    },
     world::{CallFate, World},
 };
 
@@ -20,25 +22,28 @@ fn a_log_that_grew_while_an_update_was_judged_aborts_it_and_stores_nothing() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = Account::new(1);
-        let inbox = world.open(&owner, 0);
-        let additions = additions(&inbox, &owner, 10..13);
+        let inbox = world.open_inbox(&owner, 0);
+        let additions = installation_updates(&inbox, &owner, 10..13);
         // Delay the answer to one update's log read while another update is stored.
         let is_held = RefCell::new(false);
         world.on_call(
             move |_, method| match method == "page" && !is_held.replace(true) {
-                true => CallFate::HoldAnswer,
-                false => CallFate::Answer,
+                true => CallFate::HoldResponse,
+                false => CallFate::Respond,
             },
         );
         let slow = vec![message(&group(1), "beside"), additions[0].clone()];
         let running = world.start(publish(&world.client(), slow.clone()));
         world.settle();
         world.publish(vec![additions[1].clone()]).expect("stored");
-        world.let_answers_go();
+        world.release_responses();
         world.settle();
-        assert_eq!(code(running.take().expect("answered")), Code::Aborted);
+        assert_eq!(
+            expect_error_code(running.take().expect("answered")),
+            Code::Aborted
+        );
         assert!(world.read_all(&group_topic(&group(1))).is_empty());
-        assert_eq!(log_of(&world, &inbox).len(), 2);
+        assert_eq!(read_inbox_log(&world, &inbox).len(), 2);
         // The retry is valid against the new log.
         world.publish(slow).expect("stored");
     }
@@ -53,10 +58,10 @@ fn of_updates_of_one_inbox_at_once_one_is_stored_and_the_others_start_over() {
                 shard_count: shards,
                 ..Configuration::default()
             };
-            let world = World::seeded(configuration, seed);
+            let world = World::with_seed(configuration, seed);
             let owner = Account::new(1);
-            let inbox = world.open(&owner, 0);
-            let mut left = additions(&inbox, &owner, 10..14);
+            let inbox = world.open_inbox(&owner, 0);
+            let mut left = installation_updates(&inbox, &owner, 10..14);
             let mut stored = 1;
             while !left.is_empty() {
                 let running: Vec<_> = left
@@ -73,12 +78,12 @@ fn of_updates_of_one_inbox_at_once_one_is_stored_and_the_others_start_over() {
                 let mut again = Vec::new();
                 for (update, outcome) in left.into_iter().zip(outcomes) {
                     if outcome.is_err() {
-                        assert_eq!(code(outcome), Code::Aborted);
+                        assert_eq!(expect_error_code(outcome), Code::Aborted);
                         again.push(update);
                     }
                 }
                 stored += succeeded;
-                assert_eq!(log_of(&world, &inbox).len(), stored);
+                assert_eq!(read_inbox_log(&world, &inbox).len(), stored);
                 left = again;
             }
         }
@@ -94,12 +99,12 @@ fn of_updates_that_exclude_each_other_one_is_ever_stored() {
                 shard_count: shards,
                 ..Configuration::default()
             };
-            let world = World::seeded(configuration, seed);
+            let world = World::with_seed(configuration, seed);
             let owner = Account::new(1);
-            let inbox = world.open(&owner, 0);
+            let inbox = world.open_inbox(&owner, 0);
             let added = Account::new(2);
             let updates: Vec<_> = (10..14)
-                .map(|seconds| inbox.update(seconds, &[Step::Add(&added, &owner)]))
+                .map(|seconds| inbox.update(seconds, &[ActionSpec::Add(&added, &owner)]))
                 .collect();
             let running: Vec<_> = updates
                 .iter()
@@ -111,11 +116,11 @@ fn of_updates_that_exclude_each_other_one_is_ever_stored() {
                 .map(|slot| slot.take().expect("answered"))
                 .collect();
             assert_eq!(outcomes.iter().filter(|outcome| outcome.is_ok()).count(), 1);
-            assert_eq!(log_of(&world, &inbox).len(), 2);
+            assert_eq!(read_inbox_log(&world, &inbox).len(), 2);
             // A retry is rejected because the member was already added.
             for (update, outcome) in updates.iter().zip(outcomes) {
                 if outcome.is_err_and(|status| status.code == Code::Aborted) {
-                    let again = refused(world.publish(vec![update.clone()]));
+                    let again = expect_rejection(world.publish(vec![update.clone()]));
                     assert_eq!(again, (Some(0), Reason::InvalidIdentityUpdate));
                 }
             }
@@ -132,14 +137,14 @@ fn the_same_update_published_many_times_at_once_is_stored_once() {
                 shard_count: shards,
                 ..Configuration::default()
             };
-            let world = World::seeded(configuration, seed);
+            let world = World::with_seed(configuration, seed);
             let owner = Account::new(1);
-            let inbox = Inbox::of(&owner, 0);
+            let inbox = Inbox::from_owner(&owner, 0);
             let claimer = Account::new(2);
-            let claiming = world.open(&claimer, 0);
+            let claiming = world.open_inbox(&claimer, 0);
             let updates = vec![
-                inbox.update(1, &[Step::Create(&owner, 0)]),
-                claiming.update(2, &[Step::Claim("alice", &claimer)]),
+                inbox.update(1, &[ActionSpec::Create(&owner, 0)]),
+                claiming.update(2, &[ActionSpec::Claim("alice", &claimer)]),
             ];
             let running: Vec<_> = (0..4)
                 .map(|_| world.start(publish(&world.client(), updates.clone())))
@@ -150,7 +155,7 @@ fn the_same_update_published_many_times_at_once_is_stored_once() {
                 .map(|slot| slot.take().expect("answered").expect("stored"))
                 .collect();
             assert!(metas.iter().all(|meta| *meta == metas[0]));
-            assert_eq!(log_of(&world, &inbox).len(), 1);
+            assert_eq!(read_inbox_log(&world, &inbox).len(), 1);
             assert_eq!(
                 world.look_up(&owner.identifier().to_string(), ETHEREUM),
                 Some(inbox.id)
@@ -165,14 +170,17 @@ fn an_update_whose_answer_was_lost_is_found_by_a_retry() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = Account::new(1);
-        let inbox = Inbox::of(&owner, 0);
-        let created = inbox.update(1, &[Step::Create(&owner, 0)]);
+        let inbox = Inbox::from_owner(&owner, 0);
+        let created = inbox.update(1, &[ActionSpec::Create(&owner, 0)]);
         world.on_call(|_, method| match method {
-            "store" => CallFate::LoseAnswer,
-            _ => CallFate::Answer,
+            "store" => CallFate::LoseResponse,
+            _ => CallFate::Respond,
         });
-        assert_eq!(code(world.publish(vec![created.clone()])), Code::Unavailable);
-        world.without_faults();
+        assert_eq!(
+            expect_error_code(world.publish(vec![created.clone()])),
+            Code::Unavailable
+        );
+        world.clear_faults();
         let metas = world.publish(vec![created]).expect("a duplicate");
         let log = world.read_all(&inbox.topic());
         assert_eq!((log.len(), log[0].meta.as_ref()), (1, Some(&metas[0])));
@@ -184,21 +192,21 @@ fn an_update_whose_answer_was_lost_is_found_by_a_retry() {
 fn a_log_that_cannot_be_read_decides_nothing() {
     let world = World::new(4);
     let owner = Account::new(1);
-    let inbox = world.open(&owner, 0);
+    let inbox = world.open_inbox(&owner, 0);
     world.on_call(|_, method| match method {
         "page" => CallFate::LoseRequest,
-        _ => CallFate::Answer,
+        _ => CallFate::Respond,
     });
-    let added = additions(&inbox, &owner, 10..11);
-    assert_eq!(code(world.publish(added.clone())), Code::Unavailable);
+    let added = installation_updates(&inbox, &owner, 10..11);
+    assert_eq!(expect_error_code(world.publish(added.clone())), Code::Unavailable);
     // An error that does not depend on the log is still reported.
     let malformed = vec![added[0].clone(), ClientEnvelope { payload: None }];
     assert_eq!(
-        refused(world.publish(malformed)),
+        expect_rejection(world.publish(malformed)),
         (Some(1), Reason::MalformedPayload)
     );
-    world.without_faults();
-    assert_eq!(log_of(&world, &inbox).len(), 1);
+    world.clear_faults();
+    assert_eq!(read_inbox_log(&world, &inbox).len(), 1);
     world.publish(added).expect("stored");
 }
 
@@ -215,19 +223,19 @@ mod thorough {
                 world.publish(vec![message(&group(n), "warm")]).expect("stored");
             }
             let owner = Account::new(1);
-            let inbox = Inbox::of(&owner, 0);
+            let inbox = Inbox::from_owner(&owner, 0);
             let claimer = Account::new(2);
-            let claiming = world.open(&claimer, 0);
+            let claiming = world.open_inbox(&claimer, 0);
             let updates = vec![
-                inbox.update(1, &[Step::Create(&owner, 0)]),
-                claiming.update(2, &[Step::Claim("alice", &claimer)]),
+                inbox.update(1, &[ActionSpec::Create(&owner, 0)]),
+                claiming.update(2, &[ActionSpec::Claim("alice", &claimer)]),
             ];
             let running = world.start(publish(&world.client(), updates.clone()));
             world.step(steps);
             let outcome = running.take();
             (0..4).for_each(|shard| world.crash(ObjectName::Shard(shard)));
             world.advance_ms(30_000);
-            let is_stored = !log_of(&world, &inbox).is_empty();
+            let is_stored = !read_inbox_log(&world, &inbox).is_empty();
             let expected = is_stored.then(|| inbox.id.clone());
             assert_eq!(
                 world.look_up(&owner.identifier().to_string(), ETHEREUM),

@@ -5,7 +5,7 @@ use conclave_grpc_web::{Code, Status};
 use conclave_proto::conclave::internal::v1::{NewEnvelope, StoreRequest};
 use conclave_sql::Row;
 use conclave_topiclog::{
-    answer,
+    call_result,
     host::FINISH_AFTER_MS,
     platform::{ObjectName, Platform as _},
 };
@@ -20,10 +20,10 @@ use super::{
 /// The field 1,000 with the value 1.
 const LATER_FIELD: [u8; 3] = [0xc0, 0x3e, 1];
 
-fn refusal(world: &World, object: ObjectName, method: &'static str, request: Vec<u8>) -> Status {
+fn expect_rejection(world: &World, object: ObjectName, method: &'static str, request: Vec<u8>) -> Status {
     let worker = world.worker();
-    let answered = world.run(async move { worker.call(object, method, request, 10_000).await });
-    let result = answer::decode(answered.expect("an answer")).result;
+    let encoded = world.run(async move { worker.call(object, method, request, 10_000).await });
+    let result = call_result::decode(encoded.expect("an answer")).result;
     result.expect_err("refused")
 }
 
@@ -38,10 +38,10 @@ fn every_object_is_unavailable_for_a_method_or_a_field_that_it_does_not_know() {
         (ObjectName::Archive { shard: 0, volume: 0 }, "list"),
     ] {
         for (method, request) in [("later", &[][..]), (known, &LATER_FIELD)] {
-            let code = refusal(&world, object, method, request.to_vec()).code;
+            let code = expect_rejection(&world, object, method, request.to_vec()).code;
             assert_eq!(code, Code::Unavailable, "{object} {method}");
         }
-        let command = refusal(&world, object, "operator/later", b"{}\n".to_vec()).code;
+        let command = expect_rejection(&world, object, "operator/later", b"{}\n".to_vec()).code;
         assert_eq!(command, Code::Unavailable, "{object}");
     }
 }
@@ -55,7 +55,7 @@ fn a_publish_that_an_old_shard_understands_only_in_part_is_unavailable_and_store
     let later = [known.encode_to_vec(), LATER_FIELD.to_vec()].concat();
     prost::encoding::bytes::encode(1, &later, &mut nested);
     assert_eq!(
-        refusal(&world, ObjectName::Shard(0), "store", nested).code,
+        expect_rejection(&world, ObjectName::Shard(0), "store", nested).code,
         Code::Unavailable
     );
     for (retention, callers) in [(99, vec![]), (0, vec!["later:one".to_owned()])] {
@@ -84,7 +84,7 @@ fn all_rows(world: &World, object: ObjectName) -> Vec<Vec<Row>> {
 }
 
 #[test]
-fn every_object_refuses_the_data_of_an_unpublished_build_and_leaves_it_unchanged() {
+fn every_object_rejects_the_data_of_an_unpublished_build_and_leaves_it_unchanged() {
     // The last schema version of each object before the first published release.
     for (object, method, version) in [
         (ObjectName::Shard(0), "newest", 6),
@@ -95,12 +95,12 @@ fn every_object_refuses_the_data_of_an_unpublished_build_and_leaves_it_unchanged
     ] {
         let world = World::new(4);
         // Even a refused call makes the object create its tables.
-        refusal(&world, object, method, LATER_FIELD.to_vec());
+        expect_rejection(&world, object, method, LATER_FIELD.to_vec());
         world.run_sql(object, "DELETE FROM migration");
         world.run_sql(object, &format!("INSERT INTO migration VALUES ({version})"));
         let before = all_rows(&world, object);
 
-        let Status { code, message, .. } = refusal(&world, object, method, Vec::new());
+        let Status { code, message, .. } = expect_rejection(&world, object, method, Vec::new());
         assert_eq!(code, Code::Unavailable, "{object}");
         assert!(
             message.contains(&format!("schema version {version},")),
@@ -114,14 +114,14 @@ fn every_object_refuses_the_data_of_an_unpublished_build_and_leaves_it_unchanged
 fn a_restore_finishes_although_an_upgrade_comes_between_its_check_and_its_start() {
     let world = World::new(2);
     let shard = ObjectName::Shard(1);
-    let group = group_on(&world, 1, 0);
-    let kept = world.say(&group, "kept");
+    let group = group_on_shard(&world, 1, 0);
+    let kept = world.publish_text(&group, "kept");
     let backup = world.back_up();
     world.on_call(move |object, method| {
         if object == shard && method.ends_with("restore-start") {
             CallFate::LoseRequest
         } else {
-            CallFate::Answer
+            CallFate::Respond
         }
     });
     world.restore(&backup).expect_err("interrupted");
@@ -136,7 +136,7 @@ fn a_restore_finishes_although_an_upgrade_comes_between_its_check_and_its_start(
     ] {
         world.run_sql(shard, statement);
     }
-    world.without_faults();
+    world.clear_faults();
     world.advance_ms(2 * FINISH_AFTER_MS);
     assert_eq!(stored_ids(&world.read_all(&group_topic(&group))), [kept]);
 }

@@ -7,8 +7,8 @@ use conclave_topiclog::platform::ObjectName;
 
 use super::{
     client::*,
-    subscribe::{delivered, subscribed},
-    world::{Fate, World},
+    subscribe::{delivered_ids, subscribed_stream},
+    world::{MessageFate, World},
 };
 
 /// Lets the shard sleep. Returns the count of the streams that it asks afterwards.
@@ -18,21 +18,21 @@ fn sleep(world: &World) -> Rc<Cell<u32>> {
     let count = Rc::clone(&asked);
     world.on_message(move |message| {
         count.set(count.get() + u32::from(matches!(message.message, Some(Message::Reintroduce(_)))));
-        Fate::Deliver
+        MessageFate::Deliver
     });
     asked
 }
 
 fn assert_arrives(world: &World, stream: &mut Duplex, group: &GroupId, text: &str) {
-    let id = world.say(group, text);
-    assert_eq!(delivered(&stream.frames(world).0)[&group_topic(group)], [id]);
+    let id = world.publish_text(group, text);
+    assert_eq!(delivered_ids(&stream.frames(world).0)[&group_topic(group)], [id]);
 }
 
 // API-254
 #[test]
 fn a_publish_asks_only_the_streams_of_its_topic_and_each_once() {
     let world = World::new(1);
-    let mut streams: Vec<_> = (0..20).map(|n| subscribed(&world, &[group(n)])).collect();
+    let mut streams: Vec<_> = (0..20).map(|n| subscribed_stream(&world, &[group(n)])).collect();
     let asked = sleep(&world);
     for (n, text, expected) in [(3, "a", 1), (3, "b", 1), (7, "c", 2)] {
         assert_arrives(&world, &mut streams[n as usize], &group(n), text);
@@ -44,10 +44,10 @@ fn a_publish_asks_only_the_streams_of_its_topic_and_each_once() {
 #[test]
 fn the_filter_follows_updates_and_forgets_removed_topics_when_its_stream_registers_again() {
     let world = World::new(1);
-    let mut stream = subscribed(&world, &[group(1), group(2)]);
+    let mut stream = subscribed_stream(&world, &[group(1), group(2)]);
     stream.update(
         2,
-        vec![query_of(&group_topic(&group(3)), 0)],
+        vec![topic_query(&group_topic(&group(3)), 0)],
         &[group_topic(&group(2))],
     );
     stream.frames(&world);
@@ -56,7 +56,7 @@ fn the_filter_follows_updates_and_forgets_removed_topics_when_its_stream_registe
         assert_arrives(&world, &mut stream, &group(n), "x");
     }
     let asked = sleep(&world);
-    world.say(&group(2), "x");
+    world.publish_text(&group(2), "x");
     assert_eq!(asked.get(), 0);
 }
 
@@ -64,8 +64,8 @@ fn the_filter_follows_updates_and_forgets_removed_topics_when_its_stream_registe
 #[test]
 fn a_stream_with_more_topics_than_a_filter_lists_misses_none() {
     let world = World::new(1);
-    let mut stream = subscribed(&world, &Vec::from_iter((0..500).map(group)));
-    stream.update(2, vec![query_of(&group_topic(&group(500)), 0)], &[]);
+    let mut stream = subscribed_stream(&world, &Vec::from_iter((0..500).map(group)));
+    stream.update(2, vec![topic_query(&group_topic(&group(500)), 0)], &[]);
     stream.frames(&world);
     for n in [500, 0] {
         sleep(&world);

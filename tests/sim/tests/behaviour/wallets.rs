@@ -6,8 +6,8 @@ use bytes::Bytes;
 use conclave_envelope::Limits;
 use conclave_grpc_web::Code;
 use conclave_identity::{
-    WalletQuestion, WalletVerdict,
-    building::{Account, Installation, Step, Wallet},
+    WalletQuery, WalletVerdict,
+    builder::{Account, ActionSpec, Installation, Wallet},
 };
 use conclave_proto::{
     Rpc as _,
@@ -17,36 +17,36 @@ use conclave_proto::{
 };
 use conclave_topiclog::{
     CallContext, Configuration,
-    chains::{ChainQuestion, ChainVerdict, Chains, Unavailable},
+    chains::{ChainQuestion, ChainUnavailable, ChainVerdict, Chains},
 };
 use futures_channel::oneshot;
 use futures_util::future::{LocalBoxFuture, ready};
 
 use super::{
     client::{group, message, publish},
-    identities::{Inbox, code, log_of, refused},
+    identities::{Inbox, expect_error_code, expect_rejection, read_inbox_log},
     world::World,
 };
 
 /// Fake chains that return a fixed verdict and record the questions.
 #[derive(Debug)]
-struct Oracle {
+struct FakeChains {
     verdict: WalletVerdict,
-    asked: RefCell<Vec<WalletQuestion>>,
+    asked: RefCell<Vec<WalletQuery>>,
 }
 
-impl Chains for Oracle {
+impl Chains for FakeChains {
     fn verify<'a>(
         &'a self,
         _questions: &'a [ChainQuestion],
         _deadline_ms: u32,
-    ) -> LocalBoxFuture<'a, Result<Vec<ChainVerdict>, Unavailable>> {
-        Box::pin(ready(Err(Unavailable::no_route(0))))
+    ) -> LocalBoxFuture<'a, Result<Vec<ChainVerdict>, ChainUnavailable>> {
+        Box::pin(ready(Err(ChainUnavailable::no_route(0))))
     }
 
-    fn admit<'a>(
+    fn verify_for_update<'a>(
         &'a self,
-        questions: &'a [&'a WalletQuestion],
+        questions: &'a [&'a WalletQuery],
         _deadline_ms: u32,
     ) -> LocalBoxFuture<'a, Vec<WalletVerdict>> {
         let questions = questions.iter().map(|question| (*question).clone());
@@ -62,16 +62,16 @@ impl Chains for Oracle {
 fn a_wallet_is_judged_by_its_chain_and_an_outage_is_no_verdict() {
     let world = World::new(4);
     let wallet = Wallet::new(1, 0x11);
-    let inbox = Inbox::of(&wallet, 0);
+    let inbox = Inbox::from_owner(&wallet, 0);
     let opened = inbox.update(
         1,
         &[
-            Step::Create(&wallet, 0),
-            Step::Add(&Installation::new(2), &wallet),
+            ActionSpec::Create(&wallet, 0),
+            ActionSpec::Add(&Installation::new(2), &wallet),
         ],
     );
     let published = |verdict, envelopes: Vec<ClientEnvelope>| {
-        let oracle = Rc::new(Oracle {
+        let oracle = Rc::new(FakeChains {
             verdict,
             asked: RefCell::default(),
         });
@@ -81,54 +81,60 @@ fn a_wallet_is_judged_by_its_chain_and_an_outage_is_no_verdict() {
         (outcome, asked)
     };
     // First without chains, then with an unreachable chain.
-    assert_eq!(code(world.publish(vec![opened.clone()])), Code::Unavailable);
+    assert_eq!(
+        expect_error_code(world.publish(vec![opened.clone()])),
+        Code::Unavailable
+    );
     let (outcome, asked) = published(WalletVerdict::Unavailable, vec![opened.clone()]);
     assert_eq!(
-        (code(outcome), asked),
+        (expect_error_code(outcome), asked),
         (Code::Unavailable, 1),
         "one signature, used twice, is asked once"
     );
     // A definite failure is reported, and the unverified signature is not treated as invalid.
     let malformed = vec![opened.clone(), ClientEnvelope { payload: None }];
     let (outcome, _) = published(WalletVerdict::Unavailable, malformed);
-    assert_eq!(refused(outcome), (Some(1), Reason::MalformedPayload));
+    assert_eq!(expect_rejection(outcome), (Some(1), Reason::MalformedPayload));
     let (outcome, _) = published(WalletVerdict::Invalid, vec![opened.clone()]);
-    assert_eq!(refused(outcome), (Some(0), Reason::InvalidSignature));
+    assert_eq!(expect_rejection(outcome), (Some(0), Reason::InvalidSignature));
     let (outcome, _) = published(WalletVerdict::BlockNotFresh, vec![opened.clone()]);
-    assert_eq!(refused(outcome), (Some(0), Reason::InvalidIdentityUpdate));
-    assert!(log_of(&world, &inbox).is_empty());
+    assert_eq!(
+        expect_rejection(outcome),
+        (Some(0), Reason::InvalidIdentityUpdate)
+    );
+    assert!(read_inbox_log(&world, &inbox).is_empty());
     let (outcome, _) = published(WalletVerdict::Valid, vec![opened.clone()]);
     let first = outcome.expect("stored");
-    assert_eq!(log_of(&world, &inbox)[0], opened);
+    assert_eq!(read_inbox_log(&world, &inbox)[0], opened);
     // A stored signature is never verified on the chain again, for duplicates or for later updates.
     let (outcome, asked) = published(WalletVerdict::Invalid, vec![opened.clone()]);
     assert_eq!((outcome, asked), (Ok(first), 0));
-    let by_installation = inbox.update(3, &[Step::Add(&Account::new(3), &Installation::new(2))]);
+    let by_installation = inbox.update(3, &[ActionSpec::Add(&Account::new(3), &Installation::new(2))]);
     assert!(world.publish(vec![by_installation]).is_ok());
 }
 
 /// A fake chain that waits for the test to supply the verdict.
 #[derive(Debug)]
-struct Slow {
-    answer: RefCell<Option<oneshot::Receiver<WalletVerdict>>>,
+struct SlowChain {
+    verdict_channel: RefCell<Option<oneshot::Receiver<WalletVerdict>>>,
 }
 
-impl Chains for Slow {
+impl Chains for SlowChain {
     fn verify<'a>(
         &'a self,
         _questions: &'a [ChainQuestion],
         _deadline_ms: u32,
-    ) -> LocalBoxFuture<'a, Result<Vec<ChainVerdict>, Unavailable>> {
-        Box::pin(ready(Err(Unavailable::no_route(0))))
+    ) -> LocalBoxFuture<'a, Result<Vec<ChainVerdict>, ChainUnavailable>> {
+        Box::pin(ready(Err(ChainUnavailable::no_route(0))))
     }
 
-    fn admit<'a>(
+    fn verify_for_update<'a>(
         &'a self,
-        questions: &'a [&'a WalletQuestion],
+        questions: &'a [&'a WalletQuery],
         _deadline_ms: u32,
     ) -> LocalBoxFuture<'a, Vec<WalletVerdict>> {
-        let answer = self.answer.take().expect("asked once");
-        Box::pin(async move { vec![answer.await.expect("an answer"); questions.len()] })
+        let verdict_channel = self.verdict_channel.take().expect("asked once");
+        Box::pin(async move { vec![verdict_channel.await.expect("an answer"); questions.len()] })
     }
 }
 
@@ -138,26 +144,28 @@ fn an_update_whose_copy_was_stored_while_its_block_grew_old_is_a_duplicate() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let wallet = Wallet::new(1, 0x11);
-        let inbox = Inbox::of(&wallet, 0);
+        let inbox = Inbox::from_owner(&wallet, 0);
         let opened = vec![
             message(&group(1), "beside"),
-            inbox.update(1, &[Step::Create(&wallet, 0)]),
+            inbox.update(1, &[ActionSpec::Create(&wallet, 0)]),
         ];
-        let (answer, receiver) = oneshot::channel();
-        let slow = world.client_with(Rc::new(Slow {
-            answer: RefCell::new(Some(receiver)),
+        let (verdict_channel, receiver) = oneshot::channel();
+        let slow = world.client_with(Rc::new(SlowChain {
+            verdict_channel: RefCell::new(Some(receiver)),
         }));
         let running = world.start(publish(&slow, opened.clone()));
         world.settle();
-        let quick = world.client_with(Rc::new(Oracle {
+        let quick = world.client_with(Rc::new(FakeChains {
             verdict: WalletVerdict::Valid,
             asked: RefCell::default(),
         }));
         let stored = world.run(publish(&quick, opened)).expect("stored");
-        answer.send(WalletVerdict::BlockNotFresh).expect("awaited");
+        verdict_channel
+            .send(WalletVerdict::BlockNotFresh)
+            .expect("awaited");
         world.settle();
         assert_eq!(running.take().expect("answered"), Ok(stored));
-        assert_eq!(log_of(&world, &inbox).len(), 1);
+        assert_eq!(read_inbox_log(&world, &inbox).len(), 1);
     }
 }
 
@@ -193,19 +201,19 @@ fn more_wallet_signatures_than_allowed_are_too_large_and_no_chain_is_asked() {
         max_scw_signatures: 2,
         ..Limits::default()
     };
-    let world = World::with(Configuration {
+    let world = World::with_configuration(Configuration {
         shard_count: 4,
         limits,
         ..Configuration::default()
     });
     let wallet = Wallet::new(1, 0x11);
-    let inbox = Inbox::of(&wallet, 0);
+    let inbox = Inbox::from_owner(&wallet, 0);
     let many = [
-        Step::Create(&wallet, 0),
-        Step::Add(&Installation::new(2), &wallet),
-        Step::Add(&Installation::new(3), &wallet),
+        ActionSpec::Create(&wallet, 0),
+        ActionSpec::Add(&Installation::new(2), &wallet),
+        ActionSpec::Add(&Installation::new(3), &wallet),
     ];
-    let oracle = Rc::new(Oracle {
+    let oracle = Rc::new(FakeChains {
         verdict: WalletVerdict::Valid,
         asked: RefCell::default(),
     });
@@ -214,7 +222,7 @@ fn more_wallet_signatures_than_allowed_are_too_large_and_no_chain_is_asked() {
         &client,
         vec![message(&group(1), "x"), inbox.update(1, &many)],
     ));
-    assert_eq!(refused(outcome), (Some(1), Reason::TooLarge));
+    assert_eq!(expect_rejection(outcome), (Some(1), Reason::TooLarge));
     assert!(oracle.asked.borrow().is_empty());
     assert!(
         world

@@ -2,8 +2,8 @@
 
 use std::ops::Deref;
 
-use conclave_sim::backend::scripted::Deployment;
-pub(crate) use conclave_sim::backend::scripted::{CallFate, Fate, Worker};
+use conclave_sim::backend::scripted_deployment::Deployment;
+pub(crate) use conclave_sim::backend::scripted_deployment::{CallFate, MessageFate, Worker};
 use conclave_topiclog::Configuration;
 
 pub(crate) fn with_shards(shard_count: u32) -> Configuration {
@@ -17,14 +17,14 @@ pub(crate) struct World(Deployment);
 
 impl World {
     pub(crate) fn new(shard_count: u32) -> Self {
-        Self::with(with_shards(shard_count))
+        Self::with_configuration(with_shards(shard_count))
     }
 
-    pub(crate) fn with(configuration: Configuration) -> Self {
-        Self::seeded(configuration, 1)
+    pub(crate) fn with_configuration(configuration: Configuration) -> Self {
+        Self::with_seed(configuration, 1)
     }
 
-    pub(crate) fn seeded(configuration: Configuration, seed: u64) -> Self {
+    pub(crate) fn with_seed(configuration: Configuration, seed: u64) -> Self {
         Self(Deployment::new(configuration, seed))
     }
 }

@@ -35,12 +35,12 @@ class Driver {
    * complete immediately, unless the message's name matches `slow`.
    */
   settle(slow = /^$/) {
-    for (let turn; (turn = this.scheduler.start(this.now)); ) {
+    for (let turn; (turn = this.scheduler.startNext(this.now)); ) {
       const { name } = turn.job;
       const next = this.interrupted.has(name) ? "recover" : "handle";
       if (HANDLING.includes(turn.step) || slow.test(name)) this.running.set(name, turn);
       else if (turn.step === "check") this.scheduler.advance(turn.job, next, /^\w+(?=:)/.exec(name)?.[0]);
-      else this.scheduler.done(turn.job);
+      else this.scheduler.complete(turn.job);
     }
     return [...this.running].flatMap(([name, { step }]) => (HANDLING.includes(step) ? [name] : []));
   }
@@ -134,7 +134,7 @@ test("a release ends the wait of a held message, and not that of a failed one", 
   driver.settle(/./);
   driver.end("ann 1", "hold", 0);
   driver.end("bob 1", "fail", 0);
-  driver.scheduler.release();
+  driver.scheduler.releaseHeld();
   assert.deepEqual(driver.order(), ["ann 1"]);
 });
 
@@ -146,7 +146,7 @@ test("a message that waits for a device is tried once a day in the end, and at o
     driver.end("ann 1", "holdForDevice", driver.now);
   }
   assert.equal(driver.scheduler.dueAt - driver.now, 86_400_000);
-  driver.scheduler.release();
+  driver.scheduler.releaseHeld();
   assert.deepEqual(driver.order(), ["ann 1"]);
 });
 
@@ -170,7 +170,7 @@ test("a step does not look at the other conversations that wait", () => {
     scheduler.add(Object.defineProperty(job, "sequence", { get: () => ((looks += 1), at) }), "known");
   }
   looks = 0;
-  scheduler.done(scheduler.start(0).job);
+  scheduler.complete(scheduler.startNext(0).job);
   assert.ok(looks < 10, `${looks} looks`);
 });
 

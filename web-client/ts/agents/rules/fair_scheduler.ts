@@ -1,6 +1,6 @@
 /**
  * A hierarchical round-robin scheduler that decides which message `serve` processes next, so that one busy sender
- * cannot starve the others. Does no I/O. Start at `FairScheduler.start`.
+ * cannot starve the others. Does no I/O. Start at `FairScheduler.startNext`.
  *
  * - It rotates over the ranks (preferred, known, stranger), over the *parties* within a rank, and over the *flows* of a
  *   party. A party is a user with all their devices, or an agent without a user, and runs at most one step at a time. A
@@ -25,7 +25,7 @@ export type MessageStep = "check" | "handle" | "recover" | "finish";
  * A sender's scheduling class: listed in the `preferred` option, any other known sender, or a stranger. The ranks take
  * their first turns in that order.
  */
-export type Rank = "preferred" | "known" | "stranger";
+export type SenderRank = "preferred" | "known" | "stranger";
 
 /** The maximum number of concurrent `check` steps per rank. The same limit applies separately to `finish` steps. */
 const NETWORK_SLOTS = 4;
@@ -42,36 +42,36 @@ export interface Job {
 
 /**
  * The scheduling state of the first message in a sender's queue. A `failed` or `held` message is waiting for its
- * backoff to expire. `held` means that the message is not allowed to be handled yet, and `release` can end that wait
+ * backoff to expire. `held` means that the message is not allowed to be handled yet, and `releaseHeld` can end that wait
  * early.
  */
-type Phase = { readonly kind: "waiting" | "failed" | "held" } | { readonly kind: "running"; readonly slot: string };
+type FlowPhase = { readonly kind: "waiting" | "failed" | "held" } | { readonly kind: "running"; readonly slot: string };
 
 /** One run queue per step, each ordered by ticket, lowest first. */
 type RunQueues<T> = Readonly<Record<MessageStep, SortedSet<T>>>;
 
-interface Party<T> {
+interface PartyState<T> {
   readonly name: string;
   ticket: number;
-  rank: Rank;
+  rank: SenderRank;
   /** The number of flows (queues of one sender in one conversation) that belong to this party. */
   flows: number;
   isRunning: boolean;
   /** The party's flows that are ready to run, grouped by their next step. */
-  readonly ready: RunQueues<Flow<T>>;
+  readonly ready: RunQueues<MessageFlow<T>>;
 }
 
 /**
  * The queue of one sender's messages in one conversation. `step`, `phase` and `failures` describe `first`, the message
  * at the front.
  */
-interface Flow<T> {
+interface MessageFlow<T> {
   ticket: number;
-  party: Party<T>;
+  party: PartyState<T>;
   first: T;
   readonly later: T[];
   step: MessageStep;
-  phase: Phase;
+  phase: FlowPhase;
   failures: number;
 }
 
@@ -85,10 +85,10 @@ const newRunQueues = <T>(): RunQueues<T> => ({
   finish: new SortedSet(),
 });
 const callsHandler = (step: MessageStep): boolean => step === "handle" || step === "recover";
-const slotOf = (step: MessageStep, rank: Rank): string => (callsHandler(step) ? step : `${step} ${rank}`);
+const slotPoolName = (step: MessageStep, rank: SenderRank): string => (callsHandler(step) ? step : `${step} ${rank}`);
 
 /** Returns the item with the lowest key, comparing keys lexicographically. */
-function lowest<T>(items: readonly T[], keyOf: (item: T) => readonly number[]): T | undefined {
+function minByKey<T>(items: readonly T[], keyOf: (item: T) => readonly number[]): T | undefined {
   let best: { item: T; key: readonly number[] } | undefined;
   for (const item of items) {
     const key = keyOf(item);
@@ -101,7 +101,7 @@ function lowest<T>(items: readonly T[], keyOf: (item: T) => readonly number[]): 
 /**
  * A round-robin scheduler that picks the next message to process, sharing turns fairly among senders.
  *
- * After `start` returns a job, report the outcome with one of `advance`, `done`, `fail`, `hold` or `holdForDevice`.
+ * After `startNext` returns a job, report the outcome with one of `advance`, `complete`, `fail`, `hold` or `holdForDevice`.
  * Times are in milliseconds, and may come from any clock as long as it is always the same one. Scheduling a step
  * examines only its own conversation and the heads of the run queues, however many messages are queued.
  */
@@ -111,21 +111,21 @@ export class FairScheduler<T extends Job> {
   /**
    * The message queues (flows), keyed by conversation and then by sender. Empty flows and conversations are removed.
    */
-  readonly #conversations = new Map<string, Map<string, Flow<T>>>();
-  readonly #parties = new Map<string, Party<T>>();
+  readonly #conversations = new Map<string, Map<string, MessageFlow<T>>>();
+  readonly #parties = new Map<string, PartyState<T>>();
   /** For each rank and step, the idle parties that have a message ready for that step. */
-  readonly #runQueues: Record<Rank, RunQueues<Party<T>>> = {
+  readonly #runQueues: Record<SenderRank, RunQueues<PartyState<T>>> = {
     preferred: newRunQueues(),
     known: newRunQueues(),
     stranger: newRunQueues(),
   };
   /** The failed and held flows, ordered by the time at which they are due to be retried. */
-  readonly #delayed = new SortedSet<Flow<T>>();
+  readonly #delayed = new SortedSet<MessageFlow<T>>();
   /** The sequence numbers of the queued messages, used to ignore duplicates. */
   readonly #sequences = new Set<number>();
-  /** The number of running steps in each slot pool, keyed by the result of `slotOf`. */
+  /** The number of running steps in each slot pool, keyed by the result of `slotPoolName`. */
   readonly #usedSlots = new Map<string, number>();
-  readonly #rankTickets: Record<Rank, number> = { preferred: -3, known: -2, stranger: -1 };
+  readonly #rankTickets: Record<SenderRank, number> = { preferred: -3, known: -2, stranger: -1 };
   #flows = 0;
   #nextTicket = 0;
 
@@ -142,15 +142,15 @@ export class FairScheduler<T extends Job> {
    * Queues a message, unless it is already queued. `rank` replaces the previous rank of the sender's party. Pass the
    * sender's `user` if known, so that all of the user's devices share one turn.
    */
-  add(job: T, rank: Rank, user?: string): void {
+  add(job: T, rank: SenderRank, user?: string): void {
     if (this.#sequences.has(job.sequence)) return;
     this.#sequences.add(job.sequence);
-    const flows = this.#conversations.get(job.conversation) ?? new Map<string, Flow<T>>();
+    const flows = this.#conversations.get(job.conversation) ?? new Map<string, MessageFlow<T>>();
     this.#conversations.set(job.conversation, flows);
     let flow = flows.get(job.sender);
     if (flow === undefined) {
       const ticket = this.#nextTicket++;
-      const party = this.#join(user ?? job.sender, { ticket, rank });
+      const party = this.#retainParty(user ?? job.sender, { ticket, rank });
       flow = { ticket, party, first: job, later: [], step: "check", phase: { kind: "waiting" }, failures: 0 };
       flows.set(job.sender, flow);
     } else flow.later.push(job);
@@ -159,17 +159,17 @@ export class FairScheduler<T extends Job> {
   }
 
   /** Marks the next runnable step as running and returns it. Call repeatedly until it returns `undefined`. */
-  start(now: number): { readonly job: T; readonly step: MessageStep } | undefined {
-    while (this.#delayed.size > 0 && this.dueAt <= now) this.#resume(this.#delayed.first as Flow<T>);
+  startNext(now: number): { readonly job: T; readonly step: MessageStep } | undefined {
+    while (this.#delayed.size > 0 && this.dueAt <= now) this.#resume(this.#delayed.first as MessageFlow<T>);
     const heads = RANKS.flatMap((rank) =>
       STEPS.flatMap(
         (step) => (this.#hasSlot(step, rank) && this.#runQueues[rank][step].first?.ready[step].first) || [],
       ),
     );
-    const flow = lowest(heads, ({ party, ticket }) => [this.#rankTickets[party.rank], party.ticket, ticket]);
+    const flow = minByKey(heads, ({ party, ticket }) => [this.#rankTickets[party.rank], party.ticket, ticket]);
     if (flow === undefined) return undefined;
-    const slot = slotOf(flow.step, flow.party.rank);
-    this.#usedSlots.set(slot, this.#used(slot) + 1);
+    const slot = slotPoolName(flow.step, flow.party.rank);
+    this.#usedSlots.set(slot, this.#usedSlotCount(slot) + 1);
     flow.phase = { kind: "running", slot };
     flow.party.isRunning = true;
     if (callsHandler(flow.step)) this.#rankTickets[flow.party.rank] = this.#nextTicket++;
@@ -182,26 +182,26 @@ export class FairScheduler<T extends Job> {
    * into that user's party; until then, the sender is scheduled as a party of its own.
    */
   advance(job: T, next: MessageStep, user?: string): void {
-    const flow = this.#stop(job);
+    const flow = this.#finishRunningStep(job);
     const before = flow.party;
     if (user !== undefined && user !== before.name) {
-      flow.party = this.#join(user, before);
-      this.#leave(before);
+      flow.party = this.#retainParty(user, before);
+      this.#releaseParty(before);
     }
     flow.step = next;
     this.#requeueConversation(flow);
   }
 
   /** Removes a message that has been acknowledged, and moves on to the sender's next message in the conversation. */
-  done(job: T): void {
-    const flow = this.#toBack(this.#stop(job));
+  complete(job: T): void {
+    const flow = this.#moveToBack(this.#finishRunningStep(job));
     this.#sequences.delete(job.sequence);
     const first = flow.later.shift();
     if (first === undefined) {
       const flows = this.#conversations.get(job.conversation);
       flows?.delete(job.sender);
       if (flows?.size === 0) this.#conversations.delete(job.conversation);
-      this.#leave(flow.party);
+      this.#releaseParty(flow.party);
     } else Object.assign(flow, { first, step: "check", failures: 0 });
     this.#requeueConversation(flow);
   }
@@ -216,7 +216,7 @@ export class FairScheduler<T extends Job> {
 
   /**
    * Postpones a message that is not allowed to be handled yet. It is retried after the same backoff as a failed
-   * message, or earlier if `release` is called.
+   * message, or earlier if `releaseHeld` is called.
    */
   hold(job: T, now: number): void {
     this.#delay(job, "held", now);
@@ -224,7 +224,7 @@ export class FairScheduler<T extends Job> {
 
   /**
    * Postpones a message like `hold`, but lets the backoff grow to a day, because the message is waiting for a device
-   * that may never be accepted or come back online. Use it only if `release` will be called when the message can
+   * that may never be accepted or come back online. Use it only if `releaseHeld` will be called when the message can
    * proceed.
    */
   holdForDevice(job: T, now: number): void {
@@ -232,7 +232,7 @@ export class FairScheduler<T extends Job> {
   }
 
   /** Makes all held messages runnable again. Call it after a change that may have unblocked them. */
-  release(): void {
+  releaseHeld(): void {
     for (const flow of this.#delayed.items()) if (flow.phase.kind === "held") this.#resume(flow);
   }
 
@@ -250,7 +250,7 @@ export class FairScheduler<T extends Job> {
    * Counts one more flow for the party `name` and returns that party, creating it with the given ticket and rank if
    * necessary.
    */
-  #join(name: string, { ticket, rank }: Pick<Party<T>, "ticket" | "rank">): Party<T> {
+  #retainParty(name: string, { ticket, rank }: Pick<PartyState<T>, "ticket" | "rank">): PartyState<T> {
     const party = this.#parties.get(name) ?? { name, ticket, rank, flows: 0, isRunning: false, ready: newRunQueues() };
     this.#parties.set(name, party);
     party.flows += 1;
@@ -258,7 +258,7 @@ export class FairScheduler<T extends Job> {
     return party;
   }
 
-  #leave(party: Party<T>): void {
+  #releaseParty(party: PartyState<T>): void {
     this.#flows -= 1;
     if (--party.flows === 0) this.#parties.delete(party.name);
     this.#requeueParty(party);
@@ -266,11 +266,11 @@ export class FairScheduler<T extends Job> {
 
   /**
    * Updates the run queues after a flow has changed. Of the flows in its conversation, only the one chosen by
-   * `currentOf` can be ready.
+   * `pickNextFlow` can be ready.
    */
-  #requeueConversation({ first }: Flow<T>): void {
+  #requeueConversation({ first }: MessageFlow<T>): void {
     const flows = [...(this.#conversations.get(first.conversation)?.values() ?? [])];
-    const current = currentOf(flows);
+    const current = pickNextFlow(flows);
     for (const flow of flows) {
       for (const step of STEPS) flow.party.ready[step].delete(flow);
       if (flow === current && flow.phase.kind === "waiting") flow.party.ready[flow.step].set(flow, flow.ticket);
@@ -278,39 +278,39 @@ export class FairScheduler<T extends Job> {
     }
   }
 
-  #requeueParty(party: Party<T>): void {
+  #requeueParty(party: PartyState<T>): void {
     for (const step of STEPS) {
       for (const rank of RANKS) this.#runQueues[rank][step].delete(party);
       if (!party.isRunning && party.ready[step].size > 0) this.#runQueues[party.rank][step].set(party, party.ticket);
     }
   }
 
-  #hasSlot(step: MessageStep, rank: Rank): boolean {
-    if (!callsHandler(step)) return this.#used(slotOf(step, rank)) < NETWORK_SLOTS;
-    if (step === "recover" && this.#used("recover") > 0) return false;
-    return this.#used("handle") + this.#used("recover") < this.#concurrency;
+  #hasSlot(step: MessageStep, rank: SenderRank): boolean {
+    if (!callsHandler(step)) return this.#usedSlotCount(slotPoolName(step, rank)) < NETWORK_SLOTS;
+    if (step === "recover" && this.#usedSlotCount("recover") > 0) return false;
+    return this.#usedSlotCount("handle") + this.#usedSlotCount("recover") < this.#concurrency;
   }
 
-  #used(slot: string): number {
+  #usedSlotCount(slot: string): number {
     return this.#usedSlots.get(slot) ?? 0;
   }
 
-  #stop({ conversation, sender }: T): Flow<T> {
+  #finishRunningStep({ conversation, sender }: T): MessageFlow<T> {
     const flow = this.#conversations.get(conversation)?.get(sender);
     if (flow?.phase.kind !== "running") throw new Error("this message has no running step");
-    this.#usedSlots.set(flow.phase.slot, this.#used(flow.phase.slot) - 1);
+    this.#usedSlots.set(flow.phase.slot, this.#usedSlotCount(flow.phase.slot) - 1);
     flow.phase = { kind: "waiting" };
     flow.party.isRunning = false;
     return flow;
   }
 
-  #toBack(flow: Flow<T>): Flow<T> {
+  #moveToBack(flow: MessageFlow<T>): MessageFlow<T> {
     flow.ticket = flow.party.ticket = this.#nextTicket++;
     return flow;
   }
 
   #delay(job: T, kind: "failed" | "held", now: number, longest = RETRY_MS_MAX): number {
-    const flow = this.#toBack(this.#stop(job));
+    const flow = this.#moveToBack(this.#finishRunningStep(job));
     const waitMs = backoffMs({ first: this.#firstRetryMs, longest }, ++flow.failures);
     flow.phase = { kind };
     this.#delayed.set(flow, now + waitMs);
@@ -320,7 +320,7 @@ export class FairScheduler<T extends Job> {
     return waitMs;
   }
 
-  #resume(flow: Flow<T>): void {
+  #resume(flow: MessageFlow<T>): void {
     this.#delayed.delete(flow);
     flow.phase = { kind: "waiting" };
     this.#requeueConversation(flow);
@@ -331,9 +331,9 @@ export class FairScheduler<T extends Job> {
  * Picks which of a conversation's flows (per-sender queues) goes next: the one already in progress, or else the one
  * with the oldest message. Failed and held flows are skipped.
  */
-function currentOf<T extends Job>(flows: readonly Flow<T>[]): Flow<T> | undefined {
+function pickNextFlow<T extends Job>(flows: readonly MessageFlow<T>[]): MessageFlow<T> | undefined {
   const active = flows.filter(({ phase }) => phase.kind === "waiting" || phase.kind === "running");
-  return lowest(active, ({ phase, step, first }) => [
+  return minByKey(active, ({ phase, step, first }) => [
     Number(phase.kind !== "running"),
     Number(step === "check"),
     first.sequence,

@@ -13,7 +13,7 @@ const RELATIVE = /^\.{0,2}\//;
  * @throws TypeError if `url` is not an HTTP or HTTPS URL. Neither the error nor its cause quotes `url`, which may
  *   contain a secret.
  */
-export function baseAddress(url: string | URL): string {
+export function normalizeBaseUrl(url: string | URL): string {
   const isRelative = typeof url === "string" && RELATIVE.test(url);
   const base = isRelative ? (globalThis.document?.baseURI ?? globalThis.location?.href) : undefined;
   if (isRelative && base === undefined)

@@ -4,8 +4,8 @@
  */
 import { Deferred } from "../../rules/util/deferred.js";
 import { ClockOffset } from "../../time/offset.js";
-import { isDeviceRetired, isProofRefused } from "./details.js";
-import { CallFailure, type End } from "./status.js";
+import { isDeviceRetired, isProofRejected } from "./status_details.js";
+import { CallFailure, type CallStatus } from "./status.js";
 
 /** The age at which an agent's proof is renewed: halfway through its ten-minute lifetime. */
 const RENEW_AFTER_SECONDS = 300;
@@ -14,7 +14,7 @@ const RENEW_AFTER_SECONDS = 300;
  * Signs an agent's proof (its short-lived identity token) for the deployment `identifier`. `nowSeconds` is in seconds
  * since the Unix epoch.
  */
-export type Sign = (identifier: string, nowSeconds: number) => string;
+export type ProofSigner = (identifier: string, nowSeconds: number) => string;
 
 /**
  * Caches and renews an agent's proof, the short-lived signed token that identifies the agent to the deployment. Proofs
@@ -22,13 +22,13 @@ export type Sign = (identifier: string, nowSeconds: number) => string;
  */
 export class ProofSource {
   /** The function that signs proofs. It is unset until the agent is registered, and until then calls carry no proof. */
-  sign: Sign | undefined;
+  sign: ProofSigner | undefined;
   readonly #fetchIdentifier: () => Promise<string>;
   /** The deployment's identifier, which is included in every proof. */
   #identifier: Promise<string> | undefined;
   #proof: { readonly text: string; readonly signedAt: number } | undefined;
   readonly #offset = new ClockOffset();
-  #refusal = new Deferred<void>();
+  #rejection = new Deferred<void>();
   readonly #retirement = new AbortController();
   /**
    * Aborts when the deployment reports that the agent is a retired device. All later calls fail with the abort reason.
@@ -80,7 +80,7 @@ export class ProofSource {
    * Starts measuring the clock offset. Call it before a request, and pass the deployment's time from the response, in
    * seconds since the Unix epoch, to the returned function.
    */
-  timeTaker(): (seconds: number) => void {
+  startOffsetMeasurement(): (seconds: number) => void {
     const take = this.#offset.measure();
     return (seconds) => take(seconds * 1_000 - Date.now());
   }
@@ -92,20 +92,20 @@ export class ProofSource {
    * and the next proof may be accepted. For a retired device the status also becomes `unavailable`, because a permanent
    * rejection would close the endpoint, whose history must stay readable. Any other status is returned unchanged.
    */
-  review(end: End): End {
-    if (isDeviceRetired(end)) {
-      this.#retirement.abort(new CallFailure({ ...end, code: "unavailable" }));
-      return { ...end, code: "unavailable" };
+  inspectStatus(status: CallStatus): CallStatus {
+    if (isDeviceRetired(status)) {
+      this.#retirement.abort(new CallFailure({ ...status, code: "unavailable" }));
+      return { ...status, code: "unavailable" };
     }
-    if (!isProofRefused(end)) return end;
+    if (!isProofRejected(status)) return status;
     this.#identifier = this.#proof = undefined;
-    this.#refusal.resolve();
-    this.#refusal = new Deferred();
-    return { ...end, code: "unavailable" };
+    this.#rejection.resolve();
+    this.#rejection = new Deferred();
+    return { ...status, code: "unavailable" };
   }
 
   /** Resolves the next time the deployment rejects a proof. */
-  nextRefusal(): Promise<void> {
-    return this.#refusal.promise;
+  nextRejection(): Promise<void> {
+    return this.#rejection.promise;
   }
 }

@@ -9,12 +9,12 @@ import { ErrorInfoSchema, StatusSchema } from "./protobuf.ts";
 import { CallFailure } from "./status.ts";
 import { encode } from "./wire.ts";
 
-function refusal(code, reason = "") {
+function rejection(code, reason = "") {
   const info = { typeUrl: `/${ErrorInfoSchema.typeName}`, value: encode(ErrorInfoSchema, { reason }) };
   return new CallFailure({ code, message: "", isFromServer: true, details: encode(StatusSchema, { details: [info] }) });
 }
-const TOKEN = refusal("unauthenticated");
-const PROOF = refusal("unauthenticated", "AGENT_PROOF_REFUSED");
+const TOKEN = rejection("unauthenticated");
+const PROOF = rejection("unauthenticated", "AGENT_PROOF_REFUSED");
 
 function numbered(name) {
   let count = 0;
@@ -32,8 +32,8 @@ async function attempts(failures, credential = numbered("token")) {
   const lines = [];
   for (const failure of failures) {
     const caller = await credentials.next();
-    const decision = credentials.failed(failure, caller);
-    lines.push(`${caller.token} ${caller.proof} ${decision.end?.code ?? decision}`);
+    const decision = credentials.onFailure(failure, caller);
+    lines.push(`${caller.token} ${caller.proof} ${decision.status?.code ?? decision}`);
   }
   return lines;
 }
@@ -52,6 +52,6 @@ test("a proof that is refused twice ends the call with a failure that may pass",
 
 test("a fixed token, a retired device and any other failure get no second attempt", async () => {
   assert.deepEqual(await attempts([TOKEN], "fixed"), ["fixed proof1 unauthenticated"]);
-  assert.deepEqual(await attempts([refusal("permission-denied", "DEVICE_RETIRED")]), ["token1 proof1 unavailable"]);
-  assert.deepEqual(await attempts([refusal("internal")]), ["token1 proof1 internal"]);
+  assert.deepEqual(await attempts([rejection("permission-denied", "DEVICE_RETIRED")]), ["token1 proof1 unavailable"]);
+  assert.deepEqual(await attempts([rejection("internal")]), ["token1 proof1 internal"]);
 });

@@ -7,14 +7,14 @@
  */
 import type { ProofSource } from "./agent_proof.js";
 import type { CallerIdentity, CredentialSource } from "./credential.js";
-import { isDeviceRetired, isProofRefused } from "./details.js";
+import { isDeviceRetired, isProofRejected } from "./status_details.js";
 import { CallFailure } from "./status.js";
 
 export class CallCredentials {
   readonly #credential: CredentialSource;
   readonly #proofs: ProofSource | undefined;
   #failures = 0;
-  #refusedToken: string | undefined;
+  #rejectedToken: string | undefined;
 
   constructor(credential: CredentialSource, proofs: ProofSource | undefined) {
     this.#credential = credential;
@@ -23,7 +23,7 @@ export class CallCredentials {
 
   /** Returns the bearer token and the agent's proof for the next attempt. */
   async next(): Promise<CallerIdentity> {
-    const [token, proof] = await Promise.all([this.#credential.token(this.#refusedToken), this.#proofs?.proof()]);
+    const [token, proof] = await Promise.all([this.#credential.token(this.#rejectedToken), this.#proofs?.proof()]);
     return { token, proof };
   }
 
@@ -31,25 +31,25 @@ export class CallCredentials {
    * Handles a failed attempt, given the credentials that it sent. Returns `retry` if fresh credentials may help, or
    * otherwise the failure that ends the call.
    */
-  failed(failure: CallFailure, { token, proof }: CallerIdentity): CallFailure | "retry" {
-    const { end } = failure;
+  onFailure(failure: CallFailure, { token, proof }: CallerIdentity): CallFailure | "retry" {
+    const { status } = failure;
     const proofs = this.#proofs;
     this.#failures += 1;
-    if (proofs !== undefined && isDeviceRetired(end)) return new CallFailure(proofs.review(end));
+    if (proofs !== undefined && isDeviceRetired(status)) return new CallFailure(proofs.inspectStatus(status));
     // The status need not come from the deployment: a proxy that checks the token responds with HTTP 401, and a new
     // token helps there too.
-    if (end.code !== "unauthenticated") return failure;
-    if (proofs !== undefined && isProofRefused(end)) {
-      // `review` also discards the proof, so the next attempt signs a new one.
-      const reviewed = proofs.review(end);
+    if (status.code !== "unauthenticated") return failure;
+    if (proofs !== undefined && isProofRejected(status)) {
+      // `inspectStatus` also discards the proof, so the next attempt signs a new one.
+      const reviewed = proofs.inspectStatus(status);
       return this.#failures === 1 ? "retry" : new CallFailure(reviewed);
     }
-    if (this.#credential.isRenewable && this.#refusedToken === undefined) {
+    if (this.#credential.isRenewable && this.#rejectedToken === undefined) {
       // A call may renew its token only once. Record that it has, using an empty string if no token was sent.
-      this.#refusedToken = token ?? "";
+      this.#rejectedToken = token ?? "";
       return "retry";
     }
     const isRegistered = proof !== undefined;
-    return new CallFailure(this.#credential.review(end, isRegistered), failure.routerInstance);
+    return new CallFailure(this.#credential.inspectStatus(status, isRegistered), failure.routerInstance);
   }
 }

@@ -13,20 +13,20 @@ import type { ProofSource } from "./agent_proof.js";
 import { CallCredentials } from "./call_credentials.js";
 import { cleartextProblem } from "./cleartext.js";
 import { type CallerIdentity, type Credential, CredentialSource } from "./credential.js";
-import { limitCategoryOf, limitDelayOf } from "./details.js";
-import { frame } from "./frames.js";
+import { rateLimitCategory, rateLimitDelayMs } from "./status_details.js";
+import { encodeFrame } from "./frames.js";
 import { type HttpOptions, type HttpSettings, parseHttpOptions } from "./http_options.js";
 import { HttpSender } from "./http_sender.js";
-import { LimitBackoff, type Waiter } from "./limit_backoff.js";
-import { NetworkWatch, type Pause } from "./network_watch.js";
-import { credentialCodeOf } from "./retry.js";
+import { LimitBackoff, type CallerKind } from "./limit_backoff.js";
+import { NetworkWatch, type RetryDelay } from "./network_watch.js";
+import { credentialErrorCode } from "./retry.js";
 import { connectEarly, hasWebSockets } from "./socket.js";
 import { SocketHealth } from "./socket_health.js";
 import { Counters } from "./statistics.js";
 import { CallFailure } from "./status.js";
 import type { Stream } from "./stream.js";
 import { type ConnectionParts, StreamOpener } from "./stream_opener.js";
-import { type Answer, sendUnary } from "./unary.js";
+import { type UnaryResponse, sendUnary } from "./unary.js";
 
 /** The default timeout of a unary call. */
 const UNARY_TIMEOUT_MS = 15_000;
@@ -140,9 +140,9 @@ export class Connection {
    *
    * @throws {@link CallFailure}, or the signal's reason.
    */
-  async unary(path: string, message: Uint8Array, options: UnaryOptions = {}): Promise<Answer> {
+  async unary(path: string, message: Uint8Array, options: UnaryOptions = {}): Promise<UnaryResponse> {
     // Copy into a frame before any `await`: the bytes may be in wasm memory, which can move.
-    const body = frame(message);
+    const body = encodeFrame(message);
     const backoff = new LimitBackoff();
     for (;;) {
       options.signal?.throwIfAborted();
@@ -155,13 +155,13 @@ export class Connection {
         this.#log.debug("network call failed", { rpc: path.split("/").at(-1), reason: thrown.message });
         // The user may have signed out, so recheck the open streams, which must not keep receiving on that user's
         // behalf.
-        if (this.#shared.credential.isLogin && credentialCodeOf(thrown.end) !== undefined)
-          this.#shared.streams.checkAll();
-        const delayMs = limitDelayOf(thrown.end);
+        if (this.#shared.credential.isLogin && credentialErrorCode(thrown.status) !== undefined)
+          this.#shared.streams.checkAllStreams();
+        const delayMs = rateLimitDelayMs(thrown.status);
         if (delayMs === undefined) throw thrown;
-        const waitMs = backoff.next(delayMs, this.#waiter);
+        const waitMs = backoff.nextDelayMs(delayMs, this.#callerKind);
         if (waitMs === undefined) throw thrown;
-        options.onLimit?.(limitCategoryOf(thrown.end), delayMs);
+        options.onLimit?.(rateLimitCategory(thrown.status), delayMs);
         // Use a plain sleep, which `reconnectNow` cannot cut short, because a network change does not lift a rate
         // limit.
         await sleep(waitMs, options.signal);
@@ -171,12 +171,12 @@ export class Connection {
 
   /** Opens a server stream over an HTTP response body, with `message` as its only request message. */
   open(path: string, message: Uint8Array): Stream {
-    return this.#shared.streams.overBody(path, frame(message), this.#proofs, this.#log);
+    return this.#shared.streams.openOverBody(path, encodeFrame(message), this.#proofs, this.#log);
   }
 
   /** Opens a bidirectional stream over a WebSocket. */
   openDuplex(path: string): Stream {
-    this.#duplex = this.#shared.streams.overSocket(path, this.#proofs, () => this.#takeEarlySocket?.());
+    this.#duplex = this.#shared.streams.openOverSocket(path, this.#proofs, () => this.#takeEarlySocket?.());
     return this.#duplex;
   }
 
@@ -185,11 +185,11 @@ export class Connection {
    * the signal closes the socket if it has not been used yet.
    */
   prepareDuplex(path: string, signal: AbortSignal): void {
-    if (this.canDuplex) this.#takeEarlySocket = connectEarly(this.url + path, signal);
+    if (this.canUseDuplex) this.#takeEarlySocket = connectEarly(this.url + path, signal);
   }
 
   /** Whether a WebSocket is worth trying: WebSockets are not known to be blocked, and none has just failed. */
-  get canDuplex(): boolean {
+  get canUseDuplex(): boolean {
     return !this.#shared.health.isSuspect && !this.isDuplexBlocked;
   }
 
@@ -212,8 +212,8 @@ export class Connection {
    * Returns a function that waits before a retry, and that {@link reconnectNow} cuts short. Call it before starting the
    * attempt that may need retrying.
    */
-  nextPause(): Pause {
-    return this.#shared.network.nextPause();
+  createRetryDelay(): RetryDelay {
+    return this.#shared.network.createRetryDelay();
   }
 
   /**
@@ -221,25 +221,25 @@ export class Connection {
    * have changed or the computer may have slept. It runs automatically when the browser comes online.
    */
   reconnectNow(): void {
-    this.#shared.network.changed();
+    this.#shared.network.notifyChange();
   }
 
-  get #waiter(): Waiter {
+  get #callerKind(): CallerKind {
     if (this.#proofs === undefined) return "app";
     return this.#proofs.sign === undefined ? "joining" : "running";
   }
 
-  async #attemptAsCaller(path: string, body: Bytes, options: UnaryOptions): Promise<Answer> {
+  async #attemptAsCaller(path: string, body: Bytes, options: UnaryOptions): Promise<UnaryResponse> {
     const credentials = new CallCredentials(this.#shared.credential, this.#proofs);
     for (;;) {
       const caller = await abortable(credentials.next(), options.signal);
       try {
-        const answer = await this.#attempt(path, body, caller, options);
-        this.#shared.credential.accepted();
-        return answer;
+        const response = await this.#attempt(path, body, caller, options);
+        this.#shared.credential.markAccepted();
+        return response;
       } catch (thrown) {
         if (!(thrown instanceof CallFailure)) throw thrown;
-        const decision = credentials.failed(thrown, caller);
+        const decision = credentials.onFailure(thrown, caller);
         if (decision !== "retry") throw decision;
       }
     }
@@ -250,13 +250,13 @@ export class Connection {
     body: Bytes,
     caller: CallerIdentity,
     { timeoutMs = UNARY_TIMEOUT_MS, expectedRouterInstance, signal }: UnaryOptions,
-  ): Promise<Answer> {
+  ): Promise<UnaryResponse> {
     this.counters.count(path);
     const options = {
       ...caller,
       http: this.#shared.sender,
       socket: this.#duplex?.calls,
-      onTime: this.#proofs?.timeTaker(),
+      onTime: this.#proofs?.startOffsetMeasurement(),
       timeoutMs,
       expectedRouterInstance,
     };

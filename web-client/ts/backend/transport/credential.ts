@@ -3,7 +3,7 @@
  * authentication failures may be temporary.
  */
 import { describeError } from "../../rules/util/foreign_error.js";
-import { CallFailure, type End, localEnd } from "./status.js";
+import { CallFailure, type CallStatus, localStatus } from "./status.js";
 
 /**
  * A bearer token, or a function that returns one. The function is called before the first request. Its token is reused
@@ -48,7 +48,7 @@ export function checkToken(token: unknown): string {
  * Matches the deployment's fixed error messages for a token that is valid except that it has expired or is not yet
  * valid (AUTH-014).
  */
-const UNTIMELY = /^token (has expired|is not yet valid)$/;
+const TOKEN_TIME_ERROR = /^token (has expired|is not yet valid)$/;
 
 /**
  * Obtains bearer tokens from the app and caches the latest after validating it, unless it is a user's login. Calls that
@@ -70,13 +70,13 @@ export class CredentialSource {
   }
 
   /**
-   * Returns the bearer token, or `undefined` if there is no credential. Pass a rejected token as `refused` to renew it,
+   * Returns the bearer token, or `undefined` if there is no credential. Pass a rejected token as `rejected` to renew it,
    * unless another caller has already done so.
    *
    * @throws {@link CallFailure} with a locally generated `unauthenticated` status if the credential function fails or
    *   the token is malformed.
    */
-  async token(refused?: string): Promise<string | undefined> {
+  async token(rejected?: string): Promise<string | undefined> {
     const credential = this.#credential;
     if (credential === undefined) return undefined;
     const ask = typeof credential === "string" ? () => credential : credential;
@@ -92,13 +92,13 @@ export class CredentialSource {
       } catch (cause) {
         forget();
         const message = `failed to obtain the credential: ${describeError(cause)}`;
-        throw new CallFailure({ ...localEnd("unauthenticated", message, cause), awaitsCredential: true });
+        throw new CallFailure({ ...localStatus("unauthenticated", message, cause), awaitsCredential: true });
       }
       if (this.#isLogin) {
         forget();
         return token;
       }
-      if (token !== refused || !this.isRenewable) return token;
+      if (token !== rejected || !this.isRenewable) return token;
       forget();
       // The credential function returned the rejected token again, so use it rather than keep asking for another.
       if (isRenewed) return token;
@@ -126,7 +126,7 @@ export class CredentialSource {
   }
 
   /** Records that the deployment has accepted a call or stream. */
-  accepted(): void {
+  markAccepted(): void {
     this.#wasAccepted = true;
   }
 
@@ -136,10 +136,10 @@ export class CredentialSource {
    * A caller that has never been accepted thus learns immediately that it is not logged in. Pass `isRegistered` for a
    * registered agent, which must have been accepted before.
    */
-  review(end: End, isRegistered: boolean): End {
+  inspectStatus(status: CallStatus, isRegistered: boolean): CallStatus {
     const canChange = this.isRenewable || (this.#isLogin && this.#credential === undefined);
-    const hasWorked = isRegistered || this.#wasAccepted || UNTIMELY.test(end.message);
-    const mayPass = end.isFromServer && end.code === "unauthenticated" && canChange && hasWorked;
-    return mayPass ? { ...end, awaitsCredential: true } : end;
+    const hasWorked = isRegistered || this.#wasAccepted || TOKEN_TIME_ERROR.test(status.message);
+    const mayPass = status.isFromServer && status.code === "unauthenticated" && canChange && hasWorked;
+    return mayPass ? { ...status, awaitsCredential: true } : status;
   }
 }

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
 import { chooseSeed, seededRandom } from "../../../../tests/support/random.mjs";
-import { frame } from "../../../../tests/support/raw.mjs";
-import { FrameReader, frame as framed, MESSAGE_BYTES_MAX } from "./frames.ts";
-import { CODES, endOf, endOfHead } from "./status.ts";
+import { frame } from "../../../../tests/support/raw_http.mjs";
+import { FrameReader, encodeFrame as framed, MESSAGE_BYTES_MAX } from "./frames.ts";
+import { CODES, parseStatus, statusFromResponseHead } from "./status.ts";
 
 const text = (value) => Buffer.from(value);
 
@@ -84,7 +84,7 @@ describe("frames of a response", () => {
 });
 
 describe("a status", () => {
-  const status = (fields) => endOf((name) => fields[name]);
+  const status = (fields) => parseStatus((name) => fields[name]);
 
   test("is what the header says, and a code that is none is unknown", () => {
     assert.equal(status({}), undefined);
@@ -104,7 +104,7 @@ describe("a status", () => {
           ["grpc-status", grpcStatus],
         ].filter(([, value]) => value !== "-"),
       );
-      assert.equal(endOfHead({ status: Number(http), headers })?.code, CODES[code], row);
+      assert.equal(statusFromResponseHead({ status: Number(http), headers })?.code, CODES[code], row);
     }
   });
 

@@ -3,7 +3,7 @@
  * the final status into the body as frames: a flag byte, a four-byte big-endian length and the payload. The reader
  * never throws; invalid input ends the response with an error status.
  */
-import { type End, endOf, localEnd } from "./status.js";
+import { type CallStatus, parseStatus, localStatus } from "./status.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 
 /** The maximum accepted message size, which is the most that the backend can be configured to send (API-282). */
@@ -29,13 +29,13 @@ export const GRPC_WEB = "application/grpc-web+proto";
 export const ROUTER_INSTANCE = "conclave-router-instance";
 
 /** Header values, keyed by lowercase name. */
-export type Fields = Readonly<Record<string, string>>;
+export type HeaderFields = Readonly<Record<string, string>>;
 
 /** The next item of a response: a message or the final status. */
-export type ResponseItem = { readonly message: Uint8Array } | { readonly end: End };
+export type ResponseItem = { readonly message: Uint8Array } | { readonly end: CallStatus };
 
 /** Builds a frame, copying the payload. */
-export function frame(payload: Uint8Array, flag = MESSAGE): Bytes {
+export function encodeFrame(payload: Uint8Array, flag = MESSAGE): Bytes {
   const bytes = new Uint8Array(HEADER_BYTES + payload.length);
   bytes[0] = flag;
   new DataView(bytes.buffer).setUint32(1, payload.length);
@@ -44,9 +44,9 @@ export function frame(payload: Uint8Array, flag = MESSAGE): Bytes {
 }
 
 /** Prefixes `body` with a head frame, which carries `fields` in place of HTTP headers. */
-export function withHead(fields: Fields, body: Uint8Array = new Uint8Array()): Bytes {
+export function prependHeadFrame(fields: HeaderFields, body: Uint8Array = new Uint8Array()): Bytes {
   const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
-  const head = frame(new TextEncoder().encode(lines.join("")), HEAD);
+  const head = encodeFrame(new TextEncoder().encode(lines.join("")), HEAD);
   const bytes = new Uint8Array(head.length + body.length);
   bytes.set(head);
   bytes.set(body, head.length);
@@ -57,12 +57,12 @@ export function withHead(fields: Fields, body: Uint8Array = new Uint8Array()): B
  * Splits bytes into the headers in their leading head frame and the body that follows it. Returns `undefined` if they
  * do not start with a valid head frame.
  */
-export function splitHead(bytes: Bytes): [Headers, Bytes] | undefined {
+export function splitHeadFrame(bytes: Bytes): [Headers, Bytes] | undefined {
   if (bytes[0] !== HEAD || bytes.length < HEADER_BYTES) return undefined;
   const end = HEADER_BYTES + new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
   if (end > Math.min(bytes.length, TRAILERS_BYTES_MAX)) return undefined;
   try {
-    return [new Headers([...parseLines(bytes.subarray(HEADER_BYTES, end))]), bytes.subarray(end)];
+    return [new Headers([...parseHeaderLines(bytes.subarray(HEADER_BYTES, end))]), bytes.subarray(end)];
   } catch {
     // Expected: a TypeError from `Headers` for a malformed name or value.
     return undefined;
@@ -75,9 +75,9 @@ export function splitHead(bytes: Bytes): [Headers, Bytes] | undefined {
  */
 export class FrameReader {
   /** Buffered chunks that do not form a complete frame yet. */
-  #pieces: Uint8Array[] = [];
+  #chunks: Uint8Array[] = [];
   #bytes = 0;
-  #end: End | undefined;
+  #status: CallStatus | undefined;
 
   /** Whether the input so far ends on a frame boundary, with no partial frame buffered. */
   get isAtBoundary(): boolean {
@@ -85,19 +85,19 @@ export class FrameReader {
   }
 
   /** Adds a chunk and returns the frames that it completes. Ignores all input after the final status. */
-  push(piece: Uint8Array): ResponseItem[] {
-    if (this.#end !== undefined) return [];
-    if (piece.length > 0) {
-      this.#pieces.push(piece);
-      this.#bytes += piece.length;
+  push(chunk: Uint8Array): ResponseItem[] {
+    if (this.#status !== undefined) return [];
+    if (chunk.length > 0) {
+      this.#chunks.push(chunk);
+      this.#bytes += chunk.length;
     }
     const arrived: ResponseItem[] = [];
     while (this.#bytes >= HEADER_BYTES) {
       const header = this.#peek();
       const length = new DataView(header.buffer, header.byteOffset).getUint32(1);
-      const refused = judge(header[0] ?? 0, length);
-      if (refused !== undefined) {
-        arrived.push({ end: this.#stop(refused) });
+      const rejected = validateFrameHeader(header[0] ?? 0, length);
+      if (rejected !== undefined) {
+        arrived.push({ end: this.#stop(rejected) });
         break;
       }
       if (this.#bytes < HEADER_BYTES + length) break;
@@ -106,22 +106,23 @@ export class FrameReader {
         arrived.push({ message: payload });
         continue;
       }
-      arrived.push({ end: this.#stop(endOfTrailers(payload)) });
+      arrived.push({ end: this.#stop(statusFromTrailers(payload)) });
       break;
     }
     return arrived;
   }
 
   /** Returns the final status. Call it when the body has ended. */
-  finish(): End {
+  finish(): CallStatus {
     return (
-      this.#end ?? localEnd("unavailable", "the response ended without a status: the outcome of the call is unknown")
+      this.#status ??
+      localStatus("unavailable", "the response ended without a status: the outcome of the call is unknown")
     );
   }
 
-  #stop(end: End): End {
-    this.#end = end;
-    this.#pieces = [];
+  #stop(end: CallStatus): CallStatus {
+    this.#status = end;
+    this.#chunks = [];
     this.#bytes = 0;
     return end;
   }
@@ -130,10 +131,10 @@ export class FrameReader {
    * Returns bytes that start with the next frame's header, without consuming them. The header must already be buffered.
    */
   #peek(): Uint8Array {
-    const [first] = this.#pieces;
+    const [first] = this.#chunks;
     if (first !== undefined && first.length >= HEADER_BYTES) return first;
     const joined = this.#take(this.#bytes);
-    this.#pieces = [joined];
+    this.#chunks = [joined];
     this.#bytes = joined.length;
     return joined;
   }
@@ -141,38 +142,38 @@ export class FrameReader {
   /** Removes and returns the next `length` bytes, which must be buffered. */
   #take(length: number): Uint8Array {
     this.#bytes -= length;
-    const [first] = this.#pieces;
+    const [first] = this.#chunks;
     if (first !== undefined && first.length >= length) {
-      if (first.length === length) this.#pieces.shift();
-      else this.#pieces[0] = first.subarray(length);
+      if (first.length === length) this.#chunks.shift();
+      else this.#chunks[0] = first.subarray(length);
       return first.subarray(0, length);
     }
     const taken = new Uint8Array(length);
     let at = 0;
     while (at < length) {
-      const piece = this.#pieces.shift();
-      if (piece === undefined) break;
-      const part = piece.subarray(0, length - at);
+      const chunk = this.#chunks.shift();
+      if (chunk === undefined) break;
+      const part = chunk.subarray(0, length - at);
       taken.set(part, at);
       at += part.length;
-      if (part.length < piece.length) this.#pieces.unshift(piece.subarray(part.length));
+      if (part.length < chunk.length) this.#chunks.unshift(chunk.subarray(part.length));
     }
     return taken;
   }
 }
 
 /** Returns an error status if the frame header is invalid. */
-function judge(flag: number, length: number): End | undefined {
+function validateFrameHeader(flag: number, length: number): CallStatus | undefined {
   if (flag === MESSAGE || flag === TRAILERS) {
     const most = flag === MESSAGE ? MESSAGE_BYTES_MAX : TRAILERS_BYTES_MAX;
-    return length <= most ? undefined : localEnd("internal", `response frame too large (${length} bytes)`);
+    return length <= most ? undefined : localStatus("internal", `response frame too large (${length} bytes)`);
   }
   const isCompressed = flag === 1 || flag === (TRAILERS | 1);
-  return localEnd("internal", isCompressed ? "the response is compressed" : `unknown response frame flag ${flag}`);
+  return localStatus("internal", isCompressed ? "the response is compressed" : `unknown response frame flag ${flag}`);
 }
 
 /** Parses the `name:value` lines in the payload of a head frame or a trailer frame. */
-function parseLines(payload: Uint8Array): Map<string, string> {
+function parseHeaderLines(payload: Uint8Array): Map<string, string> {
   const trailers = new Map<string, string>();
   for (const line of new TextDecoder().decode(payload).split("\n")) {
     const colon = line.indexOf(":");
@@ -184,10 +185,10 @@ function parseLines(payload: Uint8Array): Map<string, string> {
 }
 
 /** Parses the status in a trailer frame. */
-function endOfTrailers(payload: Uint8Array): End {
-  const trailers = parseLines(payload);
+function statusFromTrailers(payload: Uint8Array): CallStatus {
+  const trailers = parseHeaderLines(payload);
   return (
-    endOf((name) => trailers.get(name)) ??
-    localEnd("unavailable", "the trailers have no status: the outcome of the call is unknown")
+    parseStatus((name) => trailers.get(name)) ??
+    localStatus("unavailable", "the trailers have no status: the outcome of the call is unknown")
   );
 }

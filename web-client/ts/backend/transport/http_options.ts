@@ -2,7 +2,7 @@
  * Defines and validates the options for sending extra cookies or headers, which a login or proxy in front of the
  * deployment may require.
  */
-import { isPromise } from "../../rules/util/kinds.js";
+import { isPromise } from "../../rules/util/type_guards.js";
 
 /**
  * Options that control how HTTP requests are sent.

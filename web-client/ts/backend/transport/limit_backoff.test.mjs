@@ -7,7 +7,9 @@ import { LimitBackoff } from "./limit_backoff.ts";
 /** Returns the delays for which a call waits when it is rate limited 20 times in a row. */
 function waitsOf(waiter, delayMs) {
   const backoff = new LimitBackoff();
-  return Array.from({ length: 20 }, () => backoff.next(delayMs, waiter)).filter((waitMs) => waitMs !== undefined);
+  return Array.from({ length: 20 }, () => backoff.nextDelayMs(delayMs, waiter)).filter(
+    (waitMs) => waitMs !== undefined,
+  );
 }
 const counts = (delayMs) => ["app", "joining", "running"].map((waiter) => waitsOf(waiter, delayMs).length);
 

@@ -2,7 +2,7 @@
  * Decides whether a rate-limited call should wait and retry, and for how long, given the delay that the deployment
  * requested.
  */
-import { delayAfter } from "./retry.js";
+import { backoffDelayMs } from "./retry.js";
 
 /**
  * The maximum number of times that a rate-limited call waits before failing. Calls from a running endpoint are exempt.
@@ -12,7 +12,7 @@ const WAITS_MAX = 10;
 const JOINING_DELAY_MS_MAX = 10_000;
 
 /** The kind of caller, which determines how long a rate-limited call keeps retrying. */
-export type Waiter =
+export type CallerKind =
   /** A caller without an agent, such as a `Backend`. */
   | "app"
   /** An endpoint whose agent is not registered yet, so the app is still waiting for `Endpoint.open`. */
@@ -27,12 +27,12 @@ export class LimitBackoff {
    * Returns how many milliseconds to wait before retrying, given the delay that the rate limit requested, or
    * `undefined` if the call should fail.
    */
-  next(delayMs: number, waiter: Waiter): number | undefined {
-    if (waiter !== "running" && this.#waits >= WAITS_MAX) return undefined;
-    if (waiter === "joining" && delayMs > JOINING_DELAY_MS_MAX) return undefined;
+  nextDelayMs(delayMs: number, callerKind: CallerKind): number | undefined {
+    if (callerKind !== "running" && this.#waits >= WAITS_MAX) return undefined;
+    if (callerKind === "joining" && delayMs > JOINING_DELAY_MS_MAX) return undefined;
     this.#waits += 1;
     // Calls that were rejected together are given the same delay, after which there is capacity for only one of them.
     // Adding a backoff spreads them out.
-    return delayMs + delayAfter(this.#waits);
+    return delayMs + backoffDelayMs(this.#waits);
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Notifies pending retries and open streams that the network may have changed. When connectivity returns, a retry
- * should not wait out the rest of its backoff, and an open stream may be dead. Start at `changed`.
+ * should not wait out the rest of its backoff, and an open stream may be dead. Start at `notifyChange`.
  */
 import { linkedController } from "../../rules/util/abort.js";
 import { sleep } from "../../time/timer.js";
@@ -10,7 +10,7 @@ import { FIRST_DELAY_MS } from "./retry.js";
  * A function that waits up to `delayMs` before a retry, or until the signal aborts. It first calls `onStart` with the
  * actual length of the wait.
  */
-export type Pause = (delayMs: number, signal?: AbortSignal, onStart?: (lengthMs: number) => void) => Promise<void>;
+export type RetryDelay = (delayMs: number, signal?: AbortSignal, onStart?: (lengthMs: number) => void) => Promise<void>;
 
 export class NetworkWatch {
   readonly #listeners = new Set<() => void>();
@@ -24,7 +24,7 @@ export class NetworkWatch {
    * Signals a network change: ends all retry pauses and calls all listeners. Runs automatically when the browser comes
    * online.
    */
-  readonly changed = (): void => {
+  readonly notifyChange = (): void => {
     this.#lastChange = { atMs: Date.now() };
     for (const listener of [...this.#listeners]) listener();
   };
@@ -32,10 +32,10 @@ export class NetworkWatch {
   /** Calls `listener` on each network change, until the returned function is called. */
   listen(listener: () => void): () => void {
     this.#listeners.add(listener);
-    this.#followBrowser();
+    this.#syncOnlineListener();
     return () => {
       this.#listeners.delete(listener);
-      this.#followBrowser();
+      this.#syncOnlineListener();
     };
   }
 
@@ -47,7 +47,7 @@ export class NetworkWatch {
    * A browser can fire `online` before its network works, so the backoff restarts after a change: each wait is capped
    * at the time elapsed since the change.
    */
-  nextPause(): Pause {
+  createRetryDelay(): RetryDelay {
     const lastChange = this.#lastChange;
     return async (delayMs, signal, onStart) => {
       if (lastChange !== this.#lastChange) return onStart?.(0);
@@ -71,10 +71,10 @@ export class NetworkWatch {
   /**
    * Listens for the `online` event only while there are listeners, so that an idle connection can be garbage-collected.
    */
-  #followBrowser(): void {
+  #syncOnlineListener(): void {
     // workerd never fires the event, and a listener would retain the memory of a Durable Object that has been reset.
     if (typeof globalThis.addEventListener !== "function" || "WebSocketPair" in globalThis) return;
-    if (this.#listeners.size > 0) globalThis.addEventListener("online", this.changed);
-    else globalThis.removeEventListener("online", this.changed);
+    if (this.#listeners.size > 0) globalThis.addEventListener("online", this.notifyChange);
+    else globalThis.removeEventListener("online", this.notifyChange);
   }
 }

@@ -8,7 +8,7 @@ import { type CallerIdentity, identityHeaders } from "./credential.js";
 import { type ResponseItem, FrameReader, ROUTER_INSTANCE } from "./frames.js";
 import type { HttpSender } from "./http_sender.js";
 import type { SocketCalls } from "./socket_calls.js";
-import { CallFailure, type End, endOfHead, localEnd } from "./status.js";
+import { CallFailure, type CallStatus, statusFromResponseHead, localStatus } from "./status.js";
 
 /**
  * The header that restricts a publish to one Router instance, which identifies the backend's current message ordering
@@ -35,7 +35,7 @@ export interface ResponseStream {
    * The response's messages, followed by its final status. The body is read to the end before the status is yielded, so
    * that the HTTP connection can be reused.
    */
-  readonly arrivals: AsyncGenerator<ResponseItem, undefined>;
+  readonly items: AsyncGenerator<ResponseItem, undefined>;
 }
 
 /**
@@ -52,25 +52,29 @@ export async function request(
   const fields = identityHeaders(options);
   if (timeoutMs !== undefined) fields["grpc-timeout"] = `${Math.ceil(timeoutMs)}m`;
   if (expectedRouterInstance !== undefined) fields[EXPECTED_ROUTER_INSTANCE] = expectedRouterInstance;
-  const lost = (cause: unknown): End => {
+  const unreachableStatus = (cause: unknown): CallStatus => {
     const reason = describeError(cause, [options.token, options.proof, ...http.secrets]);
-    return localEnd("unavailable", `the deployment cannot be reached: ${reason}`, cause);
+    return localStatus("unavailable", `the deployment cannot be reached: ${reason}`, cause);
   };
   try {
-    const answer = socket && (await abortable(socket.call(path, fields, body), signal));
+    const socketResponse = socket && (await abortable(socket.call(path, fields, body), signal));
     // Use `abortable`, because a custom `fetch` may ignore the signal.
-    const response = answer ?? (await abortable(http.send(path, fields, body, signal), signal));
+    const response = socketResponse ?? (await abortable(http.send(path, fields, body, signal), signal));
     const now = Number(response.headers.get("conclave-now"));
     if (now > 0) onTime?.(now);
-    const arrivals = read(endOfHead(response), "pieces" in response ? response.pieces : piecesOf(response), lost);
-    return { routerInstance: response.headers.get(ROUTER_INSTANCE) ?? undefined, arrivals };
+    const items = parseResponseBody(
+      statusFromResponseHead(response),
+      "pieces" in response ? response.pieces : readChunks(response),
+      unreachableStatus,
+    );
+    return { routerInstance: response.headers.get(ROUTER_INSTANCE) ?? undefined, items };
   } catch (cause) {
-    throw new CallFailure(lost(cause));
+    throw new CallFailure(unreachableStatus(cause));
   }
 }
 
 /** Yields the chunks of a response body. Uses a reader because Safari does not support async iteration over a body. */
-async function* piecesOf(response: Response): AsyncGenerator<Uint8Array> {
+async function* readChunks(response: Response): AsyncGenerator<Uint8Array> {
   const body = response.body?.getReader();
   for (let piece = await body?.read(); piece?.done === false; piece = await body?.read()) yield piece.value;
 }
@@ -79,22 +83,22 @@ async function* piecesOf(response: Response): AsyncGenerator<Uint8Array> {
  * Parses a response body and yields its messages, followed by the final status. If the response headers already
  * determined a status, pass it as `end`, and the body is drained without being parsed.
  */
-async function* read(
-  end: End | undefined,
+async function* parseResponseBody(
+  end: CallStatus | undefined,
   pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  lost: (cause: unknown) => End,
+  unreachableStatus: (cause: unknown) => CallStatus,
 ): AsyncGenerator<ResponseItem, undefined> {
   const frames = new FrameReader();
   try {
     for await (const piece of pieces) {
       if (end !== undefined) continue;
-      for (const arrival of frames.push(piece)) {
-        if ("message" in arrival) yield arrival;
+      for (const item of frames.push(piece)) {
+        if ("message" in item) yield item;
       }
     }
   } catch (cause) {
     const known = end ?? frames.finish();
-    yield { end: known.isFromServer ? known : lost(cause) };
+    yield { end: known.isFromServer ? known : unreachableStatus(cause) };
     return;
   }
   yield { end: end ?? frames.finish() };

@@ -1,9 +1,9 @@
 /**
  * Decides which failures are worth retrying and how long to wait first, so that calls, subscriptions and the wasm
- * module all agree (API-284). An `End` is the gRPC status with which a call or stream ended.
+ * module all agree (API-284). An `CallStatus` is the gRPC status with which a call or stream ended.
  */
 import { backoffMs } from "../../rules/util/time.js";
-import type { Code, End } from "./status.js";
+import type { Code, CallStatus } from "./status.js";
 
 /** The retry delay after the first failure, before jitter. */
 export const FIRST_DELAY_MS = 100;
@@ -11,7 +11,7 @@ export const FIRST_DELAY_MS = 100;
 export const LONGEST_DELAY_MS = 5_000;
 
 const TRANSIENT: readonly Code[] = ["unavailable", "deadline-exceeded", "resource-exhausted", "cancelled"];
-const REFUSALS: readonly Code[] = [
+const REJECTIONS: readonly Code[] = [
   "invalid-argument",
   "out-of-range",
   "unimplemented",
@@ -23,7 +23,7 @@ const REFUSALS: readonly Code[] = [
  * Returns whether the same request may succeed if retried soon. Always true if the status did not come from the
  * deployment, because a proxy's 404, for example, says nothing about the request.
  */
-export function isRetryable({ code, isFromServer, awaitsCredential }: End): boolean {
+export function isRetryable({ code, isFromServer, awaitsCredential }: CallStatus): boolean {
   return !isFromServer || awaitsCredential === true || TRANSIENT.includes(code);
 }
 
@@ -34,29 +34,29 @@ export function isRetryable({ code, isFromServer, awaitsCredential }: End): bool
  * Some failures, such as INTERNAL, are neither retryable nor a permanent rejection. A call reports them to its caller.
  * Background work has no caller to make the decision, so it backs off and retries.
  */
-export function isRefusal(end: End): boolean {
-  return !isRetryable(end) && REFUSALS.includes(end.code);
+export function isRejection(status: CallStatus): boolean {
+  return !isRetryable(status) && REJECTIONS.includes(status.code);
 }
 
 /** Returns whether the deployment itself has permanently rejected the credential. */
-export function isCredentialRefused(end: End): boolean {
-  return isRefusal(end) && (end.code === "unauthenticated" || end.code === "permission-denied");
+export function isCredentialRejected(status: CallStatus): boolean {
+  return isRejection(status) && (status.code === "unauthenticated" || status.code === "permission-denied");
 }
 
 /**
  * Returns the endpoint error code for a call that failed because of its credential, or `undefined` for any other
  * failure.
  */
-export function credentialCodeOf(end: End): "credential-failed" | "unauthenticated" | undefined {
-  if (end.awaitsCredential) return "credential-failed";
-  return isCredentialRefused(end) ? "unauthenticated" : undefined;
+export function credentialErrorCode(status: CallStatus): "credential-failed" | "unauthenticated" | undefined {
+  if (status.awaitsCredential) return "credential-failed";
+  return isCredentialRejected(status) ? "unauthenticated" : undefined;
 }
 
 /**
  * Returns the backoff delay in milliseconds after `failures` consecutive failures. A jitter of 20% keeps clients from
  * retrying in lockstep.
  */
-export function delayAfter(failures: number, longestMs = LONGEST_DELAY_MS): number {
+export function backoffDelayMs(failures: number, longestMs = LONGEST_DELAY_MS): number {
   const delay = backoffMs({ first: FIRST_DELAY_MS, longest: longestMs }, failures);
   return delay * (0.8 + 0.4 * Math.random());
 }

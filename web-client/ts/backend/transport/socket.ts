@@ -1,19 +1,19 @@
 /**
  * Runs a stream over a WebSocket, because `fetch` cannot stream in both directions in a browser (docs/decisions/0012).
  * Every WebSocket message is one binary frame, and the server's last message is a trailer frame. Start at
- * `carryBySocket`.
+ * `openSocketTransport`.
  *
  * An endpoint's socket also carries unary calls; see `socket_calls.ts`. In that case each side starts with a *head
  * frame*, which holds headers. The client's head frame contains the token and the agent's proof, and the server's is
  * called the *greeting*.
  */
 import { toBase64url } from "../../rules/util/base64url.js";
-import { isArrayBuffer } from "../../rules/util/kinds.js";
+import { isArrayBuffer } from "../../rules/util/type_guards.js";
 import { type CallerIdentity, identityHeaders } from "./credential.js";
-import { type ResponseItem, frame, FrameReader, withHead } from "./frames.js";
+import { type ResponseItem, encodeFrame, FrameReader, prependHeadFrame } from "./frames.js";
 import { SocketCalls } from "./socket_calls.js";
-import { type Code, CODES, describe, type End, localEnd } from "./status.js";
-import { type Carrier, REOPEN } from "./stream.js";
+import { type Code, CODES, formatStatus, type CallStatus, localStatus } from "./status.js";
+import { type StreamTransport, REOPEN } from "./stream.js";
 
 /** The timeout for a WebSocket to open and deliver its first frame. */
 const START_MS = 10_000;
@@ -41,7 +41,7 @@ const EARLY_BYTES_MAX = 16 * 1024;
  * The gRPC status codes that prove that a WebSocket works when they arrive in its first frame, because they describe a
  * problem with the caller or the deployment. Any other code in the first frame may be the fault of a proxy.
  */
-const UNDERSTOOD: readonly Code[] = ["unauthenticated", "permission-denied", "resource-exhausted", "unavailable"];
+const NON_PROXY_CODES: readonly Code[] = ["unauthenticated", "permission-denied", "resource-exhausted", "unavailable"];
 
 const connect = (url: string, protocols: string[]) => new WebSocket(url.replace(/^http/, "ws"), protocols);
 
@@ -104,17 +104,17 @@ type Phase =
   | "closed";
 
 /**
- * Opens a stream over a WebSocket at `url`. Calls `onVerdict` with `true` if the first frame shows that the socket
+ * Opens a stream over a WebSocket at `url`. Calls `onConnectResult` with `true` if the first frame shows that the socket
  * works. On any other outcome, calls it with `false` and ends the stream with a client-side status, never one
  * attributed to the deployment. `early` is a socket from {@link connectEarly} to use instead of a new one.
  */
-export function carryBySocket(
+export function openSocketTransport(
   url: string,
   { token, proof }: CallerIdentity,
-  sink: (arrival: ResponseItem) => void,
-  onVerdict: (gotThrough: boolean) => void,
+  sink: (item: ResponseItem) => void,
+  onConnectResult: (isConnected: boolean) => void,
   early?: WebSocket,
-): Carrier {
+): StreamTransport {
   const protocols = token === undefined ? [] : [TOKEN_SUBPROTOCOL + toBase64url(new TextEncoder().encode(token))];
   if (proof !== undefined) protocols.push(PROOF_SUBPROTOCOL + proof);
   if (protocols.length > 0) protocols.unshift(SUBPROTOCOL);
@@ -125,8 +125,8 @@ export function carryBySocket(
   } catch (cause) {
     // The page's security policy or the mixed-content rules may forbid the WebSocket.
     queueMicrotask(() => {
-      onVerdict(false);
-      sink({ end: localEnd("unavailable", "failed to create a WebSocket", cause) });
+      onConnectResult(false);
+      sink({ end: localStatus("unavailable", "failed to create a WebSocket", cause) });
     });
     return { pull: () => undefined, send: () => undefined, close: () => undefined };
   }
@@ -139,7 +139,7 @@ export function carryBySocket(
     calls.close();
     socket.close();
   };
-  const end = (end: End) => {
+  const end = (end: CallStatus) => {
     if (phase === "closed") return;
     close();
     sink({ end });
@@ -149,8 +149,8 @@ export function carryBySocket(
     () => end(REOPEN),
   );
   const start = setTimeout(() => {
-    onVerdict(false);
-    end(localEnd("unavailable", "the WebSocket did not open in time"));
+    onConnectResult(false);
+    end(localStatus("unavailable", "the WebSocket did not open in time"));
   }, START_MS);
 
   const flush = () => {
@@ -162,7 +162,7 @@ export function carryBySocket(
   const onOpen = () => {
     if (phase !== "connecting") return;
     phase = "open";
-    if (socket.protocol === CALLS_SUBPROTOCOL) socket.send(withHead(identityHeaders({ token, proof })));
+    if (socket.protocol === CALLS_SUBPROTOCOL) socket.send(prependHeadFrame(identityHeaders({ token, proof })));
     // This deployment needs the proof in the handshake, which the early socket did not send, so reconnect.
     else if (early !== undefined) return end(REOPEN);
     flush();
@@ -173,57 +173,59 @@ export function carryBySocket(
     if (phase === "closed") return;
     const bytes = isArrayBuffer(data) ? new Uint8Array(data) : new Uint8Array();
     const carriesCalls = socket.protocol === CALLS_SUBPROTOCOL;
-    const arrival = carriesCalls && calls.receive(bytes) ? undefined : singleFrame(bytes);
+    const item = carriesCalls && calls.receive(bytes) ? undefined : parseSingleFrame(bytes);
     if (phase !== "working") {
-      const problem = arrival && problemAtStart(arrival, carriesCalls);
+      const problem = item && validateFirstFrame(item, carriesCalls);
       if (problem !== undefined) {
-        onVerdict(false);
+        onConnectResult(false);
         return end(problem);
       }
       phase = "working";
       clearTimeout(start);
       flush();
-      onVerdict(true);
+      onConnectResult(true);
     }
-    if (arrival === undefined) return;
-    if ("end" in arrival) end(arrival.end);
-    else sink(arrival);
+    if (item === undefined) return;
+    if ("end" in item) end(item.end);
+    else sink(item);
   });
   socket.addEventListener("close", ({ code }) => {
     // Trust the close code only after a frame has arrived: proxies use the same codes, and the deployment always sends
     // at least one frame before closing with one of them.
     const serverCode = phase === "working" ? CODES[code - CLOSE_CODE_BASE] : undefined;
-    if (phase === "connecting" || phase === "open") onVerdict(false);
-    if (serverCode === undefined) end(localEnd("unavailable", `the connection was lost (close code ${code})`));
-    else end({ ...localEnd(serverCode, "the stream was closed without an error message"), isFromServer: true });
+    if (phase === "connecting" || phase === "open") onConnectResult(false);
+    if (serverCode === undefined) end(localStatus("unavailable", `the connection was lost (close code ${code})`));
+    else end({ ...localStatus(serverCode, "the stream was closed without an error message"), isFromServer: true });
   });
   return {
     calls,
     pull: () => undefined,
     send(message) {
       if (phase === "closed") return;
-      waiting.push(frame(message));
+      waiting.push(encodeFrame(message));
       flush();
     },
     close,
   };
 }
 
-function singleFrame(bytes: Uint8Array): ResponseItem {
+function parseSingleFrame(bytes: Uint8Array): ResponseItem {
   const frames = new FrameReader();
-  const [arrival, another] = frames.push(bytes);
-  const isOne = arrival !== undefined && another === undefined && frames.isAtBoundary;
-  return isOne ? arrival : { end: localEnd("internal", "expected exactly one frame per WebSocket message") };
+  const [item, another] = frames.push(bytes);
+  const isOne = item !== undefined && another === undefined && frames.isAtBoundary;
+  return isOne ? item : { end: localStatus("internal", "expected exactly one frame per WebSocket message") };
 }
 
 /**
  * Checks the first frame received on a WebSocket. Returns the status to fail the stream with, or `undefined` if the
  * frame shows that the socket works. Not called if that frame is the server's greeting (a frame of headers).
  */
-function problemAtStart(arrival: ResponseItem, expectsGreeting: boolean): End | undefined {
-  if ("message" in arrival)
-    return expectsGreeting ? localEnd("internal", "the server did not select the WebSocket subprotocol") : undefined;
-  const { end } = arrival;
+function validateFirstFrame(item: ResponseItem, expectsGreeting: boolean): CallStatus | undefined {
+  if ("message" in item)
+    return expectsGreeting ? localStatus("internal", "the server did not select the WebSocket subprotocol") : undefined;
+  const { end } = item;
   if (!end.isFromServer) return end;
-  return UNDERSTOOD.includes(end.code) ? undefined : localEnd("unavailable", `the WebSocket failed (${describe(end)})`);
+  return NON_PROXY_CODES.includes(end.code)
+    ? undefined
+    : localStatus("unavailable", `the WebSocket failed (${formatStatus(end)})`);
 }

@@ -3,18 +3,18 @@
  * and a new one costs two round trips (docs/decisions/0012). The server's side of the limits is in
  * `crates/grpc-web/src/socket_calls.rs`.
  */
-import { type Fields, GRPC_WEB, ROUTER_INSTANCE, splitHead, withHead } from "./frames.js";
+import { type HeaderFields, GRPC_WEB, ROUTER_INSTANCE, splitHeadFrame, prependHeadFrame } from "./frames.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 
 /** Matches the RPCs that may be sent over the socket. Both are safe to retry over HTTP. */
-const CARRIED = /(PublishService\/Publish|RegistryService\/Lookup)$/;
+const SOCKET_RPCS = /(PublishService\/Publish|RegistryService\/Lookup)$/;
 const RUNNING_MAX = 8;
 const CALL_BYTES_MAX = 128 * 1024;
 /**
  * How long to wait for a response on the socket before falling back to HTTP. A socket can be dead without having
  * closed.
  */
-const ANSWER_MS = 5_000;
+const RESPONSE_TIMEOUT_MS = 5_000;
 /**
  * How long to wait after the last call before replacing a socket that no longer accepts calls. The replacement is
  * deferred because it interrupts delivery.
@@ -27,7 +27,7 @@ const UNAVAILABLE = "14";
  * A complete response received over the WebSocket. It is not a `Response`, which would needlessly wrap the bytes in a
  * stream.
  */
-export interface SocketAnswer {
+export interface SocketResponse {
   readonly status: 200;
   readonly headers: Headers;
   readonly pieces: readonly Uint8Array[];
@@ -47,7 +47,7 @@ export class SocketCalls {
    * The callbacks that complete the calls in flight, keyed by call id. An aborted call stays here until its response
    * arrives, because the server still counts it against its limit.
    */
-  readonly #running = new Map<string, (answer?: SocketAnswer) => void>();
+  readonly #running = new Map<string, (response?: SocketResponse) => void>();
   /**
    * Whether the socket can carry calls.
    *
@@ -69,22 +69,22 @@ export class SocketCalls {
    * Sends a unary call over the socket. Resolves with `undefined` if the call must be made over HTTP instead, in which
    * case the server may already have executed it.
    */
-  async call(path: string, fields: Fields, body: Uint8Array): Promise<SocketAnswer | undefined> {
+  async call(path: string, fields: HeaderFields, body: Uint8Array): Promise<SocketResponse | undefined> {
     if (this.#state === "spent") this.#retire();
-    if (this.#state !== "open" || this.#running.size === RUNNING_MAX || !CARRIED.test(path)) return undefined;
+    if (this.#state !== "open" || this.#running.size === RUNNING_MAX || !SOCKET_RPCS.test(path)) return undefined;
     const id = String((this.#lastId += 1));
-    const message = withHead({ id, path, ...fields }, body);
+    const message = prependHeadFrame({ id, path, ...fields }, body);
     if (message.length > CALL_BYTES_MAX) return undefined;
     return new Promise((resolve) => {
-      const finish = (answer?: SocketAnswer) => {
+      const finish = (response?: SocketResponse) => {
         clearTimeout(timer);
         this.#running.delete(id);
-        resolve(answer);
+        resolve(response);
       };
       const timer = setTimeout(() => {
         this.#retire();
         finish();
-      }, ANSWER_MS);
+      }, RESPONSE_TIMEOUT_MS);
       this.#running.set(id, finish);
       this.#send(message);
     });
@@ -95,7 +95,7 @@ export class SocketCalls {
    * any other message.
    */
   receive(message: Bytes): boolean {
-    const [headers, body] = splitHead(message) ?? [];
+    const [headers, body] = splitHeadFrame(message) ?? [];
     if (headers === undefined || body === undefined) return false;
     const id = headers.get("id");
     const mustStop = headers.get("calls") === "stop";

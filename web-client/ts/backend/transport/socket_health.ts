@@ -44,7 +44,7 @@ export class SocketHealth {
   }
 
   /** Records that a stream's WebSocket failed to reach the deployment. */
-  socketFailed(path: string): void {
+  onSocketFailed(path: string): void {
     this.#state = this.#hasTrial ? { kind: "on-trial" } : { kind: "suspect", path };
   }
 
@@ -52,7 +52,7 @@ export class SocketHealth {
    * Stops suspecting that WebSockets are blocked. Call it when a stream's WebSocket works, or when an HTTP stream ends,
    * which suggests that the network may be down for both.
    */
-  dropSuspicion(): void {
+  clearSuspicion(): void {
     this.#state = { kind: this.#hasTrial ? "cleared" : "trusted" };
   }
 
@@ -60,7 +60,7 @@ export class SocketHealth {
    * Records that an HTTP stream has delivered a message. If a WebSocket has just failed, returns the path at which to
    * open a trial socket, which tests whether WebSockets are blocked.
    */
-  bodyWorked(): string | undefined {
+  onHttpStreamWorked(): string | undefined {
     const state = this.#state;
     if (state.kind !== "suspect") return undefined;
     this.#state = { kind: "on-trial" };
@@ -68,7 +68,7 @@ export class SocketHealth {
   }
 
   /** Records that the trial socket has succeeded or failed. If it failed, also call {@link block}. */
-  trialEnded(): void {
+  onTrialEnded(): void {
     this.#state = { kind: "trusted" };
   }
 

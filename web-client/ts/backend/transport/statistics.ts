@@ -48,7 +48,7 @@ export class Counters {
 }
 
 /** Formats the counts, one per line. The format may change. */
-export function summary(statistics: Statistics): string {
+export function formatStatistics(statistics: Statistics): string {
   const width = Math.max(...NAMES.map((name) => name.length));
   return NAMES.map((name) => `${name.padEnd(width)} ${statistics[name]}`).join("\n");
 }

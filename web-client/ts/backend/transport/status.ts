@@ -2,7 +2,7 @@
  * Represents how a call ended, and parses that status from headers or trailers.
  *
  * A call can be ended by the deployment, a proxy or a network failure, but only the deployment's own status says what
- * happened to the request. `End` expresses all three as a gRPC status, and records whether the server sent it.
+ * happened to the request. `CallStatus` expresses all three as a gRPC status, and records whether the server sent it.
  */
 import { describeError } from "../../rules/util/foreign_error.js";
 
@@ -31,7 +31,7 @@ export const CODES = [
 export type Code = (typeof CODES)[number];
 
 /** The final status of a call or stream. */
-export interface End {
+export interface CallStatus {
   readonly code: Code;
   /** A human-readable description. */
   readonly message: string;
@@ -49,12 +49,12 @@ export interface End {
 }
 
 /** Creates a client-side status for a call that ended without one from the server. */
-export function localEnd(code: Code, message: string, cause?: unknown): End {
+export function localStatus(code: Code, message: string, cause?: unknown): CallStatus {
   return { code, message, details: new Uint8Array(), isFromServer: false, ...(cause === undefined ? {} : { cause }) };
 }
 
 /** Formats the status code and message as a human-readable string. */
-export function describe({ code, message }: End): string {
+export function formatStatus({ code, message }: CallStatus): string {
   return message === "" ? code : `${code}: ${message}`;
 }
 
@@ -62,28 +62,28 @@ export function describe({ code, message }: End): string {
  * Converts a thrown value to a status. Anything but a `CallFailure` is a bug or a platform failure, and becomes
  * `internal`.
  */
-export function unexpectedEnd(thrown: unknown): End {
-  return thrown instanceof CallFailure ? thrown.end : localEnd("internal", describeError(thrown), thrown);
+export function statusFromThrown(thrown: unknown): CallStatus {
+  return thrown instanceof CallFailure ? thrown.status : localStatus("internal", describeError(thrown), thrown);
 }
 
-/** Formats a status like {@link describe}, adding advice if the deployment rejected the credential. */
-export function explain(end: End): string {
-  if (!end.isFromServer || end.code !== "unauthenticated") return describe(end);
-  return `${describe(end).replace(/\.$/, "")}. The deployment requires a valid credential: pass a new one if yours has expired`;
+/** Formats a status like {@link formatStatus}, adding advice if the deployment rejected the credential. */
+export function formatStatusWithAdvice(status: CallStatus): string {
+  if (!status.isFromServer || status.code !== "unauthenticated") return formatStatus(status);
+  return `${formatStatus(status).replace(/\.$/, "")}. The deployment requires a valid credential: pass a new one if yours has expired`;
 }
 
 /** The error thrown when a call fails. */
 export class CallFailure extends Error {
-  readonly end: End;
+  readonly status: CallStatus;
   /**
    * The Router instance id, if the response included one. It identifies the backend's message order, and changes when
    * the backend is restored.
    */
   readonly routerInstance: string | undefined;
 
-  constructor(end: End, routerInstance?: string) {
-    super(explain(end), end.cause === undefined ? undefined : { cause: end.cause });
-    this.end = end;
+  constructor(status: CallStatus, routerInstance?: string) {
+    super(formatStatusWithAdvice(status), status.cause === undefined ? undefined : { cause: status.cause });
+    this.status = status;
     this.routerInstance = routerInstance;
   }
 }
@@ -93,17 +93,20 @@ export class CallFailure extends Error {
  * the body. A `grpc-status` header comes from the deployment itself (a trailers-only response), whereas any other error
  * response may come from a proxy.
  */
-export function endOfHead({ status, headers }: Pick<Response, "status" | "headers">): End | undefined {
-  const fromServer = endOf((name) => headers.get(name));
+export function statusFromResponseHead({
+  status,
+  headers,
+}: Pick<Response, "status" | "headers">): CallStatus | undefined {
+  const fromServer = parseStatus((name) => headers.get(name));
   // An OK status in the headers is not final: the message and the real status follow in the body.
   if (fromServer !== undefined && fromServer.code !== "ok") return fromServer;
   // Browsers report a redirect that they did not follow as status 0.
   if (status !== 200) {
-    const answer = status === 0 ? "an HTTP redirect" : `HTTP status ${status}`;
-    return localEnd(codeOfHttpStatus(status), `${answer}: ${adviceForHttpStatus(status)}`);
+    const description = status === 0 ? "an HTTP redirect" : `HTTP status ${status}`;
+    return localStatus(codeFromHttpStatus(status), `${description}: ${adviceForHttpStatus(status)}`);
   }
   if (/^\s*application\/grpc-web(\+proto)?\s*(;|$)/i.test(headers.get("content-type") ?? "")) return undefined;
-  return localEnd("unknown", "the response is not gRPC-Web: check the address");
+  return localStatus("unknown", "the response is not gRPC-Web: check the address");
 }
 
 /**
@@ -118,7 +121,7 @@ function adviceForHttpStatus(status: number): string {
 }
 
 /** Maps the HTTP status of a non-gRPC response to a gRPC code. */
-function codeOfHttpStatus(status: number): Code {
+function codeFromHttpStatus(status: number): Code {
   switch (status) {
     case 400:
       return "internal";
@@ -142,24 +145,24 @@ function codeOfHttpStatus(status: number): Code {
  * Reads the status from trailers or headers. Returns `undefined` if there is no `grpc-status`. An invalid code becomes
  * `unknown`.
  */
-export function endOf(header: (name: string) => string | null | undefined): End | undefined {
+export function parseStatus(header: (name: string) => string | null | undefined): CallStatus | undefined {
   const status = header("grpc-status")?.trim();
   if (status === undefined) return undefined;
   const code = (/^\d+$/.test(status) ? CODES[Number(status)] : undefined) ?? "unknown";
-  const message = percentDecoded(header("grpc-message") ?? "");
-  return { code, message, details: base64Decoded(header("grpc-status-details-bin") ?? ""), isFromServer: true };
+  const message = percentDecode(header("grpc-message") ?? "");
+  return { code, message, details: base64Decode(header("grpc-status-details-bin") ?? ""), isFromServer: true };
 }
 
 /**
  * Decodes percent escapes, leaving invalid escapes as they are and turning invalid UTF-8 into replacement characters.
  */
-function percentDecoded(text: string): string {
+function percentDecode(text: string): string {
   const bytes = text.replace(/%([0-9a-f]{2})/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
   return new TextDecoder().decode(Uint8Array.from(bytes, (character) => character.charCodeAt(0)));
 }
 
 /** Decodes base64 with or without padding. Returns an empty array for invalid input. */
-function base64Decoded(text: string): Uint8Array {
+function base64Decode(text: string): Uint8Array {
   try {
     return Uint8Array.from(atob(text.trim()), (character) => character.charCodeAt(0));
   } catch {

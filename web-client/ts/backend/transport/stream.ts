@@ -7,12 +7,12 @@ import type { ProofSource } from "./agent_proof.js";
 import type { CallerIdentity, CredentialSource } from "./credential.js";
 import type { ResponseItem } from "./frames.js";
 import type { SocketCalls } from "./socket_calls.js";
-import { localEnd, unexpectedEnd } from "./status.js";
+import { localStatus, statusFromThrown } from "./status.js";
 
 /** The idle timeout that applies until the server has announced its keepalive interval. */
-export const SILENCE_DEFAULT_MS = 30_000;
+export const IDLE_TIMEOUT_DEFAULT_MS = 30_000;
 /** The shorter idle timeout that applies while a liveness probe is unanswered. */
-const PROBE_ANSWER_MS = 5_000;
+const PROBE_TIMEOUT_MS = 5_000;
 /**
  * The maximum number of bytes queued for the reader. WebSockets have no backpressure, so beyond this the stream fails,
  * and its reader resumes from its last position.
@@ -23,10 +23,10 @@ const WAITING_BYTES_MAX = 32 * 1024 * 1024;
  * The status of a stream that was closed deliberately so that its reader opens a new one immediately. It is not a
  * failure.
  */
-export const REOPEN = localEnd("unavailable", "the stream was closed in order to reconnect");
+export const REOPEN = localStatus("unavailable", "the stream was closed in order to reconnect");
 
 /** A stream's transport: a WebSocket or a response body. */
-export interface Carrier {
+export interface StreamTransport {
   readonly calls?: SocketCalls;
   /** Signals that the reader is waiting for a message. */
   pull(): void;
@@ -35,7 +35,7 @@ export interface Carrier {
 }
 
 /** Starts a transport, which passes each message and the final status to `sink` until the stream ends or is closed. */
-export type Carry = (caller: CallerIdentity, sink: (arrival: ResponseItem) => void) => Carrier;
+export type OpenTransport = (caller: CallerIdentity, sink: (item: ResponseItem) => void) => StreamTransport;
 
 type Phase =
   /** No message has arrived yet. If the token is rejected, it is renewed once and the `sent` messages are replayed. */
@@ -49,32 +49,37 @@ type Phase =
 export class Stream {
   readonly #credential: CredentialSource;
   readonly #proofs: ProofSource | undefined;
-  readonly #carry: Carry;
+  readonly #openTransport: OpenTransport;
   readonly #onClosed: () => void;
-  readonly #arrived: ResponseItem[] = [];
+  readonly #queue: ResponseItem[] = [];
   #waitingBytes = 0;
   /** Resolves the pending `next` call. */
-  #reader: ((arrival: ResponseItem) => void) | undefined;
+  #reader: ((item: ResponseItem) => void) | undefined;
   /** The promise of the pending `next` call, shared by concurrent callers. */
   #reading: Promise<ResponseItem> | undefined;
-  #carrier: Carrier | undefined;
+  #transport: StreamTransport | undefined;
   #phase: Phase = { kind: "starting", sent: [], isRenewed: false };
-  #cancelSilenceTimer: (() => void) | undefined;
-  #silenceMs = SILENCE_DEFAULT_MS;
-  /** A message to which the server responds immediately. `check` sends it to test the connection. */
+  #cancelIdleTimer: (() => void) | undefined;
+  #idleTimeoutMs = IDLE_TIMEOUT_DEFAULT_MS;
+  /** A message to which the server responds immediately. `checkLiveness` sends it to test the connection. */
   #probe: Uint8Array | undefined;
 
-  constructor(credential: CredentialSource, proofs: ProofSource | undefined, carry: Carry, onClosed: () => void) {
+  constructor(
+    credential: CredentialSource,
+    proofs: ProofSource | undefined,
+    openTransport: OpenTransport,
+    onClosed: () => void,
+  ) {
     this.#credential = credential;
     this.#proofs = proofs;
-    this.#carry = carry;
+    this.#openTransport = openTransport;
     this.#onClosed = onClosed;
     void this.#start();
   }
 
   /** The unary calls multiplexed over the stream's WebSocket, if it has one. */
   get calls(): SocketCalls | undefined {
-    return this.#carrier?.calls;
+    return this.#transport?.calls;
   }
 
   /**
@@ -82,18 +87,18 @@ export class Stream {
    */
   next(): Promise<ResponseItem> {
     this.#reading ??= new Promise<ResponseItem>((resolve) => {
-      const arrival = this.#arrived[0];
-      if (arrival === undefined) {
+      const item = this.#queue[0];
+      if (item === undefined) {
         this.#reader = resolve;
-        this.#restartSilenceTimer();
-        this.#carrier?.pull();
+        this.#restartIdleTimer();
+        this.#transport?.pull();
         return;
       }
-      if ("message" in arrival) {
-        this.#arrived.shift();
-        this.#waitingBytes -= arrival.message.length;
+      if ("message" in item) {
+        this.#queue.shift();
+        this.#waitingBytes -= item.message.length;
       }
-      resolve(arrival);
+      resolve(item);
     }).finally(() => {
       this.#reading = undefined;
     });
@@ -103,17 +108,17 @@ export class Stream {
   /** Sends a message on a bidirectional stream. Queues it if the stream has not started yet. */
   send(message: Uint8Array): void {
     if (this.#phase.kind === "starting") this.#phase.sent.push(message);
-    this.#carrier?.send(message);
+    this.#transport?.send(message);
   }
 
   /**
-   * Sets the idle timeout: the stream fails after `silenceMs` without a message. `probe` is a message to which the
+   * Sets the idle timeout: the stream fails after `idleTimeoutMs` without a message. `probe` is a message to which the
    * server responds immediately, used to test the connection.
    */
-  expect(silenceMs: number, probe?: Uint8Array): void {
-    this.#silenceMs = silenceMs;
+  setIdleTimeout(idleTimeoutMs: number, probe?: Uint8Array): void {
+    this.#idleTimeoutMs = idleTimeoutMs;
     this.#probe = probe;
-    if (this.#reader !== undefined) this.#restartSilenceTimer();
+    if (this.#reader !== undefined) this.#restartIdleTimer();
   }
 
   /**
@@ -121,19 +126,19 @@ export class Stream {
    * probe is reopened instead. So is one authenticated by a user's login, because the deployment checks the caller only
    * when a stream opens.
    */
-  check(): void {
+  checkLiveness(): void {
     if (this.#phase.kind !== "open") return;
     if (this.#probe === undefined || this.#credential.isLogin) return this.reopen();
     this.#phase = { kind: "probing" };
     this.send(this.#probe);
-    if (this.#reader !== undefined) this.#restartSilenceTimer();
+    if (this.#reader !== undefined) this.#restartIdleTimer();
   }
 
   /**
    * Records that the reader has received the response to the probe. No other message proves that the connection is
    * alive, because it may have been buffered before the network failed.
    */
-  probeAnswered(): void {
+  onProbeResponse(): void {
     if (this.#phase.kind === "probing") this.#phase = { kind: "open" };
   }
 
@@ -144,73 +149,73 @@ export class Stream {
 
   /** Ends the stream with the status `cancelled`. */
   close(): void {
-    this.#end({ end: localEnd("cancelled", "the stream was closed") });
+    this.#end({ end: localStatus("cancelled", "the stream was closed") });
   }
 
-  async #start(refused?: string): Promise<void> {
+  async #start(rejected?: string): Promise<void> {
     let caller: CallerIdentity;
     try {
-      caller = { token: await this.#credential.token(refused), proof: await this.#proofs?.proof() };
+      caller = { token: await this.#credential.token(rejected), proof: await this.#proofs?.proof() };
     } catch (thrown) {
-      return this.#end({ end: unexpectedEnd(thrown) });
+      return this.#end({ end: statusFromThrown(thrown) });
     }
     const phase = this.#phase;
     if (phase.kind !== "starting") return;
-    const carrier = this.#carry(caller, (arrival) => {
-      if (this.#phase.kind !== "closed" && this.#carrier === carrier) this.#take(arrival, caller.token);
+    const transport = this.#openTransport(caller, (item) => {
+      if (this.#phase.kind !== "closed" && this.#transport === transport) this.#handleItem(item, caller.token);
     });
-    this.#carrier = carrier;
-    for (const message of phase.sent) carrier.send(message);
-    if (this.#reader !== undefined) carrier.pull();
+    this.#transport = transport;
+    for (const message of phase.sent) transport.send(message);
+    if (this.#reader !== undefined) transport.pull();
   }
 
-  #take(arrival: ResponseItem, token: string | undefined): void {
-    if ("end" in arrival) {
-      const end = this.#proofs?.review(arrival.end) ?? arrival.end;
+  #handleItem(item: ResponseItem, token: string | undefined): void {
+    if ("end" in item) {
+      const end = this.#proofs?.inspectStatus(item.end) ?? item.end;
       const phase = this.#phase;
       const mayRenew = phase.kind === "starting" && !phase.isRenewed && this.#credential.isRenewable;
       if (end.code !== "unauthenticated" || !mayRenew) {
-        return this.#end({ end: this.#credential.review(end, this.#proofs?.sign !== undefined) });
+        return this.#end({ end: this.#credential.inspectStatus(end, this.#proofs?.sign !== undefined) });
       }
       this.#phase = { ...phase, isRenewed: true };
-      this.#carrier?.close();
-      this.#carrier = undefined;
+      this.#transport?.close();
+      this.#transport = undefined;
       void this.#start(token);
       return;
     }
     if (this.#phase.kind === "starting") this.#phase = { kind: "open" };
-    this.#credential.accepted();
+    this.#credential.markAccepted();
     if (this.#reader === undefined) {
-      this.#waitingBytes += arrival.message.length;
-      this.#arrived.push(arrival);
+      this.#waitingBytes += item.message.length;
+      this.#queue.push(item);
       if (this.#waitingBytes > WAITING_BYTES_MAX) this.#fail("too much unread data is buffered");
-    } else this.#resolveReader(arrival);
+    } else this.#resolveReader(item);
   }
 
   #fail(message: string): void {
-    this.#end({ end: localEnd("unavailable", message) });
+    this.#end({ end: localStatus("unavailable", message) });
   }
 
-  #end(arrival: ResponseItem): void {
+  #end(item: ResponseItem): void {
     if (this.#phase.kind === "closed") return;
     this.#phase = { kind: "closed" };
-    this.#carrier?.close();
+    this.#transport?.close();
     this.#onClosed();
-    this.#arrived.push(arrival);
-    this.#resolveReader(arrival);
+    this.#queue.push(item);
+    this.#resolveReader(item);
   }
 
   /** Resolves the pending `next` call, if there is one. */
-  #resolveReader(arrival: ResponseItem): void {
-    this.#cancelSilenceTimer?.();
+  #resolveReader(item: ResponseItem): void {
+    this.#cancelIdleTimer?.();
     const reader = this.#reader;
     this.#reader = undefined;
-    reader?.(arrival);
+    reader?.(item);
   }
 
-  #restartSilenceTimer(): void {
-    this.#cancelSilenceTimer?.();
-    const silenceMs = this.#phase.kind === "probing" ? PROBE_ANSWER_MS : this.#silenceMs;
-    this.#cancelSilenceTimer = startTimer(() => this.#fail("the stream stopped responding"), silenceMs);
+  #restartIdleTimer(): void {
+    this.#cancelIdleTimer?.();
+    const idleTimeoutMs = this.#phase.kind === "probing" ? PROBE_TIMEOUT_MS : this.#idleTimeoutMs;
+    this.#cancelIdleTimer = startTimer(() => this.#fail("the stream stopped responding"), idleTimeoutMs);
   }
 }

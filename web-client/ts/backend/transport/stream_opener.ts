@@ -6,14 +6,14 @@
 import type { Log } from "../../rules/log/log.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 import type { ProofSource } from "./agent_proof.js";
-import { carryByBody } from "./body.js";
+import { openBodyTransport } from "./body_transport.js";
 import type { CallerIdentity, CredentialSource } from "./credential.js";
 import type { HttpSender } from "./http_sender.js";
 import type { NetworkWatch } from "./network_watch.js";
-import { carryBySocket } from "./socket.js";
+import { openSocketTransport } from "./socket.js";
 import type { SocketHealth } from "./socket_health.js";
 import type { Counters } from "./statistics.js";
-import { type Carry, Stream } from "./stream.js";
+import { type OpenTransport, Stream } from "./stream.js";
 
 /** The components of a connection that its streams depend on. */
 export interface ConnectionParts {
@@ -24,12 +24,12 @@ export interface ConnectionParts {
   readonly health: SocketHealth;
 }
 
-type CarrierKind = "socket" | "body";
+type TransportKind = "socket" | "body";
 
 export class StreamOpener {
   readonly #url: string;
   readonly #parts: ConnectionParts;
-  readonly #streams = new Map<Stream, CarrierKind>();
+  readonly #streams = new Map<Stream, TransportKind>();
 
   constructor(url: string, parts: ConnectionParts) {
     this.#url = url;
@@ -37,28 +37,29 @@ export class StreamOpener {
   }
 
   /** Opens a stream over a WebSocket. `takeEarly` supplies a socket that is already connecting, if there is one. */
-  overSocket(path: string, proofs: ProofSource | undefined, takeEarly: () => WebSocket | undefined): Stream {
+  openOverSocket(path: string, proofs: ProofSource | undefined, takeEarly: () => WebSocket | undefined): Stream {
     const { health } = this.#parts;
-    const onVerdict = (gotThrough: boolean) => (gotThrough ? health.dropSuspicion() : health.socketFailed(path));
+    const onConnectResult = (isConnected: boolean) =>
+      isConnected ? health.clearSuspicion() : health.onSocketFailed(path);
     return this.#open("socket", path, proofs, (caller, sink) =>
-      carryBySocket(this.#url + path, caller, sink, onVerdict, takeEarly()),
+      openSocketTransport(this.#url + path, caller, sink, onConnectResult, takeEarly()),
     );
   }
 
-  overBody(path: string, body: Bytes, proofs: ProofSource | undefined, log: Log): Stream {
+  openOverBody(path: string, body: Bytes, proofs: ProofSource | undefined, log: Log): Stream {
     const { health, sender } = this.#parts;
     return this.#open("body", path, proofs, (caller, sink) =>
-      carryByBody(path, body, { ...caller, http: sender }, (arrival) => {
-        if ("message" in arrival) this.#startTrialIfDue(caller, log);
-        else health.dropSuspicion();
-        sink(arrival);
+      openBodyTransport(path, body, { ...caller, http: sender }, (item) => {
+        if ("message" in item) this.#startTrialIfDue(caller, log);
+        else health.clearSuspicion();
+        sink(item);
       }),
     );
   }
 
-  /** Calls `Stream.check` on every open stream. */
-  checkAll(): void {
-    for (const [stream] of [...this.#streams]) stream.check();
+  /** Calls `Stream.checkLiveness` on every open stream. */
+  checkAllStreams(): void {
+    for (const [stream] of [...this.#streams]) stream.checkLiveness();
   }
 
   avoidSockets(log: Log): void {
@@ -66,33 +67,33 @@ export class StreamOpener {
     this.#parts.health.block(Date.now());
   }
 
-  #open(kind: CarrierKind, path: string, proofs: ProofSource | undefined, carry: Carry): Stream {
+  #open(kind: TransportKind, path: string, proofs: ProofSource | undefined, openTransport: OpenTransport): Stream {
     const { credential, counters, network } = this.#parts;
-    const counted: Carry = (caller, sink) => {
+    const openAndCount: OpenTransport = (caller, sink) => {
       counters.count(path);
-      return carry(caller, sink);
+      return openTransport(caller, sink);
     };
-    const stream: Stream = new Stream(credential, proofs, counted, () => {
+    const stream: Stream = new Stream(credential, proofs, openAndCount, () => {
       this.#streams.delete(stream);
       stopListening();
     });
-    const stopListening = network.listen(() => stream.check());
+    const stopListening = network.listen(() => stream.checkLiveness());
     this.#streams.set(stream, kind);
     return stream;
   }
 
   #startTrialIfDue(caller: CallerIdentity, log: Log): void {
     const { health, counters } = this.#parts;
-    const path = health.bodyWorked();
+    const path = health.onHttpStreamWorked();
     if (path === undefined) return;
     counters.count(path);
-    const onVerdict = (gotThrough: boolean): void => {
-      health.trialEnded();
-      if (!gotThrough) return this.avoidSockets(log);
+    const onConnectResult = (isConnected: boolean): void => {
+      health.onTrialEnded();
+      if (!isConnected) return this.avoidSockets(log);
       trial.close();
       // The trial socket worked, so reopen the HTTP streams to move them to WebSockets.
       for (const [stream, kind] of [...this.#streams]) if (kind === "body") stream.reopen();
     };
-    const trial = carryBySocket(this.#url + path, caller, () => undefined, onVerdict);
+    const trial = openSocketTransport(this.#url + path, caller, () => undefined, onConnectResult);
   }
 }

@@ -2,10 +2,10 @@
 import type { Bytes } from "../../rules/util/bytes.js";
 import { startTimer } from "../../time/timer.js";
 import { request, type RequestOptions, type ResponseStream } from "./response.js";
-import { CallFailure, localEnd } from "./status.js";
+import { CallFailure, localStatus } from "./status.js";
 
 /** The response to a unary call. */
-export interface Answer {
+export interface UnaryResponse {
   readonly message: Uint8Array;
   /** The id of the Router instance that responded, if the response included it. */
   readonly routerInstance: string | undefined;
@@ -21,7 +21,7 @@ export async function sendUnary(
   body: Bytes,
   options: Omit<RequestOptions, "signal"> & { readonly timeoutMs: number },
   signal: AbortSignal | undefined,
-): Promise<Answer> {
+): Promise<UnaryResponse> {
   const { timeoutMs } = options;
   const abort = new AbortController();
   const stop = () => abort.abort(signal?.reason);
@@ -33,10 +33,10 @@ export async function sendUnary(
   signal?.addEventListener("abort", stop);
   try {
     signal?.throwIfAborted();
-    return await answerOf(await request(path, body, { ...options, signal: abort.signal }));
+    return await readUnaryResponse(await request(path, body, { ...options, signal: abort.signal }));
   } catch (thrown) {
     signal?.throwIfAborted();
-    if (isLate) throw new CallFailure(localEnd("deadline-exceeded", `no response within ${timeoutMs} ms`));
+    if (isLate) throw new CallFailure(localStatus("deadline-exceeded", `no response within ${timeoutMs} ms`));
     throw thrown;
   } finally {
     cancelDeadline();
@@ -44,17 +44,17 @@ export async function sendUnary(
   }
 }
 
-async function answerOf({ routerInstance, arrivals }: ResponseStream): Promise<Answer> {
+async function readUnaryResponse({ routerInstance, items }: ResponseStream): Promise<UnaryResponse> {
   let messages = 0;
   let message = new Uint8Array();
-  for await (const arrival of arrivals) {
-    if ("message" in arrival) {
+  for await (const item of items) {
+    if ("message" in item) {
       messages += 1;
-      message = arrival.message as Bytes;
+      message = item.message as Bytes;
       continue;
     }
-    if (arrival.end.code !== "ok") throw new CallFailure(arrival.end, routerInstance);
+    if (item.end.code !== "ok") throw new CallFailure(item.end, routerInstance);
   }
   if (messages === 1) return { message, routerInstance };
-  throw new CallFailure(localEnd("internal", `expected one response message, got ${messages}`), routerInstance);
+  throw new CallFailure(localStatus("internal", `expected one response message, got ${messages}`), routerInstance);
 }

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { ClientEnvelopeSchema, PublishErrorSchema, QueryService } from "./protobuf.ts";
-import { decode, encode, fieldsOf, safeNumber, sized, WireError } from "./wire.ts";
+import { decode, encode, definedFields, safeNumber, toSizedMessage, WireError } from "./wire.ts";
 
 const envelope = (kind, value) => encode(ClientEnvelopeSchema, { payload: { case: kind, value } });
 
@@ -24,7 +24,9 @@ test("a field is refused if it would be sent as another value", () => {
 test("a sized message has the length of its encoding, and keeps its bytes when the caller changes them", () => {
   const data = Buffer.of(1, 2, 3);
   const bytes = envelope("groupMessage", { data });
-  const { message, length } = sized(ClientEnvelopeSchema, { payload: { case: "groupMessage", value: { data } } });
+  const { message, length } = toSizedMessage(ClientEnvelopeSchema, {
+    payload: { case: "groupMessage", value: { data } },
+  });
   data.fill(0);
   assert.deepEqual([encode(ClientEnvelopeSchema, message), length], [bytes, bytes.length]);
 });
@@ -36,7 +38,7 @@ test("empty bytes of another realm are omitted like any others", () => {
 test("an unknown field is skipped, and a malformed one is refused", () => {
   const unknown = [0x7d, 1, 2, 3, 4, 0x79, 1, 2, 3, 4, 5, 6, 7, 8, 0x7a, 1, 9, 0x78, 5];
   const read = decode(PublishErrorSchema, Uint8Array.of(...unknown, 0x08, 7, ...unknown));
-  assert.deepEqual(fieldsOf(read), { index: 7, reason: 0, message: "" });
+  assert.deepEqual(definedFields(read), { index: 7, reason: 0, message: "" });
   for (const [what, bytes] of Object.entries({
     "a number with a length": [0x0a, 0],
     "a text without a length": [0x18, 0],

@@ -5,7 +5,7 @@
  * without checking its wire type. {@link encode} and {@link decode} therefore validate first.
  */
 import { describeError } from "../../rules/util/foreign_error.js";
-import { isBytes, tagOf } from "../../rules/util/kinds.js";
+import { isBytes, typeTag } from "../../rules/util/type_guards.js";
 import { isWellFormed } from "../../rules/util/unicode.js";
 import {
   BinaryReader,
@@ -29,15 +29,15 @@ export class WireError extends Error {
 const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Returns the HTTP path of an RPC. */
-export const pathOf = ({ parent, name }: DescMethod): string => `/${parent.typeName}/${name}`;
+export const rpcPath = ({ parent, name }: DescMethod): string => `/${parent.typeName}/${name}`;
 
 /** Encodes a message. Throws if encoding would silently change the value of a field. */
 export function encode<Schema extends DescMessage>(schema: Schema, fields: MessageInitShape<Schema>): Uint8Array {
-  return toBinary(schema, create(schema, checkedFields(schema, fields) as MessageInitShape<Schema>));
+  return toBinary(schema, create(schema, validateFields(schema, fields) as MessageInitShape<Schema>));
 }
 
 /** A validated message and its encoded length in bytes. */
-export interface Sized<Schema extends DescMessage> {
+export interface SizedMessage<Schema extends DescMessage> {
   readonly message: MessageInitShape<Schema>;
   readonly length: number;
 }
@@ -46,20 +46,23 @@ export interface Sized<Schema extends DescMessage> {
  * Validates, copies and measures a message that will be sent later, so that the caller is free to modify the original.
  * Throws the same errors as {@link encode}.
  */
-export function sized<Schema extends DescMessage>(schema: Schema, fields: MessageInitShape<Schema>): Sized<Schema> {
-  const message = checkedFields(schema, fields, true) as MessageInitShape<Schema>;
+export function toSizedMessage<Schema extends DescMessage>(
+  schema: Schema,
+  fields: MessageInitShape<Schema>,
+): SizedMessage<Schema> {
+  const message = validateFields(schema, fields, true) as MessageInitShape<Schema>;
   return { message, length: toBinary(schema, create(schema, message)).length };
 }
 
-function checkedFields(schema: DescMessage, fields: unknown, copiesBytes = false): object {
+function validateFields(schema: DescMessage, fields: unknown, copiesBytes = false): object {
   // A promise or a `Map` has none of the schema's fields, so it would silently be encoded as an empty message.
-  if (tagOf(fields) !== "Object") throw new TypeError(`expected a plain object, got ${tagOf(fields)}`);
+  if (typeTag(fields) !== "Object") throw new TypeError(`expected a plain object, got ${typeTag(fields)}`);
   const checked: Record<string, unknown> = {};
   for (const field of schema.fields) {
     const { localName } = field.oneof ?? field;
     const content = (fields as Record<string, unknown>)[localName];
     if (content === undefined || content === null) continue;
-    const check = (value: unknown) => checkedValue(field, value, copiesBytes);
+    const check = (value: unknown) => validateValue(field, value, copiesBytes);
     if (field.oneof === undefined) {
       checked[localName] = field.fieldKind === "list" ? (content as unknown[]).map(check) : check(content);
     } else {
@@ -70,8 +73,8 @@ function checkedFields(schema: DescMessage, fields: unknown, copiesBytes = false
   return checked;
 }
 
-function checkedValue({ message, scalar }: DescField, value: unknown, copiesBytes: boolean): unknown {
-  if (message !== undefined) return checkedFields(message, value, copiesBytes);
+function validateValue({ message, scalar }: DescField, value: unknown, copiesBytes: boolean): unknown {
+  if (message !== undefined) return validateFields(message, value, copiesBytes);
   switch (scalar) {
     case ScalarType.BOOL:
       if (typeof value !== "boolean") throw new TypeError("expected a boolean");
@@ -99,7 +102,7 @@ function checkedValue({ message, scalar }: DescField, value: unknown, copiesByte
  */
 export function decode<Schema extends DescMessage>(schema: Schema, bytes: Uint8Array): MessageShape<Schema> {
   try {
-    checkForm(schema, new BinaryReader(bytes), bytes.length);
+    validateWireFormat(schema, new BinaryReader(bytes), bytes.length);
     return fromBinary(schema, bytes, { readUnknownFields: false });
   } catch (cause) {
     throw new WireError(describeError(cause), { cause });
@@ -110,7 +113,7 @@ export function decode<Schema extends DescMessage>(schema: Schema, bytes: Uint8A
 const byNumber = new Map<DescMessage, DescField[]>();
 
 /** Checks that each field has its declared wire type and does not extend past the end of its message. */
-function checkForm(schema: DescMessage, reader: BinaryReader, end: number): void {
+function validateWireFormat(schema: DescMessage, reader: BinaryReader, end: number): void {
   let fields = byNumber.get(schema);
   if (fields === undefined) {
     byNumber.set(schema, (fields = []));
@@ -119,13 +122,13 @@ function checkForm(schema: DescMessage, reader: BinaryReader, end: number): void
   while (reader.pos < end) {
     const [number, type] = reader.tag();
     const field = fields[number];
-    if (field === undefined ? type === WireType.StartGroup : type !== wireTypeOf(field))
+    if (field === undefined ? type === WireType.StartGroup : type !== expectedWireType(field))
       throw new Error(`field ${number} has the wrong wire type`);
     if (type === WireType.Varint) reader.uint32();
     else if (type !== WireType.LengthDelimited) reader.skip(type);
     else {
       const fieldEnd = Number(reader.uint64()) + reader.pos;
-      if (field?.message !== undefined) checkForm(field.message, reader, fieldEnd);
+      if (field?.message !== undefined) validateWireFormat(field.message, reader, fieldEnd);
       reader.pos = fieldEnd;
     }
     if (reader.pos > end) throw new Error(`field ${number} is truncated`);
@@ -136,7 +139,7 @@ function checkForm(schema: DescMessage, reader: BinaryReader, end: number): void
  * Returns the wire type expected for a field. Maps, repeated numbers and fixed-width numbers are not handled, because
  * no message in `proto/` uses them.
  */
-function wireTypeOf({ message, scalar }: DescField): WireType {
+function expectedWireType({ message, scalar }: DescField): WireType {
   const hasLength = message !== undefined || scalar === ScalarType.STRING || scalar === ScalarType.BYTES;
   return hasLength ? WireType.LengthDelimited : WireType.Varint;
 }
@@ -148,7 +151,7 @@ type Fields<T> = { [Name in keyof T as Exclude<Name, `$${string}`>]: Exclude<T[N
  * Returns the fields that are set in a decoded message. Byte fields are copied, because a view would keep the whole
  * response in memory.
  */
-export function fieldsOf<T extends object>(message: T): Fields<T> {
+export function definedFields<T extends object>(message: T): Fields<T> {
   const fields: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(message)) {
     if (name !== "$typeName" && value !== undefined) fields[name] = isBytes(value) ? new Uint8Array(value) : value;
@@ -171,7 +174,7 @@ export function safeNumber(value: bigint): number {
  *
  * @throws {@link WireError} if the bytes are not valid UTF-8.
  */
-export function textOf(bytes: Uint8Array): string {
+export function decodeUtf8(bytes: Uint8Array): string {
   try {
     return UTF8.decode(bytes);
   } catch (cause) {
@@ -183,23 +186,23 @@ export function textOf(bytes: Uint8Array): string {
 type Enum = Readonly<Record<string, number>>;
 
 /** The name of an enum value as the public API spells it: `TOO_LARGE` becomes `"too-large"`. */
-type Spelled<Name> = Name extends `${infer First}_${infer Rest}`
-  ? `${Lowercase<First>}-${Spelled<Rest>}`
+type KebabCase<Name> = Name extends `${infer First}_${infer Rest}`
+  ? `${Lowercase<First>}-${KebabCase<Rest>}`
   : Lowercase<Name & string>;
 
-const spelled = (name: string): string => name.toLowerCase().replaceAll("_", "-");
+const toKebabCase = (name: string): string => name.toLowerCase().replaceAll("_", "-");
 
 /** Returns the API name of an enum value, or its number if this release does not recognise it. */
-export function nameOf<E extends Enum>(values: E, number: number): Spelled<keyof E> | number {
+export function enumName<E extends Enum>(values: E, number: number): KebabCase<keyof E> | number {
   const name = Object.keys(values).find((known) => values[known] === number);
-  return name === undefined ? number : (spelled(name) as Spelled<keyof E>);
+  return name === undefined ? number : (toKebabCase(name) as KebabCase<keyof E>);
 }
 
-/** Returns the number of an enum value: the inverse of {@link nameOf}. `undefined` maps to 0. */
-export function numberOf<E extends Enum>(values: E, given: Spelled<keyof E> | number | undefined): E[keyof E] {
+/** Returns the number of an enum value: the inverse of {@link enumName}. `undefined` maps to 0. */
+export function enumNumber<E extends Enum>(values: E, given: KebabCase<keyof E> | number | undefined): E[keyof E] {
   const value = given ?? 0;
   const number =
-    typeof value === "number" ? value : Object.entries(values).find(([name]) => spelled(name) === value)?.[1];
+    typeof value === "number" ? value : Object.entries(values).find(([name]) => toKebabCase(name) === value)?.[1];
   if (number === undefined || number < 0) throw new TypeError(`unknown enum value "${String(value)}"`);
   return number as E[keyof E];
 }

@@ -2,7 +2,7 @@
  * Defines the request and response of the erase call. The format must remain stable, because
  * `conclave operate erase-user` and the agent may come from different releases.
  */
-import { isAgent, looksLikeDevice, userIdOf } from "../../rules/addresses.js";
+import { isAgent, looksLikeDevice, parseUserId } from "../../rules/addresses.js";
 import { jsonDifferences } from "../../rules/content/exact_json.js";
 import { isObject } from "../../rules/content/json.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
@@ -12,14 +12,14 @@ import type { AgentAddress, UserAddress } from "../../rules/types.js";
 const DEVICES_MAX = 32;
 
 /** The operator's request to erase a user. */
-export interface Erasure {
+export interface EraseRequest {
   readonly user: UserAddress;
   /** Up to 32 of the user's devices, as listed by the Registry. */
   readonly devices: readonly AgentAddress[];
 }
 
 /** The progress made by one erase call. */
-export interface Erased {
+export interface EraseProgress {
   /** Whether the erasure is complete. If not, the caller must repeat the call. */
   readonly isDone: boolean;
   readonly conversations: number;
@@ -31,14 +31,14 @@ export interface Erased {
  *
  * @throws `invalid-options` or `invalid-address`.
  */
-export function parseErasure(body: ArrayBuffer): Erasure {
+export function parseEraseRequest(body: ArrayBuffer): EraseRequest {
   const { text, value } = parseJson(body);
   if (!isObject(value)) throw invalidOptions("the body is not a JSON object");
   for (const { path, problem } of jsonDifferences(text)) throw invalidOptions(`\`${path.join(".")}\` ${problem}`);
   const { user, devices = [], ...others } = value;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) throw invalidOptions(`unknown field \`${unknown}\`; the fields are: user, devices`);
-  const userId = userIdOf(user);
+  const userId = parseUserId(user);
   if (userId === undefined) throw new ConclaveError("invalid-address", "`user` must be `user:ID`");
   if (!Array.isArray(devices) || !devices.every(isDevice))
     throw new ConclaveError("invalid-address", "`devices` must be an array of addresses such as `agent:u-…`");

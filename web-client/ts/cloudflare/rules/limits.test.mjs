@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LimitReports } from "./limits.ts";
+import { LimitDeduplicator } from "./limits.ts";
 
 test("each limit is reported once, its end and a short wait are not, and strangers cannot crowd out the agent's own", () => {
-  const reports = new LimitReports(true);
-  const codeOf = (event) => reports.take({ ...event }, 0)?.code;
+  const reports = new LimitDeduplicator(true);
+  const codeOf = (event) => reports.errorToReport({ ...event }, 0)?.code;
   const address = "agent:ann";
   for (const [event, ended] of [
     [{ kind: "limit", category: "storage", retryAt: 60_000 }, { retryAt: 100 }],
@@ -22,5 +22,5 @@ test("each limit is reported once, its end and a short wait are not, and strange
 
 test("an invitation that waits for the app's choice is no limit", () => {
   const invitation = { kind: "invitation", address: "agent:ann", from: "agent:ann", isWaiting: true };
-  assert.equal(new LimitReports(false).take(invitation, 0), undefined);
+  assert.equal(new LimitDeduplicator(false).errorToReport(invitation, 0), undefined);
 });

@@ -14,17 +14,19 @@ const WAIT_MS_MIN = 5_000;
  */
 const REPORTS_MAX = 100;
 
-const reached = (message: string) => new ConclaveError("resource-exhausted", message, { retryable: true });
+const limitError = (message: string) => new ConclaveError("resource-exhausted", message, { retryable: true });
 
-function errorOf(event: EndpointEvent, now: number): ConclaveError | undefined {
+function toLimitError(event: EndpointEvent, now: number): ConclaveError | undefined {
   if (event.kind === "limit" && (event.retryAt ?? 0) - now >= WAIT_MS_MIN)
-    return reached(`the agent is waiting because the deployment is throttling it (limit ${event.category})`);
+    return limitError(`the agent is waiting because the deployment is throttling it (limit ${event.category})`);
   if (event.kind === "quota" && event.usedUpBy !== null)
-    return reached(`stopped reading ${event.address} because ${event.usedUpBy} has used up its quota: call \`accept\``);
+    return limitError(
+      `stopped reading ${event.address} because ${event.usedUpBy} has used up its quota: call \`accept\``,
+    );
   if (event.kind === "member-full" && event.isFull)
-    return reached(`${event.member} has stopped reading ${event.address} because a storage quota is used up`);
+    return limitError(`${event.member} has stopped reading ${event.address} because a storage quota is used up`);
   if (event.kind === "invitation" && event.isWaiting)
-    return reached(`an invitation from ${event.from} is pending: call \`accept\`, or raise the quota for strangers`);
+    return limitError(`an invitation from ${event.from} is pending: call \`accept\`, or raise the quota for strangers`);
   if (event.kind === "storage" && event.pressure === "full")
     return new ConclaveError("quota-exceeded", "the store is full");
   return undefined;
@@ -33,7 +35,7 @@ function errorOf(event: EndpointEvent, now: number): ConclaveError | undefined {
 /**
  * Deduplicates limit events so that each limit is reported once. The agent creates a new instance each time it wakes.
  */
-export class LimitReports {
+export class LimitDeduplicator {
   readonly #reported = new Set<string>();
   readonly #admitsAll: boolean;
 
@@ -46,9 +48,9 @@ export class LimitReports {
   }
 
   /** Returns the error to report for an event, or `undefined` if there is none or it has already been reported. */
-  take(event: EndpointEvent, now: number): ConclaveError | undefined {
+  errorToReport(event: EndpointEvent, now: number): ConclaveError | undefined {
     if (event.kind === "invitation" && !this.#admitsAll) return undefined;
-    const error = errorOf(event, now);
+    const error = toLimitError(event, now);
     if (error === undefined || this.#reported.has(error.message)) return undefined;
     // Cap only per-conversation reports, so that an agent-wide limit is still reported after a flood of invitations.
     if ("address" in event && this.#reported.size >= REPORTS_MAX) return undefined;

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { afterSlice, beforeSlice, NEVER_MAINTAINED, nextSlice, maintenanceDueAt } from "./maintenance.ts";
+import { stateAfterSlice, stateBeforeSlice, NEVER_MAINTAINED, nextSlice, maintenanceDueAt } from "./maintenance.ts";
 
 const DAY_MS = 86_400_000;
 const START = 20_000 * DAY_MS + 1_000;
@@ -18,7 +18,7 @@ class Agent {
     const names = [];
     for (let slice; names.length < most && (slice = nextSlice(this.state, this.round, this.now)); ) {
       names.push(`${slice.job} ${slice.after}`.trim());
-      this.state = afterSlice(this.state, slice, slice.after ? undefined : "m", this.round, this.now);
+      this.state = stateAfterSlice(this.state, slice, slice.after ? undefined : "m", this.round, this.now);
     }
     return names;
   }
@@ -48,6 +48,6 @@ test("a new round of subscriptions begins the sweep again at once, and a scrub t
 test("a slice that does not end is repeated after a pause", () => {
   const agent = new Agent();
   agent.run(1);
-  agent.state = beforeSlice(agent.state, agent.now);
+  agent.state = stateBeforeSlice(agent.state, agent.now);
   assert.deepEqual([agent.run(), agent.sleep().run(1), agent.now], [[], ["sweep m"], START + 600_000]);
 });

@@ -21,7 +21,7 @@ const PAUSE_MS = 600_000;
  * A time slice of a maintenance job. `after` is the cursor where the previous slice stopped, or empty for the first
  * slice.
  */
-export interface Slice {
+export interface MaintenanceSlice {
   readonly job: "sweep" | "scrub";
   readonly after: string;
 }
@@ -36,7 +36,7 @@ export interface MaintenanceState {
   readonly sweptAt: number;
   readonly scrubbedAt: number;
   /** The cursor of each unfinished job. */
-  readonly underWay: { readonly [Job in Slice["job"]]?: string | undefined };
+  readonly underWay: { readonly [Job in MaintenanceSlice["job"]]?: string | undefined };
   /** The earliest time at which another slice may run, if the last one did not succeed. */
   readonly pausedUntil: number;
 }
@@ -54,7 +54,7 @@ export const maintenanceDueAt = (state: MaintenanceState, round: number): number
  * Returns the time slice to run now, if any. A sweep takes priority over an unfinished scrub, because someone may be
  * waiting on a post whose webhook was lost.
  */
-export function nextSlice(state: MaintenanceState, round: number, now: number): Slice | undefined {
+export function nextSlice(state: MaintenanceState, round: number, now: number): MaintenanceSlice | undefined {
   if (now < maintenanceDueAt(state, round)) return undefined;
   if (now < sweepDueAt(state, round)) return { job: "scrub", after: state.underWay.scrub ?? "" };
   return { job: "sweep", after: (state.round === round && state.underWay.sweep) || "" };
@@ -64,7 +64,7 @@ export function nextSlice(state: MaintenanceState, round: number, now: number): 
  * Returns the state to persist before a slice starts. It marks the slice as failed in advance, so that the retry delay
  * applies even if the slice crashes the object.
  */
-export const beforeSlice = (state: MaintenanceState, now: number): MaintenanceState => ({
+export const stateBeforeSlice = (state: MaintenanceState, now: number): MaintenanceState => ({
   ...state,
   pausedUntil: now + PAUSE_MS,
 });
@@ -73,9 +73,9 @@ export const beforeSlice = (state: MaintenanceState, now: number): MaintenanceSt
  * Returns the state to persist after a successful slice. `next` is the cursor to resume from, or `undefined` if the job
  * has finished. `round` is the subscription generation that was read before the slice started.
  */
-export function afterSlice(
+export function stateAfterSlice(
   state: MaintenanceState,
-  { job }: Slice,
+  { job }: MaintenanceSlice,
   next: string | undefined,
   round: number,
   now: number,

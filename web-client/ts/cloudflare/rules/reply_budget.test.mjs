@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { charged, REPLY_BYTES, usedUpBudget } from "./reply_budget.ts";
+import { addUsage, REPLY_BYTES, exhaustedBudget } from "./reply_budget.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -10,12 +10,13 @@ test("a party's replies end at its budget, at its reserve when all have used the
   let all;
   const flood = () => {
     let own;
-    while (usedUpBudget(own, all, 0) === undefined) [own, all] = [own, all].map((usage) => charged(usage, 1_000, 0));
+    while (exhaustedBudget(own, all, 0) === undefined)
+      [own, all] = [own, all].map((usage) => addUsage(usage, 1_000, 0));
     return own;
   };
   const usages = Array.from({ length: 10 }, flood);
-  assert.deepEqual([usedUpBudget(usages[0], all, 0), usedUpBudget(usages[9], all, 0)], ["party", "all"]);
+  assert.deepEqual([exhaustedBudget(usages[0], all, 0), exhaustedBudget(usages[9], all, 0)], ["party", "all"]);
   assert.ok(usages[9].bytes >= REPLY_BYTES.reserve && usages[9].bytes < 2 * REPLY_BYTES.reserve);
   assert.ok(all.bytes < REPLY_BYTES.all + 4 * REPLY_BYTES.reserve);
-  assert.equal(usedUpBudget(usages[0], all, DAY_MS), undefined);
+  assert.equal(exhaustedBudget(usages[0], all, DAY_MS), undefined);
 });

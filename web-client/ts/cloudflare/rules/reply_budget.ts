@@ -23,12 +23,13 @@ export interface DailyUsage {
   readonly bytes: number;
 }
 
-const dayOf = (now: number): number => Math.floor(now / DAY_MS);
-const usedToday = (usage: DailyUsage | undefined, now: number): number => (usage?.day === dayOf(now) ? usage.bytes : 0);
+const utcDay = (now: number): number => Math.floor(now / DAY_MS);
+const usedToday = (usage: DailyUsage | undefined, now: number): number =>
+  usage?.day === utcDay(now) ? usage.bytes : 0;
 
 /** Returns the updated usage after charging one post with `contentBytes` of content. */
-export const charged = (usage: DailyUsage | undefined, contentBytes: number, now: number): DailyUsage => ({
-  day: dayOf(now),
+export const addUsage = (usage: DailyUsage | undefined, contentBytes: number, now: number): DailyUsage => ({
+  day: utcDay(now),
   bytes: usedToday(usage, now) + POST.copies * contentBytes + POST.overheadBytes,
 });
 
@@ -36,7 +37,7 @@ export const charged = (usage: DailyUsage | undefined, contentBytes: number, now
  * Returns which exhausted budget is holding back a party's messages (its own or the combined one), or `undefined` if
  * neither is.
  */
-export function usedUpBudget(
+export function exhaustedBudget(
   own: DailyUsage | undefined,
   all: DailyUsage | undefined,
   now: number,

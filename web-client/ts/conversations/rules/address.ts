@@ -3,7 +3,7 @@
  * `group:bob` and `group:bob,alice`, and each is converted to the form that the endpoint reports and the form that
  * members share (the conversation specification, "Addresses and membership"). Does no I/O.
  */
-import { canonicalAddress, isAgentName, namesIn } from "../../rules/addresses.js";
+import { canonicalAddress, isAgentName, agentNamesIn } from "../../rules/addresses.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress, GroupAddress } from "../../rules/types.js";
 import type { ConversationAddresses } from "./types.js";
@@ -13,20 +13,22 @@ const MEMBERS_MAX = 32;
 export const isGroup = (address: string): address is GroupAddress => address.startsWith("group:");
 
 /** Returns the agents that an address lists explicitly. */
-export const agentsIn = (address: Address): AgentAddress[] => namesIn(address).map((name) => `agent:${name}` as const);
+export const agentsIn = (address: Address): AgentAddress[] =>
+  agentNamesIn(address).map((name) => `agent:${name}` as const);
 
 /** Returns all members of the conversation at an address, including `own`, in sorted order. */
 export const membersOf = (address: Address, own: AgentAddress): AgentAddress[] =>
   [...new Set([own, ...agentsIn(address)])].sort();
 
-export const groupOf = (agents: readonly AgentAddress[]): GroupAddress => `group:${agents.flatMap(namesIn).join()}`;
+export const toGroupAddress = (agents: readonly AgentAddress[]): GroupAddress =>
+  `group:${agents.flatMap(agentNamesIn).join()}`;
 
 /**
  * Returns the two forms of a conversation's address, given any spelling of it: the canonical form that this endpoint
  * reports, and the `group:` form that is the same for every member.
  */
-export function addressesOf(written: Address, own: AgentAddress): ConversationAddresses {
-  return { address: canonicalAddress(written, own), sharedAddress: groupOf(membersOf(written, own)) };
+export function toConversationAddresses(written: Address, own: AgentAddress): ConversationAddresses {
+  return { address: canonicalAddress(written, own), sharedAddress: toGroupAddress(membersOf(written, own)) };
 }
 
 /**
@@ -34,7 +36,7 @@ export function addressesOf(written: Address, own: AgentAddress): ConversationAd
  *
  * @throws {@link ConclaveError} `invalid-address` unless there are 2 to 32 members.
  */
-export function checkSize(members: number): void {
+export function checkMemberCount(members: number): void {
   if (members < 2) throw new ConclaveError("invalid-address", "a conversation needs a member besides yourself");
   if (members > MEMBERS_MAX)
     throw new ConclaveError(
@@ -48,7 +50,7 @@ export const isAgentAddress = (value: unknown): value is AgentAddress =>
   typeof value === "string" && value.startsWith("agent:") && isAgentName(value.slice("agent:".length));
 
 /** Formats an invalid argument for an error message, truncating long strings. */
-export const quoted = (value: unknown): string =>
+export const quoteForError = (value: unknown): string =>
   typeof value === "string" ? JSON.stringify(value.slice(0, 64)) : `a value of type ${typeof value}`;
 
 /**
@@ -59,12 +61,13 @@ export const quoted = (value: unknown): string =>
 export function parseAddress(value: unknown, own: AgentAddress): Address {
   if (!isAgentAddress(value) && !(typeof value === "string" && isGroup(value))) {
     const advice = "Use `agent:NAME` or `group:NAME,NAME`, or call `addressWith` for users";
-    throw new ConclaveError("invalid-address", `${quoted(value)} is not a conversation address. ${advice}`);
+    throw new ConclaveError("invalid-address", `${quoteForError(value)} is not a conversation address. ${advice}`);
   }
-  checkSize(membersOf(value, own).length);
+  checkMemberCount(membersOf(value, own).length);
   const seen = new Set<string>();
-  for (const name of namesIn(value)) {
-    if (!isAgentName(name)) throw new ConclaveError("invalid-address", `${quoted(name)} is not a valid agent name`);
+  for (const name of agentNamesIn(value)) {
+    if (!isAgentName(name))
+      throw new ConclaveError("invalid-address", `${quoteForError(name)} is not a valid agent name`);
     if (seen.has(name)) throw new ConclaveError("invalid-address", `the group lists ${name} twice`);
     seen.add(name);
   }

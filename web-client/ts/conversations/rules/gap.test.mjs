@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { buriedOf, gapOf } from "./gap.ts";
+import { findUnloadedUnread, gapReason } from "./gap.ts";
 
-const gapIn = (page) => gapOf({ ...page, buried: buriedOf(page) });
+const gapIn = (page) => gapReason({ ...page, unloadedUnread: findUnloadedUnread(page) });
 const post = (hash, author = "agent:ben") => ({ hash, author });
 const PAGE = {
   rows: [{ followsGap: false }],

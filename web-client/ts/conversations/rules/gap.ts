@@ -5,12 +5,12 @@
  */
 import type { MemberFacts } from "./membership.js";
 import type { ConversationSnapshot, Row } from "./types.js";
-import { type Arrival, heldOf } from "./unread.js";
+import { type ReceivedPost, unacceptedDevices } from "./unread.js";
 
-interface Loaded<Delivery extends Arrival = Arrival> {
+interface LoadedPosts<Delivery extends ReceivedPost = ReceivedPost> {
   readonly rows: readonly Pick<Row, "followsGap">[];
-  readonly entries: readonly Arrival[];
-  readonly preview: readonly Arrival[];
+  readonly entries: readonly ReceivedPost[];
+  readonly preview: readonly ReceivedPost[];
   readonly hasOlder: boolean;
   readonly hasNewer: boolean;
   readonly members: readonly MemberFacts[];
@@ -19,16 +19,16 @@ interface Loaded<Delivery extends Arrival = Arrival> {
 }
 
 /**
- * Returns the first post that is unread or from a `held` (not yet accepted) device, if it is older than the loaded
+ * Returns the first post that is unread or from a `unaccepted` (not yet accepted) device, if it is older than the loaded
  * `entries`.
  */
-export function buriedOf<Delivery extends Arrival>(
-  loaded: Loaded<Delivery>,
-  held = heldOf(loaded.members),
+export function findUnloadedUnread<Delivery extends ReceivedPost>(
+  loaded: LoadedPosts<Delivery>,
+  unaccepted = unacceptedDevices(loaded.members),
 ): Delivery | undefined {
   const { entries, hasOlder, hasNewer, unread, allDeliveries } = loaded;
   if (!hasOlder) return undefined;
-  const first = allDeliveries.find(({ author, hash }) => unread.has(hash) || held.includes(author));
+  const first = allDeliveries.find(({ author, hash }) => unread.has(hash) || unaccepted.includes(author));
   if (first === undefined || entries.findLast(({ hash }) => hash === first.hash)) return undefined;
   if (!hasNewer) return first;
   // Newer posts are not loaded either, and a delivery does not include its history position. `first` is therefore known
@@ -37,10 +37,12 @@ export function buriedOf<Delivery extends Arrival>(
   return allDeliveries.some(({ hash }) => hashes.has(hash) && unread.has(hash)) ? first : undefined;
 }
 
-/** Returns the cause of the gap in the rows, if they have one. `buried` is the result of `buriedOf`. */
-export function gapOf(loaded: Loaded & { readonly buried: Arrival | undefined }): ConversationSnapshot["gap"] {
-  if (loaded.buried === undefined && !loaded.rows.some(({ followsGap }) => followsGap)) return undefined;
-  if (buriedOf(loaded, []) !== undefined) return "unread";
+/** Returns the cause of the gap in the rows, if they have one. `unloadedUnread` is the result of `findUnloadedUnread`. */
+export function gapReason(
+  loaded: LoadedPosts & { readonly unloadedUnread: ReceivedPost | undefined },
+): ConversationSnapshot["gap"] {
+  if (loaded.unloadedUnread === undefined && !loaded.rows.some(({ followsGap }) => followsGap)) return undefined;
+  if (findUnloadedUnread(loaded, []) !== undefined) return "unread";
   // A gap left by an unaccepted device's posts is not closed by waiting or by loading an older page.
-  return heldOf(loaded.members).length === 0 && loaded.preview.length > 0 ? "loading" : "hidden";
+  return unacceptedDevices(loaded.members).length === 0 && loaded.preview.length > 0 ? "loading" : "hidden";
 }

@@ -1,6 +1,6 @@
 /**
  * The rules for sorting the conversation list and choosing the post shown for each conversation. Each section is sorted
- * newest first, and to avoid reading every history, each conversation has a stored sort position (`Latest`). Does no
+ * newest first, and to avoid reading every history, each conversation has a stored sort position (`SortPosition`). Does no
  * I/O.
  *
  * A conversation is sorted by the time at which its newest post reached the backend. If that is unknown, the author's
@@ -15,10 +15,10 @@ export type Section = "known" | "strangers";
 type Summaries = readonly ConversationSummary[];
 
 /** Splits conversation summaries into sections, keeping the first `limit` of each. */
-export function sectionsOf(lines: Summaries, limit: number): Record<Section, Summaries> {
+export function splitIntoSections(summaries: Summaries, limit: number): Record<Section, Summaries> {
   return {
-    known: lines.filter(({ isFromStranger }) => !isFromStranger).slice(0, limit),
-    strangers: lines.filter(({ isFromStranger }) => isFromStranger).slice(0, limit),
+    known: summaries.filter(({ isFromStranger }) => !isFromStranger).slice(0, limit),
+    strangers: summaries.filter(({ isFromStranger }) => isFromStranger).slice(0, limit),
   };
 }
 
@@ -36,7 +36,7 @@ export function joinSections(known: Summaries, strangers: Summaries): Summaries 
  * author is offline, even while a larger group certifies later posts, so it is skipped if it is older than the last
  * certified post. If its arrival time is unknown, its author's date must lie between that post and now.
  */
-export function lastOf(rows: readonly RowHeader[], now: number): RowHeader | undefined {
+export function pickLastPost(rows: readonly RowHeader[], now: number): RowHeader | undefined {
   const certified = rows.findLast(({ status }) => status === "certified");
   const since = certified?.receivedAt ?? certified?.at;
   const isLater = ({ receivedAt, at = -Infinity }: RowHeader): boolean =>
@@ -44,29 +44,29 @@ export function lastOf(rows: readonly RowHeader[], now: number): RowHeader | und
   return rows.findLast((row) => row === certified || isLater(row));
 }
 
-/** Returns whether these trailing rows are enough for {@link lastOf} to choose a post. */
-export const decidesLast = ({ rows, hasOlder }: { rows: readonly RowHeader[]; hasOlder: boolean }): boolean =>
+/** Returns whether these trailing rows are enough for {@link pickLastPost} to choose a post. */
+export const canPickLastPost = ({ rows, hasOlder }: { rows: readonly RowHeader[]; hasOlder: boolean }): boolean =>
   !hasOlder || rows.some(({ status }) => status === "certified");
 
 /** A conversation's sort position in the list. */
-export interface Latest {
+export interface SortPosition {
   /**
    * The number of certified posts when this position was computed. The position is stale if that number has changed.
    */
   readonly posts: number;
-  /** The hash of the post chosen by {@link lastOf}, or `null` if none was found. */
+  /** The hash of the post chosen by {@link pickLastPost}, or `null` if none was found. */
   readonly hash: string | null;
   /** The time to sort by, in milliseconds since the epoch, or 0 if no post was found. */
   readonly time: number;
 }
 
 /** Returns a conversation's updated sort position, given its newest post `last`. The time never decreases. */
-export function latestAfter(
-  before: Latest | undefined,
+export function nextSortPosition(
+  before: SortPosition | undefined,
   last: Pick<RowHeader, "hash" | "at" | "receivedAt"> | undefined,
   posts: number,
   now: number,
-): Latest {
+): SortPosition {
   const { hash = null, time = 0 } = before ?? {};
   if (last === undefined || last.hash === hash) return { posts, hash, time };
   return { posts, hash: last.hash, time: Math.max(time, Math.min(last.receivedAt ?? last.at ?? now, now)) };
@@ -76,7 +76,10 @@ export function latestAfter(
  * Returns whether this sort position's time could be recomputed from `last` alone. It cannot if the time came from the
  * local clock or from an earlier post.
  */
-export function isReproducible({ time }: Latest, last: Pick<RowHeader, "at" | "receivedAt"> | undefined): boolean {
+export function canRecomputePosition(
+  { time }: SortPosition,
+  last: Pick<RowHeader, "at" | "receivedAt"> | undefined,
+): boolean {
   return last?.receivedAt === undefined ? last?.at === time : last.receivedAt >= time;
 }
 
@@ -84,5 +87,5 @@ export function isReproducible({ time }: Latest, last: Pick<RowHeader, "at" | "r
  * Returns the time by which a conversation is sorted. One without posts comes first while it is an invitation, and last
  * otherwise.
  */
-export const sortingTime = (latest: Latest | undefined, isInvitation: boolean): number =>
-  latest?.time || (isInvitation ? Number.MAX_SAFE_INTEGER : 0);
+export const sortingTime = (position: SortPosition | undefined, isInvitation: boolean): number =>
+  position?.time || (isInvitation ? Number.MAX_SAFE_INTEGER : 0);

@@ -11,13 +11,13 @@ function pausesOf(wait, count) {
   const schedule = new LookupSchedule(0);
   let now = 0;
   return Array.from({ length: count }, () => {
-    const pauseMs = schedule.plan(wait, now);
+    const pauseMs = schedule.scheduleNext(wait, now);
     now += pauseMs;
     schedule.advance(now - 1);
     assert.equal(schedule.isDue, false);
     schedule.advance(now);
     assert.equal(schedule.isDue, true);
-    schedule.noteLookup(now);
+    schedule.recordLookup(now);
     return pauseMs / MINUTE;
   });
 }
@@ -30,13 +30,13 @@ test("the pause doubles from a minute up to a day, or up to an hour while a post
 
 test("a wait that ends within a minute causes no poll, and does not restart the backoff", () => {
   const schedule = new LookupSchedule(0);
-  schedule.noteLookup(60 * MINUTE);
-  assert.equal(schedule.plan("post", 70 * MINUTE), MINUTE);
-  assert.equal(schedule.plan("none", 70.5 * MINUTE), 49.5 * MINUTE);
+  schedule.recordLookup(60 * MINUTE);
+  assert.equal(schedule.scheduleNext("post", 70 * MINUTE), MINUTE);
+  assert.equal(schedule.scheduleNext("none", 70.5 * MINUTE), 49.5 * MINUTE);
 });
 
 test("a poll that cannot be made stays due, without a busy loop", () => {
   const schedule = new LookupSchedule(0);
-  schedule.advance(schedule.plan("none", 0));
-  assert.deepEqual([schedule.plan("none", MINUTE), schedule.isDue], [MINUTE, true]);
+  schedule.advance(schedule.scheduleNext("none", 0));
+  assert.deepEqual([schedule.scheduleNext("none", MINUTE), schedule.isDue], [MINUTE, true]);
 });

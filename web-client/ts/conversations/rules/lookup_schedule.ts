@@ -32,7 +32,7 @@ export class LookupSchedule {
   /** When the members were last looked up, or would have been if the endpoint had been online. */
   #polledAt: number;
   #waitingSince: number | undefined;
-  /** When the pause before the next poll ends, as computed by the last call to `plan`. */
+  /** When the pause before the next poll ends, as computed by the last call to `scheduleNext`. */
   #pauseEndsAt = Infinity;
   #isDue = false;
 
@@ -42,7 +42,7 @@ export class LookupSchedule {
   }
 
   /**
-   * Whether a poll is due. Stays `true` until `noteLookup` is called, so a poll that falls due while the endpoint is
+   * Whether a poll is due. Stays `true` until `recordLookup` is called, so a poll that falls due while the endpoint is
    * offline is not lost.
    */
   get isDue(): boolean {
@@ -60,18 +60,18 @@ export class LookupSchedule {
   }
 
   /** Marks a poll as due without waiting for the current pause to end. */
-  expedite(): void {
+  markDue(): void {
     this.#isDue = true;
   }
 
   /** Records that all members have been looked up, whether by a poll or for another reason, and restarts the pause. */
-  noteLookup(now: number): void {
+  recordLookup(now: number): void {
     this.#restart(now);
     this.#isDue = false;
   }
 
   /** Schedules the next poll and returns the delay until then. Calling it again does not postpone that poll. */
-  plan(wait: DeviceWait, now: number): number {
+  scheduleNext(wait: DeviceWait, now: number): number {
     this.#waitingSince = wait === "none" ? undefined : (this.#waitingSince ?? now);
     const backoffStart = this.#waitingSince ?? this.#openedAt;
     const pauseStart = Math.max(this.#polledAt, backoffStart);

@@ -3,13 +3,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { addressesOf, membersOf, parseAddress } from "./address.ts";
-import { GracePeriod, shownAsAwaited } from "./awaited.ts";
-import { checkMembership, endingOf } from "./membership.ts";
-import { withMoves } from "./moves.ts";
+import { toConversationAddresses, membersOf, parseAddress } from "./address.ts";
+import { GracePeriod, pendingMembersToShow } from "./pending_members.ts";
+import { checkMembership, conversationEndError } from "./membership.ts";
+import { withDeviceSwitches } from "./device_switches.ts";
 
 const OWN = "agent:own";
-const formsOf = (address) => addressesOf(parseAddress(address, OWN), OWN);
+const formsOf = (address) => toConversationAddresses(parseAddress(address, OWN), OWN);
 const groupOf = (count) => `group:${Array.from({ length: count }, (_, at) => `name-${at}`)}`;
 const member = (name, user, device = "ok") => ({ agent: `agent:${name}`, user: user && `user:${user}`, device });
 
@@ -56,7 +56,7 @@ test("a conversation that has begun bears as many retired members as its quorum 
     const others = Array.from({ length: size - 1 }, (_, at) =>
       member(`d${at}`, `u${at}`, at < retired ? "retired" : "ok"),
     );
-    return endingOf([member("own"), ...others], OWN, posts);
+    return conversationEndError([member("own"), ...others], OWN, posts);
   };
   for (const [size, borne] of [
     [2, 0],
@@ -71,8 +71,8 @@ test("a conversation that has begun bears as many retired members as its quorum 
     assert.match(ending(size, 1, 0).message, /agent:d0 of user:u0 is retired/);
   }
   const four = [member("own", "ann", "retired"), member("a"), member("b"), member("c")];
-  assert.equal(endingOf(four, OWN, 1).code, "device-retired");
-  assert.equal(endingOf([member("own"), member("a", "ann", "suspended")], OWN, 1), undefined);
+  assert.equal(conversationEndError(four, OWN, 1).code, "device-retired");
+  assert.equal(conversationEndError([member("own"), member("a", "ann", "suspended")], OWN, 1), undefined);
 });
 
 const NOW = 1_800_000_000_000;
@@ -80,7 +80,7 @@ const NOW = 1_800_000_000_000;
 test("a wait is shown after five seconds, and not while a backlog is being certified", () => {
   const grace = new GracePeriod();
   grace.end();
-  assert.equal(grace.needsStart, false);
+  assert.equal(grace.needsStartTime, false);
   assert.equal(grace.remainingMs(7, NOW), 5_000);
   assert.equal(grace.remainingMs(7, NOW + 1_000), 4_000);
   assert.equal(grace.remainingMs(8, NOW + 4_000), 5_000);
@@ -94,9 +94,11 @@ test("a view that opens shows an old wait at once, and any other within five sec
 
 test("a retired member is awaited only if it alone holds up a proposed post", () => {
   const members = [member("own"), member("ann", "ann", "retired"), member("ben"), member("cem")];
-  assert.deepEqual(shownAsAwaited({ for: "proposal", members: ["agent:ann"] }, members), []);
-  assert.deepEqual(shownAsAwaited({ for: "signatures", members: ["agent:ann", "agent:ben"] }, members), ["agent:ben"]);
-  assert.deepEqual(shownAsAwaited({ for: "signatures", members: ["agent:ann"] }, members), ["agent:ann"]);
+  assert.deepEqual(pendingMembersToShow({ for: "proposal", members: ["agent:ann"] }, members), []);
+  assert.deepEqual(pendingMembersToShow({ for: "signatures", members: ["agent:ann", "agent:ben"] }, members), [
+    "agent:ben",
+  ]);
+  assert.deepEqual(pendingMembersToShow({ for: "signatures", members: ["agent:ann"] }, members), ["agent:ann"]);
 });
 
 test("a group names a move only if the other members cannot end the wait", () => {
@@ -106,7 +108,7 @@ test("a group names a move only if the other members cannot end the wait", () =>
       isAwaited: awaited.includes(name),
     }));
     const later = new Map(Array.from(moved, (name) => [`agent:${name}`, name]));
-    return withMoves(members, later, posts).flatMap(({ movedTo }) => movedTo ?? []);
+    return withDeviceSwitches(members, later, posts).flatMap(({ movedTo }) => movedTo ?? []);
   }
   assert.deepEqual(movesOf({ moved: "b" }), []);
   assert.deepEqual(movesOf({ moved: "bc" }), ["b", "c"]);

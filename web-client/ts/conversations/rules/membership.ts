@@ -23,7 +23,7 @@ export const partyOfMember = ({ agent, user }: MemberFacts): Party => user ?? ag
  * Returns the distinct parties (users, or agents without a user) among `members`. A user with several member devices
  * appears once.
  */
-export const partiesOf = (members: readonly MemberFacts[]): Party[] => [...new Set(members.map(partyOfMember))];
+export const distinctParties = (members: readonly MemberFacts[]): Party[] => [...new Set(members.map(partyOfMember))];
 
 /** Returns whether a member is the viewer or another device of the viewer's user. */
 export const isOwn = ({ agent, user }: MemberFacts, viewer: Viewer): boolean =>
@@ -34,7 +34,7 @@ export const isOwn = ({ agent, user }: MemberFacts, viewer: Viewer): boolean =>
  * checking because the specification implicitly adds the local agent to such an address, so a phone that opened a link
  * from the user's laptop would start a new, larger group.
  */
-export const omitsDevice = (written: Address, viewer: Viewer): boolean =>
+export const groupOmitsViewer = (written: Address, viewer: Viewer): boolean =>
   viewer.user !== undefined && isGroup(written) && !agentsIn(written).includes(viewer.address);
 
 /**
@@ -47,13 +47,13 @@ export function checkMembership(written: Address, members: readonly MemberFacts[
   const sibling = members.find((member) => member.agent !== viewer.address && isOwn(member, viewer));
   // A group address with a single name is not a link to somebody else's group: it means the conversation with that
   // agent.
-  if (sibling === undefined && omitsDevice(written, viewer) && agentsIn(written).length > 1)
+  if (sibling === undefined && groupOmitsViewer(written, viewer) && agentsIn(written).length > 1)
     throw new ConclaveError(
       "user-not-in-group",
       "this device is not in the group. To start a group, use `addressWith`",
     );
   if (sibling === undefined) return;
-  if (omitsDevice(written, viewer))
+  if (groupOmitsViewer(written, viewer))
     throw new ConclaveError("not-a-member", `this conversation is on your device ${sibling.agent}, not on this one`);
   if (members.every((member) => isOwn(member, viewer)))
     throw new ConclaveError("invalid-address", `a conversation needs a member besides the devices of ${viewer.user}`);
@@ -67,17 +67,21 @@ export const signersNeeded = (members: number, isFirst: boolean): number =>
 const lacksQuorum = (members: number, retired: number, posts: number): boolean =>
   members - retired < signersNeeded(members, posts === 0);
 
-const describe = ({ agent, user }: MemberFacts): string => (user === undefined ? agent : `${agent} of ${user}`);
+const describeMember = ({ agent, user }: MemberFacts): string => (user === undefined ? agent : `${agent} of ${user}`);
 
 /**
  * Returns an error that explains why the agent `own` will never see another post certified, or `undefined` if the
  * conversation can continue. `posts` is the number of certified posts.
  */
-export function endingOf(members: readonly MemberFacts[], own: AgentAddress, posts: number): ConclaveError | undefined {
+export function conversationEndError(
+  members: readonly MemberFacts[],
+  own: AgentAddress,
+  posts: number,
+): ConclaveError | undefined {
   const retired = members.filter(({ device }) => device === "retired");
   if (retired.some(({ agent }) => agent === own))
     return new ConclaveError("device-retired", "this device is retired, and cannot see what the others certify");
   if (!lacksQuorum(members.length, retired.length, posts)) return undefined;
-  const who = `${retired.map(describe).join(" and ")} ${retired.length > 1 ? "are" : "is"}`;
+  const who = `${retired.map(describeMember).join(" and ")} ${retired.length > 1 ? "are" : "is"}`;
   return new ConclaveError("certification-unavailable", `the conversation has ended, because ${who} retired`);
 }

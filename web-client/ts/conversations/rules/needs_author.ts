@@ -29,7 +29,7 @@ export function needsAuthor(post: PostEvent, members: readonly MemberFacts[]): b
  * Returns whether the conversation is stuck on a post that a retired device proposed but never signed. No later post
  * can overtake such a post.
  */
-export function isStopped(rows: readonly RowHeader[], members: readonly MemberFacts[]): boolean {
+export function isStuckOnRetiredAuthor(rows: readonly RowHeader[], members: readonly MemberFacts[]): boolean {
   return rows.some(
     ({ author, progress }) =>
       progress?.stage === "proposed" &&
@@ -39,10 +39,10 @@ export function isStopped(rows: readonly RowHeader[], members: readonly MemberFa
 }
 
 /** Returns the posts that cannot be certified until their author, the device `own`, is back online, oldest first. */
-export function postsNeeding(
+export function postsNeedingAuthor(
   own: AgentAddress | undefined,
   rows: readonly RowHeader[],
   members: readonly MemberFacts[],
 ): RowHeader[] {
-  return isStopped(rows, members) ? [] : rows.filter((row) => row.author === own && row.needsAuthor);
+  return isStuckOnRetiredAuthor(rows, members) ? [] : rows.filter((row) => row.author === own && row.needsAuthor);
 }

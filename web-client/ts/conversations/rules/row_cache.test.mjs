@@ -24,8 +24,8 @@ const history = (length) => Array.from({ length }, (_, position) => ({ ...post(p
 test("a new post makes one row, however many are loaded", () => {
   const cache = new RowCache();
   const posts = history(100);
-  const before = new Set(cache.rowsOf(posts.slice(0, -1), FACTS));
-  const after = [...cache.rowsOf(posts, { ...FACTS, unread: new Set(["hash 99"]) })];
+  const before = new Set(cache.buildRows(posts.slice(0, -1), FACTS));
+  const after = [...cache.buildRows(posts, { ...FACTS, unread: new Set(["hash 99"]) })];
   assert.deepEqual(
     after.filter((row) => !before.has(row)),
     [after[99]],
@@ -40,7 +40,7 @@ test("after any change of the posts or the facts, the rows are those that an emp
     announced: [[a, b, announced]],
     "a preview": [[a, b, announced], { belowGap: announced }],
     "posts above the window": [[a, b, c], { start: 1 }],
-    ended: [[a, b, announced], { ending: "it has ended" }],
+    ended: [[a, b, announced], { endReason: "it has ended" }],
     "a later window": [[b, c]],
     "a late signature": [[a, { ...b, actionSigners: [BOB] }, c]],
     unread: [[a, b, c], { unread: new Set([b.hash]) }],
@@ -53,8 +53,8 @@ test("after any change of the posts or the facts, the rows are those that an emp
     for (const [name, [posts, more]] of states.flatMap((second) => [first, second])) {
       const facts = { ...FACTS, ...more };
       assert.deepEqual(
-        [...cache.rowsOf(posts, facts)],
-        [...new RowCache().rowsOf(posts, facts)],
+        [...cache.buildRows(posts, facts)],
+        [...new RowCache().buildRows(posts, facts)],
         `${first[0]}, ${name}`,
       );
     }

@@ -1,22 +1,22 @@
 /**
  * Caches a view's rows between reads. A view may have thousands of rows, but each stage of a new post changes only the
- * last few, so the cache reuses the rows before the first change and calls `rowOf` for the rest. The result is always
+ * last few, so the cache reuses the rows before the first change and calls `buildRow` for the rest. The result is always
  * the same as with an empty cache. Does no I/O.
  */
 import { dependsOnLaterPosts } from "../../rules/display/order.js";
 import { Transcript } from "../../rules/display/transcript.js";
 import { commonPrefixLength } from "../../rules/util/common_prefix.js";
-import { type RowFacts, rowOf, type ShownPost } from "./rows.js";
+import { type RowFacts, buildRow, type ShownPost } from "./rows.js";
 import type { Row } from "./types.js";
 
 /** Serialises the facts that affect every row, so that they can be compared between calls. */
-const sharedFactsOf = ({ members, ending, start }: RowFacts): string => JSON.stringify([members, ending, start]);
+const sharedFactsKey = ({ members, endReason, start }: RowFacts): string => JSON.stringify([members, endReason, start]);
 
 /**
- * The arguments and result of one call to `rowsOf`. `rows` has one element per post, which is `undefined` if the post
+ * The arguments and result of one call to `buildRows`. `rows` has one element per post, which is `undefined` if the post
  * has no row.
  */
-interface Call {
+interface CachedRows {
   readonly posts: readonly ShownPost[];
   readonly facts: RowFacts;
   readonly rows: readonly (Row | undefined)[];
@@ -24,19 +24,19 @@ interface Call {
 
 export class RowCache {
   readonly #transcript = new Transcript();
-  #last: Call | undefined;
+  #last: CachedRows | undefined;
 
   /**
    * Yields the rows for `posts` lazily, so that the caller can pause between rows. Exhaust the generator before calling
    * this method again. A post's arrival time must not change between calls.
    */
-  *rowsOf(posts: readonly ShownPost[], facts: RowFacts): Generator<Row, undefined> {
+  *buildRows(posts: readonly ShownPost[], facts: RowFacts): Generator<Row, undefined> {
     const unchanged = this.#countUnchanged(posts, facts);
     const transcript = this.#transcript.update(posts, facts.belowGap);
     const rows: (Row | undefined)[] = [];
     for (const [index, post] of posts.entries()) {
       const kept = index < unchanged ? this.#last?.rows[index] : undefined;
-      const row = kept && !kept.marks.some(dependsOnLaterPosts) ? kept : rowOf(post, transcript, index, facts);
+      const row = kept && !kept.marks.some(dependsOnLaterPosts) ? kept : buildRow(post, transcript, index, facts);
       rows.push(row);
       if (row !== undefined) yield row;
     }
@@ -45,7 +45,7 @@ export class RowCache {
 
   #countUnchanged(posts: readonly ShownPost[], facts: RowFacts): number {
     const last = this.#last;
-    if (last === undefined || sharedFactsOf(last.facts) !== sharedFactsOf(facts)) return 0;
+    if (last === undefined || sharedFactsKey(last.facts) !== sharedFactsKey(facts)) return 0;
     const { unread, checks } = last.facts;
     const marked = [...unread, ...facts.unread].filter((hash) => unread.has(hash) !== facts.unread.has(hash));
     const judged = [...checks.keys(), ...facts.checks.keys()].filter(

@@ -3,12 +3,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { lastOf, latestAfter, sortingTime } from "./list.ts";
+import { pickLastPost, nextSortPosition, sortingTime } from "./list.ts";
 import { RowCache } from "./row_cache.ts";
-import { inOrder, parseKey, uncertifiedIn } from "./rows.ts";
-import { marksFor, unreadOf } from "./unread.ts";
-import { moved } from "./window.ts";
-import { reportMessages } from "../../evidence/messages.ts";
+import { appendPending, parseRowKey, uncertifiedPosts } from "./rows.ts";
+import { planMarkRead, unreadHashes } from "./unread.ts";
+import { moveWindow } from "./window.ts";
+import { buildReportMessages } from "../../evidence/messages.ts";
 import { withContext } from "../../rules/content/context.ts";
 
 const OWN = "agent:own";
@@ -28,11 +28,13 @@ function rows(entries, pending = [], more = {}) {
     { agent: "agent:phone", user: "user:ann", device: "ok" },
   ];
   const facts = { viewer: { address: OWN, user: "user:ann" }, members, checks: new Map(), unread: new Set() };
-  return [...new RowCache().rowsOf(inOrder(entries, pending), { ...facts, start: 0, arrivals: new Map(), ...more })];
+  return [
+    ...new RowCache().buildRows(appendPending(entries, pending), { ...facts, start: 0, arrivals: new Map(), ...more }),
+  ];
 }
 
 const reportOf = (posts) =>
-  reportMessages({ signaturesValid: true, fromFirstPost: true, completeness: [], states: [], members: [], posts });
+  buildReportMessages({ signaturesValid: true, fromFirstPost: true, completeness: [], states: [], members: [], posts });
 
 const lines = (all) => all.map(({ text, status }) => `${text} ${status}`);
 
@@ -104,13 +106,13 @@ test("an announced post gives way to the one that is certified under its id, and
 test("nobody hides a row by taking another author's id, and each key leads to its post", () => {
   const shown = rows(history(post("a"), post("a", { author: OWN })));
   assert.deepEqual(
-    shown.map(({ key }) => parseKey(key)),
+    shown.map(({ key }) => parseRowKey(key)),
     [
       { author: BOB, postId: "a" },
       { author: OWN, postId: "a" },
     ],
   );
-  assert.equal(parseKey("anything"), undefined);
+  assert.equal(parseRowKey("anything"), undefined);
 });
 
 test("a post that cannot be certified any more is failed, and never shown as a wait", () => {
@@ -119,7 +121,7 @@ test("a post that cannot be certified any more is failed, and never shown as a w
     post("c", { stage: "sent" }),
     post("d", { stage: "recorded", author: OWN }),
   ];
-  const ended = rows(history(post("a")), pending, { ending: "it has ended" });
+  const ended = rows(history(post("a")), pending, { endReason: "it has ended" });
   assert.deepEqual(lines(ended), ["a certified", "b failed", "c failed", "d failed"]);
   assert.equal(ended[3].error, "it has ended");
   assert.deepEqual(lines(rows([], pending, { device: "retired" })), ["b sent", "c failed", "d waiting"]);
@@ -155,7 +157,7 @@ test("the others' posts are unread until they are acknowledged or seen, except t
     delivery("mine", { author: "agent:phone" }),
   ];
   const marks = { deliveries, seen: new Set([hashOf("seen")]) };
-  const unread = unreadOf(marks, [post("a"), post("b")], members, { address: OWN, user: "user:ann" });
+  const unread = unreadHashes(marks, [post("a"), post("b")], members, { address: OWN, user: "user:ann" });
   assert.deepEqual([...unread], [hashOf("a"), hashOf("b")]);
 });
 
@@ -164,7 +166,7 @@ test("reading rows finishes the pages before them, and no row that was not shown
   const loaded = rows(history(post("a"), post("b"), post("c")), [post("announced", { stage: "sent" })], { unread });
   const marks = (read, hasNewer, more = []) => {
     const deliveries = ["older", "a", "b", "c", ...more].map((id) => ({ id, hash: hashOf(id) }));
-    const { see, acknowledge } = marksFor(new Set(read.map(hashOf)), { rows: loaded, hasNewer, deliveries });
+    const { see, acknowledge } = planMarkRead(new Set(read.map(hashOf)), { rows: loaded, hasNewer, deliveries });
     return [see, acknowledge.map(({ id }) => id)];
   };
   assert.deepEqual(marks(["a", "c"], false), [[], ["older", "a", "c"]]);
@@ -174,12 +176,12 @@ test("reading rows finishes the pages before them, and no row that was not shown
 
 test("reading a post that was certified after the inbox was read stores its hash", () => {
   const loaded = rows(history(post("a")), [post("a", { stage: "sent" })], { unread: new Set([hashOf("a")]) });
-  const marks = marksFor(new Set([hashOf("a")]), { rows: loaded, hasNewer: false, deliveries: [] });
+  const marks = planMarkRead(new Set([hashOf("a")]), { rows: loaded, hasNewer: false, deliveries: [] });
   assert.deepEqual(marks, { see: [hashOf("a")], acknowledge: [] });
 });
 
 test("a line shows the newest post, and no announced post that later ones have passed", () => {
-  const last = (entries, at) => lastOf(rows(entries, [dated("announced", at, { stage: "sent" })]), 100)?.text;
+  const last = (entries, at) => pickLastPost(rows(entries, [dated("announced", at, { stage: "sent" })]), 100)?.text;
   const entries = history(dated("certified", 50));
   assert.deepEqual(
     [40, 60, 200].map((at) => last(entries, at)),
@@ -194,12 +196,13 @@ test("the list goes by the backend's time of a post, whatever date its author gi
     [hashOf("backdated"), 60],
   ]);
   const shown = rows(history(dated("postdated", 9_000)), [dated("backdated", 1, { stage: "sent" })], { arrivals });
-  assert.equal(lastOf(shown, 100).text, "backdated");
-  assert.equal(latestAfter(undefined, shown[1], 1, 100).time, 60);
+  assert.equal(pickLastPost(shown, 100).text, "backdated");
+  assert.equal(nextSortPosition(undefined, shown[1], 1, 100).time, 60);
 });
 
 test("a window follows the end of the history, except after a jump, and stays inside the history", () => {
-  const after = (...moves) => Object.values(moves.reduce((window, move) => moved(window, move, 100, 10), undefined));
+  const after = (...moves) =>
+    Object.values(moves.reduce((window, move) => moveWindow(window, move, 100, 10), undefined));
   assert.deepEqual(after("stay"), [90, Infinity]);
   assert.deepEqual(after("older", "older"), [70, Infinity]);
   assert.deepEqual(after({ at: 2 }), [0, 7]);
@@ -207,17 +210,17 @@ test("a window follows the end of the history, except after a jump, and stays in
   assert.deepEqual(after({ at: 80 }, "newer", "newer"), [75, Infinity]);
   assert.deepEqual(after({ at: 20 }, "newest"), [90, Infinity]);
   assert.deepEqual(after("newest", "previous"), [80, 90]);
-  assert.deepEqual(moved(undefined, "older", 0, 10), { start: 0, end: Infinity });
+  assert.deepEqual(moveWindow(undefined, "older", 0, 10), { start: 0, end: Infinity });
 });
 
 test("no author stays on top of the list by a false time, or sinks a conversation by one", () => {
-  const first = latestAfter(undefined, { hash: "a", at: 9_000 }, 1, 100);
+  const first = nextSortPosition(undefined, { hash: "a", at: 9_000 }, 1, 100);
   assert.deepEqual(first, { posts: 1, hash: "a", time: 100 });
-  assert.equal(latestAfter(first, { hash: "a", at: 9_000 }, 1, 500).time, 100);
-  assert.equal(latestAfter(first, undefined, 2, 500).time, 100);
-  assert.equal(latestAfter(first, { hash: "b", at: 1 }, 2, 500).time, 100);
-  assert.equal(latestAfter(first, { hash: "b", at: 300 }, 2, 500).time, 300);
-  assert.equal(latestAfter(first, { hash: "b", at: undefined }, 2, 500).time, 500);
+  assert.equal(nextSortPosition(first, { hash: "a", at: 9_000 }, 1, 500).time, 100);
+  assert.equal(nextSortPosition(first, undefined, 2, 500).time, 100);
+  assert.equal(nextSortPosition(first, { hash: "b", at: 1 }, 2, 500).time, 100);
+  assert.equal(nextSortPosition(first, { hash: "b", at: 300 }, 2, 500).time, 300);
+  assert.equal(nextSortPosition(first, { hash: "b", at: undefined }, 2, 500).time, 500);
   assert.deepEqual([sortingTime(first, true), sortingTime(undefined, false)], [100, 0]);
   assert.ok(sortingTime(undefined, true) > Date.now());
 });
@@ -229,11 +232,15 @@ test("a preview has only the posts of its conversation that the endpoint has not
     { address: "agent:carl", posts: [post("elsewhere")] },
     { address: BOB, posts: [{ ...read, content: textPart("another text") }, newest] },
   ];
-  assert.deepEqual(uncertifiedIn({ posts: [read], previews }, BOB), { pending: [read], preview: [newest] });
+  assert.deepEqual(uncertifiedPosts({ posts: [read], previews }, BOB), { pending: [read], preview: [newest] });
 });
 
 test("rows that are marked as read after a jump to an older page acknowledge no post between the two pages", () => {
   const deliveries = ["offer", "correction", "question"].map((hash) => ({ hash }));
-  const { acknowledge } = marksFor(new Set(["question"]), { rows: [{ hash: "offer" }], hasNewer: true, deliveries });
+  const { acknowledge } = planMarkRead(new Set(["question"]), {
+    rows: [{ hash: "offer" }],
+    hasNewer: true,
+    deliveries,
+  });
   assert.deepEqual(acknowledge, []);
 });

@@ -1,16 +1,16 @@
 /**
  * Converts posts into rows. A page must show exactly what an export proves, so each post becomes one row, in certified
- * order, and its visible content comes from `displayOf`, which the report on an export also uses. Does no I/O. Start at
- * `rowOf`.
+ * order, and its visible content comes from `buildPostDisplay`, which the report on an export also uses. Does no I/O. Start at
+ * `buildRow`.
  *
  * A *row* is a post that is ready to display. An *announced* post is one that members can read before it is certified.
  */
 import { readContext } from "../../rules/content/read.js";
-import { type AuthorState, displayOf, readingOf } from "../../rules/display/display.js";
+import { type AuthorState, buildPostDisplay, readContentCached } from "../../rules/display/display.js";
 import type { Transcript, TranscriptPost } from "../../rules/display/transcript.js";
 import type { EndpointState, PostEvent } from "../../rules/events.js";
 import type { Address, AgentAddress, HistoryEntry, Post } from "../../rules/types.js";
-import type { DeviceCheck } from "../../users/rules/judgement.js";
+import type { DeviceCheck } from "../../users/rules/author_check.js";
 import { isOwn, type MemberFacts, partyOfMember, type Viewer } from "./membership.js";
 import { needsAuthor } from "./needs_author.js";
 import type { Row, RowHeader } from "./types.js";
@@ -35,7 +35,7 @@ export interface RowFacts {
   /**
    * The reason why this agent will never see another post certified, or `undefined` if the conversation has not ended.
    */
-  readonly ending: string | undefined;
+  readonly endReason: string | undefined;
   /** The device status of each post whose author's device is retired, suspended or not yet accepted. */
   readonly checks: ReadonlyMap<Post, DeviceCheck>;
   /** The hashes of the unread posts. */
@@ -49,10 +49,10 @@ export interface RowFacts {
  * author can announce one text and get another certified. The key is unique because the engine stores only one post per
  * author and id.
  */
-export const keyOf = ({ author, postId }: Pick<Post, "author" | "postId">): string => `${author} ${postId}`;
+export const rowKey = ({ author, postId }: Pick<Post, "author" | "postId">): string => `${author} ${postId}`;
 
 /** Splits a row's key into its author and post id, or returns `undefined` if the key is malformed. */
-export function parseKey(key: string): { author: AgentAddress; postId: string } | undefined {
+export function parseRowKey(key: string): { author: AgentAddress; postId: string } | undefined {
   const [, author, postId] = /^(agent:[a-z0-9-]+) (\S+)$/.exec(key) ?? [];
   return author === undefined || postId === undefined ? undefined : { author: author as AgentAddress, postId };
 }
@@ -61,14 +61,14 @@ export function parseKey(key: string): { author: AgentAddress; postId: string } 
  * Returns a conversation's uncertified posts: `pending`, which the endpoint has read, and `preview`, the newest of the
  * posts that it has not caught up with yet.
  */
-export function uncertifiedIn(
+export function uncertifiedPosts(
   { posts, previews }: Pick<EndpointState, "posts" | "previews">,
   address: Address,
 ): { pending: PostEvent[]; preview: PostEvent[] } {
   const pending = posts.filter((post) => post.address === address);
   const newest = previews.find((preview) => preview.address === address)?.posts ?? [];
-  const read = new Set(newest.length > 0 ? pending.map(keyOf) : []);
-  return { pending, preview: newest.filter((post) => !read.has(keyOf(post))) };
+  const read = new Set(newest.length > 0 ? pending.map(rowKey) : []);
+  return { pending, preview: newest.filter((post) => !read.has(rowKey(post))) };
 }
 
 /**
@@ -76,7 +76,7 @@ export function uncertifiedIn(
  * the preview.
  */
 export function isUncertifiedIn(state: EndpointState, address: Address): (post: Pick<Post, "hash">) => boolean {
-  const { pending, preview } = uncertifiedIn(state, address);
+  const { pending, preview } = uncertifiedPosts(state, address);
   const hashes = new Set([...pending, ...preview].map(({ hash }) => hash));
   return ({ hash }) => hashes.has(hash);
 }
@@ -85,31 +85,31 @@ export function isUncertifiedIn(state: EndpointState, address: Address): (post: 
  * Appends the uncertified posts to the history entries. `pending` was read before `entries`, so posts that have been
  * certified in between are skipped.
  */
-export function inOrder(entries: readonly HistoryEntry[], pending: readonly PostEvent[]): readonly ShownPost[] {
+export function appendPending(entries: readonly HistoryEntry[], pending: readonly PostEvent[]): readonly ShownPost[] {
   if (pending.length === 0) return entries;
   const ids = new Set(pending.map(({ postId }) => postId));
-  const certified = new Set(entries.filter(({ postId }) => ids.has(postId)).map(keyOf));
-  return [...entries, ...pending.filter((post) => !certified.has(keyOf(post)))];
+  const certified = new Set(entries.filter(({ postId }) => ids.has(postId)).map(rowKey));
+  return [...entries, ...pending.filter((post) => !certified.has(rowKey(post)))];
 }
 
-function progressOf(post: ShownPost, author: MemberFacts, { ending, members }: RowFacts) {
+function rowStatusFields(post: ShownPost, author: MemberFacts, { endReason, members }: RowFacts) {
   const rest = { error: undefined, progress: undefined, entry: undefined, needsAuthor: false };
   if (!("stage" in post)) return { ...rest, status: "certified", entry: post } as const;
   // Only the author can propose a post, so an unproposed post from a retired device is treated as abandoned.
   const isAbandoned = post.stage === "sent" && author.device === "retired";
-  const error = ending ?? (isAbandoned ? `its author ${author.agent} is retired` : undefined);
+  const error = endReason ?? (isAbandoned ? `its author ${author.agent} is retired` : undefined);
   if (error !== undefined) return { ...rest, status: "failed", error, progress: post } as const;
   const status = post.stage === "recorded" ? "waiting" : "sent";
   return { ...rest, status, progress: post, needsAuthor: needsAuthor(post, members) } as const;
 }
 
-function memberOf({ author }: Post, { members }: RowFacts): MemberFacts {
+function findAuthorMember({ author }: Post, { members }: RowFacts): MemberFacts {
   return members.find(({ agent }) => agent === author) ?? { agent: author, user: undefined, device: "ok" };
 }
 
-function stateOf(post: Post, facts: RowFacts): AuthorState {
+function authorState(post: Post, facts: RowFacts): AuthorState {
   const check = facts.checks.get(post);
-  if (check === "unaccepted" || memberOf(post, facts).device === "unaccepted") return "hidden";
+  if (check === "unaccepted" || findAuthorMember(post, facts).device === "unaccepted") return "hidden";
   return check === "retired" || check === "suspended" ? "retired" : "active";
 }
 
@@ -119,14 +119,14 @@ const isInWindow = ({ position }: TranscriptPost, { start }: RowFacts): boolean 
  * Returns the header of a post's row, or `undefined` if the post precedes the loaded window or its author's device has
  * not been accepted yet.
  */
-export function headerOf(post: ShownPost, facts: RowFacts): RowHeader | undefined {
-  const state = stateOf(post, facts);
+export function buildRowHeader(post: ShownPost, facts: RowFacts): RowHeader | undefined {
+  const state = authorState(post, facts);
   if (!isInWindow(post, facts) || state === "hidden") return undefined;
   const { author, content, hash, postId } = post;
   const context = readContext(content);
-  const member = memberOf(post, facts);
+  const member = findAuthorMember(post, facts);
   return {
-    key: keyOf(post),
+    key: rowKey(post),
     from: partyOfMember(member),
     author,
     mine: isOwn(member, facts.viewer),
@@ -134,7 +134,7 @@ export function headerOf(post: ShownPost, facts: RowFacts): RowHeader | undefine
     replyTo: context?.replyTo,
     receivedAt: facts.arrivals.get(hash) || undefined,
     content,
-    ...progressOf(post, member, facts),
+    ...rowStatusFields(post, member, facts),
     isUnread: facts.unread.has(hash),
     isRetired: state === "retired",
     hash,
@@ -145,15 +145,15 @@ export function headerOf(post: ShownPost, facts: RowFacts): RowHeader | undefine
 /**
  * Returns a post's complete row, which is its header plus its displayed content, or `undefined` if the post has no row.
  */
-export function rowOf(post: ShownPost, transcript: Transcript, index: number, facts: RowFacts): Row | undefined {
-  const header = headerOf(post, facts);
+export function buildRow(post: ShownPost, transcript: Transcript, index: number, facts: RowFacts): Row | undefined {
+  const header = buildRowHeader(post, facts);
   if (header === undefined) return undefined;
   const above = index > 0 ? transcript.at(index - 1) : undefined;
-  const followsHidden = above !== undefined && isInWindow(above, facts) && stateOf(above, facts) === "hidden";
+  const followsHidden = above !== undefined && isInWindow(above, facts) && authorState(above, facts) === "hidden";
   return {
     ...header,
-    ...displayOf(transcript, index, (one) => stateOf(one, facts)),
-    files: readingOf(post.content).files,
+    ...buildPostDisplay(transcript, index, (one) => authorState(one, facts)),
+    files: readContentCached(post.content).files,
     followsGap: post === facts.belowGap || followsHidden,
   };
 }

@@ -14,7 +14,7 @@ import type {
   UserAddress,
 } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
-import type { DeviceCheck } from "../../users/rules/judgement.js";
+import type { DeviceCheck } from "../../users/rules/author_check.js";
 
 /** A post's progress towards certification. Display posts of any status, but act only on `certified` ones. */
 export type RowStatus =

@@ -11,13 +11,13 @@ import { isOwn, type MemberFacts, type Viewer } from "./membership.js";
 import type { Row } from "./types.js";
 
 /** The fields of a received post that are needed to decide whether it is unread. */
-export interface Arrival {
+export interface ReceivedPost {
   readonly author: AgentAddress;
   readonly hash: string;
 }
 
 /** The stored read state of one conversation. */
-export interface ReadMarks<Delivery extends Arrival> {
+export interface ReadState<Delivery extends ReceivedPost> {
   /** The unacknowledged deliveries, oldest first. */
   readonly deliveries: readonly Delivery[];
   /** The hashes of the posts that were read before they were certified. */
@@ -25,37 +25,37 @@ export interface ReadMarks<Delivery extends Arrival> {
 }
 
 /** Returns the member devices that have not been accepted yet, and whose posts are therefore hidden. */
-export const heldOf = (members: readonly MemberFacts[]): AgentAddress[] =>
+export const unacceptedDevices = (members: readonly MemberFacts[]): AgentAddress[] =>
   members.flatMap(({ agent, device }) => (device === "unaccepted" ? [agent] : []));
 
 /**
  * Filters out the posts of devices that have not been accepted yet. Those posts have no rows, so the user cannot read
  * them.
  */
-export function readable<Post extends Pick<Arrival, "author">>(
+export function withoutUnacceptedAuthors<Post extends Pick<ReceivedPost, "author">>(
   posts: readonly Post[],
   members: readonly MemberFacts[],
 ): readonly Post[] {
-  const held = heldOf(members);
+  const held = unacceptedDevices(members);
   return held.length === 0 ? posts : posts.filter(({ author }) => !held.includes(author));
 }
 
 /** Returns the hashes of the unread posts. */
-export function unreadOf(
-  { deliveries, seen }: ReadMarks<Arrival>,
+export function unreadHashes(
+  { deliveries, seen }: ReadState<ReceivedPost>,
   pending: readonly PostEvent[],
   members: readonly MemberFacts[],
   viewer: Viewer,
 ): Set<string> {
   const own = members.flatMap((member) => (isOwn(member, viewer) ? [member.agent] : []));
-  const unread = readable([...deliveries, ...pending], members).filter(
+  const unread = withoutUnacceptedAuthors([...deliveries, ...pending], members).filter(
     ({ author, hash }) => !own.includes(author) && !seen.has(hash),
   );
   return new Set(unread.map(({ hash }) => hash));
 }
 
 /** The loaded rows, and the deliveries that were in the inbox before the history was read. */
-interface Loaded<Delivery> {
+interface LoadedRows<Delivery> {
   readonly rows: readonly Row[];
   readonly hasNewer: boolean;
   readonly deliveries: readonly Delivery[];
@@ -65,9 +65,9 @@ interface Loaded<Delivery> {
  * Returns the hashes to store as seen and the deliveries to acknowledge once the user has read the rows whose hashes
  * are in `read`. Posts before the loaded rows count as read too.
  */
-export function marksFor<Delivery extends Arrival>(
+export function planMarkRead<Delivery extends ReceivedPost>(
   read: ReadonlySet<string>,
-  { rows, hasNewer, deliveries }: Loaded<Delivery>,
+  { rows, hasNewer, deliveries }: LoadedRows<Delivery>,
 ): { see: string[]; acknowledge: Delivery[] } {
   const delivered = new Set(deliveries.map(({ hash }) => hash));
   // Find the newly read posts that have no inbox delivery to acknowledge: uncertified posts, and posts that were

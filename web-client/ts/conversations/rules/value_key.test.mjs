@@ -2,12 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LATEST } from "../../rules/conversation_keys.ts";
+import { SORT_POSITION_PREFIX } from "../../rules/conversation_keys.ts";
 import { valueKey } from "./value_key.ts";
 
 test("two large groups that differ only in their last letter have two keys, which the store takes", () => {
   for (let length = 980; length < 1_060; length++) {
-    const [one, other] = ["a", "b"].map((last) => valueKey(LATEST, "group:".padEnd(length, "member,") + last));
+    const [one, other] = ["a", "b"].map((last) =>
+      valueKey(SORT_POSITION_PREFIX, "group:".padEnd(length, "member,") + last),
+    );
     assert.notEqual(one, other);
     assert.ok(one.length <= 1_024);
   }

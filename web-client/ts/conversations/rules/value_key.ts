@@ -5,7 +5,7 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 import type { KeyPrefix } from "../../rules/conversation_keys.js";
 import type { Address } from "../../rules/types.js";
-import { hexOf } from "../../rules/util/hex.js";
+import { toHex } from "../../rules/util/hex.js";
 
 /**
  * The longest address that is used in a key without being hashed. Keys are limited to 1,024 characters, including the
@@ -13,7 +13,7 @@ import { hexOf } from "../../rules/util/hex.js";
  */
 const ADDRESS_LENGTH_MAX = 1_000;
 
-const digestOf = (text: string): string => hexOf(sha256(new TextEncoder().encode(text)));
+const digestOf = (text: string): string => toHex(sha256(new TextEncoder().encode(text)));
 
 /**
  * Returns the key of a conversation's value under `prefix`. A long address is replaced by its digest, which contains no

@@ -4,13 +4,13 @@
  */
 
 /** A range of history positions, from `start` (inclusive) to `end` (exclusive). */
-export interface Window {
+export interface HistoryWindow {
   readonly start: number;
   /** The exclusive end of the range, or `Infinity` while the window extends to include new posts as they arrive. */
   readonly end: number;
 }
 
-export type Move =
+export type WindowMove =
   | "stay"
   /** `older` and `newer` extend the window by one page. */
   | "older"
@@ -27,13 +27,18 @@ export type Move =
  * Returns the window that results from applying `move`. `total` is the length of the history. If `window` is
  * `undefined`, the move starts from the last page.
  */
-export function moved(window: Window | undefined, move: Move, total: number, pageSize: number): Window {
+export function moveWindow(
+  window: HistoryWindow | undefined,
+  move: WindowMove,
+  total: number,
+  pageSize: number,
+): HistoryWindow {
   const newest = { start: total - pageSize, end: total };
-  const { start, end } = unbounded(window ?? newest, move, pageSize) ?? newest;
+  const { start, end } = moveUnclamped(window ?? newest, move, pageSize) ?? newest;
   return { start: Math.max(start, 0), end: end >= total ? Infinity : end };
 }
 
-function unbounded({ start, end }: Window, move: Move, pageSize: number): Window | undefined {
+function moveUnclamped({ start, end }: HistoryWindow, move: WindowMove, pageSize: number): HistoryWindow | undefined {
   switch (move) {
     case "stay":
       return { start, end };

@@ -9,7 +9,7 @@
 import { ConclaveError } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
-import type { Change, Database, Decide, Host, Key, TableRow } from "../../hosts/host.js";
+import type { Change, Database, TransactionCallback, Host, Key, TableRow } from "../../hosts/host.js";
 import { rowAt, rowsWithPrefix } from "../../hosts/lookups.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 import { cacheDatabase } from "../../hosts/store_databases.js";
@@ -86,7 +86,7 @@ export class FileCache {
   async read(digest: string, length: number): Promise<Bytes | undefined> {
     let found: Bytes | undefined;
     const lookups = [rowAt(TABLE, INDEX_KEY), rowsWithPrefix(TABLE, filePrefix(digest), pieceCount(length))];
-    await this.#use({ creates: false }, (database) =>
+    await this.#withDatabase({ creates: false }, (database) =>
       database.transact(true, [TABLE], lookups, ([index, pieces = []]) => {
         const files = readIndex(index);
         const file = files.find((cached) => cached.digest === digest && cached.bytes === length);
@@ -106,7 +106,7 @@ export class FileCache {
     const { usage, quota } = await this.#host.usage(this.#store).catch(() => ({ usage: null, quota: null }));
     // The store shares this quota and cannot work without free space, so never fill more than half of it.
     if ((usage ?? 0) + sealed.length > (quota ?? Infinity) / 2) return;
-    const decide: Decide = ([index]) => {
+    const decide: TransactionCallback = ([index]) => {
       const files = readIndex(index).filter((cached) => cached.digest !== digest);
       files.push({ digest, bytes: sealed.length });
       const changes = writePieces(digest, sealed);
@@ -118,13 +118,13 @@ export class FileCache {
       }
       return [...changes, writeIndex(files)];
     };
-    await this.#use({ creates: true, signal }, (database) =>
+    await this.#withDatabase({ creates: true, signal }, (database) =>
       database.transact(true, [TABLE], [rowAt(TABLE, INDEX_KEY)], decide),
     );
   }
 
   /** Runs `work` on the cache's database once this tab's earlier operations have finished. Never rejects. */
-  #use(
+  #withDatabase(
     { creates, signal }: { creates: boolean; signal?: AbortSignal },
     work: (database: Database) => Promise<void>,
   ): Promise<unknown> {
@@ -145,7 +145,7 @@ export class FileCache {
         this.#log.info("file cache skipped", errorFields(thrown));
         if (thrown instanceof ConclaveError && thrown.code === "corrupt") await this.#host.remove(name);
       })
-      .catch(this.#log.onFailure("removing the damaged file cache"));
+      .catch(this.#log.failureHandler("removing the damaged file cache"));
     return this.#previous;
   }
 }

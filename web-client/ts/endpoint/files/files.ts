@@ -9,15 +9,15 @@
 import { FILE_BYTES_MAX } from "../../rules/content/fields.js";
 import { type FilePart, readFiles } from "../../rules/content/read.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
-import { bytesOf, labelOf, UNKNOWN_TYPE } from "../../rules/content/file_label.js";
-import { closingOf } from "../closing.js";
+import { readBlobBytes, fileMetadata, UNKNOWN_TYPE } from "../../rules/content/file_metadata.js";
+import { waitForCloseError } from "../close_error.js";
 import { browser } from "../../hosts/browser/browser.js";
 import type { Host } from "../../hosts/host.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Connection } from "../../backend/transport/connection.js";
 import type { ContentPart } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
-import { isBlob } from "../../rules/util/kinds.js";
+import { isBlob } from "../../rules/util/type_guards.js";
 import { decrypt, encrypt, newKey, sha256, TAG_BYTES } from "../../rules/content/cipher.js";
 import { FileHttp, type Transfer } from "./http.js";
 import { FileCache } from "./cache.js";
@@ -60,7 +60,7 @@ export interface AttachOptions extends DownloadOptions {
  * The maximum number of concurrent transfers. More would only compete for the same bandwidth and use more memory, and
  * the deployment would reject some of them.
  */
-const TRANSFERS_AT_ONCE = 4;
+const CONCURRENT_TRANSFERS_MAX = 4;
 
 /**
  * Matches the media types that cannot run scripts when opened from a `blob:` URL. Such a script would run in the app's
@@ -73,10 +73,10 @@ const PASSIVE_TYPE =
  * Returns a safe media type for a downloaded blob. Plain text is labelled as UTF-8, because a post specifies no charset
  * and a browser would otherwise use its locale's legacy encoding.
  */
-const blobTypeOf = (type: string): string =>
+const safeBlobType = (type: string): string =>
   type === "text/plain" ? "text/plain;charset=utf-8" : PASSIVE_TYPE.test(type) ? type : UNKNOWN_TYPE;
 
-const partOf = ({ name, type, size, sha256, digest, key }: FilePart): ContentPart => ({
+const toContentPart = ({ name, type, size, sha256, digest, key }: FilePart): ContentPart => ({
   type: "data",
   value: { conclave: "file", name, type, size, sha256, digest, key },
 });
@@ -99,25 +99,25 @@ export class Files {
     this.#client = client;
     this.#http = new FileHttp(connection.url, connection.http, host === browser);
     this.#cache = new FileCache(host, store, client.log);
-    this.#semaphore = new Semaphore(host.fileBytesMax === undefined ? TRANSFERS_AT_ONCE : 1);
+    this.#semaphore = new Semaphore(host.fileBytesMax === undefined ? CONCURRENT_TRANSFERS_MAX : 1);
     this.#bytesMax = host.fileBytesMax ?? FILE_BYTES_MAX;
-    void closingOf(client).then((error) => this.#lifetime.abort(error));
+    void waitForCloseError(client).then((error) => this.#lifetime.abort(error));
   }
 
   /** Encrypts and uploads a file, and returns the content part that refers to it. Implements `Endpoint.attach`. */
   async attach(blob: Blob, options: AttachOptions): Promise<ContentPart> {
     if (!isBlob(blob)) throw invalidOptions("the file is not a `Blob`: use `new Blob([bytes])`");
-    const { name, type } = labelOf(blob, options.name);
+    const { name, type } = fileMetadata(blob, options.name);
     return this.#transfer(blob.size, options, async (transfer) => {
       const key = newKey();
-      const plain = await bytesOf(blob);
+      const plain = await readBlobBytes(blob);
       const sealed = await encrypt(key, plain);
       const [plainHash, digest] = await Promise.all([sha256(plain), sha256(sealed)]);
-      const part = partOf({ name, type, size: plain.length, sha256: plainHash, digest, key });
+      const part = toContentPart({ name, type, size: plain.length, sha256: plainHash, digest, key });
       if (readFiles([part]).length === 0)
         throw invalidOptions("`name` must be well-formed Unicode, 1 to 255 characters long");
-      const allow = () => this.#client.call("createUpload", [digest, sealed.length], transfer.signal);
-      await this.#http.put(digest, sealed, allow, transfer);
+      const authorize = () => this.#client.call("createUpload", [digest, sealed.length], transfer.signal);
+      await this.#http.put(digest, sealed, authorize, transfer);
       await this.#cache.write(digest, sealed, transfer.signal);
       return part;
     });
@@ -125,14 +125,14 @@ export class Files {
 
   /** Fetches a file from the cache or the deployment, verifies it and decrypts it. Implements `Endpoint.download`. */
   async download(given: FilePart, options: DownloadOptions): Promise<Blob> {
-    const [file] = readFiles([partOf(Object(given) as FilePart)]);
+    const [file] = readFiles([toContentPart(Object(given) as FilePart)]);
     if (file === undefined) throw invalidOptions("expected a file returned by `readFiles`");
     return this.#transfer(file.size, options, async (transfer) => {
       const { digest, size, key, type } = file;
-      const ifIntact = async (bytes: Bytes | undefined) =>
+      const ifDigestMatches = async (bytes: Bytes | undefined) =>
         bytes?.length === size + TAG_BYTES && (await sha256(bytes)) === digest ? bytes : undefined;
-      const cached = await ifIntact(await this.#cache.read(digest, size + TAG_BYTES));
-      const sealed = cached ?? (await ifIntact(await this.#http.get(digest, size + TAG_BYTES, transfer)));
+      const cached = await ifDigestMatches(await this.#cache.read(digest, size + TAG_BYTES));
+      const sealed = cached ?? (await ifDigestMatches(await this.#http.get(digest, size + TAG_BYTES, transfer)));
       if (sealed === undefined)
         throw new ConclaveError("invalid-file", "the deployment served a file that does not match the post");
       const plain = await decrypt(key, sealed);
@@ -141,7 +141,7 @@ export class Files {
       if (plain === undefined || (await sha256(plain)) !== file.sha256)
         throw new ConclaveError("invalid-file", "the author uploaded a file that does not match the post");
       if (cached === undefined) await this.#cache.write(digest, sealed, transfer.signal);
-      return new Blob([plain], { type: blobTypeOf(type) });
+      return new Blob([plain], { type: safeBlobType(type) });
     });
   }
 

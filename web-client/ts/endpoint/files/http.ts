@@ -9,7 +9,7 @@
 import { ConclaveError } from "../../rules/errors.js";
 import type { HttpSettings } from "../../backend/transport/http_options.js";
 import { untimedFetch } from "../../backend/transport/untimed_fetch.js";
-import { delayAfter } from "../../backend/transport/retry.js";
+import { backoffDelayMs } from "../../backend/transport/retry.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { sleep, startTimer } from "../../time/timer.js";
@@ -17,16 +17,16 @@ import type { Bytes } from "../../rules/util/bytes.js";
 
 const ATTEMPTS_MAX = 3;
 /** How long a transfer may go without progress before it times out (ATCH-070). */
-const SILENCE_MS = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 /**
  * The minimum upload speed assumed for the timeout. An upload can progress invisibly, in buffers or inside `fetch`, so
  * its timeout is extended by the time that its bytes would take at this speed.
  */
-const UNSEEN_BYTES_PER_MS = 32;
+const UPLOAD_BYTES_PER_MS_MIN = 32;
 /** The chunk size of a streamed upload, and therefore the granularity of its progress reports. */
 const CHUNK_BYTES = 64 << 10;
 
-type Fields = Readonly<Record<string, string>>;
+type HeaderFields = Readonly<Record<string, string>>;
 
 /** The abort signal and progress callback of one upload or download. */
 export interface Transfer {
@@ -35,12 +35,15 @@ export interface Transfer {
   readonly onBytes: (bytes: number) => void;
 }
 
-interface Answer {
+interface ResponseStatus {
   readonly status: number;
   readonly retryAfter: string | null;
 }
 
-const answerOf = ({ status, headers }: Response): Answer => ({ status, retryAfter: headers.get("retry-after") });
+const toResponseStatus = ({ status, headers }: Response): ResponseStatus => ({
+  status,
+  retryAfter: headers.get("retry-after"),
+});
 
 export class FileHttp {
   readonly #url: string;
@@ -54,20 +57,20 @@ export class FileHttp {
   }
 
   /**
-   * Uploads a ciphertext, with retries, and resolves once the deployment has stored it. `allow` returns the headers
+   * Uploads a ciphertext, with retries, and resolves once the deployment has stored it. `authorize` returns the headers
    * that authorise one attempt.
    *
-   * @throws {@link ConclaveError}, the errors of `allow`, or the signal's reason.
+   * @throws {@link ConclaveError}, the errors of `authorize`, or the signal's reason.
    */
-  put(digest: string, sealed: Bytes, allow: () => Promise<Fields>, transfer: Transfer): Promise<void> {
-    return retrying(transfer.signal, async () => {
-      const headers = await allow();
-      const silenceMs = SILENCE_MS + sealed.length / UNSEEN_BYTES_PER_MS;
-      const answer = await this.#watched(transfer, silenceMs, (watched) =>
+  put(digest: string, sealed: Bytes, authorize: () => Promise<HeaderFields>, transfer: Transfer): Promise<void> {
+    return withRetries(transfer.signal, async () => {
+      const headers = await authorize();
+      const idleTimeoutMs = IDLE_TIMEOUT_MS + sealed.length / UPLOAD_BYTES_PER_MS_MIN;
+      const result = await this.#withIdleTimeout(transfer, idleTimeoutMs, (watched) =>
         this.#send(digest, headers, sealed, watched),
       );
       // 412 means that an earlier attempt has already stored the file (ATCH-025).
-      if (answer.status !== 201 && answer.status !== 412) throw refusal(answer, "upload");
+      if (result.status !== 201 && result.status !== 412) throw transferError(result, "upload");
     });
   }
 
@@ -79,7 +82,7 @@ export class FileHttp {
   get(digest: string, length: number, transfer: Transfer): Promise<Bytes> {
     const read = async ({ signal, onBytes }: Transfer): Promise<Bytes> => {
       const response = await this.#fetch(digest, { signal });
-      if (response.status !== 200) throw refusal(answerOf(response), "download");
+      if (response.status !== 200) throw transferError(toResponseStatus(response), "download");
       const bytes = new Uint8Array(length);
       const reader = response.body?.getReader();
       for (let filled = 0; ; onBytes(filled)) {
@@ -91,18 +94,22 @@ export class FileHttp {
         filled += chunk.length;
       }
     };
-    return retrying(transfer.signal, () => this.#watched(transfer, SILENCE_MS, read));
+    return withRetries(transfer.signal, () => this.#withIdleTimeout(transfer, IDLE_TIMEOUT_MS, read));
   }
 
-  /** Runs one request, and aborts it after `silenceMs` without progress. */
-  async #watched<T>(transfer: Transfer, silenceMs: number, run: (watched: Transfer) => Promise<T>): Promise<T> {
+  /** Runs one request, and aborts it after `idleTimeoutMs` without progress. */
+  async #withIdleTimeout<T>(
+    transfer: Transfer,
+    idleTimeoutMs: number,
+    run: (watched: Transfer) => Promise<T>,
+  ): Promise<T> {
     const request = linkedController(transfer.signal);
-    const arm = () => startTimer(() => request.abort(new Error("the transfer stalled")), silenceMs);
-    let disarm = arm();
+    const resetTimer = () => startTimer(() => request.abort(new Error("the transfer stalled")), idleTimeoutMs);
+    let disarm = resetTimer();
     const onBytes = (bytes: number): void => {
       if (request.signal.aborted) return;
       disarm();
-      disarm = arm();
+      disarm = resetTimer();
       transfer.onBytes(bytes);
     };
     try {
@@ -123,17 +130,19 @@ export class FileHttp {
    * Sends one upload request, with progress reports where possible. `fetch` reports no upload progress unless the body
    * is a stream, which browsers support only over HTTP/2, so browsers use `XMLHttpRequest` if they can.
    */
-  async #send(digest: string, headers: Fields, sealed: Bytes, transfer: Transfer): Promise<Answer> {
+  async #send(digest: string, headers: HeaderFields, sealed: Bytes, transfer: Transfer): Promise<ResponseStatus> {
     const { fetch, headers: own, credentials } = this.#http;
     // `XMLHttpRequest` cannot omit cookies, and would forward the caller's headers on a redirect.
     if (this.#isBrowser && "XMLHttpRequest" in globalThis && (fetch ?? own) === undefined && credentials !== "omit")
       return putByXhr(`${this.#url}/files/${digest}`, headers, sealed, credentials === "include", transfer);
     const body =
-      this.#isBrowser || fetch !== undefined ? { body: sealed } : { body: streamOf(sealed, transfer), duplex: "half" };
-    return answerOf(await this.#fetch(digest, { method: "PUT", signal: transfer.signal, ...body }, headers));
+      this.#isBrowser || fetch !== undefined
+        ? { body: sealed }
+        : { body: toProgressStream(sealed, transfer), duplex: "half" };
+    return toResponseStatus(await this.#fetch(digest, { method: "PUT", signal: transfer.signal, ...body }, headers));
   }
 
-  #fetch(digest: string, init: RequestInit, headers?: Fields): Promise<Response> {
+  #fetch(digest: string, init: RequestInit, headers?: HeaderFields): Promise<Response> {
     // Destructure `fetch`, because browsers throw if it is called as a method of another object.
     const { fetch: send = untimedFetch, credentials, headers: own } = this.#http;
     const common = { headers: { ...own, ...headers }, credentials, redirect: "manual" } as const;
@@ -141,20 +150,20 @@ export class FileHttp {
   }
 }
 
-async function retrying<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+async function withRetries<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
   for (let failures = 1; ; failures += 1) {
     try {
       return await attempt();
     } catch (thrown) {
       const isPassing = thrown instanceof ConclaveError && thrown.code === "network-unavailable";
       if (!isPassing || failures === ATTEMPTS_MAX) throw thrown;
-      await sleep(delayAfter(failures), signal);
+      await sleep(backoffDelayMs(failures), signal);
       signal.throwIfAborted();
     }
   }
 }
 
-function streamOf(bytes: Bytes, { onBytes }: Transfer): ReadableStream<Uint8Array> {
+function toProgressStream(bytes: Bytes, { onBytes }: Transfer): ReadableStream<Uint8Array> {
   let sent = 0;
   return new ReadableStream({
     pull(output) {
@@ -165,8 +174,8 @@ function streamOf(bytes: Bytes, { onBytes }: Transfer): ReadableStream<Uint8Arra
   });
 }
 
-function putByXhr(url: string, headers: Fields, body: Bytes, withCredentials: boolean, transfer: Transfer) {
-  return new Promise<Answer>((resolve, reject) => {
+function putByXhr(url: string, headers: HeaderFields, body: Bytes, withCredentials: boolean, transfer: Transfer) {
+  return new Promise<ResponseStatus>((resolve, reject) => {
     transfer.signal.throwIfAborted();
     const request = new XMLHttpRequest();
     request.open("PUT", url);
@@ -180,18 +189,18 @@ function putByXhr(url: string, headers: Fields, body: Bytes, withCredentials: bo
   });
 }
 
-function refusal({ status, retryAfter }: Answer, what: "upload" | "download"): ConclaveError {
-  const refused = `the ${what} was refused with HTTP status ${status}`;
+function transferError({ status, retryAfter }: ResponseStatus, what: "upload" | "download"): ConclaveError {
+  const rejected = `the ${what} was refused with HTTP status ${status}`;
   if (what === "download" && (status === 404 || status === 410))
     return new ConclaveError(
       "not-found",
       "the deployment does not have this file: it has expired, or was never uploaded",
     );
   if (status === 501) return new ConclaveError("unimplemented", "this deployment does not store files");
-  if (status === 413) return new ConclaveError("too-large", `${refused}: a proxy limits the size of requests`);
-  if (status === 401 || status === 403) return new ConclaveError("unauthenticated", refused);
-  if (status !== 429) return new ConclaveError("network-unavailable", refused, { retryable: true });
-  return new ConclaveError("resource-exhausted", `${refused}; retry in ${Number(retryAfter) || 1} s`, {
+  if (status === 413) return new ConclaveError("too-large", `${rejected}: a proxy limits the size of requests`);
+  if (status === 401 || status === 403) return new ConclaveError("unauthenticated", rejected);
+  if (status !== 429) return new ConclaveError("network-unavailable", rejected, { retryable: true });
+  return new ConclaveError("resource-exhausted", `${rejected}; retry in ${Number(retryAfter) || 1} s`, {
     retryable: true,
   });
 }

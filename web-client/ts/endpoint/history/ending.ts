@@ -6,21 +6,21 @@
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
-import { userText } from "../../rules/users/user_text.js";
+import { formatUserId } from "../../rules/users/user_text.js";
 import { abortable } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import {
-  addressOf,
+  memberAddress,
   type HeadLine,
   type Members,
   readDescriptor,
   type TimestampLine,
-} from "../../rules/evidence/certified.js";
+} from "../../rules/evidence/history_lines.js";
 import { sleepOrThrow } from "../../time/timer.js";
 import type { SignedHeads } from "../../wasm/results.js";
-import { headerLine, timestampLine } from "./cover_lines.js";
+import { headerLine, fetchTimestampLine } from "./header_and_timestamp.js";
 import { exportHistory, readLines } from "./history.js";
-import { type Exporter, usersOf } from "./member_users.js";
+import { type Exporter, resolveUserIds } from "./member_users.js";
 
 /** Options for exporting a conversation. */
 export interface ExportOptions {
@@ -72,10 +72,10 @@ const TIMEOUT_MS_MAX = 3_600_000;
  */
 const POLL_MS = { min: 20, max: 1_000 };
 /** The bounds on the pause between repeated requests for confirmation. A member responds at most once per second. */
-const ASK_MS = { min: 1_200, max: 30_000 };
+const REQUEST_INTERVAL_MS = { min: 1_200, max: 30_000 };
 
 const parseHead = (line: string): HeadLine => JSON.parse(line) as HeadLine;
-const bounded = (value: number, { min, max }: typeof POLL_MS): number => Math.min(Math.max(value, min), max);
+const clamp = (value: number, { min, max }: typeof POLL_MS): number => Math.min(Math.max(value, min), max);
 
 /** @internal */
 export async function exportConversation(
@@ -101,22 +101,22 @@ export async function exportConversation(
   const asked = membersToAsk(members, own.address, confirm);
   // A confirmation need not cover posts that are certified after the export started, or a busy conversation could never
   // be exported.
-  const lacking = ({ confirmations }: Pick<SignedHeads, "confirmations">) => {
+  const unconfirmedMembers = ({ confirmations }: Pick<SignedHeads, "confirmations">) => {
     const current = confirmations.map(parseHead).filter(({ records }) => records >= end[0]);
     return asked.filter(({ agentId }) => !current.some(({ member }) => member === agentId));
   };
-  const { users, missing: unnamed } = await usersOf(client, members.values(), own, signal);
-  const heads = await gatherHeads(
+  const { users, missing: unnamed } = await resolveUserIds(client, members.values(), own, signal);
+  const heads = await collectSignedHeads(
     client,
     conversationId,
-    (answers) => lacking(answers).reduce((bits, { bit }) => bits + bit, 0),
+    (responses) => unconfirmedMembers(responses).reduce((bits, { bit }) => bits + bit, 0),
     timeoutMs,
     signal,
   );
-  const confirmedBy = heads.confirmations.map((line) => addressOf(members, parseHead(line).member));
-  const missing = lacking(heads).map(({ agent, agentId }) => {
+  const confirmedBy = heads.confirmations.map((line) => memberAddress(members, parseHead(line).member));
+  const missing = unconfirmedMembers(heads).map(({ agent, agentId }) => {
     const userId = users.get(agent);
-    const who = userId === undefined ? agent : `${userText(userId)} (on ${agent})`;
+    const who = userId === undefined ? agent : `${formatUserId(userId)} (on ${agent})`;
     if (heads.differing.includes(agentId)) return `${who} reported a last post that this agent does not have.`;
     return confirmedBy.includes(agent) ? `${who} confirmed only an earlier post.` : `${who} did not confirm in time.`;
   });
@@ -124,7 +124,7 @@ export async function exportConversation(
 
   const history = await exportHistory(client, address, signal, heads);
   const key = await client.call("registryKey", [], signal);
-  const fileOf = (timestamped: boolean, ...more: string[]): Blob => {
+  const buildFile = (timestamped: boolean, ...more: string[]): Blob => {
     const header = headerLine("whole", key, users.values(), timestamped);
     return new Blob([`${header}\n`, history, [...heads.confirmations, heads.ending, ...more, ""].join("\n")], {
       type: history.type,
@@ -132,8 +132,8 @@ export async function exportConversation(
   };
   try {
     if (timestamp) {
-      const line = await abortable(timestampLine(client, fileOf(true), members), signal);
-      return Object.assign(fileOf(true, line), {
+      const line = await abortable(fetchTimestampLine(client, buildFile(true), members), signal);
+      return Object.assign(buildFile(true, line), {
         confirmedBy,
         timestamp: (JSON.parse(line) as TimestampLine).time,
         missing,
@@ -143,7 +143,7 @@ export async function exportConversation(
     signal?.throwIfAborted();
     missing.push(`The Registry did not provide a timestamp (${describeError(error)}).`);
   }
-  return Object.assign(fileOf(false), { confirmedBy, timestamp: undefined, missing });
+  return Object.assign(buildFile(false), { confirmedBy, timestamp: undefined, missing });
 }
 
 function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | readonly AgentAddress[]) {
@@ -157,26 +157,26 @@ function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | re
 }
 
 /**
- * Requests confirmations of the history's end until `toAsk`, which returns a bitmask of the members that have yet to
+ * Requests confirmations of the history's end until `unconfirmedMask`, which returns a bitmask of the members that have yet to
  * confirm, returns 0 or `timeoutMs` has elapsed. The calling tab holds this state, so it survives if another tab takes
  * over the engine.
  */
-async function gatherHeads(
+async function collectSignedHeads(
   client: EndpointClient,
   conversationId: string,
-  toAsk: (answers: Pick<SignedHeads, "confirmations">) => number,
+  unconfirmedMask: (responses: Pick<SignedHeads, "confirmations">) => number,
   timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<SignedHeads> {
   const sinceMs = Date.now();
   const started = performance.now();
-  for (let memberMask = toAsk({ confirmations: [] }), askAtMs = 0; ; ) {
+  for (let memberMask = unconfirmedMask({ confirmations: [] }), askAtMs = 0; ; ) {
     const waitedMs = performance.now() - started;
     const isDue = waitedMs >= askAtMs;
-    if (isDue) askAtMs = waitedMs + bounded(waitedMs, ASK_MS);
+    if (isDue) askAtMs = waitedMs + clamp(waitedMs, REQUEST_INTERVAL_MS);
     const heads = await client.call("signHead", [conversationId, isDue ? memberMask : 0, sinceMs], signal);
-    memberMask = toAsk(heads);
+    memberMask = unconfirmedMask(heads);
     if (memberMask === 0 || waitedMs >= timeoutMs) return heads;
-    await sleepOrThrow(Math.min(bounded(waitedMs / 8, POLL_MS), timeoutMs - waitedMs), signal);
+    await sleepOrThrow(Math.min(clamp(waitedMs / 8, POLL_MS), timeoutMs - waitedMs), signal);
   }
 }

@@ -4,15 +4,15 @@
  */
 import { checkAddress } from "../../rules/addresses.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
-import { readDescriptor, type TimestampLine } from "../../rules/evidence/certified.js";
+import { readDescriptor, type TimestampLine } from "../../rules/evidence/history_lines.js";
 import { type SignerState, signerStates } from "../../rules/evidence/signer_states.js";
 import type { Address } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
-import { headerLine, timestampLine } from "./cover_lines.js";
+import { headerLine, fetchTimestampLine } from "./header_and_timestamp.js";
 import { exportRange, isCount } from "./history.js";
-import { type Exporter, usersOf } from "./member_users.js";
+import { type Exporter, resolveUserIds } from "./member_users.js";
 
 /** Options for `Endpoint.excerpt`. A position counts from 0, as in a history entry or a proof. */
 export interface ExcerptOptions {
@@ -32,7 +32,7 @@ export interface Excerpt {
   readonly states: readonly SignerState[];
 }
 
-const unavailable = (message: string, cause?: unknown) =>
+const unavailableError = (message: string, cause?: unknown) =>
   new ConclaveError("unavailable", message, { retryable: true, cause });
 
 /** @internal */
@@ -48,13 +48,13 @@ export async function exportExcerpt(
     throw invalidOptions("`from` and `to` must be positions of posts, with `from` at most `to`");
   const { descriptor, history } = await exportRange(client, address, from, to, signal);
   const { members } = readDescriptor(descriptor);
-  const { users, missing } = await usersOf(client, members.values(), own, signal);
-  if (missing.length > 0) throw unavailable(missing.join(" "));
+  const { users, missing } = await resolveUserIds(client, members.values(), own, signal);
+  if (missing.length > 0) throw unavailableError(missing.join(" "));
   const header = headerLine("excerpt", await client.call("registryKey", [], signal), users.values(), true);
   const body = new Blob([`${header}\n`, history]);
-  const timestamp = await abortable(timestampLine(client, body, members), signal).catch((cause: unknown) => {
+  const timestamp = await abortable(fetchTimestampLine(client, body, members), signal).catch((cause: unknown) => {
     signal?.throwIfAborted();
-    throw unavailable(`the Registry did not provide a timestamp (${describeError(cause)})`, cause);
+    throw unavailableError(`the Registry did not provide a timestamp (${describeError(cause)})`, cause);
   });
   return {
     file: new Blob([body, `${timestamp}\n`], { type: history.type }),

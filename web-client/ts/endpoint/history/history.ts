@@ -11,9 +11,9 @@ import { bindMembers } from "../../rules/util/proxy.js";
 import {
   type CertifiedRecord,
   type CompletedReanchor,
-  entryOf,
+  toHistoryEntry,
   readDescriptor,
-} from "../../rules/evidence/certified.js";
+} from "../../rules/evidence/history_lines.js";
 import type { Cursor, SnapshotEnd } from "../../wasm/results.js";
 
 /** The default number of posts per page. */
@@ -107,7 +107,7 @@ export async function readLines(
 }
 
 /** Builds the query for a position in a snapshot. */
-function within({ end, head }: SnapshotEnd, cursor: Cursor): PageQuery {
+function snapshotQuery({ end, head }: SnapshotEnd, cursor: Cursor): PageQuery {
   return { start: { cursor }, end, head };
 }
 
@@ -120,7 +120,7 @@ function within({ end, head }: SnapshotEnd, cursor: Cursor): PageQuery {
 function nextPageQuery(snapshot: Snapshot, { next, items }: HistoryLines): PageQuery {
   if (items.length === 0)
     throw new ConclaveError("corrupt", `the store returned only ${next[0]} of ${snapshot.end[0]} posts`);
-  return within(snapshot, next);
+  return snapshotQuery(snapshot, next);
 }
 
 /** Returns whether a position is at or past the end of a snapshot. */
@@ -232,7 +232,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
     onPage?: ((page: HistoryPage) => A | PromiseLike<A>) | null,
     onError?: ((reason: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
-    this.#first ??= this.#page(this.#options);
+    this.#first ??= this.#readPage(this.#options);
     return this.#first.then(onPage, onError);
   }
 
@@ -247,20 +247,20 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
   /** Yields every post of the snapshot. Releases the snapshot when the loop finishes or exits early. */
   async *[Symbol.asyncIterator](): AsyncGenerator<HistoryEntry, undefined, undefined> {
     const { after: _after, last: _last, ...again } = this.#options;
-    let page = await this.#page(this.#options);
+    let page = await this.#readPage(this.#options);
     const { next: first } = page;
     try {
       for (;;) {
         yield* page.entries;
         if (page.next === undefined) return undefined;
-        page = await this.#page({ ...again, continuation: page.next });
+        page = await this.#readPage({ ...again, continuation: page.next });
       }
     } finally {
       if (first !== undefined && this.#options.continuation === undefined) this.#snapshots.release(first);
     }
   }
 
-  async #page(options: HistoryOptions): Promise<HistoryPage> {
+  async #readPage(options: HistoryOptions): Promise<HistoryPage> {
     const { after, continuation, last, limit = last ?? HISTORY_PAGE_DEFAULT, signal } = options;
     const address = this.#address;
     if (typeof address !== "string") throw new ConclaveError("invalid-address", "the address must be a string");
@@ -277,7 +277,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
     }
     const resumed = continuation === undefined ? undefined : this.#snapshots.resume(continuation, address);
     let query: PageQuery;
-    if (resumed !== undefined) query = within(resumed.snapshot, resumed.cursor);
+    if (resumed !== undefined) query = snapshotQuery(resumed.snapshot, resumed.cursor);
     else if (last !== undefined) query = await this.#queryForLast(last, signal);
     else query = { start: typeof after === "string" ? { after } : { position: after ?? 0 } };
     const entries: HistoryEntry[] = [];
@@ -291,7 +291,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
       for (const line of items) {
         const item = JSON.parse(line) as CertifiedRecord | CompletedReanchor;
         if (item.kind !== "certified_record") continue;
-        const entry = entryOf(item, position++, members);
+        const entry = toHistoryEntry(item, position++, members);
         entries.push(this.#isLazy ? withLazyContent(entry, JSON.stringify(entry.content)) : entry);
       }
       // If no posts remain, only re-anchors, report this page as the last one.
@@ -334,7 +334,7 @@ const EXPORT_TYPE = "application/jsonl";
 const isRecord = (line: string): boolean =>
   (JSON.parse(line) as CertifiedRecord | CompletedReanchor).kind === "certified_record";
 
-const blobOf = (lines: readonly string[]): Blob => new Blob(lines.map((line) => `${line}\n`));
+const linesToBlob = (lines: readonly string[]): Blob => new Blob(lines.map((line) => `${line}\n`));
 
 /**
  * Exports a bare history, without the signed ending that `ending.ts` adds. Covers the history up to `upTo`, or all of
@@ -349,12 +349,12 @@ export async function exportHistory(
   upTo?: SnapshotEnd,
 ): Promise<Blob> {
   const parts: Blob[] = [];
-  let query: PageQuery = upTo === undefined ? { start: { position: 0 } } : within(upTo, [0, 0]);
+  let query: PageQuery = upTo === undefined ? { start: { position: 0 } } : snapshotQuery(upTo, [0, 0]);
   for (;;) {
     const page = await readLines(client, address, query, EXPORT_PAGE, signal);
     const { end, head, next, descriptor, items } = page;
     const lines = parts.length === 0 ? [descriptor, ...items] : items;
-    parts.push(blobOf(lines));
+    parts.push(linesToBlob(lines));
     const snapshot = { address, end, head };
     if (isEnd(snapshot, next)) return new Blob(parts, { type: EXPORT_TYPE });
     query = nextPageQuery(snapshot, page);
@@ -383,7 +383,7 @@ export async function exportRange(
     if (to >= end[0]) throw new ConclaveError("not-found", `the history has no certified post at position ${to}`);
     // Skip any re-anchors that precede the first record.
     const first = position === from ? items.findIndex(isRecord) : 0;
-    if (first >= 0) parts.push(blobOf(items.slice(first)));
+    if (first >= 0) parts.push(linesToBlob(items.slice(first)));
     [position] = next;
     if (position > to) return { descriptor, history: new Blob([`${descriptor}\n`, ...parts], { type: EXPORT_TYPE }) };
     query = nextPageQuery({ address, end, head }, page);

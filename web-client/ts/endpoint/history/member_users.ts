@@ -6,9 +6,9 @@
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
-import type { Member } from "../../rules/evidence/certified.js";
-import { isDevice, isDeviceOf, userKey } from "../../rules/users/principal.js";
-import { userIdOf } from "../../rules/addresses.js";
+import type { Member } from "../../rules/evidence/history_lines.js";
+import { isDevice, isDeviceOf, deviceUserKey } from "../../rules/users/principal.js";
+import { parseUserId } from "../../rules/addresses.js";
 
 const LOOKUP_WAIT_MS = 10_000;
 
@@ -22,20 +22,20 @@ export interface Exporter {
  * Returns the user id of each device among `members`. `missing` has a human-readable message for each device whose user
  * could not be found.
  */
-export async function usersOf(
+export async function resolveUserIds(
   client: EndpointClient,
   members: Iterable<Member>,
   own: Exporter,
   signal: AbortSignal | undefined,
 ): Promise<{ users: Map<AgentAddress, string>; missing: string[] }> {
   const find = async (member: Member): Promise<string | undefined> => {
-    for (const user of [own.user, await own.values.get(userKey(member.agent))]) {
-      const userId = userIdOf(user);
+    for (const user of [own.user, await own.values.get(deviceUserKey(member.agent))]) {
+      const userId = parseUserId(user);
       if (userId !== undefined && (await isDeviceOf(member, userId))) return userId;
     }
     const userId = await client
       .call("userId", [member.agent], AbortSignal.timeout(LOOKUP_WAIT_MS))
-      .catch(client.log.onFailure("looking up a user", { device: member.agent }));
+      .catch(client.log.failureHandler("looking up a user", { device: member.agent }));
     return userId !== undefined && (await isDeviceOf(member, userId)) ? userId : undefined;
   };
   const devices = [...members].filter(isDevice);

@@ -7,14 +7,14 @@ import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, AgentAddress, HistoryEntry } from "../../rules/types.js";
 import { fromBase64url } from "../../rules/util/base64url.js";
 import {
-  addressOf,
+  memberAddress,
   type CertifiedRecord,
-  entryOf,
+  toHistoryEntry,
   type GeneralJws,
   type Members,
-  payloadOf,
+  parseJwsPayload,
   readDescriptor,
-} from "../../rules/evidence/certified.js";
+} from "../../rules/evidence/history_lines.js";
 import { readLines } from "./history.js";
 
 /**
@@ -94,10 +94,10 @@ export async function readProof(
   const { members } = readDescriptor(descriptor);
   const { actionCertificate } = record.actionCertifiedRecord;
   return {
-    ...entryOf(record, from[0], members),
-    recordCore: recordCoreOf(line, record),
-    signatures: statementsOf<ActionSignatureStatement>(actionCertificate.signatures, members),
-    votes: statementsOf<DurabilityVoteStatement>(record.durabilityCertificate.votes, members),
+    ...toHistoryEntry(record, from[0], members),
+    recordCore: extractRecordCore(line, record),
+    signatures: statementsBySigner<ActionSignatureStatement>(actionCertificate.signatures, members),
+    votes: statementsBySigner<DurabilityVoteStatement>(record.durabilityCertificate.votes, members),
     membership: descriptor,
   };
 }
@@ -107,21 +107,24 @@ export async function readProof(
  * because JavaScript orders numeric keys differently from canonical JSON. The core is surrounded only by signatures and
  * an anchor, so the two markers cannot match in the wrong place.
  */
-function recordCoreOf(line: string, { actionCertifiedRecord }: CertifiedRecord): string {
+function extractRecordCore(line: string, { actionCertifiedRecord }: CertifiedRecord): string {
   const before = '"recordCore":';
   const after = `,"recordHash":"${actionCertifiedRecord.recordHash}","routerAnchor":`;
   return line.slice(line.indexOf(before) + before.length, line.lastIndexOf(after));
 }
 
-function statementsOf<Statement>(
+function statementsBySigner<Statement>(
   messages: readonly GeneralJws[],
   members: Members,
 ): ReadonlyMap<AgentAddress, SignedStatement<Statement>> {
   const utf8 = new TextDecoder();
   return new Map(
     messages.map((message) => {
-      const { senderAgentId, body } = payloadOf(message) as { readonly senderAgentId: string; readonly body: string };
-      const agent = addressOf(members, senderAgentId);
+      const { senderAgentId, body } = parseJwsPayload(message) as {
+        readonly senderAgentId: string;
+        readonly body: string;
+      };
+      const agent = memberAddress(members, senderAgentId);
       const statement = JSON.parse(utf8.decode(fromBase64url(body))) as Statement;
       const signature = fromBase64url(message.signatures[0].signature);
       return [agent, { agent, agentId: senderAgentId, signature, statement, message }] as const;

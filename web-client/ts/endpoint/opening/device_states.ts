@@ -3,17 +3,17 @@
  * it belongs to a trusted user. The device's signed agent card is not enough, because it identifies the user
  * permanently, even after the key has been stolen.
  */
-import { delayAfter } from "../../backend/transport/retry.js";
+import { backoffDelayMs } from "../../backend/transport/retry.js";
 import { hasCode } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { PromiseCache } from "../../rules/util/promise_cache.js";
 import { sleep, withDeadline } from "../../time/timer.js";
-import type { UserAnswer, UserRegistry } from "../user_registry.js";
+import type { UserLookupResponse, UserRegistry } from "../user_registry.js";
 
 /** The timeout for one lookup, including its retries. */
 const LOOKUP_LIMIT = { ms: 30_000 };
 
-const ANSWERS_MAX = 256;
+const CACHED_LOOKUPS_MAX = 256;
 
 /**
  * Looks up whether devices have been revoked. Responses are cached, so use a new instance for each new invitation.
@@ -22,7 +22,7 @@ const ANSWERS_MAX = 256;
 export class DeviceStates {
   readonly #registry: UserRegistry;
   readonly #closed: AbortSignal | undefined;
-  readonly #answers = new PromiseCache<AgentAddress, UserAnswer>(ANSWERS_MAX);
+  readonly #lookups = new PromiseCache<AgentAddress, UserLookupResponse>(CACHED_LOOKUPS_MAX);
 
   /** Aborting `closed` cancels all lookups. */
   constructor(registry: UserRegistry, closed?: AbortSignal) {
@@ -35,20 +35,20 @@ export class DeviceStates {
    * respond.
    */
   async isRevoked(agent: AgentAddress): Promise<boolean> {
-    const { devices } = await this.#answers.get(agent, () =>
+    const { devices } = await this.#lookups.get(agent, () =>
       withDeadline(LOOKUP_LIMIT, this.#closed, (signal) => this.#lookUp(agent, signal)),
     );
     const state = devices.find((device) => device.agent === agent)?.state;
     return state !== "active" && state !== "idle";
   }
 
-  async #lookUp(agent: AgentAddress, signal: AbortSignal): Promise<UserAnswer> {
+  async #lookUp(agent: AgentAddress, signal: AbortSignal): Promise<UserLookupResponse> {
     for (let failures = 1; ; failures += 1) {
       try {
         return await this.#registry.lookUp(agent, signal);
       } catch (thrown) {
         if (!hasCode(thrown, "network-unavailable")) throw thrown;
-        await sleep(delayAfter(failures), signal);
+        await sleep(backoffDelayMs(failures), signal);
         if (signal.aborted) throw thrown;
       }
     }

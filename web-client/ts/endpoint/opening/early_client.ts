@@ -1,18 +1,18 @@
 /**
  * The client behind the endpoint that an app receives through `onReadable`, while the store is still being verified
- * (decision 0086). It serves a few kinds of read through the store owner's `EarlyOffer`, and queues all other calls and
+ * (decision 0086). It serves a few kinds of read through the store owner's `EarlyReadAccess`, and queues all other calls and
  * all events until opening has finished.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { Level } from "../../rules/log/logger.js";
 import type { Address } from "../../rules/types.js";
 import { Deferred } from "../../rules/util/deferred.js";
-import { settlementOf } from "../../rules/util/settlement.js";
+import { whenSettled } from "../../rules/util/when_settled.js";
 import { History, type HistoryOptions, type HistoryPage, Snapshots } from "../history/history.js";
-import type { EarlyCall, EarlyOffer } from "../../owner/early_reads.js";
+import type { EarlyCall, EarlyReadAccess } from "../../owner/early_reads.js";
 import type { ArgumentsOf, Operation, ResultOf } from "../../owner/local_endpoint.js";
 import type { Watcher } from "../../owner/messages.js";
-import { Ended } from "../../tabs/call_errors.js";
+import { EndReason } from "../../tabs/call_errors.js";
 import { CallQueue } from "../../tabs/call_queue.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
@@ -20,7 +20,7 @@ import type { EndpointClient } from "../../tabs/endpoint_client.js";
  * The operations that can be served while the store is being verified, because the engine would return the same
  * results.
  */
-const SAME_ANSWERS: readonly Operation[] = ["arrivals", "listValues", "readValue"];
+const EARLY_OPERATIONS: readonly Operation[] = ["arrivals", "listValues", "readValue"];
 
 /**
  * The interface through which views read a store that is still being verified. Available on an endpoint that the app
@@ -57,19 +57,19 @@ export class EarlyClient implements EndpointClient, EarlyStore {
   readonly subscribe: EndpointClient["subscribe"];
   readonly close: EndpointClient["close"];
   readonly #client: EndpointClient;
-  readonly #offer: EarlyOffer;
+  readonly #offer: EarlyReadAccess;
   /** Resolves when opening has succeeded or failed, after which pending early reads are no longer awaited. */
-  readonly #ended = settlementOf(this.opened).then(() => undefined);
-  readonly #heldCalls = new CallQueue();
+  readonly #ended = whenSettled(this.opened).then(() => undefined);
+  readonly #queuedCalls = new CallQueue();
   /**
    * Callbacks that each deliver a deferred batch of events to its watcher. Events are deferred only between the start
    * of the engine and the end of opening.
    */
-  readonly #heldEvents: (() => void)[] = [];
+  readonly #queuedEvents: (() => void)[] = [];
   #phase: EarlyStore["phase"] = "checking";
 
-  /** The caller must call `pass` if opening succeeds, or `refuse` if it fails. */
-  constructor(client: EndpointClient, offer: EarlyOffer) {
+  /** The caller must call `markOpen` if opening succeeds, or `markFailed` if it fails. */
+  constructor(client: EndpointClient, offer: EarlyReadAccess) {
     this.#client = client;
     this.#offer = offer;
     this.posts = new Map(offer.posts);
@@ -90,10 +90,12 @@ export class EarlyClient implements EndpointClient, EarlyStore {
    * Marks the endpoint as open, and releases the queued calls and events. The events tell the watchers, synchronously,
    * the endpoint's state and that they must reload everything.
    */
-  pass(): void {
+  markOpen(): void {
     this.#phase = "open";
-    this.#heldCalls.connect({ call: (...call) => this.#client.call(...(call as Parameters<EndpointClient["call"]>)) });
-    for (const passOn of this.#heldEvents.splice(0)) passOn();
+    this.#queuedCalls.connect({
+      call: (...call) => this.#client.call(...(call as Parameters<EndpointClient["call"]>)),
+    });
+    for (const passOn of this.#queuedEvents.splice(0)) passOn();
     this.#opened.resolve();
   }
 
@@ -101,20 +103,20 @@ export class EarlyClient implements EndpointClient, EarlyStore {
    * Marks opening as failed, and rejects the queued calls. `thrown` is what `Endpoint.open` rejects with, having
    * already closed the client: either a `ConclaveError` or the abort reason of the app's signal.
    */
-  refuse(thrown: unknown): void {
-    const ended = new Ended(thrown instanceof ConclaveError ? thrown : undefined);
+  markFailed(thrown: unknown): void {
+    const ended = new EndReason(thrown instanceof ConclaveError ? thrown : undefined);
     this.#phase = "refused";
-    this.#heldCalls.end(ended);
+    this.#queuedCalls.end(ended);
     this.#opened.reject(ended.errorForOpening());
   }
 
   call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
     if (this.#phase === "open") return this.#client.call(operation, args, signal);
-    const hold = () => this.#heldCalls.call(operation, args, signal);
-    const isEarly = this.#phase === "checking" && SAME_ANSWERS.includes(operation);
+    const enqueue = () => this.#queuedCalls.call(operation, args, signal);
+    const isEarly = this.#phase === "checking" && EARLY_OPERATIONS.includes(operation);
     // Only `undefined` means that the engine must serve the call. `readValue` returns `null` for a missing value.
-    const orHold = (answer: unknown) => (answer === undefined ? hold() : answer);
-    return (isEarly ? this.#read(operation, args).then(orHold) : hold()) as Promise<ResultOf<O>>;
+    const orHold = (response: unknown) => (response === undefined ? enqueue() : response);
+    return (isEarly ? this.#read(operation, args).then(orHold) : enqueue()) as Promise<ResultOf<O>>;
   }
 
   async history(address: Address, options: HistoryOptions): Promise<HistoryPage | undefined> {
@@ -128,7 +130,7 @@ export class EarlyClient implements EndpointClient, EarlyStore {
 
   watch(watcher: Watcher, logLevels?: readonly Level[]): () => void {
     return this.#client.watch((events) => {
-      if (this.#phase === "checking") this.#heldEvents.push(() => watcher(events));
+      if (this.#phase === "checking") this.#queuedEvents.push(() => watcher(events));
       else watcher(events);
     }, logLevels);
   }

@@ -6,12 +6,12 @@
 import { errorFields } from "../../rules/log/line.js";
 import type { Policy } from "../../owner/settings.js";
 import type { InvitationOptions } from "./open_options.js";
-import { optionCheck } from "../../rules/util/options.js";
+import { createOptionCheck } from "../../rules/util/options.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, AgentAddress, Invitation, UserAddress } from "../../rules/types.js";
-import { idOf, isAgent, isUser, userIdOf } from "../../rules/addresses.js";
-import { principalOf } from "../../rules/users/principal.js";
+import { toUserId, isAgent, isUser, parseUserId } from "../../rules/addresses.js";
+import { computePrincipalId } from "../../rules/users/principal.js";
 import type { RawInvitation } from "../../wasm/results.js";
 import type { UserRegistry } from "../user_registry.js";
 import { DeviceStates } from "./device_states.js";
@@ -22,7 +22,7 @@ const DECISIONS_MAX = 8;
 /** The maximum size of the cache of authors that have already been checked against the users in the `known` option. */
 const CHECKED_AUTHORS_MAX = 1_024;
 
-const checkQuotaBytes = optionCheck<NonNullable<InvitationOptions["quotaBytes"]>>(
+const checkQuotaBytes = createOptionCheck<NonNullable<InvitationOptions["quotaBytes"]>>(
   { known: true, stranger: true, allStrangers: true },
   (message) => invalidOptions(`in \`quotaBytes\`, ${message}`),
 );
@@ -37,7 +37,7 @@ export function parsePolicy({ accept = "all", known = [], quotaBytes, sleeps = f
   if (accept !== "all" && accept !== "none" && typeof accept !== "function") {
     throw invalidOptions('`accept` must be "all", "none" or a function');
   }
-  if (!Array.isArray(known) || !known.every((party) => isAgent(party) || userIdOf(party))) {
+  if (!Array.isArray(known) || !known.every((party) => isAgent(party) || parseUserId(party))) {
     throw invalidOptions("`known` must be an array of addresses such as `agent:bob` or `user:ann`");
   }
   checkQuotaBytes(quotaBytes);
@@ -54,7 +54,7 @@ export function parsePolicy({ accept = "all", known = [], quotaBytes, sleeps = f
 }
 
 /** @internal */
-export function invitationOf(
+export function toInvitation(
   client: EndpointClient,
   states: DeviceStates,
   { address, from, members, isWaiting }: RawInvitation,
@@ -66,7 +66,7 @@ export function invitationOf(
     isWaiting,
     preview: () => client.call("preview", [address]),
     async devicesOf(user) {
-      const devices = await devicesIn(client, address, [user]);
+      const devices = await findUserDevices(client, address, [user]);
       const areRevoked = await Promise.all(devices.map((device) => states.isRevoked(device)));
       return devices.filter((_, index) => !areRevoked[index]);
     },
@@ -77,9 +77,9 @@ export function invitationOf(
  * Returns the members of a conversation whose signed agent cards identify them as devices of `users`, including retired
  * devices. It makes no Registry lookup, so a stranger cannot use it to trigger one.
  */
-async function devicesIn(client: EndpointClient, address: Address, users: readonly UserAddress[]) {
-  if (!users.every(userIdOf)) throw new ConclaveError("invalid-address", "a user's address must be `user:ID`");
-  const wanted = await Promise.all(users.map((user) => principalOf(idOf(user))));
+async function findUserDevices(client: EndpointClient, address: Address, users: readonly UserAddress[]) {
+  if (!users.every(parseUserId)) throw new ConclaveError("invalid-address", "a user's address must be `user:ID`");
+  const wanted = await Promise.all(users.map((user) => computePrincipalId(toUserId(user))));
   const devices = await client.call("principals", [address]);
   return devices.flatMap(([device, principal]) => (wanted.includes(principal) ? [device] : []));
 }
@@ -97,15 +97,15 @@ export function applyInvitationOptions(
   const closing = new AbortController();
   void client.closed.then(() => closing.abort());
   const newStates = () => new DeviceStates(registry, closing.signal);
-  if (known.length > 0) introduce(client, newStates, known.filter(isAgent), known.filter(isUser));
-  if (typeof accept === "function") decideBy(client, newStates, accept);
+  if (known.length > 0) markKnown(client, newStates, known.filter(isAgent), known.filter(isUser));
+  if (typeof accept === "function") applyAcceptRule(client, newStates, accept);
 }
 
 /**
  * Marks `agents` as known, and does the same for each device of `users` when it writes to the local agent, unless the
  * device is retired or suspended. A failed lookup is retried after a reconnect, and when the agent in question writes.
  */
-function introduce(
+function markKnown(
   client: EndpointClient,
   newStates: () => DeviceStates,
   agents: readonly AgentAddress[],
@@ -122,12 +122,12 @@ function introduce(
       });
     }
   };
-  const onWritten = async (address: Address, author: AgentAddress): Promise<void> => {
+  const onPostReceived = async (address: Address, author: AgentAddress): Promise<void> => {
     if (users.length > 0 && !checked.has(author)) {
       if (checked.size === CHECKED_AUTHORS_MAX) checked.clear();
       checked.add(author);
       try {
-        const devices = await devicesIn(client, address, users);
+        const devices = await findUserDevices(client, address, users);
         if (devices.includes(author) && !(await newStates().isRevoked(author))) missing.add(author);
       } catch (error) {
         client.log.debug("author's user not checked yet", { agent: author, ...errorFields(error) });
@@ -139,8 +139,8 @@ function introduce(
   client.watch((events) => {
     for (const event of events) {
       if (event.kind === "connection" && event.state === "online") void lookUp([...missing]);
-      else if (event.kind === "invitation" && event.isWaiting) void onWritten(event.address, event.from);
-      else if (event.kind === "post") void onWritten(event.address, event.author);
+      else if (event.kind === "invitation" && event.isWaiting) void onPostReceived(event.address, event.from);
+      else if (event.kind === "post") void onPostReceived(event.address, event.author);
     }
   });
 }
@@ -154,7 +154,7 @@ async function isFromRevokedDevice(client: EndpointClient, states: DeviceStates,
  * Calls `rule` for each invitation that starts waiting, and admits those for which it returns `true`. An invitation
  * from a retired or suspended device is never admitted.
  */
-function decideBy(
+function applyAcceptRule(
   client: EndpointClient,
   newStates: () => DeviceStates,
   rule: (invitation: Invitation) => boolean | Promise<boolean>,
@@ -168,13 +168,13 @@ function decideBy(
       undecided.delete(address);
       try {
         // Call the rule first, so that a stranger whom it rejects does not trigger a Registry lookup.
-        if ((await rule(invitationOf(client, states, invitation))) !== true) continue;
+        if ((await rule(toInvitation(client, states, invitation))) !== true) continue;
         if (await isFromRevokedDevice(client, states, invitation))
           client.log.warn("invitation from a retired or suspended device refused", { conversation: address });
         else await client.call("choose", ["admit", address]);
       } catch (error) {
         // After a failure, the invitation stays pending, and `Endpoint.invitations` lists it.
-        client.log.failed("admitting an invitation", error, { conversation: address });
+        client.log.logFailure("admitting an invitation", error, { conversation: address });
       }
     }
     running -= 1;

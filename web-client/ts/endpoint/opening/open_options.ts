@@ -3,7 +3,7 @@
  */
 import type { Logger } from "../../rules/log/logger.js";
 import type { AgentAddress, Invitation, Ed25519Jwk, OpeningProgress, UserAddress } from "../../rules/types.js";
-import { type OptionNames, optionCheck } from "../../rules/util/options.js";
+import { type OptionNames, createOptionCheck } from "../../rules/util/options.js";
 import type { Backend } from "../../backend/backend.js";
 import type { WasmSource } from "../../wasm/source.js";
 import type { Credential } from "../../backend/transport/credential.js";
@@ -242,4 +242,4 @@ const OPEN: OptionNames<OpeningOptions> = {
  *
  * @internal
  */
-export const checkOpenOptions = optionCheck<OpeningOptions>(OPEN);
+export const checkOpenOptions = createOptionCheck<OpeningOptions>(OPEN);

@@ -2,18 +2,18 @@
  * Implements `Endpoint.open`. It validates the options and finds the store, then either attaches to the *store owner*
  * (the tab that already runs the engine for that store) or becomes the owner itself.
  */
-import { settlementOf } from "../../rules/util/settlement.js";
+import { whenSettled } from "../../rules/util/when_settled.js";
 import { createLog } from "../log.js";
 import { loadCore } from "../../wasm/core.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { browser } from "../../hosts/browser/browser.js";
 import type { Host } from "../../hosts/host.js";
-import { isPlatform, selectHost } from "../../hosts/select.js";
-import type { EarlyOffer, OpeningListener } from "../../owner/early_reads.js";
+import { isPlatformHost, selectHost } from "../../hosts/select.js";
+import type { EarlyReadAccess, OpeningListener } from "../../owner/early_reads.js";
 import type { EndpointSettings } from "../../owner/settings.js";
 import { settingsFor, tabOptions } from "../../tabs/tab_options.js";
 import { parseExpectedKey } from "../../rules/evidence/fingerprint.js";
-import { storeDeleted } from "../../tabs/call_errors.js";
+import { storeDeletedError } from "../../tabs/call_errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import { TabClient } from "../../tabs/tab_client.js";
 import { cleartextProblem } from "../../backend/transport/cleartext.js";
@@ -25,7 +25,7 @@ import { Deferred } from "../../rules/util/deferred.js";
 import { unwrap } from "../../rules/util/proxy.js";
 import { workerStarter } from "./worker_choice.js";
 import {
-  askForRegistryKey,
+  fetchRegistryKey,
   chooseStore,
   connectTo,
   type StoreChoice,
@@ -42,7 +42,7 @@ import { ReadOnlyClient, readOnlyOptions } from "./read_only.js";
 const NEW_DEVICE = "u-new";
 
 /** The parts of `Endpoint` that `openEndpoint` uses. */
-interface Named {
+interface OpenedEndpoint {
   readonly name: string;
   readonly address: string;
   /** @internal */
@@ -60,7 +60,7 @@ type Create<Opened> = (
  * Implements `Endpoint.open`. `create` constructs the endpoint, and is called as soon as the store is readable or has
  * an owning tab, so that the endpoint misses no events.
  */
-export async function openEndpoint<Opened extends Named>(
+export async function openEndpoint<Opened extends OpenedEndpoint>(
   options: OpeningOptions<Opened>,
   create: Create<Opened>,
 ): Promise<Opened> {
@@ -68,33 +68,39 @@ export async function openEndpoint<Opened extends Named>(
   const { credential, readOnly = false } = options;
   if (typeof readOnly !== "boolean") throw invalidOptions("`readOnly` is not a boolean");
   if (readOnly)
-    return join(await readOnlyOptions(options, connectionOf(options).url), (host, settings, client, connection) =>
-      create(host, settings, new ReadOnlyClient(client), connection),
+    return joinStoreAndCleanUp(
+      await readOnlyOptions(options, resolveConnection(options).url),
+      (host, settings, client, connection) => create(host, settings, new ReadOnlyClient(client), connection),
     );
-  if (typeof credential !== "function") return join(options, create);
+  if (typeof credential !== "function") return joinStoreAndCleanUp(options, create);
   // Capture the error thrown by `credential`. Otherwise it would reach the caller only as text, after passing through
   // the wasm module and possibly a worker.
   let cause: unknown;
-  const watched = async (): Promise<string> => {
+  const captureCredentialError = async (): Promise<string> => {
     try {
       return await credential();
     } catch (thrown) {
       throw (cause = thrown);
     }
   };
-  return join({ ...options, credential: watched } as typeof options, create).catch((thrown: unknown) => {
-    if (!(thrown instanceof ConclaveError && thrown.code === "credential-failed")) throw thrown;
-    throw new ConclaveError(thrown.code, thrown.message, { cause, retryable: true });
-  });
+  return joinStoreAndCleanUp({ ...options, credential: captureCredentialError } as typeof options, create).catch(
+    (thrown: unknown) => {
+      if (!(thrown instanceof ConclaveError && thrown.code === "credential-failed")) throw thrown;
+      throw new ConclaveError(thrown.code, thrown.message, { cause, retryable: true });
+    },
+  );
 }
 
 /** Runs `joinStore`, then terminates any preloaded worker that was never used, whether or not opening succeeded. */
-function join<Opened extends Named>(options: OpeningOptions<Opened>, create: Create<Opened>): Promise<Opened> {
+function joinStoreAndCleanUp<Opened extends OpenedEndpoint>(
+  options: OpeningOptions<Opened>,
+  create: Create<Opened>,
+): Promise<Opened> {
   const opening = new AbortController();
   return joinStore(options, create, opening.signal).finally(() => opening.abort());
 }
 
-async function joinStore<Opened extends Named>(
+async function joinStore<Opened extends OpenedEndpoint>(
   options: OpeningOptions<Opened>,
   create: Create<Opened>,
   openingEnded: AbortSignal,
@@ -104,14 +110,14 @@ async function joinStore<Opened extends Named>(
   // login.
   let log = createLog(options.logger);
   const phases = new Set<OpeningProgress["phase"]>();
-  const offered = new Deferred<EarlyOffer>();
+  const offered = new Deferred<EarlyReadAccess>();
   const onOpening: OpeningListener = (progress) => {
     if (progress.phase === "readable") return offered.resolve(progress);
     if (!phases.has(progress.phase)) log.debug("opening", { phase: progress.phase });
     phases.add(progress.phase);
     options.onOpening?.(progress);
   };
-  const beforeLogin = connectionOf(options).withLog(log);
+  const beforeLogin = resolveConnection(options).withLog(log);
   const { url } = beforeLogin;
   const registryKey = encodeRegistryKey(options.registryKey);
   const policy = parsePolicy(options);
@@ -137,7 +143,7 @@ async function joinStore<Opened extends Named>(
   const startWorker = host === browser ? workerStarter(options, onOpening, openingEnded) : undefined;
   // Preload the wasm module, which is also needed if this tab takes over the store later. A load failure is reported
   // when the module is needed.
-  if (startWorker === undefined && isPlatform(host)) void settlementOf(loadCore(wasm));
+  if (startWorker === undefined && isPlatformHost(host)) void whenSettled(loadCore(wasm));
   const login = name === undefined ? await findLogin(beforeLogin, user, signal) : undefined;
   log = log.child(login?.user ?? String(name));
   const connection = beforeLogin.withLog(log);
@@ -168,26 +174,26 @@ async function joinStore<Opened extends Named>(
     ...tabOptions(host, settings, connection, onOpening),
     startWorker:
       startWorker &&
-      ((signal, isTakeover, pageEnd) => startWorker(settingsFor(settings, isTakeover), { pageEnd, log, signal })),
+      ((signal, isTakeover, pagePort) => startWorker(settingsFor(settings, isTakeover), { pagePort, log, signal })),
     waitsForRoom: host === browser,
   });
-  const opened = client.opened(signal);
-  const endpointOf = (registered: string, through: EndpointClient): Opened =>
+  const opened = client.waitUntilOpen(signal);
+  const createEndpoint = (registered: string, through: EndpointClient): Opened =>
     create(host, { ...settings, name: registered }, through, connection);
 
   const finish = async (early?: Opened): Promise<Opened> => {
     await opened;
     try {
       const registered = name ?? (await client.call("name", [], signal));
-      const endpoint = early ?? endpointOf(registered, client);
+      const endpoint = early ?? createEndpoint(registered, client);
       // If the site's data was cleared and the engine restarted while the store was being verified, a new device has
       // been registered.
-      if (endpoint.name !== registered) throw storeDeleted();
+      if (endpoint.name !== registered) throw storeDeletedError();
       // The owning tab may use a different address and credential, so each tab checks its own by fetching the
       // Registry's key. A tab that has just registered the agent has already fetched the key.
       const key = phases.has("registering")
         ? undefined
-        : await abortable(choice.registryKey ?? askForRegistryKey(connection), signal);
+        : await abortable(choice.registryKey ?? fetchRegistryKey(connection), signal);
       if (key !== undefined) await client.call("checkRegistryKey", [key], signal);
       // The store owner responds in order, so `state` is complete once this call returns.
       await client.call("admitAddress", [settings.address, settings.confirmAddress], signal);
@@ -204,19 +210,26 @@ async function joinStore<Opened extends Named>(
   const offer = await Promise.race([offered.promise, opened]);
   if (!offer) return finish();
   const earlyClient = new EarlyClient(client, offer);
-  const early = endpointOf(offer.name, earlyClient);
+  const early = createEndpoint(offer.name, earlyClient);
   // Run the callback in its own microtask, so that an exception from the app is reported without aborting the opening.
   queueMicrotask(() => signal?.aborted || onReadable?.(early));
   await finish(early).catch((thrown: unknown) => {
-    earlyClient.refuse(thrown);
+    earlyClient.markFailed(thrown);
     throw thrown;
   });
-  earlyClient.pass();
+  earlyClient.markOpen();
   return early;
 }
 
 /** Returns the connection of the `backend` option, or creates a new connection. */
-export function connectionOf({ url, backend, credential, credentials, headers, fetch }: OpeningOptions): Connection {
+export function resolveConnection({
+  url,
+  backend,
+  credential,
+  credentials,
+  headers,
+  fetch,
+}: OpeningOptions): Connection {
   if (backend !== undefined) {
     for (const [option, value] of Object.entries({ url, credential, credentials, headers, fetch })) {
       if (value !== undefined)

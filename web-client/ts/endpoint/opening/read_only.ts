@@ -8,7 +8,7 @@
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { ConnectionEvent } from "../../rules/events.js";
 import type { Level } from "../../rules/log/logger.js";
-import { loginOf } from "../../deployment/login.js";
+import { parseLogin } from "../../deployment/login.js";
 import type { OpeningOptions } from "./open_options.js";
 import { cacheDatabase } from "../../hosts/store_databases.js";
 import type { Database, Host } from "../../hosts/host.js";
@@ -53,7 +53,7 @@ const READS: readonly Operation[] = [
  */
 const DERIVED_PREFIX = "users/counted/";
 
-const refusal = (): ConclaveError =>
+const readOnlyError = (): ConclaveError =>
   new ConclaveError("permission-denied", `${REASON}, so it cannot use the network, sign or change anything`);
 
 /**
@@ -68,16 +68,16 @@ export async function readOnlyOptions<Opened>(
 ): Promise<OpeningOptions<Opened>> {
   const { name, user } = options;
   if (name === undefined && user === undefined) throw invalidOptions("`readOnly` needs `user` or `name`");
-  const owner = name ?? (await loginOf(user)).principalId;
+  const owner = name ?? (await parseLogin(user)).principalId;
   const [host, named] = selectHost(options);
-  const store = named ?? (await host.defaultStore((await host.recallIdentifier(url)) ?? "", url, String(owner)));
+  const store = named ?? (await host.defaultStore((await host.loadIdentifier(url)) ?? "", url, String(owner)));
   const snapshot = await withDatabase(host.existing(store), async (original) =>
     original.tables.length > 0 ? MemoryDatabase.copyOf(original) : undefined,
   );
   if (snapshot === undefined) throw new ConclaveError("not-found", `no store found for ${user ?? name}`);
   const { registryKey, newDevices, verifyAll, logger, signal, onOpening, wasm } = options;
   const kept = { name, user, registryKey, newDevices, verifyAll, logger, signal, onOpening, wasm };
-  const fetch = () => Promise.reject(refusal());
+  const fetch = () => Promise.reject(readOnlyError());
   // Skip the confirmation of a new deployment address. It exists only to keep the agent's signed token from an unknown
   // server, and a read-only endpoint sends nothing.
   return {
@@ -95,11 +95,11 @@ export async function readOnlyOptions<Opened>(
  */
 function snapshotHost(host: Host, store: string, snapshot: MemoryDatabase): Host {
   const databases = new Map([[PASSED_STORE, snapshot]]);
-  const refuse = () => Promise.reject(refusal());
+  const reject = () => Promise.reject(readOnlyError());
   return {
     peers: () => NO_PEERS,
     withLock: (_store, action) => action(),
-    vault: () => ({ unwrap: host.vault(store).unwrap, wrap: refuse, destroy: refuse }),
+    vault: () => ({ unwrap: host.vault(store).unwrap, wrap: reject, destroy: reject }),
     usage: async () => ({ persisted: null, usage: null, quota: null }),
     remove: async (name) => void databases.delete(name),
 
@@ -159,7 +159,7 @@ export class ReadOnlyClient implements EndpointClient {
     const isDerived = operation === "writeValue" && String(args[0]).startsWith(DERIVED_PREFIX);
     return isDerived || READS.includes(operation)
       ? this.#client.call(operation, args, signal)
-      : Promise.reject(refusal());
+      : Promise.reject(readOnlyError());
   }
 
   watch(watcher: Watcher, logLevels?: readonly Level[]): () => void {

@@ -3,20 +3,20 @@
  * methods of `Endpoint` delegate to {@link Store}, and document each operation.
  */
 import { checkOpenOptions, type SetupOptions } from "./open_options.js";
-import { throwFromCore } from "../../wasm/core_errors.js";
+import { throwDeserialized } from "../../wasm/core_errors.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { Host } from "../../hosts/host.js";
-import { checkPassphrase, packStore } from "../../hosts/keys/move.js";
+import { checkPassphrase, packStore } from "../../hosts/keys/transfer.js";
 import { readValues } from "../../hosts/keys/tables.js";
 import { selectHost } from "../../hosts/select.js";
 import { loadStoreCore } from "../../hosts/store_core.js";
 import { storeDatabases } from "../../hosts/store_databases.js";
-import { readValuesVersion, refusalOf } from "../../owner/values_version.js";
-import { baseAddress } from "../../backend/transport/address.js";
+import { readValuesVersion, findVersionRejection } from "../../owner/values_version.js";
+import { normalizeBaseUrl } from "../../backend/transport/address.js";
 import type { Credential } from "../../backend/transport/credential.js";
 import type { HttpOptions } from "../../backend/transport/http_options.js";
-import { connectTo, fetchIdentifier, identify, storedAddress } from "../../deployment/deployment.js";
-import { findLogin, loginOf } from "../../deployment/login.js";
+import { connectTo, fetchIdentifier, resolveIdentifier, storedAddress } from "../../deployment/deployment.js";
+import { findLogin, parseLogin } from "../../deployment/login.js";
 import type { StoreInspection } from "../../wasm/results.js";
 import type { UserAddress } from "../../rules/types.js";
 
@@ -50,7 +50,7 @@ export interface Store {
   /** Undoes a failed migration, using the backup that was taken before it. */
   rollBackMigration(): Promise<void>;
   /** Deletes the store, its backup, its cached files and its key. */
-  reset(): Promise<void>;
+  deleteStore(): Promise<void>;
   /** Creates the encrypted transfer file of an agent that `Endpoint.transferOut` has already disabled in this store. */
   recreateTransferFile(passphrase: string): Promise<Blob>;
 }
@@ -68,20 +68,20 @@ export class SelectedStore implements Store {
   }
 
   async inspect(): Promise<StoreInspection> {
-    const [host, name] = await this.#find(identify);
-    const refusal = refusalOf(await readValuesVersion(host, name));
-    if (refusal !== undefined) return refusal.code;
+    const [host, name] = await this.#find(resolveIdentifier);
+    const rejection = findVersionRejection(await readValuesVersion(host, name));
+    if (rejection !== undefined) return rejection.code;
     const module = await loadStoreCore(host, this.#options.wasm);
-    return module.inspect(name).catch(throwFromCore);
+    return module.inspect(name).catch(throwDeserialized);
   }
 
   async rollBackMigration(): Promise<void> {
-    const [host, name] = await this.#find(identify);
+    const [host, name] = await this.#find(resolveIdentifier);
     const module = await loadStoreCore(host, this.#options.wasm);
-    await host.withLock(name, () => module.rollBackMigration(name).catch(throwFromCore));
+    await host.withLock(name, () => module.rollBackMigration(name).catch(throwDeserialized));
   }
 
-  async reset(): Promise<void> {
+  async deleteStore(): Promise<void> {
     // Fetch the deployment's identifier afresh. A cached one may belong to an earlier deployment at this address, and
     // deleting the wrong store's key cannot be undone.
     const [host, name] = await this.#find((_, connection) => fetchIdentifier(connection));
@@ -94,7 +94,7 @@ export class SelectedStore implements Store {
 
   async recreateTransferFile(passphrase: string): Promise<Blob> {
     checkPassphrase(passphrase);
-    return packStore(...(await this.#find(identify)), passphrase);
+    return packStore(...(await this.#find(resolveIdentifier)), passphrase);
   }
 
   /**
@@ -105,11 +105,11 @@ export class SelectedStore implements Store {
   async #requireKnownAddress(host: Host, store: string): Promise<void> {
     const { url, confirmAddress } = this.#options as { url: string | URL; confirmAddress?: boolean };
     if (confirmAddress === true || selectHost(this.#options)[1] !== undefined) return;
-    // Read the deployment addresses at which this store has been opened. `src/endpoint/addresses.rs` writes this row.
+    // Read the deployment addresses at which this store has been opened. `src/endpoint/server_addresses.rs` writes this row.
     // Expected: the read fails with `corrupt` if the store is damaged, and such a store must remain deletable.
     const [row] = (await readValues(host, store, "local", [["addresses"]]).catch(() => undefined)) ?? [];
     const known = row && new TextDecoder().decode(row).split("\n");
-    const address = storedAddress(baseAddress(url));
+    const address = storedAddress(normalizeBaseUrl(url));
     if (known === undefined || known.includes(address)) return;
     throw new ConclaveError(
       "address-unconfirmed",
@@ -118,10 +118,10 @@ export class SelectedStore implements Store {
   }
 
   /**
-   * Returns the store's host and the store's name on that host. `identifierOf` is called only if the options select the
+   * Returns the store's host and the store's name on that host. `getIdentifier` is called only if the options select the
    * store by `url`.
    */
-  async #find(identifierOf: typeof identify): Promise<[Host, string]> {
+  async #find(getIdentifier: typeof resolveIdentifier): Promise<[Host, string]> {
     const [host, named] = selectHost(this.#options);
     if (named !== undefined) return [host, named];
     const { url, name, user, credential, ...http } = this.#options as Extract<StoreOptions, { url: unknown }>;
@@ -129,7 +129,7 @@ export class SelectedStore implements Store {
       throw invalidOptions("pass a `storageName`, or a `url` with at most one of `name` and `user`");
     const connection = connectTo(url, name === undefined ? credential : undefined, http);
     // An explicitly given user need not be logged in, because an app may delete the store after signing out.
-    const owner = name ?? (await (user === undefined ? findLogin(connection, user) : loginOf(user))).principalId;
-    return [host, await host.defaultStore(await identifierOf(host, connection), connection.url, owner)];
+    const owner = name ?? (await (user === undefined ? findLogin(connection, user) : parseLogin(user))).principalId;
+    return [host, await host.defaultStore(await getIdentifier(host, connection), connection.url, owner)];
   }
 }

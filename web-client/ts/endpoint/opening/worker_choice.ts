@@ -3,25 +3,25 @@
  * would otherwise block the page.
  */
 import { errorFields } from "../../rules/log/line.js";
-import { settlementOf } from "../../rules/util/settlement.js";
+import { whenSettled } from "../../rules/util/when_settled.js";
 import { startDedicated, startShared } from "../../worker_starters.js";
 import { compileCore } from "../../wasm/core.js";
 import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
 import type { OpeningListener } from "../../owner/early_reads.js";
 import type { EndpointSettings } from "../../owner/settings.js";
 import {
-  type PageVisit,
+  type PageContext,
   preload,
   runInWorker,
   type RunningWorker,
-  watchEarly,
+  watchLoadErrors,
   type WorkerChoice,
 } from "../../tabs/worker_host.js";
 import { parseHttpOptions } from "../../backend/transport/http_options.js";
 import type { OpeningOptions } from "./open_options.js";
-import { isUrl } from "../../rules/util/kinds.js";
+import { isUrl } from "../../rules/util/type_guards.js";
 
-type WorkerStarter = (settings: EndpointSettings, visit: PageVisit) => Promise<RunningWorker | undefined>;
+type WorkerStarter = (settings: EndpointSettings, visit: PageContext) => Promise<RunningWorker | undefined>;
 
 /**
  * Returns a function that starts a worker, or `undefined` if the endpoint should run in this context. The package's
@@ -51,7 +51,7 @@ export function workerStarter(
       ? startShared
       : preload(startDedicated, openingEnded);
   const http = parseHttpOptions(options);
-  watchEarly(choice);
+  watchLoadErrors(choice);
   return (settings, visit) => {
     const runIn = (chosen: WorkerChoice) =>
       runInWorker(chosen, async () => ({ ...settings, wasm: address }), credential, http, onOpening, visit);
@@ -78,7 +78,7 @@ function defaultStarter(
     return undefined;
   const http = parseHttpOptions(options);
   // Start downloading both the wasm module and the worker now. A failure is reported when the worker is needed.
-  void settlementOf(compileCore(options.wasm));
+  void whenSettled(compileCore(options.wasm));
   const start = preload(startDedicated, openingEnded);
   return async (settings, visit) => {
     try {

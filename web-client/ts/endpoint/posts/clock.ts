@@ -17,13 +17,13 @@ export function deploymentClock(
   events: Events,
 ): { now(): number; checkedNow(): Promise<number> } {
   let asking: Promise<void> | undefined;
-  const ask = (): void => {
+  const fetchOffset = (): void => {
     const take = offset.measure();
-    asking = client.call("clockOffset", []).then(take, client.log.onFailure("reading the clock offset"));
+    asking = client.call("clockOffset", []).then(take, client.log.failureHandler("reading the clock offset"));
   };
-  const offset = new ClockOffset(ask);
+  const offset = new ClockOffset(fetchOffset);
   events.listen((event) => {
-    if (event.kind === "connection" && event.state === "online") ask();
+    if (event.kind === "connection" && event.state === "online") fetchOffset();
   });
   const now = (): number => {
     const ms = offset.get() ?? 0;

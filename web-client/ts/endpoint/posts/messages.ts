@@ -6,7 +6,7 @@
  * It yields *deliveries*: messages that are redelivered until the app acknowledges them.
  */
 import { ConclaveError } from "../../rules/errors.js";
-import { settlementOf } from "../../rules/util/settlement.js";
+import { whenSettled } from "../../rules/util/when_settled.js";
 import type { EndpointClient, DeliverySubscription } from "../../tabs/endpoint_client.js";
 import type { RawDelivery } from "../../owner/messages.js";
 import type { Delivery, Message } from "../../rules/types.js";
@@ -46,7 +46,7 @@ export class Messages implements AsyncReader<Delivery> {
     bindMembers(this);
     this.#client = client;
     this.#takesOver = takeOver === true;
-    const stop = (): void => void this.return().catch(client.log.onFailure("unsubscribing"));
+    const stop = (): void => void this.return().catch(client.log.failureHandler("unsubscribing"));
     this.#removeAbortListener = () => signal?.removeEventListener("abort", stop);
     if (signal?.aborted === true) this.#ended = true;
     else signal?.addEventListener("abort", stop);
@@ -55,7 +55,7 @@ export class Messages implements AsyncReader<Delivery> {
   /** Returns the next delivery. Concurrent calls are serialised, so that the first call receives the first message. */
   next(): Promise<IteratorResult<Delivery, undefined>> {
     const read = (): Promise<IteratorResult<Delivery, undefined>> => this.#read();
-    const reading = (this.#reading === undefined ? read() : settlementOf(this.#reading).then(read)).finally(() => {
+    const reading = (this.#reading === undefined ? read() : whenSettled(this.#reading).then(read)).finally(() => {
       if (this.#reading === reading) this.#reading = undefined;
     });
     this.#reading = reading;
@@ -76,7 +76,7 @@ export class Messages implements AsyncReader<Delivery> {
     } catch (thrown) {
       this.#end();
       // Free the subscription, so that a new iterator can continue after the failure.
-      this.#subscription?.cancel().catch(this.#client.log.onFailure("unsubscribing"));
+      this.#subscription?.cancel().catch(this.#client.log.failureHandler("unsubscribing"));
       throw thrown;
     }
   }

@@ -4,7 +4,7 @@ import { setImmediate as nextTask } from "node:timers/promises";
 import { ConclaveError } from "../../rules/errors.ts";
 import { IN_FLIGHT_MAX } from "../../tabs/protocol.ts";
 import { PendingSends } from "./pending_sends.ts";
-import { untilQuiet } from "./settled.ts";
+import { waitUntilIdle } from "./settled.ts";
 
 const create = () => new PendingSends({}, { canSignOut: false });
 
@@ -58,7 +58,7 @@ test("`settled` also waits for a send that begins during its quiet time", async 
   const pending = create();
   let send;
   const client = { call: async () => void (send ??= begin(pending, "agent:bob")) };
-  const stateAtEnd = untilQuiet(client, pending, {}).then(() => send.state);
+  const stateAtEnd = waitUntilIdle(client, pending, {}).then(() => send.state);
   await nextTask();
   send.store.resolve();
   assert.equal(await stateAtEnd, "stored");

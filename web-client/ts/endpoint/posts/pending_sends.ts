@@ -8,7 +8,7 @@ import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
-import { tooManyCalls } from "../../tabs/call_errors.js";
+import { tooManyCallsError } from "../../tabs/call_errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import { IN_FLIGHT_MAX } from "../../tabs/protocol.js";
 import { page } from "./unload_prompt.js";
@@ -60,7 +60,7 @@ export class PendingSends {
    * as soon as its post is stored.
    */
   prepare<T>(work: (waitForTurn: WaitForTurn) => Promise<T>): Promise<T> {
-    if (this.#sends.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyCalls("send"));
+    if (this.#sends.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyCallsError("send"));
     if (this.#canSignOut) this.#announce();
     const send: PendingSend = { ended: new Deferred() };
     return this.#run(send, () => work((to, signal) => this.#waitForTurn(send, to, signal)));
@@ -87,7 +87,7 @@ export class PendingSends {
    * Resolves when every send has been stored or has failed, including those that start in the meantime. Rejects only
    * with the signal's reason.
    */
-  async untilEmpty(signal: AbortSignal | undefined): Promise<void> {
+  async waitUntilEmpty(signal: AbortSignal | undefined): Promise<void> {
     for (const { ended } of this.#sends) await abortable(ended.promise, signal);
   }
 

@@ -24,10 +24,10 @@ export async function send(
   content: unknown,
   options: SendOptions,
 ): Promise<SentPost> {
-  const post = postOf(to, content, options);
+  const post = buildPostArguments(to, content, options);
   const [, , postId] = post;
   const sent = pending.track(postId, () => client.call("send", post, options.signal));
-  return logged(client.log, post, sent);
+  return withSendLogging(client.log, post, sent);
 }
 
 /** @internal */
@@ -39,24 +39,24 @@ export async function sendOnce(
   content: unknown,
   options: SendOptions,
 ): Promise<SentPost> {
-  const post = postOf(to, content, options);
+  const post = buildPostArguments(to, content, options);
   const [address, json, postId, endsWhenStored] = post;
   const call = (contentJson: string, untilStored: boolean) =>
-    client.call("sendOnce", [address, contentJson, postId, untilStored, keyOf(key)], options.signal);
+    client.call("sendOnce", [address, contentJson, postId, untilStored, validateIdempotencyKey(key)], options.signal);
   const store = async (contentJson: string) => ({ contentJson, sent: await call(contentJson, true) });
 
   // The engine compares the whole content with that of the post originally stored under the idempotency key, but each
   // attempt has a new context part. After a conflict, retry with this content and the original post's context. The post
   // stored under a key never changes, so there is no race with other calls.
-  const storeAsRepeat = async (refusal: unknown) => {
-    if (!hasCode(refusal, "idempotency-conflict")) throw refusal;
-    const first = await client.call("findSent", [address, keyOf(key)], options.signal);
-    if (first === undefined) throw refusal;
-    const repeat = withContextOf(JSON.parse(json) as Content, first.content);
+  const storeAsRepeat = async (rejection: unknown) => {
+    if (!hasCode(rejection, "idempotency-conflict")) throw rejection;
+    const first = await client.call("findSent", [address, validateIdempotencyKey(key)], options.signal);
+    if (first === undefined) throw rejection;
+    const repeat = withContextFrom(JSON.parse(json) as Content, first.content);
     return store(JSON.stringify(repeat)).catch((thrown: unknown) => {
       // If the retried content is invalid, it cannot equal the original post, which was valid, so report the original
       // `idempotency-conflict`.
-      throw hasCode(thrown, "content-invalid") ? refusal : thrown;
+      throw hasCode(thrown, "content-invalid") ? rejection : thrown;
     });
   };
 
@@ -64,12 +64,14 @@ export async function sendOnce(
   // stored. Two calls are therefore made: one stores the post, and the other waits for its certification.
   const sending = pending
     .track(postId, () => store(json).catch(storeAsRepeat))
-    .then(({ contentJson, sent }) => (endsWhenStored ? sent : call(contentJson, false).catch(asPending)));
-  return logged(client.log, post, sending);
+    .then(({ contentJson, sent }) =>
+      endsWhenStored ? sent : call(contentJson, false).catch(rethrowAsDeliveryPending),
+    );
+  return withSendLogging(client.log, post, sending);
 }
 
 /** Returns `content` with the context of `other`, or without one if `other` has none. */
-function withContextOf(content: Content, other: Content): Content {
+function withContextFrom(content: Content, other: Content): Content {
   const body = withoutContext(content);
   return readContext(other) === undefined ? body : [...body, ...other.slice(-1)];
 }
@@ -78,7 +80,7 @@ function withContextOf(content: Content, other: Content): Content {
  * Rethrows an error from the second call of `sendOnce`, converting it to `delivery-pending` if a `close` or a sign-out
  * happened between the two calls. The original error would wrongly imply that the post was not stored.
  */
-function asPending(cause: unknown): never {
+function rethrowAsDeliveryPending(cause: unknown): never {
   const isTurnedAway = hasCode(cause, "certification-unavailable") && cause.retryable;
   if (!isTurnedAway && !hasCode(cause, "closed")) throw cause;
   throw new ConclaveError("delivery-pending", `the post was stored but is still pending: ${describeError(cause)}`, {
@@ -88,13 +90,13 @@ function asPending(cause: unknown): never {
 
 /** @internal */
 export async function findSent(client: EndpointClient, to: unknown, key: unknown): Promise<KeyedPost | undefined> {
-  return client.call("findSent", [addressOf(to), keyOf(key)]);
+  return client.call("findSent", [validateAddress(to), validateIdempotencyKey(key)]);
 }
 
 type PostArguments = [to: string, json: string, postId: string, untilStored: boolean];
 
 /** Logs the start and the end of a send. `rules/log/events.ts` logs the stages between them. */
-function logged(log: Log, [to, , post]: PostArguments, sending: Promise<SentPost>): Promise<SentPost> {
+function withSendLogging(log: Log, [to, , post]: PostArguments, sending: Promise<SentPost>): Promise<SentPost> {
   // The wasm module validates the address only later. Log it only if it looks like one, so that swapped arguments
   // cannot leak content into the log.
   const fields = { conversation: /^(agent|group):[\w,-]+$/.test(to) ? to : undefined, post };
@@ -106,22 +108,26 @@ function logged(log: Log, [to, , post]: PostArguments, sending: Promise<SentPost
   return sending;
 }
 
-function postOf(to: unknown, content: unknown, { until = "certified", signal }: SendOptions): PostArguments {
+function buildPostArguments(
+  to: unknown,
+  content: unknown,
+  { until = "certified", signal }: SendOptions,
+): PostArguments {
   if (until !== "stored" && until !== "certified") throw invalidOptions('`until` must be "stored" or "certified"');
   signal?.throwIfAborted();
   const parts = typeof content === "string" ? [{ type: "text", text: content }] : content;
   // Generate the id here, so that a call that is retried on a new owning tab still refers to the same post.
   const postId = `pst_${toBase64url(crypto.getRandomValues(new Uint8Array(32)))}`;
-  return [addressOf(to), encodeContent(parts), postId, until === "stored"];
+  return [validateAddress(to), encodeContent(parts), postId, until === "stored"];
 }
 
-function addressOf(to: unknown): string {
+function validateAddress(to: unknown): string {
   if (typeof to !== "string") throw new ConclaveError("invalid-address", "the address must be a string");
   return to;
 }
 
 /** Validates the idempotency key of `sendOnce`, except for its length, which the wasm module checks. */
-function keyOf(key: unknown): string {
+function validateIdempotencyKey(key: unknown): string {
   if (typeof key !== "string") throw invalidOptions("a post's key must be a string");
   checkWellFormed(key, "a post's key");
   return key;

@@ -5,7 +5,12 @@
 import { invalidOptions } from "../../rules/errors.js";
 import type { EndpointState } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
-import { cannotLeave, newestUnsent, REPORTED_BY_SETTLED, withUnsentPosts } from "../../rules/unsent.js";
+import {
+  cannotSendError,
+  newestUnsentPostIds,
+  REPORTED_BY_SETTLED,
+  conversationsWithUnsent,
+} from "../../rules/unsent.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Values } from "../values.js";
 import type { PendingSends } from "./pending_sends.js";
@@ -23,7 +28,7 @@ export interface SettledOptions {
 }
 
 /** @internal */
-export async function untilQuiet(
+export async function waitUntilIdle(
   client: EndpointClient,
   pending: PendingSends,
   { quietMs = QUIET_MS_DEFAULT, signal }: SettledOptions,
@@ -31,7 +36,7 @@ export async function untilQuiet(
   if (!Number.isFinite(quietMs) || quietMs < 0) throw invalidOptions("`quietMs` must be a non-negative number");
   // Loop, because a new send may start during the quiet period.
   do {
-    await pending.untilEmpty(signal);
+    await pending.waitUntilEmpty(signal);
     await client.call("settled", [quietMs], signal);
   } while (!pending.isEmpty);
 }
@@ -42,10 +47,13 @@ export async function untilQuiet(
  * @internal
  */
 export async function reportUnsentOnce(state: EndpointState, own: AgentAddress, values: Values): Promise<void> {
-  const unsent = newestUnsent(state, own);
+  const unsent = newestUnsentPostIds(state, own);
   if (unsent.size === 0 || state.connection.isRetired) return;
-  const addresses = withUnsentPosts(state, own, await values.get<string[]>(REPORTED_BY_SETTLED));
+  const addresses = conversationsWithUnsent(state, own, await values.get<string[]>(REPORTED_BY_SETTLED));
   if (addresses.length === 0) return;
   await values.put(REPORTED_BY_SETTLED, [...unsent.values()]);
-  throw cannotLeave(addresses, "will never be sent unless other members come online and this device then reconnects");
+  throw cannotSendError(
+    addresses,
+    "will never be sent unless other members come online and this device then reconnects",
+  );
 }

@@ -4,10 +4,10 @@
  * the subscription or compares the two. The decision logic is in `rules/push.ts`.
  */
 import { ConclaveError } from "../../rules/errors.js";
-import { type SubscriptionFacts, subscriptionStep } from "../../rules/push.js";
+import { type SubscriptionFacts, decideSubscriptionAction } from "../../rules/push.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import { isError } from "../../rules/util/kinds.js";
+import { isError } from "../../rules/util/type_guards.js";
 import type { Target } from "../../owner/push/rules/recipient_state.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
@@ -17,7 +17,7 @@ type PushSettings = Pick<BrowserTarget, "title" | "navigate" | "requests">;
  * The facts about an agent that determine what happens to its push subscription. `isRetired` means that the agent is a
  * device that its user has removed. `isServed` means that this registration's service worker opens this agent.
  */
-type AgentFacts = Pick<SubscriptionFacts, "isRetired" | "isServed">;
+type AgentStatus = Pick<SubscriptionFacts, "isRetired" | "isServed">;
 
 export class BrowserSubscription {
   readonly #client: EndpointClient;
@@ -31,7 +31,7 @@ export class BrowserSubscription {
   /** Subscribes to push, making this agent the recipient of the registration's pushes. */
   enable(settings: PushSettings): Promise<void> {
     return withPushLock(async () => {
-      const { step } = await this.#compare({ isRetired: false, isServed: true });
+      const { step } = await this.#compareWithStore({ isRetired: false, isServed: true });
       await this.#subscribe(settings, step !== "keep").catch((thrown: unknown) =>
         thrown instanceof ConclaveError && thrown.code === "target-gone"
           ? this.#subscribe(settings, true)
@@ -44,28 +44,28 @@ export class BrowserSubscription {
    * Replaces or cancels the browser's subscription if it no longer matches the store. Never prompts the user for
    * permission.
    */
-  async follow(facts: AgentFacts): Promise<void> {
+  async sync(facts: AgentStatus): Promise<void> {
     // In Safari on iOS, an ordinary tab supports service workers but not push.
     if (this.#registration.pushManager === undefined) return;
     return withPushLock(async () => {
-      const { step, target, current } = await this.#compare(facts);
+      const { step, target, current } = await this.#compareWithStore(facts);
       if (step === "replace" && target !== undefined) {
         const permission = await this.#registration.pushManager.permissionState({ userVisibleOnly: true });
         if (permission === "granted") await this.#subscribe(target, true);
       } else if (step === "end" && current !== null) {
         // Leave a subscription for a different server key alone, because it belongs to the app itself or to another
         // deployment.
-        if (current.endpoint === target?.url || isFor(current, await this.#client.call("pushServerKey", [])))
+        if (current.endpoint === target?.url || hasServerKey(current, await this.#client.call("pushServerKey", [])))
           await current.unsubscribe();
       }
     });
   }
 
-  async #compare(facts: AgentFacts) {
+  async #compareWithStore(facts: AgentStatus) {
     const { target: any, isGone } = await this.#client.call("pushTarget", []);
     const target = any?.kind === "browser" && any.scope === this.#registration.scope ? any : undefined;
     const current = await this.#registration.pushManager.getSubscription().catch(fail);
-    const step = subscriptionStep({ ...facts, stored: target?.url, current: current?.endpoint, isGone });
+    const step = decideSubscriptionAction({ ...facts, stored: target?.url, current: current?.endpoint, isGone });
     return { step, target, current };
   }
 
@@ -77,13 +77,13 @@ export class BrowserSubscription {
     const { pushManager, scope } = this.#registration;
     const key = await this.#client.call("pushServerKey", []);
     const old = await pushManager.getSubscription().catch(fail);
-    if (old !== null && (replaces || !isFor(old, key))) await old.unsubscribe().catch(fail);
+    if (old !== null && (replaces || !hasServerKey(old, key))) await old.unsubscribe().catch(fail);
     const made = await pushManager
       .subscribe({ userVisibleOnly: true, applicationServerKey: Uint8Array.from(key) })
       .catch(fail);
     const url = made.endpoint;
-    const p256dh = textOf(made.getKey("p256dh"));
-    const auth = textOf(made.getKey("auth"));
+    const p256dh = encodeKey(made.getKey("p256dh"));
+    const auth = encodeKey(made.getKey("auth"));
     const target: Target = { kind: "browser", scope, url, p256dh, auth, title, navigate, requests };
     await this.#client.call("choosePush", [JSON.stringify(target)]);
   }
@@ -97,10 +97,10 @@ export async function withPushLock(action: () => Promise<void>): Promise<void> {
   await (globalThis.navigator?.locks?.request("conclave-push", action) ?? action());
 }
 
-const textOf = (bytes: ArrayBuffer | null | undefined): string => toBase64url(new Uint8Array(bytes ?? []));
+const encodeKey = (bytes: ArrayBuffer | null | undefined): string => toBase64url(new Uint8Array(bytes ?? []));
 
-const isFor = ({ options }: PushSubscription, key: Uint8Array): boolean =>
-  textOf(options.applicationServerKey) === toBase64url(key);
+const hasServerKey = ({ options }: PushSubscription, key: Uint8Array): boolean =>
+  encodeKey(options.applicationServerKey) === toBase64url(key);
 
 function fail(cause: unknown): never {
   if (isError(cause) && cause.name === "NotAllowedError")

@@ -4,47 +4,48 @@
  */
 import type { EndpointEvent, EndpointState } from "../../rules/events.js";
 import type { Log } from "../../rules/log/log.js";
-import { GO_TO, IS_APP_OPEN } from "../../rules/push.js";
+import { NAVIGATE_PREFIX, IS_APP_OPEN } from "../../rules/push.js";
 
 /** The part of `Endpoint` that this file uses. */
-interface InPage {
+interface PageEndpoint {
   readonly user: string | undefined;
   readonly state: EndpointState;
   readonly log: Log;
   events(): AsyncIterable<EndpointEvent>;
-  followSubscription(registration: ServiceWorkerRegistration, isServed: boolean): Promise<void>;
+  syncPushSubscription(registration: ServiceWorkerRegistration, isServed: boolean): Promise<void>;
 }
 
 /**
  * Responds to the service worker's messages, and keeps the browser's push subscription in sync with the agent. Settles
  * when the endpoint closes.
  */
-export async function servePushInPage(endpoint: InPage): Promise<void> {
+export async function servePushInPage(endpoint: PageEndpoint): Promise<void> {
   const workers = "document" in globalThis ? navigator.serviceWorker : undefined;
   if (workers === undefined) return;
-  const answer = ({ data, ports }: MessageEvent): void => {
+  const onWorkerMessage = ({ data, ports }: MessageEvent): void => {
     if (data === IS_APP_OPEN && endpoint.state.push !== undefined) ports[0]?.postMessage(true);
     // Navigate on the service worker's behalf, because it can only navigate pages that were loaded after it was
     // installed.
-    if (typeof data === "string" && data.startsWith(GO_TO)) location.assign(data.slice(GO_TO.length));
+    if (typeof data === "string" && data.startsWith(NAVIGATE_PREFIX))
+      location.assign(data.slice(NAVIGATE_PREFIX.length));
   };
-  const follow = async (): Promise<void> => {
+  const syncSubscription = async (): Promise<void> => {
     for (const registration of await workers.getRegistrations()) {
       // The service worker opens this agent on a push only if the agent is the logged-in user's device. If updating the
       // subscription fails, it is retried on the next push or when the endpoint next opens.
       await endpoint
-        .followSubscription(registration, endpoint.user !== undefined)
-        .catch(endpoint.log.onFailure("renewing the push subscription"));
+        .syncPushSubscription(registration, endpoint.user !== undefined)
+        .catch(endpoint.log.failureHandler("renewing the push subscription"));
     }
   };
-  workers.addEventListener("message", answer);
+  workers.addEventListener("message", onWorkerMessage);
   try {
-    await follow();
+    await syncSubscription();
     for await (const event of endpoint.events()) {
       const isGone = event.kind === "push" && event.code === "target-gone";
-      if (isGone || (event.kind === "connection" && event.isRetired)) await follow();
+      if (isGone || (event.kind === "connection" && event.isRetired)) await syncSubscription();
     }
   } finally {
-    workers.removeEventListener("message", answer);
+    workers.removeEventListener("message", onWorkerMessage);
   }
 }

@@ -2,13 +2,13 @@
  * Defines the push targets (a browser or a webhook) through which an agent that is not running can be woken, and
  * validates a target in the caller's context. The rest is in `owner/push/`.
  */
-import { optionCheck } from "../../rules/util/options.js";
+import { createOptionCheck } from "../../rules/util/options.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { BrowserSubscription } from "./browser_subscription.js";
 import type { Target } from "../../owner/push/rules/recipient_state.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import { toBase64url } from "../../rules/util/base64url.js";
-import { isBytes, isUrl } from "../../rules/util/kinds.js";
+import { isBytes, isUrl } from "../../rules/util/type_guards.js";
 
 /**
  * A push target that notifies a user in their browser. The service worker must call `handlePush` from
@@ -53,8 +53,8 @@ export interface PushOptions {
   readonly invitations?: boolean;
 }
 
-const checkBrowserTarget = optionCheck<BrowserTarget>({ registration: true, title: true, navigate: true });
-const checkWebhookTarget = optionCheck<WebhookTarget>({ url: true, signingKey: true });
+const checkBrowserTarget = createOptionCheck<BrowserTarget>({ registration: true, title: true, navigate: true });
+const checkWebhookTarget = createOptionCheck<WebhookTarget>({ url: true, signingKey: true });
 
 /**
  * Implements `Endpoint.enablePush`.
@@ -68,14 +68,14 @@ export async function enablePush(
 ): Promise<void> {
   if (typeof invitations !== "boolean") throw invalidOptions("`invitations` is not a boolean");
   if (!("registration" in Object(target)))
-    return client.call("choosePush", [JSON.stringify(webhookOf(target as WebhookTarget))]);
+    return client.call("choosePush", [JSON.stringify(parseWebhookTarget(target as WebhookTarget))]);
   checkBrowserTarget(target);
   const { registration, title, navigate: relative } = target as BrowserTarget;
   if (typeof registration?.scope !== "string")
     throw invalidOptions("`registration` is not a ServiceWorkerRegistration");
   if (typeof title !== "string") throw invalidOptions("`title` is not a string");
-  const navigate = addressOf("navigate", relative, registration.scope);
-  if (!navigate.startsWith(addressOf("registration", "/", registration.scope)))
+  const navigate = parseUrlOption("navigate", relative, registration.scope);
+  if (!navigate.startsWith(parseUrlOption("registration", "/", registration.scope)))
     throw invalidOptions("`navigate` is not in the service worker's origin");
   if (!registration.pushManager)
     throw new ConclaveError(
@@ -85,15 +85,15 @@ export async function enablePush(
   return new BrowserSubscription(client, registration).enable({ title, navigate, requests: invitations });
 }
 
-function webhookOf(target: WebhookTarget): Target {
+function parseWebhookTarget(target: WebhookTarget): Target {
   checkWebhookTarget(target);
   const { url, signingKey } = target ?? {};
   if (signingKey !== undefined && !(isBytes(signingKey) && signingKey.length >= 16 && signingKey.length <= 64))
     throw invalidOptions("`signingKey` is not a Uint8Array of 16 to 64 bytes");
-  return { kind: "webhook", url: addressOf("url", url), signingKey: signingKey && toBase64url(signingKey) };
+  return { kind: "webhook", url: parseUrlOption("url", url), signingKey: signingKey && toBase64url(signingKey) };
 }
 
-function addressOf(option: string, address: unknown, base?: string): string {
+function parseUrlOption(option: string, address: unknown, base?: string): string {
   try {
     if (typeof address === "string" || isUrl(address)) return new URL(String(address), base).href;
   } catch {

@@ -6,7 +6,7 @@ import { acquireLock, onReleased, storeLockName, withStoreLock } from "./web_loc
 import { onSuspend } from "./page_lifecycle.js";
 import { requireStorage } from "./environment.js";
 import type { PlatformHost } from "../host.js";
-import { abandon, list, onFault, open, remove, withRetries } from "./indexed_db.js";
+import { abortConnections, list, onFault, open, remove, withRetries } from "./indexed_db.js";
 import { seedVault } from "./seed_vault.js";
 import { singleRow, withDatabase } from "../rows.js";
 
@@ -14,7 +14,7 @@ import { singleRow, withDatabase } from "../rows.js";
  * Returns the row that records the identifier of the deployment that an address or a store belongs to. It is kept in
  * IndexedDB, because workers have no `localStorage`.
  */
-const identifierAt = (url: string) => singleRow(browser, "conclave addresses", "identifiers", [url]);
+const identifierRow = (url: string) => singleRow(browser, "conclave addresses", "identifiers", [url]);
 
 /**
  * Returns whether a database exists, and throws if that cannot be determined. Treating a failure as "absent" would give
@@ -32,13 +32,13 @@ const storeName = (deployment: string, agent: string) => `conclave ${deployment}
  * Returns the names of the databases of all default stores for an agent name, including those for keys and backups.
  * Returns `undefined` if the browser cannot list databases.
  */
-async function databasesOf(agent: string): Promise<string[] | undefined> {
+async function listAgentDatabases(agent: string): Promise<string[] | undefined> {
   const names = await withRetries(list);
   return names?.filter((name) => name.startsWith("conclave ") && name.split(" ")[2] === agent);
 }
 
 export const browser: PlatformHost = {
-  require: requireStorage,
+  checkSupport: requireStorage,
   existing: open,
   upgrade: open,
   remove,
@@ -49,34 +49,32 @@ export const browser: PlatformHost = {
   async defaultStore(identifier, url, name) {
     const current = storeName(identifier, name);
     const byAddress = storeName(url, name);
-    for (const store of (await databasesOf(name)) ?? [byAddress]) {
-      if (store.endsWith(` ${name}`) && (await browser.recallIdentifier(store)) === identifier) return store;
+    for (const store of (await listAgentDatabases(name)) ?? [byAddress]) {
+      if (store.endsWith(` ${name}`) && (await browser.loadIdentifier(store)) === identifier) return store;
     }
     // `firstStore` may have named a store after the address, without the deployment's identifier ever being recorded
     // for it. Ignoring that store would create a second agent.
     const isUnclaimed =
-      !(await exists(current)) &&
-      (await exists(byAddress)) &&
-      (await browser.recallIdentifier(byAddress)) === undefined;
+      !(await exists(current)) && (await exists(byAddress)) && (await browser.loadIdentifier(byAddress)) === undefined;
     return isUnclaimed ? byAddress : current;
   },
 
   async firstStore(url, name) {
-    if ((await databasesOf(name))?.length !== 0) return undefined;
+    if ((await listAgentDatabases(name))?.length !== 0) return undefined;
     const store = storeName(url, name);
     // Clear any stale identifier, because a deleted store with this name may have belonged to another deployment.
-    if ((await browser.recallIdentifier(store)) !== undefined)
-      await withRetries(() => identifierAt(store).write(undefined));
+    if ((await browser.loadIdentifier(store)) !== undefined)
+      await withRetries(() => identifierRow(store).write(undefined));
     return store;
   },
 
-  async recallIdentifier(url) {
-    const identifier = await withRetries(identifierAt(url).read);
+  async loadIdentifier(url) {
+    const identifier = await withRetries(identifierRow(url).read);
     return typeof identifier === "string" ? identifier : undefined;
   },
 
-  async rememberIdentifier(url, identifier) {
-    await withRetries(() => identifierAt(url).write(identifier));
+  async saveIdentifier(url, identifier) {
+    await withRetries(() => identifierRow(url).write(identifier));
   },
 
   peers(store) {
@@ -89,16 +87,16 @@ export const browser: PlatformHost = {
         channel.onmessage = ({ data }) => onMessage(data);
         return channel;
       },
-      async own(signal) {
+      async acquireOwnership(signal) {
         const release = await acquireLock(nameOf(), signal);
-        const stopWatching = onSuspend(() => abandon(store));
+        const stopWatching = onSuspend(() => abortConnections(store));
         return () => {
           stopWatching();
           release();
         };
       },
       onFault: (signal, callback) => onFault(store, signal, callback),
-      enter: (tab, signal) => acquireLock(nameOf(tab), signal),
+      markAlive: (tab, signal) => acquireLock(nameOf(tab), signal),
       onLeft: (tab, signal, callback) => onReleased(nameOf(tab), signal, callback),
       // A lock query resolves only after all earlier releases have taken effect.
       flush: () => navigator.locks.query(),

@@ -5,7 +5,7 @@
 import { ConclaveError } from "../../rules/errors.js";
 
 /** Creates the error for a page that is not allowed to use IndexedDB. */
-export const denied = (cause: unknown): ConclaveError =>
+export const storageDeniedError = (cause: unknown): ConclaveError =>
   new ConclaveError("store-unavailable", "the browser does not let this page use IndexedDB", { cause });
 
 /**
@@ -18,7 +18,7 @@ export function requireStorage(): void {
   try {
     hasIndexedDb = Boolean(globalThis.indexedDB);
   } catch (cause) {
-    throw denied(cause);
+    throw storageDeniedError(cause);
   }
   if (!hasIndexedDb) {
     throw new ConclaveError(

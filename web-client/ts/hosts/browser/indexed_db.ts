@@ -7,14 +7,14 @@
  * Each connection runs one transaction at a time. If a worker terminates with two in progress, WebKit can leave one of
  * them open, which blocks every later page (https://bugs.webkit.org/show_bug.cgi?id=324094).
  */
-import { ConclaveError, type ErrorCode, storageFull } from "../../rules/errors.js";
+import { ConclaveError, type ErrorCode, storageFullError } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import { isError } from "../../rules/util/kinds.js";
+import { isError } from "../../rules/util/type_guards.js";
 import { RestartLimit } from "../../rules/util/restart_limit.js";
 import { Semaphore } from "../../rules/util/semaphore.js";
 import { sleep } from "../../time/timer.js";
-import { denied } from "./environment.js";
-import type { Change, Database, Decide, Key, Lookup, TableRow } from "../host.js";
+import { storageDeniedError } from "./environment.js";
+import type { Change, Database, TransactionCallback, Key, Lookup, TableRow } from "../host.js";
 
 /** How long an upgrade waits for other pages to close the database. Pages running this package close it immediately. */
 const BLOCKED_WAIT_MS = 5_000;
@@ -48,13 +48,13 @@ const belongsTo = (store: string, name: string): boolean => `${name} `.startsWit
  * Returns whether `thrown` is an `UnknownError`. Safari fails every request with this error once it has lost its
  * storage process, which can happen while the device sleeps.
  */
-const isUnknown = (thrown: unknown): boolean => isError(thrown) && thrown.name === "UnknownError";
+const isUnknownError = (thrown: unknown): boolean => isError(thrown) && thrown.name === "UnknownError";
 
 /**
  * Returns whether this frame is denied access to storage. Chromium reports that only as an `UnknownError` from
  * IndexedDB, but it also denies such a frame Web Locks, so those are probed instead.
  */
-const isDenied = (): Promise<boolean> =>
+const isStorageDenied = (): Promise<boolean> =>
   navigator.locks.query().then(
     () => false,
     // Expected: the lock query rejects with a SecurityError, which means that access is denied.
@@ -67,7 +67,7 @@ const isDenied = (): Promise<boolean> =>
  */
 export function onFault(store: string, signal: AbortSignal, callback: (reason: string) => boolean): void {
   if (signal.aborted) return;
-  faultListeners.set(store, (reason) => callback(reason) && abandon(store));
+  faultListeners.set(store, (reason) => callback(reason) && abortConnections(store));
   signal.addEventListener("abort", () => faultListeners.delete(store));
 }
 
@@ -85,9 +85,9 @@ export async function withRetries<T>(work: () => Promise<T>): Promise<T> {
     try {
       return await work();
     } catch (thrown) {
-      if (!(thrown instanceof ConclaveError && isUnknown(thrown.cause))) throw thrown;
-      if (await isDenied()) throw denied(thrown.cause);
-      const delayMs = limit.failed(Date.now());
+      if (!(thrown instanceof ConclaveError && isUnknownError(thrown.cause))) throw thrown;
+      if (await isStorageDenied()) throw storageDeniedError(thrown.cause);
+      const delayMs = limit.recordFailure(Date.now());
       if (delayMs === undefined) throw thrown;
       await sleep(delayMs);
     }
@@ -99,7 +99,7 @@ export async function withRetries<T>(work: () => Promise<T>): Promise<T> {
  * suspended page's open transaction would block the next tab to take the store's lock, and an open connection would let
  * the old endpoint write again when the page resumes.
  */
-export function abandon(store: string): void {
+export function abortConnections(store: string): void {
   for (const [{ name }, interrupt] of connections) if (belongsTo(store, name)) interrupt();
 }
 
@@ -128,7 +128,7 @@ export function open(
   name: string,
   version?: number,
   tables: readonly string[] = [],
-  decide?: Decide,
+  decide?: TransactionCallback,
 ): Promise<Database | undefined> {
   return new Promise<Database | undefined>((resolve, reject) => {
     const request = indexedDB.open(name, version);
@@ -172,14 +172,14 @@ export function open(
       failed();
     };
   }).catch((thrown: unknown) => {
-    if (isUnknown(thrown)) reportFault(name, describeError(thrown));
-    return throwTyped(thrown, name);
+    if (isUnknownError(thrown)) reportFault(name, describeError(thrown));
+    return throwStorageError(thrown, name);
   });
 }
 
 /** Returns the names of all databases, or `undefined` if the browser cannot list them. */
 export async function list(): Promise<string[] | undefined> {
-  const all = await indexedDB.databases?.().catch(throwTyped);
+  const all = await indexedDB.databases?.().catch(throwStorageError);
   return all?.map(({ name = "" }) => name);
 }
 
@@ -189,7 +189,7 @@ export function remove(name: string): Promise<void> {
     const request = indexedDB.deleteDatabase(name);
     request.onsuccess = () => resolve();
     request.onerror = () => reject(request.error);
-  }).catch((thrown: unknown) => throwTyped(thrown, name));
+  }).catch((thrown: unknown) => throwStorageError(thrown, name));
 }
 
 function wrap(database: IDBDatabase): Database {
@@ -248,9 +248,9 @@ function wrap(database: IDBDatabase): Database {
     }).catch((thrown: unknown) => {
       // A browser may reject or abort a transaction before it reports that it has closed the connection.
       const isLost =
-        isUnknown(thrown) || (isError(thrown) && ["InvalidStateError", "AbortError"].includes(thrown.name));
+        isUnknownError(thrown) || (isError(thrown) && ["InvalidStateError", "AbortError"].includes(thrown.name));
       if (isLost && connections.has(database)) reportFault(database.name, describeError(thrown));
-      return throwTyped(thrown, database.name);
+      return throwStorageError(thrown, database.name);
     });
   const wrapped: Database = {
     version: database.version,
@@ -300,10 +300,10 @@ function abort(transaction: IDBTransaction): void {
   }
 }
 
-function throwTyped(cause: unknown, database?: string): never {
+function throwStorageError(cause: unknown, database?: string): never {
   if (cause instanceof ConclaveError) throw cause;
   const code = (isError(cause) && CODES[cause.name]) || "persistence-failed";
-  if (code === "quota-exceeded") throw storageFull(cause);
+  if (code === "quota-exceeded") throw storageFullError(cause);
   const message = describeError(cause) + (database === undefined ? "" : ` (in the database "${database}")`);
   throw new ConclaveError(code, message, { cause });
 }

@@ -11,7 +11,7 @@ test("`deleteStore` refuses a store that another tab is using, and deletes it on
   const destroy = t.mock.fn(async () => undefined);
   const options = { [HOST]: { ...browser, remove, vault: () => ({ destroy }) } };
   const otherTab = browser.peers(selectHost(options)[1]);
-  const leave = await otherTab.own(t.signal);
+  const leave = await otherTab.acquireOwnership(t.signal);
   t.after(leave);
 
   await assert.rejects(Endpoint.deleteStore(options), { code: "store-locked", retryable: true });

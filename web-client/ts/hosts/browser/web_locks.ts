@@ -5,7 +5,7 @@
 import { ConclaveError } from "../../rules/errors.js";
 import { startTimer } from "../../time/timer.js";
 import { onSuspend } from "./page_lifecycle.js";
-import { locked } from "../locked.js";
+import { storeLockedError } from "../locked_error.js";
 
 /**
  * Acquires a lock and returns its release function. The lock is also released when the page is suspended. Rejects with
@@ -23,18 +23,18 @@ export function acquireLock(name: string, signal: AbortSignal): Promise<() => vo
     };
     navigator.locks
       .request(name, { signal }, () => new Promise<void>(keep))
-      .catch((cause: unknown) => reject(signal.aborted ? (signal.reason as unknown) : unavailable(cause)));
+      .catch((cause: unknown) => reject(signal.aborted ? (signal.reason as unknown) : locksUnavailableError(cause)));
   });
 }
 
 /** Calls `callback` when the current holder releases the lock or dies, unless the signal aborts first. */
 export function onReleased(name: string, signal: AbortSignal, callback: () => void): void {
-  const granted = (release: () => void): void => {
+  const onGranted = (release: () => void): void => {
     release();
     callback();
   };
   // Expected: the lock request rejects when the signal aborts, and the callback must then not run.
-  acquireLock(name, signal).then(granted, () => undefined);
+  acquireLock(name, signal).then(onGranted, () => undefined);
 }
 
 /**
@@ -42,23 +42,23 @@ export function onReleased(name: string, signal: AbortSignal, callback: () => vo
  * keeps the lock, because the action will continue deleting or replacing the store when the page resumes.
  */
 export async function withStoreLock<T>(store: string, action: () => Promise<T>, waitMs = 0): Promise<T> {
-  let isAnswered = false;
+  let hasResponse = false;
   const deadline = new AbortController();
-  const cancel = startTimer(() => deadline.abort(locked()), waitMs);
+  const cancel = startTimer(() => deadline.abort(storeLockedError()), waitMs);
   try {
     return await navigator.locks.request(
       storeLockName(store),
       waitMs > 0 ? { signal: deadline.signal } : { ifAvailable: true },
       (lock) => {
-        isAnswered = true;
+        hasResponse = true;
         cancel();
-        if (lock === null) throw locked();
+        if (lock === null) throw storeLockedError();
         return action();
       },
     );
   } catch (cause) {
     // A sandboxed frame has the Web Locks API, but the browser rejects every request.
-    throw isAnswered || cause instanceof ConclaveError ? cause : unavailable(cause);
+    throw hasResponse || cause instanceof ConclaveError ? cause : locksUnavailableError(cause);
   }
 }
 
@@ -68,7 +68,7 @@ export const storeLockName = (store: string): string => `conclave/${store}`;
 /** Returns the name of the lock that a page's worker holds while it is running. */
 export const workerLockName = (page: string): string => `${page}/worker`;
 
-function unavailable(cause: unknown): ConclaveError {
+function locksUnavailableError(cause: unknown): ConclaveError {
   return new ConclaveError(
     "store-unavailable",
     "Web Locks are not available (they require a secure context and a frame with storage access)",

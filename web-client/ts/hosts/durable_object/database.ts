@@ -6,10 +6,10 @@
  * earlier writes are durable.
  */
 import { ConclaveError } from "../../rules/errors.js";
-import type { Change, Database, Decide, Lookup, TableRow } from "../host.js";
-import { createTable, sqlName, readTable, type RunSql, writeTable } from "../sql_tables.js";
+import type { Change, Database, TransactionCallback, Lookup, TableRow } from "../host.js";
+import { createTable, quoteTableName, readTable, type RunSql, writeTable } from "../sql_tables.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import { tagOf } from "../../rules/util/kinds.js";
+import { typeTag } from "../../rules/util/type_guards.js";
 import { readPacked, writePacked } from "./packed_table.js";
 import type { ObjectStorage } from "./storage.js";
 
@@ -25,10 +25,10 @@ type Layout = Pick<Database, "version" | "tables">;
  */
 const PACKED_TABLE = "certified_records";
 
-const readerOf = (table: string) => (table === PACKED_TABLE ? readPacked : readTable);
-const writerOf = (table: string) => (table === PACKED_TABLE ? writePacked : writeTable);
+const tableReader = (table: string) => (table === PACKED_TABLE ? readPacked : readTable);
+const tableWriter = (table: string) => (table === PACKED_TABLE ? writePacked : writeTable);
 
-const DELETED_AT_ONCE = 2_000;
+const DELETE_BATCH_ROWS = 2_000;
 
 const layoutKey = (name: string): string => `conclave.database.${name}`;
 
@@ -38,9 +38,9 @@ const layoutKey = (name: string): string => `conclave.database.${name}`;
  *
  * @throws `schema-too-old`
  */
-export function refuseOlderTables({ sql }: ObjectStorage): void {
+export function rejectOlderTables({ sql }: ObjectStorage): void {
   const statement = "SELECT name FROM sqlite_master WHERE type = 'table' AND name GLOB 'conclave_*' LIMIT 1";
-  const [table] = typed(() => sql.exec(statement).toArray());
+  const [table] = withStorageErrors(() => sql.exec(statement).toArray());
   if (table === undefined) return;
   throw new ConclaveError(
     "schema-too-old",
@@ -64,7 +64,7 @@ export class ObjectDatabase implements Database {
 
   /** Opens a database, or returns `undefined` if it does not exist. Implements `Databases.existing`. */
   static existing(storage: ObjectStorage, name: string): ObjectDatabase | undefined {
-    const layout = typed(() => storage.kv.get<Layout>(layoutKey(name)));
+    const layout = withStorageErrors(() => storage.kv.get<Layout>(layoutKey(name)));
     return layout && new ObjectDatabase(storage, name, layout);
   }
 
@@ -77,7 +77,8 @@ export class ObjectDatabase implements Database {
     const database = new ObjectDatabase(storage, name, layout);
     database.#commit(changes, () => {
       // With `WITHOUT ROWID`, a write is billed as one row instead of two.
-      for (const table of wanted.tables) database.#run(`${createTable(database.#own(table))} WITHOUT ROWID`);
+      for (const table of wanted.tables)
+        database.#run(`${createTable(database.#prefixedTableName(table))} WITHOUT ROWID`);
       storage.kv.put(layoutKey(name), layout);
     });
     return database;
@@ -87,7 +88,7 @@ export class ObjectDatabase implements Database {
     _isWrite: boolean,
     _tables: readonly string[],
     lookups: readonly Lookup[],
-    decide: Decide,
+    decide: TransactionCallback,
   ): Promise<void> {
     // Nothing is awaited, so no other code runs between the reads and the writes.
     const changes = decide(this.readNow(lookups)) ?? [];
@@ -96,7 +97,9 @@ export class ObjectDatabase implements Database {
 
   readNow(lookups: readonly Lookup[]): TableRow[][] {
     if (this.#isClosed) throw new ConclaveError("closed", "the store is closed");
-    return typed(() => lookups.map(([table, ...rest]) => readerOf(table)(this.#run, [this.#own(table), ...rest])));
+    return withStorageErrors(() =>
+      lookups.map(([table, ...rest]) => tableReader(table)(this.#run, [this.#prefixedTableName(table), ...rest])),
+    );
   }
 
   /**
@@ -105,16 +108,16 @@ export class ObjectDatabase implements Database {
    */
   deleteSomeRows(): boolean {
     return this.tables.some((table) => {
-      const own = sqlName(this.#own(table));
-      const statement = `DELETE FROM ${own} WHERE key IN (SELECT key FROM ${own} LIMIT ${DELETED_AT_ONCE}) RETURNING 1`;
-      return typed(() => this.#run(statement)).length === DELETED_AT_ONCE;
+      const own = quoteTableName(this.#prefixedTableName(table));
+      const statement = `DELETE FROM ${own} WHERE key IN (SELECT key FROM ${own} LIMIT ${DELETE_BATCH_ROWS}) RETURNING 1`;
+      return withStorageErrors(() => this.#run(statement)).length === DELETE_BATCH_ROWS;
     });
   }
 
   /** Deletes the database. */
   remove(): void {
     this.#commit([], () => {
-      for (const table of this.tables) this.#run(`DROP TABLE ${sqlName(this.#own(table))}`);
+      for (const table of this.tables) this.#run(`DROP TABLE ${quoteTableName(this.#prefixedTableName(table))}`);
       this.#storage.kv.delete(layoutKey(this.#name));
     });
   }
@@ -124,10 +127,11 @@ export class ObjectDatabase implements Database {
   }
 
   #commit(changes: readonly Change[], prepare?: () => void): void {
-    typed(() =>
+    withStorageErrors(() =>
       this.#storage.transactionSync(() => {
         prepare?.();
-        for (const [table, ...rest] of changes) writerOf(table)(this.#run, [this.#own(table), ...rest]);
+        for (const [table, ...rest] of changes)
+          tableWriter(table)(this.#run, [this.#prefixedTableName(table), ...rest]);
       }),
     );
   }
@@ -136,7 +140,7 @@ export class ObjectDatabase implements Database {
    * Returns a table's name in SQLite, prefixed so that it cannot collide with the tables of the app or of other
    * databases.
    */
-  #own(table: string): string {
+  #prefixedTableName(table: string): string {
     return `conclave/${this.#name}/${table}`;
   }
 
@@ -144,12 +148,12 @@ export class ObjectDatabase implements Database {
     const rows = this.#storage.sql.exec(statement, ...values).toArray();
     for (const row of rows)
       for (const [column, value] of Object.entries(row))
-        if (tagOf(value) === "ArrayBuffer") row[column] = new Uint8Array(value as ArrayBuffer);
+        if (typeTag(value) === "ArrayBuffer") row[column] = new Uint8Array(value as ArrayBuffer);
     return rows;
   };
 }
 
-function typed<T>(work: () => T): T {
+function withStorageErrors<T>(work: () => T): T {
   try {
     return work();
   } catch (cause) {

@@ -15,7 +15,7 @@ import type { ObjectStorage } from "./storage.js";
  * Creates the host for an agent in a Durable Object. An app can replace an object's agent with a new one, so `prefix`
  * keeps each agent's databases separate from those of its predecessors.
  */
-export function objectHost(storage: ObjectStorage, onError: (error: Error) => void, prefix = ""): Host {
+export function createDurableObjectHost(storage: ObjectStorage, onError: (error: Error) => void, prefix = ""): Host {
   return {
     lazy: { onError },
     valuesQuota: { bytesMax: NEARLY_FULL_BYTES, storeBytes: () => storage.sql.databaseSize },

@@ -6,10 +6,10 @@
  * A pack contains adjacent rows whose keys have the same first component. Its own key is that of the row it was created
  * with. See `docs/decisions/0063-an-agent-in-an-object.md`.
  */
-import { isBytes } from "../../rules/util/kinds.js";
+import { isBytes } from "../../rules/util/type_guards.js";
 import type { Change, Key, Lookup, TableRow } from "../host.js";
-import { beyond, decodeKey, encodeKey } from "../sql_keys.js";
-import { sqlName, type RunSql, writeTable } from "../sql_tables.js";
+import { prefixUpperBound, decodeKey, encodeKey } from "../sql_keys.js";
+import { quoteTableName, type RunSql, writeTable } from "../sql_tables.js";
 
 /**
  * The size at which a pack is full and no more rows are appended to it. Larger packs would waste less space, but every
@@ -42,12 +42,12 @@ export function readPacked(run: RunSql, [table, kind, key, limit, before]: Looku
   if (kind === "at")
     return first?.rows.filter(([at]) => compare(at, start) === 0).map(([, value]) => [key, value]) ?? [];
 
-  const end = kind === "below" ? beyond(key) : before ? encodeKey(before) : beyond([]);
+  const end = kind === "below" ? prefixUpperBound(key) : before ? encodeKey(before) : prefixUpperBound([]);
   const isInRange = ([at]: EncodedRow) =>
     compare(at, end) < 0 && (kind === "below" ? compare(at, start) >= 0 : compare(at, start) > 0);
   const found = first?.rows.filter(isInRange) ?? [];
   // Some runtimes bind an empty blob as NULL.
-  const next = `SELECT key, value FROM ${sqlName(table)} WHERE key > ifnull(?, x'') AND key < ? ORDER BY key LIMIT 1`;
+  const next = `SELECT key, value FROM ${quoteTableName(table)} WHERE key > ifnull(?, x'') AND key < ? ORDER BY key LIMIT 1`;
   for (let after = start; found.length < limit; ) {
     const [pack] = run(next, after, end).map(toPack);
     if (pack === undefined) break;
@@ -72,7 +72,7 @@ export function writePacked(run: RunSql, [table, key, value]: Change): void {
 
 /** Returns the only pack that could contain the row with this key, if there is one. */
 function findPack(run: RunSql, table: string, key: Key): Pack | undefined {
-  const floor = `SELECT key, value FROM ${sqlName(table)} WHERE key >= ? AND key <= ? ORDER BY key DESC LIMIT 1`;
+  const floor = `SELECT key, value FROM ${quoteTableName(table)} WHERE key >= ? AND key <= ? ORDER BY key DESC LIMIT 1`;
   return run(floor, encodeKey(key.slice(0, 1)), encodeKey(key)).map(toPack)[0];
 }
 

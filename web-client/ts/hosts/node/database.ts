@@ -5,9 +5,9 @@
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { setImmediate } from "node:timers/promises";
 import { ConclaveError } from "../../rules/errors.js";
-import type { Change, Database, Decide, Lookup } from "../host.js";
+import type { Change, Database, TransactionCallback, Lookup } from "../host.js";
 import { createTable, readTable, type RunSql, writeTable } from "../sql_tables.js";
-import type { Medium } from "./medium.js";
+import type { SqliteBacking } from "./sqlite_backing.js";
 import { storeError } from "./sqlite.js";
 
 /** The SQLite `application_id` in the header of every store: "CNCL" in ASCII. */
@@ -20,37 +20,37 @@ const BUSY_WAIT_MS = 2_000;
  * Returns whether a change affects the row that holds the agent's key or its *agent card* (the Registry's signed record
  * of its name and key); see `src/endpoint/identity.rs`.
  */
-const isIdentity = ([table, key]: Change): boolean =>
+const isIdentityChange = ([table, key]: Change): boolean =>
   table === "local" && key?.length === 1 && (key[0] === "agent" || key[0] === "own-card");
 
 export class SqliteDatabase implements Database {
   version = 0;
   tables: readonly string[] = [];
-  readonly #medium: Medium;
+  readonly #backing: SqliteBacking;
   #sqlite: DatabaseSync | undefined;
   /** A cache of prepared statements, keyed by their SQL. It holds at most six per table. */
   readonly #statements = new Map<string, StatementSync>();
   readonly #run: RunSql = (statement, ...values) => this.#prepare(statement).all(...values);
-  /** The value of `#readFence` when the connection was opened. Writes are rejected once that value changes. */
-  #fence = "";
+  /** The value of `#readFencingToken` when the connection was opened. Writes are rejected once that value changes. */
+  #fencingToken = "";
   #hasWritten = false;
 
   /**
-   * Opens a connection to `medium`, and runs `upgrade` on it if given.
+   * Opens a connection to `backing`, and runs `upgrade` on it if given.
    *
    * @throws {@link ConclaveError}
    */
-  private constructor(medium: Medium, upgrade?: (database: SqliteDatabase) => void) {
-    this.#medium = medium;
+  private constructor(backing: SqliteBacking, upgrade?: (database: SqliteDatabase) => void) {
+    this.#backing = backing;
     try {
-      this.#sqlite = medium.connect(upgrade !== undefined);
+      this.#sqlite = backing.connect(upgrade !== undefined);
       // On macOS, writes are only flushed to the disk with `fullfsync`. `secure_delete = FAST` would leave deleted
       // posts in free pages. None of these pragmas modifies the file.
       this.#sqlite.exec(
         `PRAGMA busy_timeout = ${BUSY_WAIT_MS}; PRAGMA synchronous = FULL; PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1; PRAGMA secure_delete = ON`,
       );
       upgrade?.(this);
-      this.#fence = this.#readFence();
+      this.#fencingToken = this.#readFencingToken();
       this.version = this.#pragma("user_version");
       // If the file belongs to another program, report its table names with a prefix. None is then mistaken for one of
       // ours, so the file will be rejected.
@@ -60,27 +60,27 @@ export class SqliteDatabase implements Database {
         .map(({ name }) => `${mark}${String(name)}`);
     } catch (thrown) {
       this.close();
-      throw storeError(medium.name, thrown);
+      throw storeError(backing.name, thrown);
     }
   }
 
   /** Opens the database, or returns `undefined` if it does not exist. See `Databases.existing`. */
-  static existing(medium: Medium): SqliteDatabase | undefined {
-    return medium.exists() ? new SqliteDatabase(medium) : undefined;
+  static existing(backing: SqliteBacking): SqliteDatabase | undefined {
+    return backing.exists() ? new SqliteDatabase(backing) : undefined;
   }
 
   /** Creates or upgrades the database and applies `changes`, in one transaction. See `Databases.upgrade`. */
   static upgrade(
-    medium: Medium,
+    backing: SqliteBacking,
     version: number,
     tables: readonly string[],
     changes: readonly Change[],
   ): SqliteDatabase {
-    return new SqliteDatabase(medium, (database) => {
+    return new SqliteDatabase(backing, (database) => {
       const sqlite = database.#open();
       sqlite.exec("PRAGMA journal_mode = WAL");
       database.#transaction(true, () => {
-        if (database.#pragma("user_version") >= version) throw database.#overtaken();
+        if (database.#pragma("user_version") >= version) throw database.#externalChangeError();
         sqlite.exec(`PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = ${version}`);
         for (const table of tables) sqlite.exec(createTable(table));
         return changes;
@@ -92,10 +92,10 @@ export class SqliteDatabase implements Database {
     isWrite: boolean,
     _tables: readonly string[],
     lookups: readonly Lookup[],
-    decide: Decide,
+    decide: TransactionCallback,
   ): Promise<void> {
     this.#transaction(isWrite, () => {
-      if (isWrite && this.#readFence() !== this.#fence) throw this.#overtaken();
+      if (isWrite && this.#readFencingToken() !== this.#fencingToken) throw this.#externalChangeError();
       return decide(lookups.map((lookup) => readTable(this.#run, lookup))) ?? [];
     });
     // SQLite is synchronous, so yield to keep a long history read from blocking the event loop.
@@ -104,7 +104,7 @@ export class SqliteDatabase implements Database {
 
   close(): void {
     this.#statements.clear();
-    if (this.#sqlite !== undefined) this.#medium.disconnect(this.#sqlite);
+    if (this.#sqlite !== undefined) this.#backing.disconnect(this.#sqlite);
     this.#sqlite = undefined;
   }
 
@@ -113,14 +113,14 @@ export class SqliteDatabase implements Database {
    * happen if the store's lock was lost, for example because the lock file was deleted. The engine then no longer knows
    * what the agent has signed, so it must not write.
    */
-  #readFence(): string {
-    return `${this.#pragma("data_version")} ${String(this.#medium.identity())}`;
+  #readFencingToken(): string {
+    return `${this.#pragma("data_version")} ${String(this.#backing.identity())}`;
   }
 
-  #overtaken(): ConclaveError {
+  #externalChangeError(): ConclaveError {
     return new ConclaveError(
       "closed",
-      `another process changed, moved or deleted ${this.#medium.name}: open the agent again`,
+      `another process changed, moved or deleted ${this.#backing.name}: open the agent again`,
     );
   }
 
@@ -129,14 +129,14 @@ export class SqliteDatabase implements Database {
     const sqlite = this.#open();
     try {
       sqlite.exec(isWrite ? "BEGIN IMMEDIATE" : "BEGIN");
-      if (isWrite && !this.#hasWritten) this.#medium.protect();
+      if (isWrite && !this.#hasWritten) this.#backing.restrictPermissions();
       this.#hasWritten ||= isWrite;
       const changes = work();
       for (const change of changes) writeTable(this.#run, change);
       sqlite.exec("COMMIT");
       // A name is registered to a key permanently, so checkpoint the agent's key into the main file straight away.
       // People may mistake the write-ahead log for a temporary file and discard it.
-      if (changes.some(isIdentity)) this.#medium.consolidate(sqlite);
+      if (changes.some(isIdentityChange)) this.#backing.checkpoint(sqlite);
     } catch (thrown) {
       try {
         sqlite.exec("ROLLBACK");
@@ -144,7 +144,7 @@ export class SqliteDatabase implements Database {
         // Expected: `ROLLBACK` fails with "no transaction is active" if SQLite has already rolled back, as it does when
         // the disk is full.
       }
-      throw storeError(this.#medium.name, thrown);
+      throw storeError(this.#backing.name, thrown);
     }
   }
 

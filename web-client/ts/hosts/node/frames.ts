@@ -7,7 +7,7 @@
  */
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
-import { isBytes, isError } from "../../rules/util/kinds.js";
+import { isBytes, isError } from "../../rules/util/type_guards.js";
 
 /**
  * The maximum size of a frame, and of the data buffered for a peer that is not reading. Exceeding it closes the socket.

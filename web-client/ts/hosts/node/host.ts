@@ -9,14 +9,14 @@ import os from "node:os";
 import path from "node:path";
 import process from "node:process";
 import type { FileHost } from "../host.js";
-import { locked } from "../locked.js";
+import { storeLockedError } from "../locked_error.js";
 import { SqliteDatabase } from "./database.js";
 import { retryPause, tryLock } from "./lock.js";
-import { inFile } from "./medium.js";
+import { fileBacking } from "./sqlite_backing.js";
 import { isInMemory, memory } from "./memory_host.js";
 import { resolvePath } from "./paths.js";
 import { ProcessPeers } from "./peers.js";
-import { ENDINGS } from "./private_file.js";
+import { FILE_SUFFIXES } from "./private_file.js";
 import { loadSqlite, storeError } from "./sqlite.js";
 
 const PREFIX = "file:";
@@ -27,51 +27,52 @@ const PREFIX = "file:";
  */
 const FILE_NAME_MAX = 160;
 
-const fileOf = (name: string): string => name.slice(PREFIX.length);
+const storeFilePath = (name: string): string => name.slice(PREFIX.length);
 const addressFile = (url: string): string => path.join(stateFolder(), "addresses", fileName(url));
 
 export const files: FileHost = {
-  require: loadSqlite,
+  checkSupport: loadSqlite,
   isFile: (name) => name.startsWith(PREFIX),
   memory,
   isInMemory,
-  pathOf: fileOf,
-  describe: fileOf,
+  storePath: storeFilePath,
+  describe: storeFilePath,
   storeAt: (file) => PREFIX + resolvePath(file),
   namedStore: (storageName) => files.storeAt(path.join(stateFolder(), "named", `${fileName(storageName)}.db`)),
   defaultStore: async (identifier, _url, name) =>
     files.storeAt(path.join(stateFolder(), "agents", fileName(identifier), `${fileName(name)}.db`)),
-  peers: (store) => new ProcessPeers(fileOf(store)),
+  peers: (store) => new ProcessPeers(storeFilePath(store)),
   // The seed of the agent's key is protected by file permissions instead of encryption, because a wrapping key would
   // have to be stored right next to it.
   vault: () => ({ wrap: async (seed) => seed, unwrap: async (seed) => seed, destroy: async () => undefined }),
-  existing: async (name) => SqliteDatabase.existing(inFile(fileOf(name))),
+  existing: async (name) => SqliteDatabase.existing(fileBacking(storeFilePath(name))),
 
   async upgrade(name, version, tables, decide) {
     const changes = decide([]);
-    return changes && SqliteDatabase.upgrade(inFile(fileOf(name)), version, tables, changes);
+    return changes && SqliteDatabase.upgrade(fileBacking(storeFilePath(name)), version, tables, changes);
   },
 
-  async recallIdentifier(url) {
+  async loadIdentifier(url) {
     // Expected: ENOENT, if no agent has been opened at this URL before.
     return (await fs.promises.readFile(addressFile(url), "utf8").catch(() => "")) || undefined;
   },
 
-  async rememberIdentifier(url, identifier) {
+  async saveIdentifier(url, identifier) {
     const file = addressFile(url);
     await fs.promises.mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
     await fs.promises.writeFile(file, identifier);
   },
 
   async withLock(store, action, waitMs = 0) {
-    let unlock = tryLock(fileOf(store));
+    let unlock = tryLock(storeFilePath(store));
     for (
       const end = performance.now() + waitMs;
       unlock === undefined && performance.now() < end;
-      unlock = tryLock(fileOf(store))
+      unlock = tryLock(storeFilePath(store))
     )
       await retryPause();
-    if (unlock === undefined) throw locked(`another endpoint has ${fileOf(store)} open: close it first`);
+    if (unlock === undefined)
+      throw storeLockedError(`another endpoint has ${storeFilePath(store)} open: close it first`);
     try {
       return await action();
     } finally {
@@ -81,16 +82,16 @@ export const files: FileHost = {
 
   async remove(name) {
     try {
-      for (const ending of ENDINGS) fs.rmSync(fileOf(name) + ending, { force: true });
+      for (const ending of FILE_SUFFIXES) fs.rmSync(storeFilePath(name) + ending, { force: true });
     } catch (thrown) {
-      throw storeError(fileOf(name), thrown);
+      throw storeError(storeFilePath(name), thrown);
     }
   },
 
   async usage(store) {
-    const file = fileOf(store);
+    const file = storeFilePath(store);
     const { bavail, bsize } = await fs.promises.statfs(path.dirname(file));
-    const usage = ENDINGS.reduce(
+    const usage = FILE_SUFFIXES.reduce(
       (sum, ending) => sum + (fs.statSync(file + ending, { throwIfNoEntry: false })?.size ?? 0),
       0,
     );

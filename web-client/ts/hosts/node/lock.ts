@@ -8,7 +8,7 @@
  */
 import type { DatabaseSync } from "node:sqlite";
 import { setTimeout } from "node:timers/promises";
-import { openPrivately, storeError } from "./sqlite.js";
+import { openPrivateDatabase, storeError } from "./sqlite.js";
 
 const RETRY_MAX_MS = 50;
 
@@ -32,7 +32,7 @@ export function tryLock(file: string): (() => void) | undefined {
     if (lock !== undefined && held.delete(lock)) lock.close();
   };
   try {
-    lock = openPrivately(`${file}.lock`);
+    lock = openPrivateDatabase(`${file}.lock`);
     held.add(lock);
     lock.exec("PRAGMA busy_timeout = 0; PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE");
     return release;

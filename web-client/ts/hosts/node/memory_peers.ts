@@ -33,7 +33,7 @@ export class MemoryPeers implements Peers {
     };
   }
 
-  async own(signal: AbortSignal): Promise<() => void> {
+  async acquireOwnership(signal: AbortSignal): Promise<() => void> {
     const previous = this.#free;
     const released = new Deferred();
     this.#free = previous.then(() => released.promise);
@@ -47,12 +47,12 @@ export class MemoryPeers implements Peers {
     return released.resolve;
   }
 
-  /** Acquires the store's lock like `own`, but resolves with `undefined` if the lock is still held after `waitMs`. */
-  ownWithin(waitMs: number): Promise<(() => void) | undefined> {
+  /** Acquires the store's lock like `acquireOwnership`, but resolves with `undefined` if the lock is still held after `waitMs`. */
+  tryAcquireOwnership(waitMs: number): Promise<(() => void) | undefined> {
     const deadline = new AbortController();
     const cancel = startTimer(() => deadline.abort(), waitMs);
-    // Expected: `own` rejects with an AbortError when the deadline passes, which is reported as `undefined`.
-    return this.own(deadline.signal)
+    // Expected: `acquireOwnership` rejects with an AbortError when the deadline passes, which is reported as `undefined`.
+    return this.acquireOwnership(deadline.signal)
       .catch(() => undefined)
       .finally(cancel);
   }
@@ -60,7 +60,7 @@ export class MemoryPeers implements Peers {
   // No liveness tracking is needed: an endpoint in this thread cannot die unnoticed, and notifies the store owner when
   // it leaves.
 
-  async enter(): Promise<() => void> {
+  async markAlive(): Promise<() => void> {
     return () => undefined;
   }
 

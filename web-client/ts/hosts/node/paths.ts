@@ -24,7 +24,7 @@ const NOT_LITERAL = /^(~|\$|%\w+%|[a-z][a-z0-9+.-]+:|:)/i;
  * @throws `invalid-options`
  */
 export function resolvePath(given: string | URL): string {
-  const file = path.resolve(expand(given));
+  const file = path.resolve(expandPath(given));
   try {
     return fs.realpathSync(file);
   } catch {
@@ -33,7 +33,7 @@ export function resolvePath(given: string | URL): string {
   }
 }
 
-function expand(given: string | URL): string {
+function expandPath(given: string | URL): string {
   if (typeof given !== "string" || given.startsWith("file:///")) return fileURLToPath(String(given));
   if (HOME.test(given)) return os.homedir() + given.slice(1);
   const [start] = NOT_LITERAL.exec(given) ?? [];

@@ -4,13 +4,13 @@
  * store is called a *tab*.
  *
  * Each side learns that the other has gone when the socket closes, so there is no polling while the owner is alive.
- * Start reading at `own`.
+ * Start reading at `acquireOwnership`.
  */
 import net from "node:net";
 import process from "node:process";
 import { setTimeout } from "node:timers/promises";
 import { type Channel, type Peers, TABS_MAX } from "../host.js";
-import { locked } from "../locked.js";
+import { storeLockedError } from "../locked_error.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { listen, readAddress, removeAddress } from "./address.js";
 import { readFrames, writeFrame } from "./frames.js";
@@ -48,7 +48,7 @@ export class ProcessPeers implements Peers {
    * tab has a single socket to the owner.
    */
   readonly #sockets = new Map<net.Socket, string | undefined>();
-  /** This tab's id, as passed to `enter`. */
+  /** This tab's id, as passed to `markAlive`. */
   #tab: string | undefined;
   /**
    * The last frame posted on the store-wide channel. The store owner replays it to each new connection, so that the
@@ -74,21 +74,21 @@ export class ProcessPeers implements Peers {
     };
   }
 
-  async own(signal: AbortSignal, onCutOff: () => void): Promise<() => void> {
+  async acquireOwnership(signal: AbortSignal, onCutOff: () => void): Promise<() => void> {
     for (let misses = 0; misses < MISSES_MAX; ) {
       signal.throwIfAborted();
       const unlock = tryLock(this.#file);
       if (unlock !== undefined) return this.#serve(unlock);
-      misses = (await this.#followOwner(signal)) ? 0 : misses + 1;
+      misses = (await this.#connectToOwner(signal)) ? 0 : misses + 1;
       onCutOff();
       if (!signal.aborted) await retryPause();
     }
-    throw locked(
+    throw storeLockedError(
       `the process that has ${this.#file} open cannot be reached: run both outside a sandbox, or close that one`,
     );
   }
 
-  async enter(tab: string): Promise<() => void> {
+  async markAlive(tab: string): Promise<() => void> {
     this.#tab = tab;
     // There is nothing to release, because the open socket itself shows that the tab is alive.
     return () => undefined;
@@ -108,7 +108,7 @@ export class ProcessPeers implements Peers {
    * Connects to the store owner and stays connected until the owner goes away or `signal` aborts. Returns whether the
    * connection was established.
    */
-  async #followOwner(signal: AbortSignal): Promise<boolean> {
+  async #connectToOwner(signal: AbortSignal): Promise<boolean> {
     const address = readAddress(this.#file);
     if (address === undefined) return false;
     let isReached = false;
@@ -129,7 +129,7 @@ export class ProcessPeers implements Peers {
     // Accept more connections than the tab limit, so that excess tabs can be told that the limit has been reached.
     server.maxConnections = 2 * TABS_MAX;
     server.on("error", () => undefined);
-    // A sandbox may forbid sockets. In that case the agent still works, but other processes get `store-locked`.
+    // A sandbox may forbid sockets. In that case the agent still works, but other processes get `store-storeLockedError`.
     await listen(server, this.#file).catch((error: unknown) =>
       process.emitWarning(`other processes cannot share ${this.#file}: ${describeError(error)}`),
     );

@@ -8,7 +8,7 @@ import process from "node:process";
 import { ConclaveError } from "../../rules/errors.js";
 
 /** The file name suffixes of a SQLite database's main file and companion files. */
-export const ENDINGS = ["", "-wal", "-shm"];
+export const FILE_SUFFIXES = ["", "-wal", "-shm"];
 
 const OWNER_ONLY = 0o600;
 const OTHERS = 0o077;
@@ -20,9 +20,9 @@ const OTHERS = 0o077;
  * @throws a file system error, or {@link ConclaveError} `store-unavailable` if the file is a mount point or belongs to
  *   another user.
  */
-export function preparePrivately(file: string): void {
+export function preparePrivateFile(file: string): void {
   // Never open an existing file with `fs`. Closing it would release this process's SQLite locks on it.
-  if (fs.existsSync(file)) refuseMountPoint(file);
+  if (fs.existsSync(file)) rejectMountPoint(file);
   else {
     fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
     try {
@@ -31,7 +31,7 @@ export function preparePrivately(file: string): void {
       if ((thrown as NodeJS.ErrnoException).code !== "EEXIST") throw thrown;
     }
   }
-  refuseOtherOwners(file);
+  rejectOtherOwners(file);
   // Check for write access, because SQLite would otherwise silently open the file read-only.
   fs.accessSync(file, fs.constants.R_OK | fs.constants.W_OK);
 }
@@ -43,20 +43,20 @@ export function preparePrivately(file: string): void {
 export function removeIfEmpty(file: string): void {
   const found = fs.statSync(file, { throwIfNoEntry: false });
   if (found !== undefined && found.size > 0) return;
-  refuseMountPoint(file);
-  refuseOtherOwners(file);
-  for (const ending of ENDINGS) fs.rmSync(file + ending, { force: true });
+  rejectMountPoint(file);
+  rejectOtherOwners(file);
+  for (const ending of FILE_SUFFIXES) fs.rmSync(file + ending, { force: true });
 }
 
 /**
  * Revokes other users' permissions on a database's files, which may have become readable when they were copied or
  * extracted from an archive.
  */
-export function closeToOthers(file: string): void {
+export function restrictPermissions(file: string): void {
   // Check ownership again now that SQLite has opened the companion files. In a shared folder, another user could have
   // created one since the first check.
-  refuseOtherOwners(file);
-  for (const part of ENDINGS.map((ending) => file + ending)) {
+  rejectOtherOwners(file);
+  for (const part of FILE_SUFFIXES.map((ending) => file + ending)) {
     try {
       if ((fs.statSync(part).mode & OTHERS) !== 0) fs.chmodSync(part, OWNER_ONLY);
     } catch {
@@ -76,8 +76,8 @@ export const belongsToUser = ({ uid }: fs.Stats): boolean => uid === (process.ge
  * Throws if any of the database's files belongs to another user, who could read or replace it regardless of its mode
  * and contents. This includes the rollback journal, because SQLite replays any journal that it finds.
  */
-function refuseOtherOwners(file: string): void {
-  for (const part of [...ENDINGS, "-journal"].map((ending) => file + ending)) {
+function rejectOtherOwners(file: string): void {
+  for (const part of [...FILE_SUFFIXES, "-journal"].map((ending) => file + ending)) {
     const found = fs.statSync(part, { throwIfNoEntry: false });
     if (found === undefined || belongsToUser(found)) continue;
     throw new ConclaveError(
@@ -91,7 +91,7 @@ function refuseOtherOwners(file: string): void {
  * Throws if `file` itself is a mount point. The latest writes and the lock are kept in files next to the store, so a
  * container that mounts only `file` would lose those writes and would not share the lock.
  */
-function refuseMountPoint(file: string): void {
+function rejectMountPoint(file: string): void {
   if (!mountPoints().includes(file)) return;
   throw new ConclaveError(
     "store-unavailable",

@@ -5,8 +5,8 @@
 import process from "node:process";
 import type { DatabaseSync } from "node:sqlite";
 import { ConclaveError } from "../../rules/errors.js";
-import { locked } from "../locked.js";
-import { preparePrivately } from "./private_file.js";
+import { storeLockedError } from "../locked_error.js";
+import { preparePrivateFile } from "./private_file.js";
 
 /**
  * Loads `node:sqlite`. It is not imported statically, so that the rest of the package still works on older versions of
@@ -25,8 +25,8 @@ export function loadSqlite(): typeof import("node:sqlite") {
 }
 
 /** Opens a SQLite file. If necessary, creates it and its parent folders with access for the current user only. */
-export function openPrivately(file: string): DatabaseSync {
-  preparePrivately(file);
+export function openPrivateDatabase(file: string): DatabaseSync {
+  preparePrivateFile(file);
   return new (loadSqlite().DatabaseSync)(file);
 }
 
@@ -64,7 +64,7 @@ export function storeError(file: string, cause: unknown): ConclaveError {
     errcode === NO_ROOM_FOR_INDEX ? SQLITE.full : Object.values(SQLITE).find((text) => errstr.startsWith(text));
   switch (known ?? code) {
     case SQLITE.busy:
-      return locked(`another process is using ${file}`);
+      return storeLockedError(`another process is using ${file}`);
     case SQLITE.full:
     case "ENOSPC":
     case "EDQUOT":

@@ -3,23 +3,25 @@
  * errors: XMTP's `NotificationService` (PUSH-200), and `WebPushService` for browsers. Requirement ids refer to XMTP's
  * push specification.
  */
-import { callOnce, type Rpc, rpcOf } from "../../backend/calls.js";
+import { callOnce, type Rpc, defineRpc } from "../../backend/calls.js";
 import { withDeadline } from "../../time/timer.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Connection } from "../../backend/transport/connection.js";
 import { NotificationService, WebPushService } from "../../backend/transport/protobuf.js";
-import { type Code, explain, unexpectedEnd } from "../../backend/transport/status.js";
+import { type Code, formatStatusWithAdvice, statusFromThrown } from "../../backend/transport/status.js";
 import { safeNumber } from "../../backend/transport/wire.js";
 
 /** The timeout for a push RPC, including any time spent waiting on a rate limit (PUSH-240). */
 const CALL_MS = 30_000;
 
-export const GET_KEY = rpcOf(WebPushService.method.getKey, ({ publicKey }) => new Uint8Array(publicKey));
-export const REGISTER_BROWSER = rpcOf(WebPushService.method.register, () => undefined);
-export const REGISTER_WEBHOOK = rpcOf(NotificationService.method.register, () => undefined);
-export const UNREGISTER = rpcOf(NotificationService.method.unregister, () => undefined);
+export const GET_KEY = defineRpc(WebPushService.method.getKey, ({ publicKey }) => new Uint8Array(publicKey));
+export const REGISTER_BROWSER = defineRpc(WebPushService.method.register, () => undefined);
+export const REGISTER_WEBHOOK = defineRpc(NotificationService.method.register, () => undefined);
+export const UNREGISTER = defineRpc(NotificationService.method.unregister, () => undefined);
 /** The `UpdateSubscriptions` RPC, which returns the number of topics that the recipient is subscribed to afterwards. */
-export const UPDATE = rpcOf(NotificationService.method.updateSubscriptions, ({ topicCount }) => safeNumber(topicCount));
+export const UPDATE = defineRpc(NotificationService.method.updateSubscriptions, ({ topicCount }) =>
+  safeNumber(topicCount),
+);
 
 /**
  * Calls a push RPC once, with a timeout, and cancels it if `closed` aborts. Rejects with a `CallFailure` or with the
@@ -39,8 +41,8 @@ export async function callPush<Request, Response>(
 /**
  * Returns the status code of a failed call if it came from the deployment itself, or `undefined` for any other failure.
  */
-export function statusOf(thrown: unknown): Code | undefined {
-  const { code, isFromServer } = unexpectedEnd(thrown);
+export function serverStatusCode(thrown: unknown): Code | undefined {
+  const { code, isFromServer } = statusFromThrown(thrown);
   return isFromServer ? code : undefined;
 }
 
@@ -49,11 +51,11 @@ export function statusOf(thrown: unknown): Code | undefined {
  * credential are final; all other errors are retryable.
  */
 export function pushError(cause: unknown): ConclaveError {
-  const end = unexpectedEnd(cause);
+  const end = statusFromThrown(cause);
   const error = (code: ConclaveError["code"], what: string, retryable = false) =>
-    new ConclaveError(code, `${what}: ${explain(end)}`, { retryable });
+    new ConclaveError(code, `${what}: ${formatStatusWithAdvice(end)}`, { retryable });
   if (end.awaitsCredential) return error("credential-failed", "push needs a credential", true);
-  switch (statusOf(cause)) {
+  switch (serverStatusCode(cause)) {
     case "unauthenticated":
       return error("unauthenticated", "push needs a credential");
     case "failed-precondition":

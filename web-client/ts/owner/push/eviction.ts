@@ -8,8 +8,8 @@
  */
 import type { Handle } from "../../conclave_web_client.js";
 import { type ConclaveError, hasCode } from "../../rules/errors.js";
-import { isLive, isReportDue, newestFirst, shortageError } from "../../rules/object/subscriptions.js";
-import { fromCore } from "../../wasm/core_errors.js";
+import { isRecentlyUsed, isReportDue, newestFirst, shortageError } from "../../rules/object/subscriptions.js";
+import { deserializeError } from "../../wasm/core_errors.js";
 import type { Rounds } from "./rules/topic_listing.js";
 import type { PushRows } from "./rows.js";
 
@@ -41,34 +41,34 @@ export class SubscriptionEviction {
   async makeRoom(loaded: readonly string[], replace: (evicted: Rounds) => Promise<boolean>): Promise<void> {
     const subscribed = await this.#rows.rounds(loaded);
     const unsubscribed = loaded.filter((topic) => !subscribed.has(topic));
-    const evicted = await this.#choose(unsubscribed, subscribed);
+    const evicted = await this.#chooseEvictions(unsubscribed, subscribed);
     const rounds = new Map(evicted.map(({ topic, round }) => [topic, round]));
     const hasRoom = unsubscribed.length === 0 || (evicted.length > 0 && (await replace(rounds)));
     const at = Date.now();
-    const shortage = { at, isLive: !hasRoom || evicted.some((one) => isLive(one, at)) };
+    const shortage = { at, isLive: !hasRoom || evicted.some((one) => isRecentlyUsed(one, at)) };
     if (!isReportDue(shortage, await this.#rows.reportedShortage())) return;
     this.#onError(shortageError(shortage));
     await this.#rows.storeReportedShortage(shortage);
   }
 
-  async #choose(unsubscribed: readonly string[], kept: Rounds) {
+  async #chooseEvictions(unsubscribed: readonly string[], kept: Rounds) {
     const [first] = unsubscribed;
     if (first === undefined) return [];
     // Topics are hashes, so the ones that follow any given topic form a random sample.
-    const sample = [...(await this.#rows.following(first, kept.size + SAMPLES_EACH * unsubscribed.length))];
+    const sample = [...(await this.#rows.subscriptionsAfter(first, kept.size + SAMPLES_EACH * unsubscribed.length))];
     const candidates = sample
       .filter(([topic]) => !kept.has(topic))
-      .map(async ([topic, round]) => ({ ...(await this.#useOf(topic)), topic, round }));
+      .map(async ([topic, round]) => ({ ...(await this.#readTopicUsage(topic)), topic, round }));
     return newestFirst(await Promise.all(candidates)).slice(-unsubscribed.length);
   }
 
-  async #useOf(topic: string) {
+  async #readTopicUsage(topic: string) {
     // `sweep_page` starts after the given key, so drop the last character: a topic sorts immediately after its own
     // prefix.
     const page = await this.#handle.sweep_page(topic.slice(0, -1), 1).catch((thrown: unknown) => {
       // A damaged conversation must not block the others. The sweep (the periodic check of all topics in `../sweep.ts`)
       // reports the damage.
-      if (!hasCode(fromCore(thrown), "corrupt")) throw thrown;
+      if (!hasCode(deserializeError(thrown), "corrupt")) throw thrown;
     });
     return page?.topics.find((found) => found.topic === topic) ?? { readMs: 0, isRead: false };
   }

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Recipient, RENEW_MS } from "./recipient.ts";
-import { CallFailure, localEnd } from "../../backend/transport/status.ts";
+import { CallFailure, localStatus } from "../../backend/transport/status.ts";
 import { seededRandom } from "../../../../tests/support/random.mjs";
 
 const EPOCH_MS = 30 * 86_400_000;
@@ -22,7 +22,7 @@ const BROWSER = {
 const text = (bytes) => Buffer.from(bytes).toString("base64url");
 const topic = (number) => text(`topic ${number}`);
 const range = (count) => Array.from({ length: count }, (_, number) => topic(number));
-const refusal = (code) => new CallFailure({ ...localEnd(code, "planted"), isFromServer: true });
+const rejection = (code) => new CallFailure({ ...localStatus(code, "planted"), isFromServer: true });
 
 /** A model of a store, an engine's list of topics, and a backend that holds at most one recipient. */
 class World {
@@ -98,13 +98,13 @@ class World {
     );
     if (method === "Register")
       return (this.backend = { topics: new Map(), ...this.backend, url: endpoint ?? delivery.value.url });
-    if (this.backend === undefined) throw refusal("not-found");
+    if (this.backend === undefined) throw rejection("not-found");
     if (method === "Unregister") return (this.backend = undefined);
     assert.ok(adds.length + removes.length <= 1_000);
     const topics = new Map(this.backend.topics);
     for (const remove of removes) topics.delete(text(remove));
     for (const add of adds) topics.set(text(add.topic), Number(add.hmacEpochBase));
-    if (topics.size > this.topicsMax) throw refusal("resource-exhausted");
+    if (topics.size > this.topicsMax) throw rejection("resource-exhausted");
     this.backend = { ...this.backend, topics };
     return topics.size;
   }
@@ -190,7 +190,7 @@ test("the topics of a call without an answer keep their subscriptions until an u
   const recipient = await world.enabled(WEBHOOK);
   world.instance = "restored";
   world.fault = (method) => {
-    if (method === "UpdateSubscriptions") throw refusal("unavailable");
+    if (method === "UpdateSubscriptions") throw rejection("unavailable");
   };
   await assert.rejects(recipient.update(), { code: "network-unavailable" });
   world.fault = () => undefined;
@@ -215,7 +215,7 @@ test("at the deployment's limit, a contact takes the place of a stranger", async
 test("a refusal stops all calls, also in the next opening, until push is enabled again", async () => {
   const world = new World();
   world.fault = (method) => {
-    if (method === "Register") throw refusal("failed-precondition");
+    if (method === "Register") throw rejection("failed-precondition");
   };
   await world.open().enable(WEBHOOK);
   for (const recipient of [world.open(), undefined])

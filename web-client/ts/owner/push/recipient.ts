@@ -95,12 +95,12 @@ export class Recipient {
 
   /** Persists `target` as the destination for pushes. The backend is only informed by the next {@link update}. */
   async enable(target: Target): Promise<void> {
-    await this.#save(this.#state.enabled(target));
+    await this.#save(this.#state.afterEnable(target));
   }
 
   /** Persists that pushes are disabled. The backend is only informed by the next {@link update}. */
   async disable(): Promise<void> {
-    await this.#save(this.#state.disabled());
+    await this.#save(this.#state.afterDisable());
   }
 
   /**
@@ -116,7 +116,7 @@ export class Recipient {
         const target = this.#state.activeTarget;
         if (target === undefined) return this.problem;
         if (this.#state.row.phase !== "registered") await this.#register(target);
-        await this.#save(this.#state.observed(this.#deps.now(), this.#deps.instance()));
+        await this.#save(this.#state.withTimeAndInstance(this.#deps.now(), this.#deps.instance()));
         const overCapacity = await this.#subscribe(target, await readListing(target));
         if (overCapacity === 0) return this.problem;
         if (overCapacity === "again") continue;
@@ -127,7 +127,7 @@ export class Recipient {
     } catch (thrown) {
       if (!(thrown instanceof ConclaveError && ["unimplemented", "invalid-argument"].includes(thrown.code)))
         throw thrown;
-      await this.#save(this.#state.refused(thrown));
+      await this.#save(this.#state.afterRejection(thrown));
       return thrown;
     }
     throw new ConclaveError("network-unavailable", "the deployment keeps losing the push subscriptions", {
@@ -137,13 +137,13 @@ export class Recipient {
 
   async #unregister(): Promise<void> {
     await this.#client.unregister();
-    await this.#save(this.#state.unregistered());
+    await this.#save(this.#state.afterUnregister());
   }
 
   async #register(target: Target): Promise<void> {
     await this.#client.register(target);
     this.#renewAt = 0;
-    await this.#save(this.#state.registered());
+    await this.#save(this.#state.afterRegister());
   }
 
   /**
@@ -158,20 +158,20 @@ export class Recipient {
       const batch = diff.next(before, this.#capacity);
       const topics = new Set(batch.changes.map(([topic]) => topic));
       if (topics.size === 0 && this.#deps.now() < this.#renewAt) return batch.overCapacity;
-      await this.#save(before.sending(topics));
-      const answer = await this.#client.update(batch, before.row.epoch);
-      if (answer === "full") {
+      await this.#save(before.withUnconfirmed(topics));
+      const response = await this.#client.update(batch, before.row.epoch);
+      if (response === "full") {
         // Roll back the stored state, because a rejected update changes nothing at the backend (PUSH-253).
         await this.#save(before);
         this.#capacity = batch.smallerCapacity;
-      } else if (answer === "dropped") {
-        await this.#save(this.#state.dropped());
+      } else if (response === "dropped") {
+        await this.#save(this.#state.afterDrop());
         if (target.kind === "webhook") this.#deps.onDropped(new ConclaveError(TARGET_GONE.code, TARGET_GONE.message));
       } else {
-        await this.#save(this.#state.acknowledged(topics, batch.growth), batch.changes);
+        await this.#save(this.#state.afterAcknowledgement(topics, batch.growth), batch.changes);
         diff.record(batch.changes);
         this.#renewAt = this.#deps.now() + RENEW_MS;
-        await this.#save(this.#state.counted(answer));
+        await this.#save(this.#state.withTopicCount(response));
       }
     }
     return "again";

@@ -3,10 +3,10 @@
  * error statuses to return values. Any other failure becomes a `ConclaveError`.
  */
 import type { Rpc } from "../../backend/calls.js";
-import { limitDelayOf } from "../../backend/transport/details.js";
-import { unexpectedEnd } from "../../backend/transport/status.js";
+import { rateLimitDelayMs } from "../../backend/transport/status_details.js";
+import { statusFromThrown } from "../../backend/transport/status.js";
 import { fromBase64url } from "../../rules/util/base64url.js";
-import { pushError, REGISTER_BROWSER, REGISTER_WEBHOOK, statusOf, UNREGISTER, UPDATE } from "./calls.js";
+import { pushError, REGISTER_BROWSER, REGISTER_WEBHOOK, serverStatusCode, UNREGISTER, UPDATE } from "./calls.js";
 import type { RecipientKeys, Target } from "./rules/recipient_state.js";
 import type { Batch } from "./rules/subscription_diff.js";
 
@@ -46,7 +46,8 @@ export class RecipientClient {
   async unregister(): Promise<void> {
     await this.#call(UNREGISTER, {}).catch((thrown: unknown) => {
       // Treat `unimplemented` like `not-found`, because a deployment without push support has no recipient to remove.
-      if (statusOf(thrown) !== "not-found" && pushError(thrown).code !== "unimplemented") throw pushError(thrown);
+      if (serverStatusCode(thrown) !== "not-found" && pushError(thrown).code !== "unimplemented")
+        throw pushError(thrown);
     });
   }
 
@@ -66,9 +67,10 @@ export class RecipientClient {
     try {
       return await this.#call(UPDATE, { adds: subscriptions, removes: removes.map(fromBase64url) });
     } catch (thrown) {
-      if (statusOf(thrown) === "not-found") return "dropped";
+      if (serverStatusCode(thrown) === "not-found") return "dropped";
       // A rate limit is temporary, so it must not count as `full` and cause subscriptions to be dropped.
-      const isFull = statusOf(thrown) === "resource-exhausted" && limitDelayOf(unexpectedEnd(thrown)) === undefined;
+      const isFull =
+        serverStatusCode(thrown) === "resource-exhausted" && rateLimitDelayMs(statusFromThrown(thrown)) === undefined;
       if (!isFull || adds.length === 0) throw pushError(thrown);
       return "full";
     }

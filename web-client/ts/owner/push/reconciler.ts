@@ -6,18 +6,18 @@
  * The loop runs when the topics change and when a renewal is due, and retries failures with exponential backoff.
  * `recipient.ts` computes and sends the differences.
  */
-import { settlementOf } from "../../rules/util/settlement.js";
+import { whenSettled } from "../../rules/util/when_settled.js";
 import type { Rpc } from "../../backend/calls.js";
-import { fromCore } from "../../wasm/core_errors.js";
+import { deserializeError } from "../../wasm/core_errors.js";
 import type { Handle } from "../../conclave_web_client.js";
 import { type ConclaveError, hasCode } from "../../rules/errors.js";
 import type { PushStateEvent } from "../../rules/events.js";
 import { newestFirst } from "../../rules/object/subscriptions.js";
-import type { ReadSoFar } from "../../rules/object/sweep.js";
+import type { TopicReadState } from "../../rules/object/sweep.js";
 import type { Host } from "../../hosts/host.js";
 import { sleep } from "../../time/timer.js";
 import type { Connection } from "../../backend/transport/connection.js";
-import { delayAfter } from "../../backend/transport/retry.js";
+import { backoffDelayMs } from "../../backend/transport/retry.js";
 import type { CoreTransport } from "../core_transport.js";
 import type { EventHub } from "../event_hub.js";
 import { callPush, GET_KEY, pushError } from "./calls.js";
@@ -30,7 +30,7 @@ import type { TopicListing, Rounds, TopicWithKey } from "./rules/topic_listing.j
 /**
  * The minimum interval between background updates, so that a flood of invitations is batched into few calls and writes.
  */
-const GAP_MS = 250;
+const UPDATE_INTERVAL_MS = 250;
 
 /** The maximum delay before a failed update is retried. */
 const RETRY_MS_MAX = 60_000;
@@ -41,7 +41,7 @@ const OFF: PushStateEvent = { kind: "push", state: "off", code: null, detail: nu
 
 /** A page of stored topics in key order. If more follow, `next` is the last topic of the page. */
 interface Page {
-  readonly topics: readonly (ReadSoFar & { readonly topic: string; readonly key: string })[];
+  readonly topics: readonly (TopicReadState & { readonly topic: string; readonly key: string })[];
   readonly next: string | null;
 }
 
@@ -68,7 +68,7 @@ export class PushReconciler {
   /** Aborted to wake the loop when the topics may have changed. `undefined` until `#run` has started. */
   #changed: AbortController | undefined;
   /** The tail of the queue of updates, which settles when the recipient is free for the next one. */
-  #free: Promise<unknown>;
+  #queueTail: Promise<unknown>;
   #reported = OFF;
 
   constructor(handle: Handle, transport: CoreTransport, events: EventHub, lazy: Host["lazy"]) {
@@ -94,7 +94,7 @@ export class PushReconciler {
       return recipient;
     });
     // If the stored push settings cannot be read, only push calls fail and the rest of the endpoint keeps working.
-    this.loaded = this.#free = this.#recipient.catch(events.log.onFailure("reading the push settings"));
+    this.loaded = this.#queueTail = this.#recipient.catch(events.log.failureHandler("reading the push settings"));
     events.topicsChanged = () => this.#changed?.abort();
     void events.ended.promise.then(() => {
       this.#closed.abort();
@@ -117,7 +117,7 @@ export class PushReconciler {
    * Enables pushes to `target`, or disables them if it is `null`. After a transient failure, the update is retried in
    * the background.
    */
-  async choose(target: Target | null): Promise<void> {
+  async setTarget(target: Target | null): Promise<void> {
     try {
       const problem = await this.#update((recipient) =>
         target === null ? recipient.disable() : recipient.enable(target),
@@ -166,7 +166,7 @@ export class PushReconciler {
       const listed = newestFirst(page.topics).map(({ topic, key }): TopicWithKey => [topic, key]);
       const last = page.next ?? undefined;
       const covers = (topic: string): boolean => topic > after && topic <= (last ?? topic);
-      return { listed, covers, stored: await this.#rows.between(after, last) };
+      return { listed, covers, stored: await this.#rows.subscriptionsBetween(after, last) };
     });
     // The update does not read the page if the deployment has rejected the webhook, but the sweep must still proceed.
     return page ?? readPage();
@@ -176,23 +176,23 @@ export class PushReconciler {
     const { signal } = this.#closed;
     for (let failures = 0; !signal.aborted; ) {
       const changed = (this.#changed = new AbortController());
-      const pause = this.#connection.nextPause();
+      const pause = this.#connection.createRetryDelay();
       try {
         await this.#update();
         failures = 0;
         await sleep(RENEW_MS, changed.signal);
-        await sleep(GAP_MS, signal);
+        await sleep(UPDATE_INTERVAL_MS, signal);
       } catch (thrown) {
         this.#logUnreported(thrown);
         failures += 1;
-        await pause(delayAfter(failures, RETRY_MS_MAX), signal);
+        await pause(backoffDelayMs(failures, RETRY_MS_MAX), signal);
       }
     }
   }
 
   #logUnreported(thrown: unknown): void {
     if (!hasCode(thrown, ...REPORTED_CODES))
-      this.#connection.log.failed("updating push subscriptions", fromCore(thrown));
+      this.#connection.log.logFailure("updating push subscriptions", deserializeError(thrown));
   }
 
   /**
@@ -203,14 +203,14 @@ export class PushReconciler {
     change?: (recipient: Recipient) => Promise<void>,
     more?: () => Promise<TopicListing>,
   ): Promise<ConclaveError | undefined> {
-    const result = this.#free.then(async () => {
+    const result = this.#queueTail.then(async () => {
       const recipient = await this.#recipient;
       await change?.(recipient);
       let own: TopicWithKey[] = [];
       const readListing = async (target: Target): Promise<TopicListing> => {
         const others = await more?.();
-        own = await this.#listed(target);
-        const stored = others?.stored ?? (this.#isLazy ? new Map() : await this.#rows.between());
+        own = await this.#listTopics(target);
+        const stored = others?.stored ?? (this.#isLazy ? new Map() : await this.#rows.subscriptionsBetween());
         const covers = others?.covers ?? (() => !this.#isLazy);
         return { listed: [...new Map([...own, ...(others?.listed ?? [])])], covers, stored };
       };
@@ -224,14 +224,14 @@ export class PushReconciler {
         );
         problem = recipient.problem;
       }
-      if (problem && own.length === 0 && recipient.target) own = await this.#listed(recipient.target);
+      if (problem && own.length === 0 && recipient.target) own = await this.#listTopics(recipient.target);
       // Tell the engine that every topic is subscribed to, even where subscribing failed, or those conversations would
       // never be evicted from memory. The periodic check of all topics (the sweep) finds their new envelopes instead.
-      if (this.#isLazy) await this.#handle.subscribed(own.map(([topic]) => topic));
+      if (this.#isLazy) await this.#handle.mark_push_subscribed(own.map(([topic]) => topic));
       this.#report(recipient.isEnabled, problem);
       return problem;
     });
-    this.#free = settlementOf(result);
+    this.#queueTail = whenSettled(result);
     return result;
   }
 
@@ -243,7 +243,7 @@ export class PushReconciler {
     });
   }
 
-  async #listed(target: Target): Promise<TopicWithKey[]> {
+  async #listTopics(target: Target): Promise<TopicWithKey[]> {
     const wantsInvitations = target.kind === "browser" && target.requests;
     const lines = await this.#handle.push_topics(target.kind === "webhook", wantsInvitations);
     return lines.map((line) => line.split(" ") as unknown as TopicWithKey);

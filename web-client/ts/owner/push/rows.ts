@@ -4,7 +4,7 @@
  * counter) in which it was subscribed to. The rows live in the agent's store, so they are moved and deleted with it.
  */
 import { rowText } from "../value_rows.js";
-import type { Shortage } from "../../rules/object/subscriptions.js";
+import type { SubscriptionShortage } from "../../rules/object/subscriptions.js";
 import type { Change, Database, TableRow } from "../../hosts/host.js";
 import { rowAt, rowsAfter } from "../../hosts/lookups.js";
 import { readRows } from "../../hosts/rows.js";
@@ -21,8 +21,8 @@ const PAGE_ROWS = 1_000;
 /** A string that sorts after every base64url string. */
 const AFTER_ALL = "~";
 
-const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
-const roundsOf = (rows: readonly TableRow[]): Rounds =>
+const encodeUtf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
+const parseRounds = (rows: readonly TableRow[]): Rounds =>
   new Map(rows.map((row) => [String(row[0][1]), Number(rowText(row))]));
 
 export class PushRows {
@@ -40,9 +40,9 @@ export class PushRows {
 
   readonly store: Dependencies["store"] = (row, rounds) =>
     this.#database.transact(true, [TABLE], [], () => [
-      [TABLE, RECIPIENT, bytesOf(row)],
+      [TABLE, RECIPIENT, encodeUtf8(row)],
       ...rounds.map(
-        ([topic, round]): Change => [TABLE, [SCOPE, topic], round === undefined ? round : bytesOf(`${round}`)],
+        ([topic, round]): Change => [TABLE, [SCOPE, topic], round === undefined ? round : encodeUtf8(`${round}`)],
       ),
     ]);
 
@@ -51,38 +51,38 @@ export class PushRows {
     const lookups = topics.map((topic) => rowAt(TABLE, [SCOPE, topic]));
     if (topics.length > 0)
       await this.#database.transact(false, [TABLE], lookups, (found) => void (rows = found.flat()));
-    return roundsOf(rows);
+    return parseRounds(rows);
   };
 
   /** Returns the last warning given to the app that the deployment's limit left some topics without a subscription. */
-  async reportedShortage(): Promise<Shortage | undefined> {
+  async reportedShortage(): Promise<SubscriptionShortage | undefined> {
     const [row] = await readRows(this.#database, rowAt(TABLE, SHORTAGE));
     return row && JSON.parse(rowText(row));
   }
 
-  storeReportedShortage(shortage: Shortage): Promise<void> {
-    return this.#database.transact(true, [TABLE], [], () => [[TABLE, SHORTAGE, bytesOf(JSON.stringify(shortage))]]);
+  storeReportedShortage(shortage: SubscriptionShortage): Promise<void> {
+    return this.#database.transact(true, [TABLE], [], () => [[TABLE, SHORTAGE, encodeUtf8(JSON.stringify(shortage))]]);
   }
 
   /** Returns up to `count` stored subscriptions that follow `topic` in key order, wrapping around at the end. */
-  async following(topic: string, count: number): Promise<Rounds> {
+  async subscriptionsAfter(topic: string, count: number): Promise<Rounds> {
     const read = (after: string, end: string, limit: number) =>
       readRows(this.#database, rowsAfter(TABLE, [SCOPE, after], limit, [SCOPE, end]));
     const rows = await read(topic, AFTER_ALL, count);
-    return roundsOf(rows.length < count ? [...rows, ...(await read("", topic, count - rows.length))] : rows);
+    return parseRounds(rows.length < count ? [...rows, ...(await read("", topic, count - rows.length))] : rows);
   }
 
   /**
    * Returns the stored subscriptions from the topic `after` (exclusive) to `last` (inclusive). By default, returns all
    * of them.
    */
-  async between(after = "", last = AFTER_ALL): Promise<Rounds> {
+  async subscriptionsBetween(after = "", last = AFTER_ALL): Promise<Rounds> {
     const rows: TableRow[] = [];
     for (;;) {
       const from = rows.at(-1)?.[0] ?? [SCOPE, after];
       const page = await readRows(this.#database, rowsAfter(TABLE, from, PAGE_ROWS, [SCOPE, last, 0]));
       rows.push(...page);
-      if (page.length < PAGE_ROWS) return roundsOf(rows);
+      if (page.length < PAGE_ROWS) return parseRounds(rows);
     }
   }
 }

@@ -15,17 +15,23 @@ import { Composer } from "./composer/composer.js";
 import { Header } from "./header.js";
 import { Notices } from "./notices.js";
 import type { ChatAppearance, Presenter } from "./presenter.js";
-import { withStyles } from "./styles.js";
+import { injectStyles } from "./styles.js";
 import { asText } from "./rules/app_calls.js";
-import { isFinal, noticedWaitOf, noticesOf, offersBlock, writingOf } from "./rules/notices.js";
+import {
+  isPermanentlyClosed,
+  pendingNoticeInfo,
+  selectNotices,
+  shouldOfferBlock,
+  composerMode,
+} from "./rules/notices.js";
 import { Alert } from "./task.js";
 import { Timeline } from "./timeline/timeline.js";
-import { useBeginAgain } from "./use_begin_again.js";
-import { useChatFacts } from "./use_chat_facts.js";
-import { type Attach, useFileDrop } from "./composer/use_file_drop.js";
+import { useStartAgain } from "./use_start_again.js";
+import { useChatState } from "./use_chat_state.js";
+import { type AttachFiles, useFileDrop } from "./composer/use_file_drop.js";
 import { usePresenter } from "./use_presenter.js";
 import { useReadProgress } from "./timeline/use_read_progress.js";
-import { useSendUntilDrawn } from "./composer/use_send_until_drawn.js";
+import { useSendUntilRendered } from "./composer/use_send_until_rendered.js";
 
 /** The props of {@link Chat}. */
 export interface ChatProps extends ChatAppearance {
@@ -107,12 +113,12 @@ export interface ChatProps extends ChatAppearance {
  */
 export function Chat(props: ChatProps): ReactNode {
   const { address, className = "", children } = props;
-  const show = usePresenter(props);
-  const { labels } = show;
+  const presenter = usePresenter(props);
+  const { labels } = presenter;
   const [{ error }, { lastAddress: own }] = useSession((state) => state);
   const { effect, attachRef, handlers } = useFileDrop();
   return (
-    <div ref={withStyles} className={`conclave-chat ${className}`} {...handlers}>
+    <div ref={injectStyles} className={`conclave-chat ${className}`} {...handlers}>
       {address === undefined || address === null ? (
         <div className="conclave-placeholder">
           {error ? <Alert text={labels.error(error)} /> : labels.chooseConversation}
@@ -126,7 +132,7 @@ export function Chat(props: ChatProps): ReactNode {
           address={address}
           own={own}
           attachRef={attachRef}
-          show={show}
+          presenter={presenter}
         />
       )}
       {effect && (
@@ -141,23 +147,23 @@ export function Chat(props: ChatProps): ReactNode {
 interface ConversationProps extends ChatProps {
   readonly address: Address;
   readonly own: AgentAddress | undefined;
-  readonly attachRef: Ref<Attach | undefined>;
-  readonly show: Presenter;
+  readonly attachRef: Ref<AttachFiles | undefined>;
+  readonly presenter: Presenter;
 }
 
 function Conversation(props: ConversationProps): ReactNode {
-  const { address, own, show, isEnded: isEndedByApp = false, autoFocus = false } = props;
+  const { address, own, presenter, isEnded: isEndedByApp = false, autoFocus = false } = props;
   const view = useConversation(address);
   const reading = useReadProgress(view);
   const { scroller, isLoadingUnread, missed, goToMissed, dismissMissed, getShown } = reading;
-  const send = useSendUntilDrawn(reading.send, view.rows);
-  const facts = useChatFacts(address, own, { view, isEndedByApp, isLoadingUnread, missed });
-  const notices = noticesOf(facts);
+  const send = useSendUntilRendered(reading.send, view.rows);
+  const facts = useChatState(address, own, { view, isEndedByApp, isLoadingUnread, missed });
+  const notices = selectNotices(facts);
   // The app's custom cards (see `renderData`) and the message field share these props for sending posts.
-  const sender = { address, writing: writingOf(facts), getShown, send };
+  const sender = { address, writing: composerMode(facts), getShown, send };
   const keepFocus = (): void => scroller?.focus();
   const loadOlder = (): Promise<void> => view.loadOlder().then(() => scroller?.goTo(0));
-  const beginAgain = useBeginAgain(view.members, props.onSelect);
+  const startAgain = useStartAgain(view.members, props.onSelect);
   const titleId = useId();
   return (
     <div role="group" aria-labelledby={titleId}>
@@ -165,10 +171,10 @@ function Conversation(props: ConversationProps): ReactNode {
         view={view}
         title={asText(props.title)}
         titleId={titleId}
-        canBlock={offersBlock(facts)}
+        canBlock={shouldOfferBlock(facts)}
         verifyUrl={props.verifyUrl}
         keepFocus={keepFocus}
-        show={show}
+        presenter={presenter}
       >
         {props.children}
       </Header>
@@ -178,30 +184,30 @@ function Conversation(props: ConversationProps): ReactNode {
             <Timeline
               own={own}
               view={view}
-              isFinal={isFinal(facts)}
-              noticed={noticedWaitOf(notices, view)}
+              isFinal={isPermanentlyClosed(facts)}
+              noticed={pendingNoticeInfo(notices, view)}
               reading={reading}
               renderDetails={props.renderDetails}
               renderAfter={props.renderAfter}
-              show={show}
+              presenter={presenter}
             />
           </RenderTextContext.Provider>
         </CardsProvider>
       </AutoDownloads>
       <Notices
         notices={notices}
-        actions={{ ...view, loadOlder, beginAgain, goToMissed, dismissMissed }}
+        actions={{ ...view, loadOlder, startAgain, goToMissed, dismissMissed }}
         onChoose={keepFocus}
-        show={show}
+        presenter={presenter}
       />
       {props.footer}
       {own !== undefined && view.error?.code !== "invalid-address" && (
         <Composer
           {...sender}
-          onSubmit={reading.onAnswer}
+          onSubmit={reading.onPostSent}
           attachRef={props.attachRef}
           autoFocus={autoFocus}
-          show={show}
+          presenter={presenter}
         />
       )}
     </div>

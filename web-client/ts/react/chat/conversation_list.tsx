@@ -3,21 +3,21 @@
  * unread posts.
  */
 import { memo, type ReactNode, type RefObject, useRef, useState } from "react";
-import { describedExcerpt } from "../../rules/display/app_data.js";
+import { excerptWithDescriptions } from "../../rules/display/app_data.js";
 import type { Address, GroupAddress } from "../../rules/types.js";
-import { sectionsOf } from "../../conversations/rules/list.js";
-import { isEarlierLine } from "../../conversations/rules/moves.js";
+import { splitIntoSections } from "../../conversations/rules/list.js";
+import { involvesEarlierDevice } from "../../conversations/rules/device_switches.js";
 import type { ConversationSummary } from "../../conversations/rules/types.js";
 import { useConversations } from "../use_conversations.js";
 import { useStableCallback } from "../use_stable_callback.js";
-import { useGuardedText } from "./app_code.js";
+import { useGuardedText } from "./callback_guards.js";
 import type { DescribeData } from "./post/cards.js";
-import { Faces, Names, Title } from "./names.js";
-import { useIsOverdue } from "./post/outcome.js";
+import { Avatars, Names, Title } from "./names.js";
+import { useIsOverdue } from "./post/post_status.js";
 import type { ChatAppearance, Presenter } from "./presenter.js";
-import { withStyles } from "./styles.js";
-import { lineStatusOf } from "./rules/line_status.js";
-import { timesOf } from "./rules/post.js";
+import { injectStyles } from "./styles.js";
+import { summaryStatus } from "./rules/summary_status.js";
+import { postTimes } from "./rules/post.js";
 import { Alert, Button } from "./task.js";
 import { useDraft } from "./composer/use_draft.js";
 import { usePresenter } from "./use_presenter.js";
@@ -26,7 +26,7 @@ import { usePresenter } from "./use_presenter.js";
  * The number of conversations shown initially and added by each "Show more". The list grows only on request, because
  * strangers can create any number of conversations.
  */
-const LINES_PER_PAGE = 25;
+const ITEMS_PER_PAGE = 25;
 
 /** The props of {@link ConversationList}. */
 export interface ConversationListProps extends ChatAppearance {
@@ -44,7 +44,7 @@ export interface ConversationListProps extends ChatAppearance {
 }
 
 /** The app's callbacks for a list item, wrapped so that they cannot throw. */
-interface LineWording {
+interface SummaryCallbacks {
   readonly titleOf: (conversation: ConversationSummary) => string | undefined;
   readonly describeData: DescribeData;
 }
@@ -66,11 +66,11 @@ function FileName({ name }: { readonly name: string }): ReactNode {
 function Preview({
   summary: { last, members },
   describeData,
-  show,
-}: Pick<LineItemProps, "summary" | "describeData" | "show">): ReactNode {
-  if (last === undefined) return show.labels.noPosts;
-  const author = last.mine ? show.labels.you : members.length > 1 && show.name(last.from);
-  const text = describedExcerpt(last, (data) => describeData(data, last.from));
+  presenter,
+}: Pick<SummaryItemProps, "summary" | "describeData" | "presenter">): ReactNode {
+  if (last === undefined) return presenter.labels.noPosts;
+  const author = last.mine ? presenter.labels.you : members.length > 1 && presenter.formatName(last.from);
+  const text = excerptWithDescriptions(last, (data) => describeData(data, last.from));
   const fileName = text === "" ? last.fileName : undefined;
   return (
     <>
@@ -81,30 +81,30 @@ function Preview({
   );
 }
 
-interface LineItemProps extends LineWording, Pick<ConversationListProps, "onSelect"> {
+interface SummaryItemProps extends SummaryCallbacks, Pick<ConversationListProps, "onSelect"> {
   readonly isSelected: boolean;
   readonly isEarlier: boolean;
   readonly summary: ConversationSummary;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
-const LineItem = /* @__PURE__ */ memo(function LineItem({
+const SummaryItem = /* @__PURE__ */ memo(function LineItem({
   summary,
   isSelected,
   isEarlier,
   onSelect,
   titleOf,
   describeData,
-  show,
-}: LineItemProps): ReactNode {
+  presenter,
+}: SummaryItemProps): ReactNode {
   const { address, sharedAddress, members, last, unread } = summary;
-  const { labels } = show;
+  const { labels } = presenter;
   // An upload can fail while the user is viewing another conversation.
   const [{ hasFailed }] = useDraft(address);
   const needsYou = useIsOverdue(summary.postNeedingYou);
-  const status = lineStatusOf(summary, { hasFailed, isEarlier, needsYou });
+  const status = summaryStatus(summary, { hasFailed, isEarlier, needsYou });
   // Omit a time that is only the author's claim, because a list item has no space to label it as such.
-  const time = last && timesOf(last).time;
+  const time = last && postTimes(last).time;
   const title = titleOf(summary);
   return (
     <li>
@@ -115,15 +115,15 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
         aria-current={isSelected || undefined}
         onClick={() => onSelect(sharedAddress)}
       >
-        <Faces parties={members} show={show} />
+        <Avatars parties={members} presenter={presenter} />
         {title && <Title text={title} />}
-        <Names parties={members} show={show} />
+        <Names parties={members} presenter={presenter} />
         <span className="conclave-summary-time">
-          {status === undefined ? time && show.time(time) : <b>{labels[status]}</b>}
+          {status === undefined ? time && presenter.formatTime(time) : <b>{labels[status]}</b>}
         </span>
         <span className="conclave-preview">
           {last?.isRetired && <b className="conclave-caution">{labels.retiredDevicePrefix} </b>}
-          <Preview summary={summary} describeData={describeData} show={show} />
+          <Preview summary={summary} describeData={describeData} presenter={presenter} />
         </span>
         {unread > 0 && (
           <span className="conclave-badge">
@@ -136,18 +136,18 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
   );
 });
 
-interface SectionProps extends LineWording, Pick<ConversationListProps, "selected" | "onSelect"> {
-  readonly lines: readonly ConversationSummary[];
+interface SectionProps extends SummaryCallbacks, Pick<ConversationListProps, "selected" | "onSelect"> {
+  readonly summaries: readonly ConversationSummary[];
   readonly label: string;
   readonly listRef: RefObject<HTMLUListElement | null>;
   readonly limit: number;
   readonly setLimit: (limit: number) => void;
   readonly isLoading: boolean;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
 function Section({
-  lines,
+  summaries,
   label,
   listRef,
   limit,
@@ -157,31 +157,31 @@ function Section({
   onSelect,
   titleOf,
   describeData,
-  show,
+  presenter,
 }: SectionProps): ReactNode {
   function showMore(): void {
     // The pressed button may disappear, so move the focus to the last item.
     listRef.current?.querySelector<HTMLElement>("li:last-child > button")?.focus();
-    setLimit(limit + LINES_PER_PAGE);
+    setLimit(limit + ITEMS_PER_PAGE);
   }
 
   return (
     <>
       <ul ref={listRef} className="conclave-items" aria-label={label} aria-busy={isLoading}>
-        {lines.map((summary) => (
-          <LineItem
+        {summaries.map((summary) => (
+          <SummaryItem
             key={summary.address}
             summary={summary}
-            isEarlier={isEarlierLine(summary, lines)}
+            isEarlier={involvesEarlierDevice(summary, summaries)}
             isSelected={selected === summary.address || selected === summary.sharedAddress}
             onSelect={onSelect}
             titleOf={titleOf}
             describeData={describeData}
-            show={show}
+            presenter={presenter}
           />
         ))}
       </ul>
-      {lines.length >= limit && <Button label={show.labels.moreConversations} onPress={showMore} />}
+      {summaries.length >= limit && <Button label={presenter.labels.moreConversations} onPress={showMore} />}
     </>
   );
 }
@@ -202,11 +202,11 @@ function Section({
  * ```
  */
 export function ConversationList(props: ConversationListProps): ReactNode {
-  const show = usePresenter(props);
-  const { labels } = show;
-  const [limit, setLimit] = useState(LINES_PER_PAGE);
+  const presenter = usePresenter(props);
+  const { labels } = presenter;
+  const [limit, setLimit] = useState(ITEMS_PER_PAGE);
   const { conversations, invitations, blocked, isLoading, error } = useConversations({ limit });
-  const { known, strangers } = sectionsOf(conversations, limit);
+  const { known, strangers } = splitIntoSections(conversations, limit);
   const knownList = useRef<HTMLUListElement>(null);
   const strangersList = useRef<HTMLUListElement>(null);
   const goToStrangers = (): void => strangersList.current?.querySelector("button")?.focus();
@@ -216,19 +216,19 @@ export function ConversationList(props: ConversationListProps): ReactNode {
   const describeData = useGuardedText("describeData", props.describeData);
   const { selected, className = "" } = props;
   const isEmpty = conversations.length + blocked.length === 0 && error === undefined;
-  const shared = { limit, setLimit, isLoading, selected, onSelect, titleOf, describeData, show };
+  const shared = { limit, setLimit, isLoading, selected, onSelect, titleOf, describeData, presenter };
   const hasBoth = known.length > 0 && strangers.length > 0;
   return (
-    <div ref={withStyles} className={`conclave-conversations ${className}`}>
+    <div ref={injectStyles} className={`conclave-conversations ${className}`}>
       {error && <Alert text={labels.error(error)} />}
       {isEmpty && <p className="conclave-hint">{isLoading ? labels.loading : labels.noConversations}</p>}
       {/* Invitations are listed last and may be scrolled out of view, so this button jumps to them. It takes up the
           same space above the known conversations however many invitations there are. */}
       {hasBoth && invitations > 0 && <Button label={labels.invitations(invitations)} onPress={goToStrangers} />}
-      <Section {...shared} lines={known} listRef={knownList} label={labels.conversations} />
+      <Section {...shared} summaries={known} listRef={knownList} label={labels.conversations} />
       {hasBoth && <p className="conclave-hint">{labels.fromStrangers}</p>}
       {strangers.length > 0 && (
-        <Section {...shared} lines={strangers} listRef={strangersList} label={labels.fromStrangers} />
+        <Section {...shared} summaries={strangers} listRef={strangersList} label={labels.fromStrangers} />
       )}
       {/* A blocked member's posts may be evidence, so they remain accessible. */}
       {blocked.length > 0 && (
@@ -237,7 +237,7 @@ export function ConversationList(props: ConversationListProps): ReactNode {
           <ul className="conclave-items conclave-buttons">
             {blocked.map(({ member, sharedAddress }) => (
               <li key={sharedAddress}>
-                <Button label={show.name(member)} onPress={() => onSelect(sharedAddress)} />
+                <Button label={presenter.formatName(member)} onPress={() => onSelect(sharedAddress)} />
               </li>
             ))}
           </ul>

@@ -6,7 +6,7 @@ import { type ReactNode, useEffect, useState } from "react";
 import type { Party } from "../../rules/types.js";
 import { safeFileName } from "../../rules/content/file_name.js";
 import { fingerprintOf } from "../../rules/evidence/fingerprint.js";
-import { partiesOf } from "../../conversations/rules/membership.js";
+import { distinctParties } from "../../conversations/rules/membership.js";
 import type { ConversationSnapshot } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
 import { useEndpoint } from "../provider.js";
@@ -33,19 +33,19 @@ interface ExportState {
   readonly close: () => void;
 }
 
-export function useExport(view: ConversationSnapshot & ConversationActions, show: Presenter): ExportState {
+export function useExport(view: ConversationSnapshot & ConversationActions, presenter: Presenter): ExportState {
   const endpoint = useEndpoint();
-  const { isBusy, failure, run, cancel } = useTask(show);
+  const { isBusy, failure, run, cancel } = useTask(presenter);
   const [file, setFile] = useState<ExportedFile | undefined>(undefined);
   useEffect(() => file && (() => URL.revokeObjectURL(file.href)), [file]);
 
-  async function make(signal: AbortSignal): Promise<void> {
+  async function createExport(signal: AbortSignal): Promise<void> {
     if (endpoint === undefined) return;
     setFile(undefined);
     const fingerprint = await fingerprintOf(await endpoint.registryKey());
     const made = await view.export({ signal });
     const silent = view.members.filter(({ agent }) => agent !== endpoint.address && !made.confirmedBy.includes(agent));
-    const unconfirmed = partiesOf(silent);
+    const unconfirmed = distinctParties(silent);
     setFile({ href: URL.createObjectURL(made), unconfirmed, hasTimestamp: made.timestamp !== undefined, fingerprint });
   }
 
@@ -54,7 +54,7 @@ export function useExport(view: ConversationSnapshot & ConversationActions, show
     setFile(undefined);
   }
   const canStart = !isBusy && hasHistory(view) && endpoint !== undefined;
-  return { file, isBusy, failure, canStart, start: () => run(make), close };
+  return { file, isBusy, failure, canStart, start: () => run(createExport), close };
 }
 
 interface ExportPanelProps {
@@ -63,12 +63,12 @@ interface ExportPanelProps {
   readonly others: readonly Party[];
   readonly verifyUrl: string | undefined;
   readonly onClose: () => void;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
-export function ExportPanel({ state, others, verifyUrl, onClose, show }: ExportPanelProps): ReactNode {
+export function ExportPanel({ state, others, verifyUrl, onClose, presenter }: ExportPanelProps): ReactNode {
   const { file, isBusy, failure } = state;
-  const { labels } = show;
+  const { labels } = presenter;
   if (isBusy)
     return (
       <>
@@ -82,12 +82,12 @@ export function ExportPanel({ state, others, verifyUrl, onClose, show }: ExportP
 
   const { href, unconfirmed, hasTimestamp, fingerprint } = file;
   // Members choose their own names, so truncate them, or a long name could push the extension off the file name.
-  const download = `${safeFileName(show.names(others).slice(0, NAME_LENGTH_MAX))}.jsonl`;
+  const download = `${safeFileName(presenter.formatNames(others).slice(0, NAME_LENGTH_MAX))}.jsonl`;
   return (
     <>
       <p>{labels.exported}</p>
       {unconfirmed.length > 0 && (
-        <p className="conclave-caution">{labels.exportUnconfirmed(show.names(unconfirmed))}</p>
+        <p className="conclave-caution">{labels.exportUnconfirmed(presenter.formatNames(unconfirmed))}</p>
       )}
       {!hasTimestamp && <p className="conclave-caution">{labels.noTimestamp}</p>}
       <p>

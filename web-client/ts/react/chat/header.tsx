@@ -3,12 +3,12 @@
  * actions.
  */
 import type { ReactNode } from "react";
-import { isOwn, partiesOf } from "../../conversations/rules/membership.js";
+import { isOwn, distinctParties } from "../../conversations/rules/membership.js";
 import type { ConversationSnapshot } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
-import { useReadable } from "../provider.js";
+import { useReadableEndpoint } from "../provider.js";
 import { ExportPanel, useExport } from "./export.js";
-import { Faces, Names, Title } from "./names.js";
+import { Avatars, Names, Title } from "./names.js";
 import type { Presenter } from "./presenter.js";
 import { Alert, Button, useTask } from "./task.js";
 
@@ -22,24 +22,24 @@ interface HeaderProps {
   readonly keepFocus: () => void;
   /** The app's own buttons. */
   readonly children: ReactNode;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
 export function Header(props: HeaderProps): ReactNode {
-  const { view, title, titleId, canBlock, verifyUrl, keepFocus, show } = props;
-  const { labels } = show;
-  const endpoint = useReadable();
-  const others = partiesOf(view.members.filter((one) => endpoint && !isOwn(one, endpoint)));
-  const exporting = useExport(view, show);
-  const blocking = useTask(show);
+  const { view, title, titleId, canBlock, verifyUrl, keepFocus, presenter } = props;
+  const { labels } = presenter;
+  const endpoint = useReadableEndpoint();
+  const others = distinctParties(view.members.filter((one) => endpoint && !isOwn(one, endpoint)));
+  const exporting = useExport(view, presenter);
+  const blocking = useTask(presenter);
   return (
     <>
       <div className="conclave-bar">
-        <Faces parties={others} show={show} />
+        <Avatars parties={others} presenter={presenter} />
         <div>
           <h2 id={titleId}>
             {title && <Title text={title} />}
-            {others.length > 0 ? <Names parties={others} show={show} /> : !title && labels.untitled}
+            {others.length > 0 ? <Names parties={others} presenter={presenter} /> : !title && labels.untitled}
           </h2>
         </div>
         {canBlock && <Button label={labels.block} onPress={() => (keepFocus(), blocking.run(view.block))} />}
@@ -53,7 +53,7 @@ export function Header(props: HeaderProps): ReactNode {
           others={others}
           verifyUrl={verifyUrl}
           onClose={() => (keepFocus(), exporting.close())}
-          show={show}
+          presenter={presenter}
         />
       </div>
     </>

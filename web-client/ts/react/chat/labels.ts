@@ -3,7 +3,7 @@
  * them.
  */
 import { isAgent } from "../../rules/addresses.js";
-import type { SpoofingKind } from "../../rules/content/disguised_text.js";
+import type { SpoofingKind } from "../../rules/content/spoofed_text.js";
 import type { PostMark } from "../../rules/display/types.js";
 import type { Party } from "../../rules/types.js";
 import { ConclaveError, type ErrorCode } from "../../rules/errors.js";

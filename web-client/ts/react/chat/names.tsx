@@ -1,7 +1,7 @@
 /** Renders users and agents, either by name or as coloured initials. */
 import type { ReactNode } from "react";
 import { isAgent, isUser } from "../../rules/addresses.js";
-import { markHidden } from "../../rules/content/hidden.js";
+import { markHidden } from "../../rules/content/hidden_text.js";
 import type { Party } from "../../rules/types.js";
 import type { Presenter } from "./presenter.js";
 
@@ -12,27 +12,27 @@ const COLOURS = 4;
  * Orders users before agents, because there may not be space for every name, and a person matters more to the reader
  * than an automated member.
  */
-const usersFirst = (parties: readonly Party[]): Party[] => [...parties.filter(isUser), ...parties.filter(isAgent)];
+const sortUsersFirst = (parties: readonly Party[]): Party[] => [...parties.filter(isUser), ...parties.filter(isAgent)];
 
 interface PartiesProps {
   readonly parties: readonly Party[];
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
 /**
  * Renders a list of names. Each name and each tag (a label such as the one that identifies an agent) has its own
  * element, so that a name cannot pose as two names or as a tag.
  */
-export function Names({ parties, show }: PartiesProps): ReactNode {
+export function Names({ parties, presenter }: PartiesProps): ReactNode {
   return (
     <span className="conclave-names">
-      {usersFirst(parties).map((party) => {
+      {sortUsersFirst(parties).map((party) => {
         // In a group, a member's tag (such as the label that identifies an agent) is shown beside its posts instead of
         // in this list.
-        const tag = parties.length === 1 ? show.labels.nameTag(party) : undefined;
+        const tag = parties.length === 1 ? presenter.labels.nameTag(party) : undefined;
         return (
           <span key={party}>
-            <bdi translate="no">{show.name(party)}</bdi>
+            <bdi translate="no">{presenter.formatName(party)}</bdi>
             {tag !== undefined && " "}
             {tag !== undefined && <small>{tag}</small>}
           </span>
@@ -76,13 +76,13 @@ export function Avatar({ name, label = name, isMissing }: AvatarProps): ReactNod
   );
 }
 
-export function Faces({ parties, show }: PartiesProps): ReactNode {
+export function Avatars({ parties, presenter }: PartiesProps): ReactNode {
   return (
     <span className="conclave-avatars">
-      {usersFirst(parties)
+      {sortUsersFirst(parties)
         .slice(0, 2)
         .map((party) => (
-          <Avatar key={party} name={show.name(party)} />
+          <Avatar key={party} name={presenter.formatName(party)} />
         ))}
     </span>
   );

@@ -11,21 +11,21 @@ import type { ReadProgressState } from "./timeline/use_read_progress.js";
  * Returns a banner's text, excluding the `comeBackOnline` sentence that asks the user to bring this device online
  * again.
  */
-function textOf(notice: Notice, show: Presenter): string | undefined {
-  const { labels } = show;
+function noticeText(notice: Notice, presenter: Presenter): string | undefined {
+  const { labels } = presenter;
   switch (notice.kind) {
     case "error":
       return labels.error(notice.error);
     case "invitation": {
-      const text = labels.invitation(show.name(notice.from));
+      const text = labels.invitation(presenter.formatName(notice.from));
       return notice.isWaiting ? `${text} ${labels.acceptToReply}` : text;
     }
     case "newDevice":
-      return labels.newDevice(show.name(notice.from));
+      return labels.newDevice(presenter.formatName(notice.from));
     case "waitingForMembers":
       return labels.waitingForMembers(
-        show.someNames(notice.members),
-        notice.since === undefined ? undefined : show.time(notice.since),
+        presenter.formatShortNames(notice.members),
+        notice.since === undefined ? undefined : presenter.formatTime(notice.since),
         notice.enough,
       );
     case "comeBackOnline":
@@ -36,7 +36,7 @@ function textOf(notice: Notice, show: Presenter): string | undefined {
     case "certificationStopped":
     case "membersSwitchedDevice":
     case "agentsNotFound":
-      return labels[notice.kind](show.names(notice.members));
+      return labels[notice.kind](presenter.formatNames(notice.members));
     default:
       return labels[notice.kind];
   }
@@ -46,19 +46,24 @@ function textOf(notice: Notice, show: Presenter): string | undefined {
  * Returns a banner's React key. `comeBackOnline` turns into `waitingForMembers` after a few seconds, so the two share
  * an element and screen readers announce only the added sentence.
  */
-function keyOf(notice: Notice): string {
+function noticeKey(notice: Notice): string {
   if (notice.kind === "newDevice") return notice.device;
   return notice.kind === "comeBackOnline" ? "waitingForMembers" : notice.kind;
 }
 
 interface NoticeActions extends ConversationActions, Pick<ReadProgressState, "goToMissed" | "dismissMissed"> {
   /** Switches to a new conversation with the members' current devices. `undefined` if the chat cannot offer one. */
-  readonly beginAgain: ((signal: AbortSignal) => Promise<void>) | undefined;
+  readonly startAgain: ((signal: AbortSignal) => Promise<void>) | undefined;
 }
 
-type Choice = readonly [label: string, act: (signal: AbortSignal) => Promise<void>];
+type NoticeButton = readonly [label: string, act: (signal: AbortSignal) => Promise<void>];
 
-function choicesOf(notice: Notice, actions: NoticeActions, retry: () => void, { labels }: Presenter): Choice[] {
+function noticeButtons(
+  notice: Notice,
+  actions: NoticeActions,
+  retry: () => void,
+  { labels }: Presenter,
+): NoticeButton[] {
   switch (notice.kind) {
     case "error":
       return notice.canRetry ? [[labels.retry, async () => retry()]] : [];
@@ -72,7 +77,7 @@ function choicesOf(notice: Notice, actions: NoticeActions, retry: () => void, { 
     case "membersSwitchedDevice":
     case "membersRetired":
     case "certificationStopped":
-      return actions.beginAgain ? [[labels.startNewConversation, actions.beginAgain]] : [];
+      return actions.startAgain ? [[labels.startNewConversation, actions.startAgain]] : [];
     case "blocked":
       return [[labels.unblock, actions.accept]];
     case "storageLimitReached":
@@ -80,7 +85,7 @@ function choicesOf(notice: Notice, actions: NoticeActions, retry: () => void, { 
     case "olderUnreadPosts":
       return [[labels.goToUnseen, actions.loadOlder]];
     case "skippedUnreadPosts": {
-      const goTo: Choice = [labels.goToUnseen, actions.goToMissed];
+      const goTo: NoticeButton = [labels.goToUnseen, actions.goToMissed];
       return notice.canDismiss ? [goTo, [labels.markRead, actions.dismissMissed]] : [goTo];
     }
     case "newerPostsExist":
@@ -98,22 +103,23 @@ interface NoticesProps {
    * focus.
    */
   readonly onChoose: () => void;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
-export function Notices({ notices, actions, onChoose, show }: NoticesProps): ReactNode {
+export function Notices({ notices, actions, onChoose, presenter }: NoticesProps): ReactNode {
   const { retry } = useConnection();
-  const { isBusy, failure, run } = useTask(show);
+  const { isBusy, failure, run } = useTask(presenter);
   // The live region stays mounted even when empty, so that screen readers announce the next banner.
   return (
     <div className="conclave-notices" aria-live="polite">
       {notices.map((notice) => {
         const { kind } = notice;
-        const choices = choicesOf(notice, actions, retry, show);
-        const text = textOf(notice, show);
-        const comeBack = "posts" in notice && notice.posts > 0 ? show.labels.comeBackOnline(notice.posts) : undefined;
+        const choices = noticeButtons(notice, actions, retry, presenter);
+        const text = noticeText(notice, presenter);
+        const comeBack =
+          "posts" in notice && notice.posts > 0 ? presenter.labels.comeBackOnline(notice.posts) : undefined;
         return (
-          <div key={keyOf(notice)} className="conclave-notice" data-kind={kind} data-needs-you={comeBack && true}>
+          <div key={noticeKey(notice)} className="conclave-notice" data-kind={kind} data-needs-you={comeBack && true}>
             <p role={kind === "error" ? "alert" : undefined}>
               {text && <span>{text}</span>}
               {text && comeBack && " "}
@@ -121,7 +127,7 @@ export function Notices({ notices, actions, onChoose, show }: NoticesProps): Rea
             </p>
             {kind === "invitation" && notice.preview !== undefined && (
               <p>
-                {show.labels.invitationPreview} <bdi>{notice.preview}</bdi>
+                {presenter.labels.invitationPreview} <bdi>{notice.preview}</bdi>
               </p>
             )}
             {choices.length > 0 && (

@@ -8,12 +8,12 @@ const listeners = /* @__PURE__ */ new Set<() => void>();
 
 export const isViewerOpen = (): boolean => open.size > 0;
 
-export function viewerOpened(dialog: Element): void {
+export function markViewerOpen(dialog: Element): void {
   open.add(dialog);
 }
 
 /** Records a viewer as closed and notifies the listeners. Does nothing if `dialog` is already recorded as closed. */
-export function viewerClosed(dialog: Element): void {
+export function markViewerClosed(dialog: Element): void {
   if (open.delete(dialog)) for (const listener of listeners) listener();
 }
 

@@ -32,7 +32,7 @@ test("a label that fails for one user still names the others, and a tag may be l
     labels: { displayName: (id) => ({ "user:a": "Ann" })[id], nameTag: () => undefined },
   });
   assert.deepEqual(
-    [show.name("user:b"), show.name("user:a"), show.labels.nameTag("agent:shop")],
+    [show.formatName("user:b"), show.formatName("user:a"), show.labels.nameTag("agent:shop")],
     ["b", "Ann", undefined],
   );
   assert.deepEqual(invalid, ["labels.displayName"]);
@@ -40,12 +40,14 @@ test("a label that fails for one user still names the others, and a tag may be l
 
 test("the message of a label's error is not reported, because it may quote a name or a file", () => {
   const reasons = [];
-  new Presenter({ labels: { displayName: fail } }, new Date(0), (_, reason) => reasons.push(reason)).name("user:a");
+  new Presenter({ labels: { displayName: fail } }, new Date(0), (_, reason) => reasons.push(reason)).formatName(
+    "user:a",
+  );
   assert.deepEqual(reasons, ["it threw Error"]);
 });
 
 test("an invalid locale, or labels that are no object, give the defaults", () => {
-  const textsOf = ({ show }) => [show.time(1), show.size(1_500), show.names(["user:a", "user:b"])];
+  const textsOf = ({ show }) => [show.formatTime(1), show.formatSize(1_500), show.formatNames(["user:a", "user:b"])];
   for (const props of [{ locale: "de_CH" }, { locale: "" }, { locale: null }, { labels: null }, { labels: "de" }]) {
     const made = presenterOf(props);
     assert.deepEqual(textsOf(made), textsOf(presenterOf({})));
@@ -55,6 +57,6 @@ test("an invalid locale, or labels that are no object, give the defaults", () =>
 
 test("a time that is no date is shown as unknown", () => {
   const { show, invalid } = presenterOf({});
-  assert.deepEqual([show.time(NaN), show.time(9e15)], ["?", "?"]);
+  assert.deepEqual([show.formatTime(NaN), show.formatTime(9e15)], ["?", "?"]);
   assert.deepEqual(invalid, ["time", "time"]);
 });

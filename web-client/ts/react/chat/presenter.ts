@@ -1,6 +1,6 @@
 /** Formats names, times and sizes, so that every part of the chat shows them consistently and in the app's language. */
 import { isTime } from "../../rules/content/fields.js";
-import { markHidden } from "../../rules/content/hidden.js";
+import { markHidden } from "../../rules/content/hidden_text.js";
 import type { Party } from "../../rules/types.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import type { OnInvalid } from "./rules/app_calls.js";
@@ -35,7 +35,7 @@ const DATE_PARTS = {
   otherYear: { day: "numeric", month: "short", year: "numeric" },
 } as const;
 
-function checkedLocales(locale: string | undefined, onInvalid: OnInvalid): string[] {
+function validateLocales(locale: string | undefined, onInvalid: OnInvalid): string[] {
   try {
     return Intl.getCanonicalLocales(locale);
   } catch (error) {
@@ -56,7 +56,7 @@ export class Presenter {
 
   constructor({ labels, locale }: ChatAppearance, today: Date, onInvalid: OnInvalid) {
     this.labels = checkedLabels(CHAT_LABELS, labels, onInvalid);
-    this.#locales = checkedLocales(locale, onInvalid);
+    this.#locales = validateLocales(locale, onInvalid);
     this.#onInvalid = onInvalid;
     this.#today = today;
     this.#lists = new Intl.ListFormat(this.#locales);
@@ -66,32 +66,32 @@ export class Presenter {
    * Returns the display name of a user or agent. Users choose their own ids and often their names, so this reveals
    * hidden characters and prevents anyone from posing as "You".
    */
-  name(party: Party): string {
+  formatName(party: Party): string {
     const name = this.labels.displayName(party);
     return markHidden(name === this.labels.you ? party : name);
   }
 
-  list(names: readonly string[]): string {
+  formatList(names: readonly string[]): string {
     return this.#lists.format(names);
   }
 
-  names(parties: readonly Party[]): string {
-    return this.list(parties.map((party) => this.name(party)));
+  formatNames(parties: readonly Party[]): string {
+    return this.formatList(parties.map((party) => this.formatName(party)));
   }
 
   /** Formats items as a list, abbreviating a long one with a count, as in "Ann, Ben and 5 others". */
-  shortList<Item>(items: readonly Item[], nameOf: (item: Item) => string): string {
-    if (items.length <= NAMES_MAX) return this.list(items.map(nameOf));
+  formatShortList<Item>(items: readonly Item[], nameOf: (item: Item) => string): string {
+    if (items.length <= NAMES_MAX) return this.formatList(items.map(nameOf));
     const named = items.slice(0, NAMES_MAX - 1).map(nameOf);
-    return this.list([...named, this.labels.others(items.length - named.length)]);
+    return this.formatList([...named, this.labels.others(items.length - named.length)]);
   }
 
-  someNames(parties: readonly Party[]): string {
-    return this.shortList(parties, (party) => this.name(party));
+  formatShortNames(parties: readonly Party[]): string {
+    return this.formatShortList(parties, (party) => this.formatName(party));
   }
 
   /** Formats a timestamp as a time of day, adding the date unless it is today. */
-  time(ms: number): string {
+  formatTime(ms: number): string {
     // Some timestamps come from the backend, and a formatter throws on one that is not a valid date.
     if (!isTime(ms)) {
       this.#onInvalid("time", "not a valid date");
@@ -104,7 +104,7 @@ export class Presenter {
     return (this.#times[age] ??= new Intl.DateTimeFormat(this.#locales, parts)).format(date);
   }
 
-  size(bytes: number): string {
+  formatSize(bytes: number): string {
     // At this size and above, the value would round to 1,000 kB.
     const isLarge = bytes >= 999_950;
     const format = { style: "unit", unit: isLarge ? "megabyte" : "kilobyte", maximumFractionDigits: 1 } as const;

@@ -397,7 +397,7 @@ const sheets = new WeakSet<CSSStyleSheet>();
  * A `ref` callback for a component's outer element, which adds the chat's styles once to that element's document or
  * shadow root. Unlike a `<style>` element, this works under any Content Security Policy.
  */
-export function withStyles(node: HTMLElement | null): void {
+export function injectStyles(node: HTMLElement | null): void {
   if (node === null) return;
   const root = node.getRootNode() as Partial<DocumentOrShadowRoot>;
   const page = node.ownerDocument;

@@ -1,6 +1,6 @@
 /** Creates a component's `Presenter` from its props, and logs any invalid values. */
 import { useMemo } from "react";
-import { useOnInvalid } from "./app_code.js";
+import { useOnInvalid } from "./callback_guards.js";
 import { type ChatAppearance, Presenter } from "./presenter.js";
 
 /**

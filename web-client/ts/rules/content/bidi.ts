@@ -1,6 +1,6 @@
 /**
  * Computes the visual order of a line with `bidi-js`, which is the only way to tell whether invisible direction
- * controls reorder it. Start at `drawn`. The character classes are those of the Unicode Bidirectional Algorithm,
+ * controls reorder it. Start at `toVisualOrder`. The character classes are those of the Unicode Bidirectional Algorithm,
  * https://www.unicode.org/reports/tr9/.
  *
  * The build inlines the library into this module (`tools/bundle_libraries.mjs`), so do not import anything else here.
@@ -43,7 +43,7 @@ const CLASS_NAMES = /* @__PURE__ */ Object.keys(CLASSES) as (keyof typeof CLASSE
  */
 const classes = new Map<string, BidiClass>();
 
-function classOf(text: string): BidiClass {
+function bidiClassOf(text: string): BidiClass {
   let type = classes.get(text);
   if (type !== undefined) return type;
   type = CLASS_NAMES.find((name) => CLASSES[name].test(text)) ?? "unknown";
@@ -78,7 +78,7 @@ export function parseLine(line: string): Character[] | undefined {
   for (const text of line.replace(/\u200c|\u200d/g, "")) {
     const isolated: Character[] = [];
     if (text === "\u2069") open.pop();
-    open.at(-1)?.push({ text, type: classOf(text), isolated });
+    open.at(-1)?.push({ text, type: bidiClassOf(text), isolated });
     if ("\u2066\u2067\u2068".includes(text)) open.push(isolated);
     if (open.length === 0 || open.length > 1 + ISOLATE_DEPTH_MAX) return undefined;
   }
@@ -89,7 +89,7 @@ export function parseLine(line: string): Character[] | undefined {
 export const isStrong = ({ type }: Character): boolean => type === "L" || type === "R" || type === "AL";
 
 /** Returns the direction of each strong character (a letter or a direction mark). */
-export const directionsOf = (characters: readonly Character[]): Direction[] =>
+export const strongDirections = (characters: readonly Character[]): Direction[] =>
   characters.filter(isStrong).map(({ type }) => (type === "L" ? "L" : "R"));
 
 /**
@@ -97,17 +97,17 @@ export const directionsOf = (characters: readonly Character[]): Direction[] =>
  * the bidi algorithm).
  */
 export const baseDirection = (characters: readonly Character[]): Direction =>
-  directionsOf(characters.filter(({ text }) => !EMBEDDING.includes(text)))[0] ?? "L";
+  strongDirections(characters.filter(({ text }) => !EMBEDDING.includes(text)))[0] ?? "L";
 
 /** Returns the direction in which an isolate's content is laid out (rules X5a to X5c of the bidi algorithm). */
 export const isolateDirection = ({ text, isolated }: Character): Direction =>
   text === "\u2068" ? baseDirection(isolated) : text === "\u2067" ? "R" : "L";
 
 /** Returns all characters in logical order, including those nested in isolates. */
-export function flat(part: readonly Character[], all: Character[] = []): Character[] {
+export function flattenIsolates(part: readonly Character[], all: Character[] = []): Character[] {
   for (const character of part) {
     all.push(character);
-    flat(character.isolated, all);
+    flattenIsolates(character.isolated, all);
   }
   return all;
 }
@@ -116,7 +116,7 @@ export function flat(part: readonly Character[], all: Character[] = []): Charact
  * A representative character for each bidi class. `bidi-js` receives these instead of the real characters, so that
  * results do not depend on its Unicode version. It would also mistake an emoji for two Latin letters.
  */
-const STAND_INS: Readonly<Record<BidiClass, string>> = {
+const CLASS_REPRESENTATIVES: Readonly<Record<BidiClass, string>> = {
   L: "a",
   R: "\u05d0",
   AL: "\u0627",
@@ -143,13 +143,13 @@ const SPECIAL = /[\t()[\]{}\u202a\u202c\u202d]/;
  * a hostile line would take quadratic time. To avoid that, each isolate is laid out separately, and each digit is
  * passed as two digits with the preceding letter between them, which leaves the embedding levels unchanged.
  */
-export function drawn(part: readonly Character[], base: Direction): Character[] {
-  const line = part.map(({ text, type }) => (SPECIAL.test(text) ? text : STAND_INS[type]));
-  let letter = STAND_INS[base];
+export function toVisualOrder(part: readonly Character[], base: Direction): Character[] {
+  const line = part.map(({ text, type }) => (SPECIAL.test(text) ? text : CLASS_REPRESENTATIVES[type]));
+  let letter = CLASS_REPRESENTATIVES[base];
   let padded = "";
   const starts = part.map((character, at) => {
     const start = padded.length;
-    if (isStrong(character)) letter = STAND_INS[character.type];
+    if (isStrong(character)) letter = CLASS_REPRESENTATIVES[character.type];
     padded += character.type === "EN" ? `0${letter}0` : line[at];
     return start;
   });
@@ -159,12 +159,12 @@ export function drawn(part: readonly Character[], base: Direction): Character[] 
   for (const at of bidi.getReorderedIndices(line.join(""), unpadded)) {
     const one = part[at] as Character;
     order.push(one);
-    if (one.isolated.length > 0) order.push(...drawn(one.isolated, isolateDirection(one)));
+    if (one.isolated.length > 0) order.push(...toVisualOrder(one.isolated, isolateDirection(one)));
   }
   return order;
 }
 
-/** The characters that `shapeOf` keeps as they are: those in `SPECIAL`, direction marks and isolate controls. */
+/** The characters that `bidiShape` keeps as they are: those in `SPECIAL`, direction marks and isolate controls. */
 const IN_SHAPE = /* @__PURE__ */ new RegExp(String.raw`${SPECIAL.source}|[\u061c\u200e\u200f\u2066-\u2069]`);
 /**
  * Matches a run of words in one script, or a run of digits, in a line of stand-in characters. Either kind of run is
@@ -176,8 +176,10 @@ const RUN = /([a\u05d0\u0627])(?:!?\1)+|([0\u0660])\2+/g;
  * Returns a line's *shape*: its bidi structure, ignoring the spelling and length of its words and numbers. Lines with
  * the same shape, such as the lines of an invoice, are laid out alike.
  */
-export function shapeOf(part: readonly Character[]): string {
-  const line = flat(part).map(({ text, type }) => (IN_SHAPE.test(text) ? text : STAND_INS[type]));
+export function bidiShape(part: readonly Character[]): string {
+  const line = flattenIsolates(part).map(({ text, type }) =>
+    IN_SHAPE.test(text) ? text : CLASS_REPRESENTATIVES[type],
+  );
   return line.join("").replace(RUN, "$1$2");
 }
 
@@ -189,9 +191,9 @@ const CALL_COST = 8;
  */
 const COMPARISONS_PER_CHARACTER = 10;
 
-/** Estimates the cost of laying out `part` with `drawn`, measured in characters. */
-export function drawingCost(part: readonly Character[]): number {
-  const all = flat(part);
+/** Estimates the cost of laying out `part` with `toVisualOrder`, measured in characters. */
+export function layoutCost(part: readonly Character[]): number {
+  const all = flattenIsolates(part);
   const count = (signs: string): number => all.filter(({ text }) => signs.includes(text)).length;
   return all.length + CALL_COST * (1 + count("\u2069")) + (count("([{") * count(")]}")) / COMPARISONS_PER_CHARACTER;
 }

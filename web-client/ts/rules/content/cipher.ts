@@ -15,18 +15,18 @@ const ALGORITHM = { name: "AES-GCM", iv: new Uint8Array(12) };
 
 export const newKey = (): string => toBase64url(crypto.getRandomValues(new Uint8Array(32)));
 
-async function run(way: "encrypt" | "decrypt", key: string, bytes: Bytes): Promise<Bytes> {
-  const imported = await crypto.subtle.importKey("raw", fromBase64url(key), ALGORITHM.name, false, [way]);
-  return new Uint8Array(await crypto.subtle[way](ALGORITHM, imported, bytes));
+async function runCipher(operation: "encrypt" | "decrypt", key: string, bytes: Bytes): Promise<Bytes> {
+  const imported = await crypto.subtle.importKey("raw", fromBase64url(key), ALGORITHM.name, false, [operation]);
+  return new Uint8Array(await crypto.subtle[operation](ALGORITHM, imported, bytes));
 }
 
-export const encrypt = (key: string, plain: Bytes): Promise<Bytes> => run("encrypt", key, plain);
+export const encrypt = (key: string, plain: Bytes): Promise<Bytes> => runCipher("encrypt", key, plain);
 
 /** Decrypts a file, or returns `undefined` if the ciphertext does not authenticate under `key`. */
 export const decrypt = (key: string, sealed: Bytes): Promise<Bytes | undefined> =>
   // Expected: Web Crypto throws an OperationError if authentication fails. It gives no reason, so `undefined` loses no
   // information.
-  run("decrypt", key, sealed).catch(() => undefined);
+  runCipher("decrypt", key, sealed).catch(() => undefined);
 
 /** Returns the SHA-256 hash in lower-case hexadecimal, as `sha256sum` prints it. */
 export async function sha256(bytes: Bytes): Promise<string> {

@@ -5,10 +5,10 @@
  */
 import { ConclaveError } from "../errors.js";
 import type { Content, ContentPart } from "../types.js";
-import { optionCheck } from "../util/options.js";
+import { createOptionCheck } from "../util/options.js";
 import { type PostContext, readContext } from "./read.js";
 
-const checkNames = /* @__PURE__ */ optionCheck<PostContext>({
+const checkNames = /* @__PURE__ */ createOptionCheck<PostContext>({
   at: true,
   after: true,
   announced: true,

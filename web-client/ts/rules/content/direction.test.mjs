@@ -4,17 +4,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import bidiFactory from "bidi-js";
-import { parseLine, shapeOf } from "./bidi.ts";
-import { disguisesIn } from "./disguised_text.ts";
-import { markHidden, TextMarker } from "./hidden.ts";
-import { disguisesOf } from "../display/disguises.ts";
+import { parseLine, bidiShape } from "./bidi.ts";
+import { detectSpoofing } from "./spoofed_text.ts";
+import { markHidden, HiddenTextMarker } from "./hidden_text.ts";
+import { detectPostSpoofing } from "../display/spoofing.ts";
 import { readContent } from "./read.ts";
-import { shownParts } from "./text.ts";
-import { ATTACKS, HONEST, randomTexts } from "../../../../tests/support/directed_texts.mjs";
+import { toShownParts } from "./text.ts";
+import { ATTACKS, HONEST, randomTexts } from "../../../../tests/support/bidi_texts.mjs";
 import { scaled } from "../../../../tests/support/scale.mjs";
 
 const bidi = bidiFactory();
-const warningsOf = (text, files = []) => disguisesIn([text, files], files).join(" ");
+const warningsOf = (text, files = []) => detectSpoofing([text, files], files).join(" ");
 const visible = (text) => text.replace(/\p{Cf}/gu, "");
 
 /** Returns the visible characters in visual order, from left to right. */
@@ -38,9 +38,9 @@ test("the marks in data are judged as they are drawn, from left to right", () =>
   const json = JSON.stringify(value);
   assert.deepEqual([markHidden(json), drawn(json, "ltr").includes("50-")], [json, true]);
   const reading = readContent([{ type: "data", value }]);
-  const parts = shownParts(reading);
+  const parts = toShownParts(reading);
   assert.match(parts[0].text, /⟨U\+200F⟩-50/);
-  assert.deepEqual(disguisesOf(reading, parts, parts[0].text, new TextMarker()), ["hidden-text"]);
+  assert.deepEqual(detectPostSpoofing(reading, parts, parts[0].text, new HiddenTextMarker()), ["hidden-text"]);
 });
 
 test("honest right-to-left text is neither marked nor warned of", () => {
@@ -93,7 +93,7 @@ test("if marks move nothing in a line, they move nothing in another line of its 
   const verdicts = new Map();
   for (const short of randomTexts([...MIXED, ..."()\u05d0\u0628"], scaled(1_000)).filter(parseLine))
     for (const text of [short, short.replace(/./g, (sign) => LONGER[sign] ?? sign)]) {
-      const shape = shapeOf(parseLine(text));
+      const shape = bidiShape(parseLine(text));
       const moves = ["ltr", "rtl"].map((direction) => orderOf(text, direction) !== orderOf(visible(text), direction));
       assert.deepEqual(moves, verdicts.get(shape) ?? moves, escape(text));
       verdicts.set(shape, moves);

@@ -10,15 +10,15 @@ import {
   type Character,
   COMBINING,
   type Direction,
-  directionsOf,
-  drawingCost,
-  drawn,
+  strongDirections,
+  layoutCost,
+  toVisualOrder,
   EMBEDDING,
-  flat,
+  flattenIsolates,
   isolateDirection,
   isStrong,
   parseLine,
-  shapeOf,
+  bidiShape,
 } from "./bidi.js";
 
 /** The direction marks ALM, LRM and RLM, which act as invisible letters. */
@@ -87,7 +87,7 @@ const STRAY_MARK = /* @__PURE__ */ new RegExp(
 const RIGHT_TO_LEFT_LETTER = /* @__PURE__ */ new RegExp(String.raw`(?!\u061c)[${RIGHT_TO_LEFT}]`, "u");
 /**
  * Matches a space before a tab or the end of an isolate. A browser can move such a space to the end of the line, which
- * `drawn` does not model.
+ * `toVisualOrder` does not model.
  */
 const TRAILING_SPACE = /* @__PURE__ */ new RegExp(String.raw`${SPACE}[\t\u2069]`);
 
@@ -134,7 +134,7 @@ type Characters = readonly Character[];
 
 const ONE_DIGIT = /* @__PURE__ */ new RegExp(DIGIT);
 const isDigit = ({ text }: Character): boolean => ONE_DIGIT.test(text);
-const visible = (part: Characters): Character[] => part.filter(({ text }) => !CONTROL.test(text));
+const visibleCharacters = (part: Characters): Character[] => part.filter(({ text }) => !CONTROL.test(text));
 /** Returns a string with one code unit per character, so that match indices are also indices into `part`. */
 const textOf = (part: Characters): string => part.map(({ text }) => text[0]).join("");
 const hasControl = (part: Characters): boolean => part.some(({ text }) => CONTROL.test(text));
@@ -148,7 +148,7 @@ interface Amount {
  * Finds the amounts (numbers with their signs) in `part`, and maps each of their characters to the amount that contains
  * it.
  */
-function amountsIn(part: Characters): Map<Character, Amount> {
+function findAmounts(part: Characters): Map<Character, Amount> {
   const amounts = new Map<Character, Amount>();
   for (const { 0: text, index } of textOf(part).matchAll(AMOUNT)) {
     const amount = { text, characters: part.slice(index, index + text.length) };
@@ -162,9 +162,9 @@ function amountsIn(part: Characters): Map<Character, Amount> {
  * that direction or the text consists only of dates, and otherwise the direction of the first letter.
  */
 function readingDirection(part: Characters, base: Direction): Direction {
-  const all = visible(flat(part));
-  const outside = directionsOf(visible(part));
-  const letters = outside.length > 0 ? outside : directionsOf(all);
+  const all = visibleCharacters(flattenIsolates(part));
+  const outside = strongDirections(visibleCharacters(part));
+  const letters = outside.length > 0 ? outside : strongDirections(all);
   const agreeing = letters.filter((direction) => direction === base);
   return agreeing.length > letters.length / 2 || ONLY_DATES.test(textOf(all)) ? base : (letters[0] ?? "L");
 }
@@ -182,7 +182,7 @@ interface Swap {
  * A line, or the content of a bidi isolate, in three orders: as written, as displayed, and as it would be displayed
  * without its direction controls.
  */
-class Layouts {
+class LineLayouts {
   readonly #part: Characters;
   readonly #reading: Direction;
   readonly #written: Characters;
@@ -194,18 +194,18 @@ class Layouts {
   constructor(part: Characters, base: Direction, reading: Direction) {
     this.#part = part;
     this.#reading = reading;
-    this.#written = visible(flat(part));
-    this.#shown = visible(drawn(part, base));
-    this.#plain = drawn(this.#written, reading);
-    for (const outer of part) for (const inner of flat(outer.isolated)) this.#isolates.set(inner, outer);
+    this.#written = visibleCharacters(flattenIsolates(part));
+    this.#shown = visibleCharacters(toVisualOrder(part, base));
+    this.#plain = toVisualOrder(this.#written, reading);
+    for (const outer of part) for (const inner of flattenIsolates(outer.isolated)) this.#isolates.set(inner, outer);
   }
 
   /** Whether the visual order is the same with and without the direction controls. */
-  get isUnmoved(): boolean {
+  get isOrderUnchanged(): boolean {
     return this.#shown.every((character, at) => character === this.#plain[at]);
   }
 
-  misleads(): boolean {
+  isMisleading(): boolean {
     return this.#changesAmount() || this.#swapsAmounts() || this.#swapsLetters();
   }
 
@@ -214,9 +214,9 @@ class Layouts {
    * 1<RLM>, 00" displays "100".
    */
   #changesAmount(): boolean {
-    const shown = amountsIn(this.#shown);
-    const plain = amountsIn(this.#plain);
-    const written = amountsIn(this.#written);
+    const shown = findAmounts(this.#shown);
+    const plain = findAmounts(this.#plain);
+    const written = findAmounts(this.#written);
     const prices = textOf(this.#written).matchAll(PERSIAN_PRICE);
     const negative = new Set(Array.from(prices, (price) => this.#written[price.index + price[0].length]));
     return [...new Set(written.values())].some(({ text, characters }) => {
@@ -234,9 +234,9 @@ class Layouts {
    * a range may be swapped, because it means the same either way, and a sign may always appear on the left.
    */
   #swapsAmounts(): boolean {
-    const amounts = amountsIn(this.#written);
-    return this.#swaps([...amounts.keys()]).some(({ one, next, between, direction }) => {
-      const gap = textOf(visible(between));
+    const amounts = findAmounts(this.#written);
+    return this.#findSwaps([...amounts.keys()]).some(({ one, next, between, direction }) => {
+      const gap = textOf(visibleCharacters(between));
       if (amounts.get(one) === amounts.get(next) || gap === "~" || (!isDigit(one) && direction === "L")) return false;
       return direction !== (isDigit(one) && isDigit(next) && GROUP_GAP.test(gap) ? "L" : this.#reading);
     });
@@ -247,8 +247,8 @@ class Layouts {
    * "Ben pays Ann".
    */
   #swapsLetters(): boolean {
-    return this.#swaps(this.#written.filter(isStrong)).some(({ one, next, between, direction }) => {
-      const [own, other] = directionsOf([one, next]);
+    return this.#findSwaps(this.#written.filter(isStrong)).some(({ one, next, between, direction }) => {
+      const [own, other] = strongDirections([one, next]);
       return direction !== (own === other && !PHRASE_END.test(textOf(between)) ? own : this.#reading);
     });
   }
@@ -257,11 +257,11 @@ class Layouts {
    * Returns the adjacent pairs in `sequence` whose visual order the controls reverse. Pairs inside the same isolate are
    * skipped, because each isolate is checked separately.
    */
-  #swaps(sequence: Characters): Swap[] {
-    const all = flat(this.#part);
-    const written = positionsIn(all);
-    const shown = positionsIn(this.#shown);
-    const plain = positionsIn(this.#plain);
+  #findSwaps(sequence: Characters): Swap[] {
+    const all = flattenIsolates(this.#part);
+    const written = positionLookup(all);
+    const shown = positionLookup(this.#shown);
+    const plain = positionLookup(this.#plain);
     return sequence.flatMap((one, index) => {
       const next = sequence[index + 1];
       if (next === undefined || (this.#isolates.has(one) && this.#isolates.get(one) === this.#isolates.get(next)))
@@ -274,14 +274,16 @@ class Layouts {
   }
 }
 
-function positionsIn(part: Characters): (character: Character) => number {
+function positionLookup(part: Characters): (character: Character) => number {
   const positions = new Map(part.map((character, index) => [character, index]));
   return (character) => positions.get(character) ?? -1;
 }
 
 /** Returns whether the first word outside any bidi isolate is in a right-to-left script. */
-export function beginsRightToLeft(line: string): boolean {
-  const outside = visible(parseLine(line.slice(0, LINE_LENGTH_MAX)) ?? []).filter(({ type }) => type !== "NSM");
+export function startsRightToLeft(line: string): boolean {
+  const outside = visibleCharacters(parseLine(line.slice(0, LINE_LENGTH_MAX)) ?? []).filter(
+    ({ type }) => type !== "NSM",
+  );
   const start = outside.findIndex(isStrong);
   return UNCASED_WORD.test(textOf(outside.slice(start, start + 2)));
 }
@@ -305,7 +307,7 @@ const TEXT_COST = 8;
 export class DirectionCheck {
   #budget = BUDGET;
   /**
-   * The line shapes (see `shapeOf`) in which the controls are known to reorder nothing. Further lines with one of these
+   * The line shapes (see `bidiShape`) in which the controls are known to reorder nothing. Further lines with one of these
    * shapes need no layout.
    */
   readonly #unmoved = new Set<string>();
@@ -314,24 +316,24 @@ export class DirectionCheck {
    * Returns whether `text` contains direction controls that could mislead a reader. Assumes that the text is displayed
    * on its own, as with `dir="auto"`.
    */
-  misdirects(text: string): boolean {
+  hasMisleadingControls(text: string): boolean {
     if (!CONTROL.test(text)) return false;
     if (NEEDLESS.test(text) || (STRAY_MARK.test(text) && !RIGHT_TO_LEFT_LETTER.test(text))) return true;
     const canReorder = CAN_REORDER.test(text);
     if (!canReorder && !ISOLATE.test(text)) return false;
     const written = text.replace(RANGE_DASH, "~").split(/\r?\n/);
     if (written.some((line) => line.length > LINE_LENGTH_MAX && CONTROL.test(line))) return true;
-    if (!this.#spend(TEXT_COST + text.length * READING_COST + written.length)) return true;
+    if (!this.#spendBudget(TEXT_COST + text.length * READING_COST + written.length)) return true;
     const lines = written.map(parseLine);
     if (!lines.every((line) => line !== undefined)) return true;
-    return canReorder && (TRAILING_SPACE.test(text) || this.#linesMislead(lines));
+    return canReorder && (TRAILING_SPACE.test(text) || this.#areLinesMisleading(lines));
   }
 
-  #linesMislead(lines: readonly Characters[]): boolean {
+  #areLinesMisleading(lines: readonly Characters[]): boolean {
     const whole = ([] as Character[]).concat(...lines);
-    const all = flat(whole);
+    const all = flattenIsolates(whole);
     const isolates = all.filter(({ isolated }) => isolated.length > 0);
-    // Text that `drawn` cannot lay out reliably cannot be checked, so it counts as misleading.
+    // Text that `toVisualOrder` cannot lay out reliably cannot be checked, so it counts as misleading.
     if (all.some(({ type }) => type === "unknown") || isolates.some(({ isolated }) => textOf(isolated).includes("\t")))
       return true;
     const base = baseDirection(whole);
@@ -341,26 +343,26 @@ export class DirectionCheck {
       if (!hasControl(line)) return false;
       const ownBase = baseDirection(line);
       const ownReading = readingDirection(line, ownBase);
-      return (ownBase !== base || ownReading !== reading) && this.#misleads(line, ownBase, ownReading);
+      return (ownBase !== base || ownReading !== reading) && this.#isMisleading(line, ownBase, ownReading);
     };
     return (
-      lines.some((line) => this.#misleads(line, base, reading) || misleadsAlone(line)) ||
-      isolates.some((start) => this.#misleads(start.isolated, isolateDirection(start)))
+      lines.some((line) => this.#isMisleading(line, base, reading) || misleadsAlone(line)) ||
+      isolates.some((start) => this.#isMisleading(start.isolated, isolateDirection(start)))
     );
   }
 
-  #misleads(part: Characters, base: Direction, reading = readingDirection(part, base)): boolean {
+  #isMisleading(part: Characters, base: Direction, reading = readingDirection(part, base)): boolean {
     if (base === reading && !hasControl(part)) return false;
-    const shape = base + reading + shapeOf(part);
+    const shape = base + reading + bidiShape(part);
     if (this.#unmoved.has(shape)) return false;
-    if (!this.#spend(drawingCost(part))) return true;
-    const layouts = new Layouts(part, base, reading);
-    if (!layouts.isUnmoved) return layouts.misleads();
+    if (!this.#spendBudget(layoutCost(part))) return true;
+    const layouts = new LineLayouts(part, base, reading);
+    if (!layouts.isOrderUnchanged) return layouts.isMisleading();
     this.#unmoved.add(shape);
     return false;
   }
 
-  #spend(cost: number): boolean {
+  #spendBudget(cost: number): boolean {
     this.#budget -= cost;
     return this.#budget >= 0;
   }

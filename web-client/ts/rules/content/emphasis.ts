@@ -36,20 +36,20 @@ const LOOKAHEAD_LENGTH_MAX = 8;
  * Returns whether the delimiter `mark` can open emphasis between the characters `previous` and `next`. `next` is
  * `undefined` if the URL directly follows the delimiter.
  */
-function canOpen(previous: string, mark: string, next: string | undefined): boolean {
+function canOpenEmphasis(previous: string, mark: string, next: string | undefined): boolean {
   if (next === undefined) return true;
   return STRONG.test(mark) ? /\S/.test(next) : BEFORE_OPENING.test(previous) && AFTER_OPENING.test(next);
 }
 
 /** Returns the emphasis delimiters that are still open at the end of `text`, outermost first. */
-function openMarks(text: string): string[] {
+function unclosedDelimiters(text: string): string[] {
   let open: string[] = [];
   for (const { 0: mark, index } of text.matchAll(MARK_OR_NEWLINE)) {
     const previous = text[index - 1] ?? " ";
     const opened = open.findIndex((other) => other[0] === mark[0]);
     if (mark === "\n") open = open.filter((other) => STRONG.test(other));
     else if (opened >= 0 && /\S/.test(previous)) open.splice(opened);
-    else if (open.length < DEPTH_MAX && canOpen(previous, mark, text[index + mark.length])) open.push(mark);
+    else if (open.length < DEPTH_MAX && canOpenEmphasis(previous, mark, text[index + mark.length])) open.push(mark);
   }
   return open;
 }
@@ -58,7 +58,7 @@ function openMarks(text: string): string[] {
  * Truncates `word` at the delimiter that closes `mark`, if there is one. In a longer run of the delimiter character,
  * only the end of the run closes the emphasis.
  */
-function cutAtClosing(word: string, mark: string): string {
+function cutAtClosingDelimiter(word: string, mark: string): string {
   for (const { 1: run, index } of word.matchAll(MARK_IN_URL)) {
     if (!run?.endsWith(mark)) continue;
     const cut = index + run.length - mark.length;
@@ -72,6 +72,6 @@ function cutAtClosing(word: string, mark: string): string {
  * Truncates `word` at its first backtick, and at any delimiter that closes emphasis opened in `before`, the text that
  * precedes the word.
  */
-export function insideEmphasis(word: string, before: string): string {
-  return openMarks(before).reduce(cutAtClosing, word.replace(/`.*/, ""));
+export function trimClosingEmphasis(word: string, before: string): string {
+  return unclosedDelimiters(before).reduce(cutAtClosingDelimiter, word.replace(/`.*/, ""));
 }

@@ -7,7 +7,7 @@ import { reactive } from "@vue/reactivity";
 import { encodeContent } from "./encode.ts";
 
 const data = (value) => [{ type: "data", value }];
-const refuses = (content, message) =>
+const rejects = (content, message) =>
   assert.throws(
     () => encodeContent(content),
     (error) => {
@@ -49,17 +49,17 @@ describe("the content of a post", () => {
       ".a cannot be read",
     ],
   ]) {
-    test(`is refused with the place of ${name}`, () => refuses(data(value), `content[0].value${message}`));
+    test(`is refused with the place of ${name}`, () => rejects(data(value), `content[0].value${message}`));
   }
 
   test("must be an array of objects", () => {
-    refuses(Promise.resolve("hi"), "content is not JSON: a promise");
-    refuses({ type: "text", text: "hi" }, "content must be");
-    refuses([["text", "hi"]], "content[0] must be");
+    rejects(Promise.resolve("hi"), "content is not JSON: a promise");
+    rejects({ type: "text", text: "hi" }, "content must be");
+    rejects([["text", "hi"]], "content[0] must be");
   });
 
   test("is refused after bounded work when it is huge or deep", () => {
-    refuses(
+    rejects(
       data(
         Array(60)
           .fill()
@@ -67,7 +67,7 @@ describe("the content of a post", () => {
       ),
       "larger than",
     );
-    refuses(
+    rejects(
       data(
         Array(100_000)
           .fill()

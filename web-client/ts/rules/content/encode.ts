@@ -25,7 +25,7 @@ const EXPONENT_FROM = 1e21;
 /**
  * Serialises a post's content as JSON. The fields of each part are validated later, by the wasm module.
  *
- * @throws {@link client!ConclaveError ConclaveError} `content-invalid`. The message includes the path of the invalid
+ * @throws {@link client!ConclaveError ConclaveError} `content-invalidContentError`. The message includes the path of the invalid
  *   value, such as `content[0].value.when`.
  */
 export function encodeContent(content: unknown): string {
@@ -33,28 +33,29 @@ export function encodeContent(content: unknown): string {
   let values = 0;
 
   const write = (read: () => unknown, path: string): string => {
-    if (++values > VALUES_MAX) throw invalid("content", `is larger than ${VALUES_MAX} bytes`);
+    if (++values > VALUES_MAX) throw invalidContentError("content", `is larger than ${VALUES_MAX} bytes`);
     try {
       const value = read();
       const json = typeof value === "object" && value !== null ? writeContainer(value, path) : writeScalar(value, path);
-      if (parents.size === 0 && json[0] !== "[") throw invalid(path, "must be a string or an array of parts");
+      if (parents.size === 0 && json[0] !== "[")
+        throw invalidContentError(path, "must be a string or an array of parts");
       if (parents.size === 1 && Array.isArray(content) && json[0] !== "{")
-        throw invalid(path, "must be an object with a `type`");
+        throw invalidContentError(path, "must be an object with a `type`");
       return json;
     } catch (cause) {
       throw cause instanceof ConclaveError && cause.code === "content-invalid"
         ? cause
-        : invalid(path, "cannot be read", cause);
+        : invalidContentError(path, "cannot be read", cause);
     }
   };
 
   const writeContainer = (value: object, path: string): string => {
-    if (parents.has(value)) throw invalid(path, "contains itself");
-    if (parents.size >= DEPTH_MAX) throw invalid(path, "is nested too deeply");
+    if (parents.has(value)) throw invalidContentError(path, "contains itself");
+    if (parents.size >= DEPTH_MAX) throw invalidContentError(path, "is nested too deeply");
     const isArray = Array.isArray(value);
-    if (!isArray && !isPlain(value)) throw invalid(path, `is not JSON: ${describe(value)}`);
+    if (!isArray && !isPlainObject(value)) throw invalidContentError(path, `is not JSON: ${describeObject(value)}`);
     if (Object.getOwnPropertySymbols(value).some((key) => Object.prototype.propertyIsEnumerable.call(value, key))) {
-      throw invalid(path, "has a symbol as a key");
+      throw invalidContentError(path, "has a symbol as a key");
     }
     parents.add(value);
     const json = isArray ? writeArray(value, path) : writeObject(value, path);
@@ -66,15 +67,15 @@ export function encodeContent(content: unknown): string {
     const items: string[] = [];
     for (let index = 0; index < array.length; index++) items.push(write(() => array[index], `${path}[${index}]`));
     const named = Object.keys(array)[items.length];
-    if (named !== undefined) throw invalid(pathOf(path, named), "is a named property of an array");
+    if (named !== undefined) throw invalidContentError(childPath(path, named), "is a named property of an array");
     return `[${items.join()}]`;
   };
 
   const writeObject = (object: object, parent: string): string => {
     const members = Object.keys(object).map((key) => {
-      const path = pathOf(parent, key);
+      const path = childPath(parent, key);
       // A receiver that copies the object by assignment would lose this property and set the copy's prototype instead.
-      if (key === "__proto__") throw invalid(path, "is not allowed as a key");
+      if (key === "__proto__") throw invalidContentError(path, "is not allowed as a key");
       return `${writeScalar(key, path)}:${write(() => Reflect.get(object, key), path)}`;
     });
     return `{${members.join()}}`;
@@ -85,9 +86,9 @@ export function encodeContent(content: unknown): string {
 
 function writeScalar(value: unknown, path: string): string {
   if (typeof value === "string") {
-    if (!isWellFormed(value)) throw invalid(path, "is not well-formed Unicode");
+    if (!isWellFormed(value)) throw invalidContentError(path, "is not well-formed Unicode");
   } else if (value !== null && typeof value !== "boolean" && !Number.isFinite(value)) {
-    throw invalid(path, `is not JSON: ${typeof value === "number" ? value : typeof value}`);
+    throw invalidContentError(path, `is not JSON: ${typeof value === "number" ? value : typeof value}`);
   } else if (
     typeof value === "number" &&
     Math.abs(value) > Number.MAX_SAFE_INTEGER &&
@@ -95,7 +96,7 @@ function writeScalar(value: unknown, path: string): string {
   ) {
     // An integer this large is usually an id that was rounded during parsing. Even 2 ** 60, which is exact, would be
     // serialised and signed with the wrong digits.
-    throw invalid(path, `is an integer beyond 2^53 - 1, so ${value} may be rounded: send it as a string`);
+    throw invalidContentError(path, `is an integer beyond 2^53 - 1, so ${value} may be rounded: send it as a string`);
   }
   return JSON.stringify(value);
 }
@@ -104,23 +105,23 @@ function writeScalar(value: unknown, path: string): string {
  * Returns whether `value` is a plain object, with no inherited data. Objects from another frame have a different
  * `Object.prototype`, so the prototype is recognised by its shape rather than its identity.
  */
-export function isPlain(value: object): boolean {
+export function isPlainObject(value: object): boolean {
   const prototype = Reflect.getPrototypeOf(value);
   return (
     prototype === null || (Reflect.getPrototypeOf(prototype) === null && Object.hasOwn(prototype, "isPrototypeOf"))
   );
 }
 
-function describe(value: object): string {
+function describeObject(value: object): string {
   if ("then" in value) return "a promise (is an `await` missing?)";
   const name = value.constructor?.name;
   return name && name !== "Object" ? `an instance of ${name}` : "an object with its own prototype (`__proto__`)";
 }
 
-function pathOf(parent: string, key: string): string {
+function childPath(parent: string, key: string): string {
   return /^[a-z_$][\w$]*$/i.test(key) ? `${parent}.${key}` : `${parent}[${JSON.stringify(key)}]`;
 }
 
-function invalid(path: string, problem: string, cause?: unknown): ConclaveError {
+function invalidContentError(path: string, problem: string, cause?: unknown): ConclaveError {
   return new ConclaveError("content-invalid", `${path} ${problem}`, { cause });
 }

@@ -45,7 +45,8 @@ export function* jsonDifferences(json: string): Iterable<JsonDifference> {
       if (typeof container?.step === "number") container.step += 1;
     } else if (!token.startsWith('"')) {
       const written = String(Number(token));
-      if (decimal(written) !== decimal(token)) yield here(`would become ${written}: send this number as a string`);
+      if (canonicalDecimal(written) !== canonicalDecimal(token))
+        yield here(`would become ${written}: send this number as a string`);
     } else if (container?.keys !== undefined && (previous === "{" || previous === ",")) {
       const key = (container.step = JSON.parse(token) as string);
       if (container.keys.has(key)) yield here("occurs twice");
@@ -61,7 +62,7 @@ export function* jsonDifferences(json: string): Iterable<JsonDifference> {
  * Returns a canonical form of a number's magnitude, so that different spellings compare equal. `1.50` and `15e-1` both
  * become `15e1`, meaning 0.15 × 10.
  */
-function decimal(number: string): string {
+function canonicalDecimal(number: string): string {
   const [, whole = "", fraction = "", exponent = "0"] = /^-?(\d+)\.?(\d*)(?:e(.+))?$/i.exec(number) ?? [];
   if (whole === "") return number;
   const digits = whole + fraction;

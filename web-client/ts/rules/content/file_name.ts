@@ -3,7 +3,7 @@
  * sanitised name is used to display the file and to save it. Start at `safeFileName`.
  */
 import { DIRECTION_CONTROLS } from "./direction.js";
-import { INVISIBLE } from "./hidden.js";
+import { INVISIBLE } from "./hidden_text.js";
 
 /**
  * Matches control characters, invisible characters, and characters that are special to a file system or in shell
@@ -29,7 +29,7 @@ const ENDING_LENGTH = 24;
  * Applies the harmless changes that a browser would make to a file name on saving, and drops stacked accents that would
  * overflow the line.
  */
-export const respelt = (name: string): string =>
+export const normalizeFileName = (name: string): string =>
   name
     .replace(/[ \xa0\u1680\u2000-\u200a\u202f\u205f\u3000]+/g, " ")
     .replace(/^~|~$|[%\u0600-\u0605\u06dd\u070f\u0890\u0891\u08e2]/g, "_")
@@ -40,7 +40,7 @@ export const respelt = (name: string): string =>
  * Shortens an overlong file name by removing its middle. The end is kept because the extension determines which program
  * opens the file.
  */
-function fitted(name: string): string {
+function shortenFileName(name: string): string {
   const encoder = new TextEncoder();
   if (encoder.encode(name).length <= NAME_BYTES_MAX) return name;
   const ending = `…${Array.from(name).slice(-ENDING_LENGTH).join("")}`;
@@ -63,5 +63,5 @@ function fitted(name: string): string {
  */
 export function safeFileName(name: string): string {
   const last = (name.split(/[/\\]/).at(-1) ?? "").replace(UNSAFE, "").replace(LOOSE_ENDS, "");
-  return fitted(respelt(last).replace(WINDOWS_DEVICE, "_")) || "file";
+  return shortenFileName(normalizeFileName(last).replace(WINDOWS_DEVICE, "_")) || "file";
 }

@@ -4,13 +4,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { punctuatedUrls } from "../../../../tests/support/punctuated_urls.mjs";
 import { splitIntoBlocks } from "./blocks.ts";
-import { markHidden } from "./hidden.ts";
-import { linkedBlocks, LINKS_MAX } from "./links.ts";
+import { markHidden } from "./hidden_text.ts";
+import { splitIntoLinkedBlocks, LINKS_MAX } from "./links.ts";
 
 /** Returns the links in a text, and asserts that linking changes neither the text nor its split into blocks. */
 function linksOf(written) {
   const shown = markHidden(written);
-  const blocks = linkedBlocks(shown, LINKS_MAX);
+  const blocks = splitIntoLinkedBlocks(shown, LINKS_MAX);
   assert.deepEqual(
     blocks.map((runs) => runs.map(({ text }) => text).join("")),
     splitIntoBlocks(shown),

@@ -1,10 +1,10 @@
 /**
  * Finds the links in display-ready text. A link must lead where the reader expects, so its text is always its full URL,
- * and a URL that could be misread stays plain text. Start at `linkedBlocks`.
+ * and a URL that could be misread stays plain text. Start at `splitIntoLinkedBlocks`.
  */
 import { splitIntoBlocks } from "./blocks.js";
 import { RIGHT_TO_LEFT } from "./direction.js";
-import { insideEmphasis } from "./emphasis.js";
+import { trimClosingEmphasis } from "./emphasis.js";
 import { leadingUrl } from "./linkify.js";
 
 /**
@@ -49,7 +49,7 @@ const CLEAR_END =
  * Matches a URL with a user name that can pose as the host, as in "https://bank.example@evil.example", or with "⟨",
  * which starts the placeholder for a hidden character.
  */
-const DISGUISED = /^https?:\/\/[^/?#]*@|⟨/i;
+const SPOOFED_HOST = /^https?:\/\/[^/?#]*@|⟨/i;
 /**
  * Matches characters that make a URL easy to misread. Right-to-left letters can move the path to where the host should
  * be, ignorable characters are invisible, and browsers treat a backslash as a slash.
@@ -61,7 +61,7 @@ const ASCII_HOST = /^https?:\/\/([a-z\d.-]+|\[[a-f\d:]+\])(?:[:/?#]|$)/i;
  * Returns whether a browser would open exactly the host that is written in `url`. Browsers rewrite some hosts, such as
  * "0x7f.1" or one with a Cyrillic "а".
  */
-function leadsToWrittenHost(url: string): boolean {
+function opensDisplayedHost(url: string): boolean {
   try {
     return new URL(url).hostname === ASCII_HOST.exec(url)?.[1]?.toLowerCase();
   } catch {
@@ -75,13 +75,13 @@ function continuesUrl(rest: string): boolean {
   return /[\p{L}\p{N}]/u.test(rest) && !CLEAR_END.test(rest);
 }
 
-function linksIn(text: string, limit: number): Span[] {
+function findLinks(text: string, limit: number): Span[] {
   const candidates = [...text.matchAll(CANDIDATE)].slice(0, limit);
   return candidates.flatMap(({ 0: candidate, index }) => {
-    if (candidate.length > URL_LENGTH_MAX || DISGUISED.test(candidate)) return [];
+    if (candidate.length > URL_LENGTH_MAX || SPOOFED_HOST.test(candidate)) return [];
     const before = text.slice(Math.max(index - LOOKBEHIND_LENGTH_MAX, 0), index);
-    const url = leadingUrl(insideEmphasis(candidate, before));
-    if (url === undefined || MISREAD.test(url) || !leadsToWrittenHost(url)) return [];
+    const url = leadingUrl(trimClosingEmphasis(candidate, before));
+    if (url === undefined || MISREAD.test(url) || !opensDisplayedHost(url)) return [];
     if (continuesUrl(candidate.slice(url.length))) return [];
     return [{ start: index, end: index + url.length }];
   });
@@ -91,8 +91,8 @@ function linksIn(text: string, limit: number): Span[] {
  * Splits `text` into blocks with `splitIntoBlocks`, and each block into runs of links and plain text. Only the first `limit`
  * URLs can become links, and a URL that crosses a block boundary stays plain text.
  */
-export function linkedBlocks(text: string, limit: number): TextRun[][] {
-  const links = linksIn(text, limit);
+export function splitIntoLinkedBlocks(text: string, limit: number): TextRun[][] {
+  const links = findLinks(text, limit);
   let at = 0;
   return splitIntoBlocks(text).map((block) => {
     const blockEnd = at + block.length;

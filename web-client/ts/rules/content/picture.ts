@@ -76,7 +76,7 @@ const PNG = { signatureBytes: 8, chunkOverhead: 12, IDAT: 0x49444154, acTL: 0x61
  * Returns whether all decoders show the same first image for a PNG. An animated PNG can have a still image that is not
  * one of its frames, in which case some programs show that image and others the first frame.
  */
-function hasOneFirstFrame(png: DataView): boolean {
+function hasUnambiguousFirstFrame(png: DataView): boolean {
   let isAnimated = false;
   for (let at = PNG.signatureBytes; ; at += PNG.chunkOverhead + png.getUint32(at)) {
     const type = png.getUint32(at + 4);
@@ -87,7 +87,7 @@ function hasOneFirstFrame(png: DataView): boolean {
 }
 
 const IS_UNAMBIGUOUS: Partial<Record<string, (file: DataView, size: Size) => boolean>> = {
-  png: hasOneFirstFrame,
+  png: hasUnambiguousFirstFrame,
   jpeg: hasOneFrameHeader,
   gif: firstFrameFits,
   // No check is needed, because the WebP decoder rejects a frame that is larger than the header declares.

@@ -1,16 +1,16 @@
 /**
  * Removes harmless invisible characters from *prose*, meaning text that one person writes for another. Text pasted from
  * a web page or a word processor often contains them, such as the soft hyphens in a long German word, and flagging each
- * one would teach readers to ignore warnings. Because `tidyProse` removes them, a model cannot read anything into them
+ * one would teach readers to ignore warnings. Because `stripHarmlessInvisibles` removes them, a model cannot read anything into them
  * either.
  *
  * Never use it on data, keys or names, where a program distinguishes "alice" from the same letters with a soft hyphen.
  * `docs/evidence.md` describes the rule under "Pasted text", so keep the two in sync.
  */
 import { CAN_REORDER, CASED } from "./direction.js";
-import type { TextMarker } from "./hidden.js";
+import type { HiddenTextMarker } from "./hidden_text.js";
 
-/** Matches a word that contains one of the invisible characters that `tidyProse` removes from words. */
+/** Matches a word that contains one of the invisible characters that `stripHarmlessInvisibles` removes from words. */
 // oxlint-disable-next-line no-misleading-character-class -- It looks for single code points.
 const WORD = /(?<![^ \t\r\n])[^ \t\r\n]*[\xad\u200b\u200c\u200e\u2060\ufe0f\ufeff][^ \t\r\n]*/g;
 
@@ -42,7 +42,7 @@ const STRAYS_MAX = 8;
  * Removes invisible characters that do not affect the meaning. Text that also hides anything else is returned
  * unchanged, so that all of its hidden characters are flagged.
  */
-export function tidyProse(text: string, marker: TextMarker): string {
+export function stripHarmlessInvisibles(text: string, marker: HiddenTextMarker): string {
   if (!marker.hasHidden(text)) return text;
   const needsMarks = CAN_REORDER.test(text);
   let strays = 0;

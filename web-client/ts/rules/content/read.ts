@@ -6,7 +6,16 @@
  * one reader shows and another omits.
  */
 import type { Content, ContentPart, JsonValue } from "../types.js";
-import { FILE_BYTES_MAX, type Form, hasForm, is32Bytes, isMediaType, isSha256, isTime, matching } from "./fields.js";
+import {
+  FILE_BYTES_MAX,
+  type Schema,
+  matchesSchema,
+  is32Bytes,
+  isMediaType,
+  isSha256,
+  isTime,
+  patternValidator,
+} from "./fields.js";
 import { isObject } from "./json.js";
 
 /** The maximum combined number of hashes in a context's `announced` and `meanwhile` lists. */
@@ -102,7 +111,7 @@ const isHash = (value: unknown) => typeof value === "string" && /^pit_[\w-]{43}$
 const isHashList = (value: unknown) =>
   Array.isArray(value) && value.length > 0 && value.length <= LISTED_POSTS_MAX && value.every(isHash);
 
-const CONTEXT: Form = {
+const CONTEXT: Schema = {
   at: isTime,
   after: (value) => value === null || isHash(value),
   announced: (value) => value === undefined || isHashList(value),
@@ -110,8 +119,8 @@ const CONTEXT: Form = {
   otherPosts: (value) => value === undefined || value === true,
   replyTo: (value) => value === undefined || isHash(value),
 };
-const FILE: Form = {
-  name: /* @__PURE__ */ matching(/^\P{Cs}{1,255}$/u),
+const FILE: Schema = {
+  name: /* @__PURE__ */ patternValidator(/^\P{Cs}{1,255}$/u),
   type: isMediaType,
   size: (value) => Number.isInteger(value) && Number(value) >= 0 && Number(value) <= FILE_BYTES_MAX,
   sha256: isSha256,
@@ -120,18 +129,18 @@ const FILE: Form = {
 };
 
 /**
- * Returns the fields of a data part whose `conclave` field is `kind` and whose other fields match `form`, or
+ * Returns the fields of a data part whose `conclave` field is `kind` and whose other fields match `schema`, or
  * `undefined` for any other part.
  */
-function parse<Fields>(part: ContentPart | undefined, kind: string, form: Form): Fields | undefined {
+function parseDataPart<Fields>(part: ContentPart | undefined, kind: string, schema: Schema): Fields | undefined {
   if (part?.type !== "data" || !isObject(part.value) || part.value["conclave"] !== kind) return undefined;
   const { conclave: _, ...fields } = part.value;
-  return hasForm(fields, form) ? (fields as Fields) : undefined;
+  return matchesSchema(fields, schema) ? (fields as Fields) : undefined;
 }
 
 /** Returns a post's context, or `undefined` if its last part is not a valid context. */
 export function readContext(content: Content): PostContext | undefined {
-  const context = parse<PostContext>(content.at(-1), "context", CONTEXT);
+  const context = parseDataPart<PostContext>(content.at(-1), "context", CONTEXT);
   const listed = [...(context?.announced ?? []), ...(context?.meanwhile ?? [])];
   return listed.length <= LISTED_POSTS_MAX && new Set(listed).size === listed.length ? context : undefined;
 }
@@ -141,7 +150,7 @@ export const withoutContext = (content: Content): Content =>
   readContext(content) === undefined ? content : content.slice(0, -1);
 
 /** Returns the file that a part refers to, or `undefined` if it is not a valid file part. */
-export const readFile = (part: ContentPart): FilePart | undefined => parse<FilePart>(part, "file", FILE);
+export const parseFilePart = (part: ContentPart): FilePart | undefined => parseDataPart<FilePart>(part, "file", FILE);
 
 /**
  * Returns the files attached to a post, in order, without downloading them.
@@ -152,7 +161,7 @@ export const readFile = (part: ContentPart): FilePart | undefined => parse<FileP
  * ```
  */
 export function readFiles(content: Content): FilePart[] {
-  return content.flatMap((part) => readFile(part) ?? []);
+  return content.flatMap((part) => parseFilePart(part) ?? []);
 }
 
 /**
@@ -173,7 +182,7 @@ export function readContent(content: Content): ParsedContent {
   return {
     body,
     text: texts.join("\n"),
-    data: body.flatMap((part) => (part.type === "data" && readFile(part) === undefined ? [part.value] : [])),
+    data: body.flatMap((part) => (part.type === "data" && parseFilePart(part) === undefined ? [part.value] : [])),
     files: readFiles(body),
     context,
   };

@@ -4,9 +4,9 @@
  */
 import type { Content } from "../types.js";
 import { safeFileName } from "./file_name.js";
-import { markStrings, TextMarker } from "./hidden.js";
-import { tidyProse } from "./prose.js";
-import { type ParsedContent, type FilePart, readContent, readFile } from "./read.js";
+import { markStrings, HiddenTextMarker } from "./hidden_text.js";
+import { stripHarmlessInvisibles } from "./prose.js";
+import { type ParsedContent, type FilePart, readContent, parseFilePart } from "./read.js";
 
 /** One part of a post, ready to display, with hidden characters replaced by visible placeholders. */
 export type DisplayPart =
@@ -39,18 +39,18 @@ export function formatTime(time: string | number): string {
  * Describes an attached file for display, omitting its secret key. The size comes first because a download verifies it,
  * and the name last because it could imitate any text that followed it.
  */
-function shownFile(file: FilePart): DisplayPart {
+function toShownFile(file: FilePart): DisplayPart {
   const name = safeFileName(file.name);
   const text = `Attaches a file of ${file.size.toLocaleString("en")} bytes, said to be ${file.type} and named "${name}"`;
   return { kind: "file", text, file, name };
 }
 
 /** Returns a post's parts ready to display, in their original order and without the context. */
-export function shownParts({ body }: Pick<ParsedContent, "body">, marker = new TextMarker()): DisplayPart[] {
+export function toShownParts({ body }: Pick<ParsedContent, "body">, marker = new HiddenTextMarker()): DisplayPart[] {
   return body.map((part): DisplayPart => {
-    if (part.type === "text") return { kind: "text", text: marker.mark(tidyProse(part.text, marker)) };
-    const file = readFile(part);
-    if (file !== undefined) return shownFile(file);
+    if (part.type === "text") return { kind: "text", text: marker.mark(stripHarmlessInvisibles(part.text, marker)) };
+    const file = parseFilePart(part);
+    if (file !== undefined) return toShownFile(file);
     const json = markStrings(JSON.stringify(part.value), (text) => marker.mark(text));
     // Check the JSON as a whole too, because a direction mark in one string can reorder its neighbours.
     return { kind: "data", text: marker.markData(json) };
@@ -63,14 +63,14 @@ export function shownParts({ body }: Pick<ParsedContent, "body">, marker = new T
  * are harmless invisible characters from pasted text, such as a soft hyphen in a word.
  */
 export function contentText(content: Content): string {
-  return joinedText(shownParts(readContent(content)));
+  return joinPartTexts(toShownParts(readContent(content)));
 }
 
 /**
  * Joins the text of display-ready parts with newlines. The result is checked for hidden text again, because several
  * blank parts can add up to a gap that none of them has alone.
  */
-export function joinedText(parts: readonly DisplayPart[], marker = new TextMarker()): string {
+export function joinPartTexts(parts: readonly DisplayPart[], marker = new HiddenTextMarker()): string {
   const joined = parts.map(({ text }) => text).join("\n");
   return parts.length === 1 && parts[0]?.kind === "text" ? joined : marker.mark(joined);
 }

@@ -3,25 +3,25 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { stepsOf } from "../../../../tests/support/steps.mjs";
+import { countSteps } from "../../../../tests/support/steps.mjs";
 import { filePart, HOSTILE_POSTS } from "../../../../tests/support/hostile_texts.mjs";
 
 const { splitIntoBlocks } = await import("../content/blocks.ts");
-const { displayOf } = await import("./display.ts");
-const { excerptOf, excerptText } = await import("./excerpt.ts");
+const { buildPostDisplay } = await import("./display.ts");
+const { buildExcerpt, excerptText } = await import("./excerpt.ts");
 const { Transcript } = await import("./transcript.ts");
 
 const text = (text) => ({ type: "text", text });
 const data = (value) => ({ type: "data", value });
 const shown = (content) =>
-  displayOf(new Transcript().update([{ author: "agent:ben", hash: "pit_1", content }]), 0, () => "active");
+  buildPostDisplay(new Transcript().update([{ author: "agent:ben", hash: "pit_1", content }]), 0, () => "active");
 
 const PRICE = `המחיר הוא ${new Intl.NumberFormat("he", { style: "currency", currency: "ILS" }).format(-40)}. `;
 
 test("no post takes more than a fixed number of steps to show, and its excerpt far fewer", async () => {
   for (const [name, content] of Object.entries(HOSTILE_POSTS)) {
-    const whole = await stepsOf(() => shown(content));
-    const excerpt = await stepsOf(() => excerptOf(content));
+    const whole = await countSteps(() => shown(content));
+    const excerpt = await countSteps(() => buildExcerpt(content));
     assert.ok(whole > 0 && whole < 1_250_000 && excerpt < 2_000, `${name}: ${whole} and ${excerpt}`);
     assert.ok(excerptText(content).length < 500, name);
   }
@@ -64,7 +64,7 @@ test("a long Hebrew letter with a few prices is not marked", () => {
 test("the excerpt of a short post is what its row shows", () => {
   const context = data({ conclave: "context", at: 1, after: null });
   const content = [text("Ver\xadtrag"), filePart("../5%.pdf"), data({ pay: "\u202e001" }), context, context];
-  assert.deepEqual(excerptOf(content), { text: shown(content).text, fileName: "5_.pdf" });
+  assert.deepEqual(buildExcerpt(content), { text: shown(content).text, fileName: "5_.pdf" });
 });
 
 test("an excerpt says that it is cut, and the cut leaves no half of anything", () => {
@@ -113,7 +113,7 @@ function quotationOf(content) {
     { author: "agent:ben", hash, content },
     { author: "agent:ann", hash: "pit_2", content: reply },
   ];
-  return displayOf(new Transcript().update(posts), 1, () => "active").quotation.text;
+  return buildPostDisplay(new Transcript().update(posts), 1, () => "active").quotation.text;
 }
 
 test("a quotation and an excerpt have all of a number, or none of it", () => {

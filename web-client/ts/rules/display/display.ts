@@ -1,16 +1,16 @@
 /**
- * Computes how a post is displayed. What a person sees must match what an export proves, so `displayOf` is the single
- * source of truth, and the chat, the report and the terminal only render its result. Lists render `excerptOf`, which
+ * Computes how a post is displayed. What a person sees must match what an export proves, so `buildPostDisplay` is the single
+ * source of truth, and the chat, the report and the terminal only render its result. Lists render `buildExcerpt`, which
  * applies the same rules to the start of a post. Does no I/O.
  */
-import { TextMarker } from "../content/hidden.js";
-import { tidyProse } from "../content/prose.js";
+import { HiddenTextMarker } from "../content/hidden_text.js";
+import { stripHarmlessInvisibles } from "../content/prose.js";
 import { type ParsedContent, readContent } from "../content/read.js";
-import { joinedText, type DisplayPart, shownParts } from "../content/text.js";
+import { joinPartTexts, type DisplayPart, toShownParts } from "../content/text.js";
 import type { Content } from "../types.js";
 import { memoized } from "../util/memoized.js";
-import { disguisesOf } from "./disguises.js";
-import { firstCharacters, shortenedText } from "./excerpt.js";
+import { detectPostSpoofing } from "./spoofing.js";
+import { firstCharacters, truncateDisplayText } from "./excerpt.js";
 import { isNote } from "./notes.js";
 import { orderMarks } from "./order.js";
 import type { Transcript, TranscriptPost } from "./transcript.js";
@@ -25,29 +25,31 @@ const QUOTED_LENGTH = 400;
 export type AuthorState = "active" | "retired" | "hidden";
 
 /** A memoised `readContent`. All snapshots of a view share the same content objects, so each is parsed only once. */
-export const readingOf: (content: Content) => ParsedContent = /* @__PURE__ */ memoized(readContent);
+export const readContentCached: (content: Content) => ParsedContent = /* @__PURE__ */ memoized(readContent);
 
 /** Computes and caches the parts of a post's display that depend only on its own content. */
-const wordsOf = /* @__PURE__ */ memoized((content: Content) => {
-  const reading = readingOf(content);
-  const marker = new TextMarker();
-  const parts = shownParts(reading, marker);
-  // The joined text repeats the characters of the parts, so it gets a new `TextMarker`, with its own work budget for
+const contentDisplay = /* @__PURE__ */ memoized((content: Content) => {
+  const reading = readContentCached(content);
+  const marker = new HiddenTextMarker();
+  const parts = toShownParts(reading, marker);
+  // The joined text repeats the characters of the parts, so it gets a new `HiddenTextMarker`, with its own work budget for
   // checking text direction controls.
-  const joinMarker = new TextMarker();
-  const whole = joinedText(parts, joinMarker);
-  const marks = disguisesOf(reading, parts, whole, marker).map(
+  const joinMarker = new HiddenTextMarker();
+  const whole = joinPartTexts(parts, joinMarker);
+  const marks = detectPostSpoofing(reading, parts, whole, marker).map(
     (spoofing): MarkReason => ({ kind: "spoofing", spoofing }),
   );
   return {
     parts,
     whole,
-    text: joinedText(
+    text: joinPartTexts(
       parts.filter(({ kind }) => kind !== "file"),
       joinMarker,
     ),
     marks,
-    isTidied: content.some((part) => part.type === "text" && tidyProse(part.text, marker) !== part.text),
+    hasStrippedInvisibles: content.some(
+      (part) => part.type === "text" && stripHarmlessInvisibles(part.text, marker) !== part.text,
+    ),
   };
 });
 
@@ -55,7 +57,7 @@ const wordsOf = /* @__PURE__ */ memoized((content: Content) => {
  * Returns how many characters of a post to quote. A quotation that would end inside a file's description is extended to
  * include all of it, so that "contract.pdf.exe" cannot be quoted as "contract.pdf…".
  */
-function quotedLengthOf(whole: string, parts: readonly DisplayPart[]): number {
+function quotationLength(whole: string, parts: readonly DisplayPart[]): number {
   const cut = firstCharacters(whole, QUOTED_LENGTH).length;
   const ends = parts.map(({ kind, text }) => {
     const start = kind === "file" ? whole.lastIndexOf(text, cut - 1) : -1;
@@ -64,51 +66,51 @@ function quotedLengthOf(whole: string, parts: readonly DisplayPart[]): number {
   return Array.from(whole.slice(0, Math.max(cut, ...ends))).length;
 }
 
-export const quotedWordsOf: (content: Content) => Pick<Quotation, "text" | "isShortened"> = /* @__PURE__ */ memoized(
+export const quotationText: (content: Content) => Pick<Quotation, "text" | "isShortened"> = /* @__PURE__ */ memoized(
   (content: Content) => {
-    const { whole, parts } = wordsOf(content);
-    const text = shortenedText(whole, quotedLengthOf(whole, parts));
+    const { whole, parts } = contentDisplay(content);
+    const text = truncateDisplayText(whole, quotationLength(whole, parts));
     return { text, isShortened: text !== whole };
   },
 );
 
-/** Returns a post's display text, the same as the `text` field of `displayOf`'s result. */
-export const textOf = (content: Content): string => wordsOf(content).text;
+/** Returns a post's display text, the same as the `text` field of `buildPostDisplay`'s result. */
+export const displayText = (content: Content): string => contentDisplay(content).text;
 
 /** Returns whether harmless invisible characters are removed from a post's text for display. */
-export const isTidied = (content: Content): boolean => wordsOf(content).isTidied;
+export const hasStrippedInvisibles = (content: Content): boolean => contentDisplay(content).hasStrippedInvisibles;
 
 /**
- * Precomputes and caches the slow part of `displayOf` for one post, so that a caller with many posts can yield between
+ * Precomputes and caches the slow part of `buildPostDisplay` for one post, so that a caller with many posts can yield between
  * them.
  */
 export function prepareDisplay(content: Content): void {
-  wordsOf(content);
+  contentDisplay(content);
 }
 
 /** Returns everything needed to display the post at `index` in a transcript. */
-export function displayOf(
+export function buildPostDisplay(
   transcript: Transcript,
   index: number,
   stateOf: (post: TranscriptPost) => AuthorState,
 ): PostDisplay {
   const post = transcript.at(index);
-  const { context } = readingOf(post.content);
-  const { parts, text, marks: disguises } = wordsOf(post.content);
-  const reply = replyOf(transcript, index, context?.replyTo, stateOf);
+  const { context } = readContentCached(post.content);
+  const { parts, text, marks: spoofingMarks } = contentDisplay(post.content);
+  const reply = resolveReply(transcript, index, context?.replyTo, stateOf);
   return {
     parts,
     text,
     at: context?.at,
     quotation: reply.quotation,
-    marks: [...orderMarks(transcript, index, context), ...reply.marks, ...disguises].map(markOf),
+    marks: [...orderMarks(transcript, index, context), ...reply.marks, ...spoofingMarks].map(toPostMark),
     isRetired: stateOf(post) === "retired",
   };
 }
 
-const markOf = (reason: MarkReason): PostMark => ({ ...reason, isWarning: !isNote(reason.kind) });
+const toPostMark = (reason: MarkReason): PostMark => ({ ...reason, isWarning: !isNote(reason.kind) });
 
-function replyOf(
+function resolveReply(
   transcript: Transcript,
   index: number,
   hash: string | undefined,
@@ -117,11 +119,11 @@ function replyOf(
   if (hash === undefined) return { quotation: undefined, marks: [] };
   const target = transcript.indexOf(hash) ?? index;
   if (target >= index) {
-    const hasAllAbove = transcript.hasStart && !transcript.isBelowGap(index);
+    const hasAllAbove = transcript.hasFirstPost && !transcript.isBelowGap(index);
     return { quotation: "not-shown", marks: hasAllAbove ? [{ kind: "stray-reply" }] : [] };
   }
   const post = transcript.at(target);
   if (stateOf(post) === "hidden") return { quotation: "not-shown", marks: [] };
-  const name = { hash, author: post.author, number: transcript.numberOf(target) };
-  return { quotation: { ...name, ...quotedWordsOf(post.content), isRightAbove: target === index - 1 }, marks: [] };
+  const name = { hash, author: post.author, number: transcript.postNumber(target) };
+  return { quotation: { ...name, ...quotationText(post.content), isRightAbove: target === index - 1 }, marks: [] };
 }

@@ -1,14 +1,14 @@
 /**
  * Builds *excerpts*: short previews of posts for lists, notifications and invitations. The user has not asked to see
  * those posts, so a stranger must not control how much work they cause. A post is therefore truncated first, and only
- * its start goes through the text checks. Does no I/O. Start at `excerptOf`.
+ * its start goes through the text checks. Does no I/O. Start at `buildExcerpt`.
  */
 import { EMBEDDING } from "../content/bidi.js";
 import { OUTSIDE_NUMBER } from "../content/blocks.js";
 import { DIRECTION_CONTROLS } from "../content/direction.js";
-import { markHidden } from "../content/hidden.js";
-import { readContext, readFile } from "../content/read.js";
-import { joinedText, shownParts } from "../content/text.js";
+import { markHidden } from "../content/hidden_text.js";
+import { readContext, parseFilePart } from "../content/read.js";
+import { joinPartTexts, toShownParts } from "../content/text.js";
 import type { Content, ContentPart } from "../types.js";
 import { memoized } from "../util/memoized.js";
 
@@ -62,15 +62,15 @@ export const firstCharacters = (text: string, count: number): string =>
     .join("");
 
 /** Returns up to the first `length` characters of `text`, followed by "…" if it was truncated. */
-function startOf(text: string, length: number): string {
+function truncateWithEllipsis(text: string, length: number): string {
   const start = firstCharacters(text, length);
   if (start.length === text.length) return text;
   return `${text.slice(0, cutBeforeNumber(text, start.length)).replace(LOOSE_END, "")}…`;
 }
 
 /** Truncates display-ready text, and removes its direction controls if the truncation makes them misleading. */
-export function shortenedText(text: string, length: number): string {
-  const start = startOf(text, length);
+export function truncateDisplayText(text: string, length: number): string {
+  const start = truncateWithEllipsis(text, length);
   return start === text || markHidden(start) === start ? start : start.replace(CONTROLS, "");
 }
 
@@ -78,23 +78,29 @@ export function shortenedText(text: string, length: number): string {
 function excerptParts(content: Content): Content {
   const count = content.length - (readContext(content) === undefined ? 0 : 1);
   const first = content.slice(0, Math.min(count, PARTS_MAX));
-  const file = first.filter(readFile).slice(0, 1);
-  const others = first.filter((part) => readFile(part) === undefined);
+  const file = first.filter(parseFilePart).slice(0, 1);
+  const others = first.filter((part) => parseFilePart(part) === undefined);
   if (count > PARTS_MAX) others.push({ type: "text", text: "…" });
   const written = others.map((part) => (part.type === "text" ? part.text : JSON.stringify(part.value))).join("\n");
-  const start: ContentPart = { type: "text", text: startOf(written, EXCERPT_LENGTH).replace(CONTROLS, "") };
+  const start: ContentPart = {
+    type: "text",
+    text: truncateWithEllipsis(written, EXCERPT_LENGTH).replace(CONTROLS, ""),
+  };
   return [...(start.text === written ? others : [start]), ...file];
 }
 
-export const excerptOf: (content: Content) => PostExcerpt = /* @__PURE__ */ memoized((content: Content) => {
-  const parts = shownParts({ body: excerptParts(content) });
-  const text = joinedText(parts.filter((part) => part.kind !== "file"));
+export const buildExcerpt: (content: Content) => PostExcerpt = /* @__PURE__ */ memoized((content: Content) => {
+  const parts = toShownParts({ body: excerptParts(content) });
+  const text = joinPartTexts(parts.filter((part) => part.kind !== "file"));
   // Truncate again, because the placeholders for hidden characters lengthen the text.
-  return { text: startOf(text, EXCERPT_LENGTH), fileName: parts.find((part) => part.kind === "file")?.name };
+  return {
+    text: truncateWithEllipsis(text, EXCERPT_LENGTH),
+    fileName: parts.find((part) => part.kind === "file")?.name,
+  };
 });
 
 /** Returns a post's excerpt as a single string, with the file name on its own line. */
 export function excerptText(content: Content): string {
-  const { text, fileName } = excerptOf(content);
+  const { text, fileName } = buildExcerpt(content);
   return [text, fileName].filter(Boolean).join("\n");
 }

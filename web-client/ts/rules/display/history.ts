@@ -1,6 +1,6 @@
 /** Lets a program that reads a history directly display its posts exactly as a view would. Does no I/O. */
 import type { HistoryEntry } from "../types.js";
-import { displayOf } from "./display.js";
+import { buildPostDisplay } from "./display.js";
 import { Transcript } from "./transcript.js";
 import type { PostDisplay } from "./types.js";
 
@@ -17,6 +17,6 @@ export function withDisplay(
   const transcript = new Transcript().update(entries);
   return entries.map((entry, index) => ({
     ...entry,
-    ...displayOf(transcript, index, ({ hash }) => (retired.has(hash) ? "retired" : "active")),
+    ...buildPostDisplay(transcript, index, ({ hash }) => (retired.has(hash) ? "retired" : "active")),
   }));
 }

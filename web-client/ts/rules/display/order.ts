@@ -15,7 +15,7 @@ import type { MarkReason } from "./types.js";
  * The reason why a post listed in a context was not found: it is absent (`missing`), or may be in a part of the history
  * that is not loaded (`unchecked`).
  */
-type NotFound = "missing" | "unchecked";
+type NotFoundReason = "missing" | "unchecked";
 
 /**
  * Returns the marks (notes and warnings) that describe how a post's position differs from its context, the author's
@@ -27,18 +27,20 @@ export function orderMarks(transcript: Transcript, index: number, context: PostC
   if (context.otherPosts) return [{ kind: "other-posts" }];
   // If posts are missing from the transcript above this one, a post that its context refers to may not have arrived
   // yet, so report `unchecked` rather than `missing`.
-  const notFound = (kind: NotFound): MarkReason[] => [{ kind: transcript.isBelowGap(index) ? "unchecked" : kind }];
-  const anchor = anchorOf(transcript, index, context.after);
+  const notFound = (kind: NotFoundReason): MarkReason[] => [
+    { kind: transcript.isBelowGap(index) ? "unchecked" : kind },
+  ];
+  const anchor = findAfterIndex(transcript, index, context.after);
   if (typeof anchor === "string") return notFound(anchor);
   // The posts that the context lists as seen, or a post slipped in among them, may precede the loaded range.
-  if (anchor < 0 && !transcript.hasStart && (context.announced || context.meanwhile)) return notFound("unchecked");
+  if (anchor < 0 && !transcript.hasFirstPost && (context.announced || context.meanwhile)) return notFound("unchecked");
   const announced = indexesOf(transcript, context.announced);
   const meanwhile = indexesOf(transcript, context.meanwhile);
   if (announced === undefined || meanwhile === undefined) return notFound("missing");
   return [
-    ...crossing(transcript, index, anchor, new Set(announced)),
-    ...overtaking(transcript, index, [...announced, ...meanwhile]),
-    ...reordering(transcript, [anchor, ...announced]),
+    ...crossedMarks(transcript, index, anchor, new Set(announced)),
+    ...overtakingMarks(transcript, index, [...announced, ...meanwhile]),
+    ...reorderedMarks(transcript, [anchor, ...announced]),
   ];
 }
 
@@ -46,7 +48,7 @@ export function orderMarks(transcript: Transcript, index: number, context: PostC
  * Returns the indices of the earlier posts that a post's context refers to in `after`, `announced` or `replyTo`,
  * nearest first.
  */
-export function followedBy(transcript: Transcript, index: number, context: PostContext): number[] {
+export function referencedIndexes(transcript: Transcript, index: number, context: PostContext): number[] {
   const { after, announced = [], replyTo } = context;
   return [after, ...announced, replyTo]
     .flatMap((hash) => (hash ? (transcript.indexOf(hash) ?? []) : []))
@@ -58,20 +60,22 @@ export function followedBy(transcript: Transcript, index: number, context: PostC
 export const dependsOnLaterPosts = ({ kind }: MarkReason): boolean =>
   kind === "missing" || kind === "overtaking" || kind === "unchecked";
 
-const othersOf = (transcript: Transcript, index: number): AgentAddress[] =>
+const otherAuthors = (transcript: Transcript, index: number): AgentAddress[] =>
   transcript.authors.filter((author) => author !== transcript.at(index).author);
 
-function anchorOf(transcript: Transcript, index: number, after: string | null): number | NotFound {
+function findAfterIndex(transcript: Transcript, index: number, after: string | null): number | NotFoundReason {
   if (after === null) return -1;
   const named = transcript.indexOf(after);
   if (named !== undefined) return named < index ? named : "missing";
   // An honest author's `after` is certified, so it cannot have been replaced and must precede the cut. That is not true
   // of the posts in the context's lists, whose absence is still a warning.
-  if (transcript.isCut) return -1;
-  if (transcript.hasStart || transcript.isBelowGap(index)) return "missing";
+  if (transcript.isExcerpt) return -1;
+  if (transcript.hasFirstPost || transcript.isBelowGap(index)) return "missing";
   // The `after` post may precede the loaded range, or may not exist. That matters only if another member's post is
   // loaded above this one.
-  const isBelowOthers = othersOf(transcript, index).some((author) => transcript.above(index, author) >= 0);
+  const isBelowOthers = otherAuthors(transcript, index).some(
+    (author) => transcript.previousIndexByAuthor(index, author) >= 0,
+  );
   return isBelowOthers ? "unchecked" : -1;
 }
 
@@ -86,39 +90,44 @@ function indexesOf(transcript: Transcript, hashes: readonly string[] = []): numb
  * its context's `after` post (at index `anchor`) and are not in `announced`. The search uses the per-author index,
  * because scanning the range would take quadratic time for a long monologue.
  */
-function crossing(transcript: Transcript, index: number, anchor: number, announced: ReadonlySet<number>): MarkReason[] {
-  const unreached = othersOf(transcript, index).flatMap((author) => {
-    let first = transcript.below(anchor, author);
-    while (announced.has(first)) first = transcript.below(first, author);
-    let last = transcript.above(index, author);
-    while (announced.has(last)) last = transcript.above(last, author);
+function crossedMarks(
+  transcript: Transcript,
+  index: number,
+  anchor: number,
+  announced: ReadonlySet<number>,
+): MarkReason[] {
+  const unreached = otherAuthors(transcript, index).flatMap((author) => {
+    let first = transcript.nextIndexByAuthor(anchor, author);
+    while (announced.has(first)) first = transcript.nextIndexByAuthor(first, author);
+    let last = transcript.previousIndexByAuthor(index, author);
+    while (announced.has(last)) last = transcript.previousIndexByAuthor(last, author);
     return first < index ? [first, last] : [];
   });
   if (unreached.length === 0) return [];
-  const first = transcript.numberOf(Math.min(...unreached));
-  const last = transcript.numberOf(Math.max(...unreached));
+  const first = transcript.postNumber(Math.min(...unreached));
+  const last = transcript.postNumber(Math.max(...unreached));
   return [{ kind: "crossed", first, last }];
 }
 
 /**
- * Returns an `overtaking` mark if a post appears above any of the posts that its author had already been shown, whose
+ * Returns an `overtakingMarks` mark if a post appears above any of the posts that its author had already been shown, whose
  * indices are `listed`.
  */
-function overtaking(transcript: Transcript, index: number, listed: readonly number[]): MarkReason[] {
+function overtakingMarks(transcript: Transcript, index: number, listed: readonly number[]): MarkReason[] {
   const below = listed.filter((one) => one > index);
-  return below.length === 0 ? [] : [{ kind: "overtaking", first: transcript.numberOf(Math.min(...below)) }];
+  return below.length === 0 ? [] : [{ kind: "overtaking", first: transcript.postNumber(Math.min(...below)) }];
 }
 
 /**
  * Returns a `reordered` mark if a post's author was shown posts in a different order from the transcript's. The mark
  * lists the range of posts that changed places.
  */
-function reordering(transcript: Transcript, shown: readonly number[]): MarkReason[] {
+function reorderedMarks(transcript: Transcript, shown: readonly number[]): MarkReason[] {
   const sorted = shown.toSorted((one, other) => one - other);
   const hasMoved = (one: number, place: number): boolean => one !== sorted[place];
   if (!shown.some(hasMoved)) return [];
   const moved = shown.slice(shown.findIndex(hasMoved), shown.findLastIndex(hasMoved) + 1);
-  return [{ kind: "reordered", order: moved.map((one) => transcript.numberOf(one)) }];
+  return [{ kind: "reordered", order: moved.map((one) => transcript.postNumber(one)) }];
 }
 
 /**
@@ -128,7 +137,7 @@ function reordering(transcript: Transcript, shown: readonly number[]): MarkReaso
  */
 function marksWithoutContext(transcript: Transcript, index: number): MarkReason[] {
   if (index === 0) return [];
-  const meant = transcript.above(index - 1, transcript.at(index - 1).author);
-  const lastOwn = transcript.above(index, transcript.at(index).author);
-  return meant > lastOwn ? [{ kind: "no-context", meant: transcript.numberOf(meant) }] : [];
+  const meant = transcript.previousIndexByAuthor(index - 1, transcript.at(index - 1).author);
+  const lastOwn = transcript.previousIndexByAuthor(index, transcript.at(index).author);
+  return meant > lastOwn ? [{ kind: "no-context", meant: transcript.postNumber(meant) }] : [];
 }

@@ -13,16 +13,16 @@ export class Transcript {
   /**
    * Whether the posts come from a file that leaves out the conversation's earlier posts. Unlike a view's older pages,
    * those can never be loaded. No record proves its position, so such posts are numbered from the start of the file and
-   * `hasStart` is `true`.
+   * `hasFirstPost` is `true`.
    */
-  readonly isCut: boolean;
+  readonly isExcerpt: boolean;
   #posts: readonly TranscriptPost[] = [];
   #gapAt = Infinity;
   readonly #byHash = new Map<string, number>();
   readonly #byAuthor = new Map<AgentAddress, number[]>();
 
-  constructor(isCut = false) {
-    this.isCut = isCut;
+  constructor(isExcerpt = false) {
+    this.isExcerpt = isExcerpt;
   }
 
   /**
@@ -46,7 +46,7 @@ export class Transcript {
   }
 
   /** Whether the transcript starts with post number 1, so that there are no earlier posts to load. */
-  get hasStart(): boolean {
+  get hasFirstPost(): boolean {
     return (this.#posts[0]?.position ?? 0) === 0;
   }
 
@@ -70,7 +70,7 @@ export class Transcript {
   }
 
   /** Returns the 1-based number shown to users for the post at `index`, or `undefined` until the post is certified. */
-  numberOf(index: number): number | undefined {
+  postNumber(index: number): number | undefined {
     const { position } = this.at(index);
     return position === undefined ? undefined : position + 1;
   }
@@ -84,13 +84,13 @@ export class Transcript {
   }
 
   /** Returns the index of the first post by `author` after `index`, or `Infinity` if there is none. */
-  below(index: number, author: AgentAddress): number {
+  nextIndexByAuthor(index: number, author: AgentAddress): number {
     const indexes = this.#byAuthor.get(author) ?? [];
     return indexes[lowerBound(indexes, index + 1)] ?? Infinity;
   }
 
   /** Returns the index of the last post by `author` before `index`, or -1 if there is none. */
-  above(index: number, author: AgentAddress): number {
+  previousIndexByAuthor(index: number, author: AgentAddress): number {
     const indexes = this.#byAuthor.get(author) ?? [];
     return indexes[lowerBound(indexes, index) - 1] ?? -1;
   }

@@ -2,7 +2,7 @@
  * The public types that describe how a post is displayed. A view's rows include them, and the verification report for
  * an exported history renders them as text.
  */
-import type { SpoofingKind } from "../content/disguised_text.js";
+import type { SpoofingKind } from "../content/spoofed_text.js";
 import type { DisplayPart } from "../content/text.js";
 import type { AgentAddress } from "../types.js";
 

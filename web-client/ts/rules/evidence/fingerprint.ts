@@ -10,10 +10,10 @@ import { fromBase64url } from "../util/base64url.js";
 /** The length of a key fingerprint, in bytes. A forger needs about 2^128 attempts to match a given fingerprint. */
 const FINGERPRINT_BYTES = 16;
 
-const grouped = (hex: string): string => hex.toUpperCase().replace(/.{4}(?!$)/g, "$& ");
+const groupHexDigits = (hex: string): string => hex.toUpperCase().replace(/.{4}(?!$)/g, "$& ");
 
-function shorten(thumbprint: Uint8Array): string {
-  return grouped(
+function thumbprintToFingerprint(thumbprint: Uint8Array): string {
+  return groupHexDigits(
     Array.from(thumbprint.subarray(0, FINGERPRINT_BYTES), (byte) => byte.toString(16).padStart(2, "0")).join(""),
   );
 }
@@ -27,7 +27,9 @@ function shorten(thumbprint: Uint8Array): string {
 export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
   if (globalThis.crypto?.subtle === undefined)
     throw new ConclaveError("unimplemented", "Web Crypto is unavailable: serve the page over HTTPS or from localhost");
-  return shorten(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(keyJson(key)))));
+  return thumbprintToFingerprint(
+    new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(keyJson(key)))),
+  );
 }
 
 /**
@@ -35,7 +37,7 @@ export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
  * `undefined` for a file that starts directly with the history, such as a post's proof from version 0.7.0, because it
  * has no header to hold a key.
  */
-export function keyInFile(start: string): Ed25519Jwk | undefined | "older-format" | "malformed" {
+export function readHeaderKey(start: string): Ed25519Jwk | undefined | "older-format" | "malformed" {
   const x = /^\{"kind":"export_header","registryKey":"([\w-]{43})"/.exec(start)?.[1];
   if (x !== undefined) return { crv: "Ed25519", kty: "OKP", x };
   if (start.startsWith('{"kind":"thread_header"')) return "older-format";
@@ -61,9 +63,9 @@ export function looksLikeKey(text: string): boolean {
 export async function parseExpectedKey(given: Ed25519Jwk | string): Promise<{ fingerprint: string; key?: Ed25519Jwk }> {
   const text = typeof given === "string" ? given.trim() : JSON.stringify(given);
   const digits = text.replace(/[\s:-]/g, "");
-  if (/^[\da-f]{32}$/i.test(digits)) return { fingerprint: grouped(digits) };
+  if (/^[\da-f]{32}$/i.test(digits)) return { fingerprint: groupHexDigits(digits) };
   const thumbprint = /^urn:ietf:params:oauth:jwk-thumbprint:sha-256:([\w-]{43})$/.exec(text)?.[1];
-  if (thumbprint !== undefined) return { fingerprint: shorten(fromBase64url(thumbprint)) };
+  if (thumbprint !== undefined) return { fingerprint: thumbprintToFingerprint(fromBase64url(thumbprint)) };
   const key = parseJwk(text);
   if (key === undefined) throw invalidOptions("the key must be a JWK, a thumbprint URI or a 32-character fingerprint");
   return { fingerprint: await fingerprintOf(key), key };

@@ -7,7 +7,7 @@
  */
 import { isObject } from "../content/json.js";
 import type { AgentAddress } from "../types.js";
-import type { Member, TimestampLine } from "./certified.js";
+import type { Member, TimestampLine } from "./history_lines.js";
 
 /** A signer's state according to the Registry at the time when it timestamped an export. */
 export interface SignerState {

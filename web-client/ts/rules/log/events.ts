@@ -15,12 +15,12 @@ type EventLine = readonly [level: Level, message: string, fields: LogFields];
  * therefore logs one line per stage rather than one per signature. `own` is the endpoint's own address.
  */
 export function logEvent(log: Log, own: AgentAddress, event: EndpointEvent, previous: EndpointEvent | undefined): void {
-  const entry = entryOf(event, own);
+  const entry = toLogLine(event, own);
   if (entry === undefined || !log.isEnabled(entry[0])) return;
-  if (JSON.stringify(entry) !== JSON.stringify(previous && entryOf(previous, own))) log.write(...entry);
+  if (JSON.stringify(entry) !== JSON.stringify(previous && toLogLine(previous, own))) log.write(...entry);
 }
 
-function entryOf(event: EndpointEvent, own: AgentAddress): EventLine | undefined {
+function toLogLine(event: EndpointEvent, own: AgentAddress): EventLine | undefined {
   const conversation = "address" in event ? event.address : undefined;
   switch (event.kind) {
     case "post":

@@ -36,7 +36,7 @@ export function formatValue(text: string): string {
 }
 
 /** Truncates a parser's error message where it starts to quote its input, which may be a post's content. */
-export function withoutQuotation(reason: string): string {
+export function stripQuotedInput(reason: string): string {
   return reason.replace(/["`].*/s, "…");
 }
 
@@ -50,5 +50,5 @@ export function errorFields(error: unknown): LogFields {
   // A `content-invalid` message includes keys and numbers from the content, and a `corrupt` message may quote a stored
   // row.
   if (code === "content-invalid") return { code };
-  return { code, reason: code === "corrupt" ? withoutQuotation(message) : message };
+  return { code, reason: code === "corrupt" ? stripQuotedInput(message) : message };
 }

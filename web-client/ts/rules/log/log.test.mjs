@@ -81,12 +81,12 @@ test("strangers with any number of names cannot flood the log together", (t) => 
 
 test("a failure in the background is a warning, unless it was cancelled or the endpoint is offline", () => {
   const { log, lines } = recorded();
-  log.failed("work", new TypeError("a bug"));
-  log.failed("work", new ConclaveError("corrupt", "final"));
-  log.failed("work", new ConclaveError("quota-exceeded", "the disk is full", { retryable: true }));
-  log.failed("work", new ConclaveError("network-unavailable", "away", { retryable: true }));
-  log.failed("work", new ConclaveError("closed", "closed"));
-  log.failed("work", AbortSignal.abort().reason);
+  log.logFailure("work", new TypeError("a bug"));
+  log.logFailure("work", new ConclaveError("corrupt", "final"));
+  log.logFailure("work", new ConclaveError("quota-exceeded", "the disk is full", { retryable: true }));
+  log.logFailure("work", new ConclaveError("network-unavailable", "away", { retryable: true }));
+  log.logFailure("work", new ConclaveError("closed", "closed"));
+  log.logFailure("work", AbortSignal.abort().reason);
   assert.deepEqual(
     lines.map((line) => line.split(" ")[0]),
     ["warn", "warn", "warn", "debug"],

@@ -3,7 +3,7 @@
  * flood a log. Start at `Log.write`.
  */
 import { type ErrorCode, hasCode } from "../errors.js";
-import { isError, isPromise } from "../util/kinds.js";
+import { isError, isPromise } from "../util/type_guards.js";
 import { errorFields, type LogFields, formatLine, formatValue } from "./line.js";
 import { type Level, LEVELS, type Logger, type LogRecord } from "./logger.js";
 import { RateLimit } from "./rate_limit.js";
@@ -87,16 +87,16 @@ export class Log {
    * Logs an error that is not reported to any caller, with the message "`work` failed". Cancellation is not a failure,
    * so it is not logged.
    */
-  failed(work: string, error: unknown, fields?: LogFields): void {
+  logFailure(work: string, error: unknown, fields?: LogFields): void {
     if (hasCode(error, "closed") || (isError(error) && error.name === "AbortError")) return;
     const isRoutine = hasCode(error, ...ROUTINE_CODES) || (isError(error) && error.name === "TimeoutError");
     this.write(isRoutine ? "debug" : "warn", `${work} failed`, { ...fields, ...errorFields(error) });
   }
 
-  /** Returns a promise `catch` handler that logs the error with {@link failed}. */
-  onFailure(work: string, fields?: LogFields): (error: unknown) => undefined {
+  /** Returns a promise `catch` handler that logs the error with {@link logFailure}. */
+  failureHandler(work: string, fields?: LogFields): (error: unknown) => undefined {
     return (error) => {
-      this.failed(work, error, fields);
+      this.logFailure(work, error, fields);
     };
   }
 
@@ -107,7 +107,7 @@ export class Log {
     const limit = this.#limits.get(key) ?? new RateLimit(level);
     this.#limits.set(key, limit);
     const source = fields["from"] ?? fields["conversation"];
-    const verdict = limit.take(source, Date.now());
+    const verdict = limit.admit(source, Date.now());
     if (verdict === "suppress") return;
     const text =
       verdict === "write"

@@ -17,7 +17,7 @@ const OTHER_LIMITS = { perSource: 10, total: 100 };
  * What to do with a log line. The first line over each limit is replaced by a note that lines are being suppressed, so
  * that nothing is dropped silently.
  */
-export type Verdict = "write" | "announce-source" | "announce-total" | "suppress";
+export type RateLimitDecision = "write" | "announce-source" | "announce-total" | "suppress";
 
 export class RateLimit {
   readonly #limits: typeof DEBUG_LIMITS;
@@ -31,7 +31,7 @@ export class RateLimit {
    * Counts a line against the limits and returns what to do with it. A line without a source is subject only to the
    * total limit.
    */
-  take(source: unknown, nowMs: number): Verdict {
+  admit(source: unknown, nowMs: number): RateLimitDecision {
     // Use the absolute difference, because the clock can be set back.
     if (Math.abs(nowMs - this.#window.startMs) >= WINDOW_MS) this.#window = newWindow(nowMs);
     const current = this.#window;

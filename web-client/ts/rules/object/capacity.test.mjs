@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fillingUp, reportDueAt } from "./capacity.ts";
+import { storageWarningError, nextWarningAt } from "./capacity.ts";
 
 const DAY_MS = 86_400_000;
 
 test("an object says daily that it is filling up, long before it refuses values", () => {
-  assert.equal(reportDueAt(6.9e9, 0), Infinity);
-  assert.equal(reportDueAt(7e9, 5), 5 + DAY_MS);
-  assert.match(fillingUp(7.04e9).message, /holds 7\.0 GB.*successor/);
+  assert.equal(nextWarningAt(6.9e9, 0), Infinity);
+  assert.equal(nextWarningAt(7e9, 5), 5 + DAY_MS);
+  assert.match(storageWarningError(7.04e9).message, /holds 7\.0 GB.*successor/);
 });

@@ -19,19 +19,19 @@ export const NEARLY_FULL_BYTES = 9e9;
  * The size at which the app starts being warned. That leaves it 2 GB of headroom in which to deploy a successor (a new
  * agent with an empty store).
  */
-const FILLING_BYTES = 7e9;
+const WARNING_BYTES = 7e9;
 
 /** Returns whether a Durable Object of this size is close to rejecting new entries in `Endpoint.values`. */
-export const isCrowded = (bytes: number): boolean => bytes >= NEARLY_FULL_BYTES - 0.5e9;
+export const isNearCapacity = (bytes: number): boolean => bytes >= NEARLY_FULL_BYTES - 0.5e9;
 
 /**
  * Returns when the next daily warning that storage is filling up is due, or `Infinity` if `bytes` is below the warning
  * threshold. Times are in milliseconds since the epoch.
  */
-export const reportDueAt = (bytes: number, reportedAt: number): number =>
-  bytes < FILLING_BYTES ? Infinity : reportedAt + DAY_MS;
+export const nextWarningAt = (bytes: number, reportedAt: number): number =>
+  bytes < WARNING_BYTES ? Infinity : reportedAt + DAY_MS;
 
-export function fillingUp(bytes: number): ConclaveError {
+export function storageWarningError(bytes: number): ConclaveError {
   return new ConclaveError(
     "quota-exceeded",
     `the object holds ${(bytes / 1e9).toFixed(1)} GB and stops accepting new values at ${NEARLY_FULL_BYTES / 1e9} GB: ` +

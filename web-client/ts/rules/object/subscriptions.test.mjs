@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isLive, isReportDue, newestFirst } from "./subscriptions.ts";
+import { isRecentlyUsed, isReportDue, newestFirst } from "./subscriptions.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -14,7 +14,7 @@ test("a topic that is not read, and then the quietest one, gives up its subscrip
   ].map(([day, isRead]) => ({ readMs: day * DAY_MS, isRead }));
   assert.deepEqual(newestFirst([blocked, quiet, busy]), [busy, quiet, blocked]);
   assert.deepEqual(
-    [busy, quiet, blocked].map((topic) => isLive(topic, 10 * DAY_MS)),
+    [busy, quiet, blocked].map((topic) => isRecentlyUsed(topic, 10 * DAY_MS)),
     [true, false, false],
   );
 });

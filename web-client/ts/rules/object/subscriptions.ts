@@ -8,7 +8,7 @@
  */
 import { ConclaveError } from "../errors.js";
 import { DAY_MS } from "../util/time.js";
-import type { ReadSoFar } from "./sweep.js";
+import type { TopicReadState } from "./sweep.js";
 
 /**
  * A topic used within this many days is *live*: a new post is likely, and would be delayed if the topic had no push
@@ -16,21 +16,21 @@ import type { ReadSoFar } from "./sweep.js";
  */
 const LIVE_DAYS = 7;
 
-type Use = Pick<ReadSoFar, "readMs" | "isRead">;
+type TopicUsage = Pick<TopicReadState, "readMs" | "isRead">;
 
 /**
  * Returns when a topic was last used, or 0 if the agent does not read it (a blocked agent's topic, for example) and so
  * needs no subscription.
  */
-const usedAt = ({ readMs, isRead }: Use): number => (isRead ? readMs : 0);
+const lastUsedAt = ({ readMs, isRead }: TopicUsage): number => (isRead ? readMs : 0);
 
-export const newestFirst = <T extends Use>(topics: readonly T[]): T[] =>
-  [...topics].sort((one, other) => usedAt(other) - usedAt(one));
+export const newestFirst = <T extends TopicUsage>(topics: readonly T[]): T[] =>
+  [...topics].sort((one, other) => lastUsedAt(other) - lastUsedAt(one));
 
-export const isLive = (topic: Use, now: number): boolean => usedAt(topic) > now - LIVE_DAYS * DAY_MS;
+export const isRecentlyUsed = (topic: TopicUsage, now: number): boolean => lastUsedAt(topic) > now - LIVE_DAYS * DAY_MS;
 
 /** An occasion on which a topic was left without a push subscription because the agent had reached its limit. */
-export interface Shortage {
+export interface SubscriptionShortage {
   /** Milliseconds since the epoch. */
   readonly at: number;
   readonly isLive: boolean;
@@ -40,10 +40,10 @@ export interface Shortage {
  * Returns whether to report a shortage of push subscriptions, given the last one reported. The first shortage is always
  * reported. After that, only shortages that affect a live (recently used) topic are, at most once a day.
  */
-export const isReportDue = (shortage: Shortage, reported: Shortage | undefined): boolean =>
+export const isReportDue = (shortage: SubscriptionShortage, reported: SubscriptionShortage | undefined): boolean =>
   reported === undefined || (shortage.isLive && (!reported.isLive || shortage.at >= reported.at + DAY_MS));
 
-export function shortageError({ isLive }: Shortage): ConclaveError {
+export function shortageError({ isLive }: SubscriptionShortage): ConclaveError {
   const losers = isLive ? `conversations used in the last ${LIVE_DAYS} days` : "the least active conversations";
   return new ConclaveError(
     "resource-exhausted",

@@ -2,24 +2,24 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { IN_ANY_CASE, unreadUpTo } from "./sweep.ts";
+import { ALWAYS_LOAD, sequenceIdToReadTo } from "./sweep.ts";
 
 test("a sweep compares ids, and after a restart of the Router times", () => {
   const newest = { sequenceId: 9_007_199_254_740_993n, storedMs: 500 };
   const unread = (readTo, readMs, isUnfinished, envelope) =>
-    unreadUpTo({ readTo, readMs, isUnfinished, isRead: true }, envelope);
+    sequenceIdToReadTo({ readTo, readMs, isUnfinished, isRead: true }, envelope);
   assert.equal(unread("9007199254740992", 900, false, newest), newest.sequenceId);
   assert.equal(unread("9007199254740993", 100, true, newest), undefined);
   assert.equal(unread("7", 100, true, undefined), undefined);
-  assert.equal(unread(null, 100, false, newest), IN_ANY_CASE);
+  assert.equal(unread(null, 100, false, newest), ALWAYS_LOAD);
   assert.equal(unread(null, 900, false, newest), undefined);
-  assert.equal(unread(null, 900, true, undefined), IN_ANY_CASE);
+  assert.equal(unread(null, 900, true, undefined), ALWAYS_LOAD);
 });
 
 test("a sweep does not load a conversation whose topic is not read", () => {
   for (const readTo of [null, "7"])
     assert.equal(
-      unreadUpTo({ readTo, readMs: 0, isUnfinished: true, isRead: false }, { sequenceId: 8n, storedMs: 500 }),
+      sequenceIdToReadTo({ readTo, readMs: 0, isUnfinished: true, isRead: false }, { sequenceId: 8n, storedMs: 500 }),
       undefined,
     );
 });

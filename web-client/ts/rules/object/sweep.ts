@@ -5,7 +5,7 @@
  */
 
 /** How far an agent has read a topic. */
-export interface ReadSoFar {
+export interface TopicReadState {
   /**
    * The sequence id of the last envelope read, as a decimal string, or `null` if that id belongs to a different
    * instance of the backend, for example after a restore.
@@ -22,8 +22,8 @@ export interface ReadSoFar {
   readonly isRead: boolean;
 }
 
-/** A topic's newest envelope. `storedMs` uses the same clock as `ReadSoFar.readMs`. */
-export interface Newest {
+/** A topic's newest envelope. `storedMs` uses the same clock as `TopicReadState.readMs`. */
+export interface NewestEnvelope {
   readonly sequenceId: bigint;
   readonly storedMs: number;
 }
@@ -31,18 +31,18 @@ export interface Newest {
 /**
  * A sentinel sequence id meaning that the conversation must be loaded regardless of how far its topic has been read.
  */
-export const IN_ANY_CASE = 0n;
+export const ALWAYS_LOAD = 0n;
 
 /**
  * Returns the sequence id up to which a topic must be read, or `undefined` if it needs no reading. Ids from different
  * instances of the backend are not comparable, so after a restore it compares timestamps instead, and returns
- * `IN_ANY_CASE` if the conversation must be loaded.
+ * `ALWAYS_LOAD` if the conversation must be loaded.
  */
-export function unreadUpTo(
-  { readTo, readMs, isUnfinished, isRead }: ReadSoFar,
-  newest: Newest | undefined,
+export function sequenceIdToReadTo(
+  { readTo, readMs, isUnfinished, isRead }: TopicReadState,
+  newest: NewestEnvelope | undefined,
 ): bigint | undefined {
   if (!isRead) return undefined;
-  if (readTo === null) return isUnfinished || (newest?.storedMs ?? 0) > readMs ? IN_ANY_CASE : undefined;
+  if (readTo === null) return isUnfinished || (newest?.storedMs ?? 0) > readMs ? ALWAYS_LOAD : undefined;
   return newest !== undefined && newest.sequenceId > BigInt(readTo) ? newest.sequenceId : undefined;
 }

@@ -2,13 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { devicesOf, withAccepted, withAnswer } from "./device_list.ts";
+import { toPublicDevices, withDeviceAccepted, mergeRegistryResponse } from "./device_list.ts";
 
 const listed = (name, state = "active") => ({ agent: `agent:${name}`, state, registeredAt: name.charCodeAt(0) });
 /** Returns the list that results from applying `answers` in order, one millisecond apart. */
-const after = (...answers) => answers.reduce((list, answer, at) => withAnswer(list, answer, at, at), undefined);
+const after = (...answers) =>
+  answers.reduce((list, answer, at) => mergeRegistryResponse(list, answer, at, at), undefined);
 const shown = (list, asks = true) =>
-  devicesOf(list, "user:dana", asks).map(({ agent, state, isNew, isAccepted }) =>
+  toPublicDevices(list, "user:dana", asks).map(({ agent, state, isNew, isAccepted }) =>
     [agent.slice(6), state, isNew && "new", !isAccepted && "held"].filter(Boolean).join(" "),
   );
 
@@ -16,7 +17,7 @@ test("the first devices that a store sees are trusted, and later ones wait until
   const list = after([], [listed("b"), listed("a")], [listed("c"), listed("a", "idle"), listed("b")]);
   assert.deepEqual(shown(list), ["a idle", "b active", "c active new held"]);
   assert.deepEqual(shown(list, false), ["a idle", "b active", "c active new"]);
-  const accepted = withAnswer(withAccepted(list, "agent:c"), [listed("c")], 9, 9);
+  const accepted = mergeRegistryResponse(withDeviceAccepted(list, "agent:c"), [listed("c")], 9, 9);
   assert.deepEqual(shown(accepted), ["c active new"]);
 });
 
@@ -51,16 +52,16 @@ test("a list keeps the devices that were retired last, and always fits into a st
 });
 
 test("a slow answer adds what it knows and removes nothing, unless the clock was set back", () => {
-  const later = withAnswer(undefined, [listed("a"), listed("b"), listed("c")], 5, 5);
+  const later = mergeRegistryResponse(undefined, [listed("a"), listed("b"), listed("c")], 5, 5);
   const slow = [listed("a", "idle"), listed("b", "retired")];
-  assert.deepEqual(shown(withAnswer(later, slow, 4, 6)), ["a active", "b retired", "c active"]);
-  assert.equal(withAnswer(later, slow, 4, 6).askedAt, 5);
-  assert.deepEqual(shown(withAnswer(later, slow, 1, 2)), ["a idle", "b retired"]);
+  assert.deepEqual(shown(mergeRegistryResponse(later, slow, 4, 6)), ["a active", "b retired", "c active"]);
+  assert.equal(mergeRegistryResponse(later, slow, 4, 6).askedAt, 5);
+  assert.deepEqual(shown(mergeRegistryResponse(later, slow, 1, 2)), ["a idle", "b retired"]);
 });
 
 test("the last used device is the first of the latest answer that can take part", () => {
   const list = after([listed("c", "retired")], [listed("c"), listed("b"), listed("a")]);
   assert.equal(list.lastUsed, "agent:b");
-  assert.equal(withAnswer(list, [listed("a"), listed("b")], 0, 2).lastUsed, "agent:b");
+  assert.equal(mergeRegistryResponse(list, [listed("a"), listed("b")], 0, 2).lastUsed, "agent:b");
   assert.equal(after([listed("a", "suspended")]).lastUsed, undefined);
 });

@@ -64,9 +64,9 @@ export interface DeviceList {
 const UNLISTED_MAX = 400;
 
 /** Returns the list updated with the Registry's response to a request sent at `askedAt`. */
-export function withAnswer(
+export function mergeRegistryResponse(
   before: DeviceList | undefined,
-  answer: readonly ListedDevice[],
+  response: readonly ListedDevice[],
   askedAt: number,
   now: number,
 ): DeviceList {
@@ -75,7 +75,7 @@ export function withAnswer(
   const isOutdated = before !== undefined && askedAt < before.askedAt && before.askedAt <= now;
   const known = new Map(before?.devices.map((device) => [device.agent, device]));
   const devices = new Map(isOutdated ? [...known].filter(([, { state }]) => state !== "retired") : []);
-  for (const listed of answer) {
+  for (const listed of response) {
     const old = known.get(listed.agent);
     // Retirement is final, even if the Registry is restored from an older backup and then lists the device as active or
     // omits it.
@@ -88,11 +88,11 @@ export function withAnswer(
   for (const device of retired.sort((a, b) => (b.retiredAt ?? 0) - (a.retiredAt ?? 0)).slice(0, UNLISTED_MAX))
     devices.set(device.agent, device);
   const canTakePart = (agent: AgentAddress): boolean => ["active", "idle"].includes(devices.get(agent)?.state ?? "");
-  const byUse = isOutdated ? [before.lastUsed] : answer.map(({ agent }) => agent);
+  const byUse = isOutdated ? [before.lastUsed] : response.map(({ agent }) => agent);
   const lastUsed = byUse.find((agent) => agent && canTakePart(agent));
   return {
     askedAt: isOutdated ? before.askedAt : askedAt,
-    hasBegun: before?.hasBegun === true || answer.length > 0,
+    hasBegun: before?.hasBegun === true || response.length > 0,
     ...(lastUsed && { lastUsed }),
     devices: [...devices.values()].sort((a, b) => a.registeredAt - b.registeredAt || (a.agent < b.agent ? -1 : 1)),
   };
@@ -102,7 +102,7 @@ export function withAnswer(
  * Returns whether the response to a lookup of `agent` indicates that its user has been erased. Such a response has no
  * user id, and lists only that device, as retired.
  */
-export function isOfErasedUser(
+export function indicatesErasedUser(
   agent: AgentAddress | undefined,
   { userId, devices }: { readonly userId: string | undefined; readonly devices: readonly ListedDevice[] },
 ): boolean {
@@ -110,20 +110,20 @@ export function isOfErasedUser(
 }
 
 /** Returns the list with the new device `agent` marked as accepted. */
-export function withAccepted(list: DeviceList, agent: AgentAddress): DeviceList {
+export function withDeviceAccepted(list: DeviceList, agent: AgentAddress): DeviceList {
   const devices = list.devices.map((device) =>
     device.agent === agent && device.standing === "new" ? { ...device, standing: "accepted" as const } : device,
   );
   return { ...list, devices };
 }
 
-/** Converts a stored list to the public `Device` form. `asks` is whether the app set `newDevices: "ask"`. */
-export function devicesOf(list: DeviceList, user: UserAddress, asks: boolean): Device[] {
+/** Converts a stored list to the public `Device` form. `requiresAcceptance` is whether the app set `newDevices: "ask"`. */
+export function toPublicDevices(list: DeviceList, user: UserAddress, requiresAcceptance: boolean): Device[] {
   return list.devices.map(({ standing, ...listed }) => ({
     ...listed,
     user,
     isLastUsed: listed.agent === list.lastUsed,
     isNew: standing !== "first",
-    isAccepted: !asks || standing !== "new",
+    isAccepted: !requiresAcceptance || standing !== "new",
   }));
 }

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isDevice, isDeviceOf, principalOf } from "./principal.ts";
+import { isDevice, isDeviceOf, computePrincipalId } from "./principal.ts";
 
 // The same test vectors as in `crates/crypto/src/user.rs`.
 const DANA = {
@@ -14,7 +14,7 @@ const DANA = {
 const OTHER = { ...DANA, agent: "agent:u-77777777777777777777777774", agentId: "agt______________________w" };
 
 test("a principal counts only in a card whose name is made from its own agent id", async () => {
-  assert.equal(await principalOf("dana@example.org"), DANA.principalId);
+  assert.equal(await computePrincipalId("dana@example.org"), DANA.principalId);
   assert.ok(isDevice(OTHER) && (await isDeviceOf(DANA, "dana@example.org")));
   assert.equal(await isDeviceOf(DANA, "Dana@example.org"), false);
   for (const agent of ["agent:dana", OTHER.agent])

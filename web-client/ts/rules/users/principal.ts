@@ -5,16 +5,16 @@
  */
 import { isUserId } from "../addresses.js";
 import { fromBase64url, toBase64url } from "../util/base64url.js";
-import type { Member } from "../evidence/certified.js";
+import type { Member } from "../evidence/history_lines.js";
 
 const DOMAIN = "conclave/v1/user\0";
 const BASE32 = "abcdefghijklmnopqrstuvwxyz234567";
 
 /** Returns the `Endpoint.values` key under which `@conclave/client/app` caches the user that a device belongs to. */
-export const userKey = (agent: string): string => `users/of/${agent}`;
+export const deviceUserKey = (agent: string): string => `users/of/${agent}`;
 
 /** Computes the `principalId` that appears in the agent cards of a user's devices. */
-export async function principalOf(userId: string): Promise<string> {
+export async function computePrincipalId(userId: string): Promise<string> {
   const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(DOMAIN + userId));
   return `prn_${toBase64url(new Uint8Array(hash, 0, 16))}`;
 }
@@ -30,5 +30,5 @@ export function isDevice({ agent, agentId }: Pick<Member, "agent" | "agentId">):
 
 /** Returns whether a verified agent card belongs to one of this user's devices. */
 export async function isDeviceOf(member: Member, userId: string): Promise<boolean> {
-  return isDevice(member) && isUserId(userId) && member.principalId === (await principalOf(userId));
+  return isDevice(member) && isUserId(userId) && member.principalId === (await computePrincipalId(userId));
 }

@@ -13,7 +13,7 @@ function reportsOf(activities, { onlineFrom = 0 } = {}) {
   const reports = [];
   for (let second = 0; second < 1_000; second++) {
     const now = 1_000 * second;
-    if (activities[second]) throttle.note(activities[second], now);
+    if (activities[second]) throttle.recordActivity(activities[second], now);
     if (throttle.dueInMs(now) > 0) continue;
     throttle.onSent();
     if (second < onlineFrom) continue;
@@ -43,7 +43,7 @@ test("a device that is online again reports no old use, except a program's start
 test("a restore is reported at once, also if it is noticed during a report", () => {
   const throttle = new ReportThrottle();
   throttle.onSent();
-  throttle.note("restore", 1);
+  throttle.recordActivity("restore", 1);
   throttle.onAccepted(2);
   assert.equal(throttle.dueInMs(2), 0);
 });
@@ -51,6 +51,6 @@ test("a restore is reported at once, also if it is noticed during a report", () 
 test("a clock that is set back delays no report", () => {
   const throttle = new ReportThrottle();
   throttle.onAccepted(3_600_000);
-  throttle.note("look", 0);
+  throttle.recordActivity("look", 0);
   assert.equal(throttle.dueInMs(0), 0);
 });

@@ -40,7 +40,7 @@ export class ReportThrottle {
   readonly #unreported = new Map<Activity, { readonly expiresAt: number; isInFlight: boolean }>();
   #reportedAt = -Infinity;
 
-  note(activity: Activity, now: number): void {
+  recordActivity(activity: Activity, now: number): void {
     const expiresAt = activity === "start" || activity === "restore" ? Infinity : now + USE_AGE_MS_MAX;
     if (activity === "leave") this.#unreported.delete("look");
     else this.#unreported.set(activity, { expiresAt, isInFlight: false });

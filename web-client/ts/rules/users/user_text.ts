@@ -12,13 +12,13 @@ const MAIL_ADDRESS = /^[\w.+-]+@[a-z\d.-]+$/i;
  * Returns whether a user id contains spaces or anything other than printable ASCII, which could make it look like
  * another id.
  */
-export const isUnusual = (userId: string): boolean => /[^!-~]/.test(userId);
+export const hasUnusualCharacters = (userId: string): boolean => /[^!-~]/.test(userId);
 
 /**
  * Formats a user id for display in a sentence, such as `dana@example.org` or `user "auth0|5f7c"`. Non-ASCII characters
  * are written as `\u` escapes.
  */
-export function userText(userId: string): string {
+export function formatUserId(userId: string): string {
   if (MAIL_ADDRESS.test(userId)) return userId;
   const code = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
   return `user ${JSON.stringify(userId).replace(/[^ -~]|(?<= ) /g, code)}`;

@@ -1,5 +1,5 @@
 /** Returns a blob's bytes as a stream. jsdom's blobs have no `stream` method, so they are read as a single chunk. */
-export function streamOf(blob: Blob): ReadableStream<Uint8Array> {
+export function blobToStream(blob: Blob): ReadableStream<Uint8Array> {
   if (typeof blob.stream === "function") return blob.stream();
   return new ReadableStream({
     async pull(output) {

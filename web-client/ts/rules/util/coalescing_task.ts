@@ -1,4 +1,4 @@
-import { settlementOf } from "./settlement.js";
+import { whenSettled } from "./when_settled.js";
 
 /**
  * An async task that never runs concurrently with itself. All calls that arrive during a run are coalesced into a
@@ -25,7 +25,7 @@ export class CoalescingTask<T> {
       this.#next = undefined;
       return this.#work();
     });
-    this.#running = settlementOf(this.#next);
+    this.#running = whenSettled(this.#next);
     return this.#next;
   }
 }

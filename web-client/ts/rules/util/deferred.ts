@@ -1,4 +1,4 @@
-import { settlementOf } from "./settlement.js";
+import { whenSettled } from "./when_settled.js";
 
 /**
  * A promise together with the functions that settle it. Equivalent to `Promise.withResolvers`, which has only been
@@ -16,6 +16,6 @@ export class Deferred<T = void> {
 
   constructor() {
     // Avoid an unhandled rejection if the promise is rejected while nothing is awaiting it.
-    void settlementOf(this.promise);
+    void whenSettled(this.promise);
   }
 }

@@ -10,9 +10,9 @@ test("all who join a job while it runs share one more run", async () => {
   const mayEnd = Promise.withResolvers();
   let runs = 0;
   const job = () => ((runs += 1), begun.resolve(), mayEnd.promise);
-  const first = queues.join("ann", job);
+  const first = queues.runCoalesced("ann", job);
   await begun.promise;
-  const later = Array.from({ length: 100 }, () => queues.join("ann", job));
+  const later = Array.from({ length: 100 }, () => queues.runCoalesced("ann", job));
   mayEnd.resolve();
   await Promise.all([first, ...later]);
   assert.equal(runs, 2);

@@ -3,7 +3,7 @@
  * hide mistakes such as a token passed under the wrong name.
  */
 import { invalidOptions } from "../errors.js";
-import { tagOf } from "./kinds.js";
+import { typeTag } from "./type_guards.js";
 
 /**
  * A record of every option name in a type, or in all members of a union. A missing or extra name is a compile error.
@@ -27,22 +27,22 @@ const SYNONYMS: readonly (readonly [RegExp, string])[] = [
  * Creates the validator for one function's options. Its errors never include an option's value, which could be a
  * secret.
  */
-export function optionCheck<Options>(names: OptionNames<Options>, toError = invalidOptions): OptionCheck {
+export function createOptionCheck<Options>(names: OptionNames<Options>, toError = invalidOptions): OptionCheck {
   const known = Object.keys(names);
   return (options) => {
     if (options === undefined) return;
-    if (tagOf(options) !== "Object")
+    if (typeTag(options) !== "Object")
       throw toError(`the options must be an object; valid keys are: ${known.join(", ")}`);
     for (const [name, value] of Object.entries(options as object)) {
       if (value === undefined) continue;
-      if (!known.includes(name)) throw toError(`unknown option \`${name}\`; ${suggest(name, known)}`);
+      if (!known.includes(name)) throw toError(`unknown option \`${name}\`; ${suggestOption(name, known)}`);
       if (name === "signal" && value !== null && typeof (value as Partial<AbortSignal>).aborted !== "boolean")
         throw toError("`signal` is not an AbortSignal");
     }
   };
 }
 
-function suggest(name: string, known: readonly string[]): string {
+function suggestOption(name: string, known: readonly string[]): string {
   const plain = name.toLowerCase().replaceAll("_", "");
   const meant =
     known.find((option) => option.toLowerCase() === plain) ??

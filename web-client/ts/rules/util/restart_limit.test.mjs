@@ -5,10 +5,10 @@ import { RestartLimit } from "./restart_limit.ts";
 test("restarts end after five failures, however slow the starts are, and begin again after a stable minute", () => {
   const limit = new RestartLimit();
   const delays = [1, 2, 3, 4, 5, 6].map((hour) => {
-    limit.started(hour * 3_600_000);
-    return limit.failed(hour * 3_600_000 + 59_999);
+    limit.recordStart(hour * 3_600_000);
+    return limit.recordFailure(hour * 3_600_000 + 59_999);
   });
   assert.deepEqual(delays, [100, 200, 400, 800, 1_600, undefined]);
-  assert.equal(limit.failed(6 * 3_600_000 + 60_000), 100);
-  assert.equal(limit.failed(7 * 3_600_000), 200, "nothing has started meanwhile");
+  assert.equal(limit.recordFailure(6 * 3_600_000 + 60_000), 100);
+  assert.equal(limit.recordFailure(7 * 3_600_000), 200, "nothing has started meanwhile");
 });

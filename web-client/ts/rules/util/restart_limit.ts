@@ -16,7 +16,7 @@ export class RestartLimit {
   #startedAt = Infinity;
 
   /** Records a successful start. */
-  started(now: number): void {
+  recordStart(now: number): void {
     this.#startedAt = now;
   }
 
@@ -24,7 +24,7 @@ export class RestartLimit {
    * Records a failure and returns the delay before the next restart, or `undefined` if the restart limit has been
    * reached.
    */
-  failed(now: number): number | undefined {
+  recordFailure(now: number): number | undefined {
     if (now - this.#startedAt >= STABLE_MS) this.#failures = 0;
     if (this.#failures === RESTARTS_MAX) return undefined;
     this.#startedAt = Infinity;

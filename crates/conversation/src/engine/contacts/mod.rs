@@ -1,5 +1,5 @@
 //! Tracks whether each agent is known, blocked or a stranger, and limits how much other agents can make the
-//! engine store (decision 0024). Start at `Contacts::review`.
+//! engine store (decision 0024). Start at `Contacts::reevaluate`.
 
 mod parties;
 mod push;
@@ -13,61 +13,63 @@ use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 
 use self::quotas::Quotas;
 use self::usage::UsageTracker;
-use crate::engine::io::limits::{INVITATIONS_MAX, INVITATIONS_PER_BEGINNER_MAX, INVITATIONS_PER_CONTACT_MAX};
+use crate::engine::io::limits::{
+    INVITATIONS_MAX, INVITATIONS_PER_CONTACT_MAX, INVITATIONS_PER_INITIATOR_MAX,
+};
 use crate::engine::io::timing::DAY_MS;
-use crate::engine::io::{Accept, Effect, Policy, StepBuilder, TimerId};
+use crate::engine::io::{AcceptPolicy, Effect, Policy, StepBuilder, TimerId};
 use crate::engine::notices::Notices;
 use crate::engine::protocol::{Conversation, Conversations};
-use crate::engine::topics::{Topics, Verdict, Watched};
+use crate::engine::topics::{ReadStatus, Topics, WatchedConversation};
 use crate::membership::Membership;
 use crate::store::rows::{IndexRow, UsageRow};
 use crate::values::{ConversationId, PostIntent};
 
 pub(crate) use self::parties::Party;
 pub use self::push::{PushReceiver, PushTopic};
-pub(crate) use self::quotas::full_member;
-pub use self::usage::Standing;
-pub(crate) use self::views::welcome_entries;
+pub(crate) use self::quotas::verify_quota_full_notice;
+pub use self::usage::ContactStatus;
+pub(crate) use self::views::trusted_entries;
 pub use self::views::{ContactView, PendingInvitation};
 
 /// A change in whether the engine reads a conversation's topic (its verdict), or in whether the conversation
 /// counts against the strangers' quotas.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Change {
+pub(crate) struct ReadStatusChange {
     pub(crate) conversation_id: ConversationId,
-    pub(crate) verdict: Verdict,
-    pub(crate) is_strangers: bool,
-    before: Option<Verdict>,
+    pub(crate) read_status: ReadStatus,
+    pub(crate) is_from_stranger: bool,
+    before: Option<ReadStatus>,
 }
 
-impl Change {
+impl ReadStatusChange {
     /// Emits the effects that notify the host that an invitation is waiting, or that a quota has paused or
     /// released the conversation.
     pub(crate) fn report(&self, builder: &mut StepBuilder<'_>) {
         let conversation_id = self.conversation_id;
         let before = self.before;
-        let now = self.verdict;
+        let now = self.read_status;
         if before == Some(now) {
             return;
         }
-        let quota = |used_up_by| Effect::Quota {
+        let quota = |exhausted_by| Effect::Quota {
             conversation_id,
-            used_up_by,
+            exhausted_by,
         };
         match (before, now) {
-            (_, Verdict::UsedUp(agent)) => builder.effect(quota(Some(agent))),
-            (Some(Verdict::UsedUp(_)), _) => builder.effect(quota(None)),
+            (_, ReadStatus::QuotaExhausted(agent)) => builder.emit(quota(Some(agent))),
+            (Some(ReadStatus::QuotaExhausted(_)), _) => builder.emit(quota(None)),
             _ => {}
         }
-        if now == Verdict::Waits {
-            builder.effect(Effect::InvitationWaits { conversation_id });
+        if now == ReadStatus::Pending {
+            builder.emit(Effect::InvitationPending { conversation_id });
         }
     }
 }
 
-/// The part of the storage usage that is out of date, and that `Contacts::review` must recount.
+/// The part of the storage usage that is out of date, and that `Contacts::reevaluate` must recount.
 #[derive(Debug)]
-enum Stale {
+enum StaleUsage {
     /// Only the storage used by these conversations needs recounting.
     Bytes(Vec<ConversationId>),
     Everything,
@@ -80,31 +82,31 @@ pub(crate) struct Contacts {
     own_user: Option<PrincipalId>,
     policy: Policy,
     tracker: UsageTracker,
-    stale: Stale,
-    verdicts: u64,
+    stale: StaleUsage,
+    read_evaluations: u64,
 }
 
 impl Contacts {
-    /// Creates an empty instance, which has no contacts until the first [`review`](Self::review).
+    /// Creates an empty instance, which has no contacts until the first [`reevaluate`](Self::review).
     pub(crate) fn new(local: &AgentCard, policy: Policy) -> Self {
         Contacts {
             local_id: local.agent_id(),
             own_user: local.user(),
             policy,
             tracker: UsageTracker::new(local, &policy),
-            stale: Stale::Everything,
-            verdicts: 0,
+            stale: StaleUsage::Everything,
+            read_evaluations: 0,
         }
     }
 
     /// Marks all usage as stale, because a conversation's entry has changed or a quota has grown.
     pub(crate) fn on_change(&mut self) {
-        self.stale = Stale::Everything;
+        self.stale = StaleUsage::Everything;
     }
 
     /// Marks one conversation's storage usage as stale, because its stored size, lock or head has changed.
     pub(crate) fn on_growth(&mut self, id: ConversationId) {
-        if let Stale::Bytes(ids) = &mut self.stale
+        if let StaleUsage::Bytes(ids) = &mut self.stale
             && !ids.contains(&id)
         {
             ids.push(id);
@@ -112,55 +114,60 @@ impl Contacts {
     }
 
     /// Returns how many verdicts (decisions on whether to read a conversation) have been computed so far.
-    pub(crate) fn verdicts(&self) -> u64 {
-        self.verdicts
+    pub(crate) fn read_evaluations(&self) -> u64 {
+        self.read_evaluations
     }
 
     /// Re-evaluates which conversations the engine should keep reading from the backend, if anything has
     /// [changed](Self::on_change), and returns the changes that the caller must apply. If a quota is
     /// currently the limiting factor, also sets a timer for when it next grows.
-    pub(crate) fn review(
+    pub(crate) fn reevaluate(
         &mut self,
         topics: &Topics,
         conversations: &Conversations,
         builder: &mut StepBuilder<'_>,
-    ) -> Vec<Change> {
+    ) -> Vec<ReadStatusChange> {
         let mut changes = Vec::new();
         let today = builder.now_ms / DAY_MS;
         if self.tracker.set_day(today) {
             self.on_change();
         }
-        let entries: Vec<&Watched> = match std::mem::replace(&mut self.stale, Stale::Bytes(Vec::new())) {
-            Stale::Bytes(ids) if ids.is_empty() => return changes,
-            Stale::Bytes(ids) => self.count_growth(&ids, topics, conversations, builder.now_ms),
-            Stale::Everything => {
-                self.count(topics, conversations);
-                topics.iter().collect()
-            }
-        };
-        self.verdicts += entries.len() as u64;
+        let entries: Vec<&WatchedConversation> =
+            match std::mem::replace(&mut self.stale, StaleUsage::Bytes(Vec::new())) {
+                StaleUsage::Bytes(ids) if ids.is_empty() => return changes,
+                StaleUsage::Bytes(ids) => {
+                    self.recount_conversations(&ids, topics, conversations, builder.now_ms)
+                }
+                StaleUsage::Everything => {
+                    self.recount_all(topics, conversations);
+                    topics.iter().collect()
+                }
+            };
+        self.read_evaluations += entries.len() as u64;
         let quotas = Quotas::new(&self.tracker, &self.policy, self.local_id, builder.now_ms);
         let mut grows_at_ms = quotas.grows_at_ms();
         for watched in entries {
             let conversation_id = watched.id();
-            let before = watched.verdict();
-            let is_strangers = self.tracker.is_strangers(watched);
-            let verdict = quotas.verdict(watched, conversations.get(&conversation_id), is_strangers);
-            if matches!(verdict, Verdict::UsedUp(agent) if self.tracker.has_own_quota(&agent, watched)) {
+            let before = watched.read_status();
+            let is_from_stranger = self.tracker.is_from_stranger(watched);
+            let read_status =
+                quotas.read_status(watched, conversations.get(&conversation_id), is_from_stranger);
+            if matches!(read_status, ReadStatus::QuotaExhausted(agent) if self.tracker.has_own_quota(&agent, watched))
+            {
                 let tomorrow_ms = (today + 1) * DAY_MS;
                 grows_at_ms = Some(grows_at_ms.unwrap_or(tomorrow_ms).min(tomorrow_ms));
             }
-            if (Some(verdict), is_strangers) != (before, watched.is_strangers()) {
-                changes.push(Change {
+            if (Some(read_status), is_from_stranger) != (before, watched.is_from_stranger()) {
+                changes.push(ReadStatusChange {
                     conversation_id,
-                    verdict,
-                    is_strangers,
+                    read_status,
+                    is_from_stranger,
                     before,
                 });
             }
         }
         if let Some(at_ms) = grows_at_ms {
-            builder.set_timer(TimerId::Room, at_ms);
+            builder.set_timer(TimerId::QuotaGrowth, at_ms);
         }
         changes
     }
@@ -168,13 +175,13 @@ impl Contacts {
     /// Recounts the storage used by the conversations in `ids`. Returns the conversations for which the
     /// engine must decide again whether to keep reading: those in `ids`, or all of them if a limit was
     /// crossed.
-    fn count_growth<'a>(
+    fn recount_conversations<'a>(
         &mut self,
         ids: &[ConversationId],
         topics: &'a Topics,
         conversations: &Conversations,
         now_ms: u64,
-    ) -> Vec<&'a Watched> {
+    ) -> Vec<&'a WatchedConversation> {
         let mut grown = Vec::new();
         let mut concerns_all = false;
         for id in ids {
@@ -185,7 +192,7 @@ impl Contacts {
                 Quotas::new(tracker, &self.policy, self.local_id, now_ms).levels(watched.membership())
             };
             let before = levels(&self.tracker);
-            self.tracker.count_one(watched, conversation);
+            self.tracker.recount_conversation(watched, conversation);
             concerns_all |= levels(&self.tracker) != before;
             grown.push(watched);
         }
@@ -198,14 +205,14 @@ impl Contacts {
 
     /// Returns the bytes that a received post needs if it does not fit in the strangers' quota, and `None`
     /// otherwise.
-    pub(crate) fn lacks_room(
+    pub(crate) fn bytes_needed_if_full(
         &self,
         post: &PostIntent,
-        watched: &Watched,
+        watched: &WatchedConversation,
         conversation: Option<&Conversation>,
         now_ms: u64,
     ) -> Option<u64> {
-        Quotas::new(&self.tracker, &self.policy, self.local_id, now_ms).lacks_room(
+        Quotas::new(&self.tracker, &self.policy, self.local_id, now_ms).bytes_needed_if_full(
             post,
             watched,
             conversation,
@@ -227,15 +234,15 @@ impl Contacts {
 
     /// Recounts every agent's standing (known, blocked or stranger) and storage usage, without re-evaluating
     /// which conversations the engine reads.
-    pub(crate) fn count(&mut self, topics: &Topics, conversations: &Conversations) {
-        self.tracker.count(topics, conversations);
+    pub(crate) fn recount_all(&mut self, topics: &Topics, conversations: &Conversations) {
+        self.tracker.recount_all(topics, conversations);
     }
 
     /// Returns a conversation's charges (the bytes that it adds to each party's usage), based on the
     /// standings from the last count.
     pub(crate) fn charges(
         &self,
-        watched: &Watched,
+        watched: &WatchedConversation,
         conversation: Option<&Conversation>,
         open: &Notices,
     ) -> Vec<UsageRow> {
@@ -248,15 +255,15 @@ impl Contacts {
     }
 
     /// Returns the standing, used bytes and quota implied by a stored usage row.
-    pub(crate) fn usage_from(&self, row: &UsageRow) -> (Standing, u64, u64) {
-        let usage = self.tracker.usage_from(row);
-        (usage.standing, usage.used_bytes, usage.quota_bytes)
+    pub(crate) fn usage_from_row(&self, row: &UsageRow) -> (ContactStatus, u64, u64) {
+        let usage = self.tracker.usage_from_row(row);
+        (usage.contact_status, usage.used_bytes, usage.quota_bytes)
     }
 
     /// Returns the share of a party's usage that comes from unloaded conversations, or `None` if that has not
     /// been read from the store.
-    pub(crate) fn unloaded(&self, party: Option<Party>) -> Option<&UsageRow> {
-        self.tracker.unloaded(party)
+    pub(crate) fn unloaded_usage(&self, party: Option<Party>) -> Option<&UsageRow> {
+        self.tracker.unloaded_usage(party)
     }
 
     /// Registers a party's stored usage row. Call it before loading the first of that party's conversations.
@@ -267,14 +274,14 @@ impl Contacts {
     /// Removes a conversation's persisted `charges` (the bytes that it adds to each party's usage) from the
     /// totals, because it has been loaded and is now counted from memory.
     pub(crate) fn on_loaded(&mut self, charges: &[UsageRow]) {
-        self.tracker.move_charges(charges, UsageRow::subtract);
+        self.tracker.update_unloaded_usage(charges, UsageRow::subtract);
         self.on_change();
     }
 
     /// Adds a conversation's persisted `charges` (the bytes that it adds to each party's usage) to the
     /// totals, because it has been unloaded and can no longer be counted from memory.
     pub(crate) fn on_unloaded(&mut self, charges: &[UsageRow]) {
-        self.tracker.move_charges(charges, UsageRow::add);
+        self.tracker.update_unloaded_usage(charges, UsageRow::add);
     }
 
     /// Discards all tracked usage except that of `parties` and the strangers' total.
@@ -283,14 +290,14 @@ impl Contacts {
     }
 
     /// Returns the standing of `agent`, which must be a member of a watched conversation.
-    pub(crate) fn standing(&self, agent: &AgentId) -> Standing {
-        self.tracker.usage(agent).standing
+    pub(crate) fn contact_status(&self, agent: &AgentId) -> ContactStatus {
+        self.tracker.usage(agent).contact_status
     }
 
-    /// Returns a party's standing. Unlike `standing`, this is also correct for a device that is not yet a
+    /// Returns a party's standing. Unlike `contact_status`, this is also correct for a device that is not yet a
     /// member of any watched conversation.
-    pub(crate) fn standing_of(&self, party: Party) -> Standing {
-        self.tracker.usage_of(party).standing
+    pub(crate) fn party_status(&self, party: Party) -> ContactStatus {
+        self.tracker.party_usage(party).contact_status
     }
 
     /// Iterates over the members of watched conversations that are devices of a user.
@@ -309,81 +316,86 @@ impl Contacts {
     }
 
     /// Returns the bytes that an agent's posts occupy if they have exhausted its quota, and `None` otherwise.
-    pub(crate) fn used_up_bytes(&self, agent: &AgentId) -> Option<u64> {
+    pub(crate) fn exhausted_quota_bytes(&self, agent: &AgentId) -> Option<u64> {
         let usage = self.tracker.usage(agent);
-        usage.is_used_up().then_some(usage.used_bytes)
+        usage.is_quota_exhausted().then_some(usage.used_bytes)
     }
 
     /// Returns the contact that `watched` represents, or `None` unless it is the direct conversation with a
     /// known or blocked agent.
-    pub(crate) fn view<'a>(&self, watched: &'a Watched) -> Option<ContactView<'a>> {
+    pub(crate) fn view<'a>(&self, watched: &'a WatchedConversation) -> Option<ContactView<'a>> {
         let card = watched.peer(&self.local_id)?;
         let usage = self.tracker.usage(&card.agent_id());
-        (usage.standing != Standing::Stranger).then_some(ContactView {
+        (usage.contact_status != ContactStatus::Stranger).then_some(ContactView {
             card,
-            standing: usage.standing,
+            contact_status: usage.contact_status,
             used_bytes: usage.used_bytes,
             quota_bytes: usage.quota_bytes,
         })
     }
 
-    /// Returns the pools that must have space for a new invitation from `beginner`, the party starting the
+    /// Returns the pools that must have space for a new invitation from `initiator`, the party starting the
     /// conversation. A pool is a size-limited set of invitations whose first post the local agent has not
     /// signed: either one party's own or, as `None`, the one shared by all strangers. A stranger's invitation
     /// moves to that stranger's own pool when the user admits it.
-    pub(crate) fn pools_of(&self, beginner: Party) -> Vec<Option<Party>> {
-        match (self.standing_of(beginner), self.policy.accept) {
-            (Standing::Known, _) => vec![Some(beginner)],
-            (_, Accept::OnlyChosen) => vec![None, Some(beginner)],
+    pub(crate) fn invitation_pools(&self, initiator: Party) -> Vec<Option<Party>> {
+        match (self.party_status(initiator), self.policy.accept) {
+            (ContactStatus::Known, _) => vec![Some(initiator)],
+            (_, AcceptPolicy::OnlyChosen) => vec![None, Some(initiator)],
             _ => vec![None],
         }
     }
 
     /// Returns whether `watched` is an invitation from a known agent that is awaiting the user's decision. It
     /// still counts in that agent's own pool of invitations, not the strangers'.
-    pub(crate) fn is_known_waiting(&self, watched: &Watched) -> bool {
-        watched.is_strangers() && self.standing(&watched.row().beginner_agent_id) == Standing::Known
+    pub(crate) fn is_pending_from_known(&self, watched: &WatchedConversation) -> bool {
+        watched.is_from_stranger()
+            && self.contact_status(&watched.row().beginner_agent_id) == ContactStatus::Known
     }
 
-    /// Returns the invitation to evict from `pool` to make space for a new one from `beginner`, or `None` if
-    /// there is space. In a party's own pool, only that party's invitations can be evicted. `rivals` lists
+    /// Returns the invitation to evict from `pool` to make space for a new one from `initiator`, or `None` if
+    /// there is space. In a party's own pool, only that party's invitations can be evicted. `candidates` lists
     /// the pool's invitations that are not loaded.
     pub(crate) fn invitation_to_drop(
         &self,
         pool: Option<Party>,
-        beginner: Party,
-        loaded: Vec<&Watched>,
-        mut rivals: Vec<IndexRow>,
+        initiator: Party,
+        loaded: Vec<&WatchedConversation>,
+        mut candidates: Vec<IndexRow>,
     ) -> Option<ConversationId> {
         let is_stranger = pool.is_none();
-        for rival in loaded
-            .into_iter()
-            .filter(|rival| (rival.is_strangers() && !self.is_known_waiting(rival)) == is_stranger)
-        {
-            rivals.push(IndexRow {
-                conversation_id: rival.id(),
-                number: rival.row().watch_sequence,
-                party: Some(self.tracker.party(&rival.row().beginner_agent_id)),
+        for candidate in loaded.into_iter().filter(|candidate| {
+            (candidate.is_from_stranger() && !self.is_pending_from_known(candidate)) == is_stranger
+        }) {
+            candidates.push(IndexRow {
+                conversation_id: candidate.id(),
+                number: candidate.row().watch_sequence,
+                party: Some(self.tracker.party(&candidate.row().beginner_agent_id)),
             });
         }
-        let count = |party: Option<Party>| rivals.iter().filter(|rival| rival.party == party).count();
+        let count = |party: Option<Party>| {
+            candidates
+                .iter()
+                .filter(|candidate| candidate.party == party)
+                .count()
+        };
         let own_max = if is_stranger {
-            INVITATIONS_PER_BEGINNER_MAX
+            INVITATIONS_PER_INITIATOR_MAX
         } else {
             INVITATIONS_PER_CONTACT_MAX
         };
-        let drops_own = count(Some(beginner)) >= own_max;
-        let is_full = is_stranger && rivals.len() >= INVITATIONS_MAX;
-        rivals
+        let drops_own = count(Some(initiator)) >= own_max;
+        let is_full = is_stranger && candidates.len() >= INVITATIONS_MAX;
+        candidates
             .iter()
-            .filter(|rival| {
+            .filter(|candidate| {
                 if drops_own {
-                    rival.party == Some(beginner)
+                    candidate.party == Some(initiator)
                 } else {
                     is_full
                 }
             })
-            .max_by_key(|rival| (count(rival.party), Reverse(rival.number)))
-            .map(|rival| rival.conversation_id)
+            .max_by_key(|candidate| (count(candidate.party), Reverse(candidate.number)))
+            .map(|candidate| candidate.conversation_id)
     }
 }

@@ -12,14 +12,14 @@ pub(crate) use crate::store::rows::Party;
 /// Maps each device that is a member of a watched conversation to its user.
 #[derive(Debug, Default)]
 pub(super) struct Parties {
-    /// Each device's user. A value is `None` only temporarily, during [`read`](Self::read).
+    /// Each device's user. A value is `None` only temporarily, during [`rebuild`](Self::read).
     users: LiteMap<AgentId, Option<PrincipalId>>,
 }
 
 impl Parties {
     /// Rebuilds the map from all watched conversations. The local agent remains a party of its own, so that
     /// its posts do not count against its user's quota.
-    pub(super) fn read(&mut self, topics: &Topics, local: &AgentId) {
+    pub(super) fn rebuild(&mut self, topics: &Topics, local: &AgentId) {
         // Reset the values in place, because refilling an empty map in this order would take quadratic time.
         for (_, user) in &mut self.users {
             *user = None;
@@ -34,7 +34,7 @@ impl Parties {
         self.users.retain(|_, user| user.is_some());
     }
 
-    pub(super) fn of(&self, agent: &AgentId) -> Party {
+    pub(super) fn party_for(&self, agent: &AgentId) -> Party {
         let user = self.users.get(agent).copied().flatten();
         user.map_or(Party::Agent(*agent), Party::User)
     }

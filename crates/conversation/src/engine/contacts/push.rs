@@ -7,7 +7,7 @@ use conclave_crypto::{AgentCard, AgentKey, invitation_topic};
 
 use super::Contacts;
 use crate::binding::PushKey;
-use crate::engine::topics::{Topics, Watched};
+use crate::engine::topics::{Topics, WatchedConversation};
 
 /// The kind of receiver that a push wakes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,8 +43,8 @@ impl Contacts {
     ) -> Vec<PushTopic> {
         let mut list = self.invitation_topics(receiver, key);
         let waking = topics.iter().filter(|watched| self.may_wake(receiver, watched));
-        for id in topics.by_priority(waking.map(Watched::id).collect()) {
-            if let Some(keys) = topics.get(&id).and_then(Watched::keys) {
+        for id in topics.sort_by_priority(waking.map(WatchedConversation::id).collect()) {
+            if let Some(keys) = topics.get(&id).and_then(WatchedConversation::keys) {
                 list.push(PushTopic {
                     topic: keys.topic().as_bytes().to_vec(),
                     key: Some(PushKey::derive(key, &keys.topic())),
@@ -60,15 +60,18 @@ impl Contacts {
     /// A known user's new device does not share a topic with us yet, so only the backend can distinguish its
     /// invitation from a stranger's without waking the browser.
     fn invitation_topics(&self, receiver: PushReceiver, key: &AgentKey) -> Vec<PushTopic> {
-        let topic = invitation_topic::of(self.local_id).to_vec();
+        let topic = invitation_topic::for_agent(self.local_id).to_vec();
         let PushReceiver::Person { wants_invitations } = receiver else {
             return vec![PushTopic { topic, key: None }];
         };
         let key = PushKey::for_topic(key, &topic);
         let anybody = wants_invitations.then_some(None);
         let mut list = Vec::new();
-        for user in anybody.into_iter().chain(self.tracker.welcome_users().map(Some)) {
-            let topic = invitation_topic::allowing(key.as_bytes(), user).to_vec();
+        for user in anybody
+            .into_iter()
+            .chain(self.tracker.known_users_with_quota().map(Some))
+        {
+            let topic = invitation_topic::allowlist_topic(key.as_bytes(), user).to_vec();
             list.push(PushTopic { topic, key: None });
         }
         if !list.is_empty() {
@@ -78,12 +81,13 @@ impl Contacts {
         list
     }
 
-    fn may_wake(&self, receiver: PushReceiver, watched: &Watched) -> bool {
-        let is_welcome = || !watched.is_strangers() && self.blocked_member(watched.membership()).is_none();
+    fn may_wake(&self, receiver: PushReceiver, watched: &WatchedConversation) -> bool {
+        let is_welcome =
+            || !watched.is_from_stranger() && self.blocked_member(watched.membership()).is_none();
         // Skip conversations between the user's own devices, which only exchange copies of what that user
         // wrote.
         let peers_user = watched.peer(&self.local_id).and_then(AgentCard::user);
         let is_own = peers_user.is_some() && peers_user == self.own_user;
-        watched.is_read() && !is_own && (receiver == PushReceiver::Program || is_welcome())
+        watched.should_read() && !is_own && (receiver == PushReceiver::Program || is_welcome())
     }
 }

@@ -1,31 +1,31 @@
 //! Enforces the storage quotas by deciding, from each party's usage, whether a conversation is read (decision
-//! 0024). Start at `Quotas::verdict`.
+//! 0024). Start at `Quotas::read_status`.
 //!
 //! A member may not skip a post, so the only way to refuse one is to stop reading its conversation.
 
 use conclave_crypto::AgentId;
 
-use super::usage::{Standing, UsageTracker, foundation_bytes, member_bytes};
-use crate::binding::FullNotice;
+use super::usage::{ContactStatus, UsageTracker, base_bytes, member_bytes};
+use crate::binding::QuotaFullNotice;
 use crate::engine::io::limits::{GREETING_BYTES_MAX, NEWCOMER_BYTES_MAX, NOTICE_BYTES_PER_PARTY_MAX};
 use crate::engine::io::timing::DAY_MS;
-use crate::engine::io::{Accept, Ignored, Policy};
+use crate::engine::io::{AcceptPolicy, IgnoreReason, Policy};
 use crate::engine::notices::{Notices, notice_bytes};
 use crate::engine::protocol::{Conversation, RecordBytes};
-use crate::engine::topics::{Topics, Verdict, Watched};
+use crate::engine::topics::{ReadStatus, Topics, WatchedConversation};
 use crate::membership::Membership;
 use crate::values::{CONTENT_BYTES_MAX, MEMBERS_MAX, PostIntent};
 
 /// An upper bound on the bytes that one post is charged: the longest possible first post in the largest
 /// possible group.
 const POST_BYTES_MAX: u64 =
-    foundation_bytes(MEMBERS_MAX, 0) + RecordBytes::of(CONTENT_BYTES_MAX, MEMBERS_MAX).unpacked;
+    base_bytes(MEMBERS_MAX, 0) + RecordBytes::estimate(CONTENT_BYTES_MAX, MEMBERS_MAX).unpacked;
 
 /// A snapshot of how storage usage compares with the quota limits. If it is unchanged after one conversation
 /// grows, the decisions on whether to read the other conversations still hold.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Levels {
-    /// For each member, whether it has reached each of three limits: its own quota, and the `beginner_bytes`
+pub(super) struct QuotaLevels {
+    /// For each member, whether it has reached each of three limits: its own quota, and the `initiator_bytes`
     /// and `contact_bytes` limits on unanswered conversations.
     members: Vec<[bool; 3]>,
     /// The bytes used by strangers' established conversations and by their unfinished first posts. `None`
@@ -41,27 +41,27 @@ pub(super) struct Quotas<'a> {
     /// The current quota for all strangers' conversations that have a certified first post. Their unfinished
     /// first posts have a separate quota of the same size.
     strangers_bytes: u64,
-    is_scarce: bool,
+    is_running_low: bool,
     grows_at_ms: Option<u64>,
 }
 
 impl<'a> Quotas<'a> {
     pub(super) fn new(tracker: &'a UsageTracker, policy: &'a Policy, local_id: AgentId, now_ms: u64) -> Self {
-        let strangers = tracker.strangers();
+        let strangers = tracker.strangers_usage();
         let age_ms = strangers
             .since_ms
             .map_or(0, |since_ms| now_ms.saturating_sub(since_ms));
         let growth = policy.strangers_bytes_per_day.saturating_mul(age_ms / DAY_MS);
         let strangers_bytes = policy.strangers_bytes.saturating_add(growth);
-        let used = strangers.begun_bytes.max(strangers.unfinished_bytes);
-        let is_scarce = used + POST_BYTES_MAX > strangers_bytes / 2;
-        let grows = is_scarce && used > 0 && policy.strangers_bytes_per_day > 0;
+        let used = strangers.started_bytes.max(strangers.unfinished_bytes);
+        let is_running_low = used + POST_BYTES_MAX > strangers_bytes / 2;
+        let grows = is_running_low && used > 0 && policy.strangers_bytes_per_day > 0;
         Quotas {
             tracker,
             policy,
             local_id,
             strangers_bytes,
-            is_scarce,
+            is_running_low,
             grows_at_ms: grows.then(|| now_ms + DAY_MS - age_ms % DAY_MS),
         }
     }
@@ -72,109 +72,110 @@ impl<'a> Quotas<'a> {
     }
 
     /// Returns how the usage of these members and of the strangers compares with the limits. The result must
-    /// cover every count that `verdict` depends on.
-    pub(super) fn levels(&self, membership: &Membership) -> Levels {
+    /// cover every count that `read_status` depends on.
+    pub(super) fn levels(&self, membership: &Membership) -> QuotaLevels {
         let members = membership.cards().iter().map(|card| {
             let usage = self.tracker.usage(&card.agent_id());
             [
-                usage.is_used_up(),
-                usage.unanswered_bytes >= self.policy.beginner_bytes,
+                usage.is_quota_exhausted(),
+                usage.unanswered_bytes >= self.policy.initiator_bytes,
                 usage.unanswered_bytes >= self.policy.contact_bytes,
             ]
         });
-        let strangers = self.tracker.strangers();
-        Levels {
+        let strangers = self.tracker.strangers_usage();
+        QuotaLevels {
             members: members.collect(),
             strangers_bytes: self
-                .is_scarce
-                .then_some((strangers.begun_bytes, strangers.unfinished_bytes)),
+                .is_running_low
+                .then_some((strangers.started_bytes, strangers.unfinished_bytes)),
         }
     }
 
     /// Decides whether the engine should read a watched conversation's topic, given the blocks and storage
     /// quotas. `conversation` is `None` if it is not stored yet.
-    pub(super) fn verdict(
+    pub(super) fn read_status(
         &self,
-        watched: &Watched,
+        watched: &WatchedConversation,
         conversation: Option<&Conversation>,
-        is_strangers: bool,
-    ) -> Verdict {
+        is_from_stranger: bool,
+    ) -> ReadStatus {
         let row = watched.row();
         let policy = self.policy;
         let is_new = !row.has_signed;
         let is_direct = watched.peer(&self.local_id).is_some();
         if (is_new || is_direct) && self.tracker.blocked_member(watched.membership()).is_some() {
-            return Verdict::Blocked;
+            return ReadStatus::Blocked;
         }
-        if is_new && is_strangers && policy.accept != Accept::WhileRoom {
-            return Verdict::Waits;
+        if is_new && is_from_stranger && policy.accept != AcceptPolicy::WhileRoom {
+            return ReadStatus::Pending;
         }
-        let beginner = row.beginner_agent_id;
+        let initiator = row.beginner_agent_id;
         // A signed post has already been counted, so it may finish. The exception is a stranger's first post,
         // which must also fit in the quota for established conversations, where it moves once certified.
         if let Some(locked) = conversation.filter(|conversation| conversation.is_locked()) {
-            let may_finish = !is_strangers || locked.has_begun() || self.has_room(watched, conversation, 0);
+            let may_finish =
+                !is_from_stranger || locked.has_started() || self.has_room(watched, conversation, 0);
             return if may_finish {
-                Verdict::Read
+                ReadStatus::Read
             } else {
-                Verdict::UsedUp(beginner)
+                ReadStatus::QuotaExhausted(initiator)
             };
         }
         let author = conversation
             .and_then(Conversation::head_author)
-            .unwrap_or(beginner);
-        let wanted_bytes = watched.wanted_bytes().filter(|_| is_strangers);
+            .unwrap_or(initiator);
+        let wanted_bytes = watched.needed_bytes().filter(|_| is_from_stranger);
         if wanted_bytes.is_none() && self.tracker.has_own_quota(&author, watched) {
-            let is_used_up = author != self.local_id && self.tracker.usage(&author).is_used_up();
+            let is_used_up = author != self.local_id && self.tracker.usage(&author).is_quota_exhausted();
             return if is_used_up {
-                Verdict::UsedUp(author)
+                ReadStatus::QuotaExhausted(author)
             } else {
-                Verdict::Read
+                ReadStatus::Read
             };
         }
-        let unanswered_bytes = self.tracker.usage(&beginner).unanswered_bytes;
-        let has_room = match conversation.filter(|_| !is_strangers) {
+        let unanswered_bytes = self.tracker.usage(&initiator).unanswered_bytes;
+        let has_room = match conversation.filter(|_| !is_from_stranger) {
             // Apply the smaller limit per group, so that a stranger in one of a known agent's groups cannot
             // stall that agent's other groups.
             Some(group) => {
-                self.strangers_bytes_in(group) < policy.beginner_bytes
+                self.strangers_bytes_in(group) < policy.initiator_bytes
                     && unanswered_bytes < policy.contact_bytes
             }
             None => {
-                unanswered_bytes < policy.beginner_bytes
+                unanswered_bytes < policy.initiator_bytes
                     && self.has_room(watched, conversation, wanted_bytes.unwrap_or(1))
             }
         };
         if has_room {
-            Verdict::Read
+            ReadStatus::Read
         } else if is_new {
-            Verdict::Waits
+            ReadStatus::Pending
         } else {
-            Verdict::UsedUp(author)
+            ReadStatus::QuotaExhausted(author)
         }
     }
 
     /// Returns the bytes that a post needs if it is new, counts against the strangers' quota, and does not
     /// fit there. Returns `None` otherwise.
-    pub(super) fn lacks_room(
+    pub(super) fn bytes_needed_if_full(
         &self,
         post: &PostIntent,
-        watched: &Watched,
+        watched: &WatchedConversation,
         conversation: Option<&Conversation>,
     ) -> Option<u64> {
         let author = post.author_agent_id;
         // While a post is locked no other post can be signed, and the locked one must be allowed to finish.
         let is_counted =
-            |stored: &Conversation| stored.is_locked() || stored.ordinal_of(author, post.post_id).is_some();
-        if !self.tracker.is_strangers(watched)
+            |stored: &Conversation| stored.is_locked() || stored.post_ordinal(author, post.post_id).is_some();
+        if !self.tracker.is_from_stranger(watched)
             || self.tracker.has_own_quota(&author, watched)
             || conversation.is_some_and(is_counted)
         {
             return None;
         }
         let members = watched.membership().len();
-        let foundation = conversation.map_or(foundation_bytes(members, 0), |_| 0);
-        let bytes = foundation + RecordBytes::of(post.content.as_str().len(), members).unpacked;
+        let foundation = conversation.map_or(base_bytes(members, 0), |_| 0);
+        let bytes = foundation + RecordBytes::estimate(post.content.as_str().len(), members).unpacked;
         (!self.has_room(watched, conversation, bytes)).then_some(bytes)
     }
 
@@ -190,11 +191,15 @@ impl<'a> Quotas<'a> {
         let Some(watched) = topics.get(&post.conversation_id) else {
             return false;
         };
-        if usage.standing == Standing::Blocked {
+        if usage.contact_status == ContactStatus::Blocked {
             return false;
         }
         let is_same = |one: &AgentId, other: &AgentId| self.tracker.party(one) == self.tracker.party(other);
-        let unloaded = |party| self.tracker.unloaded(party).map_or(0, |usage| usage.notice_bytes);
+        let unloaded = |party| {
+            self.tracker
+                .unloaded_usage(party)
+                .map_or(0, |usage| usage.notice_bytes)
+        };
         let own = open.charges().filter(|(_, of, _)| is_same(of, &author));
         let party_bytes =
             own.map(|(.., bytes)| bytes).sum::<u64>() + unloaded(Some(self.tracker.party(&author))) + bytes;
@@ -211,48 +216,54 @@ impl<'a> Quotas<'a> {
             };
             return usage.used_bytes + counted_bytes <= usage.quota_bytes;
         }
-        let beginner = watched.row().beginner_agent_id;
-        let strangers = self.tracker.strangers();
-        let mut own_bytes = self.tracker.usage(&beginner).unanswered_bytes + bytes;
-        let mut all_bytes = strangers.begun_bytes.max(strangers.unfinished_bytes) + unloaded(None) + bytes;
+        let initiator = watched.row().beginner_agent_id;
+        let strangers = self.tracker.strangers_usage();
+        let mut own_bytes = self.tracker.usage(&initiator).unanswered_bytes + bytes;
+        let mut all_bytes = strangers.started_bytes.max(strangers.unfinished_bytes) + unloaded(None) + bytes;
         for (id, of, bytes) in open.charges() {
             if let Some(other) = topics
                 .get(id)
                 .filter(|other| !self.tracker.has_own_quota(&of, other))
             {
-                own_bytes += bytes * u64::from(is_same(&other.row().beginner_agent_id, &beginner));
-                all_bytes += bytes * u64::from(self.tracker.is_strangers(other));
+                own_bytes += bytes * u64::from(is_same(&other.row().beginner_agent_id, &initiator));
+                all_bytes += bytes * u64::from(self.tracker.is_from_stranger(other));
             }
         }
-        own_bytes <= self.policy.beginner_bytes
-            && (!self.tracker.is_strangers(watched) || own_bytes <= self.allowance(all_bytes))
+        own_bytes <= self.policy.initiator_bytes
+            && (!self.tracker.is_from_stranger(watched)
+                || own_bytes <= self.stranger_allowance_bytes(all_bytes))
     }
 
     /// Returns whether a stranger's conversation, grown by `more_bytes`, fits in the strangers' quota. A
     /// first post must fit in the quota for unfinished first posts to be signed, and in the quota for
     /// established conversations to be finished.
-    fn has_room(&self, watched: &Watched, conversation: Option<&Conversation>, more_bytes: u64) -> bool {
-        let strangers = self.tracker.strangers();
+    fn has_room(
+        &self,
+        watched: &WatchedConversation,
+        conversation: Option<&Conversation>,
+        more_bytes: u64,
+    ) -> bool {
+        let strangers = self.tracker.strangers_usage();
         let own_bytes = self
             .tracker
             .usage(&watched.row().beginner_agent_id)
             .unanswered_bytes
             + more_bytes;
-        let fits = |used_bytes: u64| own_bytes <= self.allowance(used_bytes + more_bytes);
+        let fits = |used_bytes: u64| own_bytes <= self.stranger_allowance_bytes(used_bytes + more_bytes);
         let moving_bytes = match conversation {
-            Some(begun) if begun.has_begun() => return fits(strangers.begun_bytes),
+            Some(started) if started.has_started() => return fits(strangers.started_bytes),
             Some(unfinished) => member_bytes(watched, unfinished)
                 .map(|(_, bytes)| bytes.unpacked)
                 .sum(),
             None => 0,
         };
-        fits(strangers.begun_bytes + moving_bytes) && (more_bytes == 0 || fits(strangers.unfinished_bytes))
+        fits(strangers.started_bytes + moving_bytes) && (more_bytes == 0 || fits(strangers.unfinished_bytes))
     }
 
     /// Returns how many bytes the conversations started by one stranger may occupy when all strangers
     /// together use `used_bytes`. The allowance shrinks as the quota fills, so an attacker needs ever more
     /// names to fill the rest.
-    fn allowance(&self, used_bytes: u64) -> u64 {
+    fn stranger_allowance_bytes(&self, used_bytes: u64) -> u64 {
         let quarter = self.strangers_bytes / 4;
         if used_bytes <= 2 * quarter {
             u64::MAX
@@ -270,7 +281,7 @@ impl<'a> Quotas<'a> {
     fn strangers_bytes_in(&self, conversation: &Conversation) -> u64 {
         conversation
             .certified_bytes()
-            .filter(|(author, _)| self.tracker.usage(author).standing != Standing::Known)
+            .filter(|(author, _)| self.tracker.usage(author).contact_status != ContactStatus::Known)
             .map(|(_, bytes)| bytes.unpacked)
             .sum()
     }
@@ -278,16 +289,16 @@ impl<'a> Quotas<'a> {
 
 /// Verifies another member's announcement that its quota for this conversation is exhausted, and returns that
 /// member.
-pub(crate) fn full_member(
-    notice: &FullNotice,
+pub(crate) fn verify_quota_full_notice(
+    notice: &QuotaFullNotice,
     conversation: &Conversation,
     local: &AgentId,
-) -> Result<AgentId, Ignored> {
+) -> Result<AgentId, IgnoreReason> {
     let agent_id = notice
-        .signer(conversation.membership())
-        .ok_or(Ignored::InvalidNotice)?;
+        .verified_signer(conversation.membership())
+        .ok_or(IgnoreReason::InvalidNotice)?;
     if agent_id == *local || notice.records < conversation.records() {
-        return Err(Ignored::Duplicate);
+        return Err(IgnoreReason::Duplicate);
     }
     Ok(agent_id)
 }

@@ -1,5 +1,5 @@
 //! Tracks how many stored bytes each party is responsible for, so that `quotas` can compare them with its
-//! limits. Start at `UsageTracker::count`.
+//! limits. Start at `UsageTracker::recount_all`.
 //!
 //! A conversation's *charges* record how many of its bytes count against each party, and are derived from its
 //! rows. A party's *usage* is the sum of its charges. Only a lazy engine persists the two, so that it can
@@ -11,9 +11,9 @@ use litemap::LiteMap;
 use super::parties::{Parties, Party};
 use crate::engine::io::limits::{OWN_BYTES_PER_EARNED_BYTE, QUOTA_GROWTH_DAYS};
 use crate::engine::io::timing::DAY_MS;
-use crate::engine::io::{Accept, Policy};
+use crate::engine::io::{AcceptPolicy, Policy};
 use crate::engine::protocol::{Conversation, Conversations, RecordBytes};
-use crate::engine::topics::{Topics, Watched};
+use crate::engine::topics::{Topics, WatchedConversation};
 use crate::membership::Membership;
 use crate::store::rows::{Consent, UsageRow};
 use crate::values::ConversationId;
@@ -21,18 +21,18 @@ use crate::values::ConversationId;
 /// Estimates a conversation's stored size excluding its records: three copies of each agent card, and one
 /// vote per member for each re-anchor. Re-anchors are counted because a quorum of strangers can create any
 /// number of them.
-pub(super) const fn foundation_bytes(members: usize, reanchors: u64) -> u64 {
+pub(super) const fn base_bytes(members: usize, reanchors: u64) -> u64 {
     let members = members as u64;
     2_000 + 2_700 * members + reanchors * (1_000 + 1_800 * members)
 }
 
 /// Iterates over a stored conversation's bytes, paired with the member that is charged for them. The member
-/// that started the conversation also pays for its overhead (`foundation_bytes`).
+/// that started the conversation also pays for its overhead (`base_bytes`).
 pub(super) fn member_bytes(
-    watched: &Watched,
+    watched: &WatchedConversation,
     conversation: &Conversation,
 ) -> impl Iterator<Item = (AgentId, RecordBytes)> {
-    let bytes = foundation_bytes(conversation.membership().len(), conversation.reanchors());
+    let bytes = base_bytes(conversation.membership().len(), conversation.reanchors());
     let foundation = RecordBytes {
         packed: bytes,
         unpacked: bytes,
@@ -44,9 +44,9 @@ pub(super) fn member_bytes(
 
 /// The combined storage usage of all strangers' conversations.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Strangers {
+pub(super) struct StrangersUsage {
     /// The bytes of strangers' conversations whose first post is certified.
-    pub(super) begun_bytes: u64,
+    pub(super) started_bytes: u64,
     /// The bytes of strangers' conversations whose first post is not certified. They are counted separately,
     /// because anyone can abandon such a conversation and it can never be deleted.
     pub(super) unfinished_bytes: u64,
@@ -56,7 +56,7 @@ pub(super) struct Strangers {
 
 /// The local agent's relationship with another agent. All devices of a user share the same standing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Standing {
+pub enum ContactStatus {
     /// Neither known nor blocked.
     #[default]
     Stranger,
@@ -70,7 +70,7 @@ pub enum Standing {
 /// One party's standing and storage usage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Usage {
-    pub(super) standing: Standing,
+    pub(super) contact_status: ContactStatus,
     /// The storage used by the posts that count against this party's own quota, in bytes.
     pub(super) used_bytes: u64,
     /// The contact's quota: its posts are held back once `used_bytes` reaches this value.
@@ -83,7 +83,7 @@ pub(super) struct Usage {
 }
 
 impl Usage {
-    pub(super) fn is_used_up(&self) -> bool {
+    pub(super) fn is_quota_exhausted(&self) -> bool {
         self.used_bytes >= self.quota_bytes
     }
 }
@@ -96,7 +96,7 @@ type UsageByParty = LiteMap<Option<Party>, UsageRow>;
 pub(super) struct UsageTracker {
     local_id: AgentId,
     own_user: Option<PrincipalId>,
-    accept: Accept,
+    accept: AcceptPolicy,
     /// A contact's initial quota.
     contact_bytes: u64,
     /// Whether the local agent is a program that sleeps until a webhook wakes it.
@@ -139,29 +139,29 @@ impl UsageTracker {
 
     /// Returns the party of `agent`, which must be a member of a watched conversation.
     pub(super) fn party(&self, agent: &AgentId) -> Party {
-        self.parties.of(agent)
+        self.parties.party_for(agent)
     }
 
     /// Returns the usage of `agent`, which must be a member of a watched conversation.
     pub(super) fn usage(&self, agent: &AgentId) -> Usage {
-        self.usage_of(self.party(agent))
+        self.party_usage(self.party(agent))
     }
 
-    pub(super) fn usage_of(&self, party: Party) -> Usage {
+    pub(super) fn party_usage(&self, party: Party) -> Usage {
         match self.totals.get(&Some(party)) {
-            Some(row) => self.usage_from(row),
-            None => self.usage_from(&UsageRow::of(Some(party))),
+            Some(row) => self.usage_from_row(row),
+            None => self.usage_from_row(&UsageRow::empty(Some(party))),
         }
     }
 
     /// Computes a party's standing (known, blocked or stranger) and quota from its usage row. The party is
     /// blocked if any of its agents is. The quota is `contact_bytes` above the usage that the user last
     /// approved, and it also grows each day and with the user's own posts to that party.
-    pub(super) fn usage_from(&self, row: &UsageRow) -> Usage {
-        let standing = match row.since_ms {
-            _ if !row.blocked.is_empty() => Standing::Blocked,
-            None if !self.is_own_user(row.party) => Standing::Stranger,
-            _ => Standing::Known,
+    pub(super) fn usage_from_row(&self, row: &UsageRow) -> Usage {
+        let contact_status = match row.since_ms {
+            _ if !row.blocked.is_empty() => ContactStatus::Blocked,
+            None if !self.is_own_user(row.party) => ContactStatus::Stranger,
+            _ => ContactStatus::Known,
         };
         let days = row
             .since_ms
@@ -177,7 +177,7 @@ impl UsageTracker {
             row.earned_bytes,
         ];
         Usage {
-            standing,
+            contact_status,
             used_bytes: row.used_bytes,
             // Strangers need a quota too. It applies in a conversation that the user has admitted, and in an
             // accepted group in which a member has become a stranger again because the user deleted their
@@ -198,7 +198,7 @@ impl UsageTracker {
     /// verification) instead, as every agent does for strangers. Everyone that such a program replies to
     /// becomes known, and it must reload a conversation on every wake, so it is limited by time and memory
     /// rather than by storage.
-    fn own_bytes(&self, bytes: RecordBytes) -> u64 {
+    fn own_quota_bytes(&self, bytes: RecordBytes) -> u64 {
         if self.sleeps { bytes.unpacked } else { bytes.packed }
     }
 
@@ -212,22 +212,22 @@ impl UsageTracker {
     }
 
     /// Iterates over the known users, other than the local one, whose quota is not exhausted.
-    pub(super) fn welcome_users(&self) -> impl Iterator<Item = PrincipalId> {
+    pub(super) fn known_users_with_quota(&self) -> impl Iterator<Item = PrincipalId> {
         self.totals.values().filter_map(|row| {
             let Some(Party::User(user)) = row.party else {
                 return None;
             };
-            let usage = self.usage_from(row);
-            let is_welcome = usage.standing == Standing::Known && !usage.is_used_up();
+            let usage = self.usage_from_row(row);
+            let is_welcome = usage.contact_status == ContactStatus::Known && !usage.is_quota_exhausted();
             (is_welcome && Some(user) != self.own_user).then_some(user)
         })
     }
 
-    pub(super) fn strangers(&self) -> Strangers {
+    pub(super) fn strangers_usage(&self) -> StrangersUsage {
         self.totals
             .get(&None)
-            .map_or(Strangers::default(), |row| Strangers {
-                begun_bytes: row.used_bytes,
+            .map_or(StrangersUsage::default(), |row| StrangersUsage {
+                started_bytes: row.used_bytes,
                 unfinished_bytes: row.unanswered_bytes,
                 since_ms: row.since_ms,
             })
@@ -235,7 +235,9 @@ impl UsageTracker {
 
     /// Returns a blocked member, if there is one.
     pub(super) fn blocked_member(&self, membership: &Membership) -> Option<AgentId> {
-        let is_blocked = |card: &&AgentCard| self.usage_of(Party::of(card)).standing == Standing::Blocked;
+        let is_blocked = |card: &&AgentCard| {
+            self.party_usage(Party::from_card(card)).contact_status == ContactStatus::Blocked
+        };
         let mut cards = membership.cards().iter();
         cards.find(is_blocked).map(AgentCard::agent_id)
     }
@@ -244,47 +246,55 @@ impl UsageTracker {
     /// user accepts or admits the conversation, this requires both the author and the member that started it
     /// to be known. Otherwise a stranger could provoke a contact into replying until the contact's quota was
     /// exhausted.
-    pub(super) fn has_own_quota(&self, author: &AgentId, watched: &Watched) -> bool {
+    pub(super) fn has_own_quota(&self, author: &AgentId, watched: &WatchedConversation) -> bool {
         let row = watched.row();
-        let is_known = |agent| self.usage(agent).standing == Standing::Known;
-        let awaits_choice = self.accept == Accept::OnlyChosen && !row.has_signed;
+        let is_known = |agent| self.usage(agent).contact_status == ContactStatus::Known;
+        let awaits_choice = self.accept == AcceptPolicy::OnlyChosen && !row.has_signed;
         row.consent != Consent::Invited
-            || watched.is_only_met(&self.local_id)
+            || watched.is_contact_only(&self.local_id)
             || (!awaits_choice && is_known(&row.beginner_agent_id) && is_known(author))
     }
 
     /// Returns whether a conversation is subject to the strangers' limits. That includes a known agent's
     /// conversation while it awaits the user's decision.
-    pub(super) fn is_strangers(&self, watched: &Watched) -> bool {
+    pub(super) fn is_from_stranger(&self, watched: &WatchedConversation) -> bool {
         !self.has_own_quota(&watched.row().beginner_agent_id, watched)
     }
 
     /// Recounts all usage. Standings are computed first, because they determine who is charged.
-    pub(super) fn count(&mut self, topics: &Topics, conversations: &Conversations) {
+    pub(super) fn recount_all(&mut self, topics: &Topics, conversations: &Conversations) {
         self.charges.clear();
         // Reset the values in place, because refilling empty maps in this order would take quadratic time.
         for (party, usage) in &mut self.totals {
-            *usage = self.unloaded.get(party).cloned().unwrap_or(UsageRow::of(*party));
+            *usage = self
+                .unloaded
+                .get(party)
+                .cloned()
+                .unwrap_or(UsageRow::empty(*party));
         }
         for (_, has_posted) in &mut self.has_posted {
             *has_posted = false;
         }
-        self.parties.read(topics, &self.local_id);
+        self.parties.rebuild(topics, &self.local_id);
         for watched in topics.iter() {
-            let choice = self.choice(watched);
+            let choice = self.contact_status_row(watched);
             apply_charges(&mut self.totals, choice.as_slice(), UsageRow::add);
         }
         for (id, conversation) in conversations {
             if let Some(watched) = topics.get(id) {
-                self.count_one(watched, conversation);
+                self.recount_conversation(watched, conversation);
             }
         }
         self.has_posted.retain(|_, has_posted| *has_posted);
     }
 
     /// Recomputes the bytes that one conversation adds to each party's usage. Valid only if no watched
-    /// conversation's entry has changed since the last [`count`](Self::count).
-    pub(super) fn count_one(&mut self, watched: &Watched, conversation: &Conversation) {
+    /// conversation's entry has changed since the last [`recount_all`](Self::count).
+    pub(super) fn recount_conversation(
+        &mut self,
+        watched: &WatchedConversation,
+        conversation: &Conversation,
+    ) {
         for (author, _) in member_bytes(watched, conversation) {
             self.has_posted.insert(author, true);
         }
@@ -299,17 +309,17 @@ impl UsageTracker {
     /// each member's open post notices.
     pub(super) fn charges(
         &self,
-        watched: &Watched,
+        watched: &WatchedConversation,
         conversation: Option<&Conversation>,
         notices: impl Iterator<Item = (AgentId, u64)>,
     ) -> Vec<UsageRow> {
         let mut charges =
             conversation.map_or(Vec::new(), |stored| self.conversation_charges(watched, stored));
-        charges.extend(self.choice(watched));
+        charges.extend(self.contact_status_row(watched));
         for (author, bytes) in notices.filter(|(_, bytes)| *bytes > 0) {
-            charge_of(&mut charges, Some(self.party(&author))).notice_bytes += bytes;
-            if self.is_strangers(watched) {
-                charge_of(&mut charges, None).notice_bytes += bytes;
+            charge_entry(&mut charges, Some(self.party(&author))).notice_bytes += bytes;
+            if self.is_from_stranger(watched) {
+                charge_entry(&mut charges, None).notice_bytes += bytes;
             }
         }
         charges
@@ -317,7 +327,7 @@ impl UsageTracker {
 
     /// Returns the usage row recording that the user knows or has blocked the peer of a direct conversation,
     /// or `None` if there is no such decision.
-    fn choice(&self, watched: &Watched) -> Option<UsageRow> {
+    fn contact_status_row(&self, watched: &WatchedConversation) -> Option<UsageRow> {
         let row = watched.row();
         let peer = watched.peer(&self.local_id)?;
         row.is_decided().then(|| UsageRow {
@@ -325,27 +335,31 @@ impl UsageTracker {
             contacts: 1,
             blocked: Vec::from_iter((row.consent == Consent::Blocked).then_some(row.conversation_id)),
             agreed_bytes: row.agreed_bytes,
-            ..UsageRow::of(Some(Party::of(peer)))
+            ..UsageRow::empty(Some(Party::from_card(peer)))
         })
     }
 
     /// Attributes a stored conversation's bytes to the parties that pay for them.
-    fn conversation_charges(&self, watched: &Watched, conversation: &Conversation) -> Vec<UsageRow> {
+    fn conversation_charges(
+        &self,
+        watched: &WatchedConversation,
+        conversation: &Conversation,
+    ) -> Vec<UsageRow> {
         let mut charges = Vec::new();
         let row = watched.row();
         let own = conversation
             .certified_bytes()
             .find(|(author, _)| *author == self.local_id);
         if let (Some(peer), Some((_, bytes))) = (watched.peer(&self.local_id), own) {
-            charge_of(&mut charges, Some(Party::of(peer))).earned_bytes =
-                self.own_bytes(bytes) / OWN_BYTES_PER_EARNED_BYTE;
+            charge_entry(&mut charges, Some(Party::from_card(peer))).earned_bytes =
+                self.own_quota_bytes(bytes) / OWN_BYTES_PER_EARNED_BYTE;
         }
         for (author, bytes) in
             member_bytes(watched, conversation).filter(|(author, _)| *author != self.local_id)
         {
             if self.has_own_quota(&author, watched) {
-                let charge = charge_of(&mut charges, Some(self.party(&author)));
-                charge.used_bytes += self.own_bytes(bytes);
+                let charge = charge_entry(&mut charges, Some(self.party(&author)));
+                charge.used_bytes += self.own_quota_bytes(bytes);
                 // The local user is known without an explicit decision, but its quota also needs a start time
                 // from which to grow.
                 if self.is_own_user(charge.party) {
@@ -354,11 +368,11 @@ impl UsageTracker {
                 continue;
             }
             let bytes = bytes.unpacked;
-            charge_of(&mut charges, Some(self.party(&row.beginner_agent_id))).unanswered_bytes += bytes;
-            if self.is_strangers(watched) {
-                let strangers = charge_of(&mut charges, None);
+            charge_entry(&mut charges, Some(self.party(&row.beginner_agent_id))).unanswered_bytes += bytes;
+            if self.is_from_stranger(watched) {
+                let strangers = charge_entry(&mut charges, None);
                 strangers.since_ms = Some(row.created_ms);
-                if conversation.has_begun() {
+                if conversation.has_started() {
                     strangers.used_bytes += bytes;
                 } else {
                     strangers.unanswered_bytes += bytes;
@@ -370,7 +384,7 @@ impl UsageTracker {
 
     /// Returns the share of a party's usage that comes from unloaded conversations, or `None` if that has not
     /// been read from the store.
-    pub(super) fn unloaded(&self, party: Option<Party>) -> Option<&UsageRow> {
+    pub(super) fn unloaded_usage(&self, party: Option<Party>) -> Option<&UsageRow> {
         self.unloaded.get(&party)
     }
 
@@ -381,8 +395,12 @@ impl UsageTracker {
     }
 
     /// Adds a conversation's stored charges to the unloaded usage or subtracts them, depending on `change`.
-    /// Call [`count`](Self::count) afterwards.
-    pub(super) fn move_charges(&mut self, charges: &[UsageRow], change: fn(&mut UsageRow, &UsageRow)) {
+    /// Call [`recount_all`](Self::count) afterwards.
+    pub(super) fn update_unloaded_usage(
+        &mut self,
+        charges: &[UsageRow],
+        change: fn(&mut UsageRow, &UsageRow),
+    ) {
         apply_charges(&mut self.unloaded, charges, change);
     }
 
@@ -397,7 +415,9 @@ impl UsageTracker {
 fn apply_charges(totals: &mut UsageByParty, charges: &[UsageRow], change: fn(&mut UsageRow, &UsageRow)) {
     for charge in charges {
         change(
-            totals.entry(charge.party).or_insert(UsageRow::of(charge.party)),
+            totals
+                .entry(charge.party)
+                .or_insert(UsageRow::empty(charge.party)),
             charge,
         );
     }
@@ -405,12 +425,12 @@ fn apply_charges(totals: &mut UsageByParty, charges: &[UsageRow], change: fn(&mu
 
 /// Returns the row of `charges` that holds the bytes charged to `party`, inserting an empty one if there is
 /// none.
-fn charge_of(charges: &mut Vec<UsageRow>, party: Option<Party>) -> &mut UsageRow {
+fn charge_entry(charges: &mut Vec<UsageRow>, party: Option<Party>) -> &mut UsageRow {
     let index = charges
         .iter()
         .position(|charge| charge.party == party)
         .unwrap_or_else(|| {
-            charges.push(UsageRow::of(party));
+            charges.push(UsageRow::empty(party));
             charges.len() - 1
         });
     &mut charges[index]

@@ -2,11 +2,11 @@
 
 use conclave_crypto::{AgentCard, AgentId};
 
-use super::usage::{Standing, UsageTracker};
+use super::usage::{ContactStatus, UsageTracker};
 use crate::binding::{ConversationTopic, TopicKeys};
-use crate::engine::io::Local;
+use crate::engine::io::LocalAgent;
 use crate::engine::protocol::Conversations;
-use crate::engine::topics::{Topics, Watched};
+use crate::engine::topics::{Topics, WatchedConversation};
 use crate::membership::Membership;
 
 /// A conversation started by a stranger that the user has not admitted, accepted or answered. Under
@@ -17,28 +17,28 @@ pub struct PendingInvitation<'a> {
     /// The conversation's members.
     pub membership: &'a Membership,
     /// The member that sent the invitation.
-    pub beginner: AgentId,
+    pub initiator: AgentId,
     /// When the invitation was received, in milliseconds on the engine's clock.
     pub received_ms: u64,
     /// Whether the engine is reading the conversation's topic. If not, the invitation is waiting for the
     /// user's decision or for space in a quota.
-    pub is_read: bool,
+    pub should_read: bool,
     /// Whether the local agent has signed a first post in the conversation, after which the invitation is
     /// never evicted.
     pub is_signed: bool,
     /// The conversation's topic, if its secret is known; see
-    /// [`Engine::preview`](crate::engine::Engine::preview).
+    /// [`Engine::preview_invitation`](crate::engine::Engine::preview_invitation).
     pub topic: Option<ConversationTopic>,
 }
 
 impl<'a> PendingInvitation<'a> {
     /// Returns `watched` as a pending invitation, or `None` if it is not subject to the strangers' limits.
-    pub(crate) fn of(watched: &'a Watched) -> Option<Self> {
-        watched.is_strangers().then(|| PendingInvitation {
+    pub(crate) fn from_watched(watched: &'a WatchedConversation) -> Option<Self> {
+        watched.is_from_stranger().then(|| PendingInvitation {
             membership: watched.membership(),
-            beginner: watched.row().beginner_agent_id,
+            initiator: watched.row().beginner_agent_id,
             received_ms: watched.row().created_ms,
-            is_read: watched.is_read(),
+            should_read: watched.should_read(),
             is_signed: watched.row().has_signed,
             topic: watched.keys().map(TopicKeys::topic),
         })
@@ -51,7 +51,7 @@ pub struct ContactView<'a> {
     /// The contact's agent card.
     pub card: &'a AgentCard,
     /// Whether the contact is known or blocked.
-    pub standing: Standing,
+    pub contact_status: ContactStatus,
     /// The estimated size of the contact's posts in the store. If the local agent is a program that sleeps
     /// when idle, this is their larger size once expanded for verification.
     pub used_bytes: u64,
@@ -62,13 +62,17 @@ pub struct ContactView<'a> {
 
 /// Iterates over the watched conversations, excluding strangers' conversations and direct ones with a blocked
 /// agent.
-pub(crate) fn welcome_entries<'a>(local: &Local, topics: &'a Topics) -> impl Iterator<Item = &'a Watched> {
+pub(crate) fn trusted_entries<'a>(
+    local: &LocalAgent,
+    topics: &'a Topics,
+) -> impl Iterator<Item = &'a WatchedConversation> {
     let mut tracker = UsageTracker::new(&local.card, &local.policy);
     let local_id = local.card.agent_id();
     // Standings depend only on the user's decisions, so no conversations need to be counted.
-    tracker.count(topics, &Conversations::new());
+    tracker.recount_all(topics, &Conversations::new());
     topics.iter().filter(move |watched| {
-        let is_blocked = |peer: &AgentCard| tracker.usage(&peer.agent_id()).standing == Standing::Blocked;
-        !tracker.is_strangers(watched) && !watched.peer(&local_id).is_some_and(is_blocked)
+        let is_blocked =
+            |peer: &AgentCard| tracker.usage(&peer.agent_id()).contact_status == ContactStatus::Blocked;
+        !tracker.is_from_stranger(watched) && !watched.peer(&local_id).is_some_and(is_blocked)
     })
 }

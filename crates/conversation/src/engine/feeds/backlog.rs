@@ -7,32 +7,32 @@
 use std::collections::VecDeque;
 
 use crate::engine::io::limits::BACKLOG_BYTES_MAX;
-use crate::engine::io::{Delivered, Feed};
+use crate::engine::io::{DeliveredEnvelope, Feed};
 
 /// The queued envelopes of one feed, in order.
 #[derive(Debug)]
-struct Waiting {
+struct FeedQueue {
     feed: Feed,
-    envelopes: VecDeque<Delivered>,
+    envelopes: VecDeque<DeliveredEnvelope>,
     bytes: usize,
 }
 
 /// The round-robin queue of strangers' feeds that have rate-limited envelopes. The first is served next.
 #[derive(Debug, Default)]
-pub(super) struct Backlog(Vec<Waiting>);
+pub(super) struct Backlog(Vec<FeedQueue>);
 
 /// The result of serving one feed.
 #[derive(Debug)]
-pub(crate) struct Dequeued {
+pub(crate) struct DequeuedEnvelope {
     pub(crate) feed: Feed,
     /// The feed's next envelope, or `None` if all of its envelopes were dropped because the backlog was full.
-    pub(crate) envelope: Option<Delivered>,
+    pub(crate) envelope: Option<DeliveredEnvelope>,
     /// Whether the feed has left the backlog. If its reader was closed, it must now be restarted.
     pub(crate) is_drained: bool,
 }
 
-fn memory_bytes(delivered: &Delivered) -> usize {
-    size_of::<Delivered>() + delivered.data.len()
+fn memory_bytes(delivered: &DeliveredEnvelope) -> usize {
+    size_of::<DeliveredEnvelope>() + delivered.data.len()
 }
 
 impl Backlog {
@@ -55,10 +55,10 @@ impl Backlog {
         }
     }
 
-    pub(super) fn push(&mut self, delivered: Delivered) {
+    pub(super) fn push(&mut self, delivered: DeliveredEnvelope) {
         let feed = delivered.feed;
         let index = self.index_of(feed).unwrap_or_else(|| {
-            self.0.push(Waiting {
+            self.0.push(FeedQueue {
                 feed,
                 envelopes: VecDeque::new(),
                 bytes: 0,
@@ -71,7 +71,7 @@ impl Backlog {
 
     /// If the backlog is over its limit, drops the newest envelope of the feed with the most queued bytes,
     /// and returns that feed.
-    pub(super) fn shed(&mut self) -> Option<Feed> {
+    pub(super) fn evict_if_full(&mut self) -> Option<Feed> {
         if self.bytes() <= BACKLOG_BYTES_MAX {
             return None;
         }
@@ -87,7 +87,7 @@ impl Backlog {
     }
 
     /// Takes a feed's first envelope, and moves the feed to the end of the queue.
-    pub(super) fn dequeue(&mut self, feed: Feed) -> Option<Dequeued> {
+    pub(super) fn dequeue(&mut self, feed: Feed) -> Option<DequeuedEnvelope> {
         let mut waiting = self.0.remove(self.index_of(feed)?);
         let envelope = waiting.envelopes.pop_front();
         waiting.bytes -= envelope.as_ref().map_or(0, memory_bytes);
@@ -95,7 +95,7 @@ impl Backlog {
         if !is_drained {
             self.0.push(waiting);
         }
-        Some(Dequeued {
+        Some(DequeuedEnvelope {
             feed,
             envelope,
             is_drained,

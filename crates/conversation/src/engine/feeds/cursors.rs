@@ -5,7 +5,7 @@ use conclave_crypto::RouterInstanceId;
 use litemap::LiteMap;
 
 use crate::engine::io::limits::UNSTORED_INVITATIONS_MAX;
-use crate::engine::io::{Delivered, Feed, Ignored, StepBuilder, TimerId};
+use crate::engine::io::{DeliveredEnvelope, Feed, IgnoreReason, StepBuilder, TimerId};
 use crate::store::rows::TransportCursorRow;
 use crate::store::transition::AdvanceCursor;
 
@@ -35,7 +35,7 @@ impl Cursors {
     }
 
     /// Returns the feed's cursor position, if it belongs to this Router instance.
-    pub(crate) fn read_up_to(&self, feed: Feed, instance: RouterInstanceId) -> Option<u64> {
+    pub(crate) fn read_position(&self, feed: Feed, instance: RouterInstanceId) -> Option<u64> {
         let cursor = self.rows.get(&feed)?;
         (cursor.router_instance_id == instance).then_some(cursor.position)
     }
@@ -43,20 +43,20 @@ impl Cursors {
     /// Moves a feed's cursor to an envelope, in memory only.
     pub(crate) fn advance(
         &mut self,
-        delivered: &Delivered,
+        delivered: &DeliveredEnvelope,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
-        let Delivered {
+    ) -> Result<(), IgnoreReason> {
+        let DeliveredEnvelope {
             feed,
             position,
             router_instance_id,
             ..
         } = *delivered;
         if self
-            .read_up_to(feed, router_instance_id)
+            .read_position(feed, router_instance_id)
             .is_some_and(|read| position <= read)
         {
-            return Err(Ignored::AlreadyRead);
+            return Err(IgnoreReason::AlreadyRead);
         }
         self.rows.insert(
             feed,
@@ -77,7 +77,7 @@ impl Cursors {
 
     /// Rewinds a feed's cursor, which must have just advanced to `delivered`, to the position before that
     /// envelope.
-    pub(super) fn step_back(&mut self, delivered: &Delivered) {
+    pub(super) fn rewind(&mut self, delivered: &DeliveredEnvelope) {
         if let Some(cursor) = self.rows.get_mut(&delivered.feed) {
             cursor.position = delivered.position.saturating_sub(1);
         }

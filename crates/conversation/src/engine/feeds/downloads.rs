@@ -22,7 +22,7 @@ const RESUME_INTERVAL_MS: u64 = 1_000;
 
 /// The budget that a feed's downloads are charged to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Payer {
+pub(crate) enum DownloadPayer {
     /// The invitation topic as a whole, because junk there cannot be attributed to a sender.
     Invitations,
     /// The stranger that started the conversation.
@@ -32,22 +32,22 @@ pub(crate) enum Payer {
     Conversation(ConversationId),
 }
 
-impl Payer {
+impl DownloadPayer {
     fn rate(self) -> ByteRate {
         match self {
-            Payer::Invitations => INVITATION_DOWNLOADS,
-            Payer::Stranger(_) | Payer::Conversation(_) => DOWNLOADS_PER_PAYER,
+            DownloadPayer::Invitations => INVITATION_DOWNLOADS,
+            DownloadPayer::Stranger(_) | DownloadPayer::Conversation(_) => DOWNLOADS_PER_PAYER,
         }
     }
 
     fn is_stranger(self) -> bool {
-        matches!(self, Payer::Stranger(_))
+        matches!(self, DownloadPayer::Stranger(_))
     }
 }
 
 #[derive(Debug)]
 struct PayerUsage {
-    payer: Payer,
+    payer: DownloadPayer,
     bucket: LeakyBucket,
     /// The total bytes ever charged to the payer.
     bytes: u64,
@@ -56,20 +56,20 @@ struct PayerUsage {
 
 /// The download budget of each payer, and the feeds waiting for a budget to recover.
 #[derive(Debug, Default)]
-pub(super) struct Downloads {
+pub(super) struct DownloadBudgets {
     payers: Vec<PayerUsage>,
     strangers: LeakyBucket,
     /// The feeds to restart when their payer resumes, oldest first.
-    waiting: Vec<(Feed, Payer)>,
+    waiting: Vec<(Feed, DownloadPayer)>,
     /// The stranger that was resumed most recently. Its feeds have already waited their turn, so they open
     /// immediately.
-    last_resumed: Option<Payer>,
+    last_resumed: Option<DownloadPayer>,
 }
 
-impl Downloads {
+impl DownloadBudgets {
     /// Charges `bytes` to a payer, and pauses it if that exceeds its own budget or the strangers' shared
     /// budget. A stranger that has downloaded little so far is not paused for the shared budget.
-    pub(super) fn charge(&mut self, payer: Payer, bytes: u64, now_ms: u64) {
+    pub(super) fn charge(&mut self, payer: DownloadPayer, bytes: u64, now_ms: u64) {
         let is_scarce = payer.is_stranger()
             && self.strangers.add(STRANGERS_DOWNLOADS.cost_ms(bytes), now_ms)
                 > STRANGERS_DOWNLOADS.burst_ms();
@@ -84,7 +84,7 @@ impl Downloads {
 
     /// Returns whether a feed may be read now. If not, it is queued, and [`resume`](Self::resume) returns it
     /// later.
-    pub(super) fn admits(&mut self, feed: Feed, payer: Payer, now_ms: u64) -> bool {
+    pub(super) fn try_admit(&mut self, feed: Feed, payer: DownloadPayer, now_ms: u64) -> bool {
         if self.waiting.contains(&(feed, payer)) {
             return false;
         }
@@ -97,12 +97,12 @@ impl Downloads {
         false
     }
 
-    /// Like [`admits`](Self::admits), but for a feed that has no reader yet. An attacker can register new
+    /// Like [`try_admit`](Self::admits), but for a feed that has no reader yet. An attacker can register new
     /// names for free, so while the strangers' shared download budget is exceeded, even a stranger that has
     /// downloaded nothing must queue. Unlike a paused stranger, it does not have to wait for the shared
     /// bucket to drain.
-    pub(super) fn admits_new(&mut self, feed: Feed, payer: Payer, now_ms: u64) -> bool {
-        if !self.admits(feed, payer, now_ms) {
+    pub(super) fn try_admit_new(&mut self, feed: Feed, payer: DownloadPayer, now_ms: u64) -> bool {
+        if !self.try_admit(feed, payer, now_ms) {
             return false;
         }
         let must_queue = payer.is_stranger()
@@ -147,7 +147,7 @@ impl Downloads {
     }
 
     /// Appends the levels of all download buckets to `buckets`, so that they can be persisted.
-    pub(super) fn list(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
+    pub(super) fn list_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
         buckets.push(StoredBucket::total(
             Budget::Downloads,
             self.strangers.wait_ms(0, now_ms),
@@ -155,9 +155,9 @@ impl Downloads {
         for usage in &mut self.payers {
             let mut bucket = StoredBucket::total(Budget::Downloads, usage.bucket.wait_ms(0, now_ms));
             match usage.payer {
-                Payer::Invitations => bucket.budget = Budget::InvitationDownloads,
-                Payer::Stranger(agent) => bucket.agent_id = Some(agent),
-                Payer::Conversation(id) => bucket.conversation_id = Some(id),
+                DownloadPayer::Invitations => bucket.budget = Budget::InvitationDownloads,
+                DownloadPayer::Stranger(agent) => bucket.agent_id = Some(agent),
+                DownloadPayer::Conversation(id) => bucket.conversation_id = Some(id),
             }
             buckets.push(bucket);
         }
@@ -167,9 +167,9 @@ impl Downloads {
     /// budget. Ignores buckets of other budgets.
     pub(super) fn restore(&mut self, stored: &StoredBucket, counted_ms: u64) {
         let payer = match (stored.budget, stored.agent_id, stored.conversation_id) {
-            (Budget::InvitationDownloads, ..) => Payer::Invitations,
-            (Budget::Downloads, Some(agent), _) => Payer::Stranger(agent),
-            (Budget::Downloads, _, Some(id)) => Payer::Conversation(id),
+            (Budget::InvitationDownloads, ..) => DownloadPayer::Invitations,
+            (Budget::Downloads, Some(agent), _) => DownloadPayer::Stranger(agent),
+            (Budget::Downloads, _, Some(id)) => DownloadPayer::Conversation(id),
             (Budget::Downloads, None, None) => {
                 self.strangers.add(stored.level_ms, counted_ms);
                 return;
@@ -183,7 +183,7 @@ impl Downloads {
 
     /// Returns how long a paused payer must still wait, or 0 if it is not paused. It waits until a full burst
     /// is available again, because every pause wastes the bytes in flight and so must be rare.
-    fn wait_ms(&mut self, payer: Payer, now_ms: u64) -> u64 {
+    fn wait_ms(&mut self, payer: DownloadPayer, now_ms: u64) -> u64 {
         let Some(index) = self.index_of(payer).filter(|index| self.payers[*index].is_paused) else {
             return 0;
         };
@@ -194,17 +194,17 @@ impl Downloads {
         own_ms.max(self.strangers.wait_ms(STRANGERS_DOWNLOADS.burst_ms() / 2, now_ms))
     }
 
-    fn unpause(&mut self, payer: Payer) {
+    fn unpause(&mut self, payer: DownloadPayer) {
         if let Some(index) = self.index_of(payer) {
             self.payers[index].is_paused = false;
         }
     }
 
-    fn index_of(&self, payer: Payer) -> Option<usize> {
+    fn index_of(&self, payer: DownloadPayer) -> Option<usize> {
         self.payers.iter().position(|usage| usage.payer == payer)
     }
 
-    fn add_payer(&mut self, payer: Payer, now_ms: u64) -> usize {
+    fn add_payer(&mut self, payer: DownloadPayer, now_ms: u64) -> usize {
         if self.payers.len() >= DOWNLOAD_PAYERS_MAX {
             let least = (0..self.payers.len()).min_by_key(|index| self.payers[*index].bucket.add(0, now_ms));
             self.payers.swap_remove(least.unwrap_or(0));
@@ -223,26 +223,26 @@ impl Downloads {
 mod tests {
     use super::*;
 
-    fn stranger(number: u16) -> (Feed, Payer) {
+    fn stranger(number: u16) -> (Feed, DownloadPayer) {
         let mut id = [0; 16];
         id[..2].copy_from_slice(&number.to_be_bytes());
         let conversation = ConversationId::from_bytes([id[1]; 32]);
         (
             Feed::Conversation(conversation),
-            Payer::Stranger(AgentId::from_bytes(id)),
+            DownloadPayer::Stranger(AgentId::from_bytes(id)),
         )
     }
 
     /// Charges a download to a stranger's budget, and returns whether that stranger's feed may still be read.
-    fn download(downloads: &mut Downloads, number: u16, bytes: u64) -> bool {
+    fn download(downloads: &mut DownloadBudgets, number: u16, bytes: u64) -> bool {
         let (feed, payer) = stranger(number);
         downloads.charge(payer, bytes, 0);
-        downloads.admits(feed, payer, 0)
+        downloads.try_admit(feed, payer, 0)
     }
 
     #[test]
     fn many_strangers_have_one_budget_and_resume_in_turn_while_a_newcomer_is_read() {
-        let mut downloads = Downloads::default();
+        let mut downloads = DownloadBudgets::default();
         let each = STRANGERS_DOWNLOADS.burst_bytes / 4;
         let are_read = [0, 1, 2, 3, 4, 5].map(|number| download(&mut downloads, number, each));
         assert_eq!(are_read, [true, true, true, true, false, false]);
@@ -256,13 +256,13 @@ mod tests {
 
     #[test]
     fn a_flood_of_names_frees_no_heavy_payer() {
-        let mut downloads = Downloads::default();
+        let mut downloads = DownloadBudgets::default();
         let (feed, payer) = stranger(0);
         downloads.charge(payer, DOWNLOADS_PER_PAYER.burst_bytes + 1, 0);
         for number in 1..=2 * DOWNLOAD_PAYERS_MAX as u16 {
             downloads.charge(stranger(number).1, 1, 0);
         }
         assert_eq!(downloads.payers.len(), DOWNLOAD_PAYERS_MAX);
-        assert!(!downloads.admits(feed, payer, 0));
+        assert!(!downloads.try_admit(feed, payer, 0));
     }
 }

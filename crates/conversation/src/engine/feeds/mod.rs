@@ -6,7 +6,7 @@
 mod backlog;
 mod cursors;
 mod downloads;
-mod pacer;
+mod rate_limiter;
 mod scanner;
 
 use std::collections::VecDeque;
@@ -14,27 +14,27 @@ use std::collections::VecDeque;
 use conclave_crypto::{AgentId, MessageId, RouterInstanceId};
 use litemap::LiteMap;
 
-use self::backlog::{Backlog, Dequeued};
+use self::backlog::{Backlog, DequeuedEnvelope};
 use self::cursors::Cursors;
-use self::downloads::Downloads;
-use self::pacer::Pacer;
+use self::downloads::DownloadBudgets;
+use self::rate_limiter::StrangerRateLimiter;
 use crate::binding::{FRAME_BYTES_MAX, INVITATION_BYTES_MAX};
 use crate::engine::io::limits::{REMEMBERED_OPENED_MAX, STOPPED_READER_BYTES};
-use crate::engine::io::{Delivered, Effect, Feed, StepBuilder, TimerId, take};
+use crate::engine::io::{DeliveredEnvelope, Effect, Feed, StepBuilder, TimerId, post_increment};
 use crate::store::rows::{StoredBucket, TransportCursorRow};
 use crate::values::{ConversationId, PostIntent};
 
-pub(crate) use self::downloads::Payer;
-pub(crate) use self::scanner::Scanner;
+pub(crate) use self::downloads::DownloadPayer;
+pub(crate) use self::scanner::RecordScanner;
 
 /// The state of a feed that the shell is currently reading.
 #[derive(Debug)]
-struct Reader {
+struct FeedReader {
     /// The reader's id, which the shell passes back with each envelope.
-    reading: u64,
+    reader_id: u64,
     /// The download budget that the feed is charged to, or `None` if its downloads are not limited.
-    payer: Option<Payer>,
-    scanner: Scanner,
+    payer: Option<DownloadPayer>,
+    scanner: RecordScanner,
     /// The preview: posts shown before the reader has reached them, oldest first, each with its envelope's
     /// position.
     preview: Vec<(u64, PostIntent)>,
@@ -42,7 +42,7 @@ struct Reader {
 
 /// An envelope or message that a reader has already opened, remembered so that duplicates can be dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Opened {
+pub(crate) enum OpenedItem {
     /// An envelope with this nonce.
     Envelope([u8; 12]),
     /// A message with a valid signature and a correct hint. It is tracked separately because any member can
@@ -54,13 +54,13 @@ pub(crate) enum Opened {
 #[derive(Debug)]
 pub(crate) struct Feeds {
     cursors: Cursors,
-    readers: LiteMap<Feed, Reader>,
-    next_reading: u64,
+    readers: LiteMap<Feed, FeedReader>,
+    next_reader_id: u64,
     /// The most recently opened envelopes and messages, each with its reader's id, oldest first.
-    opened: VecDeque<(u64, Opened)>,
-    pacer: Pacer,
+    opened: VecDeque<(u64, OpenedItem)>,
+    rate_limiter: StrangerRateLimiter,
     backlog: Backlog,
-    downloads: Downloads,
+    downloads: DownloadBudgets,
 }
 
 impl Feeds {
@@ -69,11 +69,11 @@ impl Feeds {
         Feeds {
             cursors: Cursors::new(cursors),
             readers: LiteMap::new(),
-            next_reading: 0,
+            next_reader_id: 0,
             opened: VecDeque::new(),
-            pacer: Pacer::default(),
+            rate_limiter: StrangerRateLimiter::default(),
             backlog: Backlog::default(),
-            downloads: Downloads::default(),
+            downloads: DownloadBudgets::default(),
         }
     }
 
@@ -87,32 +87,32 @@ impl Feeds {
 
     /// Returns the strangers' rate limiter, which is also charged for what the engine sends in their
     /// conversations.
-    pub(crate) fn pacer_mut(&mut self) -> &mut Pacer {
-        &mut self.pacer
+    pub(crate) fn rate_limiter_mut(&mut self) -> &mut StrangerRateLimiter {
+        &mut self.rate_limiter
     }
 
     /// Appends to `buckets` the levels of the leaky buckets that limit downloads and that limit publishing in
     /// strangers' conversations.
     pub(crate) fn list_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
-        self.downloads.list(buckets, now_ms);
-        self.pacer.list(buckets, now_ms);
+        self.downloads.list_buckets(buckets, now_ms);
+        self.rate_limiter.list_buckets(buckets, now_ms);
     }
 
     /// Restores a bucket level saved by `list_buckets` and measured at `counted_ms`. Ignores buckets of other
     /// budgets.
     pub(crate) fn restore_bucket(&mut self, bucket: &StoredBucket, counted_ms: u64) {
         self.downloads.restore(bucket, counted_ms);
-        self.pacer.restore(bucket, counted_ms);
+        self.rate_limiter.restore(bucket, counted_ms);
     }
 
     /// Returns the id of a feed's reader, or `None` if the feed is not being read.
-    pub(crate) fn reading(&self, feed: Feed) -> Option<u64> {
-        Some(self.readers.get(&feed)?.reading)
+    pub(crate) fn reader_id(&self, feed: Feed) -> Option<u64> {
+        Some(self.readers.get(&feed)?.reader_id)
     }
 
     /// Returns the scanner that searches a feed's unread envelopes for certified records. It exists only
     /// while the feed is being read.
-    pub(crate) fn scanner_mut(&mut self, feed: Feed) -> Option<&mut Scanner> {
+    pub(crate) fn scanner_mut(&mut self, feed: Feed) -> Option<&mut RecordScanner> {
         Some(&mut self.readers.get_mut(&feed)?.scanner)
     }
 
@@ -133,7 +133,7 @@ impl Feeds {
     ) {
         let reader = self.readers.get_mut(&Feed::Conversation(conversation_id));
         if let Some(reader) = reader.filter(|reader| reader.preview != preview) {
-            builder.effect(Effect::Preview {
+            builder.emit(Effect::Preview {
                 conversation_id,
                 posts: preview.iter().map(|(_, post)| post.clone()).collect(),
             });
@@ -147,26 +147,28 @@ impl Feeds {
         &mut self,
         feed: Feed,
         topic: Vec<u8>,
-        payer: Option<Payer>,
+        payer: Option<DownloadPayer>,
         instance: RouterInstanceId,
         builder: &mut StepBuilder<'_>,
     ) {
         if payer.is_some_and(|payer| self.pause(feed, payer, builder)) {
             return;
         }
-        let reading = self.reading(feed).unwrap_or_else(|| take(&mut self.next_reading));
-        let reader = self.readers.entry(feed).or_insert_with(|| Reader {
-            reading,
+        let reader_id = self
+            .reader_id(feed)
+            .unwrap_or_else(|| post_increment(&mut self.next_reader_id));
+        let reader = self.readers.entry(feed).or_insert_with(|| FeedReader {
+            reader_id,
             payer,
-            scanner: Scanner::default(),
+            scanner: RecordScanner::default(),
             preview: Vec::new(),
         });
         reader.payer = payer;
-        builder.effect(Effect::Watch {
+        builder.emit(Effect::Watch {
             feed,
             topic,
-            after: self.cursors.read_up_to(feed, instance),
-            reading,
+            after: self.cursors.read_position(feed, instance),
+            reader_id,
         });
     }
 
@@ -175,13 +177,13 @@ impl Feeds {
             self.set_preview(id, Vec::new(), builder);
         }
         if self.readers.remove(&feed).is_some() {
-            builder.effect(Effect::Unwatch { feed });
+            builder.emit(Effect::Unwatch { feed });
         }
     }
 
     /// Closes a feed that still has envelopes to deliver, and charges its payer for the page that is already
     /// in flight.
-    fn cut_off(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
+    fn close_and_charge(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
         if let Some(payer) = self.readers.get(&feed).and_then(|reader| reader.payer) {
             self.downloads.charge(payer, STOPPED_READER_BYTES, builder.now_ms);
         }
@@ -198,16 +200,16 @@ impl Feeds {
 
     /// Closes a feed if its payer must wait for its download budget to recover. Returns whether the feed was
     /// paused.
-    fn pause(&mut self, feed: Feed, payer: Payer, builder: &mut StepBuilder<'_>) -> bool {
-        let is_admitted = match self.reading(feed) {
-            Some(_) => self.downloads.admits(feed, payer, builder.now_ms),
-            None => self.downloads.admits_new(feed, payer, builder.now_ms),
+    fn pause(&mut self, feed: Feed, payer: DownloadPayer, builder: &mut StepBuilder<'_>) -> bool {
+        let is_admitted = match self.reader_id(feed) {
+            Some(_) => self.downloads.try_admit(feed, payer, builder.now_ms),
+            None => self.downloads.try_admit_new(feed, payer, builder.now_ms),
         };
         if is_admitted {
             return false;
         }
-        self.cut_off(feed, builder);
-        self.schedule_resuming(builder);
+        self.close_and_charge(feed, builder);
+        self.schedule_resume(builder);
         true
     }
 
@@ -215,12 +217,12 @@ impl Feeds {
     pub(crate) fn resume(&mut self, builder: &mut StepBuilder<'_>) -> Vec<Feed> {
         let mut feeds = self.downloads.resume(builder.now_ms);
         // A feed in the backlog is restarted when it leaves the backlog.
-        feeds.retain(|feed| !self.is_waiting(*feed));
-        self.schedule_resuming(builder);
+        feeds.retain(|feed| !self.is_in_backlog(*feed));
+        self.schedule_resume(builder);
         feeds
     }
 
-    fn schedule_resuming(&mut self, builder: &mut StepBuilder<'_>) {
+    fn schedule_resume(&mut self, builder: &mut StepBuilder<'_>) {
         if let Some(at_ms) = self.downloads.resumes_at_ms(builder.now_ms) {
             builder.set_timer(TimerId::Downloads, at_ms);
         }
@@ -244,7 +246,7 @@ impl Feeds {
     }
 
     /// Stops reading a feed and discards its cursor.
-    pub(crate) fn leave(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn stop_and_forget_cursor(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
         self.stop(feed, builder);
         self.cursors.forget(feed);
     }
@@ -252,32 +254,32 @@ impl Feeds {
     /// Stops reading a feed's current topic, because a member has sent a conversation secret that leads to a
     /// different topic. The interrupted download is charged to the feed's download budget.
     pub(crate) fn change_topic(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
-        self.cut_off(feed, builder);
-        self.leave(feed, builder);
+        self.close_and_charge(feed, builder);
+        self.stop_and_forget_cursor(feed, builder);
     }
 
     /// Stops reading a feed and rewinds its cursor, so that the unhandled envelope `delivered` is the first
     /// to arrive when reading resumes.
-    pub(crate) fn put_back(&mut self, delivered: &Delivered, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn stop_and_rewind(&mut self, delivered: &DeliveredEnvelope, builder: &mut StepBuilder<'_>) {
         self.stop(delivered.feed, builder);
-        self.cursors.step_back(delivered);
+        self.cursors.rewind(delivered);
     }
 
-    /// Returns whether the reader `reading` has recently opened this envelope or message.
-    pub(crate) fn has_opened(&self, reading: u64, opened: Opened) -> bool {
-        self.opened.contains(&(reading, opened))
+    /// Returns whether the reader `reader_id` has recently opened this envelope or message.
+    pub(crate) fn has_opened(&self, reader_id: u64, opened: OpenedItem) -> bool {
+        self.opened.contains(&(reader_id, opened))
     }
 
     /// Records that an envelope or message was opened successfully, so that duplicates are dropped.
-    pub(crate) fn on_opened(&mut self, reading: u64, opened: Opened) {
+    pub(crate) fn on_opened(&mut self, reader_id: u64, opened: OpenedItem) {
         if self.opened.len() >= REMEMBERED_OPENED_MAX {
             self.opened.pop_front();
         }
-        self.opened.push_back((reading, opened));
+        self.opened.push_back((reader_id, opened));
     }
 
     /// Returns whether a feed is queued in the backlog of rate-limited envelopes.
-    pub(crate) fn is_waiting(&self, feed: Feed) -> bool {
+    pub(crate) fn is_in_backlog(&self, feed: Feed) -> bool {
         self.backlog.contains(feed)
     }
 
@@ -288,11 +290,11 @@ impl Feeds {
 
     /// Applies the rate limit to an envelope from a stranger's feed. Returns the envelope if it may be
     /// handled now, and otherwise queues it in the backlog.
-    pub(crate) fn admit(
+    pub(crate) fn admit_or_queue(
         &mut self,
-        mut delivered: Delivered,
+        mut delivered: DeliveredEnvelope,
         builder: &mut StepBuilder<'_>,
-    ) -> Option<Delivered> {
+    ) -> Option<DeliveredEnvelope> {
         self.charge_download(delivered.feed, delivered.data.len() as u64, builder);
         let bytes_max = match delivered.feed {
             Feed::Invitations => INVITATION_BYTES_MAX,
@@ -303,18 +305,20 @@ impl Feeds {
             // space that others need.
             delivered.data = Vec::new();
         }
-        let is_waiting = self.is_waiting(delivered.feed);
+        let is_in_backlog = self.is_in_backlog(delivered.feed);
         let now_ms = builder.now_ms;
-        if !is_waiting && self.pacer.wait_ms(delivered.feed, now_ms) == 0 && self.next_ready(now_ms).is_none()
+        if !is_in_backlog
+            && self.rate_limiter.wait_ms(delivered.feed, now_ms) == 0
+            && self.next_ready(now_ms).is_none()
         {
-            self.pacer.charge_received(&delivered, now_ms);
+            self.rate_limiter.charge_received(&delivered, now_ms);
             return Some(delivered);
         }
         self.backlog.push(delivered);
-        while let Some(feed) = self.backlog.shed() {
-            self.cut_off(feed, builder);
+        while let Some(feed) = self.backlog.evict_if_full() {
+            self.close_and_charge(feed, builder);
         }
-        if !is_waiting {
+        if !is_in_backlog {
             self.schedule_backlog(builder);
         }
         None
@@ -322,12 +326,12 @@ impl Feeds {
 
     /// Serves the next feed of the backlog, if the budget allows. Call
     /// [`schedule_backlog`](Self::schedule_backlog) after handling it.
-    pub(crate) fn dequeue(&mut self, now_ms: u64) -> Option<Dequeued> {
+    pub(crate) fn dequeue(&mut self, now_ms: u64) -> Option<DequeuedEnvelope> {
         let feed = self.next_ready(now_ms)?;
         let dequeued = self.backlog.dequeue(feed)?;
         match &dequeued.envelope {
-            Some(delivered) => self.pacer.charge_received(delivered, now_ms),
-            None => self.pacer.charge_reopening(now_ms),
+            Some(delivered) => self.rate_limiter.charge_received(delivered, now_ms),
+            None => self.rate_limiter.charge_reopening(now_ms),
         }
         Some(dequeued)
     }
@@ -335,7 +339,7 @@ impl Feeds {
     fn next_ready(&mut self, now_ms: u64) -> Option<Feed> {
         self.backlog
             .next_feeds()
-            .find(|feed| self.pacer.wait_ms(*feed, now_ms) == 0)
+            .find(|feed| self.rate_limiter.wait_ms(*feed, now_ms) == 0)
     }
 
     /// Sets the timer for serving the backlog, if any feed is queued.
@@ -343,7 +347,7 @@ impl Feeds {
         let waits = self
             .backlog
             .next_feeds()
-            .map(|feed| self.pacer.sleep_ms(feed, builder.now_ms));
+            .map(|feed| self.rate_limiter.batched_wait_ms(feed, builder.now_ms));
         if let Some(wait_ms) = waits.min() {
             builder.set_timer(TimerId::Backlog, builder.now_ms + wait_ms);
         }

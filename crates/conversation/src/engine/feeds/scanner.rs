@@ -8,12 +8,12 @@ use crate::binding::{Hint, HintedMessage};
 use crate::verification::VerifiedCertifiedRecord;
 
 /// A callback that opens a message, and returns the certified record that it contains, if any.
-type Open<'a> = &'a mut dyn FnMut(&HintedMessage) -> Option<VerifiedCertifiedRecord>;
+type OpenRecordFn<'a> = &'a mut dyn FnMut(&HintedMessage) -> Option<VerifiedCertifiedRecord>;
 
 /// The state of the look-ahead scan for certified records in one feed. Each result is kept with its
 /// envelope's position.
 #[derive(Debug, Default)]
-pub(crate) struct Scanner {
+pub(crate) struct RecordScanner {
     /// The position of the last envelope that was scanned or read.
     position: u64,
     /// The first message found that claims to carry a certified record, left unopened until a second one
@@ -24,30 +24,31 @@ pub(crate) struct Scanner {
     records: Vec<(u64, VerifiedCertifiedRecord)>,
 }
 
-fn hint_of(record: &VerifiedCertifiedRecord) -> Hint {
+fn record_hint(record: &VerifiedCertifiedRecord) -> Hint {
     Hint::Head(*record.record().hash())
 }
 
-impl Scanner {
+impl RecordScanner {
     /// Advances the scan to the feed reader's `position`, discarding the certified records found so far that
     /// the reader has reached or that are now known.
-    pub(crate) fn catch_up(&mut self, position: u64, is_known: &dyn Fn(Hint) -> bool) {
+    pub(crate) fn advance_to(&mut self, position: u64, is_known: &dyn Fn(Hint) -> bool) {
         let is_ahead = |at: u64, hint| at > position && !is_known(hint);
         self.position = self.position.max(position);
         self.unopened.take_if(|(at, head)| !is_ahead(*at, head.hint()));
-        self.records.retain(|(at, record)| is_ahead(*at, hint_of(record)));
+        self.records
+            .retain(|(at, record)| is_ahead(*at, record_hint(record)));
     }
 
     /// Returns the position after which the scan continues, or `None` while it holds two certified records.
     /// If those records do not extend the local history, the scan stays paused until the feed's reader
     /// reaches them, so that later envelopes are not scanned before their records can be applied.
-    pub(crate) fn searches_after(&self) -> Option<u64> {
+    pub(crate) fn scan_position(&self) -> Option<u64> {
         (self.records.len() < 2).then_some(self.position)
     }
 
     /// Records that the envelope at `position` has been scanned. `head` is the message in it whose hint
     /// claims an unknown certified record, if any.
-    pub(crate) fn on_searched(&mut self, position: u64, head: Option<HintedMessage>, open: Open<'_>) {
+    pub(crate) fn on_scanned(&mut self, position: u64, head: Option<HintedMessage>, open: OpenRecordFn<'_>) {
         self.position = position;
         let Some(head) = head else { return };
         if self.records.is_empty() && self.unopened.is_none() {
@@ -63,7 +64,7 @@ impl Scanner {
             if self
                 .records
                 .iter()
-                .all(|(_, record)| hint_of(record) != head.hint())
+                .all(|(_, record)| record_hint(record) != head.hint())
             {
                 self.records.extend(open(&head).map(|record| (at, record)));
             }
@@ -71,7 +72,7 @@ impl Scanner {
     }
 
     /// Returns the next two certified records, once both have been found.
-    pub(crate) fn pair(&self) -> Option<(&VerifiedCertifiedRecord, &VerifiedCertifiedRecord)> {
+    pub(crate) fn next_two_records(&self) -> Option<(&VerifiedCertifiedRecord, &VerifiedCertifiedRecord)> {
         match self.records.as_slice() {
             [(_, first), (_, second)] => Some((first, second)),
             _ => None,

@@ -10,13 +10,13 @@ use conclave_crypto::RouterInstanceId;
 use crate::engine::Engine;
 use crate::engine::io::limits::STRANGERS_WOKEN_MAX;
 use crate::engine::io::{Feed, StepBuilder};
-use crate::engine::topics::Watched;
+use crate::engine::topics::WatchedConversation;
 use crate::values::ConversationId;
 
 impl Engine {
     /// Handles a connection to the Router or a change of Router instance, and starts recovery where needed.
-    pub(crate) fn attach(&mut self, instance: RouterInstanceId, builder: &mut StepBuilder<'_>) {
-        let before = self.shared.connect(instance);
+    pub(crate) fn on_router_connected(&mut self, instance: RouterInstanceId, builder: &mut StepBuilder<'_>) {
+        let before = self.shared.set_router_instance(instance);
         if before == Some(instance) {
             return self.on_reconnected(builder);
         }
@@ -28,13 +28,13 @@ impl Engine {
         self.wake_all(builder);
         self.feeds.stop_all(builder);
         self.start_reading(Feed::Invitations, builder);
-        self.open_topics(self.topics.iter().map(Watched::id).collect(), builder);
+        self.open_topics(self.topics.iter().map(WatchedConversation::id).collect(), builder);
     }
 
     fn on_reconnected(&mut self, builder: &mut StepBuilder<'_>) {
-        self.shared.outbox_mut().wake(builder);
+        self.shared.outbox_mut().cancel_delays(builder);
         let mut ids: Vec<ConversationId> = self.conversations.keys().copied().collect();
-        ids.retain(|id| self.topics.is_read(id));
+        ids.retain(|id| self.topics.should_read(id));
         for id in &ids {
             if let Some(conversation) = self.conversations.get_mut(id) {
                 conversation.on_reconnected(&mut self.shared, builder);
@@ -49,14 +49,14 @@ impl Engine {
         let mut strangers = 0;
         for id in self
             .topics
-            .by_priority(self.conversations.keys().copied().collect())
+            .sort_by_priority(self.conversations.keys().copied().collect())
         {
-            let is_read = self.topics.is_read(&id);
-            strangers += usize::from(is_read && self.is_paced(Feed::Conversation(id)));
+            let is_read = self.topics.should_read(&id);
+            strangers += usize::from(is_read && self.is_rate_limited(Feed::Conversation(id)));
             if is_read && strangers <= STRANGERS_WOKEN_MAX {
-                self.open_conversation(&id, builder);
+                self.wake_unprompted(&id, builder);
             } else if let Some(conversation) = self.conversations.get(&id) {
-                conversation.show_status(builder);
+                conversation.report_status(builder);
             }
         }
     }
@@ -64,19 +64,19 @@ impl Engine {
     /// Wakes a conversation unprompted, when neither a member nor the host has written to it. If that sends a
     /// catch-up request, the fact is persisted, so that a program that sleeps when idle does not repeat the
     /// request every time it starts.
-    pub(crate) fn open_conversation(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn wake_unprompted(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         let (Some(conversation), Some(watched)) = (self.conversations.get_mut(id), self.topics.get_mut(id))
         else {
             return;
         };
         let instance = self.shared.instance();
-        if conversation.open(
+        if conversation.wake_unprompted(
             watched.row().asked_instance == instance,
             &mut self.shared,
             builder,
         ) {
-            watched.on_asked(instance);
-            self.save(id, builder);
+            watched.on_catch_up_requested(instance);
+            self.save_entry(id, builder);
         }
     }
 
@@ -88,12 +88,12 @@ impl Engine {
     }
 
     /// Starts recovery because the Router may have dropped messages after the cursor.
-    pub(crate) fn on_gap(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn on_feed_gap(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         if self.shared.instance().is_some()
             && self.topic_keys(id).is_some()
             && let Some(conversation) = self.conversations.get_mut(id)
         {
-            conversation.on_gap(self.topics.is_read(id), &mut self.shared, builder);
+            conversation.on_feed_gap(self.topics.should_read(id), &mut self.shared, builder);
         }
     }
 }

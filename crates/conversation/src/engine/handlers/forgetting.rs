@@ -6,7 +6,7 @@ use conclave_crypto::{AgentCard, AgentName};
 use crate::address::agent_address;
 use crate::engine::Engine;
 use crate::engine::io::{OpenError, SendError, StepBuilder, TimerId};
-use crate::engine::topics::Watched;
+use crate::engine::topics::WatchedConversation;
 use crate::store::rows::Index;
 use crate::values::ConversationId;
 
@@ -20,19 +20,24 @@ impl Engine {
         builder: &mut StepBuilder<'_>,
     ) {
         let local_id = self.shared.local_id();
-        let has_name = |entry: &&Watched| {
+        let has_name = |entry: &&WatchedConversation| {
             entry
                 .peer(&local_id)
                 .is_some_and(|peer| peer.agent_name() == name)
         };
-        let mut ids: Vec<_> = self.topics.iter().filter(has_name).map(Watched::id).collect();
-        let unloaded = self.unloaded(Index::Address(&agent_address(name)));
+        let mut ids: Vec<_> = self
+            .topics
+            .iter()
+            .filter(has_name)
+            .map(WatchedConversation::id)
+            .collect();
+        let unloaded = self.unloaded_rows(Index::Address(&agent_address(name)));
         ids.extend(unloaded.iter().map(|row| row.conversation_id));
         for id in ids {
             let forgotten = self.forget_entry(id, builder);
             self.stop_on_error(forgotten);
         }
-        if let Some(direct) = card.and_then(|card| self.shared.local().direct_with(card))
+        if let Some(direct) = card.and_then(|card| self.shared.local().direct_membership(card))
             && self.may_have_entry(direct.conversation_id())
         {
             let forgotten = self.forget_entry(*direct.conversation_id(), builder);
@@ -48,12 +53,12 @@ impl Engine {
             .and_then(|summary| summary.records);
         if let Some(conversation) = self.conversations.get(&id) {
             records = Some(conversation.records());
-            for request_id in conversation.senders() {
+            for request_id in conversation.waiting_requests() {
                 builder.cancel_timer(TimerId::Delivery(id, request_id));
-                builder.sent(request_id, Err(SendError::Forgotten));
+                builder.emit_send_result(request_id, Err(SendError::Forgotten));
             }
         }
-        self.remove(id, builder);
+        self.remove_from_memory(id, builder);
         self.shared.deliveries_mut().cancel_pending(&id);
         self.contacts.on_change();
         self.tombstones.add(id, records.unwrap_or(0), builder);
@@ -82,6 +87,6 @@ impl Engine {
     /// forgotten. Stops the engine if the store cannot be read.
     pub(super) fn may_have_entry(&mut self, id: &ConversationId) -> bool {
         let is_forgotten = self.is_forgotten(id);
-        self.or_stop(is_forgotten) == Ok(false)
+        self.stop_if_failed(is_forgotten) == Ok(false)
     }
 }

@@ -3,10 +3,10 @@
 
 use crate::binding::{Invitation, InvitationError, TopicSignature};
 use crate::engine::Engine;
-use crate::engine::contacts::{Party, Standing};
-use crate::engine::io::{Feed, Ignored, StepBuilder, TimerId};
-use crate::engine::protocol::{Conversation, Shared, sealable};
-use crate::engine::topics::{Applied, Beginning, InvitationUpdate, Watched};
+use crate::engine::contacts::{ContactStatus, Party};
+use crate::engine::io::{Feed, IgnoreReason, StepBuilder, TimerId};
+use crate::engine::protocol::{Conversation, SharedState, can_seal_to_all};
+use crate::engine::topics::{ApplyOutcome, ConversationSetup, InvitationUpdate, WatchedConversation};
 use crate::store::rows::Index;
 use crate::values::ConversationId;
 
@@ -16,30 +16,30 @@ impl Engine {
         &mut self,
         invitation: &Invitation,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
+    ) -> Result<(), IgnoreReason> {
         let id = invitation.conversation_id;
         self.require_member(invitation)?;
         self.ensure_loaded(&id, builder)
-            .map_err(|_| Ignored::UnknownConversation)?;
+            .map_err(|_| IgnoreReason::UnknownConversation)?;
         let Some(watched) = self.topics.get(&id) else {
             return self.on_first_invitation(invitation, builder);
         };
         let sender = watched.membership().card_with_key(&invitation.sender_key);
         let sender = sender.ok_or(InvitationError::NotAMember)?.agent_id();
-        let standing = self.contacts.standing(&sender);
+        let standing = self.contacts.contact_status(&sender);
         // An established group continues even with a blocked member, so that member must still be sent the
         // secret.
-        if standing == Standing::Blocked && !watched.row().has_signed {
-            return Err(Ignored::Blocked);
+        if standing == ContactStatus::Blocked && !watched.row().has_signed {
+            return Err(IgnoreReason::Blocked);
         }
         let update = InvitationUpdate::verify(
             invitation,
             sender,
-            standing == Standing::Known,
-            self.beginning(watched),
+            standing == ContactStatus::Known,
+            self.setup_view(watched),
         )?;
-        if self.apply_update(id, update, builder) {
-            self.save(&id, builder);
+        if self.apply_invitation_update(id, update, builder) {
+            self.save_entry(&id, builder);
         }
         Ok(())
     }
@@ -48,43 +48,45 @@ impl Engine {
         &mut self,
         invitation: &Invitation,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
+    ) -> Result<(), IgnoreReason> {
         if !self.may_have_entry(&invitation.conversation_id) {
-            return Err(Ignored::Forgotten);
+            return Err(IgnoreReason::Forgotten);
         }
-        let (membership, sender) = self.topics.verify_first(invitation, self.shared.local())?;
+        let (membership, sender) = self
+            .topics
+            .verify_first_invitation(invitation, self.shared.local())?;
         self.ensure_usage_loaded(membership.cards())
-            .map_err(|_| Ignored::UnknownConversation)?;
+            .map_err(|_| IgnoreReason::UnknownConversation)?;
         if self.contacts.blocked_member(&membership).is_some() {
-            return Err(Ignored::Blocked);
+            return Err(IgnoreReason::Blocked);
         }
-        if !sealable(&membership) {
-            return Err(Ignored::NotSealable);
+        if !can_seal_to_all(&membership) {
+            return Err(IgnoreReason::NotSealable);
         }
-        let party = Party::of(membership.card(&sender).ok_or(InvitationError::NotAMember)?);
-        for pool in self.contacts.pools_of(party) {
-            let unloaded = self.unloaded(Index::Invitations(pool));
+        let party = Party::from_card(membership.card(&sender).ok_or(InvitationError::NotAMember)?);
+        for pool in self.contacts.invitation_pools(party) {
+            let unloaded = self.unloaded_rows(Index::Invitations(pool));
             let loaded = self.topics.unsigned_invitations(&self.conversations);
             if let Some(oldest) = self.contacts.invitation_to_drop(pool, party, loaded, unloaded) {
                 self.ensure_loaded(&oldest, builder)
-                    .map_err(|_| Ignored::UnknownConversation)?;
-                self.drop_entry(oldest, builder);
+                    .map_err(|_| IgnoreReason::UnknownConversation)?;
+                self.delete_entry(oldest, builder);
             }
         }
-        let is_known = self.contacts.standing_of(party) == Standing::Known;
-        let watched = self
-            .topics
-            .watch(&membership, sender, &self.shared.local().key, builder.now_ms);
-        let beginning = Beginning::new(watched, None, self.shared.local_id());
-        let update = InvitationUpdate::read(invitation, sender, is_known, beginning);
-        self.apply_update(invitation.conversation_id, update, builder);
-        self.save(&invitation.conversation_id, builder);
+        let is_known = self.contacts.party_status(party) == ContactStatus::Known;
+        let watched =
+            self.topics
+                .get_or_create(&membership, sender, &self.shared.local().key, builder.now_ms);
+        let setup = ConversationSetup::new(watched, None, self.shared.local_id());
+        let update = InvitationUpdate::from_invitation(invitation, sender, is_known, setup);
+        self.apply_invitation_update(invitation.conversation_id, update, builder);
+        self.save_entry(&invitation.conversation_id, builder);
         Ok(())
     }
 
     /// Applies a verified invitation to a conversation's entry, switching topics if it brings a new secret.
     /// Returns whether the entry must be saved.
-    fn apply_update(
+    fn apply_invitation_update(
         &mut self,
         id: ConversationId,
         update: InvitationUpdate,
@@ -93,25 +95,25 @@ impl Engine {
         let Some(watched) = self.topics.get_mut(&id) else {
             return false;
         };
-        let applied = watched.apply(update);
-        self.announcer.check(id);
-        if let Applied::NewSecret { had_topic } = applied {
+        let applied = watched.apply_invitation(update);
+        self.announcer.schedule_check(id);
+        if let ApplyOutcome::NewSecret { had_topic } = applied {
             if had_topic {
                 self.feeds.change_topic(Feed::Conversation(id), builder);
             }
-            self.enter_topic(id, builder);
+            self.switch_topic(id, builder);
         }
-        applied != Applied::Unchanged
+        applied != ApplyOutcome::Unchanged
     }
 
     /// Switches to the topic of a newly received secret: reads it from the start, and proposes the oldest
     /// unfinished post there.
-    fn enter_topic(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
+    fn switch_topic(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
         builder.cancel_timer(TimerId::Resend(id));
         self.start_reading(Feed::Conversation(id), builder);
-        if let Some((conversation, shared)) = self.update_topic_facts(&id) {
+        if let Some((conversation, shared)) = self.update_topic_state(&id) {
             conversation.propose_again(shared, builder);
-            conversation.show_wait(shared, builder);
+            conversation.report_wait_state(shared, builder);
         }
     }
 
@@ -122,35 +124,35 @@ impl Engine {
         id: &ConversationId,
         signature: TopicSignature,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
-        if self.conversations.get(id).is_some_and(Conversation::has_begun) {
-            return Err(Ignored::Duplicate);
+    ) -> Result<(), IgnoreReason> {
+        if self.conversations.get(id).is_some_and(Conversation::has_started) {
+            return Err(IgnoreReason::Duplicate);
         }
-        let watched = self.topics.get_mut(id).ok_or(Ignored::UnknownConversation)?;
+        let watched = self.topics.get_mut(id).ok_or(IgnoreReason::UnknownConversation)?;
         watched.add_signature(signature, &self.shared.local_id())?;
-        self.save(id, builder);
-        if let Some((conversation, shared)) = self.update_topic_facts(id) {
-            conversation.evaluate(shared, builder);
+        self.save_entry(id, builder);
+        if let Some((conversation, shared)) = self.update_topic_state(id) {
+            conversation.try_stage_and_certify(shared, builder);
         }
         Ok(())
     }
 
     /// Updates a stored conversation with the latest facts about its topic (the secret and topic signatures),
     /// and returns it so that the caller can act on them.
-    pub(super) fn update_topic_facts(
+    pub(super) fn update_topic_state(
         &mut self,
         id: &ConversationId,
-    ) -> Option<(&mut Conversation, &mut Shared)> {
+    ) -> Option<(&mut Conversation, &mut SharedState)> {
         let conversation = self.conversations.get_mut(id)?;
-        conversation.set_topic(self.topics.get(id)?.facts(&self.shared.local_id()));
+        conversation.set_topic(self.topics.get(id)?.topic_state(&self.shared.local_id()));
         Some((conversation, &mut self.shared))
     }
 
     /// Starts requesting a conversation's secret, if it is missing and the Router is reachable.
-    pub(super) fn seek_secret(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
+    pub(super) fn request_missing_secret(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
         if let (Some(watched), Some(_)) = (self.topics.get_mut(&id), self.shared.instance()) {
             let is_stored = self.conversations.contains_key(&id);
-            self.announcer.seek_secret(watched, is_stored, builder);
+            self.announcer.request_missing_secret(watched, is_stored, builder);
         }
     }
 
@@ -161,17 +163,17 @@ impl Engine {
     /// one. Restarting the endpoint resends them with the proposal, so this is for an endpoint that stays
     /// open after exhausting its resends.
     pub(super) fn reinvite_if_stale(&mut self, id: &ConversationId, now_ms: u64) {
-        let is_beginning = self
+        let is_starting = self
             .conversations
             .get(id)
-            .is_some_and(|stored| !stored.has_begun());
-        if let Some(watched) = self.topics.get_mut(id).filter(|_| is_beginning) {
+            .is_some_and(|stored| !stored.has_started());
+        if let Some(watched) = self.topics.get_mut(id).filter(|_| is_starting) {
             self.announcer.reinvite_if_stale(watched, now_ms);
         }
     }
 
-    pub(super) fn beginning<'a>(&'a self, watched: &'a Watched) -> Beginning<'a> {
-        Beginning::new(
+    pub(super) fn setup_view<'a>(&'a self, watched: &'a WatchedConversation) -> ConversationSetup<'a> {
+        ConversationSetup::new(
             watched,
             self.conversations.get(&watched.id()),
             self.shared.local_id(),

@@ -6,10 +6,10 @@
 
 use crate::binding::{Hint, HintedMessage, TopicContent, TopicKeys};
 use crate::engine::Engine;
-use crate::engine::feeds::Scanner;
+use crate::engine::feeds::RecordScanner;
 use crate::engine::io::limits::{LOOK_AHEAD_BYTES_MAX, LOOK_AHEAD_ENVELOPES_MAX, LOOK_AHEAD_OPENED_MAX};
-use crate::engine::io::{Delivered, Feed, StepBuilder, Unread};
-use crate::engine::protocol::{Conversation, Shared};
+use crate::engine::io::{DeliveredEnvelope, Feed, StepBuilder, UnreadEnvelopes};
+use crate::engine::protocol::{Conversation, SharedState};
 
 impl Engine {
     /// Applies at most one certified record from the unread envelopes that follow `delivered`. Call it before
@@ -20,20 +20,20 @@ impl Engine {
     /// arrival time, which a record applied early does not have.
     pub(crate) fn look_ahead(
         &mut self,
-        delivered: &Delivered,
-        unread: &dyn Unread,
+        delivered: &DeliveredEnvelope,
+        unread: &dyn UnreadEnvelopes,
         builder: &mut StepBuilder<'_>,
     ) {
         let feed @ Feed::Conversation(id) = delivered.feed else {
             return;
         };
         if self.is_lazy()
-            || self.reading(feed) != Some(delivered.reading)
+            || self.reader_id(feed) != Some(delivered.reader_id)
             || self.shared.instance() != Some(delivered.router_instance_id)
         {
             return;
         }
-        let watched = self.topics.get(&id).filter(|watched| !watched.is_strangers());
+        let watched = self.topics.get(&id).filter(|watched| !watched.is_from_stranger());
         let (Some(keys), Some(conversation), Some(scanner)) = (
             watched.and_then(|watched| watched.keys()),
             self.conversations.get_mut(&id),
@@ -41,18 +41,18 @@ impl Engine {
         ) else {
             return;
         };
-        scanner.catch_up(delivered.position, &|hint| conversation.knows(hint));
+        scanner.advance_to(delivered.position, &|hint| conversation.is_redundant(hint));
         if !conversation.may_apply_early() {
             return;
         }
-        let next = |position| unread.after(delivered.reading, position);
-        self.opened += search(scanner, &next, keys, conversation, &mut self.shared) as u64;
-        if let Some((record, successor)) = scanner.pair()
+        let next = |position| unread.peek_after(delivered.reader_id, position);
+        self.opened += scan_for_records(scanner, &next, keys, conversation, &mut self.shared) as u64;
+        if let Some((record, successor)) = scanner.next_two_records()
             && conversation.apply_early(record, successor, &mut self.shared, builder)
         {
             builder.step.is_behind = true;
             // The record may have exhausted a quota, in which case the delivered envelope must wait.
-            self.review(builder);
+            self.update_read_statuses(builder);
         }
     }
 }
@@ -60,12 +60,12 @@ impl Engine {
 /// Scans the envelopes returned by `next` until the scanner holds two records or a per-step limit is reached.
 /// Returns the number of messages opened. An invalid message is left to the normal receive path, which
 /// reports it and charges for it.
-fn search(
-    scanner: &mut Scanner,
-    next: &dyn Fn(u64) -> Option<Delivered>,
+fn scan_for_records(
+    scanner: &mut RecordScanner,
+    next: &dyn Fn(u64) -> Option<DeliveredEnvelope>,
     keys: &TopicKeys,
     conversation: &Conversation,
-    shared: &mut Shared,
+    shared: &mut SharedState,
 ) -> usize {
     let mut envelopes = 0;
     let mut bytes = 0;
@@ -73,14 +73,14 @@ fn search(
     while envelopes < LOOK_AHEAD_ENVELOPES_MAX
         && bytes < LOOK_AHEAD_BYTES_MAX
         && opened < LOOK_AHEAD_OPENED_MAX
-        && let Some(envelope) = scanner.searches_after().and_then(next)
+        && let Some(envelope) = scanner.scan_position().and_then(next)
     {
         envelopes += 1;
         bytes += envelope.data.len();
-        let is_new_head = |hint| matches!(hint, Hint::Head(_)) && !conversation.knows(hint);
-        let mut messages = messages_in(&envelope, keys).into_iter();
+        let is_new_head = |hint| matches!(hint, Hint::Head(_)) && !conversation.is_redundant(hint);
+        let mut messages = decrypt_messages(&envelope, keys).into_iter();
         let head = messages.find(|message| is_new_head(message.hint()));
-        scanner.on_searched(envelope.position, head, &mut |head| {
+        scanner.on_scanned(envelope.position, head, &mut |head| {
             opened += 1;
             conversation.open_certified(head, shared)
         });
@@ -88,7 +88,7 @@ fn search(
     opened
 }
 
-pub(super) fn messages_in(envelope: &Delivered, keys: &TopicKeys) -> Vec<HintedMessage> {
+pub(super) fn decrypt_messages(envelope: &DeliveredEnvelope, keys: &TopicKeys) -> Vec<HintedMessage> {
     match keys
         .open(&envelope.data)
         .and_then(|content| TopicContent::parse(&content))

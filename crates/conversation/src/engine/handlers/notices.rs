@@ -1,14 +1,14 @@
-//! Routes post notices between the topic, the protocol and the `notices` module. Start at `take_notice` and
-//! `follow_facts`.
+//! Routes post notices between the topic, the protocol and the `notices` module. Start at `handle_notice` and
+//! `dispatch_protocol_events`.
 
 use conclave_crypto::{AgentCard, AgentId};
 
 use crate::engine::Engine;
 use crate::engine::io::limits::UNFINISHED_SENDS_MAX;
-use crate::engine::io::{Delivered, Effect, Ignored, RouterKind, StepBuilder};
-use crate::engine::notices::Verdict;
-use crate::engine::protocol::Fact;
-use crate::engine::topics::Watched;
+use crate::engine::io::{DeliveredEnvelope, Effect, IgnoreReason, RouterKind, StepBuilder};
+use crate::engine::notices::NoticeMatch;
+use crate::engine::protocol::ProtocolEvent;
+use crate::engine::topics::WatchedConversation;
 use crate::values::{ConversationId, PostId, PostIntent};
 use crate::verification::verify_intent;
 
@@ -18,15 +18,15 @@ impl Engine {
     ///
     /// The post usually is known, because its proposal arrives just before the notice and is also signed by
     /// the author.
-    pub(super) fn take_notice_unopened(
+    pub(super) fn skip_known_notice(
         &mut self,
         id: &ConversationId,
         author: AgentId,
         post_id: PostId,
         builder: &mut StepBuilder<'_>,
-    ) -> Option<Result<(), Ignored>> {
-        if self.has_met(id, author, post_id) {
-            return Some(Err(Ignored::Duplicate));
+    ) -> Option<Result<(), IgnoreReason>> {
+        if self.is_post_known(id, author, post_id) {
+            return Some(Err(IgnoreReason::Duplicate));
         }
         let locked = self.conversations.get(id)?.locked_intent()?;
         let post = (locked.post_id == post_id && locked.author_agent_id == author).then(|| locked.clone())?;
@@ -34,28 +34,31 @@ impl Engine {
     }
 
     /// Handles an opened post notice signed by `sender`, even during recovery.
-    pub(super) fn take_notice(
+    pub(super) fn handle_notice(
         &mut self,
         id: &ConversationId,
         sender: AgentId,
         post: Box<PostIntent>,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
-        let conversation = self.conversations.get(id).ok_or(Ignored::UnknownConversation)?;
+    ) -> Result<(), IgnoreReason> {
+        let conversation = self
+            .conversations
+            .get(id)
+            .ok_or(IgnoreReason::UnknownConversation)?;
         if post.author_agent_id != sender {
-            return Err(Ignored::ForeignNotice);
+            return Err(IgnoreReason::ForeignNotice);
         }
         verify_intent(&post, conversation.membership())?;
         self.store_notice(&post, builder)?;
-        builder.effect(Effect::Notice(post));
+        builder.emit(Effect::Notice(post));
         Ok(())
     }
 
     /// Returns whether a post is already known: it is certified, is an unfinished local post, or has an open
     /// notice.
-    pub(super) fn has_met(&self, id: &ConversationId, author: AgentId, post_id: PostId) -> bool {
+    pub(super) fn is_post_known(&self, id: &ConversationId, author: AgentId, post_id: PostId) -> bool {
         self.conversations.get(id).is_some_and(|conversation| {
-            conversation.ordinal_of(author, post_id).is_some()
+            conversation.post_ordinal(author, post_id).is_some()
                 || (author == self.shared.local_id() && conversation.unfinished_post(post_id).is_some())
                 || self.notices.is_open(id, author, post_id)
         })
@@ -63,9 +66,9 @@ impl Engine {
 
     /// Stores a post notice if it fits in its author's quota. The engine keeps reading a conversation with a
     /// locked post regardless of quotas, so this check is the only limit on notices.
-    fn store_notice(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) -> Result<(), Ignored> {
+    fn store_notice(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) -> Result<(), IgnoreReason> {
         if !self.has_room_for_notice(post, builder.now_ms) {
-            return Err(Ignored::NoticeDropped);
+            return Err(IgnoreReason::NoticeDropped);
         }
         self.notices.add_received(post, builder);
         Ok(())
@@ -80,7 +83,7 @@ impl Engine {
 
     /// Creates the notice for the local post that was just stored, and holds the post back if it must wait
     /// for another member's earlier post.
-    pub(super) fn notice_own_post(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+    pub(super) fn create_own_notice(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         let newest = self
             .conversations
             .get(id)
@@ -101,34 +104,41 @@ impl Engine {
 
     /// Forwards this step's protocol events to `notices` and `nudges`, so that a notice is deleted in the
     /// same commit that certifies its post.
-    pub(crate) fn follow_facts(&mut self, builder: &mut StepBuilder<'_>) {
-        while let Some((id, fact)) = self.shared.take_fact() {
+    pub(crate) fn dispatch_protocol_events(&mut self, builder: &mut StepBuilder<'_>) {
+        while let Some((id, event)) = self.shared.pop_event() {
             let Some(conversation) = self.conversations.get(&id) else {
                 continue;
             };
-            let mut verdict = Verdict::Agrees;
-            match fact {
-                Fact::Locked => {
+            let mut verdict = NoticeMatch::Matches;
+            match event {
+                ProtocolEvent::Locked => {
                     if let Some(post) = conversation.locked_intent() {
                         verdict = self.notices.on_locked(post, builder);
                     }
                 }
-                Fact::Certified(author, post_id) => {
+                ProtocolEvent::Certified(author, post_id) => {
                     verdict = self.notices.on_certified(conversation, author, post_id, builder);
                     self.update_dependency(&id, builder);
                 }
-                Fact::Made => self.nudges.on_new_message(id, self.shared.outbox()),
-                Fact::Lost => self.notices.on_lost(id, self.shared.outbox(), builder),
+                ProtocolEvent::NewMessage => self.nudges.on_new_message(id, self.shared.outbox()),
+                ProtocolEvent::MessagesLost => {
+                    self.notices.on_messages_lost(id, self.shared.outbox(), builder)
+                }
             }
-            if verdict == Verdict::Differs {
-                builder.ignore(Ignored::FalseNotice);
+            if verdict == NoticeMatch::Differs {
+                builder.ignore(IgnoreReason::FalseNotice);
             }
         }
     }
 
     /// Records that `delivered` has woken the members that are programs, so that they need no further nudge
     /// for a while.
-    pub(super) fn on_woken(&mut self, id: ConversationId, delivered: &Delivered, builder: &StepBuilder<'_>) {
+    pub(super) fn on_sleepers_woken(
+        &mut self,
+        id: ConversationId,
+        delivered: &DeliveredEnvelope,
+        builder: &StepBuilder<'_>,
+    ) {
         if self.conversations.contains_key(&id) {
             self.nudges.on_woken(id, delivered.stored_ms, builder.now_ms);
         }
@@ -136,14 +146,14 @@ impl Engine {
 
     /// Handles the host's request to wake the sleeping programs that unfinished conversations are waiting
     /// for.
-    pub(crate) fn nudge(&mut self, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn nudge_all(&mut self, builder: &mut StepBuilder<'_>) {
         for id in self.conversations.keys().copied().collect::<Vec<_>>() {
-            self.nudge_one(&id, builder);
+            self.nudge_conversation(&id, builder);
         }
     }
 
     /// Wakes the sleeping programs in a conversation, if it is waiting for a member.
-    pub(crate) fn nudge_one(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn nudge_conversation(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         if self.topics.get(id).is_some_and(|watched| self.may_nudge(watched))
             && let (Some(watched), Some(conversation)) =
                 (self.topics.get_mut(id), self.conversations.get_mut(id))
@@ -157,11 +167,11 @@ impl Engine {
     /// Returns whether a nudge (an empty envelope that wakes sleeping programs) may be sent in this
     /// conversation. The engine must be reading its topic, it must not be a stranger's conversation, and it
     /// must have another member that could be a program, since nudges do not wake devices.
-    pub(crate) fn may_nudge(&self, watched: &Watched) -> bool {
+    pub(crate) fn may_nudge(&self, watched: &WatchedConversation) -> bool {
         let may_be_program =
             |card: &AgentCard| card.agent_id() != self.shared.local_id() && card.user().is_none();
         watched.membership().cards().iter().any(may_be_program)
-            && watched.is_read()
-            && !watched.is_strangers()
+            && watched.should_read()
+            && !watched.is_from_stranger()
     }
 }

@@ -1,14 +1,14 @@
 //! Previews the newest posts for a member that is far behind, before it has read up to them (decision 0032).
-//! Start at `take_newest`.
+//! Start at `rebuild_preview`.
 //!
 //! A preview is for display only. It stores nothing and does not advance the cursor, so each post still goes
 //! through the normal receive path later.
 
-use super::look_ahead::messages_in;
+use super::look_ahead::decrypt_messages;
 use crate::binding::{Hint, HintedMessage};
 use crate::engine::Engine;
 use crate::engine::io::limits::{LOOK_AHEAD_BYTES_MAX, LOOK_AHEAD_ENVELOPES_MAX, PREVIEW_OPENED_MAX};
-use crate::engine::io::{Delivered, Feed, StepBuilder};
+use crate::engine::io::{DeliveredEnvelope, Feed, StepBuilder};
 use crate::values::{ConversationId, DirectPacket, Plaintext, PostIntent};
 use crate::verification::verify_intent;
 
@@ -22,25 +22,25 @@ impl Engine {
         let Feed::Conversation(id) = feed else {
             return false;
         };
-        !self.is_lazy() && self.conversations.contains_key(&id) && !self.is_strangers(feed)
+        !self.is_lazy() && self.conversations.contains_key(&id) && !self.is_stranger_feed(feed)
     }
 
     /// Replaces a conversation's preview with the newest unknown posts in `envelopes`.
-    pub(crate) fn take_newest(&mut self, envelopes: &[Delivered], builder: &mut StepBuilder<'_>) {
+    pub(crate) fn rebuild_preview(&mut self, envelopes: &[DeliveredEnvelope], builder: &mut StepBuilder<'_>) {
         let Some(last) = envelopes.last() else { return };
         let feed @ Feed::Conversation(id) = last.feed else {
             return;
         };
         if !self.may_preview(feed)
-            || self.reading(feed) != Some(last.reading)
+            || self.reader_id(feed) != Some(last.reader_id)
             || self.shared.instance() != Some(last.router_instance_id)
         {
             return;
         }
         let mut posts: Vec<(u64, PostIntent)> = Vec::new();
-        for (position, message) in self.candidates(id, envelopes) {
+        for (position, message) in self.preview_candidates(id, envelopes) {
             self.opened += 1;
-            if let Some(post) = self.open_post(&id, &message, builder.now_ms)
+            if let Some(post) = self.open_preview_post(&id, &message, builder.now_ms)
                 && !posts.iter().any(|(_, newer)| is_same_post(newer, &post))
             {
                 posts.insert(0, (position, post));
@@ -58,11 +58,15 @@ impl Engine {
     /// Proposals are omitted if every member must sign. In that case no queued post can have been certified
     /// while this member was away, and a proposal without a notice would let its author display a post that
     /// other members' replies are not ordered after.
-    fn candidates(&self, id: ConversationId, envelopes: &[Delivered]) -> Vec<(u64, HintedMessage)> {
+    fn preview_candidates(
+        &self,
+        id: ConversationId,
+        envelopes: &[DeliveredEnvelope],
+    ) -> Vec<(u64, HintedMessage)> {
         let (Some(keys), Some(conversation)) = (self.topic_keys(&id), self.conversations.get(&id)) else {
             return Vec::new();
         };
-        let needs_everybody = conversation.membership().needs_everybody();
+        let needs_everybody = conversation.membership().is_quorum_unanimous();
         let mut notices = Vec::new();
         let mut proposals = Vec::new();
         let mut bytes = 0;
@@ -74,9 +78,9 @@ impl Engine {
                 break;
             }
             bytes += envelope.data.len();
-            for message in messages_in(envelope, keys).into_iter().rev() {
+            for message in decrypt_messages(envelope, keys).into_iter().rev() {
                 match message.hint() {
-                    Hint::Notice(author, post_id) if !self.has_met(&id, author, post_id) => {
+                    Hint::Notice(author, post_id) if !self.is_post_known(&id, author, post_id) => {
                         notices.push((envelope.position, message));
                     }
                     Hint::Proposal(_) if !needs_everybody => proposals.push((envelope.position, message)),
@@ -91,7 +95,12 @@ impl Engine {
 
     /// Opens a post notice or a proposal, and returns its post if a notice for that post would be accepted.
     /// An invalid message is left to the normal receive path, which reports it and charges for it.
-    fn open_post(&self, id: &ConversationId, message: &HintedMessage, now_ms: u64) -> Option<PostIntent> {
+    fn open_preview_post(
+        &self,
+        id: &ConversationId,
+        message: &HintedMessage,
+        now_ms: u64,
+    ) -> Option<PostIntent> {
         let membership = self.conversations.get(id)?.membership();
         let local = self.shared.local();
         let outer = message.open(membership, &local.card, &local.key, &local.live);
@@ -105,7 +114,7 @@ impl Engine {
         let is_shown = author == outer.sender
             && author != self.shared.local_id()
             && verify_intent(post, membership).is_ok()
-            && !self.has_met(id, author, post.post_id)
+            && !self.is_post_known(id, author, post.post_id)
             && self.has_room_for_notice(post, now_ms);
         is_shown.then(|| post.clone())
     }
@@ -114,7 +123,7 @@ impl Engine {
     pub(crate) fn trim_preview(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
         let Feed::Conversation(id) = feed else { return };
         let is_ahead = |(position, post): &&(u64, PostIntent)| {
-            !self.has_read(id, *position) && !self.has_met(&id, post.author_agent_id, post.post_id)
+            !self.has_read(id, *position) && !self.is_post_known(&id, post.author_agent_id, post.post_id)
         };
         let posts = self.feeds.preview(id);
         if !posts.iter().all(|post| is_ahead(&post)) {
@@ -124,7 +133,11 @@ impl Engine {
     }
 
     fn has_read(&self, id: ConversationId, position: u64) -> bool {
-        let cursor = |instance| self.feeds.cursors().read_up_to(Feed::Conversation(id), instance);
+        let cursor = |instance| {
+            self.feeds
+                .cursors()
+                .read_position(Feed::Conversation(id), instance)
+        };
         let read_up_to = self.shared.instance().and_then(cursor);
         read_up_to.is_some_and(|read| position <= read)
     }

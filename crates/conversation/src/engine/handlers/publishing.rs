@@ -1,31 +1,32 @@
 //! Starts publishing announcements and bundles of messages, and handles the outcomes. Start at
-//! `begin_sending`.
+//! `start_sending`.
 
 use conclave_crypto::{AgentCard, RouterInstanceId};
 
 use crate::binding::{HeadMessage, PushKey};
 use crate::engine::Engine;
 use crate::engine::io::{
-    AttemptId, Effect, Feed, RouterKind, SendMode, SendOutcome, StepBuilder, TimerId, Transmit,
+    AttemptId, Effect, Feed, PublishAttempt, RouterKind, SendMode, SendOutcome, StepBuilder, TimerId,
 };
-use crate::engine::outbox::{Drained, NextPublish};
+use crate::engine::outbox::{NextPublish, SendProgress};
 use crate::engine::protocol::Conversation;
-use crate::engine::topics::{Announced, Envelopes, Watched};
+use crate::engine::topics::{AnnounceOutcome, EnvelopeBuilder, WatchedConversation};
 use crate::membership::Membership;
 use crate::values::ConversationId;
 
 impl Engine {
     /// Sends the due announcements, and starts sending on every outbox queue that is ready.
-    pub(crate) fn begin_sending(&mut self, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn start_sending(&mut self, builder: &mut StepBuilder<'_>) {
         let Some(instance) = self.shared.instance() else {
             return;
         };
         for id in self.announcer.take_to_announce() {
-            self.announce(id, instance, builder);
+            self.publish_announcements(id, instance, builder);
         }
-        self.notices.queue(&self.conversations, &mut self.shared, builder);
+        self.notices
+            .enqueue_unsent(&self.conversations, &mut self.shared, builder);
         for id in self.next_to_publish(builder) {
-            if self.make_bundle(&id, builder).is_some() {
+            if self.build_bundle(&id, builder).is_some() {
                 self.shared.outbox_mut().transmit(&id, instance, builder);
             }
         }
@@ -40,18 +41,18 @@ impl Engine {
         let is_on_its_way = |id: &ConversationId| {
             self.conversations
                 .get(id)
-                .is_some_and(Conversation::awaits_own_proposal)
-                && self.topics.is_read(id)
+                .is_some_and(Conversation::is_own_proposal_in_flight)
+                && self.topics.should_read(id)
         };
         let mut ids = Vec::new();
         let mut requests = Vec::new();
-        for id in outbox.ready() {
+        for id in outbox.ready_conversations() {
             match outbox.slot_request(&id).filter(|_| is_on_its_way(&id)) {
                 Some(slot_request) => requests.push(slot_request),
                 None => ids.push(id),
             }
         }
-        ids.extend(self.window.grant(requests, &is_on_its_way, builder));
+        ids.extend(self.window.grant_slots(requests, &is_on_its_way, builder));
         ids
     }
 
@@ -62,24 +63,28 @@ impl Engine {
     fn reads_direct_topic(&self, card: &AgentCard, id: &ConversationId) -> bool {
         let is_in_the_way = |direct: Membership| {
             let stored = self.conversations.get(direct.conversation_id());
-            direct.conversation_id() != id && stored.is_some_and(|conversation| !conversation.has_begun())
+            direct.conversation_id() != id && stored.is_some_and(|conversation| !conversation.has_started())
         };
         self.contacts.has_posted(&card.agent_id())
-            && !self.shared.local().direct_with(card).is_some_and(is_in_the_way)
+            && !self
+                .shared
+                .local()
+                .direct_membership(card)
+                .is_some_and(is_in_the_way)
     }
 
     /// Builds the bundle of messages that a conversation publishes next. Returns `None` if publishing must
     /// wait, for example because the secret is missing.
-    fn make_bundle(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) -> Option<()> {
+    fn build_bundle(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) -> Option<()> {
         let watched = self.topics.get(id)?;
         let keys = watched.keys()?;
-        let NextPublish::New(purpose) = self.shared.outbox().next(id, keys)? else {
+        let NextPublish::New(purpose) = self.shared.outbox().next_publish(id, keys)? else {
             return Some(());
         };
         let reads_direct = |card: &AgentCard| self.reads_direct_topic(card, id);
-        let envelopes = Envelopes::new(self.beginning(watched), self.shared.local(), &reads_direct);
-        let mut leading = envelopes.before_bundle(purpose, keys, builder.randomness);
-        let is_paced = self.is_paced(Feed::Conversation(*id));
+        let envelopes = EnvelopeBuilder::new(self.setup_view(watched), self.shared.local(), &reads_direct);
+        let mut leading = envelopes.build_bundle_prefix(purpose, keys, builder.randomness);
+        let is_paced = self.is_rate_limited(Feed::Conversation(*id));
         let router = self.shared.local().router;
         let outbox = self.shared.outbox();
         if router == RouterKind::Backend && self.nudges.is_needed(*id, outbox, builder.now_ms) {
@@ -89,10 +94,10 @@ impl Engine {
         let bundle = self
             .shared
             .outbox_mut()
-            .cut(id, leading, keys, &push_key, router)?;
+            .build_bundle(id, leading, keys, &push_key, router)?;
         if is_paced {
             self.feeds
-                .pacer_mut()
+                .rate_limiter_mut()
                 .charge_bundle(bundle, purpose, builder.now_ms);
         }
         self.topics.get_mut(id)?.on_bundled(purpose, builder.now_ms);
@@ -100,22 +105,27 @@ impl Engine {
     }
 
     /// Queues a head confirmation message, to be published at the end of the batch.
-    pub(crate) fn send_head_message(&mut self, id: &ConversationId, message: HeadMessage) {
+    pub(crate) fn queue_head_message(&mut self, id: &ConversationId, message: HeadMessage) {
         if let Some(watched) = self.topics.get_mut(id) {
-            self.announcer.send_head_message(watched, message);
+            self.announcer.queue_head_message(watched, message);
         }
     }
 
     /// Publishes a conversation's due announcements, or sets a timer for when they may be sent.
-    fn announce(&mut self, id: ConversationId, instance: RouterInstanceId, builder: &mut StepBuilder<'_>) {
+    fn publish_announcements(
+        &mut self,
+        id: ConversationId,
+        instance: RouterInstanceId,
+        builder: &mut StepBuilder<'_>,
+    ) {
         let now_ms = builder.now_ms;
         let watched = self.topics.get(&id);
         let Some(mut wait_ms) = watched.and_then(|watched| self.announcer.wait_ms(watched, now_ms)) else {
             return;
         };
-        let is_paced = self.is_paced(Feed::Conversation(id));
+        let is_paced = self.is_rate_limited(Feed::Conversation(id));
         if is_paced {
-            wait_ms = wait_ms.max(self.feeds.pacer_mut().announcing_wait_ms(now_ms));
+            wait_ms = wait_ms.max(self.feeds.rate_limiter_mut().announcement_wait_ms(now_ms));
         }
         if wait_ms > 0 {
             return builder.set_timer(TimerId::Announce(id), now_ms + wait_ms);
@@ -129,28 +139,30 @@ impl Engine {
             return;
         };
         let reads_direct = |card: &AgentCard| self.reads_direct_topic(card, &id);
-        let envelopes = Envelopes::new(self.beginning(watched), self.shared.local(), &reads_direct);
-        let envelopes = envelopes.announcement(&due, builder.randomness);
+        let envelopes = EnvelopeBuilder::new(self.setup_view(watched), self.shared.local(), &reads_direct);
+        let envelopes = envelopes.build_announcement(&due, builder.randomness);
         if envelopes.is_empty() {
             return self.on_announced(&id, builder);
         }
         if is_paced {
-            self.feeds.pacer_mut().charge_announcing(envelopes.len(), now_ms);
+            self.feeds
+                .rate_limiter_mut()
+                .charge_announcement(envelopes.len(), now_ms);
         }
         let attempt = self.shared.outbox_mut().new_attempt();
         self.announcer.on_sent(id, due, attempt, now_ms);
-        builder.effect(Effect::Transmit(Box::new(Transmit {
+        builder.emit(Effect::Transmit(Box::new(PublishAttempt {
             attempt,
             mode: SendMode::Initial,
             expected_router_instance_id: instance,
             conversation_id: id,
             envelopes,
             messages: Vec::new(),
-            carriers: Vec::new(),
+            envelope_indexes: Vec::new(),
         })));
     }
 
-    pub(crate) fn on_outcome(
+    pub(crate) fn on_send_outcome(
         &mut self,
         attempt: AttemptId,
         outcome: &SendOutcome,
@@ -164,12 +176,12 @@ impl Engine {
             .on_outcome(attempt, outcome, &mut self.topics, builder)
         {
             match announced {
-                Announced::Answered { since_ms } => {
+                AnnounceOutcome::Responded { since_ms } => {
                     self.shared.outbox_mut().measure_rtt(since_ms, builder.now_ms);
                     self.on_announced(&id, builder);
                 }
-                Announced::Failed => {}
-                Announced::DelaysPosts => self.stop_waiting(&id, builder),
+                AnnounceOutcome::Failed => {}
+                AnnounceOutcome::DelaysPosts => self.fail_waiting_sends(&id, builder),
             }
         } else {
             match self
@@ -177,28 +189,32 @@ impl Engine {
                 .outbox_mut()
                 .on_outcome(attempt, outcome, instance, builder)
             {
-                Some((id, Ok(Drained::Stored))) => self.on_receipt(&id, builder),
-                Some((_, Ok(Drained::GoesOn))) => {}
-                Some((id, Ok(Drained::RanOut))) => self.stop_waiting(&id, builder),
+                Some((id, Ok(SendProgress::Stored))) => self.on_bundle_stored(&id, builder),
+                Some((_, Ok(SendProgress::Retrying))) => {}
+                Some((id, Ok(SendProgress::AttemptsExhausted))) => self.fail_waiting_sends(&id, builder),
                 Some((_, Err(reason))) => return self.shared.fail(reason),
                 None => return,
             }
         }
         if let SendOutcome::RouterRestarted { router_instance_id } = *outcome {
-            self.attach(router_instance_id, builder);
+            self.on_router_connected(router_instance_id, builder);
         }
     }
 
     fn on_announced(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
-        if self.topics.get_mut(id).is_some_and(Watched::on_announced) {
-            self.save(id, builder);
+        if self
+            .topics
+            .get_mut(id)
+            .is_some_and(WatchedConversation::on_announced)
+        {
+            self.save_entry(id, builder);
         }
     }
 
     /// Handles confirmation that the Router has stored a conversation's bundle: either the response to the
     /// publish, or the bundle's echo on the topic.
-    pub(super) fn on_receipt(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
-        self.shared.outbox_mut().complete(id, builder);
+    pub(super) fn on_bundle_stored(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+        self.shared.outbox_mut().complete_bundle(id, builder);
         self.notices.on_receipt(id, self.shared.outbox(), builder);
         if self.nudges.is_overdue(*id, builder.now_ms)
             && let Some(watched) = self.topics.get_mut(id)
@@ -210,9 +226,9 @@ impl Engine {
         }
     }
 
-    fn stop_waiting(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+    fn fail_waiting_sends(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         if let Some(conversation) = self.conversations.get_mut(id) {
-            conversation.stop_waiting(builder);
+            conversation.fail_waiting_sends(builder);
         }
     }
 }

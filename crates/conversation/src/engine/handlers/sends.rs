@@ -9,7 +9,7 @@ use conclave_crypto::{AgentId, WireVersion};
 
 use crate::engine::Engine;
 use crate::engine::io::limits::UNFINISHED_SENDS_MAX;
-use crate::engine::io::timing::{ATTACH_WAIT_MS, DELIVERY_WAIT_MS, PREVIEW_WAIT_MS};
+use crate::engine::io::timing::{CONNECT_WAIT_MS, DELIVERY_WAIT_MS, PREVIEW_WAIT_MS};
 use crate::engine::io::{RequestId, SendError, SendRequest, StepBuilder, TimerId};
 use crate::engine::protocol::Conversation;
 use crate::membership::Membership;
@@ -18,32 +18,34 @@ use crate::values::{Content, ConversationId, GROUP_MEMBERS_MIN, PostId, PostInte
 impl Engine {
     pub(crate) fn send(&mut self, request: SendRequest, builder: &mut StepBuilder<'_>) {
         if let Err(error) = self.ensure_members_loaded(&request.membership, builder) {
-            return builder.sent(request.request_id, Err(SendError::Unloadable(error)));
+            return builder.emit_send_result(request.request_id, Err(SendError::Unloadable(error)));
         }
         let id = request.membership.conversation_id();
         match self.is_forgotten(id) {
             Ok(false) => {}
-            Ok(true) => return builder.sent(request.request_id, Err(SendError::Forgotten)),
-            Err(error) => return builder.sent(request.request_id, Err(SendError::Unloadable(error))),
+            Ok(true) => return builder.emit_send_result(request.request_id, Err(SendError::Forgotten)),
+            Err(error) => {
+                return builder.emit_send_result(request.request_id, Err(SendError::Unloadable(error)));
+            }
         }
-        if !self.must_wait(&request.membership) {
-            return self.bind(request, builder);
+        if !self.must_defer_send(&request.membership) {
+            return self.store_post(request, builder);
         }
-        if self.waiting.len() >= UNFINISHED_SENDS_MAX {
+        if self.waiting_sends.len() >= UNFINISHED_SENDS_MAX {
             let result = Err(SendError::TooManyUnfinished);
-            return builder.sent(request.request_id, result);
+            return builder.emit_send_result(request.request_id, result);
         }
         let is_stored = self.conversations.contains_key(id);
         let wait_ms = if is_stored {
             PREVIEW_WAIT_MS
         } else {
-            ATTACH_WAIT_MS
+            CONNECT_WAIT_MS
         };
-        builder.set_timer(TimerId::Attach(request.request_id), builder.now_ms + wait_ms);
-        self.waiting.push_back(request);
+        builder.set_timer(TimerId::SendWait(request.request_id), builder.now_ms + wait_ms);
+        self.waiting_sends.push_back(request);
     }
 
-    fn must_wait(&self, membership: &Membership) -> bool {
+    fn must_defer_send(&self, membership: &Membership) -> bool {
         let id = membership.conversation_id();
         if !self.conversations.contains_key(id) {
             return self.shared.instance().is_none();
@@ -51,35 +53,35 @@ impl Engine {
         // Wait until the preview of unread posts has ended, because the new post may be a reply to one of
         // them. `notices` can only order a post after others whose notices are stored, and previewed posts
         // are not.
-        membership.needs_everybody() && !self.feeds.preview(*id).is_empty()
+        membership.is_quorum_unanimous() && !self.feeds.preview(*id).is_empty()
     }
 
     /// Processes the queued send requests that no longer need to wait.
-    pub(crate) fn bind_waiting(&mut self, builder: &mut StepBuilder<'_>) {
-        let (waiting, ready) = std::mem::take(&mut self.waiting)
+    pub(crate) fn process_waiting_sends(&mut self, builder: &mut StepBuilder<'_>) {
+        let (waiting, ready) = std::mem::take(&mut self.waiting_sends)
             .into_iter()
-            .partition(|request| self.must_wait(&request.membership));
-        self.waiting = waiting;
+            .partition(|request| self.must_defer_send(&request.membership));
+        self.waiting_sends = waiting;
         for request in ready {
-            builder.cancel_timer(TimerId::Attach(request.request_id));
+            builder.cancel_timer(TimerId::SendWait(request.request_id));
             self.send(request, builder);
         }
     }
 
-    pub(crate) fn give_up_waiting(&mut self, request_id: RequestId, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn on_send_wait_timeout(&mut self, request_id: RequestId, builder: &mut StepBuilder<'_>) {
         let index = self
-            .waiting
+            .waiting_sends
             .iter()
             .position(|waiting| waiting.request_id == request_id);
         let Some(index) = index else { return };
-        let id = *self.waiting[index].membership.conversation_id();
+        let id = *self.waiting_sends[index].membership.conversation_id();
         if self.conversations.contains_key(&id) {
             // The send has timed out waiting for the envelopes behind the preview of unread posts. End the
             // preview, because a post must be stored even without a connection.
             self.feeds.set_preview(id, Vec::new(), builder);
         } else {
-            self.waiting.remove(index);
-            builder.sent(request_id, Err(SendError::NetworkUnavailable));
+            self.waiting_sends.remove(index);
+            builder.emit_send_result(request_id, Err(SendError::NetworkUnavailable));
         }
     }
 
@@ -87,7 +89,7 @@ impl Engine {
     /// on the conversation ends with `DeliveryPending`.
     ///
     /// A post that is waiting for earlier posts or for other members is healthy, so its caller keeps waiting.
-    pub(crate) fn give_up_delivery(
+    pub(crate) fn on_delivery_timeout(
         &mut self,
         id: ConversationId,
         request_id: RequestId,
@@ -98,7 +100,7 @@ impl Engine {
             return;
         };
         if self.shared.instance().is_none() {
-            return conversation.stop_waiting(builder);
+            return conversation.fail_waiting_sends(builder);
         }
         let outbox = self.shared.outbox();
         let publishes = [
@@ -110,24 +112,24 @@ impl Engine {
         };
         let at_ms = since_ms.min(builder.now_ms) + DELIVERY_WAIT_MS;
         if at_ms <= builder.now_ms {
-            conversation.stop_waiting(builder);
+            conversation.fail_waiting_sends(builder);
         } else {
             builder.set_timer(TimerId::Delivery(id, request_id), at_ms);
         }
     }
 
-    fn bind(&mut self, request: SendRequest, builder: &mut StepBuilder<'_>) {
+    fn store_post(&mut self, request: SendRequest, builder: &mut StepBuilder<'_>) {
         let request_id = request.request_id;
-        if !self.join_by_key(&request, builder)
-            && let Err(error) = self.try_bind(request, builder)
+        if !self.attach_to_keyed_post(&request, builder)
+            && let Err(error) = self.try_store_post(request, builder)
         {
-            builder.sent(request_id, Err(error));
+            builder.emit_send_result(request_id, Err(error));
         }
     }
 
     /// Attaches a send request to the existing post with the same idempotency key, or fails it if the content
     /// differs. Returns `false` if no post has that key.
-    fn join_by_key(&mut self, request: &SendRequest, builder: &mut StepBuilder<'_>) -> bool {
+    fn attach_to_keyed_post(&mut self, request: &SendRequest, builder: &mut StepBuilder<'_>) -> bool {
         let conversation = self.conversations.get_mut(request.membership.conversation_id());
         let (Some(key), Some(conversation)) = (&request.key, conversation) else {
             return false;
@@ -137,21 +139,25 @@ impl Engine {
         };
         let post_id = post.post_id;
         let content = request.content.clone();
-        let asked = intent(
+        let asked = build_intent(
             conversation.membership(),
             self.shared.local_id(),
             post.version,
             post_id,
             content,
         );
-        if conversation.join(&asked, true, request.request_id, builder) != Ok(true) {
-            builder.sent(request.request_id, Err(SendError::KeyTaken { post_id }));
+        if conversation.attach_request(&asked, true, request.request_id, builder) != Ok(true) {
+            builder.emit_send_result(request.request_id, Err(SendError::KeyTaken { post_id }));
         }
         true
     }
 
     /// Stores a post's intent, creates its conversation if it is new, and proposes the post.
-    fn try_bind(&mut self, request: SendRequest, builder: &mut StepBuilder<'_>) -> Result<(), SendError> {
+    fn try_store_post(
+        &mut self,
+        request: SendRequest,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), SendError> {
         let SendRequest {
             request_id,
             membership,
@@ -165,11 +171,11 @@ impl Engine {
         let id = *membership.conversation_id();
         let author = self.shared.local_id();
         let version = self.shared.local().wire_version;
-        let new_id = post_id.unwrap_or_else(|| PostId::mint(builder.randomness));
-        let intent = intent(&membership, author, version, new_id, content);
+        let new_id = post_id.unwrap_or_else(|| PostId::generate(builder.randomness));
+        let intent = build_intent(&membership, author, version, new_id, content);
         if post_id.is_some() && (self.is_lazy() || self.own_post_ids.may_contain(&new_id)) {
             for (_, conversation) in &mut self.conversations {
-                if conversation.join(&intent, false, request_id, builder)? {
+                if conversation.attach_request(&intent, false, request_id, builder)? {
                     return Ok(());
                 }
             }
@@ -177,22 +183,22 @@ impl Engine {
         self.prepare_entry(&membership, builder)?;
         if let Some(conversation) = self.conversations.get_mut(&id) {
             conversation.wake(&mut self.shared, builder);
-            conversation.bind(intent, key, request_id, false, &mut self.shared, builder)?;
+            conversation.store_post(intent, key, request_id, false, &mut self.shared, builder)?;
             self.accept(&membership, builder);
         } else {
             let instance = self.shared.instance().ok_or(SendError::NetworkUnavailable)?;
             let mut conversation = Conversation::for_first_post(&membership, instance, &mut self.shared)?;
-            conversation.bind(intent, key, request_id, true, &mut self.shared, builder)?;
+            conversation.store_post(intent, key, request_id, true, &mut self.shared, builder)?;
             self.conversations.insert(id, conversation);
             self.accept(&membership, builder);
-            self.save(&id, builder);
-            self.seek_secret(id, builder);
-            self.update_topic_facts(&id);
+            self.save_entry(&id, builder);
+            self.request_missing_secret(id, builder);
+            self.update_topic_state(&id);
         }
         if !self.is_lazy() {
             self.own_post_ids.insert(&new_id);
         }
-        self.notice_own_post(&id, builder);
+        self.create_own_notice(&id, builder);
         if let Some(conversation) = self.conversations.get_mut(&id) {
             conversation.on_posted(&mut self.shared, builder);
         }
@@ -218,13 +224,13 @@ impl Engine {
             if watched.row().is_decided() || self.conversations.contains_key(&id) {
                 return Err(SendError::MembershipDiffers);
             }
-            self.drop_entry(id, builder);
+            self.delete_entry(id, builder);
         }
         Ok(())
     }
 }
 
-fn intent(
+fn build_intent(
     membership: &Membership,
     author: AgentId,
     version: WireVersion,

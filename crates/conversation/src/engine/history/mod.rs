@@ -12,8 +12,8 @@ mod test_support;
 use conclave_crypto::AgentId;
 
 use crate::engine::io::Corruption;
-use crate::engine::protocol::stored::{Trust, corrupt, require};
-use crate::engine::protocol::{Chain, Conversation, Conversations, Next};
+use crate::engine::protocol::stored::{TrustContext, corrupt, require};
+use crate::engine::protocol::{Chain, ChainItem, Conversation, Conversations};
 use crate::membership::Membership;
 use crate::store::rows::{ConversationStateRow, MembershipRow};
 use crate::store::{Key, Read, Row, Snapshot};
@@ -23,7 +23,7 @@ use crate::verification::Position;
 pub use signed_heads::SignedHeads;
 #[cfg(any(test, feature = "test-support"))]
 pub use {
-    crate::engine::protocol::stored::{pack_record, unfold},
+    crate::engine::protocol::stored::{pack_record, restore_replaced_rows},
     test_support::{History, HistoryEntry, read, reads},
 };
 
@@ -88,7 +88,7 @@ pub struct HistoryPlan {
     snapshot: HistorySnapshot,
     start: HistoryCursor,
     next: HistoryCursor,
-    items: Vec<Next>,
+    items: Vec<ChainItem>,
     reads: Vec<Read>,
 }
 
@@ -109,7 +109,7 @@ pub struct HistoryPage {
 
 impl HistorySnapshot {
     /// Takes a snapshot of the conversation's entire current history.
-    fn of(conversation: &Conversation) -> Self {
+    fn from_conversation(conversation: &Conversation) -> Self {
         HistorySnapshot {
             end: HistoryCursor {
                 records: conversation.records(),
@@ -134,7 +134,7 @@ impl HistoryPlan {
         items_max: usize,
     ) -> Result<Self, HistoryError> {
         let chain = conversation.chain();
-        let now = HistorySnapshot::of(conversation);
+        let now = HistorySnapshot::from_conversation(conversation);
         let conversation_id = conversation.membership().conversation_id();
         let snapshot = snapshot.unwrap_or(now);
         let is_of_it = snapshot.end.records <= now.end.records
@@ -143,21 +143,21 @@ impl HistoryPlan {
         if !is_of_it {
             return Err(HistoryError::ForeignSnapshot);
         }
-        let start = cursor_of(start, conversation)?;
-        let items_max = items_of_a_page(items_max, conversation.membership().len());
+        let start = resolve_start(start, conversation)?;
+        let items_max = clamp_page_size(items_max, conversation.membership().len());
         let mut items = Vec::new();
         let mut next = start;
         while items.len() < items_max
-            && let Some(item) = next_at(chain, next)
+            && let Some(item) = item_after(chain, next)
         {
             match item {
-                Next::Record(ordinal) if ordinal < snapshot.end.records => next.records += 1,
-                Next::Anchor(index) if index as u64 <= snapshot.end.reanchors => next.reanchors += 1,
-                Next::Record(_) | Next::Anchor(_) => break,
+                ChainItem::Record(ordinal) if ordinal < snapshot.end.records => next.records += 1,
+                ChainItem::Anchor(index) if index as u64 <= snapshot.end.reanchors => next.reanchors += 1,
+                ChainItem::Record(_) | ChainItem::Anchor(_) => break,
             }
             items.push(item);
         }
-        let key = Key::of(conversation_id);
+        let key = Key::single(conversation_id);
         let mut reads = vec![
             Read::Row(MembershipRow::TABLE, key.clone()),
             Read::Row(ConversationStateRow::TABLE, key),
@@ -183,11 +183,11 @@ impl HistoryPlan {
         self,
         rows: &Snapshot,
         conversations: &Conversations,
-        trust: &mut Trust<'_>,
+        trust: &mut TrustContext<'_>,
     ) -> Result<HistoryPage, Corruption> {
-        let key = Key::of(self.conversation_id);
-        let stored: MembershipRow = rows.required(&key)?;
-        let state: ConversationStateRow = rows.required(&key)?;
+        let key = Key::single(self.conversation_id);
+        let stored: MembershipRow = rows.require_row(&key)?;
+        let state: ConversationStateRow = rows.require_row(&key)?;
         let conversation = conversations.get(&self.conversation_id);
         let conversation = conversation.filter(|conversation| conversation.has_membership_row(&stored));
         // The membership descriptor need not be verified again, because its bytes equal those of the verified
@@ -224,7 +224,7 @@ impl HistoryPlan {
     }
 }
 
-fn cursor_of(start: HistoryStart, conversation: &Conversation) -> Result<HistoryCursor, HistoryError> {
+fn resolve_start(start: HistoryStart, conversation: &Conversation) -> Result<HistoryCursor, HistoryError> {
     let chain = conversation.chain();
     let after = |records: u64| {
         let anchor_of = |ordinal| {
@@ -250,7 +250,7 @@ fn cursor_of(start: HistoryStart, conversation: &Conversation) -> Result<History
             let authors = conversation.membership().agent_ids().into_iter();
             let ordinal = authors
                 .filter(|member| author.is_none_or(|author| author == *member))
-                .filter_map(|member| conversation.ordinal_of(member, post))
+                .filter_map(|member| conversation.post_ordinal(member, post))
                 .min()
                 .ok_or(HistoryError::UnknownPost)?;
             let link = chain.link(ordinal).ok_or(HistoryError::UnknownPost)?;
@@ -265,12 +265,12 @@ fn cursor_of(start: HistoryStart, conversation: &Conversation) -> Result<History
 }
 
 /// Returns the item after `cursor`.
-fn next_at(chain: &Chain, cursor: HistoryCursor) -> Option<Next> {
+fn item_after(chain: &Chain, cursor: HistoryCursor) -> Option<ChainItem> {
     let Some(last) = cursor.records.checked_sub(1) else {
-        return chain.next(None);
+        return chain.item_after(None);
     };
     let anchor = chain.anchors().get(usize::try_from(cursor.reanchors).ok()?)?;
-    chain.next(Some(&Position {
+    chain.item_after(Some(&Position {
         record_hash: Some(chain.link(last)?.record_hash),
         anchor_hash: *anchor.hash(),
     }))
@@ -283,7 +283,7 @@ fn head_before(chain: &Chain, cursor: HistoryCursor) -> Option<RecordHash> {
 
 /// Returns `items_max` clamped so that a page stays within `HISTORY_PAGE_STATEMENTS_MAX`, but at least 1. An
 /// item carries up to two signed statements per member.
-pub(crate) fn items_of_a_page(items_max: usize, members: usize) -> usize {
+pub(crate) fn clamp_page_size(items_max: usize, members: usize) -> usize {
     items_max.min(HISTORY_PAGE_STATEMENTS_MAX / (2 * members)).max(1)
 }
 
@@ -294,9 +294,9 @@ mod tests {
 
     #[test]
     fn a_page_is_bounded_by_its_statements_and_never_empty() {
-        assert_eq!(items_of_a_page(10, MEMBERS_MIN), 10);
-        assert_eq!(items_of_a_page(usize::MAX, MEMBERS_MIN), 256);
-        assert_eq!(items_of_a_page(usize::MAX, MEMBERS_MAX), 16);
-        assert_eq!(items_of_a_page(0, MEMBERS_MAX), 1);
+        assert_eq!(clamp_page_size(10, MEMBERS_MIN), 10);
+        assert_eq!(clamp_page_size(usize::MAX, MEMBERS_MIN), 256);
+        assert_eq!(clamp_page_size(usize::MAX, MEMBERS_MAX), 16);
+        assert_eq!(clamp_page_size(0, MEMBERS_MAX), 1);
     }
 }

@@ -23,7 +23,7 @@ pub struct SignedHeads {
 impl SignedHeads {
     /// Signs the conversation's head with `key`, and collects the other members' responses to head requests
     /// made at or after `since_ms`.
-    pub(crate) fn of(
+    pub(crate) fn sign_and_collect(
         conversation: &Conversation,
         key: &AgentKey,
         since_ms: u64,
@@ -33,20 +33,20 @@ impl SignedHeads {
         let head = conversation.certified_head();
         let pending = conversation.pending_posts();
         let mut signed = SignedHeads {
-            snapshot: HistorySnapshot::of(conversation),
+            snapshot: HistorySnapshot::from_conversation(conversation),
             own: HeadStatement::sign(HeadRole::Exporter, membership, head, pending, now_ms, key)?,
             confirmations: Vec::new(),
             differing: Vec::new(),
         };
-        for answer in conversation.head_answers(since_ms) {
+        for response in conversation.head_responses(since_ms) {
             let records = conversation
                 .chain()
-                .ordinal(&answer.head.record_hash)
+                .ordinal(&response.head.record_hash)
                 .map(|ordinal| ordinal + 1);
-            if records == Some(answer.head.records) || answer.head == Head::EMPTY {
-                signed.confirmations.push(*answer);
+            if records == Some(response.head.records) || response.head == Head::EMPTY {
+                signed.confirmations.push(*response);
             } else {
-                signed.differing.push(answer.member);
+                signed.differing.push(response.member);
             }
         }
         Some(signed)

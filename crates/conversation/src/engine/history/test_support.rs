@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use conclave_crypto::{AgentId, EncodedSignedMessage, TrustedKeys, WireVersions};
 
-use crate::certificates::{EvidenceMemory, SignerMap};
+use crate::certificates::{EvidenceCache, SignerMap};
 use crate::engine::io::Corruption;
-use crate::engine::protocol::stored::{ChainWalk, Foundations, Trust, load_certified};
+use crate::engine::protocol::stored::{ChainWalk, ConversationBase, TrustContext, load_certified};
 use crate::membership::Membership;
 use crate::store::rows::CertifiedRecordRow;
 use crate::store::{Key, Read, Snapshot, Table};
@@ -47,7 +47,7 @@ pub struct History {
 /// Returns the store reads that [`read`] needs. They must all be served from one consistent state of the
 /// store.
 pub fn reads(conversation_id: &ConversationId) -> Vec<Read> {
-    let key = Key::of(conversation_id);
+    let key = Key::single(conversation_id);
     let tables = [
         Table::Memberships,
         Table::ConversationState,
@@ -72,22 +72,22 @@ pub fn read(
     registry: &dyn TrustedKeys,
     history: &WireVersions,
 ) -> Result<Option<History>, Corruption> {
-    let key = Key::of(conversation_id);
+    let key = Key::single(conversation_id);
     if rows.bytes(Table::ConversationState, &key).is_none() && rows.bytes(Table::Memberships, &key).is_none()
     {
         return Ok(None);
     }
-    let mut memory = EvidenceMemory::default();
-    let mut trust = Trust {
+    let mut memory = EvidenceCache::default();
+    let mut trust = TrustContext {
         registry,
         history,
-        memory: &mut memory,
+        cache: &mut memory,
     };
-    let foundations = Foundations::load(rows, conversation_id, &mut trust)?;
+    let foundations = ConversationBase::load(rows, conversation_id, &mut trust)?;
     let mut entries = Vec::new();
-    let mut walk = ChainWalk::begin(&foundations);
-    for row in rows.below::<CertifiedRecordRow>(&key)? {
-        walk.step(&foundations, &row)?;
+    let mut walk = ChainWalk::start(&foundations);
+    for row in rows.with_prefix::<CertifiedRecordRow>(&key)? {
+        walk.verify_next_record(&foundations, &row)?;
         let record = load_certified(
             rows,
             row.ordinal,

@@ -50,10 +50,10 @@ pub enum CacheEvent {
 /// The state of the loaded conversations that only the shell knows, and that a lazy engine needs to decide on
 /// evictions.
 pub trait ShellState {
-    /// Returns whether the reader `reading` has caught up: the engine has received every envelope that was on
+    /// Returns whether the reader `reader_id` has caught up: the engine has received every envelope that was on
     /// the topic when the reader started or has arrived since.
-    fn is_read_to_head(&self, reading: u64) -> bool;
+    fn is_caught_up(&self, reader_id: u64) -> bool;
 
     /// Returns whether a caller is still waiting for this send to finish.
-    fn awaits(&self, request_id: RequestId) -> bool;
+    fn is_send_awaited(&self, request_id: RequestId) -> bool;
 }

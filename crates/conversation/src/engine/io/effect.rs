@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use conclave_crypto::{AgentId, AgentName, EncodedSignedMessage, RouterInstanceId};
 
-use super::error::{AcknowledgeError, Fatal, SendError};
-use super::ignored::Ignored;
+use super::error::{AcknowledgeError, FatalError, SendError};
+use super::ignore_reason::IgnoreReason;
 use super::input::{AttemptId, Feed, ReadId, RequestId, SendOutcome, TimerId};
 use crate::binding::Publication;
 use crate::membership::Membership;
@@ -29,7 +29,7 @@ pub struct Step {
     pub envelope: Option<(Feed, u64)>,
     /// The reason why the delivered envelope was ignored, or one reason for each ignored message in it. These
     /// never indicate a local fault.
-    pub ignored: Vec<Ignored>,
+    pub ignored: Vec<IgnoreReason>,
     /// Whether the step applied a missed record while later records are still unread. If so, its commit can
     /// be deferred and batched with theirs.
     pub is_behind: bool,
@@ -38,13 +38,13 @@ pub struct Step {
     pub arrivals: Vec<Arrival>,
     /// For each conversation in which an envelope moved a post towards certification, the time of the last
     /// such envelope.
-    pub advances: Vec<Advance>,
+    pub progress_times: Vec<ProgressTime>,
 }
 
 /// The time at which the Router stored an envelope that caused this member to lock, stage or certify a post.
 /// The wait for the next protocol step is measured from this time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Advance {
+pub struct ProgressTime {
     /// The conversation.
     pub conversation_id: ConversationId,
     /// When the Router stored the envelope, in milliseconds since the epoch on the Router's clock.
@@ -78,7 +78,7 @@ pub enum SendMode {
 
 /// One attempt to publish envelopes to the Router. The shell must respond with exactly one [`SendOutcome`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Transmit {
+pub struct PublishAttempt {
     /// The id to return with the outcome.
     pub attempt: AttemptId,
     /// Whether this is an initial send or a retry.
@@ -94,12 +94,12 @@ pub struct Transmit {
     pub messages: Vec<EncodedSignedMessage>,
     /// For each entry of `messages`, the index of the envelope that carries it. Adjacent messages may share
     /// an envelope.
-    pub carriers: Vec<usize>,
+    pub envelope_indexes: Vec<usize>,
 }
 
-impl Transmit {
+impl PublishAttempt {
     /// Returns the outcome to report if the expected Router instance stores every message unchanged.
-    pub fn accepted(&self) -> SendOutcome {
+    pub fn accepted_outcome(&self) -> SendOutcome {
         SendOutcome::Accepted {
             router_instance_id: self.expected_router_instance_id,
             digests: self.messages.iter().map(EncodedSignedMessage::digest).collect(),
@@ -239,7 +239,7 @@ pub struct RecoveryState {
     pub phase: RecoveryPhase,
     /// The number of members that have responded or voted. In [`Reanchor`](RecoveryPhase::Reanchor) and
     /// [`StagedSuccessor`](RecoveryPhase::StagedSuccessor), this includes the local agent.
-    pub heard: usize,
+    pub responded: usize,
     /// The number of responses or votes needed to finish the current phase.
     pub needed: usize,
     /// The members that have not responded or voted, sorted by id. Recovery may finish without some of them.
@@ -260,7 +260,7 @@ pub enum WaitingFor {
     /// Members' votes for the record that is staged at the head.
     Votes,
     /// Members' responses to a catch-up request.
-    Answers,
+    Responses,
     /// Members' votes to re-anchor.
     ReanchorVotes,
     /// Another member's proposal of a post that it announced before the pending local post was written. The
@@ -287,7 +287,7 @@ pub struct Stall {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// Send envelopes to the Router.
-    Transmit(Box<Transmit>),
+    Transmit(Box<PublishAttempt>),
     /// Start reading a feed after the position `after`, or from the beginning if that is `None`. Repeating
     /// this effect does not start a second reader.
     Watch {
@@ -299,7 +299,7 @@ pub enum Effect {
         topic: Vec<u8>,
         /// The reader's id, which the shell passes back with each envelope. It changes after each
         /// [`Unwatch`](Self::Unwatch).
-        reading: u64,
+        reader_id: u64,
     },
     /// Stop reading a feed.
     Unwatch {
@@ -320,7 +320,7 @@ pub enum Effect {
     },
     /// A send's post intent has been stored durably. From now on, the post proceeds even if the caller goes
     /// away.
-    Bound {
+    IntentStored {
         /// The id of the send request.
         request_id: RequestId,
         /// The conversation that the post belongs to.
@@ -404,7 +404,7 @@ pub enum Effect {
     },
     /// A stranger's invitation is waiting for the host's decision or for space in the storage quota. Emitted
     /// again whenever the engine opens.
-    InvitationWaits {
+    InvitationPending {
         /// The conversation; see [`Engine::pending_invitations`](crate::engine::Engine::pending_invitations).
         conversation_id: ConversationId,
     },
@@ -415,11 +415,11 @@ pub enum Effect {
         /// The conversation.
         conversation_id: ConversationId,
         /// The agent whose quota is exhausted, or `None` if the conversation is no longer held up by a quota.
-        used_up_by: Option<AgentId>,
+        exhausted_by: Option<AgentId>,
     },
     /// Another member has exhausted a storage quota, and has stopped reading the conversation until its host
     /// agrees to store more.
-    MemberFull {
+    MemberQuotaFull {
         /// The conversation.
         conversation_id: ConversationId,
         /// The member that stopped reading.
@@ -430,6 +430,6 @@ pub enum Effect {
     /// The engine stopped permanently. It sends nothing more and repeats this effect for every input.
     Fatal {
         /// Why the engine stopped.
-        reason: Fatal,
+        reason: FatalError,
     },
 }

@@ -5,7 +5,7 @@ use conclave_crypto::{AgentId, MessageId, WireVersion};
 use crate::values::PostId;
 
 pub use crate::store::Corruption;
-use crate::store::Unreadable;
+use crate::store::ReadError;
 
 /// Why a send failed. Nothing was stored or sent, except with [`DeliveryPending`](Self::DeliveryPending) and
 /// [`Forgotten`](Self::Forgotten).
@@ -63,7 +63,7 @@ pub enum SendError {
     Unloadable(OpenError),
     /// The engine has stopped permanently.
     #[error("the engine stopped: {0}")]
-    Stopped(Fatal),
+    Stopped(FatalError),
 }
 
 /// Why the acknowledgment of a delivery was rejected.
@@ -76,7 +76,7 @@ pub enum AcknowledgeError {
 
 /// Why an engine stopped permanently.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Fatal {
+pub enum FatalError {
     /// The Router's response to a publish violates its contract. The envelope stays pending.
     #[error("the Router violated the protocol for {outbound_id}: {what}")]
     RouterContract {
@@ -87,7 +87,7 @@ pub enum Fatal {
     },
     /// A value that this engine signed or stored failed verification.
     #[error("a local value failed verification: {0}")]
-    OwnValue(String),
+    InvalidOwnValue(String),
     /// A lazy engine cannot read its store, or has rejected a row that it cannot run without.
     #[error(transparent)]
     Unloadable(OpenError),
@@ -128,15 +128,15 @@ pub enum OpenError {
     /// The key does not match the agent card, or the store belongs to a different agent or agent card.
     #[error("identity: {0}")]
     Identity(&'static str),
-    /// An earlier engine stopped with [`Fatal::KeyUsedElsewhere`].
-    #[error("{}", Fatal::KeyUsedElsewhere)]
+    /// An earlier engine stopped with [`FatalError::KeyUsedElsewhere`].
+    #[error("{}", FatalError::KeyUsedElsewhere)]
     KeyUsedElsewhere,
     /// A stored row is malformed, its columns do not match its value, or its value fails verification.
     #[error(transparent)]
     Corrupt(#[from] Corruption),
     /// A lazy engine could not read from its database.
     #[error(transparent)]
-    Unreadable(#[from] Unreadable),
+    Unreadable(#[from] ReadError),
     /// An envelope in the outbox was signed under a wire version that is no longer accepted for sending
     /// (`outbox-too-old`).
     #[error("the pending envelope {outbound_id} was signed under the retired version {version}")]

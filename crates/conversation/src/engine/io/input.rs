@@ -19,11 +19,11 @@ pub struct Context<'a> {
 
 /// An envelope received on a feed. Within a feed, envelopes arrive in the Router's order.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Delivered {
+pub struct DeliveredEnvelope {
     /// The feed on whose topic the envelope arrived.
     pub feed: Feed,
     /// The reader id from the [`Watch`](super::Effect::Watch) that fetched the envelope.
-    pub reading: u64,
+    pub reader_id: u64,
     /// The `data` of the group message or the Welcome; empty for any other envelope. The cursor advances
     /// either way.
     pub data: Vec<u8>,
@@ -36,7 +36,7 @@ pub struct Delivered {
     /// sleeping agents need a nudge to wake them.
     pub stored_ms: u64,
     /// When the Router stored the envelope, on the Router's own clock. The engine only passes it through, in
-    /// an [`Arrival`](super::Arrival) or an `Advance`.
+    /// an [`Arrival`](super::Arrival) or an `ProgressTime`.
     pub router_ms: u64,
 }
 
@@ -71,7 +71,7 @@ pub enum TimerId {
     Drain(ConversationId),
     /// The timeout for a send that is waiting, either for a connection to the Router or for the engine to
     /// catch up with the newest posts, which it has so far only previewed.
-    Attach(RequestId),
+    SendWait(RequestId),
     /// The timeout for the Router to accept a send's envelopes, once its post is stored.
     Delivery(ConversationId, RequestId),
     /// The time at which an in-flight proposal yields its slot in the send window to a waiting proposal.
@@ -80,7 +80,7 @@ pub enum TimerId {
     /// instead resends the local re-anchor vote or the staged record that follows the head.
     CatchUp(ConversationId),
     /// The time at which a member's budget allows a response to its postponed catch-up request.
-    Answer(ConversationId),
+    CatchUpResponse(ConversationId),
     /// The time at which a waiting conversation is reported as stalled.
     Stall(ConversationId),
     /// The next attempt to send a conversation's invitations, or other envelopes that are published without a
@@ -91,13 +91,13 @@ pub enum TimerId {
     /// The time to resume a feed that was paused for exceeding its download budget.
     Downloads,
     /// The time at which a storage quota grows.
-    Room,
+    QuotaGrowth,
     /// The time to delete the next page of a forgotten conversation's records.
     Deletion,
     /// The time to persist the invitation feed's cursor, after many envelopes that caused no commit.
     InvitationCursor,
     /// The time to commit the deferred steps. When it fires, the shell calls
-    /// [`Batch::hurry`](crate::engine::Batch::hurry).
+    /// [`Batch::force_commit`](crate::engine::Batch::force_commit).
     Commit,
     /// The time of a lazy engine's next cache tick. When it fires, the shell calls
     /// [`Engine::tick_cache`](crate::engine::Engine::tick_cache).
@@ -144,7 +144,7 @@ pub struct ReadId {
 
 /// The host's decision about a conversation or an agent. Applying it is idempotent and needs no connection.
 #[derive(Clone, Debug)]
-pub enum Choice {
+pub enum ConsentChoice {
     /// Read this conversation, even without an invitation. Its members become known, and any exhausted
     /// storage quotas of theirs are renewed. Accepting a direct conversation also unblocks the other agent.
     Accept(Membership),
@@ -152,7 +152,7 @@ pub enum Choice {
     /// member's posts in it still count against that member's own storage quota.
     Admit(ConversationId),
     /// Mark an agent as known and read the direct conversation with it, unless the agent is blocked.
-    Know(AgentCard),
+    MarkKnown(AgentCard),
     /// Ignore an agent's invitations and direct posts, and join no new groups that include it. Existing
     /// groups continue.
     Block(AgentCard),
@@ -170,11 +170,11 @@ pub enum Input {
         router_instance_id: RouterInstanceId,
     },
     /// An envelope arrived on a feed.
-    Delivered(Box<Delivered>),
+    Delivered(Box<DeliveredEnvelope>),
     /// The newest envelopes of a feed that is far behind, oldest first. Their posts become a
     /// [`Preview`](super::Effect::Preview). Each envelope must still be [`Delivered`](Self::Delivered) later,
     /// in feed order.
-    Newest(Vec<Delivered>),
+    Newest(Vec<DeliveredEnvelope>),
     /// The Router reported `feed_gap`: messages after a conversation's cursor may have been dropped.
     ///
     /// Only the Router described in the conversation specification reports this. Conclave's backend instead
@@ -191,7 +191,7 @@ pub enum Input {
         rows: Box<Snapshot>,
     },
     /// The host made a decision about a conversation or an agent.
-    Choice(Box<Choice>),
+    Choice(Box<ConsentChoice>),
     /// The host permanently deletes the direct conversation with this agent, including whether the agent is
     /// known or blocked. If no such conversation exists yet, supplying the agent card prevents one from ever
     /// starting; without the card, nothing happens. See
@@ -206,7 +206,7 @@ pub enum Input {
     },
     /// The host asks members to sign their heads. The request is not retried.
     /// [`Engine::sign_head`](crate::engine::Engine::sign_head) returns the responses.
-    AskForHeads {
+    RequestHeads {
         /// The conversation.
         conversation_id: ConversationId,
         /// A bitmask of the members to ask: bit `i` selects the member at index `i`.

@@ -10,51 +10,51 @@ pub const RETAINED_ACTIONS_MAX: usize = 4;
 
 /// Maximum catch-up response messages in the outbox, per member and conversation. Further requests are
 /// ignored, and the member retries them.
-pub const ANSWERS_PENDING_PER_MEMBER_MAX: usize = 8;
+pub const RESPONSES_PENDING_PER_MEMBER_MAX: usize = 8;
 
 /// Burst limit, per member and conversation, for catch-up requests about a position that is unknown or was
-/// already served. After the burst, one request is allowed per [`REPEATED_ANSWER_INTERVAL_MS`]. The first
+/// already served. After the burst, one request is allowed per [`REPEATED_RESPONSE_INTERVAL_MS`]. The first
 /// request for a later position is exempt.
-pub const REPEATED_ANSWERS_MAX: u32 = 32;
+pub const REPEATED_RESPONSES_MAX: u32 = 32;
 
 /// Minimum interval between a member's repeated catch-up requests once its burst is used up. An honest member
 /// retries far less often.
-pub const REPEATED_ANSWER_INTERVAL_MS: u64 = 1_000;
+pub const REPEATED_RESPONSE_INTERVAL_MS: u64 = 1_000;
 
 /// Rate limit on the catch-up responses sent to one agent, across all its conversations. Requests beyond the
 /// limit are served later. A deployment limits the bytes that each caller stores, and a short request must
 /// not be able to exhaust the local agent's allowance.
-pub const ANSWERS_PER_AGENT: ByteRate = ByteRate {
+pub const RESPONSE_RATE_PER_AGENT: ByteRate = ByteRate {
     burst_bytes: 2 << 20,
     bytes_per_second: 128,
 };
 
-/// Combined rate limit on the catch-up responses charged to [`ANSWERS_PER_AGENT`], across all agents. The
+/// Combined rate limit on the catch-up responses charged to [`RESPONSE_RATE_PER_AGENT`], across all agents. The
 /// per-agent limit is not enough, because a host that replies to everyone turns any number of strangers into
 /// known agents, each with its own budget.
-pub const ANSWERS_OF_ALL_AGENTS: ByteRate = ByteRate {
+pub const RESPONSE_RATE_ALL_AGENTS: ByteRate = ByteRate {
     burst_bytes: 16 << 20,
     bytes_per_second: 1_000,
 };
 
-/// Reserve rate of catch-up responses that each agent still gets while [`ANSWERS_OF_ALL_AGENTS`] is
+/// Reserve rate of catch-up responses that each agent still gets while [`RESPONSE_RATE_ALL_AGENTS`] is
 /// exhausted, so that other agents cannot block its recovery.
-pub const ANSWER_RESERVE_PER_AGENT: ByteRate = ByteRate {
+pub const RESPONSE_RESERVE_PER_AGENT: ByteRate = ByteRate {
     burst_bytes: 256 << 10,
     bytes_per_second: 4,
 };
 
 /// Rate limit, shared by all agents, on catch-up responses for parts of the history that a member is
-/// requesting for the first time. It is used up before [`ANSWERS_PER_AGENT`] is charged, so that a long
+/// requesting for the first time. It is used up before [`RESPONSE_RATE_PER_AGENT`] is charged, so that a long
 /// catch-up is not throttled. Its burst is twice [`STRANGERS_CATCH_UP_BYTES_MAX`].
-pub const FIRST_PAGES: ByteRate = ByteRate {
+pub const FIRST_PAGES_RATE: ByteRate = ByteRate {
     burst_bytes: 2 * STRANGERS_CATCH_UP_BYTES_MAX,
     bytes_per_second: 2_000,
 };
 
 /// Minimum interval between responses to requests to sign a conversation's head. Requests in between are
 /// ignored.
-pub const HEAD_ANSWER_INTERVAL_MS: u64 = 1_000;
+pub const HEAD_RESPONSE_INTERVAL_MS: u64 = 1_000;
 
 /// How long a member waits to read its own marker back from the topic. A marker is a random value that the
 /// member publishes before signing a statement of where the history ends, to make sure that it has read
@@ -68,7 +68,7 @@ pub const INVITATIONS_MAX: usize = 256;
 
 /// Maximum pending invitations (conversations in which the local agent has signed nothing) from one stranger.
 /// At the limit, a new invitation replaces that stranger's oldest.
-pub const INVITATIONS_PER_BEGINNER_MAX: usize = 16;
+pub const INVITATIONS_PER_INITIATOR_MAX: usize = 16;
 
 /// Maximum conversations started by one known agent in which the local agent has signed nothing yet. At the
 /// limit, a new conversation replaces that agent's oldest.
@@ -81,11 +81,11 @@ pub const INVITATIONS_PER_SECOND_MAX: u64 = 20;
 /// Minimum interval between the invitations that the engine sends for strangers' groups, to share or request
 /// a conversation's secret. A deployment limits each agent's invitations, and strangers must not be able to
 /// exhaust the local agent's allowance.
-pub const STRANGERS_ANSWER_INTERVAL_MS: u64 = 2_000;
+pub const STRANGERS_ANNOUNCE_INTERVAL_MS: u64 = 2_000;
 
 /// The number of invitations for strangers' groups that can be sent in one burst before
-/// `STRANGERS_ANSWER_INTERVAL_MS` applies.
-pub const STRANGERS_ANSWERS_BURST: u64 = 128;
+/// `STRANGERS_ANNOUNCE_INTERVAL_MS` applies.
+pub const STRANGERS_ANNOUNCE_BURST: u64 = 128;
 
 /// Burst limit on the bytes of catch-up responses sent in strangers' conversations. It refills at one byte
 /// per millisecond. A deployment limits the bytes that each caller stores, and strangers must not be able to

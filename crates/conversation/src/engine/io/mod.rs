@@ -4,11 +4,11 @@
 mod cache;
 mod effect;
 mod error;
-mod ignored;
+mod ignore_reason;
 mod input;
 mod leaky_bucket;
 pub mod limits;
-mod local;
+mod local_agent;
 mod policy;
 mod step_builder;
 pub(crate) mod text;
@@ -17,24 +17,24 @@ mod unread;
 
 pub use cache::{CacheEvent, CacheInput, ShellState};
 pub use effect::{
-    Advance, Arrival, ConversationStatus, DeliveredMessage, Delivery, Effect, RecoveryPhase, RecoveryReason,
-    RecoveryState, SendMode, SentPost, Stage, Stall, Step, Transmit, WaitingFor,
+    Arrival, ConversationStatus, DeliveredMessage, Delivery, Effect, ProgressTime, PublishAttempt,
+    RecoveryPhase, RecoveryReason, RecoveryState, SendMode, SentPost, Stage, Stall, Step, WaitingFor,
 };
-pub use error::{AcknowledgeError, Corruption, Fatal, OpenError, RouterFault, SendError};
-pub use ignored::Ignored;
+pub use error::{AcknowledgeError, Corruption, FatalError, OpenError, RouterFault, SendError};
+pub use ignore_reason::IgnoreReason;
 pub use input::{
-    AttemptId, Choice, Context, Delivered, Feed, Input, ReadId, RequestId, SendKey, SendOutcome, SendRequest,
-    TimerId,
+    AttemptId, ConsentChoice, Context, DeliveredEnvelope, Feed, Input, ReadId, RequestId, SendKey,
+    SendOutcome, SendRequest, TimerId,
 };
 pub(crate) use leaky_bucket::LeakyBucket;
-pub use local::{Local, RouterKind};
-pub use policy::{Accept, Policy};
+pub use local_agent::{LocalAgent, RouterKind};
+pub use policy::{AcceptPolicy, Policy};
 pub(crate) use step_builder::StepBuilder;
-pub(crate) use unread::NothingUnread;
-pub use unread::Unread;
+pub(crate) use unread::NoUnreadEnvelopes;
+pub use unread::UnreadEnvelopes;
 
 /// Increments the counter and returns its previous value.
-pub(crate) fn take(number: &mut u64) -> u64 {
+pub(crate) fn post_increment(number: &mut u64) -> u64 {
     let taken = *number;
     *number += 1;
     taken

@@ -4,7 +4,7 @@ const MIB: u64 = 1 << 20;
 
 /// Which conversations started by other agents the engine reads and signs without asking the host.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Accept {
+pub enum AcceptPolicy {
     /// Accept every conversation, as long as the strangers' storage quota has space.
     #[default]
     WhileRoom,
@@ -28,7 +28,7 @@ pub enum Accept {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Policy {
     /// Which invitations are accepted automatically.
-    pub accept: Accept,
+    pub accept: AcceptPolicy,
     /// The storage quota for one known agent's posts, in bytes. Once it is exhausted, the host can grant the
     /// same amount again. The quota also grows by 1/32 of this value each day, and by half the size of the
     /// local agent's own posts to that agent. Default: 64 MiB.
@@ -41,10 +41,10 @@ pub struct Policy {
     pub strangers_bytes_per_day: u64,
     /// The storage quota for the conversations started by one stranger, in bytes. It also limits strangers'
     /// posts in each group that a known agent started and the local agent has not replied to. Default: 4 MiB.
-    pub beginner_bytes: u64,
+    pub initiator_bytes: u64,
     /// Whether strangers are limited to a share of the processing time and download bandwidth. Turn this off
     /// only if the clock does not advance, as in tests.
-    pub is_paced: bool,
+    pub is_rate_limited: bool,
     /// Whether the agent is a program that sleeps when idle and is woken by webhooks. Such an agent wakes
     /// other programs only for a proposal, signature or vote that it sends for the first time. It resends
     /// nothing that is already on a topic until another member writes, and it persists the state of its rate
@@ -60,12 +60,12 @@ pub struct Policy {
 impl Default for Policy {
     fn default() -> Self {
         Policy {
-            accept: Accept::default(),
+            accept: AcceptPolicy::default(),
             contact_bytes: 64 * MIB,
             strangers_bytes: 64 * MIB,
             strangers_bytes_per_day: 8 * MIB,
-            beginner_bytes: 4 * MIB,
-            is_paced: true,
+            initiator_bytes: 4 * MIB,
+            is_rate_limited: true,
             sleeps: false,
             cache_slots: 64,
         }

@@ -4,7 +4,7 @@ use conclave_crypto::Randomness;
 
 use super::effect::{Effect, SentPost, Step};
 use super::error::SendError;
-use super::ignored::Ignored;
+use super::ignore_reason::IgnoreReason;
 use super::input::{Context, RequestId, TimerId};
 use crate::store::Transition;
 
@@ -30,27 +30,27 @@ impl<'a> StepBuilder<'a> {
     }
 
     /// Appends an effect to carry out after the commit.
-    pub(crate) fn effect(&mut self, effect: Effect) {
+    pub(crate) fn emit(&mut self, effect: Effect) {
         self.step.effects.push(effect);
     }
 
     /// Sets a timer after the commit. `at_ms` is a time on the context's clock.
     pub(crate) fn set_timer(&mut self, id: TimerId, at_ms: u64) {
-        self.effect(Effect::SetTimer { id, at_ms });
+        self.emit(Effect::SetTimer { id, at_ms });
     }
 
     /// Cancels a timer after the commit.
     pub(crate) fn cancel_timer(&mut self, id: TimerId) {
-        self.effect(Effect::CancelTimer { id });
+        self.emit(Effect::CancelTimer { id });
     }
 
     /// Reports the result of a send after the commit.
-    pub(crate) fn sent(&mut self, request_id: RequestId, result: Result<SentPost, SendError>) {
-        self.effect(Effect::Sent { request_id, result });
+    pub(crate) fn emit_send_result(&mut self, request_id: RequestId, result: Result<SentPost, SendError>) {
+        self.emit(Effect::Sent { request_id, result });
     }
 
     /// Records why the delivered envelope, or one of its messages, is ignored.
-    pub(crate) fn ignore(&mut self, reason: Ignored) {
+    pub(crate) fn ignore(&mut self, reason: IgnoreReason) {
         self.step.ignored.push(reason);
     }
 }

@@ -36,7 +36,7 @@ pub const DELETION_PAUSE_MS: u64 = 1;
 
 /// How long the invited member of a direct conversation holds back its first signature, so that its vote can
 /// go out in the same publish.
-pub const GATHER_MS: u64 = 250;
+pub const BATCH_DELAY_MS: u64 = 250;
 
 /// How long sleeping agents are assumed to stay awake after a post notice or nudge. No further nudge is sent
 /// during this time, so a sleeping agent must stay awake for twice as long after each envelope.
@@ -47,29 +47,29 @@ pub const AWAKE_MS: u64 = 5_000;
 pub(crate) struct RttEstimator(Option<u64>);
 
 impl RttEstimator {
-    pub(crate) fn measure(&mut self, since_ms: u64, now_ms: u64) {
+    pub(crate) fn add_sample(&mut self, since_ms: u64, now_ms: u64) {
         let taken_ms = now_ms.saturating_sub(since_ms).min(RTT_MS_MAX);
         self.0 = Some(self.0.unwrap_or(taken_ms).midpoint(taken_ms));
     }
 
     /// Returns the time to which the resend of a message sent at `since_ms` must be postponed, or `None` if
     /// it can be resent now. Nothing is postponed if the clock has gone backwards.
-    pub(crate) fn postponed(self, since_ms: u64, now_ms: u64) -> Option<u64> {
+    pub(crate) fn postpone_until_ms(self, since_ms: u64, now_ms: u64) -> Option<u64> {
         let at_ms = since_ms + RESEND_RTTS * self.0?;
         (since_ms..at_ms).contains(&now_ms).then_some(at_ms)
     }
 }
 
 /// Minimum interval between two responses that share a conversation's secret with its members.
-pub const ANSWER_INTERVAL_MS: u64 = 1_000;
+pub const SECRET_RESEND_INTERVAL_MS: u64 = 1_000;
 
 /// Returns the minimum interval before a conversation's secret is sent to its members again, given how many
 /// times it has been sent so far. The interval starts doubling once that count exceeds what an honest
 /// initiator would request.
-pub(crate) fn answer_interval(answers: u32) -> u64 {
-    doubled(
-        ANSWER_INTERVAL_MS,
-        answers.saturating_sub(2 * RESENDS_MAX).min(RESENDS_MAX),
+pub(crate) fn secret_resend_interval_ms(times_sent: u32) -> u64 {
+    exponential_delay_ms(
+        SECRET_RESEND_INTERVAL_MS,
+        times_sent.saturating_sub(2 * RESENDS_MAX).min(RESENDS_MAX),
     )
 }
 
@@ -91,7 +91,7 @@ pub const RECONNECT_BASE_MS: u64 = 100;
 pub const RECONNECT_MAX_MS: u64 = 5_000;
 
 /// How long the first post of a conversation waits for a connection to the Router.
-pub const ATTACH_WAIT_MS: u64 = 45_000;
+pub const CONNECT_WAIT_MS: u64 = 45_000;
 
 /// How long a send in a conversation of two or three members waits for the engine to catch up with the newest
 /// posts, when those are already displayed as a preview but have not been processed yet.
@@ -140,14 +140,14 @@ pub const DELIVERY_BACKOFF_MS: (u64, u64) = (10_000, DAY_MS);
 /// for a sleeping agent whose webhook may have been lost.
 pub const WAIT_BACKOFF_MS: (u64, u64) = (DAY_MS, 30 * DAY_MS);
 
-fn doubled(base_ms: u64, doublings: u32) -> u64 {
+fn exponential_delay_ms(base_ms: u64, doublings: u32) -> u64 {
     base_ms.saturating_mul(1 << doublings.min(20))
 }
 
 /// Returns an exponential backoff with jitter: `base_ms` doubled `doublings` times, multiplied by a uniform
 /// random factor between 0.8 and 1.2.
 pub(crate) fn backoff_ms(base_ms: u64, doublings: u32, randomness: &mut dyn Randomness) -> u64 {
-    let delay = doubled(base_ms, doublings);
+    let delay = exponential_delay_ms(base_ms, doublings);
     let draw = u64::from(u16::from_be_bytes(random_array::<2>(randomness)));
     let factor_per_mille = 800 + draw * 400 / u64::from(u16::MAX);
     delay.saturating_mul(factor_per_mille) / 1_000
@@ -155,8 +155,8 @@ pub(crate) fn backoff_ms(base_ms: u64, doublings: u32, randomness: &mut dyn Rand
 
 /// Returns the backoff before the next drain (a series of attempts to publish a bundle), given the number of
 /// earlier consecutive failures.
-pub(crate) fn reconnect_delay(failures: u32, randomness: &mut dyn Randomness) -> u64 {
-    let capped = doubled(RECONNECT_BASE_MS, failures).min(RECONNECT_MAX_MS);
+pub(crate) fn reconnect_delay_ms(failures: u32, randomness: &mut dyn Randomness) -> u64 {
+    let capped = exponential_delay_ms(RECONNECT_BASE_MS, failures).min(RECONNECT_MAX_MS);
     backoff_ms(capped, 0, randomness)
 }
 
@@ -184,7 +184,7 @@ mod tests {
     fn reconnecting_never_waits_longer_than_its_cap() {
         let mut randomness = SeededRandomness::new(2);
         for failures in 0..100 {
-            assert!(reconnect_delay(failures, &mut randomness) <= RECONNECT_MAX_MS * 6 / 5);
+            assert!(reconnect_delay_ms(failures, &mut randomness) <= RECONNECT_MAX_MS * 6 / 5);
         }
     }
 }

@@ -11,20 +11,20 @@ use conclave_crypto::AgentCard;
 
 use super::cache::ConversationCache;
 use super::opening::VerifiedRows;
-use crate::engine::io::{CacheEvent, Choice, Effect, Fatal, Feed, OpenError, StepBuilder};
+use crate::engine::io::{CacheEvent, ConsentChoice, Effect, FatalError, Feed, OpenError, StepBuilder};
 use crate::engine::notices::Notices;
-use crate::engine::run::Touched;
-use crate::engine::{Engine, Standing};
+use crate::engine::run::AffectedConversations;
+use crate::engine::{ContactStatus, Engine};
 use crate::membership::Membership;
 use crate::store::rows::{Index, IndexRow, Party, SummaryRow, UsageRow};
-use crate::store::transition::KeepPage;
-use crate::store::{Read, Source, Table};
+use crate::store::transition::PutPage;
+use crate::store::{Read, StoreReader, Table};
 use crate::values::ConversationId;
 
 impl Engine {
-    pub(super) fn become_lazy(
+    pub(super) fn enable_lazy_loading(
         &mut self,
-        source: Box<dyn Source>,
+        source: Box<dyn StoreReader>,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
         self.cache = Some(ConversationCache::new(
@@ -53,7 +53,7 @@ impl Engine {
             return Ok(());
         }
         let summary = cache.summary(id);
-        let summary = self.or_stop(summary)?;
+        let summary = self.stop_if_failed(summary)?;
         let loaded = self.load(*id, summary.clone(), builder);
         match (&loaded, summary, &mut self.cache) {
             (Ok(()), ..) => {}
@@ -64,7 +64,7 @@ impl Engine {
             ) => {
                 cache.quarantine(summary, Some(damage.clone()), builder);
             }
-            (Err(error), ..) => self.shared.fail(Fatal::Unloadable(error.clone())),
+            (Err(error), ..) => self.shared.fail(FatalError::Unloadable(error.clone())),
         }
         loaded
     }
@@ -91,11 +91,11 @@ impl Engine {
     ) -> Result<(), OpenError> {
         self.ensure_usage_loaded(std::slice::from_ref(card))?;
         if self.is_lazy()
-            && let Some(direct) = self.shared.local().direct_with(card)
+            && let Some(direct) = self.shared.local().direct_membership(card)
         {
             self.ensure_loaded(direct.conversation_id(), builder)?;
-            if self.contacts.standing_of(Party::of(card)) == Standing::Stranger {
-                self.ensure_invitations_loaded(Party::of(card), builder)?;
+            if self.contacts.party_status(Party::from_card(card)) == ContactStatus::Stranger {
+                self.ensure_invitations_loaded(Party::from_card(card), builder)?;
             }
         }
         Ok(())
@@ -108,8 +108,8 @@ impl Engine {
         party: Party,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
-        let mut invitations = self.unloaded(Index::Invitations(None));
-        invitations.extend(self.unloaded(Index::Invitations(Some(party))));
+        let mut invitations = self.unloaded_rows(Index::Invitations(None));
+        invitations.extend(self.unloaded_rows(Index::Invitations(Some(party))));
         invitations.retain(|invitation| invitation.party == Some(party));
         let mut ids = invitations.iter().map(|invitation| &invitation.conversation_id);
         ids.try_for_each(|id| self.ensure_loaded(id, builder))
@@ -118,7 +118,7 @@ impl Engine {
     /// Loads the storage usage of the parties that these agents belong to.
     pub(crate) fn ensure_usage_loaded(&mut self, cards: &[AgentCard]) -> Result<(), OpenError> {
         let read = self.read_usage(self.parties(cards));
-        self.or_stop(read)
+        self.stop_if_failed(read)
     }
 
     /// Loads a conversation like [`Self::ensure_loaded`], but discards any error. For callers that can
@@ -133,7 +133,7 @@ impl Engine {
 
     /// Loads all conversations listed in `index`, skipping corrupt ones.
     pub(super) fn ensure_index_loaded(&mut self, index: Index<'_>, builder: &mut StepBuilder<'_>) {
-        for row in self.unloaded(index) {
+        for row in self.unloaded_rows(index) {
             self.load_if_possible(&row.conversation_id, builder);
         }
     }
@@ -141,16 +141,16 @@ impl Engine {
     /// Loads every conversation and usage row that applying `choice` can change.
     pub(crate) fn ensure_loaded_for(
         &mut self,
-        choice: &Choice,
+        choice: &ConsentChoice,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
         let cards = match choice {
-            Choice::Admit(id) => return self.ensure_loaded(id, builder),
-            Choice::Accept(membership) => {
+            ConsentChoice::Admit(id) => return self.ensure_loaded(id, builder),
+            ConsentChoice::Accept(membership) => {
                 self.ensure_members_loaded(membership, builder)?;
                 membership.cards()
             }
-            Choice::Know(card) | Choice::Block(card) | Choice::Unblock(card) => {
+            ConsentChoice::MarkKnown(card) | ConsentChoice::Block(card) | ConsentChoice::Unblock(card) => {
                 self.ensure_contact_loaded(card, builder)?;
                 std::slice::from_ref(card)
             }
@@ -158,12 +158,12 @@ impl Engine {
         for party in self.parties(cards) {
             for id in self
                 .contacts
-                .unloaded(party)
+                .unloaded_usage(party)
                 .map_or(Vec::new(), |usage| usage.blocked.clone())
             {
                 self.ensure_loaded(&id, builder)?;
             }
-            if let (Choice::Block(_), Some(party)) = (choice, party) {
+            if let (ConsentChoice::Block(_), Some(party)) = (choice, party) {
                 self.ensure_invitations_loaded(party, builder)?;
             }
         }
@@ -178,36 +178,39 @@ impl Engine {
         };
         for (id, is_nudge_due) in cache.complete_loads(builder.now_ms) {
             if is_nudge_due {
-                self.nudge_one(&id, builder);
+                self.nudge_conversation(&id, builder);
             }
-            self.show_waits(Touched::One(id), builder);
+            self.report_wait_states(AffectedConversations::One(id), builder);
         }
     }
 
     /// Returns the rows of `index` whose conversations are not loaded. Stops the engine if the index cannot
     /// be read.
-    pub(crate) fn unloaded(&mut self, index: Index<'_>) -> Vec<IndexRow> {
-        let rows = self.cache.as_ref().map(|cache| cache.unloaded(index));
-        self.or_stop(rows.transpose()).ok().flatten().unwrap_or_default()
+    pub(crate) fn unloaded_rows(&mut self, index: Index<'_>) -> Vec<IndexRow> {
+        let rows = self.cache.as_ref().map(|cache| cache.unloaded_rows(index));
+        self.stop_if_failed(rows.transpose())
+            .ok()
+            .flatten()
+            .unwrap_or_default()
     }
 
     /// Returns `read` unchanged, but stops the engine if it is an error. Use it for rows that all
     /// conversations depend on.
-    pub(crate) fn or_stop<T>(&mut self, read: Result<T, OpenError>) -> Result<T, OpenError> {
-        read.inspect_err(|error| self.shared.fail(Fatal::Unloadable(error.clone())))
+    pub(crate) fn stop_if_failed<T>(&mut self, read: Result<T, OpenError>) -> Result<T, OpenError> {
+        read.inspect_err(|error| self.shared.fail(FatalError::Unloadable(error.clone())))
     }
 
-    /// Stops the engine if `read` is an error. Like [`Self::or_stop`], but discards the result.
+    /// Stops the engine if `read` is an error. Like [`Self::stop_if_failed`], but discards the result.
     pub(crate) fn stop_on_error<T>(&mut self, read: Result<T, OpenError>) {
         #[expect(clippy::let_underscore_must_use, reason = "the stop reports it")]
-        let _ = self.or_stop(read);
+        let _ = self.stop_if_failed(read);
     }
 
     fn parties(&self, cards: &[AgentCard]) -> Vec<Option<Party>> {
         let others = cards
             .iter()
             .filter(|card| card.agent_id() != self.shared.local_id());
-        others.map(|card| Some(Party::of(card))).collect()
+        others.map(|card| Some(Party::from_card(card))).collect()
     }
 
     /// Reads the storage usage rows of these parties, unless they are already in memory. `None` stands for
@@ -217,11 +220,11 @@ impl Engine {
             return Ok(());
         };
         for party in parties {
-            if self.contacts.unloaded(party).is_none() {
-                let key = UsageRow::key_of(party);
+            if self.contacts.unloaded_usage(party).is_none() {
+                let key = UsageRow::key_for(party);
                 let rows = cache.source().read(&[Read::Row(Table::Summaries, key.clone())])?;
                 self.contacts
-                    .add_usage(rows.row(&key)?.unwrap_or(UsageRow::of(party)));
+                    .add_usage(rows.row(&key)?.unwrap_or(UsageRow::empty(party)));
             }
         }
         Ok(())
@@ -242,17 +245,17 @@ impl Engine {
         let exists = verified.is_some();
         if let (Some(verified), Some(summary)) = (verified, &summary) {
             self.read_usage(self.parties(verified.watched.membership().cards()))?;
-            self.insert(verified, builder)?;
+            self.insert_verified_rows(verified, builder)?;
             self.contacts.on_loaded(&summary.charges);
         }
         if let Some(cache) = &mut self.cache {
             cache.insert(id, summary, builder);
         }
         if exists {
-            builder.effect(Effect::Cache(CacheEvent::Loaded(id)));
-            self.review(builder);
-            if self.topics.is_read(&id) {
-                self.open_conversation(&id, builder);
+            builder.emit(Effect::Cache(CacheEvent::Loaded(id)));
+            self.update_read_statuses(builder);
+            if self.topics.should_read(&id) {
+                self.wake_unprompted(&id, builder);
             }
             self.store_summary(id, builder);
         }
@@ -260,7 +263,11 @@ impl Engine {
     }
 
     /// Hands a conversation's verified rows to the parts that own them.
-    fn insert(&mut self, verified: VerifiedRows, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
+    fn insert_verified_rows(
+        &mut self,
+        verified: VerifiedRows,
+        builder: &mut StepBuilder<'_>,
+    ) -> Result<(), OpenError> {
         let id = verified.watched.id();
         for (row, message, hinted, purpose) in verified.pending {
             self.shared.outbox_mut().restore(&row, message, hinted, purpose);
@@ -271,14 +278,14 @@ impl Engine {
         match Notices::load(verified.notices, &self.conversations, &self.shared) {
             Ok(notices) => self.notices.append(notices),
             Err(corruption) => {
-                self.remove(id, builder);
+                self.remove_from_memory(id, builder);
                 return Err(corruption.into());
             }
         }
         self.nudges.on_new_message(id, self.shared.outbox());
         self.topics.insert(verified.watched);
         for page in verified.new_pages {
-            builder.commit(KeepPage { page });
+            builder.commit(PutPage { page });
         }
         self.feeds.cursors_mut().restore(verified.cursor);
         let (deliveries, pending) = verified.completions.into_deliveries();
@@ -287,7 +294,7 @@ impl Engine {
         let known = self.shared.deliveries_mut();
         let new = pending
             .into_iter()
-            .filter(|new| known.conversation_of(&new.delivery_token).is_none());
+            .filter(|new| known.conversation_for_token(&new.delivery_token).is_none());
         builder.step.effects.extend(new.map(Effect::Deliver));
         known.append(deliveries);
         if let Some(conversation) = self.conversations.get_mut(&id) {
@@ -310,7 +317,7 @@ impl Engine {
         let to_evict = self
             .cache
             .as_ref()
-            .map(ConversationCache::to_evict)
+            .map(ConversationCache::planned_evictions)
             .unwrap_or_default();
         if to_evict.is_empty() {
             return;
@@ -320,12 +327,12 @@ impl Engine {
             let summary = self.cache.as_mut().and_then(|cache| cache.evict(id, builder));
             self.contacts
                 .on_unloaded(summary.as_ref().map_or(&[], |summary| &summary.charges));
-            self.remove(id, builder);
+            self.remove_from_memory(id, builder);
         }
         let cards = self.topics.iter().map(|watched| watched.membership().cards());
         let needed: Vec<_> = cards.flat_map(|cards| self.parties(cards)).collect();
         self.contacts.retain_usage(&needed);
-        self.contacts.count(&self.topics, &self.conversations);
+        self.contacts.recount_all(&self.topics, &self.conversations);
     }
 
     /// Deletes a conversation's summary and releases its quota charges, without loading the conversation.

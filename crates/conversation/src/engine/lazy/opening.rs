@@ -9,32 +9,33 @@ use conclave_crypto::EncodedSignedMessage;
 use litemap::LiteMap;
 
 use crate::binding::HintedMessage;
-use crate::certificates::EvidenceMemory;
+use crate::certificates::EvidenceCache;
 use crate::engine::Engine;
-use crate::engine::io::{Context, Corruption, Feed, Local, OpenError, Step};
-use crate::engine::outbox::Purpose;
+use crate::engine::io::{Context, Corruption, Feed, LocalAgent, OpenError, Step};
+use crate::engine::outbox::MessagePurpose;
 use crate::engine::protocol::stored::{
-    Completions, Loading, Trust, Verifier, corrupt, old_pages, require, stored_ids,
+    CompletedPosts, ConversationLoader, TrustContext, VerifiedBy, corrupt, full_page_count, require,
+    stored_ids,
 };
-use crate::engine::protocol::{Conversation, Numbers};
+use crate::engine::protocol::{Conversation, SequenceNumbers};
 use crate::engine::startup::{
-    OF_STORED_CONVERSATIONS, Startup, admit_outbox, load_pending, load_watched, next_number,
+    CONVERSATION_TABLES, Startup, check_outbox_versions, load_next_number, load_pending, load_watched,
     require_no_orphans,
 };
-use crate::engine::topics::Watched;
+use crate::engine::topics::WatchedConversation;
 use crate::store::rows::{
     CertifiedRecordRow, DeletionRow, NoticeRow, OutboundRow, PAGE_RECORDS, PostIntentRow, RecordPageRow,
     Sequence, SummaryRow, TransportCursorRow, WatchedConversationRow,
 };
-use crate::store::{Key, Read, Source, Table};
+use crate::store::{Key, Read, StoreReader, Table};
 use crate::values::ConversationId;
 
 /// The tables that belong to the agent as a whole rather than to a conversation. They stay small.
-const OF_THE_AGENT: [Table; 3] = [Table::IdentityBinding, Table::Sequences, Table::Buckets];
+const AGENT_TABLES: [Table; 3] = [Table::IdentityBinding, Table::Sequences, Table::Buckets];
 
-/// The tables to read when loading one conversation, in addition to [`OF_STORED_CONVERSATIONS`] and its
+/// The tables to read when loading one conversation, in addition to [`CONVERSATION_TABLES`] and its
 /// records.
-const OF_AN_ENTRY: [Table; 6] = [
+const ENTRY_TABLES: [Table; 6] = [
     Table::WatchedConversations,
     Table::Memberships,
     Table::PostIntents,
@@ -55,35 +56,35 @@ impl Engine {
     /// # Errors
     /// [`OpenError`] if the agent's own rows are invalid or cannot be read.
     pub fn open_lazy(
-        local: Local,
-        source: Box<dyn Source>,
+        local: LocalAgent,
+        source: Box<dyn StoreReader>,
         context: Context<'_>,
     ) -> Result<(Engine, Step), OpenError> {
-        let mut reads = OF_THE_AGENT
+        let mut reads = AGENT_TABLES
             .map(|table| Read::Prefix(table, Key::default()))
             .to_vec();
-        reads.push(Read::Row(Table::TransportCursors, Key::of(Feed::Invitations)));
+        reads.push(Read::Row(Table::TransportCursors, Key::single(Feed::Invitations)));
         reads.push(Read::Prefix(Table::Tombstones, DeletionRow::prefix()));
         let rows = source.read(&reads)?;
-        let numbers = Numbers {
-            intent: next_number(&rows, Sequence::Intent)?,
-            delivery: next_number(&rows, Sequence::Delivery)?,
-            obligation: next_number(&rows, Sequence::Obligation)?,
+        let numbers = SequenceNumbers {
+            intent: load_next_number(&rows, Sequence::Intent)?,
+            delivery: load_next_number(&rows, Sequence::Delivery)?,
+            obligation: load_next_number(&rows, Sequence::Obligation)?,
         };
-        let (mut engine, mut builder) = Startup::begin(local, &rows)?.build(numbers, context)?;
-        engine.become_lazy(source, &mut builder)?;
+        let (mut engine, mut builder) = Startup::start(local, &rows)?.build(numbers, context)?;
+        engine.enable_lazy_loading(source, &mut builder)?;
         Ok((engine, builder.step))
     }
 }
 
 /// The verified rows of one conversation, pending invitation or contact.
 pub(super) struct VerifiedRows {
-    pub(super) watched: Watched,
+    pub(super) watched: WatchedConversation,
     pub(super) conversation: Option<Conversation>,
-    pub(super) completions: Completions,
+    pub(super) completions: CompletedPosts,
     /// New checkpoint pages for the old records that did not have one yet. The caller must store them.
     pub(super) new_pages: Vec<RecordPageRow>,
-    pub(super) pending: Vec<(OutboundRow, EncodedSignedMessage, HintedMessage, Purpose)>,
+    pub(super) pending: Vec<(OutboundRow, EncodedSignedMessage, HintedMessage, MessagePurpose)>,
     /// The rows of the open post notices, still unverified. The caller verifies them, because they must be
     /// checked against the outbox.
     pub(super) notices: Vec<NoticeRow>,
@@ -97,34 +98,34 @@ impl VerifiedRows {
     /// The post and record counts in the summary are used to detect lost rows, because a store that has lost
     /// a post no longer knows what it has signed.
     pub(super) fn load(
-        source: &dyn Source,
+        source: &dyn StoreReader,
         id: ConversationId,
         summary: Option<&SummaryRow>,
-        local: &Local,
+        local: &LocalAgent,
     ) -> Result<Option<Self>, OpenError> {
-        let key = Key::of(id);
-        let tables = OF_AN_ENTRY.into_iter().chain(OF_STORED_CONVERSATIONS);
+        let key = Key::single(id);
+        let tables = ENTRY_TABLES.into_iter().chain(CONVERSATION_TABLES);
         let rows = source.read(
             &tables
                 .map(|table| Read::Prefix(table, key.clone()))
                 .collect::<Vec<_>>(),
         )?;
         let (summary, row) = match summary {
-            Some(summary) => (summary, rows.required::<WatchedConversationRow>(&key)?),
+            Some(summary) => (summary, rows.require_row::<WatchedConversationRow>(&key)?),
             None if rows.is_empty() => return Ok(None),
             None => {
                 return Err(
-                    Corruption::at(Table::Summaries, &SummaryRow::key_of(id), "the row is missing").into(),
+                    Corruption::at(Table::Summaries, &SummaryRow::key_for(id), "the row is missing").into(),
                 );
             }
         };
-        admit_outbox(&rows, &local.live)?;
+        check_outbox_versions(&rows, &local.live)?;
         let ids = stored_ids(&rows)?;
         require_no_orphans(&rows, &ids)?;
-        let mut memory = EvidenceMemory::new(0);
+        let mut memory = EvidenceCache::new(0);
         let mut conversations = LiteMap::new();
-        let mut trust = Trust::new(local, &mut memory);
-        let mut completions = Completions::without_messages(local.card.agent_id());
+        let mut trust = TrustContext::new(local, &mut memory);
+        let mut completions = CompletedPosts::without_messages(local.card.agent_id());
         let posts = rows.rows::<PostIntentRow>()?;
         require(
             summary,
@@ -133,9 +134,9 @@ impl VerifiedRows {
         )?;
         let mut new_pages = Vec::new();
         if !ids.is_empty() {
-            let mut loading = Loading::begin(&rows, id, &mut trust)?;
-            new_pages = load_chain(source, &mut loading, &mut completions, &mut trust)?;
-            conversations.insert(id, loading.finish(&rows, posts, local, &mut trust)?);
+            let mut loader = ConversationLoader::start(&rows, id, &mut trust)?;
+            new_pages = load_chain(source, &mut loader, &mut completions, &mut trust)?;
+            conversations.insert(id, loader.finish(&rows, posts, local, &mut trust)?);
         }
         if summary.records != conversations.get(&id).map(Conversation::records) {
             return Err(corrupt(summary, "its record count is wrong").into());
@@ -158,30 +159,30 @@ impl VerifiedRows {
     }
 }
 
-/// Feeds a conversation's chain to `loading`, 64 records at a time, using stored checkpoint pages where
+/// Feeds a conversation's chain to `loader`, 64 records at a time, using stored checkpoint pages where
 /// possible. Returns new pages for the old records that had to be verified individually.
 fn load_chain(
-    source: &dyn Source,
-    loading: &mut Loading,
-    completions: &mut Completions,
-    trust: &mut Trust<'_>,
+    source: &dyn StoreReader,
+    loader: &mut ConversationLoader,
+    completions: &mut CompletedPosts,
+    trust: &mut TrustContext<'_>,
 ) -> Result<Vec<RecordPageRow>, OpenError> {
-    let id = *loading.membership().conversation_id();
-    let records = loading.records();
+    let id = *loader.membership().conversation_id();
+    let records = loader.records();
     let mut new_pages = Vec::new();
     for number in 0..records.div_ceil(PAGE_RECORDS) {
-        let key = RecordPageRow::key_of(id, number);
-        let is_old = number < old_pages(records);
+        let key = RecordPageRow::key_for(id, number);
+        let is_old = number < full_page_count(records);
         if is_old
             && let Some(page) = source
                 .read(&[Read::Row(Table::RecordPages, key.clone())])?
                 .row(&key)?
         {
-            loading.step_page(page)?;
+            loader.append_page(page)?;
             continue;
         }
         let ordinals = number * PAGE_RECORDS..records.min((number + 1) * PAGE_RECORDS);
-        let keys = ordinals.map(|ordinal| CertifiedRecordRow::key_of(id, ordinal));
+        let keys = ordinals.map(|ordinal| CertifiedRecordRow::key_for(id, ordinal));
         let reads: Vec<_> = keys
             .clone()
             .map(|key| Read::Row(Table::CertifiedRecords, key))
@@ -189,9 +190,14 @@ fn load_chain(
         let rows = source.read(&reads)?;
         let mut facts = Vec::new();
         for key in keys {
-            facts.extend(loading.step(&rows.required(&key)?, Verifier::Loader, completions, trust)?);
+            facts.extend(loader.append_record(
+                &rows.require_row(&key)?,
+                VerifiedBy::Loader,
+                completions,
+                trust,
+            )?);
         }
-        new_pages.extend(RecordPageRow::of(id, number, facts).filter(|_| is_old));
+        new_pages.extend(RecordPageRow::from_records(id, number, facts).filter(|_| is_old));
     }
     Ok(new_pages)
 }

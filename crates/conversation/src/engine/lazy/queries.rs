@@ -4,7 +4,7 @@
 use super::cache::ConversationCache;
 use crate::binding::{ConversationTopic, PushKey};
 use crate::engine::io::OpenError;
-use crate::engine::{Engine, Standing};
+use crate::engine::{ContactStatus, Engine};
 use crate::store::rows::{Party, SummaryRow, TombstoneRow, UsageRow};
 use crate::store::{Key, Read, Table};
 use crate::values::ConversationId;
@@ -44,15 +44,15 @@ impl Engine {
     /// [`OpenError`] if a summary is corrupt or cannot be read.
     pub fn summaries(&self, after: &Key, rows_max: u32) -> Result<(Vec<SummaryRow>, Option<Key>), OpenError> {
         let cache = self.cache.as_ref();
-        cache.map_or(Ok(Default::default()), |cache| cache.page(after, rows_max))
+        cache.map_or(Ok(Default::default()), |cache| cache.index_page(after, rows_max))
     }
 
     /// Reads a party's standing (stranger, known or blocked), used bytes and quota from the store.
     ///
     /// # Errors
     /// [`OpenError`] if the usage row is corrupt or cannot be read.
-    pub fn stored_usage(&self, party: Party) -> Result<(Standing, u64, u64), OpenError> {
-        let key = UsageRow::key_of(Some(party));
+    pub fn stored_usage(&self, party: Party) -> Result<(ContactStatus, u64, u64), OpenError> {
+        let key = UsageRow::key_for(Some(party));
         let mut row = None;
         if let Some(cache) = &self.cache {
             row = cache
@@ -62,7 +62,7 @@ impl Engine {
         }
         Ok(self
             .contacts
-            .usage_from(&row.unwrap_or(UsageRow::of(Some(party)))))
+            .usage_from_row(&row.unwrap_or(UsageRow::empty(Some(party)))))
     }
 
     /// Returns whether the store has a tombstone that marks the conversation as forgotten. A lazy engine must
@@ -71,7 +71,7 @@ impl Engine {
         let Some(cache) = &self.cache else {
             return Ok(false);
         };
-        let read = Read::Row(Table::Tombstones, TombstoneRow::key_of(*id));
+        let read = Read::Row(Table::Tombstones, TombstoneRow::key_for(*id));
         Ok(!cache.source().read(&[read])?.is_empty())
     }
 

@@ -10,15 +10,17 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::opening::VerifiedRows;
-use crate::certificates::EvidenceMemory;
+use crate::certificates::EvidenceCache;
 use crate::engine::Engine;
-use crate::engine::io::{CacheEvent, Context, Effect, Fatal, Local, OpenError, Step, StepBuilder};
-use crate::engine::protocol::stored::{Trust, load_membership, old_pages, page_reads, require, verify_page};
-use crate::engine::run::Touched;
+use crate::engine::io::{CacheEvent, Context, Effect, FatalError, LocalAgent, OpenError, Step, StepBuilder};
+use crate::engine::protocol::stored::{
+    TrustContext, full_page_count, load_membership, page_reads, require, verify_page,
+};
+use crate::engine::run::AffectedConversations;
 use crate::membership::Membership;
-use crate::store::rows::{MembershipRow, PAGE_RECORDS, RecordFacts, RecordPageRow, SummaryRow};
-use crate::store::transition::{DropPage, KeepPage};
-use crate::store::{Key, Read, Row, Source, Table, Transition};
+use crate::store::rows::{MembershipRow, PAGE_RECORDS, RecordMetadata, RecordPageRow, SummaryRow};
+use crate::store::transition::{DropPage, PutPage};
+use crate::store::{Key, Read, Row, StoreReader, Table, Transition};
 use crate::values::ConversationId;
 
 /// The position at which a scrub (the background verification of the store) resumes. The host stores it as
@@ -63,12 +65,12 @@ impl Engine {
         context: Context<'_>,
     ) -> (Step, Option<ScrubCursor>) {
         let mut next = None;
-        let step = self.step(Touched::None, context, |engine, builder| {
+        let step = self.run_step(AffectedConversations::None, context, |engine, builder| {
             let scrubbed = match cursor {
                 Some(cursor) => engine.scrub_at(cursor, builder),
                 None => engine.cursor_after(None),
             };
-            next = engine.or_stop(scrubbed).ok().flatten();
+            next = engine.stop_if_failed(scrubbed).ok().flatten();
         });
         (step, next)
     }
@@ -90,11 +92,11 @@ impl Engine {
         let local = self.shared.local();
         let is_loaded = cache.get(&conversation_id).is_some();
         // Use the committed summary, because a loaded conversation may have uncommitted records.
-        let key = SummaryRow::key_of(conversation_id);
+        let key = SummaryRow::key_for(conversation_id);
         let committed: Option<SummaryRow> = source
             .read(&[Read::Row(Table::Summaries, key.clone())])?
             .row(&key)?;
-        let is_page = number < old_pages(committed.and_then(|row| row.records).unwrap_or_default());
+        let is_page = number < full_page_count(committed.and_then(|row| row.records).unwrap_or_default());
         let verified = if is_page {
             let membership = stored_membership(source, conversation_id, local);
             membership.and_then(|membership| read_page(source, &membership, number, local).map(drop))
@@ -121,7 +123,7 @@ impl Engine {
                 if is_loaded {
                     let address = summary.address;
                     let damage = Some(damage);
-                    builder.effect(Effect::Cache(CacheEvent::Quarantined { address, damage }));
+                    builder.emit(Effect::Cache(CacheEvent::Quarantined { address, damage }));
                 } else {
                     cache.quarantine(summary, Some(damage), builder);
                 }
@@ -134,7 +136,7 @@ impl Engine {
     /// Returns a cursor at the start of the conversation after `id`, or of the first conversation if `id` is
     /// `None`.
     fn cursor_after(&self, id: Option<ConversationId>) -> Result<Option<ScrubCursor>, OpenError> {
-        let mut after = Some(id.map_or_else(SummaryRow::prefix, SummaryRow::key_of));
+        let mut after = Some(id.map_or_else(SummaryRow::prefix, SummaryRow::key_for));
         while let (Some(key), Some(cache)) = (after, &self.cache) {
             let page = cache.source().page(Table::Summaries, &key, 1)?;
             if let Some((key, bytes)) = page.rows.first() {
@@ -153,7 +155,7 @@ impl Engine {
 
     /// Writes the checkpoint page for the previous run of 64 records whenever this step completes a new run.
     /// Otherwise the next load would have to verify every record added while the conversation was cached.
-    pub(crate) fn store_pages(&self, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn store_checkpoint_pages(&self, builder: &mut StepBuilder<'_>) {
         let Some(cache) = &self.cache else {
             return;
         };
@@ -176,7 +178,7 @@ impl Engine {
             if let Some(membership) = self.membership(&id)
                 && let Ok(Some(page)) = read_page(cache.source(), membership, number, self.shared.local())
             {
-                builder.commit(KeepPage { page });
+                builder.commit(PutPage { page });
             }
         }
     }
@@ -184,9 +186,9 @@ impl Engine {
     /// Returns the fatal error to stop with after seeing a post that the local key signed but this
     /// conversation does not contain. Concluding that the key is in use elsewhere disables it permanently, so
     /// the old records are verified first, in case a corrupt checkpoint page has hidden the post.
-    pub(crate) fn blame_unknown_post(&self, id: &ConversationId) -> Fatal {
+    pub(crate) fn unknown_post_error(&self, id: &ConversationId) -> FatalError {
         let (Some(cache), Some(conversation)) = (&self.cache, self.conversations.get(id)) else {
-            return Fatal::KeyUsedElsewhere;
+            return FatalError::KeyUsedElsewhere;
         };
         let verify = |number| -> Result<(), OpenError> {
             // Records without a page need no check, because the load read them directly.
@@ -196,9 +198,9 @@ impl Engine {
                 number,
                 self.shared.local(),
             )? {
-                let is_known = |facts: &RecordFacts| {
+                let is_known = |facts: &RecordMetadata| {
                     conversation
-                        .ordinal_of(facts.author_agent_id, facts.post_id)
+                        .post_ordinal(facts.author_agent_id, facts.post_id)
                         .is_some()
                 };
                 require(
@@ -209,45 +211,45 @@ impl Engine {
             }
             Ok(())
         };
-        match (0..old_pages(conversation.records())).try_for_each(verify) {
-            Ok(()) => Fatal::KeyUsedElsewhere,
-            Err(error) => Fatal::Unloadable(error),
+        match (0..full_page_count(conversation.records())).try_for_each(verify) {
+            Ok(()) => FatalError::KeyUsedElsewhere,
+            Err(error) => FatalError::Unloadable(error),
         }
     }
 }
 
 fn stored_membership(
-    source: &dyn Source,
+    source: &dyn StoreReader,
     id: ConversationId,
-    local: &Local,
+    local: &LocalAgent,
 ) -> Result<Membership, OpenError> {
-    let key = Key::of(id);
+    let key = Key::single(id);
     let row: MembershipRow = source
         .read(&[Read::Row(Table::Memberships, key.clone())])?
-        .required(&key)?;
-    let mut memory = EvidenceMemory::new(0);
+        .require_row(&key)?;
+    let mut memory = EvidenceCache::new(0);
     Ok(load_membership(
         &row,
         &row.canonical_membership,
         &id,
-        &Trust::new(local, &mut memory),
+        &TrustContext::new(local, &mut memory),
     )?)
 }
 
 /// Reads and verifies the records of one checkpoint page. Returns the page, or `None` if one of its records
 /// has an unacknowledged delivery.
 fn read_page(
-    source: &dyn Source,
+    source: &dyn StoreReader,
     membership: &Membership,
     number: u64,
-    local: &Local,
+    local: &LocalAgent,
 ) -> Result<Option<RecordPageRow>, OpenError> {
     let rows = source.read(&page_reads(*membership.conversation_id(), number))?;
-    let mut memory = EvidenceMemory::new(0);
+    let mut memory = EvidenceCache::new(0);
     Ok(verify_page(
         &rows,
         number,
         membership,
-        &mut Trust::new(local, &mut memory),
+        &mut TrustContext::new(local, &mut memory),
     )?)
 }

@@ -13,7 +13,7 @@ use crate::engine::Engine;
 use crate::engine::io::StepBuilder;
 use crate::engine::io::limits::{STORED_BUCKETS_PER_BUDGET_MAX, UNSTORED_LEVEL_MS_MAX};
 use crate::store::rows::{BucketsRow, StoredBucket};
-use crate::store::transition::KeepBuckets;
+use crate::store::transition::PutBuckets;
 
 /// The levels of the rate limits' leaky buckets, as last persisted.
 #[derive(Debug, Default)]
@@ -23,7 +23,7 @@ impl StoredBuckets {
     /// Compares the current bucket levels with the stored ones. Returns a new row to store if a level is well
     /// above its stored value, or if all buckets have drained. For each budget, the row contains the total
     /// and the fullest buckets.
-    fn review(&mut self, mut buckets: Vec<StoredBucket>, now_ms: u64) -> Option<&BucketsRow> {
+    fn update_if_changed(&mut self, mut buckets: Vec<StoredBucket>, now_ms: u64) -> Option<&BucketsRow> {
         buckets.retain(|bucket| bucket.level_ms > UNSTORED_LEVEL_MS_MAX);
         let is_total = |bucket: &StoredBucket| bucket.agent_id.is_none() && bucket.conversation_id.is_none();
         conclave_crypto::sort::by_key(&mut buckets, |bucket| {
@@ -70,14 +70,14 @@ impl Engine {
     /// Persists the rate limits' bucket levels if they have changed enough. Only an agent that sleeps between
     /// webhooks needs this, because an attacker cannot make any other agent restart.
     pub(crate) fn store_buckets(&mut self, builder: &mut StepBuilder<'_>) {
-        if !self.shared.local().sleeps() {
+        if !self.shared.local().sleeps_when_idle() {
             return;
         }
         let mut buckets = Vec::new();
         self.shared.list_buckets(&mut buckets, builder.now_ms);
         self.feeds.list_buckets(&mut buckets, builder.now_ms);
-        if let Some(row) = self.buckets.review(buckets, builder.now_ms) {
-            builder.commit(KeepBuckets { row: row.clone() });
+        if let Some(row) = self.buckets.update_if_changed(buckets, builder.now_ms) {
+            builder.commit(PutBuckets { row: row.clone() });
         }
     }
 }
@@ -98,13 +98,17 @@ mod tests {
         let totals = [Budget::Answers, Budget::Downloads].map(|budget| StoredBucket::total(budget, 5_000));
         let buckets: Vec<_> = (0..=255).map(of_agent).chain(totals).collect();
         let mut stored = StoredBuckets::default();
-        let kept = stored.review(buckets.clone(), 0).unwrap().buckets.clone();
+        let kept = stored
+            .update_if_changed(buckets.clone(), 0)
+            .unwrap()
+            .buckets
+            .clone();
         assert_eq!(kept.len(), STORED_BUCKETS_PER_BUDGET_MAX + 1);
         assert!(
             [totals[0], totals[1], of_agent(255)]
                 .iter()
                 .all(|bucket| kept.contains(bucket))
         );
-        assert_eq!(stored.review(buckets, 0), None);
+        assert_eq!(stored.update_if_changed(buckets, 0), None);
     }
 }

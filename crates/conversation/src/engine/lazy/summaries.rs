@@ -9,9 +9,9 @@ use conclave_crypto::base64url;
 use crate::address::{agent_address, canonical_address};
 use crate::engine::Engine;
 use crate::engine::io::StepBuilder;
-use crate::engine::topics::Watched;
+use crate::engine::topics::WatchedConversation;
 use crate::store::Transition;
-use crate::store::rows::{Party, ReadTo, SummaryRow};
+use crate::store::rows::{Party, ReadPosition, SummaryRow};
 use crate::values::ConversationId;
 
 impl Engine {
@@ -29,7 +29,7 @@ impl Engine {
             {
                 entry.on_use(builder.now_ms);
             }
-            let Some(id) = transition.changes_summary_of() else {
+            let Some(id) = transition.affected_summary() else {
                 continue;
             };
             if let Some(entry) = cache.get_mut(&id) {
@@ -58,37 +58,37 @@ impl Engine {
     }
 
     /// Builds a conversation's summary. Its cache entry fills in `read_to` and `due`.
-    fn summarize(&self, watched: &Watched) -> Option<SummaryRow> {
+    fn summarize(&self, watched: &WatchedConversation) -> Option<SummaryRow> {
         let id = watched.id();
         let local_id = self.shared.local_id();
         let membership = watched.membership();
         let conversation = self.conversations.get(&id);
-        let beginner = membership.card(&watched.row().beginner_agent_id)?;
-        let peer = watched.peer(&local_id).map(Party::of);
+        let initiator = membership.card(&watched.row().beginner_agent_id)?;
+        let peer = watched.peer(&local_id).map(Party::from_card);
         let is_invitation = conversation.is_none() && !watched.row().is_decided();
         Some(SummaryRow {
             conversation_id: id,
             address: canonical_address(membership, &local_id)?,
-            beginner: agent_address(beginner.agent_name()),
+            beginner: agent_address(initiator.agent_name()),
             keys: membership
                 .cards()
                 .iter()
                 .filter(|card| card.agent_id() != local_id)
                 .map(|card| base64url::encode(card.public_key().as_bytes()))
                 .collect(),
-            beginner_party: Party::of(beginner),
+            beginner_party: Party::from_card(initiator),
             topic: watched
                 .keys()
                 .map(|keys| base64url::encode(keys.topic().as_bytes())),
             peer,
-            payer: (!watched.is_strangers()).then(|| peer.unwrap_or(Party::of(beginner))),
+            payer: (!watched.is_from_stranger()).then(|| peer.unwrap_or(Party::from_card(initiator))),
             records: conversation.map(|stored| stored.records()),
             unfinished: conversation.map_or(0, |stored| stored.view().unfinished as u64),
-            is_read: watched.is_read(),
+            is_read: watched.should_read(),
             invitation: is_invitation.then_some(watched.row().watch_sequence),
-            is_known_waiting: self.contacts.is_known_waiting(watched),
+            is_known_waiting: self.contacts.is_pending_from_known(watched),
             charges: self.contacts.charges(watched, conversation, &self.notices),
-            read_to: ReadTo::default(),
+            read_to: ReadPosition::default(),
             due: None,
         })
     }

@@ -7,23 +7,23 @@
 //! A *batch* is a group of inputs that share one commit. The *shell* is the engine's caller, which performs
 //! the I/O.
 
-use super::cache::{ConversationCache, ConversationFacts, Pressure};
+use super::cache::{ConversationCache, EvictionInputs, EvictionPressure};
 use crate::engine::Engine;
 use crate::engine::io::{Context, Feed, ShellState, Step, StepBuilder};
-use crate::engine::run::Touched;
-use crate::engine::topics::{Verdict, Watched};
+use crate::engine::run::AffectedConversations;
+use crate::engine::topics::{ReadStatus, WatchedConversation};
 
 impl Engine {
     /// Handles [`TimerId::CacheTick`](crate::engine::TimerId::CacheTick): loads the conversations chosen by
     /// the previous tick, and decides which ones to evict at the end of the batch.
     pub fn tick_cache(&mut self, shell: &dyn ShellState, context: Context<'_>) -> Step {
-        self.step(Touched::None, context, |engine, builder| {
+        self.run_step(AffectedConversations::None, context, |engine, builder| {
             engine.clear_stable_tries(builder);
             engine.plan_evictions(shell, builder.now_ms);
             for id in engine
                 .cache
                 .as_mut()
-                .map(ConversationCache::begin_tick)
+                .map(ConversationCache::start_tick)
                 .unwrap_or_default()
             {
                 engine.load_if_possible(&id, builder);
@@ -36,13 +36,13 @@ impl Engine {
     pub fn is_cache_overfull(&self) -> bool {
         self.cache
             .as_ref()
-            .is_some_and(|cache| !cache.overflow().is_empty())
+            .is_some_and(|cache| !cache.overflow_evictions().is_empty())
     }
 
     /// Stops reading all feeds, and evicts every conversation at the end of the batch. Once that batch is
     /// committed, [`first_due_ms`](Self::first_due_ms) returns when to reopen the engine.
     pub fn unload_all(&mut self, shell: &dyn ShellState, context: Context<'_>) -> Step {
-        self.step(Touched::None, context, |engine, builder| {
+        self.run_step(AffectedConversations::None, context, |engine, builder| {
             let Some(cache) = &mut engine.cache else {
                 return;
             };
@@ -91,16 +91,19 @@ impl Engine {
             return;
         };
         let taken = cache.slots_needed();
-        let overflow = cache.overflow();
+        let overflow = cache.overflow_evictions();
         for id in cache.ids() {
-            let facts = self.topics.get(&id).map(|watched| self.facts(watched, shell));
+            let inputs = self
+                .topics
+                .get(&id)
+                .map(|watched| self.eviction_inputs(watched, shell));
             let pressure = if overflow.contains(&id) && !cache.is_closing() {
-                Pressure::Overflow
+                EvictionPressure::Overflow
             } else {
-                cache.pressure(&id, taken)
+                cache.eviction_pressure(&id, taken)
             };
             if let Some(entry) = cache.get_mut(&id) {
-                entry.plan_eviction(facts.unwrap_or_default(), pressure, now_ms);
+                entry.plan_eviction(inputs.unwrap_or_default(), pressure, now_ms);
             }
         }
         self.cache = Some(cache);
@@ -108,37 +111,41 @@ impl Engine {
 
     /// Collects the state that the eviction policy needs for a conversation, from the engine's parts and from
     /// the shell.
-    fn facts(&self, watched: &Watched, shell: &dyn ShellState) -> ConversationFacts {
+    fn eviction_inputs(&self, watched: &WatchedConversation, shell: &dyn ShellState) -> EvictionInputs {
         let id = watched.id();
         let feed = Feed::Conversation(watched.id());
         let conversation = self.conversations.get(&id);
         let is_at_head = !self.is_behind(watched)
             && self
-                .reading(feed)
-                .is_some_and(|reading| shell.is_read_to_head(reading));
+                .reader_id(feed)
+                .is_some_and(|reader_id| shell.is_caught_up(reader_id));
         let instance = self.shared.instance().filter(|_| is_at_head);
         let is_waiting = conversation
             .is_some_and(|stored| stored.view().unfinished > 0 || stored.stall(&self.shared).is_some());
-        ConversationFacts {
+        EvictionInputs {
             is_pinned: conversation.is_some_and(|stored| {
-                stored.item_counts().answers > 0 || stored.senders().any(|send| shell.awaits(send))
+                stored.item_counts().responses > 0
+                    || stored.waiting_requests().any(|send| shell.is_send_awaited(send))
             }) || self
-                .waiting
+                .waiting_sends
                 .iter()
                 .any(|send| *send.membership.conversation_id() == id),
             is_sending: self.is_sending(watched),
-            has_feed: watched.is_read() && watched.keys().is_some(),
+            has_feed: watched.should_read() && watched.keys().is_some(),
             head: instance.map(|instance| {
                 (
                     instance,
-                    self.feeds.cursors().read_up_to(feed, instance).unwrap_or(0),
+                    self.feeds.cursors().read_position(feed, instance).unwrap_or(0),
                 )
             }),
-            is_recovering: conversation.is_some_and(|stored| !stored.is_recovered()),
+            is_recovering: conversation.is_some_and(|stored| !stored.is_operating_normally()),
             has_deliveries: self.shared.deliveries().has_pending(&id),
             is_waiting,
             needs_nudge: is_waiting && self.may_nudge(watched),
-            lacks_room: matches!(watched.verdict(), Some(Verdict::Waits | Verdict::UsedUp(_))),
+            lacks_room: matches!(
+                watched.read_status(),
+                Some(ReadStatus::Pending | ReadStatus::QuotaExhausted(_))
+            ),
         }
     }
 }

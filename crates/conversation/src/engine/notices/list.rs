@@ -1,15 +1,15 @@
 //! One conversation's open post notices, in the order in which this store first saw them. Start at
-//! `List::dependency`.
+//! `NoticeList::dependency`.
 
 use conclave_crypto::AgentId;
 use litemap::LiteMap;
 
-use super::notice::{Notice, State, notice_bytes};
+use super::notice::{Notice, NoticeState, notice_bytes};
 use crate::engine::io::limits::QUEUED_NOTICES_MAX;
 use crate::engine::io::{Effect, Stage, StepBuilder};
 use crate::engine::outbox::Outbox;
-use crate::engine::protocol::{Conversation, Dependency, Shared};
-use crate::store::transition::{CloseNotice, KeepNotice};
+use crate::engine::protocol::{Conversation, Dependency, SharedState};
+use crate::store::transition::{CloseNotice, PutNotice};
 use crate::values::{ConversationId, PostId, PostIntent, PostIntentHash};
 
 /// A post that is announced but not yet certified. **Do not act on it**: it can still change, and may never
@@ -24,24 +24,24 @@ pub struct OpenPost<'a> {
 
 /// The result of comparing a locked or certified post with its earlier post notice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum NoticeMatch {
     /// The post matches its notice, or had no notice.
-    Agrees,
+    Matches,
     /// The author announced different content.
     Differs,
 }
 
 #[derive(Debug)]
-pub(super) struct List {
+pub(super) struct NoticeList {
     id: ConversationId,
     notices: Vec<Notice>,
     /// The estimated stored bytes of the received notices, by author.
     bytes: LiteMap<AgentId, u64>,
 }
 
-impl List {
+impl NoticeList {
     pub(super) fn new(id: ConversationId) -> Self {
-        List {
+        NoticeList {
             id,
             notices: Vec::new(),
             bytes: LiteMap::new(),
@@ -59,7 +59,7 @@ impl List {
     fn index_of(&self, author: AgentId, post_id: PostId) -> Option<usize> {
         self.notices
             .iter()
-            .position(|notice| notice.is_of(author, post_id))
+            .position(|notice| notice.is_for_post(author, post_id))
     }
 
     pub(super) fn count(&self, author: AgentId) -> usize {
@@ -70,8 +70,8 @@ impl List {
     }
 
     /// Counts the local notices that are in the outbox.
-    fn queued(&self) -> usize {
-        let is_queued = |notice: &&Notice| matches!(notice.state, State::Queued(_));
+    fn queued_count(&self) -> usize {
+        let is_queued = |notice: &&Notice| matches!(notice.state, NoticeState::Queued(_));
         self.notices.iter().filter(is_queued).count()
     }
 
@@ -84,7 +84,7 @@ impl List {
             let own = || conversation.unfinished_post(notice.post_id);
             Some(OpenPost {
                 intent: notice.received_post().or_else(own)?,
-                is_sent: matches!(notice.state, State::Sent | State::Received { .. }),
+                is_sent: matches!(notice.state, NoticeState::Sent | NoticeState::Received { .. }),
             })
         })
     }
@@ -138,7 +138,11 @@ impl List {
     }
 
     /// Replaces a received notice's content with that of the locked post, if the two differ.
-    pub(super) fn correct(&mut self, locked: &PostIntent, builder: &mut StepBuilder<'_>) -> Verdict {
+    pub(super) fn reconcile_with_locked(
+        &mut self,
+        locked: &PostIntent,
+        builder: &mut StepBuilder<'_>,
+    ) -> NoticeMatch {
         let differs = |index: &usize| {
             self.notices[*index]
                 .received_post()
@@ -148,12 +152,12 @@ impl List {
             .index_of(locked.author_agent_id, locked.post_id)
             .filter(differs)
         else {
-            return Verdict::Agrees;
+            return NoticeMatch::Matches;
         };
-        let corrected = Notice::received(self.remove(index).sequence, locked);
+        let corrected = Notice::new_received(self.remove(index).sequence, locked);
         store(self.id, &corrected, builder);
         self.insert(index, corrected);
-        Verdict::Differs
+        NoticeMatch::Differs
     }
 
     /// Deletes the notice of a post that was certified with this `hash`, and returns whether the post matched
@@ -168,29 +172,29 @@ impl List {
         post_id: PostId,
         hash: Option<PostIntentHash>,
         builder: &mut StepBuilder<'_>,
-    ) -> Verdict {
+    ) -> NoticeMatch {
         let first = self.notices.iter().position(|notice| notice.author == author);
         let index = self.index_of(author, post_id);
         let closed = index.map(|index| self.remove(index));
         if index != first {
-            self.pass_over(author, builder);
+            self.mark_passed_over(author, builder);
         }
         let Some(closed) = closed else {
-            return Verdict::Agrees;
+            return NoticeMatch::Matches;
         };
         builder.commit(CloseNotice {
             conversation_id: self.id,
             notice_sequence: closed.sequence,
         });
         match closed.received_post() {
-            Some(post) if Some(post.hash()) != hash => Verdict::Differs,
-            _ => Verdict::Agrees,
+            Some(post) if Some(post.hash()) != hash => NoticeMatch::Differs,
+            _ => NoticeMatch::Matches,
         }
     }
 
-    fn pass_over(&mut self, author: AgentId, builder: &mut StepBuilder<'_>) {
+    fn mark_passed_over(&mut self, author: AgentId, builder: &mut StepBuilder<'_>) {
         for notice in self.notices.iter_mut().filter(|notice| notice.author == author) {
-            if let State::Received { is_passed_over, .. } = &mut notice.state
+            if let NoticeState::Received { is_passed_over, .. } = &mut notice.state
                 && !std::mem::replace(is_passed_over, true)
             {
                 store(self.id, notice, builder);
@@ -199,15 +203,15 @@ impl List {
     }
 
     /// Schedules every local notice that has left the outbox to be sent again.
-    pub(super) fn send_again(&mut self, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
+    pub(super) fn schedule_resend(&mut self, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
         for notice in &mut self.notices {
             let has_left = match notice.state {
-                State::Queued(number) => !outbox.has(&self.id, number),
-                State::Sent => true,
-                State::Due | State::Received { .. } => false,
+                NoticeState::Queued(number) => !outbox.is_pending(&self.id, number),
+                NoticeState::Sent => true,
+                NoticeState::Due | NoticeState::Received { .. } => false,
             };
             if has_left {
-                notice.state = State::Due;
+                notice.state = NoticeState::Due;
                 store(self.id, notice, builder);
             }
         }
@@ -215,17 +219,17 @@ impl List {
 
     /// Adds unsent local notices to the outbox, oldest first. Returns whether any are still waiting because
     /// of `QUEUED_NOTICES_MAX`.
-    pub(super) fn queue(
+    pub(super) fn enqueue_unsent(
         &mut self,
         conversation: &Conversation,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) -> bool {
-        let room = QUEUED_NOTICES_MAX.saturating_sub(self.queued());
+        let room = QUEUED_NOTICES_MAX.saturating_sub(self.queued_count());
         let mut due = self.notices.iter_mut().filter(|notice| notice.is_due());
         for notice in due.by_ref().take(room) {
-            notice.state = State::Queued(shared.outbox().next_sequence());
-            conversation.announce(notice.post_id, shared, builder);
+            notice.state = NoticeState::Queued(shared.outbox().next_sequence());
+            conversation.announce_post(notice.post_id, shared, builder);
             store(self.id, notice, builder);
         }
         due.next().is_some()
@@ -234,9 +238,9 @@ impl List {
     /// Marks the queued notices that have left the outbox as sent, and reports `Stage::Sent` for their posts.
     pub(super) fn on_receipt(&mut self, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
         for notice in &mut self.notices {
-            if matches!(notice.state, State::Queued(number) if !outbox.has(&self.id, number)) {
-                notice.state = State::Sent;
-                builder.effect(Effect::Progress {
+            if matches!(notice.state, NoticeState::Queued(number) if !outbox.is_pending(&self.id, number)) {
+                notice.state = NoticeState::Sent;
+                builder.emit(Effect::Progress {
                     conversation_id: self.id,
                     author_agent_id: notice.author,
                     post_id: notice.post_id,
@@ -248,7 +252,7 @@ impl List {
 }
 
 fn store(id: ConversationId, notice: &Notice, builder: &mut StepBuilder<'_>) {
-    builder.commit(KeepNotice {
-        notice: notice.row(id),
+    builder.commit(PutNotice {
+        notice: notice.to_row(id),
     });
 }

@@ -16,24 +16,24 @@ mod notice;
 use conclave_crypto::AgentId;
 use litemap::LiteMap;
 
-use self::list::List;
+use self::list::NoticeList;
 use self::notice::Notice;
 use crate::engine::io::{Corruption, StepBuilder};
 use crate::engine::outbox::Outbox;
 use crate::engine::protocol::stored::corrupt;
-use crate::engine::protocol::{Conversation, Conversations, Dependency, Shared};
+use crate::engine::protocol::{Conversation, Conversations, Dependency, SharedState};
 use crate::store::rows::NoticeRow;
 use crate::values::{ConversationId, PostId, PostIntent};
 
+pub(crate) use self::list::NoticeMatch;
 pub use self::list::OpenPost;
-pub(crate) use self::list::Verdict;
 pub(crate) use self::notice::notice_bytes;
 
 /// The open post notices (posts that are announced but not yet certified) of all conversations.
 #[derive(Debug, Default)]
 pub(crate) struct Notices {
     /// The open notices of each conversation. Empty lists are removed.
-    lists: LiteMap<ConversationId, List>,
+    lists: LiteMap<ConversationId, NoticeList>,
     /// The conversations that may have local post notices waiting to be added to the outbox.
     due: Vec<ConversationId>,
 }
@@ -43,7 +43,7 @@ impl Notices {
     pub(crate) fn load(
         rows: Vec<NoticeRow>,
         conversations: &Conversations,
-        shared: &Shared,
+        shared: &SharedState,
     ) -> Result<Self, Corruption> {
         let mut notices = Notices::default();
         for row in rows {
@@ -106,28 +106,30 @@ impl Notices {
     /// without an absent author, whose notice would otherwise block it.
     pub(crate) fn dependency(&self, conversation: &Conversation) -> Option<Dependency> {
         let membership = conversation.membership();
-        let needs_everybody = membership.needs_everybody();
+        let needs_everybody = membership.is_quorum_unanimous();
         let list = self.lists.get(membership.conversation_id());
         list.filter(|_| needs_everybody)?.dependency()
     }
 
-    /// Stores the notice of a new local post. [`queue`](Self::queue) sends it.
+    /// Stores the notice of a new local post. [`enqueue_unsent`](Self::queue) sends it.
     pub(crate) fn add_own(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) {
         self.list_mut(post.conversation_id)
-            .add(Notice::own, post, builder);
+            .add(Notice::new_own, post, builder);
         self.mark_due(post.conversation_id);
     }
 
     /// Stores another member's verified notice.
     pub(crate) fn add_received(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) {
         self.list_mut(post.conversation_id)
-            .add(Notice::received, post, builder);
+            .add(Notice::new_received, post, builder);
     }
 
     /// Compares a newly locked post with its notice, and replaces the notice if the content differs.
-    pub(crate) fn on_locked(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) -> Verdict {
+    pub(crate) fn on_locked(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) -> NoticeMatch {
         let list = self.lists.get_mut(&post.conversation_id);
-        list.map_or(Verdict::Agrees, |list| list.correct(post, builder))
+        list.map_or(NoticeMatch::Matches, |list| {
+            list.reconcile_with_locked(post, builder)
+        })
     }
 
     /// Deletes the notice of a newly certified post. Call this in the step that certifies it.
@@ -137,12 +139,12 @@ impl Notices {
         author: AgentId,
         post_id: PostId,
         builder: &mut StepBuilder<'_>,
-    ) -> Verdict {
+    ) -> NoticeMatch {
         let id = conversation.membership().conversation_id();
         let Some(list) = self.lists.get_mut(id) else {
-            return Verdict::Agrees;
+            return NoticeMatch::Matches;
         };
-        let verdict = list.close(author, post_id, conversation.hash_of(author, post_id), builder);
+        let verdict = list.close(author, post_id, conversation.post_hash(author, post_id), builder);
         if list.is_empty() {
             self.lists.remove(id);
         }
@@ -151,9 +153,14 @@ impl Notices {
 
     /// Schedules a conversation's local post notices to be resent, because the members may never receive the
     /// earlier copies.
-    pub(crate) fn on_lost(&mut self, id: ConversationId, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn on_messages_lost(
+        &mut self,
+        id: ConversationId,
+        outbox: &Outbox,
+        builder: &mut StepBuilder<'_>,
+    ) {
         if let Some(list) = self.lists.get_mut(&id) {
-            list.send_again(outbox, builder);
+            list.schedule_resend(outbox, builder);
             self.mark_due(id);
         }
     }
@@ -166,10 +173,10 @@ impl Notices {
     }
 
     /// Adds the unsent local post notices to the outbox, after the proposals made in the current batch.
-    pub(crate) fn queue(
+    pub(crate) fn enqueue_unsent(
         &mut self,
         conversations: &Conversations,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
         let lists = &mut self.lists;
@@ -177,7 +184,7 @@ impl Notices {
             let (Some(list), Some(conversation)) = (lists.get_mut(id), conversations.get(id)) else {
                 return false;
             };
-            !conversation.can_announce() || list.queue(conversation, shared, builder)
+            !conversation.can_announce() || list.enqueue_unsent(conversation, shared, builder)
         });
     }
 
@@ -192,7 +199,7 @@ impl Notices {
         }
     }
 
-    fn list_mut(&mut self, id: ConversationId) -> &mut List {
-        self.lists.entry(id).or_insert_with(|| List::new(id))
+    fn list_mut(&mut self, id: ConversationId) -> &mut NoticeList {
+        self.lists.entry(id).or_insert_with(|| NoticeList::new(id))
     }
 }

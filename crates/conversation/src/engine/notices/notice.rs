@@ -3,9 +3,9 @@
 use conclave_crypto::AgentId;
 
 use crate::engine::io::Corruption;
-use crate::engine::io::text::canonical;
+use crate::engine::io::text::to_canonical_text;
 use crate::engine::protocol::stored::{corrupt, require};
-use crate::engine::protocol::{Conversation, Shared};
+use crate::engine::protocol::{Conversation, SharedState};
 use crate::store::rows::NoticeRow;
 use crate::values::{ClosedValue, ConversationId, PostId, PostIntent};
 use crate::verification::verify_intent;
@@ -18,7 +18,7 @@ pub(crate) fn notice_bytes(post: &PostIntent) -> u64 {
 
 /// Whether a post notice is local or received and, if local, how far sending it has progressed.
 #[derive(Debug)]
-pub(super) enum State {
+pub(super) enum NoticeState {
     /// A local notice that has yet to be added to the outbox.
     Due,
     /// A local notice that is in the outbox with this sequence number.
@@ -40,26 +40,26 @@ pub(super) struct Notice {
     pub(super) sequence: u64,
     pub(super) author: AgentId,
     pub(super) post_id: PostId,
-    pub(super) state: State,
+    pub(super) state: NoticeState,
 }
 
 impl Notice {
-    pub(super) fn own(sequence: u64, post: &PostIntent) -> Self {
+    pub(super) fn new_own(sequence: u64, post: &PostIntent) -> Self {
         Notice {
             sequence,
             author: post.author_agent_id,
             post_id: post.post_id,
-            state: State::Due,
+            state: NoticeState::Due,
         }
     }
 
-    pub(super) fn received(sequence: u64, post: &PostIntent) -> Self {
+    pub(super) fn new_received(sequence: u64, post: &PostIntent) -> Self {
         Notice {
-            state: State::Received {
+            state: NoticeState::Received {
                 post: Box::new(post.clone()),
                 is_passed_over: false,
             },
-            ..Notice::own(sequence, post)
+            ..Notice::new_own(sequence, post)
         }
     }
 
@@ -68,32 +68,32 @@ impl Notice {
     pub(super) fn load(
         row: &NoticeRow,
         conversation: &Conversation,
-        shared: &Shared,
+        shared: &SharedState,
     ) -> Result<Self, Corruption> {
         let author = row.author_agent_id;
         let post_id = row.post_id;
         let membership = conversation.membership();
-        let is_open = conversation.ordinal_of(author, post_id).is_none();
+        let is_open = conversation.post_ordinal(author, post_id).is_none();
         require(row, is_open, "the post is already certified")?;
         let state = match (&row.canonical_intent, row.outbound_sequence) {
             (None, number) if author == shared.local_id() => {
                 let is_bound = conversation.unfinished_post(post_id).is_some();
                 require(row, is_bound, "the local post is missing")?;
                 match number {
-                    None => State::Due,
-                    Some(number) if shared.outbox().has(&row.conversation_id, number) => {
-                        State::Queued(number)
+                    None => NoticeState::Due,
+                    Some(number) if shared.outbox().is_pending(&row.conversation_id, number) => {
+                        NoticeState::Queued(number)
                     }
-                    Some(_) => State::Sent,
+                    Some(_) => NoticeState::Sent,
                 }
             }
             (Some(text), None) if author != shared.local_id() => {
-                let post = PostIntent::decode_over(membership.history(), text.as_bytes())
+                let post = PostIntent::decode_with_versions(membership.accepted_versions(), text.as_bytes())
                     .map_err(|error| corrupt(row, error))?;
                 verify_intent(&post, membership).map_err(|error| corrupt(row, error))?;
                 let is_named = (post.author_agent_id, post.post_id) == (author, post_id);
                 require(row, is_named, "the text belongs to another post")?;
-                State::Received {
+                NoticeState::Received {
                     post: Box::new(post),
                     is_passed_over: row.is_passed_over,
                 }
@@ -108,37 +108,37 @@ impl Notice {
         })
     }
 
-    pub(super) fn is_of(&self, author: AgentId, post_id: PostId) -> bool {
+    pub(super) fn is_for_post(&self, author: AgentId, post_id: PostId) -> bool {
         self.post_id == post_id && self.author == author
     }
 
     pub(super) fn is_due(&self) -> bool {
-        matches!(self.state, State::Due)
+        matches!(self.state, NoticeState::Due)
     }
 
     /// Returns whether local posts written after this notice must wait for its post to be certified.
     pub(super) fn delays_later_posts(&self) -> bool {
-        matches!(self.state, State::Received { is_passed_over, .. } if !is_passed_over)
+        matches!(self.state, NoticeState::Received { is_passed_over, .. } if !is_passed_over)
     }
 
     /// Returns the announced post if the notice came from another member, or `None` for a local notice.
     pub(super) fn received_post(&self) -> Option<&PostIntent> {
         match &self.state {
-            State::Received { post, .. } => Some(post),
-            State::Due | State::Queued(_) | State::Sent => None,
+            NoticeState::Received { post, .. } => Some(post),
+            NoticeState::Due | NoticeState::Queued(_) | NoticeState::Sent => None,
         }
     }
 
     /// Returns the row to store for this notice. The row is not rewritten when a queued notice is sent.
-    pub(super) fn row(&self, conversation_id: ConversationId) -> NoticeRow {
+    pub(super) fn to_row(&self, conversation_id: ConversationId) -> NoticeRow {
         NoticeRow {
             conversation_id,
             notice_sequence: self.sequence,
             author_agent_id: self.author,
             post_id: self.post_id,
-            canonical_intent: self.received_post().map(canonical),
+            canonical_intent: self.received_post().map(to_canonical_text),
             outbound_sequence: match self.state {
-                State::Queued(number) => Some(number),
+                NoticeState::Queued(number) => Some(number),
                 _ => None,
             },
             is_passed_over: self.received_post().is_some() && !self.delays_later_posts(),

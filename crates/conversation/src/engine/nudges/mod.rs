@@ -14,7 +14,7 @@ use crate::values::ConversationId;
 
 /// The state that determines whether a publish on one conversation's topic needs a nudge.
 #[derive(Clone, Copy, Debug)]
-struct Topic {
+struct TopicNudgeState {
     /// When the Router last stored an envelope that woke the sleeping agents, on the context's clock.
     woken_ms: Option<u64>,
     /// An exclusive upper bound on the outbox sequence number of the latest new message (one that is not a
@@ -25,10 +25,10 @@ struct Topic {
     repeats: u32,
     /// When the current bundle was assembled, if it contains a new message but was sent without a nudge
     /// because the sleeping agents were assumed to be awake.
-    spared_ms: Option<u64>,
+    skipped_ms: Option<u64>,
 }
 
-impl Topic {
+impl TopicNudgeState {
     fn is_awake(&self, now_ms: u64) -> bool {
         self.woken_ms
             .is_some_and(|woken_ms| (woken_ms..woken_ms + AWAKE_MS).contains(&now_ms))
@@ -44,7 +44,7 @@ pub(crate) struct Nudges {
     /// The outbox's next sequence number at startup. Messages with lower numbers were restored from the
     /// store, and are treated as new rather than as resends when deciding whether to wake sleeping agents.
     restored_below: u64,
-    topics: LiteMap<ConversationId, Topic>,
+    topics: LiteMap<ConversationId, TopicNudgeState>,
 }
 
 impl Nudges {
@@ -76,13 +76,13 @@ impl Nudges {
     pub(crate) fn is_needed(&mut self, id: ConversationId, outbox: &Outbox, now_ms: u64) -> bool {
         let sleeps = self.sleeps;
         let topic = self.topic(id);
-        topic.spared_ms = None;
+        topic.skipped_ms = None;
         if outbox.has_notice(&id) {
             return false;
         }
-        let has_new_message = outbox.has_below(&id, topic.new_below);
+        let has_new_message = outbox.has_sequence_below(&id, topic.new_below);
         if topic.is_awake(now_ms) {
-            topic.spared_ms = has_new_message.then_some(now_ms);
+            topic.skipped_ms = has_new_message.then_some(now_ms);
             return false;
         }
         if !has_new_message {
@@ -103,7 +103,7 @@ impl Nudges {
     pub(crate) fn is_overdue(&mut self, id: ConversationId, now_ms: u64) -> bool {
         let topic = self.topic(id);
         let is_late = topic
-            .spared_ms
+            .skipped_ms
             .take()
             .is_some_and(|cut_ms| now_ms >= cut_ms + AWAKE_MS);
         if !is_late || topic.is_awake(now_ms) {
@@ -118,12 +118,12 @@ impl Nudges {
         self.topics.remove(id);
     }
 
-    fn topic(&mut self, id: ConversationId) -> &mut Topic {
-        self.topics.entry(id).or_insert(Topic {
+    fn topic(&mut self, id: ConversationId) -> &mut TopicNudgeState {
+        self.topics.entry(id).or_insert(TopicNudgeState {
             woken_ms: None,
             new_below: self.restored_below,
             repeats: 0,
-            spared_ms: None,
+            skipped_ms: None,
         })
     }
 }

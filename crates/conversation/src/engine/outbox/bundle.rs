@@ -1,7 +1,7 @@
 //! Chooses which of a conversation's messages are sent together in one atomic publish, called a bundle
-//! (decision 0032). Start at `Bundle::cut`.
+//! (decision 0032). Start at `Bundle::build`.
 
-use super::message::{Message, Purpose};
+use super::message::{MessagePurpose, OutboxMessage};
 use crate::binding::{Epoch, HintedMessage, Publication, PushKey, TopicKeys};
 use crate::engine::io::RouterKind;
 use crate::engine::io::limits::BUNDLE_BYTES_MAX;
@@ -14,48 +14,48 @@ pub(crate) struct Bundle {
     /// one envelope.
     envelopes: Vec<Publication>,
     /// For each message, the index of the envelope that carries it.
-    carriers: Vec<usize>,
+    envelope_indexes: Vec<usize>,
     /// Whether reading one of the message envelopes back from the topic proves that the whole bundle was
     /// stored. It does not if an earlier publish, such as one before a crash, may have contained only some of
     /// the messages.
-    is_proved_by_echo: bool,
+    is_confirmed_by_echo: bool,
 }
 
 impl Bundle {
     /// Builds a bundle from `envelopes` and the longest prefix of `ready` that can share a publish with them.
     /// The first message is always included.
-    pub(super) fn cut(
+    pub(super) fn build(
         mut envelopes: Vec<Publication>,
-        ready: &[&Message],
+        ready: &[&OutboxMessage],
         keys: &TopicKeys,
         push_key: &PushKey,
         router: RouterKind,
     ) -> Option<Self> {
         let (first, others) = ready.split_first()?;
-        let mut bytes = bytes_of(&envelopes) + first.hinted().published_bytes_max();
-        let joins = |next: &&&Message| {
+        let mut bytes = total_bytes(&envelopes) + first.hinted().published_bytes_max();
+        let joins = |next: &&&OutboxMessage| {
             bytes += next.hinted().published_bytes_max();
             router == RouterKind::Backend
-                && next.may_follow(first)
+                && next.can_bundle_with(first)
                 // The send mode (`initial` or `retry`) applies to every message in a publish.
                 && next.is_attempted() == first.is_attempted()
                 && bytes <= BUNDLE_BYTES_MAX
         };
         let messages = &ready[..=others.iter().take_while(joins).count()];
-        let mut carriers = Vec::new();
+        let mut envelope_indexes = Vec::new();
         for run in messages.chunk_by(|one, next| one.shares_envelope() && next.shares_envelope()) {
-            carriers.resize(carriers.len() + run.len(), envelopes.len());
-            let content = HintedMessage::join(run.iter().map(|message| message.hinted()));
+            envelope_indexes.resize(envelope_indexes.len() + run.len(), envelopes.len());
+            let content = HintedMessage::encode_all(run.iter().map(|message| message.hinted()));
             let epoch = run.iter().map(|message| message.epoch()).max();
             envelopes.push(match run[0].purpose() {
-                Purpose::Notice => keys.waking_publication(&content, push_key),
+                MessagePurpose::Notice => keys.publication_with_push(&content, push_key),
                 _ => keys.publication(epoch.unwrap_or(Epoch::NONE), &content),
             });
         }
         Some(Bundle {
             envelopes,
-            carriers,
-            is_proved_by_echo: router == RouterKind::Backend && !first.is_attempted(),
+            envelope_indexes,
+            is_confirmed_by_echo: router == RouterKind::Backend && !first.is_attempted(),
         })
     }
 
@@ -65,32 +65,32 @@ impl Bundle {
     }
 
     /// Returns whether the bundle was built for the topic that `keys` belong to.
-    pub(super) fn is_for(&self, keys: &TopicKeys) -> bool {
+    pub(super) fn is_for_topic(&self, keys: &TopicKeys) -> bool {
         let last = self.envelopes.last();
         last.is_some_and(|last| last.topic == keys.topic().as_bytes())
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        bytes_of(&self.envelopes)
+        total_bytes(&self.envelopes)
     }
 
     /// Returns, for each message, the index of the envelope that carries it.
-    pub(crate) fn carriers(&self) -> &[usize] {
-        &self.carriers
+    pub(crate) fn envelope_indexes(&self) -> &[usize] {
+        &self.envelope_indexes
     }
 
     fn message_envelopes(&self) -> &[Publication] {
-        &self.envelopes[self.carriers[0]..]
+        &self.envelopes[self.envelope_indexes[0]..]
     }
 
     /// Returns whether an envelope read from the topic proves that the Router stored this bundle. A topic
     /// signature proves nothing, because other members publish it too.
-    pub(super) fn is_proved_by(&self, data: &[u8]) -> bool {
-        self.is_proved_by_echo && self.message_envelopes().iter().any(|own| own.data == data)
+    pub(super) fn is_confirmed_by(&self, data: &[u8]) -> bool {
+        self.is_confirmed_by_echo && self.message_envelopes().iter().any(|own| own.data == data)
     }
 }
 
-fn bytes_of(envelopes: &[Publication]) -> usize {
+fn total_bytes(envelopes: &[Publication]) -> usize {
     envelopes.iter().map(|envelope| envelope.data.len()).sum()
 }
 
@@ -102,33 +102,36 @@ mod tests {
     use crate::test_support::{Agent, Conversation};
     use crate::values::ActionHash;
 
-    fn message(form_bytes: usize) -> Message {
+    fn message(form_bytes: usize) -> OutboxMessage {
         let action = ActionHash::from_bytes([1; 32]);
         let signed = Conversation::new(2).action_signature(0, action).encoded().clone();
         let hinted = HintedMessage::new(Hint::Signature(action), vec![0; form_bytes]);
-        Message::new(
+        OutboxMessage::new(
             0,
             signed.clone(),
             hinted,
             signed.into(),
-            Purpose::Ordinary,
+            MessagePurpose::Ordinary,
             Epoch::NONE,
         )
     }
 
-    fn cut(leading: Vec<Publication>, ready: &[&Message]) -> Bundle {
+    fn cut(leading: Vec<Publication>, ready: &[&OutboxMessage]) -> Bundle {
         let keys = Conversation::new(2).keys();
         let push_key = PushKey::derive(&Agent::new(0).key, &keys.topic());
-        Bundle::cut(leading, ready, &keys, &push_key, RouterKind::Backend).unwrap()
+        Bundle::build(leading, ready, &keys, &push_key, RouterKind::Backend).unwrap()
     }
 
     #[test]
     fn a_bundle_stops_at_its_size_limit_but_the_first_message_always_goes() {
         let message = message(500);
         let each = message.hinted().published_bytes_max();
-        for (room, carriers) in [(0, &[1][..]), (2 * each - 1, &[1]), (2 * each, &[1, 1])] {
+        for (room, envelope_indexes) in [(0, &[1][..]), (2 * each - 1, &[1]), (2 * each, &[1, 1])] {
             let filler = Publication::new(Vec::new(), vec![0; BUNDLE_BYTES_MAX - room]);
-            assert_eq!(cut(vec![filler], &[&message; 3]).carriers, carriers);
+            assert_eq!(
+                cut(vec![filler], &[&message; 3]).envelope_indexes,
+                envelope_indexes
+            );
         }
     }
 
@@ -136,7 +139,7 @@ mod tests {
     fn a_long_message_gets_an_envelope_of_its_own_so_that_none_is_too_long() {
         let [short, long] = [0, 1].map(|more| message(SHARING_MESSAGE_BYTES_MAX + more));
         let bundle = cut(Vec::new(), &[&short, &short, &long, &long, &short]);
-        assert_eq!(bundle.carriers, [0, 0, 1, 2, 3]);
+        assert_eq!(bundle.envelope_indexes, [0, 0, 1, 2, 3]);
         assert!(bundle.envelopes[1].data.len() <= long.hinted().published_bytes_max());
         let fullest = cut(Vec::new(), &[&short; BUNDLE_MESSAGES_MAX]);
         assert!(fullest.envelopes.len() == 1 && fullest.bytes() <= FRAME_BYTES_MAX);

@@ -19,14 +19,14 @@ pub(super) struct Echo {
 
 /// A bounded cache of published messages that the engine expects to read back from their topics.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Echoes {
+pub(super) struct EchoCache {
     oldest_first: VecDeque<Echo>,
     bytes: usize,
 }
 
-impl Echoes {
-    pub(super) fn expect(&mut self, echo: Echo) {
-        self.bytes += echo.published.form().len();
+impl EchoCache {
+    pub(super) fn insert(&mut self, echo: Echo) {
+        self.bytes += echo.published.wire_form().len();
         self.oldest_first.push_back(echo);
         while self.oldest_first.len() > ECHOES_MAX || self.bytes > ECHOES_BYTES_MAX {
             self.remove(0);
@@ -41,7 +41,7 @@ impl Echoes {
 
     fn remove(&mut self, index: usize) -> Option<OuterMessage> {
         let echo = self.oldest_first.remove(index)?;
-        self.bytes -= echo.published.form().len();
+        self.bytes -= echo.published.wire_form().len();
         Some(echo.opened)
     }
 }

@@ -7,12 +7,12 @@ use crate::binding::{Epoch, Hint, HintedMessage};
 use crate::engine::io::limits::SHARING_MESSAGE_BYTES_MAX;
 use crate::engine::io::text::message_text;
 use crate::outer_message::OuterMessage;
-use crate::store::rows::{Disposition, OutboundRow};
+use crate::store::rows::{OutboundRow, OutboundState};
 use crate::values::{ConversationId, Plaintext};
 
 /// Why a message is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub(crate) enum MessagePurpose {
     /// A regular protocol message that all members need.
     Ordinary,
     /// A GENESIS proposal, which is published together with invitations.
@@ -20,68 +20,68 @@ pub(crate) enum Purpose {
     /// A post notice (the author's early announcement of a post), which wakes the other members.
     Notice,
     /// A response to the given member's catch-up request.
-    Answer(AgentId),
+    CatchUpResponse(AgentId),
 }
 
 /// A signed message that the Router has not confirmed yet.
 #[derive(Clone, Debug)]
-pub(super) struct Message {
+pub(super) struct OutboxMessage {
     sequence: u64,
     signed: EncodedSignedMessage,
     /// The message in its wire form.
     hinted: HintedMessage,
-    purpose: Purpose,
+    purpose: MessagePurpose,
     epoch: Epoch,
     /// The plaintext, kept so that the message need not be decrypted when it is read back from the topic.
     /// `None` once it has moved to the echo cache, if the message will be dropped unread anyway, or if the
     /// message was restored from the store.
     plaintext: Option<Plaintext>,
     /// Whether the message must be sent on its own, because a bundle containing it failed.
-    is_split_off: bool,
+    must_send_alone: bool,
     /// Whether a send was ever attempted.
     is_attempted: bool,
 }
 
-impl Message {
+impl OutboxMessage {
     /// Creates a message that the engine has just sealed from `plaintext`.
     pub(super) fn new(
         sequence: u64,
         signed: EncodedSignedMessage,
         hinted: HintedMessage,
         plaintext: Plaintext,
-        purpose: Purpose,
+        purpose: MessagePurpose,
         epoch: Epoch,
     ) -> Self {
         // We already have any record or post that we send, so when this message is read back from the topic,
         // its hint (an unsigned label) is enough to drop it without decrypting it.
         let is_known = matches!(hinted.hint(), Hint::Copy(_) | Hint::Head(_) | Hint::Notice(..));
-        Message {
+        OutboxMessage {
             sequence,
             signed,
             hinted,
             purpose,
             epoch,
             plaintext: (!is_known).then_some(plaintext),
-            is_split_off: false,
+            must_send_alone: false,
             is_attempted: false,
         }
     }
 
     /// Recreates a message from its stored row.
-    pub(super) fn restored(
+    pub(super) fn from_row(
         row: &OutboundRow,
         signed: EncodedSignedMessage,
         hinted: HintedMessage,
-        purpose: Purpose,
+        purpose: MessagePurpose,
     ) -> Self {
-        Message {
+        OutboxMessage {
             sequence: row.outbound_sequence,
             signed,
             hinted,
             purpose,
             epoch: row.epoch,
             plaintext: None,
-            is_split_off: false,
+            must_send_alone: false,
             is_attempted: row.attempted,
         }
     }
@@ -102,7 +102,7 @@ impl Message {
         &self.hinted
     }
 
-    pub(super) fn purpose(&self) -> Purpose {
+    pub(super) fn purpose(&self) -> MessagePurpose {
         self.purpose
     }
 
@@ -119,28 +119,28 @@ impl Message {
     /// A GENESIS (whose invitations span several shards) and a catch-up response (which is large) would both
     /// delay a vote, so they are not bundled with ordinary messages. A post notice may follow a GENESIS,
     /// because publishing it separately would delay the author's signature.
-    pub(super) fn may_follow(&self, first: &Message) -> bool {
-        use Purpose::{Genesis, Notice, Ordinary};
+    pub(super) fn can_bundle_with(&self, first: &OutboxMessage) -> bool {
+        use MessagePurpose::{Genesis, Notice, Ordinary};
         let fits = matches!(
             (first.purpose, self.purpose),
             (Ordinary | Notice, Ordinary) | (Ordinary | Notice | Genesis, Notice)
         );
-        fits && !first.is_split_off && !self.is_split_off
+        fits && !first.must_send_alone && !self.must_send_alone
     }
 
     /// Returns whether the message may share an envelope with its neighbours in a bundle. A post notice may
     /// not, because its envelope has different push flags.
     pub(super) fn shares_envelope(&self) -> bool {
-        self.purpose != Purpose::Notice && self.hinted.form().len() <= SHARING_MESSAGE_BYTES_MAX
+        self.purpose != MessagePurpose::Notice && self.hinted.wire_form().len() <= SHARING_MESSAGE_BYTES_MAX
     }
 
     /// Marks the message to be sent on its own from now on.
-    pub(super) fn split_off(&mut self) {
-        self.is_split_off = true;
+    pub(super) fn mark_send_alone(&mut self) {
+        self.must_send_alone = true;
     }
 
     /// Records an attempt to send the message. Returns whether it is the first.
-    pub(super) fn attempt(&mut self) -> bool {
+    pub(super) fn mark_attempted(&mut self) -> bool {
         !std::mem::replace(&mut self.is_attempted, true)
     }
 
@@ -156,7 +156,7 @@ impl Message {
     }
 
     /// Builds the message's row, exactly as stored.
-    pub(super) fn row(&self, conversation: &ConversationId) -> OutboundRow {
+    pub(super) fn to_row(&self, conversation: &ConversationId) -> OutboundRow {
         OutboundRow {
             outbound_sequence: self.sequence,
             outbound_id: self.id(),
@@ -164,7 +164,7 @@ impl Message {
             canonical_signed_message: message_text(&self.signed),
             epoch: self.epoch,
             attempted: self.is_attempted,
-            disposition: Disposition::Pending,
+            disposition: OutboundState::Pending,
             wire_version: self.signed.version(),
         }
     }

@@ -1,5 +1,5 @@
 //! A send window that paces a broadcast (posts to many conversations at once) by limiting the number of new
-//! proposals in flight (decision 0032). Start at `ProposalWindow::grant`.
+//! proposals in flight (decision 0032). Start at `ProposalWindow::grant_slots`.
 //!
 //! A proposal holds its slot until the engine reads it back from the topic. That takes one round trip, or
 //! longer while the engine is busy with responses to earlier proposals. No other member is involved, so an
@@ -31,26 +31,26 @@ struct Slot {
 pub(crate) struct ProposalWindow {
     /// The occupied slots, oldest first.
     taken: Vec<Slot>,
-    /// Whether the last call to `grant` left a conversation without a slot.
+    /// Whether the last call to `grant_slots` left a conversation without a slot.
     is_contended: bool,
     /// The remaining grace period in which members can respond to a broadcast (posts to many conversations at
     /// once) before any proposal is resent.
-    answering: LeakyBucket,
+    response_grace: LeakyBucket,
 }
 
 impl ProposalWindow {
     /// Assigns the free slots to the oldest `requests`, and returns the conversations that received one.
-    /// `is_on_its_way` reports whether a conversation is still waiting to read its proposal back.
-    pub(crate) fn grant(
+    /// `is_in_flight` reports whether a conversation is still waiting to read its proposal back.
+    pub(crate) fn grant_slots(
         &mut self,
         mut requests: Vec<SlotRequest>,
-        is_on_its_way: &dyn Fn(&ConversationId) -> bool,
+        is_in_flight: &dyn Fn(&ConversationId) -> bool,
         builder: &mut StepBuilder<'_>,
     ) -> Vec<ConversationId> {
         let now_ms = builder.now_ms;
         self.taken.retain(|slot| {
             (slot.since_ms..slot.since_ms + PROPOSAL_SLOT_MS_MAX).contains(&now_ms)
-                && is_on_its_way(&slot.conversation_id)
+                && is_in_flight(&slot.conversation_id)
                 && requests
                     .iter()
                     .all(|next| next.conversation_id != slot.conversation_id)
@@ -68,7 +68,7 @@ impl ProposalWindow {
         }
         let was_contended = std::mem::replace(&mut self.is_contended, !requests.is_empty());
         if was_contended || self.is_contended {
-            let room_ms = RESEND_POSTPONED_MS_MAX.saturating_sub(self.answering_ms(now_ms));
+            let room_ms = RESEND_POSTPONED_MS_MAX.saturating_sub(self.response_grace_ms(now_ms));
             // A broadcast is only detected once all slots are taken, so count the posts that already hold
             // them as part of it.
             let posts = if was_contended {
@@ -77,7 +77,7 @@ impl ProposalWindow {
                 self.taken.len()
             };
             let more_ms = posts as u64 * RESEND_PER_BROADCAST_POST_MS;
-            self.answering.add(more_ms.min(room_ms), now_ms);
+            self.response_grace.add(more_ms.min(room_ms), now_ms);
             match self.taken.first().filter(|_| self.is_contended) {
                 Some(oldest) => {
                     builder.set_timer(TimerId::ProposalSlot, oldest.since_ms + PROPOSAL_SLOT_MS_MAX)
@@ -90,7 +90,7 @@ impl ProposalWindow {
 
     /// Returns how many milliseconds members have left to respond to a broadcast before any proposal is
     /// resent.
-    pub(crate) fn answering_ms(&mut self, now_ms: u64) -> u64 {
-        self.answering.wait_ms(0, now_ms)
+    pub(crate) fn response_grace_ms(&mut self, now_ms: u64) -> u64 {
+        self.response_grace.wait_ms(0, now_ms)
     }
 }

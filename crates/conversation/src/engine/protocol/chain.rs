@@ -7,7 +7,7 @@ use conclave_crypto::{AgentId, RouterInstanceId};
 
 use super::record_bytes::RecordBytes;
 use crate::membership::Membership;
-use crate::store::rows::RecordFacts;
+use crate::store::rows::RecordMetadata;
 use crate::values::{ActionCore, AnchorHash, PostId, ReanchorBody, RecordHash, RouterAnchor};
 use crate::verification::{CertifiedPost, Position, VerifiedRouterAnchor};
 
@@ -20,7 +20,7 @@ pub(crate) struct Link {
 
 /// The item (a record or a re-anchor) that follows a position in the chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Next {
+pub(crate) enum ChainItem {
     /// The record at this ordinal.
     Record(u64),
     /// The completed re-anchor at this index of `anchors`.
@@ -58,24 +58,25 @@ impl Chain {
         anchor_hash: AnchorHash,
         membership: &Membership,
     ) {
-        self.push_facts(&facts_of(action, record_hash, anchor_hash), membership);
+        self.push_metadata(&record_metadata(action, record_hash, anchor_hash), membership);
     }
 
-    /// Appends a certified record, given the summary of it in `facts`.
-    pub(super) fn push_facts(&mut self, facts: &RecordFacts, membership: &Membership) {
-        let intent = facts.intent_hash;
+    /// Appends a certified record, given the summary of it in `metadata`.
+    pub(super) fn push_metadata(&mut self, metadata: &RecordMetadata, membership: &Membership) {
+        let intent = metadata.intent_hash;
         let ordinal = self.records();
-        self.ordinals.insert(facts.record_hash, ordinal);
+        self.ordinals.insert(metadata.record_hash, ordinal);
         self.links.push(Link {
-            record_hash: facts.record_hash,
-            anchor_hash: facts.anchor_hash,
+            record_hash: metadata.record_hash,
+            anchor_hash: metadata.anchor_hash,
         });
         self.posts.insert(
-            (facts.author_agent_id, facts.post_id),
+            (metadata.author_agent_id, metadata.post_id),
             CertifiedPost { intent, ordinal },
         );
-        if let Some(index) = membership.index_of(&facts.author_agent_id) {
-            self.stored_bytes[index] += RecordBytes::of(facts.content_bytes as usize, membership.len());
+        if let Some(index) = membership.index_of(&metadata.author_agent_id) {
+            self.stored_bytes[index] +=
+                RecordBytes::estimate(metadata.content_bytes as usize, membership.len());
         }
     }
 
@@ -160,7 +161,7 @@ impl Chain {
     }
 
     /// Returns the anchor that a record was certified under.
-    pub(super) fn anchor_of(&self, link: &Link) -> Option<&VerifiedRouterAnchor> {
+    pub(super) fn anchor_for_record(&self, link: &Link) -> Option<&VerifiedRouterAnchor> {
         self.anchor(&link.anchor_hash)
     }
 
@@ -182,22 +183,25 @@ impl Chain {
 
     /// Returns the record or re-anchor that follows `position`, or `None` if that position is the end or is
     /// not on this chain. A `position` of `None` means before GENESIS.
-    pub(crate) fn next(&self, position: Option<&Position>) -> Option<Next> {
+    pub(crate) fn item_after(&self, position: Option<&Position>) -> Option<ChainItem> {
         let Some(position) = position else {
-            return (!self.links.is_empty()).then_some(Next::Record(0));
+            return (!self.links.is_empty()).then_some(ChainItem::Record(0));
         };
         let record = position.record_hash.as_ref()?;
         let ordinal = *self.ordinals.get(record)?;
         let index = self.anchor_index(&position.anchor_hash)?;
-        if self.selected(index).is_some_and(|selected| selected > ordinal) {
+        if self
+            .selected_ordinal(index)
+            .is_some_and(|selected| selected > ordinal)
+        {
             return None;
         }
-        match self.selected(index + 1) {
-            Some(selected) if selected == ordinal => return Some(Next::Anchor(index + 1)),
+        match self.selected_ordinal(index + 1) {
+            Some(selected) if selected == ordinal => return Some(ChainItem::Anchor(index + 1)),
             Some(selected) if selected < ordinal => return None,
             _ => {}
         }
-        (ordinal + 1 < self.links.len() as u64).then_some(Next::Record(ordinal + 1))
+        (ordinal + 1 < self.links.len() as u64).then_some(ChainItem::Record(ordinal + 1))
     }
 
     /// Returns the number of records and re-anchors before `position`, or `None` if it is not on this chain.
@@ -210,18 +214,18 @@ impl Chain {
     }
 
     /// Returns the position immediately after the given record or re-anchor.
-    pub(super) fn after(&self, next: Next) -> Option<Position> {
+    pub(super) fn position_after(&self, next: ChainItem) -> Option<Position> {
         Some(match next {
-            Next::Record(ordinal) => {
+            ChainItem::Record(ordinal) => {
                 let link = self.link(ordinal)?;
                 Position {
                     record_hash: Some(link.record_hash),
                     anchor_hash: link.anchor_hash,
                 }
             }
-            Next::Anchor(index) => Position {
+            ChainItem::Anchor(index) => Position {
                 record_hash: self
-                    .selected(index)
+                    .selected_ordinal(index)
                     .and_then(|ordinal| self.link(ordinal))
                     .map(|link| link.record_hash),
                 anchor_hash: *self.anchors.get(index)?.hash(),
@@ -231,7 +235,7 @@ impl Chain {
 
     /// Returns the ordinal of the record that anchor `index` selects, or `None` for the genesis anchor or an
     /// out-of-range index.
-    fn selected(&self, index: usize) -> Option<u64> {
+    fn selected_ordinal(&self, index: usize) -> Option<u64> {
         match self.anchors.get(index)?.value() {
             RouterAnchor::Genesis(_) => None,
             RouterAnchor::Completed(completed) => self
@@ -244,9 +248,13 @@ impl Chain {
 
 /// Returns the summary that a chain keeps of the certified record of `action`. Its `send_key` is always
 /// `None`.
-pub(super) fn facts_of(action: &ActionCore, record_hash: RecordHash, anchor_hash: AnchorHash) -> RecordFacts {
+pub(super) fn record_metadata(
+    action: &ActionCore,
+    record_hash: RecordHash,
+    anchor_hash: AnchorHash,
+) -> RecordMetadata {
     let post = action.post_intent();
-    RecordFacts {
+    RecordMetadata {
         record_hash,
         anchor_hash,
         intent_hash: *action.post_intent_hash(),

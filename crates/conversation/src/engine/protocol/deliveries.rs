@@ -6,13 +6,13 @@ use std::sync::Arc;
 use conclave_crypto::AgentId;
 
 use super::stored::{corrupt, unpack_action};
-use crate::engine::io::text::canonical;
+use crate::engine::io::text::to_canonical_text;
 use crate::engine::io::{AcknowledgeError, DeliveredMessage, Delivery, OpenError, StepBuilder};
+use crate::host_message::Message;
 use crate::membership::Membership;
-use crate::projection::Message;
 use crate::store::rows::{CertifiedRecordRow, DeliveryState};
 use crate::store::transition::AcknowledgeDelivery;
-use crate::store::{Read, Source, Table};
+use crate::store::{Read, StoreReader, Table};
 use crate::values::{ConversationId, DeliveryToken, PostIntent};
 
 impl Delivery {
@@ -22,7 +22,7 @@ impl Delivery {
     /// # Errors
     /// [`OpenError`] if the record's row cannot be read, or contains a different post from the one that was
     /// certified.
-    pub fn canonical_message(&self, source: &dyn Source) -> Result<String, OpenError> {
+    pub fn canonical_message(&self, source: &dyn StoreReader) -> Result<String, OpenError> {
         let (membership, recipient, ordinal) = match &self.message {
             DeliveredMessage::Text(text) => return Ok(text.clone()),
             DeliveredMessage::Stored {
@@ -31,14 +31,14 @@ impl Delivery {
                 ordinal,
             } => (membership, recipient, *ordinal),
         };
-        let key = CertifiedRecordRow::key_of(self.conversation_id, ordinal);
+        let key = CertifiedRecordRow::key_for(self.conversation_id, ordinal);
         let rows = source.read(&[Read::Row(Table::CertifiedRecords, key.clone())])?;
-        let row: CertifiedRecordRow = rows.required(&key)?;
+        let row: CertifiedRecordRow = rows.require_row(&key)?;
         let action = unpack_action(&row, membership)?;
-        let message = Message::of_post(action.post_intent(), membership, recipient)
+        let message = Message::from_post(action.post_intent(), membership, recipient)
             .filter(|_| action.post_intent().hash() == self.post_intent_hash)
             .ok_or_else(|| corrupt(&row, "it is not the post that was delivered"))?;
-        Ok(canonical(&message))
+        Ok(to_canonical_text(&message))
     }
 }
 
@@ -60,7 +60,7 @@ pub(crate) struct Deliveries {
 
 impl Deliveries {
     /// Makes later calls to [`message`](Self::message) return a reference to the stored row instead of the
-    /// text. The shell must then have a [`Source`] to read it from.
+    /// text. The shell must then have a [`StoreReader`] to read it from.
     pub(crate) fn leave_messages_in_store(&mut self) {
         self.are_messages_stored = true;
     }
@@ -74,7 +74,7 @@ impl Deliveries {
         membership: &Arc<Membership>,
         recipient: AgentId,
     ) -> Option<DeliveredMessage> {
-        let message = Message::of_post(post, membership, &recipient)?;
+        let message = Message::from_post(post, membership, &recipient)?;
         Some(if self.are_messages_stored {
             DeliveredMessage::Stored {
                 membership: Arc::clone(membership),
@@ -82,7 +82,7 @@ impl Deliveries {
                 ordinal,
             }
         } else {
-            DeliveredMessage::Text(canonical(&message))
+            DeliveredMessage::Text(to_canonical_text(&message))
         })
     }
 
@@ -128,7 +128,7 @@ impl Deliveries {
         }
     }
 
-    pub(crate) fn conversation_of(&self, token: &DeliveryToken) -> Option<ConversationId> {
+    pub(crate) fn conversation_for_token(&self, token: &DeliveryToken) -> Option<ConversationId> {
         Some(self.entries.get(token)?.conversation_id)
     }
 

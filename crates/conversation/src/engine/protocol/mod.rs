@@ -2,25 +2,25 @@
 //! `conversation/`.
 //!
 //! The protocol deals with members and their messages. It does not know who may write to the local agent, or
-//! how a topic is found and encrypted. It learns about the topic only through [`TopicFacts`], and about other
+//! how a topic is found and encrypted. It learns about the topic only through [`TopicState`], and about other
 //! members' post notices only through [`Dependency`].
 //!
 //! A [`Conversation`] is made of components (decision 0041). Each keeps its state private, takes facts as
 //! input and returns a decision. Only the conversation itself signs messages, sends them and passes decisions
 //! between components.
 //!
-//! - `authoring` (`Authoring`, `Intents`) decides which local post is proposed, and when the proposal is
+//! - `authoring` (`Proposer`, `Intents`) decides which local post is proposed, and when the proposal is
 //!   resent.
-//! - `voting` (`Voting`) decides which action is locked at the head, and whether the lock may move.
+//! - `proposal_lock` (`ProposalLock`) decides which action is locked at the head, and whether the lock may move.
 //! - `durability` (`ActionProgress`) decides when a record is staged, and when it is certified.
-//! - `answering` (`Answering`) decides whether a member's catch-up request is answered now, later or never,
+//! - `answering` (`CatchUpResponder`) decides whether a member's catch-up request is answered now, later or never,
 //!   and with what.
-//! - `recovery` (`Recovery`, `Candidates`, `Dormancy`) decides when to catch up, and whether to vote for a
+//! - `recovery` (`Recovery`, `ReanchorCandidates`, `Dormancy`) decides when to catch up, and whether to vote for a
 //!   re-anchor.
 //! - `resend_state` (`ResendState`) decides whether messages that are already on the topic are resent.
-//! - `early` (`EarlyRecords`) decides which missed records are applied without signing or voting.
-//! - `heads` (`Heads`) decides when to sign, for another member, a statement of where the history ends.
-//! - `stall` (`Reported`) decides when the host application is told what a conversation is waiting for.
+//! - `early_records` (`EarlyRecords`) decides which missed records are applied without signing or voting.
+//! - `head_exchange` (`Heads`) decides when to sign, for another member, a statement of where the history ends.
+//! - `stall` (`StatusReporter`) decides when the host application is told what a conversation is waiting for.
 //! - `chain` (`Chain`) decides nothing: it is the certified history, which the other components read.
 //!
 //! `stored` verifies stored rows and builds the components from them. `deliveries` is shared by all
@@ -32,19 +32,20 @@ mod chain;
 mod conversation;
 mod deliveries;
 mod durability;
-mod early;
-mod heads;
+mod early_records;
+mod head_exchange;
+mod proposal_lock;
 mod record_bytes;
 mod recovery;
 mod resend_state;
 mod stall;
 pub(crate) mod stored;
-mod voting;
 
 pub(crate) use authoring::Dependency;
-pub(crate) use chain::{Chain, Next};
+pub(crate) use chain::{Chain, ChainItem};
 pub(crate) use conversation::{
-    Conversation, Conversations, Fact, Numbers, OwnPostIds, Shared, TopicFacts, proves_other_use, sealable,
+    Conversation, Conversations, OwnPostIds, ProtocolEvent, SequenceNumbers, SharedState, TopicState,
+    can_seal_to_all, proves_key_used_elsewhere,
 };
 pub use conversation::{ConversationView, LockedPost};
 pub(crate) use deliveries::Deliveries;

@@ -16,7 +16,7 @@ pub(crate) struct RecordBytes {
 
 impl RecordBytes {
     /// Estimates the size of one record.
-    pub(crate) const fn of(content_bytes: usize, members: usize) -> Self {
+    pub(crate) const fn estimate(content_bytes: usize, members: usize) -> Self {
         let content_bytes = content_bytes as u64;
         let members = members as u64;
         RecordBytes {

@@ -24,7 +24,7 @@ enum Phase {
 /// What the conversation must do when resends resume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub(super) enum Resumption {
+pub(super) enum ResumeAction {
     Nothing,
     /// Set the resend timer.
     Wait,
@@ -63,11 +63,11 @@ impl ResendState {
 
     /// Resumes resends, because another member is online. Withheld messages are no longer needed if the
     /// locked action has progressed in the meantime.
-    pub(super) fn resume(&mut self, lock_progress: Option<LockProgress>) -> Resumption {
+    pub(super) fn resume(&mut self, lock_progress: Option<LockProgress>) -> ResumeAction {
         match std::mem::take(&mut self.phase) {
-            Phase::Active => Resumption::Nothing,
-            Phase::Withholding(found) if Some(found) == lock_progress => Resumption::Repeat,
-            Phase::UntilEcho | Phase::Withholding(_) => Resumption::Wait,
+            Phase::Active => ResumeAction::Nothing,
+            Phase::Withholding(found) if Some(found) == lock_progress => ResumeAction::Repeat,
+            Phase::UntilEcho | Phase::Withholding(_) => ResumeAction::Wait,
         }
     }
 

@@ -11,10 +11,10 @@ use crate::verification::Position;
 
 /// A conversation's waiting state. Any change resets the stall timer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Wait {
+pub(super) enum WaitState {
     /// Not waiting, or recovering with retries left.
     #[default]
-    Not,
+    NotWaiting,
     /// The conversation is waiting at this position in the chain: either for the local proposal or a locked
     /// action to be certified, or for another member's post that a local post must follow.
     Open(Position, Option<ActionHash>),
@@ -24,35 +24,42 @@ pub(super) enum Wait {
 
 /// The stall and recovery state last reported for a conversation.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Reported {
-    wait: Wait,
+pub(super) struct StatusReporter {
+    wait: WaitState,
     /// Whether the current wait has lasted for [`STALL_WAIT_MS`].
-    lasts: bool,
+    is_stalled: bool,
     stall: Option<Stall>,
     recovery: Option<RecoveryState>,
 }
 
-impl Reported {
+impl StatusReporter {
     /// Records what the conversation is currently waiting for, resetting the stall timer if that has changed.
     /// Returns whether the wait counts as a stall.
-    pub(super) fn on_wait(&mut self, wait: Wait, id: ConversationId, builder: &mut StepBuilder<'_>) -> bool {
+    pub(super) fn set_wait_state(
+        &mut self,
+        wait: WaitState,
+        id: ConversationId,
+        builder: &mut StepBuilder<'_>,
+    ) -> bool {
         if wait != self.wait {
             match (self.wait, wait) {
-                (_, Wait::Open(..)) => builder.set_timer(TimerId::Stall(id), builder.now_ms + STALL_WAIT_MS),
-                (Wait::Open(..), _) => builder.cancel_timer(TimerId::Stall(id)),
+                (_, WaitState::Open(..)) => {
+                    builder.set_timer(TimerId::Stall(id), builder.now_ms + STALL_WAIT_MS)
+                }
+                (WaitState::Open(..), _) => builder.cancel_timer(TimerId::Stall(id)),
                 _ => {}
             }
-            (self.wait, self.lasts) = (wait, false);
+            (self.wait, self.is_stalled) = (wait, false);
         }
-        wait == Wait::Paused || self.lasts
+        wait == WaitState::Paused || self.is_stalled
     }
 
     pub(super) fn on_timer(&mut self) {
-        self.lasts = matches!(self.wait, Wait::Open(..));
+        self.is_stalled = matches!(self.wait, WaitState::Open(..));
     }
 
     /// Reports the stall, if it changed.
-    pub(super) fn show_stall(
+    pub(super) fn report_stall(
         &mut self,
         stall: Option<Stall>,
         conversation_id: ConversationId,
@@ -60,7 +67,7 @@ impl Reported {
     ) {
         if stall != self.stall {
             self.stall.clone_from(&stall);
-            builder.effect(Effect::Stalled {
+            builder.emit(Effect::Stalled {
                 conversation_id,
                 stall,
             });
@@ -68,7 +75,7 @@ impl Reported {
     }
 
     /// Reports the state of the recovery, if it changed.
-    pub(super) fn show_recovery(
+    pub(super) fn report_recovery(
         &mut self,
         recovery: Option<RecoveryState>,
         conversation_id: ConversationId,
@@ -76,7 +83,7 @@ impl Reported {
     ) {
         if recovery != self.recovery {
             self.recovery.clone_from(&recovery);
-            builder.effect(Effect::Recovery {
+            builder.emit(Effect::Recovery {
                 conversation_id,
                 recovery,
             });

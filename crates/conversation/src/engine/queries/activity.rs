@@ -2,16 +2,16 @@
 
 use crate::engine::Engine;
 use crate::engine::io::Feed;
-use crate::engine::topics::Watched;
+use crate::engine::topics::WatchedConversation;
 use crate::values::{ConversationId, PostId};
 
 /// The activity status of the invitation feed, or of one conversation and its feed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Activity {
+pub struct FeedActivity {
     /// The feed that this status describes.
     pub feed: Feed,
     /// Whether strangers write to the feed, in which case they can keep it busy indefinitely.
-    pub is_strangers: bool,
+    pub is_from_stranger: bool,
     /// Whether the engine has work for this feed that does not depend on other members: something to send, or
     /// envelopes still to process. A post that is waiting for signatures or for a recovery to finish does not
     /// count.
@@ -21,15 +21,15 @@ pub struct Activity {
 impl Engine {
     /// Returns the activity status of every feed. Whether a feed has been read to the end is not included,
     /// because the shell tracks that itself.
-    pub fn activity(&self) -> impl Iterator<Item = Activity> {
-        let invitations = Activity {
+    pub fn activity(&self) -> impl Iterator<Item = FeedActivity> {
+        let invitations = FeedActivity {
             feed: Feed::Invitations,
-            is_strangers: true,
+            is_from_stranger: true,
             is_busy: self.is_throttled(Feed::Invitations),
         };
-        std::iter::once(invitations).chain(self.topics.iter().map(|watched| Activity {
+        std::iter::once(invitations).chain(self.topics.iter().map(|watched| FeedActivity {
             feed: Feed::Conversation(watched.id()),
-            is_strangers: watched.is_strangers(),
+            is_from_stranger: watched.is_from_stranger(),
             is_busy: self.is_sending(watched) || self.is_behind(watched),
         }))
     }
@@ -39,9 +39,9 @@ impl Engine {
     /// Checking for an empty outbox is not enough: a post stored before the Router is reached has no envelope
     /// yet, and invitations bypass the outbox.
     pub fn has_unsent(&self) -> bool {
-        self.topics
-            .iter()
-            .any(|watched| self.has_unqueued(watched) || self.shared.outbox().pending(&watched.id()) > 0)
+        self.topics.iter().any(|watched| {
+            self.has_unqueued(watched) || self.shared.outbox().pending_count(&watched.id()) > 0
+        })
     }
 
     /// Like [`has_unsent`](Self::has_unsent), but ignores messages held back by a recovery, which may be
@@ -55,9 +55,9 @@ impl Engine {
     ///
     /// The other members lock a proposal as soon as they read it, and a quorum must include the author. If
     /// the local agent goes offline in this state, the conversation therefore stalls until it returns.
-    pub fn signing_post(&self, conversation_id: &ConversationId) -> Option<PostId> {
+    pub fn post_with_unsent_signature(&self, conversation_id: &ConversationId) -> Option<PostId> {
         let conversation = self.conversations.get(conversation_id)?;
-        let post = if conversation.awaits_own_proposal() && self.topics.is_read(conversation_id) {
+        let post = if conversation.is_own_proposal_in_flight() && self.topics.should_read(conversation_id) {
             conversation.unfinished_posts().next()
         } else {
             conversation.post_with_unsent_signature(&self.shared)
@@ -67,34 +67,39 @@ impl Engine {
 
     /// Returns whether strangers write to `feed`, which is the case for the invitation feed and for pending
     /// invitations.
-    pub fn is_strangers(&self, feed: Feed) -> bool {
+    pub fn is_stranger_feed(&self, feed: Feed) -> bool {
         match feed {
             Feed::Invitations => true,
-            Feed::Conversation(id) => self.topics.get(&id).is_some_and(Watched::is_strangers),
+            Feed::Conversation(id) => self
+                .topics
+                .get(&id)
+                .is_some_and(WatchedConversation::is_from_stranger),
         }
     }
 
-    pub(crate) fn is_sending(&self, watched: &Watched) -> bool {
-        self.has_unqueued(watched) || self.shared.outbox().is_draining(&watched.id())
+    pub(crate) fn is_sending(&self, watched: &WatchedConversation) -> bool {
+        self.has_unqueued(watched) || self.shared.outbox().has_unconfirmed(&watched.id())
     }
 
     /// Returns whether a conversation has something to send that is not in the outbox.
-    fn has_unqueued(&self, watched: &Watched) -> bool {
+    fn has_unqueued(&self, watched: &WatchedConversation) -> bool {
         let id = watched.id();
         let has_work = self.conversations.get(&id).is_some_and(|conversation| {
             (self.notices.is_due(&id) && conversation.can_announce())
-                || (watched.is_read() && conversation.is_about_to_send())
+                || (watched.should_read() && conversation.is_about_to_send())
         });
         has_work || self.announcer.has_work(watched)
     }
 
-    pub(crate) fn is_behind(&self, watched: &Watched) -> bool {
-        watched.is_read() && watched.keys().is_some() && self.is_throttled(Feed::Conversation(watched.id()))
+    pub(crate) fn is_behind(&self, watched: &WatchedConversation) -> bool {
+        watched.should_read()
+            && watched.keys().is_some()
+            && self.is_throttled(Feed::Conversation(watched.id()))
     }
 
     /// Returns whether a feed that should be read is being held back, either in the backlog or by its
     /// download budget.
     fn is_throttled(&self, feed: Feed) -> bool {
-        self.reading(feed).is_none() || self.feeds.is_waiting(feed)
+        self.reader_id(feed).is_none() || self.feeds.is_in_backlog(feed)
     }
 }

@@ -1,28 +1,28 @@
 //! Answers the shell's queries by delegating to the relevant part of the engine. No query produces a step.
 
 mod activity;
-mod awaited;
 mod memory_use;
+mod pending_members;
 
 use conclave_crypto::{AgentId, RouterInstanceId};
 
 use crate::binding::{Invitation, TopicContent, TopicKeys, open_invitation};
 use crate::engine::Engine;
-use crate::engine::contacts::{ContactView, PendingInvitation, PushReceiver, PushTopic, Standing};
+use crate::engine::contacts::{ContactStatus, ContactView, PendingInvitation, PushReceiver, PushTopic};
 use crate::engine::history::{
     HistoryError, HistoryPage, HistoryPlan, HistorySnapshot, HistoryStart, SignedHeads,
 };
-use crate::engine::io::{Corruption, Delivered, Feed, RecoveryState, SendKey, Stall};
+use crate::engine::io::{Corruption, DeliveredEnvelope, Feed, RecoveryState, SendKey, Stall};
 use crate::engine::notices::OpenPost;
 use crate::engine::protocol::{Conversation, ConversationView, LockedPost};
-use crate::engine::topics::{Verdict, Watched, first_post, has_unknown_signer};
+use crate::engine::topics::{ReadStatus, WatchedConversation, first_post, has_unknown_signer};
 use crate::membership::Membership;
 use crate::store::Snapshot;
 use crate::values::{CertifiedRecord, ConversationId, PostId, PostIntent, PostIntentHash};
 
-pub use self::activity::Activity;
-pub use self::awaited::Awaited;
-pub use self::memory_use::{MemoryUse, Work};
+pub use self::activity::FeedActivity;
+pub use self::memory_use::{MemoryUse, WorkCounters};
+pub use self::pending_members::PendingMembers;
 
 impl Engine {
     /// Returns the stored conversations, sorted by id.
@@ -48,7 +48,7 @@ impl Engine {
         let conversation = self.conversations.get(conversation_id).into_iter();
         conversation
             .flat_map(|conversation| self.notices.posts(conversation))
-            .filter(|open| self.standing(&open.intent.author_agent_id) != Standing::Blocked)
+            .filter(|open| self.contact_status(&open.intent.author_agent_id) != ContactStatus::Blocked)
     }
 
     /// Returns the id of the local post, certified or not, that was sent to a conversation with the
@@ -60,7 +60,7 @@ impl Engine {
     /// Returns the hash of a local post, whether or not it is certified.
     pub fn own_post_hash(&self, conversation_id: &ConversationId, post_id: PostId) -> Option<PostIntentHash> {
         let conversation = self.conversations.get(conversation_id)?;
-        let certified = conversation.hash_of(self.shared.local_id(), post_id);
+        let certified = conversation.post_hash(self.shared.local_id(), post_id);
         certified.or_else(|| conversation.unfinished_post(post_id).map(PostIntent::hash))
     }
 
@@ -99,7 +99,9 @@ impl Engine {
     /// Returns the membership of a stored conversation, a pending invitation or the direct conversation with
     /// a contact.
     pub fn membership(&self, conversation_id: &ConversationId) -> Option<&Membership> {
-        self.topics.get(conversation_id).map(Watched::membership)
+        self.topics
+            .get(conversation_id)
+            .map(WatchedConversation::membership)
     }
 
     /// Returns a conversation's topic and keys, or `None` until the engine has the conversation's secret.
@@ -109,34 +111,34 @@ impl Engine {
 
     /// Returns the id of the feed's current reader, as given in its
     /// [`Effect::Watch`](crate::engine::Effect::Watch), or `None` if the feed is not being read.
-    pub fn reading(&self, feed: Feed) -> Option<u64> {
-        self.feeds.reading(feed)
+    pub fn reader_id(&self, feed: Feed) -> Option<u64> {
+        self.feeds.reader_id(feed)
     }
 
     /// Returns whether the host treats `agent` as known, blocked or a stranger.
-    pub fn standing(&self, agent: &AgentId) -> Standing {
-        self.contacts.standing(agent)
+    pub fn contact_status(&self, agent: &AgentId) -> ContactStatus {
+        self.contacts.contact_status(agent)
     }
 
     /// Returns the standing of every known or blocked agent that shares a conversation or invitation with the
     /// local agent, or is one of its contacts. An agent may appear twice.
-    pub fn standings(&self) -> Vec<(AgentId, Standing)> {
-        let mut standings = Vec::new();
+    pub fn contact_statuses(&self) -> Vec<(AgentId, ContactStatus)> {
+        let mut contact_statuses = Vec::new();
         for view in self.contacts() {
-            standings.push((view.card.agent_id(), view.standing));
+            contact_statuses.push((view.card.agent_id(), view.contact_status));
         }
         for device in self.contacts.devices() {
-            match self.standing(device) {
-                Standing::Stranger => {}
-                standing => standings.push((*device, standing)),
+            match self.contact_status(device) {
+                ContactStatus::Stranger => {}
+                contact_status => contact_statuses.push((*device, contact_status)),
             }
         }
-        standings
+        contact_statuses
     }
 
     /// Returns the pending invitations (conversations started by strangers), sorted by id.
     pub fn pending_invitations(&self) -> impl Iterator<Item = PendingInvitation<'_>> {
-        self.topics.iter().filter_map(PendingInvitation::of)
+        self.topics.iter().filter_map(PendingInvitation::from_watched)
     }
 
     /// Returns the contacts: the agents that are known or blocked.
@@ -154,9 +156,9 @@ impl Engine {
 
     /// Returns the agent whose exhausted storage quota has stopped the engine from reading a conversation, if
     /// any. See [`Effect::Quota`](crate::engine::Effect::Quota).
-    pub fn used_up_by(&self, conversation_id: &ConversationId) -> Option<AgentId> {
-        match self.topics.get(conversation_id)?.verdict()? {
-            Verdict::UsedUp(agent) => Some(agent),
+    pub fn quota_exhausted_by(&self, conversation_id: &ConversationId) -> Option<AgentId> {
+        match self.topics.get(conversation_id)?.read_status()? {
+            ReadStatus::QuotaExhausted(agent) => Some(agent),
             _ => None,
         }
     }
@@ -165,15 +167,15 @@ impl Engine {
     /// initiator proposes it.
     ///
     /// The post is signed by the initiator but not certified. Nothing is stored or sent.
-    pub fn preview(&self, conversation_id: &ConversationId, data: &[u8]) -> Option<PostIntent> {
+    pub fn preview_invitation(&self, conversation_id: &ConversationId, data: &[u8]) -> Option<PostIntent> {
         first_post(self.topics.get(conversation_id)?, data, self.shared.local())
     }
 
     /// Signs a stored conversation's head, and returns it along with the other members' responses to
-    /// [head requests](crate::engine::Input::AskForHeads) made at or after `since_ms`. Both times are in
+    /// [head requests](crate::engine::Input::RequestHeads) made at or after `since_ms`. Both times are in
     /// milliseconds since the Unix epoch.
     pub fn sign_head(&self, id: &ConversationId, since_ms: u64, now_ms: u64) -> Option<SignedHeads> {
-        SignedHeads::of(
+        SignedHeads::sign_and_collect(
             self.conversations.get(id)?,
             &self.shared.local().key,
             since_ms,
@@ -206,18 +208,21 @@ impl Engine {
     /// # Errors
     /// [`Corruption`] for the first row that is inconsistent or fails verification.
     pub fn read_history(&mut self, plan: HistoryPlan, rows: &Snapshot) -> Result<HistoryPage, Corruption> {
-        plan.read(rows, &self.conversations, &mut self.shared.trust())
+        plan.read(rows, &self.conversations, &mut self.shared.trust_context())
     }
 
     /// Returns whether an envelope is an invitation containing an agent card that no trusted Registry key has
     /// signed. The engine would drop such an invitation, so a shell that is fetching keys should finish doing
     /// so before delivering it. The check costs as much as handling the invitation, and is not rate limited.
-    pub fn may_need_new_key(&self, delivered: &Delivered) -> bool {
-        self.invitation_in(delivered)
+    pub fn may_need_new_key(&self, delivered: &DeliveredEnvelope) -> bool {
+        self.parse_invitation(delivered)
             .is_some_and(|invitation| has_unknown_signer(&invitation, self.shared.local()))
     }
 
-    fn invitation_in(&self, Delivered { feed, data, .. }: &Delivered) -> Option<Invitation> {
+    fn parse_invitation(
+        &self,
+        DeliveredEnvelope { feed, data, .. }: &DeliveredEnvelope,
+    ) -> Option<Invitation> {
         let Feed::Conversation(id) = feed else {
             return open_invitation(data, &self.shared.local_id(), &self.shared.local().key).ok();
         };

@@ -4,35 +4,36 @@
 //! deleted. Old records have already had their signatures verified, so they are checked against a MAC instead
 //! (decision 0085).
 
-mod early;
+mod early_reader;
 mod transport;
 mod watched;
 
 use litemap::LiteMap;
 
-use self::transport::{load_numbers, load_outbox};
-use crate::certificates::EvidenceMemory;
+use self::transport::{load_outbox, load_sequence_numbers};
+use crate::certificates::EvidenceCache;
 use crate::engine::Engine;
 use crate::engine::feeds::Feeds;
-use crate::engine::io::text::utf8;
-use crate::engine::io::{Context, Corruption, Effect, Local, OpenError, Step, StepBuilder};
+use crate::engine::io::text::into_string;
+use crate::engine::io::{Context, Corruption, Effect, LocalAgent, OpenError, Step, StepBuilder};
 use crate::engine::notices::Notices;
 use crate::engine::protocol::stored::{
-    Completions, Loading, MacCheck, Trust, corrupt, posts_by_conversation, require_on_page, stored_ids,
+    CompletedPosts, ConversationLoader, MacCheck, TrustContext, corrupt, posts_by_conversation,
+    require_on_page, stored_ids,
 };
-use crate::engine::protocol::{Conversations, Numbers, Shared};
-use crate::engine::topics::{Tombstones, Topics, Watched};
+use crate::engine::protocol::{Conversations, SequenceNumbers, SharedState};
+use crate::engine::topics::{Tombstones, Topics, WatchedConversation};
 use crate::store::rows::{
     BucketsRow, CertifiedRecordRow, ConversationStateRow, DeletionRow, IdentityBindingRow, PAGE_RECORDS,
     PostIntentRow, RecordPageRow, Sequence, TombstoneRow, WatchedConversationRow,
 };
-use crate::store::transition::{BindIdentity, KeepMac};
+use crate::store::transition::{BindIdentity, PutMac};
 use crate::store::{Key, KeyPart, Row, Snapshot, Table};
 use crate::values::ConversationId;
 
-pub use self::early::{EarlyPlan, EarlyReader, EarlyStart};
-pub use self::transport::admit_outbox;
-pub(super) use self::transport::{load_pending, next_number};
+pub use self::early_reader::{EarlyReadPlan, EarlyReader, EarlyReaderBuilder};
+pub use self::transport::check_outbox_versions;
+pub(super) use self::transport::{load_next_number, load_pending};
 pub(super) use self::watched::load_watched;
 
 impl Engine {
@@ -40,10 +41,14 @@ impl Engine {
     /// [fallback](Startup::fallback) if necessary.
     ///
     /// # Errors
-    /// [`OpenError`]; see [`Startup::begin`] and [`Startup::finish`].
-    pub fn open(local: Local, rows: &Snapshot, context: Context<'_>) -> Result<(Engine, Step), OpenError> {
-        let run = |local: Local| {
-            let mut startup = Startup::begin(local, rows)?;
+    /// [`OpenError`]; see [`Startup::start`] and [`Startup::finish`].
+    pub fn open(
+        local: LocalAgent,
+        rows: &Snapshot,
+        context: Context<'_>,
+    ) -> Result<(Engine, Step), OpenError> {
+        let run = |local: LocalAgent| {
+            let mut startup = Startup::start(local, rows)?;
             for (key, bytes) in rows.range(Table::CertifiedRecords, &Key::default()) {
                 startup.verify_record(key, bytes)?;
             }
@@ -65,24 +70,24 @@ impl Engine {
 /// This type reads no clock, so the caller decides when to yield. Dropping it has no side effects.
 pub struct Startup<'a> {
     rows: &'a Snapshot,
-    local: Local,
+    local: LocalAgent,
     /// The cache of verified signatures. It is handed over to the engine, because an app reads the newest
     /// records first.
-    memory: EvidenceMemory,
+    cache: EvidenceCache,
     identity: IdentityBindingRow,
     posts: LiteMap<ConversationId, Vec<PostIntentRow>>,
     unloaded: std::vec::IntoIter<ConversationId>,
-    loading: Option<(Loading, MacCheck)>,
+    loader: Option<(ConversationLoader, MacCheck)>,
     /// The MACs that this startup has extended or replaced, and that need to be stored.
-    new_macs: Vec<KeepMac>,
+    new_macs: Vec<PutMac>,
     /// The stored checkpoint page covering the record verified last, if a lazy engine has written one.
     page: Option<RecordPageRow>,
     /// The forgotten conversations that still have records to delete.
     deletions: Vec<DeletionRow>,
-    completions: Completions,
+    completions: CompletedPosts,
     conversations: Conversations,
     unloaded_entries: std::vec::IntoIter<WatchedConversationRow>,
-    watched: LiteMap<ConversationId, Box<Watched>>,
+    watched: LiteMap<ConversationId, Box<WatchedConversation>>,
     verified: u64,
     total: u64,
 }
@@ -95,13 +100,13 @@ impl<'a> Startup<'a> {
     /// # Errors
     /// [`OpenError`] if the key does not match the agent card, the store belongs to another agent, a pending
     /// envelope's version is no longer live, or a row belongs to no conversation.
-    pub fn begin(local: Local, rows: &'a Snapshot) -> Result<Self, OpenError> {
+    pub fn start(local: LocalAgent, rows: &'a Snapshot) -> Result<Self, OpenError> {
         if local.key.public_key() != local.card.public_key() {
             return Err(OpenError::Identity("the key does not match the card"));
         }
         let identity = IdentityBindingRow {
             agent_id: local.card.agent_id(),
-            canonical_agent_card: utf8(local.card.encoded().to_canonical_bytes()),
+            canonical_agent_card: into_string(local.card.encoded().to_canonical_bytes()),
             key_used_elsewhere: false,
         };
         let states = rows.rows::<ConversationStateRow>()?;
@@ -116,19 +121,19 @@ impl<'a> Startup<'a> {
             }
             None => {}
         }
-        admit_outbox(rows, &local.live)?;
+        check_outbox_versions(rows, &local.live)?;
         let ids = stored_ids(rows)?;
         require_no_orphans(rows, &ids)?;
         Ok(Startup {
             rows,
-            memory: EvidenceMemory::default(),
+            cache: EvidenceCache::default(),
             identity,
             posts: posts_by_conversation(rows)?,
             unloaded: ids.into_iter(),
-            loading: None,
+            loader: None,
             new_macs: Vec::new(),
             page: None,
-            deletions: rows.below(&DeletionRow::prefix())?,
+            deletions: rows.with_prefix(&DeletionRow::prefix())?,
             conversations: LiteMap::new(),
             unloaded_entries: rows.rows()?.into_iter(),
             watched: LiteMap::new(),
@@ -137,7 +142,7 @@ impl<'a> Startup<'a> {
                 .iter()
                 .filter_map(ConversationStateRow::records)
                 .fold(0, u64::saturating_add),
-            completions: Completions::new(local.card.agent_id()),
+            completions: CompletedPosts::new(local.card.agent_id()),
             local,
         })
     }
@@ -147,8 +152,8 @@ impl<'a> Startup<'a> {
     ///
     /// Only a startup that verifies every signature may reject a store as corrupt, because a MAC mismatch
     /// proves nothing and does not identify the row that changed.
-    pub fn fallback(local: Local, error: &OpenError) -> Option<Local> {
-        (!local.verify_all && matches!(error, OpenError::Corrupt(_))).then_some(Local {
+    pub fn fallback(local: LocalAgent, error: &OpenError) -> Option<LocalAgent> {
+        (!local.verify_all && matches!(error, OpenError::Corrupt(_))).then_some(LocalAgent {
             verify_all: true,
             ..local
         })
@@ -168,7 +173,7 @@ impl<'a> Startup<'a> {
     pub fn verify_record(&mut self, key: &Key, bytes: &[u8]) -> Result<(), OpenError> {
         let row = CertifiedRecordRow::decode(key, bytes)?;
         if !self.skip_if_forgotten(&row) {
-            self.take_record(&row)?;
+            self.append_record(&row)?;
             self.verified += 1;
         }
         Ok(())
@@ -187,15 +192,16 @@ impl<'a> Startup<'a> {
     }
 
     /// Appends a record to its conversation, after finishing any conversations that precede it in key order.
-    fn take_record(&mut self, row: &CertifiedRecordRow) -> Result<(), OpenError> {
+    fn append_record(&mut self, row: &CertifiedRecordRow) -> Result<(), OpenError> {
         loop {
-            if let Some((loading, mac)) = &mut self.loading
-                && *loading.membership().conversation_id() == row.conversation_id
+            if let Some((loader, mac)) = &mut self.loader
+                && *loader.membership().conversation_id() == row.conversation_id
             {
-                let mut trust = Trust::new(&self.local, &mut self.memory);
-                let facts = loading.step(row, mac.take(row), &mut self.completions, &mut trust)?;
+                let mut trust = TrustContext::new(&self.local, &mut self.cache);
+                let facts =
+                    loader.append_record(row, mac.add_record(row), &mut self.completions, &mut trust)?;
                 if row.ordinal.is_multiple_of(PAGE_RECORDS) {
-                    let key = RecordPageRow::key_of(row.conversation_id, row.ordinal / PAGE_RECORDS);
+                    let key = RecordPageRow::key_for(row.conversation_id, row.ordinal / PAGE_RECORDS);
                     self.page = self.rows.row(&key)?;
                 }
                 if let Some(page) = &self.page {
@@ -205,7 +211,7 @@ impl<'a> Startup<'a> {
             }
             let is_stored = self
                 .rows
-                .bytes(Table::Memberships, &Key::of(row.conversation_id))
+                .bytes(Table::Memberships, &Key::single(row.conversation_id))
                 .is_some();
             if !is_stored || !self.next_conversation()? {
                 return Err(corrupt(row, "the conversation is not stored").into());
@@ -215,27 +221,27 @@ impl<'a> Startup<'a> {
 
     /// Finishes loading the current conversation and starts the next. Returns `false` if none is left.
     fn next_conversation(&mut self) -> Result<bool, OpenError> {
-        let mut trust = Trust::new(&self.local, &mut self.memory);
-        if let Some((loading, mac)) = self.loading.take() {
-            let conversation_id = *loading.membership().conversation_id();
+        let mut trust = TrustContext::new(&self.local, &mut self.cache);
+        if let Some((loader, mac)) = self.loader.take() {
+            let conversation_id = *loader.membership().conversation_id();
             let posts = self.posts.remove(&conversation_id).unwrap_or_default();
-            let mut conversation = loading.finish(self.rows, posts, &self.local, &mut trust)?;
+            let mut conversation = loader.finish(self.rows, posts, &self.local, &mut trust)?;
             let (mac, is_new) = mac.finish()?;
-            conversation.resume_mac(mac);
+            conversation.restore_mac(mac);
             self.conversations.insert(conversation_id, conversation);
             self.new_macs
-                .extend(is_new.then_some(KeepMac { conversation_id, mac }));
+                .extend(is_new.then_some(PutMac { conversation_id, mac }));
         }
         let Some(id) = self.unloaded.next() else {
             return Ok(false);
         };
-        let loading = Loading::begin(self.rows, id, &mut trust)?;
-        let mac = MacCheck::begin(
+        let loader = ConversationLoader::start(self.rows, id, &mut trust)?;
+        let mac = MacCheck::start(
             &self.local,
-            loading.membership(),
-            self.rows.required(&Key::of(id))?,
+            loader.membership(),
+            self.rows.require_row(&Key::single(id))?,
         );
-        self.loading = Some((loading, mac));
+        self.loader = Some((loader, mac));
         Ok(true)
     }
 
@@ -254,7 +260,7 @@ impl<'a> Startup<'a> {
         }
     }
 
-    /// Verifies the next `Watched` entry (a conversation, pending invitation or contact). Returns `true` if
+    /// Verifies the next `WatchedConversation` entry (a conversation, pending invitation or contact). Returns `true` if
     /// none is left.
     fn load_entry(&mut self) -> Result<bool, OpenError> {
         let Some(row) = self.unloaded_entries.next() else {
@@ -263,16 +269,16 @@ impl<'a> Startup<'a> {
                 .keys()
                 .find(|id| !self.watched.contains_key(id))
             {
-                Some(id) => {
-                    Err(
-                        Corruption::at(Table::WatchedConversations, &Key::of(id), "the row is missing")
-                            .into(),
-                    )
-                }
+                Some(id) => Err(Corruption::at(
+                    Table::WatchedConversations,
+                    &Key::single(id),
+                    "the row is missing",
+                )
+                .into()),
                 None => Ok(true),
             };
         };
-        let trust = Trust::new(&self.local, &mut self.memory);
+        let trust = TrustContext::new(&self.local, &mut self.cache);
         let watched = load_watched(row, &mut self.conversations, &self.local, &trust)?;
         self.watched.insert(watched.id(), Box::new(watched));
         Ok(false)
@@ -288,7 +294,7 @@ impl<'a> Startup<'a> {
     /// The same as `advance`, plus [`OpenError::Corrupt`] for an invalid envelope, counter or cursor.
     pub fn finish(mut self, context: Context<'_>) -> Result<(Engine, Step), OpenError> {
         while !self.advance()? {}
-        let numbers = load_numbers(self.rows, &self.completions)?;
+        let numbers = load_sequence_numbers(self.rows, &self.completions)?;
         let (engine, builder) = self.build(numbers, context)?;
         Ok((engine, builder.step))
     }
@@ -296,7 +302,7 @@ impl<'a> Startup<'a> {
     /// Builds the engine from the state verified so far.
     pub(super) fn build(
         self,
-        numbers: Numbers,
+        numbers: SequenceNumbers,
         context: Context<'_>,
     ) -> Result<(Engine, StepBuilder<'_>), OpenError> {
         let Startup {
@@ -306,7 +312,7 @@ impl<'a> Startup<'a> {
             identity,
             deletions,
             completions,
-            memory,
+            cache,
             new_macs,
             mut conversations,
             ..
@@ -322,19 +328,23 @@ impl<'a> Startup<'a> {
             .step
             .effects
             .extend(pending.into_iter().map(Effect::Deliver));
-        let shared = Shared::new(local, numbers, outbox, deliveries, memory);
-        let topics = Topics::new(watched, next_number(rows, Sequence::Watch)?);
+        let shared = SharedState::new(local, numbers, outbox, deliveries, cache);
+        let topics = Topics::new(watched, load_next_number(rows, Sequence::Watch)?);
         let feeds = Feeds::new(rows.rows()?);
         let notices = Notices::load(rows.rows()?, &conversations, &shared)?;
         let mut engine = Engine::new(shared, conversations, notices, topics, feeds, &mut builder);
-        engine.tombstones = Tombstones::new(&rows.below(&TombstoneRow::prefix())?, deletions, &mut builder);
+        engine.tombstones = Tombstones::new(
+            &rows.with_prefix(&TombstoneRow::prefix())?,
+            deletions,
+            &mut builder,
+        );
         engine.restore_buckets(rows.row(&BucketsRow::singleton_key())?.unwrap_or_default());
         Ok((engine, builder))
     }
 }
 
 /// The tables whose keys must start with the id of a stored conversation.
-pub(super) const OF_STORED_CONVERSATIONS: [Table; 7] = [
+pub(super) const CONVERSATION_TABLES: [Table; 7] = [
     Table::ConversationState,
     Table::Anchors,
     Table::ProposalLocks,
@@ -344,12 +354,12 @@ pub(super) const OF_STORED_CONVERSATIONS: [Table; 7] = [
     Table::Reanchors,
 ];
 
-/// Checks that every row of the tables in `OF_STORED_CONVERSATIONS` belongs to one of the stored
+/// Checks that every row of the tables in `CONVERSATION_TABLES` belongs to one of the stored
 /// conversations `ids`.
 pub(super) fn require_no_orphans(rows: &Snapshot, ids: &[ConversationId]) -> Result<(), Corruption> {
     // `ids` were read from a table in key order, so their string forms are sorted.
     let stored: Vec<KeyPart> = ids.iter().map(KeyPart::from).collect();
-    for table in OF_STORED_CONVERSATIONS {
+    for table in CONVERSATION_TABLES {
         for key in rows.keys(table) {
             if key
                 .parts()

@@ -4,10 +4,10 @@ use conclave_crypto::sealed_body::Seal;
 use conclave_crypto::{EncodedSignedMessage, WireVersions};
 
 use crate::binding::HintedMessage;
-use crate::engine::io::{Corruption, Local, OpenError};
-use crate::engine::outbox::{Outbox, Purpose};
-use crate::engine::protocol::stored::{Completions, corrupt, require};
-use crate::engine::protocol::{Conversations, Numbers};
+use crate::engine::io::{Corruption, LocalAgent, OpenError};
+use crate::engine::outbox::{MessagePurpose, Outbox};
+use crate::engine::protocol::stored::{CompletedPosts, corrupt, require};
+use crate::engine::protocol::{Conversations, SequenceNumbers};
 use crate::store::rows::{OutboundRow, Sequence, SequenceRow, TombstoneRow};
 use crate::store::{Key, Snapshot, Table};
 use crate::values::{DirectPacket, Plaintext};
@@ -17,7 +17,7 @@ use crate::values::{DirectPacket, Plaintext};
 ///
 /// # Errors
 /// [`OpenError::OutboxTooOld`], or [`OpenError::Corrupt`] if a row's version differs from its envelope's.
-pub fn admit_outbox(rows: &Snapshot, live: &WireVersions) -> Result<(), OpenError> {
+pub fn check_outbox_versions(rows: &Snapshot, live: &WireVersions) -> Result<(), OpenError> {
     for row in rows.rows::<OutboundRow>()? {
         let message = pending_envelope(&row)?;
         require(
@@ -40,14 +40,14 @@ fn pending_envelope(row: &OutboundRow) -> Result<EncodedSignedMessage, Corruptio
         .map_err(|error| corrupt(row, error))
 }
 
-/// Loads the outbox and verifies its pending envelopes. `admit_outbox` must already have checked their
+/// Loads the outbox and verifies its pending envelopes. `check_outbox_versions` must already have checked their
 /// versions.
 pub(super) fn load_outbox(
     rows: &Snapshot,
-    local: &Local,
+    local: &LocalAgent,
     conversations: &mut Conversations,
 ) -> Result<Outbox, OpenError> {
-    let mut outbox = Outbox::new(next_number(rows, Sequence::Outbound)?);
+    let mut outbox = Outbox::new(load_next_number(rows, Sequence::Outbound)?);
     for row in rows.rows::<OutboundRow>()? {
         let (message, hinted, purpose) = load_pending(&row, local, conversations)?;
         outbox.restore(&row, message, hinted, purpose);
@@ -59,9 +59,9 @@ pub(super) fn load_outbox(
 /// message is not queued again.
 pub(crate) fn load_pending(
     row: &OutboundRow,
-    local: &Local,
+    local: &LocalAgent,
     conversations: &mut Conversations,
-) -> Result<(EncodedSignedMessage, HintedMessage, Purpose), Corruption> {
+) -> Result<(EncodedSignedMessage, HintedMessage, MessagePurpose), Corruption> {
     let conversation = conversations
         .get_mut(&row.conversation_id)
         .ok_or_else(|| corrupt(row, "the conversation is not stored"))?;
@@ -81,19 +81,22 @@ pub(crate) fn load_pending(
         .verify(&local.card, &local.live)
         .map_err(|error| corrupt(row, error))?;
     let (seal, text) = Seal::open(&local.card, &local.key, &verified).map_err(|error| corrupt(row, error))?;
-    let plaintext = Plaintext::decode_over(&local.history, &text).map_err(|error| corrupt(row, error))?;
-    let hinted = HintedMessage::of(&message, &seal, &plaintext, conversation.membership());
+    let plaintext =
+        Plaintext::decode_with_versions(&local.history, &text).map_err(|error| corrupt(row, error))?;
+    let hinted = HintedMessage::from_signed(&message, &seal, &plaintext, conversation.membership());
     let purpose = match plaintext {
-        Plaintext::Packet(DirectPacket::ActionProposal(_)) if !conversation.has_begun() => Purpose::Genesis,
-        Plaintext::Notice(_) => Purpose::Notice,
-        _ => Purpose::Ordinary,
+        Plaintext::Packet(DirectPacket::ActionProposal(_)) if !conversation.has_started() => {
+            MessagePurpose::Genesis
+        }
+        Plaintext::Notice(_) => MessagePurpose::Notice,
+        _ => MessagePurpose::Ordinary,
     };
     conversation.restore_pending(text);
     Ok((message, hinted, purpose))
 }
 
 /// Loads the next value of a stored counter, which is 0 if the counter has no row.
-pub(crate) fn next_number(rows: &Snapshot, sequence: Sequence) -> Result<u64, Corruption> {
+pub(crate) fn load_next_number(rows: &Snapshot, sequence: Sequence) -> Result<u64, Corruption> {
     Ok(rows
         .row::<SequenceRow>(&sequence.key())?
         .map_or(0, |row| row.next))
@@ -102,24 +105,27 @@ pub(crate) fn next_number(rows: &Snapshot, sequence: Sequence) -> Result<u64, Co
 /// Loads the protocol's counters, and checks that they match the number of local posts and deliveries in the
 /// store, including those counted by tombstones. A mismatch is corruption, because a store that has lost rows
 /// no longer knows what it signed.
-pub(super) fn load_numbers(rows: &Snapshot, completions: &Completions) -> Result<Numbers, Corruption> {
+pub(super) fn load_sequence_numbers(
+    rows: &Snapshot,
+    completions: &CompletedPosts,
+) -> Result<SequenceNumbers, Corruption> {
     let (mut finished, mut delivered) = completions.counts();
-    for tombstone in rows.below::<TombstoneRow>(&TombstoneRow::prefix())? {
+    for tombstone in rows.with_prefix::<TombstoneRow>(&TombstoneRow::prefix())? {
         finished = finished.saturating_add(tombstone.posts);
         delivered = delivered.saturating_add(tombstone.deliveries);
     }
-    let unfinished = rows.count_below(Table::PostIntents, &Key::default()) as u64;
+    let unfinished = rows.count_with_prefix(Table::PostIntents, &Key::default()) as u64;
     let complete = |sequence: Sequence, count: u64| -> Result<u64, Corruption> {
-        let next = next_number(rows, sequence)?;
+        let next = load_next_number(rows, sequence)?;
         if count != next {
             let problem = "it does not match the number of rows";
             return Err(Corruption::at(Table::Sequences, &sequence.key(), problem));
         }
         Ok(next)
     };
-    Ok(Numbers {
+    Ok(SequenceNumbers {
         intent: complete(Sequence::Intent, finished.saturating_add(unfinished))?,
         delivery: complete(Sequence::Delivery, delivered)?,
-        obligation: next_number(rows, Sequence::Obligation)?,
+        obligation: load_next_number(rows, Sequence::Obligation)?,
     })
 }

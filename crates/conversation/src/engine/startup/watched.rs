@@ -3,10 +3,10 @@
 use conclave_crypto::base64url;
 
 use crate::binding::TopicContent;
-use crate::engine::io::{Corruption, Local};
+use crate::engine::io::{Corruption, LocalAgent};
 use crate::engine::protocol::Conversations;
-use crate::engine::protocol::stored::{Trust, corrupt, load_membership, require};
-use crate::engine::topics::Watched;
+use crate::engine::protocol::stored::{TrustContext, corrupt, load_membership, require};
+use crate::engine::topics::WatchedConversation;
 use crate::store::rows::WatchedConversationRow;
 
 /// Loads and verifies the entry of one conversation, pending invitation or contact, and passes the topic's
@@ -14,9 +14,9 @@ use crate::store::rows::WatchedConversationRow;
 pub(crate) fn load_watched(
     mut row: WatchedConversationRow,
     conversations: &mut Conversations,
-    local: &Local,
-    trust: &Trust<'_>,
-) -> Result<Watched, Corruption> {
+    local: &LocalAgent,
+    trust: &TrustContext<'_>,
+) -> Result<WatchedConversation, Corruption> {
     let conversation = conversations.get_mut(&row.conversation_id);
     let membership = match (&conversation, row.canonical_membership.take()) {
         (Some(conversation), None) => conversation.membership().clone(),
@@ -30,14 +30,14 @@ pub(crate) fn load_watched(
     )?;
     let has_lock = conversation
         .as_ref()
-        .is_some_and(|stored| stored.has_begun() || stored.is_locked());
+        .is_some_and(|stored| stored.has_started() || stored.is_locked());
     require(
         &row,
         row.has_signed || !has_lock,
         "a GENESIS is locked but not marked as signed",
     )?;
     let signatures = std::mem::take(&mut row.topic_signatures);
-    let mut watched = Watched::new(row, membership, &local.key);
+    let mut watched = WatchedConversation::new(row, membership, &local.key);
     for text in signatures {
         let content = base64url::decode(&text).unwrap_or_default();
         let is_valid = matches!(TopicContent::parse(&content), Ok(TopicContent::Signature(signature))
@@ -45,7 +45,7 @@ pub(crate) fn load_watched(
         require(watched.row(), is_valid, "a topic signature does not verify")?;
     }
     if let Some(conversation) = conversation {
-        conversation.set_topic(watched.facts(&local.card.agent_id()));
+        conversation.set_topic(watched.topic_state(&local.card.agent_id()));
     }
     Ok(watched)
 }

@@ -6,8 +6,8 @@
 //! Only the fact that they are due is recorded, so a failed attempt is retried with newly built envelopes.
 
 use super::Topics;
-use super::announcing::Due;
-use super::watched::Watched;
+use super::announcement_state::PendingAnnouncement;
+use super::watched::WatchedConversation;
 use crate::binding::HeadMessage;
 use crate::engine::io::timing::{RESEND_BASE_MS, RttEstimator, backoff_ms};
 use crate::engine::io::{AttemptId, SendOutcome, StepBuilder, TimerId};
@@ -19,15 +19,15 @@ struct Announcement {
     attempt: AttemptId,
     since_ms: u64,
     conversation_id: ConversationId,
-    due: Due,
+    due: PendingAnnouncement,
 }
 
 /// The outcome of an attempt to publish an announcement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Announced {
+pub(crate) enum AnnounceOutcome {
     /// The Router responded to the attempt that started at `since_ms`. The caller must call
-    /// [`Watched::on_announced`].
-    Answered { since_ms: u64 },
+    /// [`WatchedConversation::on_announced`].
+    Responded { since_ms: u64 },
     /// The attempt failed and will be retried.
     Failed,
     /// A request for the secret has failed repeatedly, so callers that are waiting for the conversation's
@@ -47,36 +47,36 @@ pub(crate) struct Announcer {
 impl Announcer {
     /// Marks a conversation to be checked for due announcements at the end of the batch. Call this when its
     /// entry changes or its timer fires.
-    pub(crate) fn check(&mut self, id: ConversationId) {
+    pub(crate) fn schedule_check(&mut self, id: ConversationId) {
         self.to_announce.push(id);
     }
 
     /// Records that the engine has started or resumed reading a conversation's topic. Resets the backoff for
     /// answering requests for the conversation's secret, so that anything due is published promptly.
-    pub(crate) fn on_opened(&mut self, watched: &mut Watched) {
-        watched.announcing_mut().restart_answering();
-        self.check(watched.id());
+    pub(crate) fn on_opened(&mut self, watched: &mut WatchedConversation) {
+        watched.announcements_mut().reset_response_backoff();
+        self.schedule_check(watched.id());
     }
 
     /// Schedules publishing a message of the exchange in which members confirm where the history ends: a
     /// request, a random marker or a signed statement.
-    pub(crate) fn send_head_message(&mut self, watched: &mut Watched, message: HeadMessage) {
-        watched.announcing_mut().add_head_message(message);
+    pub(crate) fn queue_head_message(&mut self, watched: &mut WatchedConversation, message: HeadMessage) {
+        watched.announcements_mut().add_head_message(message);
         if !self.to_announce.contains(&watched.id()) {
-            self.check(watched.id());
+            self.schedule_check(watched.id());
         }
     }
 
     /// Schedules a nudge (an empty envelope that wakes sleeping agents) for publishing.
-    pub(crate) fn nudge(&mut self, watched: &mut Watched) {
-        watched.announcing_mut().nudge();
-        self.check(watched.id());
+    pub(crate) fn nudge(&mut self, watched: &mut WatchedConversation) {
+        watched.announcements_mut().nudge();
+        self.schedule_check(watched.id());
     }
 
     /// Schedules new invitations if the last ones may have expired.
-    pub(crate) fn reinvite_if_stale(&mut self, watched: &mut Watched, now_ms: u64) {
-        watched.announcing_mut().reinvite_if_stale(now_ms);
-        self.check(watched.id());
+    pub(crate) fn reinvite_if_stale(&mut self, watched: &mut WatchedConversation, now_ms: u64) {
+        watched.announcements_mut().reinvite_if_stale(now_ms);
+        self.schedule_check(watched.id());
     }
 
     /// Starts requesting a conversation's secret if it is missing.
@@ -84,29 +84,29 @@ impl Announcer {
     /// A stored conversation requests it immediately, and retries on the same schedule as proposals. An
     /// invited member normally receives the secret without asking, but requests it once after a delay in case
     /// the secret arrived before the invitation.
-    pub(crate) fn seek_secret(
+    pub(crate) fn request_missing_secret(
         &mut self,
-        watched: &mut Watched,
+        watched: &mut WatchedConversation,
         is_stored: bool,
         builder: &mut StepBuilder<'_>,
     ) {
-        if watched.keys().is_some() || !watched.is_read() {
+        if watched.keys().is_some() || !watched.should_read() {
             return;
         }
-        watched.announcing_mut().restart_asking();
+        watched.announcements_mut().reset_request_backoff();
         let is_overdue = builder.now_ms.abs_diff(watched.row().created_ms) >= RESEND_BASE_MS;
         if is_stored || is_overdue {
-            self.ask_for_secret(watched, is_stored, builder);
+            self.request_secret(watched, is_stored, builder);
         } else {
-            schedule_ask(watched.id(), 0, builder);
+            schedule_secret_request(watched.id(), 0, builder);
         }
     }
 
     /// Handles the resend timer by requesting a missing secret again, unless the response to the last request
     /// may still be in flight.
-    pub(crate) fn ask_again(
+    pub(crate) fn retry_secret_request(
         &mut self,
-        watched: &mut Watched,
+        watched: &mut WatchedConversation,
         is_stored: bool,
         rtt: RttEstimator,
         builder: &mut StepBuilder<'_>,
@@ -114,17 +114,25 @@ impl Announcer {
         if watched.keys().is_some() {
             return;
         }
-        let asked_ms = watched.announcing().asked_ms();
-        match asked_ms.and_then(|asked_ms| rtt.postponed(asked_ms, builder.now_ms)) {
+        let asked_ms = watched.announcements().secret_requested_ms();
+        match asked_ms.and_then(|asked_ms| rtt.postpone_until_ms(asked_ms, builder.now_ms)) {
             Some(at_ms) => builder.set_timer(TimerId::Resend(watched.id()), at_ms),
-            None => self.ask_for_secret(watched, is_stored, builder),
+            None => self.request_secret(watched, is_stored, builder),
         }
     }
 
-    fn ask_for_secret(&mut self, watched: &mut Watched, is_stored: bool, builder: &mut StepBuilder<'_>) {
-        self.check(watched.id());
-        if let Some(doublings) = watched.announcing_mut().ask(is_stored, builder.now_ms) {
-            schedule_ask(watched.id(), doublings, builder);
+    fn request_secret(
+        &mut self,
+        watched: &mut WatchedConversation,
+        is_stored: bool,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        self.schedule_check(watched.id());
+        if let Some(doublings) = watched
+            .announcements_mut()
+            .request_secret(is_stored, builder.now_ms)
+        {
+            schedule_secret_request(watched.id(), doublings, builder);
         }
     }
 
@@ -146,14 +154,14 @@ impl Announcer {
     }
 
     /// Returns whether a conversation has an announcement that is due or in flight.
-    pub(crate) fn has_work(&self, watched: &Watched) -> bool {
+    pub(crate) fn has_work(&self, watched: &WatchedConversation) -> bool {
         self.unconfirmed_since_ms(&watched.id()).is_some() || self.wait_ms(watched, 0).is_some()
     }
 
     /// Returns the delay in milliseconds before a conversation's next announcement may be sent, or `None` if
     /// none is due or one is already in flight.
-    pub(crate) fn wait_ms(&self, watched: &Watched, now_ms: u64) -> Option<u64> {
-        let wait_ms = watched.announcing().wait_ms(watched.is_read(), now_ms);
+    pub(crate) fn wait_ms(&self, watched: &WatchedConversation, now_ms: u64) -> Option<u64> {
+        let wait_ms = watched.announcements().wait_ms(watched.should_read(), now_ms);
         wait_ms.filter(|_| self.unconfirmed_since_ms(&watched.id()).is_none())
     }
 
@@ -161,7 +169,7 @@ impl Announcer {
     pub(crate) fn on_sent(
         &mut self,
         conversation_id: ConversationId,
-        due: Due,
+        due: PendingAnnouncement,
         attempt: AttemptId,
         now_ms: u64,
     ) {
@@ -181,7 +189,7 @@ impl Announcer {
         outcome: &SendOutcome,
         topics: &mut Topics,
         builder: &mut StepBuilder<'_>,
-    ) -> Option<(ConversationId, Announced)> {
+    ) -> Option<(ConversationId, AnnounceOutcome)> {
         let index = self
             .announcements
             .iter()
@@ -191,26 +199,28 @@ impl Announcer {
         // Treat a rejected announcement as done: retrying cannot help, and no protocol guarantee depends on
         // it.
         if let SendOutcome::Accepted { .. } | SendOutcome::MessageInvalid = outcome {
-            self.check(id);
+            self.schedule_check(id);
             return Some((
                 id,
-                Announced::Answered {
+                AnnounceOutcome::Responded {
                     since_ms: sent.since_ms,
                 },
             ));
         }
         if let Some(watched) = topics.get_mut(&id) {
-            let retry = watched.announcing_mut().on_failure(sent.due, builder.randomness);
+            let retry = watched
+                .announcements_mut()
+                .on_failure(sent.due, builder.randomness);
             builder.set_timer(TimerId::Announce(id), builder.now_ms + retry.delay_ms);
             if retry.delays_posts {
-                return Some((id, Announced::DelaysPosts));
+                return Some((id, AnnounceOutcome::DelaysPosts));
             }
         }
-        Some((id, Announced::Failed))
+        Some((id, AnnounceOutcome::Failed))
     }
 }
 
-fn schedule_ask(id: ConversationId, doublings: u32, builder: &mut StepBuilder<'_>) {
+fn schedule_secret_request(id: ConversationId, doublings: u32, builder: &mut StepBuilder<'_>) {
     let at_ms = builder.now_ms + backoff_ms(RESEND_BASE_MS, doublings, builder.randomness);
     builder.set_timer(TimerId::Resend(id), at_ms);
 }

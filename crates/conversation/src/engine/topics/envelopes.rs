@@ -6,11 +6,11 @@
 
 use conclave_crypto::{AgentCard, AgentId, Randomness};
 
-use super::announcing::Due;
-use super::beginning::Beginning;
-use crate::binding::{Epoch, FullNotice, Invitation, Publication, PushKey, TopicKeys, seal_invitation};
-use crate::engine::io::Local;
-use crate::engine::outbox::Purpose;
+use super::announcement_state::PendingAnnouncement;
+use super::setup::ConversationSetup;
+use crate::binding::{Epoch, Invitation, Publication, PushKey, QuotaFullNotice, TopicKeys, seal_invitation};
+use crate::engine::io::LocalAgent;
+use crate::engine::outbox::MessagePurpose;
 use crate::values::GROUP_MEMBERS_MIN;
 
 /// The maximum size in bytes of an invitation that is sent twice: on the recipient's invitation topic, and on
@@ -18,21 +18,21 @@ use crate::values::GROUP_MEMBERS_MIN;
 const SENT_TWICE_BYTES_MAX: usize = 8 * 1_024;
 
 /// Builds one conversation's invitations, topic signatures and announcements.
-pub(crate) struct Envelopes<'a> {
-    beginning: Beginning<'a>,
-    local: &'a Local,
+pub(crate) struct EnvelopeBuilder<'a> {
+    setup: ConversationSetup<'a>,
+    local: &'a LocalAgent,
     /// Returns whether an agent is certain to be reading the topic of its direct conversation with us.
     reads_direct: &'a dyn Fn(&AgentCard) -> bool,
 }
 
-impl<'a> Envelopes<'a> {
+impl<'a> EnvelopeBuilder<'a> {
     pub(crate) fn new(
-        beginning: Beginning<'a>,
-        local: &'a Local,
+        setup: ConversationSetup<'a>,
+        local: &'a LocalAgent,
         reads_direct: &'a dyn Fn(&AgentCard) -> bool,
     ) -> Self {
-        Envelopes {
-            beginning,
+        EnvelopeBuilder {
+            setup,
             local,
             reads_direct,
         }
@@ -40,17 +40,17 @@ impl<'a> Envelopes<'a> {
 
     /// Returns the invitations and topic signatures to publish ahead of a bundle of messages. `purpose` is
     /// that of the bundle's first message.
-    pub(crate) fn before_bundle(
+    pub(crate) fn build_bundle_prefix(
         &self,
-        purpose: Purpose,
+        purpose: MessagePurpose,
         keys: &TopicKeys,
         randomness: &mut dyn Randomness,
     ) -> Vec<Publication> {
         let mut envelopes = Vec::new();
-        if purpose == Purpose::Genesis && !self.beginning.watched().announcing().has_invited() {
-            envelopes = self.invitations(&self.beginning.members_to_invite(), true, randomness);
+        if purpose == MessagePurpose::Genesis && !self.setup.watched().announcements().has_invited() {
+            envelopes = self.build_invitations(&self.setup.members_to_invite(), true, randomness);
         }
-        for signature in self.beginning.signatures_to_show(keys, &self.local.key) {
+        for signature in self.setup.signatures_to_publish(keys, &self.local.key) {
             envelopes.push(keys.publication(Epoch::GENESIS, &signature.encode()));
         }
         envelopes
@@ -58,22 +58,28 @@ impl<'a> Envelopes<'a> {
 
     /// Builds the envelopes for everything in `due`. The result is empty if no member needs any of it any
     /// more.
-    pub(crate) fn announcement(&self, due: &Due, randomness: &mut dyn Randomness) -> Vec<Publication> {
-        let watched = self.beginning.watched();
+    pub(crate) fn build_announcement(
+        &self,
+        due: &PendingAnnouncement,
+        randomness: &mut dyn Randomness,
+    ) -> Vec<Publication> {
+        let watched = self.setup.watched();
         let membership = watched.membership();
         let mut receivers = membership.agent_ids();
         let Some(keys) = watched.keys() else {
-            let begins = self.beginning.begins_here();
-            let asks = due.ask || due.reinvite;
-            receivers.retain(|member| asks && (begins || membership.is_among_first_two(member)));
-            return self.invitations(&receivers, begins, randomness);
+            let is_initiator = self.setup.is_initiator();
+            let asks = due.request_secret || due.reinvite;
+            receivers.retain(|member| asks && (is_initiator || membership.can_derive_secret(member)));
+            return self.build_invitations(&receivers, is_initiator, randomness);
         };
-        let lacking = self.beginning.may_lack_secret();
-        receivers
-            .retain(|member| due.askers.contains(member) || (due.answer_all && lacking.contains(member)));
-        let mut envelopes = self.invitations(&receivers, false, randomness);
+        let needing_secret = self.setup.members_needing_secret();
+        receivers.retain(|member| {
+            due.secret_requesters.contains(member)
+                || (due.send_secret_to_all && needing_secret.contains(member))
+        });
+        let mut envelopes = self.build_invitations(&receivers, false, randomness);
         if due.reinvite {
-            envelopes.extend(self.invitations(&self.beginning.members_to_invite(), true, randomness));
+            envelopes.extend(self.build_invitations(&self.setup.members_to_invite(), true, randomness));
         }
         for message in &due.head_messages {
             envelopes.push(keys.publication(Epoch::NONE, &message.encode()));
@@ -81,8 +87,8 @@ impl<'a> Envelopes<'a> {
         if due.nudge {
             envelopes.push(keys.nudge(randomness));
         }
-        if due.full_notice && !watched.is_read() {
-            let notice = FullNotice::sign(membership, self.beginning.records(), &self.local.key);
+        if due.quota_full_notice && !watched.should_read() {
+            let notice = QuotaFullNotice::sign(membership, self.setup.records(), &self.local.key);
             envelopes.extend(notice.map(|notice| keys.publication(Epoch::NONE, &notice.encode())));
         }
         envelopes
@@ -95,19 +101,19 @@ impl<'a> Envelopes<'a> {
     /// cannot write to. It receives group invitations there, and needs no invitation to the direct
     /// conversation. If we cannot tell whether a receiver knows us, a small invitation is sent on both its
     /// invitation topic and the direct topic.
-    fn invitations(
+    fn build_invitations(
         &self,
         receivers: &[AgentId],
         with_cards: bool,
         randomness: &mut dyn Randomness,
     ) -> Vec<Publication> {
-        let watched = self.beginning.watched();
-        let has_begun = self.beginning.has_begun();
+        let watched = self.setup.watched();
+        let has_started = self.setup.has_started();
         let membership = watched.membership();
-        let local_id = self.beginning.local_id();
+        let local_id = self.setup.local_id();
         let key = &self.local.key;
         let secret = watched.keys().map(TopicKeys::secret);
-        let secret = secret.filter(|_| self.beginning.names_secret());
+        let secret = secret.filter(|_| self.setup.can_derive_secret());
         let mut envelopes = Vec::new();
         for card in membership.cards() {
             let receiver = card.agent_id();
@@ -120,8 +126,8 @@ impl<'a> Envelopes<'a> {
             // those are not rate limited. The receiver also stops reading our direct topic if it blocks us,
             // so the secret of a group that has already started is sent on both that topic and the receiver's
             // invitation topic.
-            let may_go_direct = !watched.is_strangers();
-            let knows_us = may_go_direct && !has_begun && (self.reads_direct)(card);
+            let may_go_direct = !watched.is_from_stranger();
+            let knows_us = may_go_direct && !has_started && (self.reads_direct)(card);
             if !knows_us {
                 envelopes.extend(seal_invitation(&content, card, randomness));
             }
@@ -129,11 +135,12 @@ impl<'a> Envelopes<'a> {
             if goes_direct && membership.len() >= GROUP_MEMBERS_MIN {
                 let direct = self
                     .local
-                    .direct_with(card)
+                    .direct_membership(card)
                     .and_then(|direct| TopicKeys::derive(&direct, key));
                 envelopes.extend(
-                    direct
-                        .map(|keys| keys.waking_publication(&content, &PushKey::derive(key, &keys.topic()))),
+                    direct.map(|keys| {
+                        keys.publication_with_push(&content, &PushKey::derive(key, &keys.topic()))
+                    }),
                 );
             }
         }

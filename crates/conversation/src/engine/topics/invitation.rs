@@ -3,9 +3,9 @@
 
 use conclave_crypto::AgentId;
 
-use super::beginning::Beginning;
+use super::setup::ConversationSetup;
 use crate::binding::{ConversationSecret, Invitation, InvitationError, MisusedCards, TopicKeys};
-use crate::engine::io::{Ignored, Local};
+use crate::engine::io::{IgnoreReason, LocalAgent};
 use crate::membership::MembershipError;
 
 /// The changes that a received invitation makes to a conversation's `Watched` entry.
@@ -16,17 +16,17 @@ pub(crate) struct InvitationUpdate {
     pub(super) secret: Option<ConversationSecret>,
     /// Whether to send the secret to all members that may need it. Set when the initiator does not have the
     /// right secret, because then neither do the members it invited.
-    pub(super) answer_all: bool,
+    pub(super) send_secret_to_all: bool,
     /// Whether the sender is requesting the secret and should be sent it.
-    pub(super) answer_sender: bool,
+    pub(super) send_secret_to_sender: bool,
     /// Whether a known agent is starting a conversation for which a stranger sent the first invitation.
-    pub(super) known_beginner: bool,
+    pub(super) has_known_initiator: bool,
 }
 
 /// The effect of applying an invitation to a conversation's entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub(crate) enum Applied {
+pub(crate) enum ApplyOutcome {
     /// No stored state changed.
     Unchanged,
     /// The entry's row changed.
@@ -44,28 +44,33 @@ impl InvitationUpdate {
     ///
     /// No signature is checked, so use [`InvitationUpdate::verify`] unless the invitation is already
     /// verified.
-    pub(crate) fn read(
+    pub(crate) fn from_invitation(
         invitation: &Invitation,
         sender: AgentId,
         is_known: bool,
-        beginning: Beginning<'_>,
+        setup: ConversationSetup<'_>,
     ) -> Self {
-        let watched = beginning.watched();
+        let watched = setup.watched();
         let membership = watched.membership();
-        let begins = !invitation.cards.is_empty();
+        let is_starting = !invitation.cards.is_empty();
         let own = watched.keys().map(TopicKeys::secret);
         let named = invitation
             .unverified_secret()
-            .filter(|_| membership.is_among_first_two(&sender));
+            .filter(|_| membership.can_derive_secret(&sender));
         // The secret under which a GENESIS was signed never changes.
         let is_final = watched.row().has_signed && own.is_some();
-        let answers = beginning.names_secret();
+        let can_derive_secret = setup.can_derive_secret();
         InvitationUpdate {
             sender,
-            secret: named.filter(|_| !answers && named != own && !is_final),
-            answer_all: answers && begins && named != own && !beginning.may_lack_secret().is_empty(),
-            answer_sender: answers && !begins && !membership.is_among_first_two(&sender),
-            known_beginner: begins && watched.is_strangers() && is_known,
+            secret: named.filter(|_| !can_derive_secret && named != own && !is_final),
+            send_secret_to_all: can_derive_secret
+                && is_starting
+                && named != own
+                && !setup.members_needing_secret().is_empty(),
+            send_secret_to_sender: can_derive_secret
+                && !is_starting
+                && !membership.can_derive_secret(&sender),
+            has_known_initiator: is_starting && watched.is_from_stranger() && is_known,
         }
     }
 
@@ -75,20 +80,24 @@ impl InvitationUpdate {
         invitation: &Invitation,
         sender: AgentId,
         is_known: bool,
-        beginning: Beginning<'_>,
-    ) -> Result<Self, Ignored> {
-        let update = InvitationUpdate::read(invitation, sender, is_known, beginning);
-        if !(update.secret.is_some() || update.answer_all || update.answer_sender || update.known_beginner) {
-            return Err(Ignored::InvitationKnown);
+        setup: ConversationSetup<'_>,
+    ) -> Result<Self, IgnoreReason> {
+        let update = InvitationUpdate::from_invitation(invitation, sender, is_known, setup);
+        if !(update.secret.is_some()
+            || update.send_secret_to_all
+            || update.send_secret_to_sender
+            || update.has_known_initiator)
+        {
+            return Err(IgnoreReason::InvitationKnown);
         }
-        invitation.verify_signature(&beginning.local_id())?;
+        invitation.verify_signature(&setup.local_id())?;
         Ok(update)
     }
 }
 
 /// Returns whether an invitation contains an agent card that no trusted Registry key has signed (decision
 /// 0029).
-pub(crate) fn has_unknown_signer(invitation: &Invitation, local: &Local) -> bool {
+pub(crate) fn has_unknown_signer(invitation: &Invitation, local: &LocalAgent) -> bool {
     let misused = &mut MisusedCards::default();
     matches!(
         invitation.verify(&local.card, &local.registry, &local.history, misused),

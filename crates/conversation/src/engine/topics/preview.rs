@@ -1,13 +1,17 @@
 //! Reads the first post of a pending invitation before the host accepts the invitation.
 
-use super::watched::Watched;
+use super::watched::WatchedConversation;
 use crate::binding::TopicContent;
-use crate::engine::io::Local;
+use crate::engine::io::LocalAgent;
 use crate::values::{DirectPacket, Plaintext, PostIntent};
 
 /// Returns the first post of a pending invitation, if `data` is the envelope in which the conversation's
 /// initiator proposes it.
-pub(crate) fn first_post(watched: &Watched, data: &[u8], local: &Local) -> Option<PostIntent> {
+pub(crate) fn first_post(
+    watched: &WatchedConversation,
+    data: &[u8],
+    local: &LocalAgent,
+) -> Option<PostIntent> {
     let content = watched.keys()?.open(data).ok()?;
     let TopicContent::Messages(messages) = TopicContent::parse(&content).ok()? else {
         return None;
@@ -21,6 +25,6 @@ pub(crate) fn first_post(watched: &Watched, data: &[u8], local: &Local) -> Optio
         return None;
     };
     let intent = proposal.action.post_intent();
-    let beginner = watched.row().beginner_agent_id;
-    (outer.sender == beginner && intent.author_agent_id == beginner).then(|| intent.clone())
+    let initiator = watched.row().beginner_agent_id;
+    (outer.sender == initiator && intent.author_agent_id == initiator).then(|| intent.clone())
 }

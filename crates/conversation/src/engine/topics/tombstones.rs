@@ -68,7 +68,7 @@ impl Tombstones {
     pub(crate) fn delete_page(&mut self, builder: &mut StepBuilder<'_>) {
         if let Some(deletion) = self.deletions.pop() {
             let page = DeleteRecords { deletion };
-            self.deletions.extend(page.rest());
+            self.deletions.extend(page.remaining_deletion());
             builder.commit(page);
             self.set_timer(builder);
         }

@@ -6,32 +6,32 @@
 
 use conclave_crypto::{AgentCard, AgentId, AgentKey, RouterInstanceId, base64url};
 
-use super::announcing::{Announcing, Due};
-use super::beginning::needs_topic_signatures;
-use super::invitation::{Applied, InvitationUpdate};
+use super::announcement_state::{AnnouncementState, PendingAnnouncement};
+use super::invitation::{ApplyOutcome, InvitationUpdate};
+use super::setup::needs_topic_signatures;
 use crate::binding::{TopicKeys, TopicSignature};
-use crate::engine::io::Ignored;
-use crate::engine::io::text::canonical;
-use crate::engine::outbox::Purpose;
-use crate::engine::protocol::TopicFacts;
+use crate::engine::io::IgnoreReason;
+use crate::engine::io::text::to_canonical_text;
+use crate::engine::outbox::MessagePurpose;
+use crate::engine::protocol::TopicState;
 use crate::membership::Membership;
 use crate::store::rows::{Consent, WatchedConversationRow};
 use crate::values::ConversationId;
 
 /// Whether the engine reads a conversation, and if not, why.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum ReadStatus {
     Read,
     /// The invitation is waiting for the host's decision or for storage space.
-    Waits,
+    Pending,
     /// This agent's storage quota is exhausted. For a stranger, that is the quota shared by all strangers.
-    UsedUp(AgentId),
+    QuotaExhausted(AgentId),
     Blocked,
 }
 
 /// A conversation whose topic the engine reads or may read. It has protocol state only once it is stored.
 #[derive(Clone, Debug)]
-pub(crate) struct Watched {
+pub(crate) struct WatchedConversation {
     /// The stored fields, except for the membership and the topic signatures.
     row: WatchedConversationRow,
     membership: Membership,
@@ -42,30 +42,30 @@ pub(crate) struct Watched {
     signatures: Vec<TopicSignature>,
     /// Whether the engine reads the topic, and if not, why. `None` until the end of the step that creates the
     /// entry.
-    verdict: Option<Verdict>,
+    read_status: Option<ReadStatus>,
     /// Whether the limits for strangers apply, because the host has neither agreed to the conversation nor
     /// posted in it. If a known agent started the conversation, they apply only while the policy requires the
     /// host's explicit decision.
-    is_strangers: bool,
+    is_from_stranger: bool,
     /// The size in bytes of the next post, if it arrived when the store had no space for it.
-    wanted_bytes: Option<u64>,
-    announcing: Announcing,
+    needed_bytes: Option<u64>,
+    announcements: AnnouncementState,
 }
 
-impl Watched {
+impl WatchedConversation {
     pub(crate) fn new(row: WatchedConversationRow, membership: Membership, key: &AgentKey) -> Self {
         let named = row
             .secret
             .map(|secret| TopicKeys::new(&secret, &row.conversation_id));
-        Watched {
+        WatchedConversation {
             keys: TopicKeys::derive(&membership, key).or(named),
-            announcing: Announcing::new(row.owes_secret),
+            announcements: AnnouncementState::new(row.owes_secret),
             row,
             membership,
             signatures: Vec::new(),
-            verdict: None,
-            is_strangers: false,
-            wanted_bytes: None,
+            read_status: None,
+            is_from_stranger: false,
+            needed_bytes: None,
         }
     }
 
@@ -83,7 +83,7 @@ impl Watched {
     pub(crate) fn to_row(&self, is_stored: bool) -> WatchedConversationRow {
         let signatures = self.signatures.iter();
         WatchedConversationRow {
-            canonical_membership: (!is_stored).then(|| canonical(self.membership.descriptor())),
+            canonical_membership: (!is_stored).then(|| to_canonical_text(self.membership.descriptor())),
             topic_signatures: signatures
                 .map(|signature| base64url::encode(&signature.encode()))
                 .collect(),
@@ -108,49 +108,54 @@ impl Watched {
         self.keys.as_ref()
     }
 
-    pub(crate) fn verdict(&self) -> Option<Verdict> {
-        self.verdict
+    pub(crate) fn read_status(&self) -> Option<ReadStatus> {
+        self.read_status
     }
 
-    pub(crate) fn is_read(&self) -> bool {
-        self.verdict == Some(Verdict::Read)
+    pub(crate) fn should_read(&self) -> bool {
+        self.read_status == Some(ReadStatus::Read)
     }
 
     /// Returns whether the limits for strangers apply, because the host has neither agreed to the
     /// conversation nor posted in it. If a known agent started the conversation, they apply only while the
     /// policy requires the host's explicit decision.
-    pub(crate) fn is_strangers(&self) -> bool {
-        self.is_strangers
+    pub(crate) fn is_from_stranger(&self) -> bool {
+        self.is_from_stranger
     }
 
     /// Returns the size in bytes of the next post, if that post is waiting for storage space.
-    pub(crate) fn wanted_bytes(&self) -> Option<u64> {
-        self.wanted_bytes
+    pub(crate) fn needed_bytes(&self) -> Option<u64> {
+        self.needed_bytes
     }
 
     /// Records that the next post must wait until the store has space for `bytes` more bytes.
     pub(crate) fn wait_for_room(&mut self, bytes: u64) {
-        self.wanted_bytes = Some(bytes);
+        self.needed_bytes = Some(bytes);
     }
 
     /// Sets whether the engine reads the conversation, and schedules a notice to the members if a quota has
     /// stopped it. `has_grown` indicates whether this step added a post to the conversation.
-    pub(crate) fn set_verdict(&mut self, verdict: Verdict, is_strangers: bool, has_grown: bool) {
-        (self.verdict, self.is_strangers) = (Some(verdict), is_strangers);
-        self.wanted_bytes.take_if(|_| verdict == Verdict::Read);
+    pub(crate) fn set_read_status(
+        &mut self,
+        read_status: ReadStatus,
+        is_from_stranger: bool,
+        has_grown: bool,
+    ) {
+        (self.read_status, self.is_from_stranger) = (Some(read_status), is_from_stranger);
+        self.needed_bytes.take_if(|_| read_status == ReadStatus::Read);
         // Thousands of strangers' conversations can run out of quota at the same moment, so send the
         // quota-full notice only in those where a member tried to add a post.
-        let has_tried = has_grown || self.wanted_bytes.is_some();
-        let tells = matches!(verdict, Verdict::UsedUp(_)) && (!is_strangers || has_tried);
-        self.announcing.set_full_notice(tells);
+        let has_tried = has_grown || self.needed_bytes.is_some();
+        let tells = matches!(read_status, ReadStatus::QuotaExhausted(_)) && (!is_from_stranger || has_tried);
+        self.announcements.set_quota_full_notice(tells);
     }
 
-    pub(super) fn announcing(&self) -> &Announcing {
-        &self.announcing
+    pub(super) fn announcements(&self) -> &AnnouncementState {
+        &self.announcements
     }
 
-    pub(super) fn announcing_mut(&mut self) -> &mut Announcing {
-        &mut self.announcing
+    pub(super) fn announcements_mut(&mut self) -> &mut AnnouncementState {
+        &mut self.announcements
     }
 
     /// Sets the host's consent to the conversation. Returns whether the row changed.
@@ -162,7 +167,7 @@ impl Watched {
     /// Marks the other agent of a direct conversation as known, and unblocks it. If nothing in the
     /// conversation has been signed yet, this does not count as the host's consent to the conversation
     /// itself. Modifies the row, which the caller must persist.
-    pub(crate) fn meet(&mut self) {
+    pub(crate) fn mark_peer_known(&mut self) {
         self.row.is_met = true;
         if self.row.consent == Consent::Blocked {
             self.row.consent = if self.row.has_signed {
@@ -175,11 +180,11 @@ impl Watched {
 
     /// Returns whether the other agent has been [marked as known](Self::meet), but neither side has started
     /// the direct conversation. Its topic is still read, because that agent sends its invitations there.
-    pub(crate) fn is_only_met(&self, local: &AgentId) -> bool {
+    pub(crate) fn is_contact_only(&self, local: &AgentId) -> bool {
         self.row.is_met && self.row.consent == Consent::Invited && self.row.beginner_agent_id == *local
     }
 
-    /// Turns a direct conversation that [neither side had started](Self::is_only_met) into an invitation from
+    /// Turns a direct conversation that [neither side had started](Self::is_contact_only) into an invitation from
     /// `author`. Modifies the row, which the caller must persist.
     pub(crate) fn on_first_proposal(&mut self, author: AgentId) {
         self.row.beginner_agent_id = author;
@@ -187,34 +192,34 @@ impl Watched {
 
     /// Records that the host has granted a contact a new storage quota on top of the `used_bytes` already in
     /// use. Modifies the row, which the caller must persist.
-    pub(crate) fn agree_to(&mut self, used_bytes: u64) {
+    pub(crate) fn renew_quota(&mut self, used_bytes: u64) {
         self.row.agreed_bytes = used_bytes;
     }
 
     /// Records that the local agent has requested a catch-up on this Router instance, so that a program that
     /// sleeps does not repeat the request on every wake. Modifies the row, which the caller must persist.
-    pub(crate) fn on_asked(&mut self, instance: Option<RouterInstanceId>) {
+    pub(crate) fn on_catch_up_requested(&mut self, instance: Option<RouterInstanceId>) {
         self.row.asked_instance = instance;
     }
 
     /// Applies the changes from a verified invitation.
-    pub(crate) fn apply(&mut self, update: InvitationUpdate) -> Applied {
+    pub(crate) fn apply_invitation(&mut self, update: InvitationUpdate) -> ApplyOutcome {
         let before = self.row.clone();
-        if update.known_beginner {
+        if update.has_known_initiator {
             self.row.beginner_agent_id = update.sender;
         }
-        if update.answer_all {
+        if update.send_secret_to_all {
             self.row.owes_secret = true;
-            self.announcing.answer_all();
+            self.announcements.send_secret_to_all();
         }
-        if update.answer_sender {
-            self.announcing.answer(update.sender);
+        if update.send_secret_to_sender {
+            self.announcements.send_secret_to(update.sender);
         }
         let Some(secret) = update.secret else {
             return if self.row == before {
-                Applied::Unchanged
+                ApplyOutcome::Unchanged
             } else {
-                Applied::Changed
+                ApplyOutcome::Changed
             };
         };
         self.row.secret = Some(secret);
@@ -222,35 +227,36 @@ impl Watched {
         let left = self
             .keys
             .replace(TopicKeys::new(&secret, &self.row.conversation_id));
-        Applied::NewSecret {
+        ApplyOutcome::NewSecret {
             had_topic: left.is_some(),
         }
     }
 
     /// Returns and clears the pending announcement contents, for publishing now.
-    pub(crate) fn take_due(&mut self, is_stored: bool, now_ms: u64) -> Due {
-        self.announcing.take_due(is_stored && self.keys.is_none(), now_ms)
+    pub(crate) fn take_due(&mut self, is_stored: bool, now_ms: u64) -> PendingAnnouncement {
+        self.announcements
+            .take_due(is_stored && self.keys.is_none(), now_ms)
     }
 
     /// Records that an announcement is complete and needs no retry. Returns whether the row changed.
     #[must_use]
     pub(crate) fn on_announced(&mut self) -> bool {
-        self.announcing.on_success();
-        !self.announcing.owes_all() && std::mem::take(&mut self.row.owes_secret)
+        self.announcements.on_success();
+        !self.announcements.must_send_secret_to_all() && std::mem::take(&mut self.row.owes_secret)
     }
 
     /// Records that a bundle of outbox messages was built, so that the next GENESIS proposal includes
     /// invitations again.
-    pub(crate) fn on_bundled(&mut self, purpose: Purpose, now_ms: u64) {
-        self.announcing.on_bundled(purpose, now_ms);
+    pub(crate) fn on_bundled(&mut self, purpose: MessagePurpose, now_ms: u64) {
+        self.announcements.on_bundled(purpose, now_ms);
     }
 
     /// Records that a post was signed or certified, which makes the secret final. Also drops the topic
-    /// signatures if the conversation `has_begun`. Returns whether the row changed.
+    /// signatures if the conversation `has_started`. Returns whether the row changed.
     #[must_use]
-    pub(crate) fn on_signed(&mut self, has_begun: bool) -> bool {
+    pub(crate) fn on_signed(&mut self, has_started: bool) -> bool {
         let is_first = !std::mem::replace(&mut self.row.has_signed, true);
-        let has_dropped = has_begun && !std::mem::take(&mut self.signatures).is_empty();
+        let has_dropped = has_started && !std::mem::take(&mut self.signatures).is_empty();
         is_first || has_dropped
     }
 
@@ -273,30 +279,30 @@ impl Watched {
         &mut self,
         signature: TopicSignature,
         local: &AgentId,
-    ) -> Result<(), Ignored> {
+    ) -> Result<(), IgnoreReason> {
         let card = self.membership.cards().get(usize::from(signature.signer_index));
-        let claimed = card.ok_or(Ignored::InvalidNotice)?.agent_id();
+        let claimed = card.ok_or(IgnoreReason::InvalidNotice)?.agent_id();
         if claimed == *local || self.is_confirmed_by(&claimed) {
-            return Err(Ignored::Duplicate);
+            return Err(IgnoreReason::Duplicate);
         }
         let signer = self
             .keys
             .as_ref()
-            .and_then(|keys| signature.signer(&self.membership, keys));
-        signer.ok_or(Ignored::InvalidNotice)?;
+            .and_then(|keys| signature.verified_signer(&self.membership, keys));
+        signer.ok_or(IgnoreReason::InvalidNotice)?;
         self.signatures.push(signature);
         Ok(())
     }
 
     /// Returns the topic state that the protocol needs: whether the secret is known, and whose topic
     /// signatures are missing. It changes with each new secret or topic signature.
-    pub(crate) fn facts(&self, local: &AgentId) -> TopicFacts {
+    pub(crate) fn topic_state(&self, local: &AgentId) -> TopicState {
         let mut unconfirmed = Vec::new();
         if needs_topic_signatures(&self.membership) {
             unconfirmed = self.membership.agent_ids();
             unconfirmed.retain(|member| member != local && !self.is_confirmed_by(member));
         }
-        TopicFacts {
+        TopicState {
             has_secret: self.keys.is_some(),
             unconfirmed,
         }

@@ -11,7 +11,7 @@
 use conclave_crypto::canonical_json;
 use serde_json::Value;
 
-use super::is_among;
+use super::is_covered_by_reads;
 use crate::store::{Corruption, Key, KeyPart, Page, Read, Snapshot, Table, Write};
 
 /// The size in bytes above which the journal is flushed. It is kept small because most commits rewrite it,
@@ -20,17 +20,17 @@ const JOURNAL_BYTES_MAX: usize = 60 * 1024;
 
 /// The number of commits between periodic journal flushes, which keep a stalled post's rows from being
 /// rewritten indefinitely.
-const COMMITS_A_FLUSH: u64 = 64;
+const COMMITS_PER_FLUSH: u64 = 64;
 
 /// The key of the row that holds the journal's text.
-const CHANGES: &str = "changes";
+const CHANGES_KEY: &str = "changes";
 /// The key of the row that holds the commit count, in decimal. Only `MirroredRows` stores it, as a fence
 /// against a second writer.
-const COMMITS: &str = "commits";
+const COMMITS_KEY: &str = "commits";
 
 /// When a commit moves the journal's changes into their tables.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Flush {
+pub enum FlushMode {
     /// Flush only if the journal is large or a periodic flush is due.
     WhenDue,
     /// Flush unconditionally.
@@ -59,18 +59,19 @@ impl Journal {
         tables: &mut Snapshot,
         exists: fn(&Snapshot, &Write) -> bool,
     ) -> Result<Self, Corruption> {
-        let corrupt = |name: &str, problem: &str| Corruption::at(Table::Journal, &Key::of(name), problem);
-        let commits = commits_in(tables).ok_or_else(|| corrupt(COMMITS, "it is not a number"))?;
-        tables.remove(Table::Journal, &Key::of(COMMITS));
+        let corrupt = |name: &str, problem: &str| Corruption::at(Table::Journal, &Key::single(name), problem);
+        let commits =
+            stored_commit_count(tables).ok_or_else(|| corrupt(COMMITS_KEY, "it is not a number"))?;
+        tables.remove(Table::Journal, &Key::single(COMMITS_KEY));
         let text = tables
-            .remove(Table::Journal, &Key::of(CHANGES))
+            .remove(Table::Journal, &Key::single(CHANGES_KEY))
             .unwrap_or_default();
         let mut journal = Journal {
             changes: Vec::new(),
             commits,
         };
         for (line, number) in text.split_inclusive(|byte| *byte == b'\n').zip(1_usize..) {
-            let malformed = || corrupt(CHANGES, &format!("line {number} is malformed"));
+            let malformed = || corrupt(CHANGES_KEY, &format!("line {number} is malformed"));
             let write = decode_line(line).ok_or_else(malformed)?;
             let existed = exists(tables, &write);
             journal.add(write, existed);
@@ -84,10 +85,10 @@ impl Journal {
     pub(super) fn append(
         &mut self,
         decided: Vec<Write>,
-        flush: Flush,
+        flush: FlushMode,
         existed: impl Fn(&Write) -> bool,
     ) -> Vec<Write> {
-        if decided.is_empty() && (flush == Flush::WhenDue || self.is_empty()) {
+        if decided.is_empty() && (flush == FlushMode::WhenDue || self.is_empty()) {
             return Vec::new();
         }
         // Deleted rows stay in their tables until a flush, but a forgotten conversation must be erased
@@ -106,17 +107,17 @@ impl Journal {
         }
         self.commits = self.commits.wrapping_add(1);
         let mut text = self.encode();
-        if flush == Flush::Now
+        if flush == FlushMode::Now
             || forgets
             || text.len() > JOURNAL_BYTES_MAX
-            || self.commits.is_multiple_of(COMMITS_A_FLUSH)
+            || self.commits.is_multiple_of(COMMITS_PER_FLUSH)
         {
             writes.extend(self.changes.drain(..).map(|change| change.write));
             text.clear();
             has_changed = true;
         }
         if has_changed {
-            writes.push(put(CHANGES, text));
+            writes.push(put(CHANGES_KEY, text));
         }
         writes
     }
@@ -124,12 +125,12 @@ impl Journal {
     /// Returns the read that fetches the stored journal. Include it with other reads so that
     /// [`MirroredRows::new`](super::MirroredRows::new) can replay the journal over their results.
     pub fn lookup() -> Read {
-        Read::Row(Table::Journal, Key::of(CHANGES))
+        Read::Row(Table::Journal, Key::single(CHANGES_KEY))
     }
 
     /// Applies the journal's changes to `found`, the rows that the tables returned for `reads`.
     pub fn overlay(&self, reads: &[Read], mut found: Snapshot) -> Snapshot {
-        for write in self.writes().filter(|write| is_among(reads, write)) {
+        for write in self.writes().filter(|write| is_covered_by_reads(reads, write)) {
             found.apply(std::slice::from_ref(write));
         }
         found
@@ -142,24 +143,24 @@ impl Journal {
         let next = last.map(|(key, _)| key.clone());
         let all = Read::Prefix(table, Key::default());
         let mut found = Snapshot::new();
-        found.add_answer(&all, rows);
+        found.add_read_result(&all, rows);
         let mut rows = self.overlay(std::slice::from_ref(&all), found).read(&all);
         rows.retain(|(key, _)| key > after && next.as_ref().is_none_or(|last| key <= last));
         Page { rows, next }
     }
 
-    pub(super) fn fence_lookup() -> Read {
-        Read::Row(Table::Journal, Key::of(COMMITS))
+    pub(super) fn commit_count_lookup() -> Read {
+        Read::Row(Table::Journal, Key::single(COMMITS_KEY))
     }
 
     /// Returns whether the stored commit count matches this journal's, meaning that no other writer has
     /// committed.
-    pub(super) fn matches_fence(&self, found: &Snapshot) -> bool {
-        commits_in(found) == Some(self.commits)
+    pub(super) fn matches_commit_count(&self, found: &Snapshot) -> bool {
+        stored_commit_count(found) == Some(self.commits)
     }
 
-    pub(super) fn put_fence(&self) -> Write {
-        put(COMMITS, self.commits.to_string().into_bytes())
+    pub(super) fn put_commit_count(&self) -> Write {
+        put(COMMITS_KEY, self.commits.to_string().into_bytes())
     }
 
     /// Adds a change to the journal. `existed` indicates whether the row existed before the change.
@@ -226,13 +227,13 @@ fn decode_line(line: &[u8]) -> Option<Write> {
 
 fn put(name: &str, bytes: Vec<u8>) -> Write {
     let table = Table::Journal;
-    let key = Key::of(name);
+    let key = Key::single(name);
     Write::Put { table, key, bytes }
 }
 
 /// Returns the stored commit count (0 if absent), or `None` if it is malformed.
-fn commits_in(rows: &Snapshot) -> Option<u64> {
-    match rows.bytes(Table::Journal, &Key::of(COMMITS)) {
+fn stored_commit_count(rows: &Snapshot) -> Option<u64> {
+    match rows.bytes(Table::Journal, &Key::single(COMMITS_KEY)) {
         Some(text) => str::from_utf8(text).ok()?.parse().ok(),
         None => Some(0),
     }

@@ -4,9 +4,9 @@
 //! counter, the *fence*. This is optimistic locking: a commit is refused if the counter differs from the
 //! value that this writer last stored.
 
-use super::{Commit, Decided, Flush, Journal, LiveRows, has_row_of};
+use super::{BatchDecision, Commit, FlushMode, Journal, LiveRows, has_target_row};
 use crate::store::transition::decide_batch;
-use crate::store::{Corruption, Outcome, Read, ReadSet, Refusal, Snapshot, Table, Transition, Write};
+use crate::store::{Corruption, Outcome, Read, ReadSet, Rejection, Snapshot, Table, Transition, Write};
 
 /// [`LiveRows`] that serve a transition's reads from an in-memory copy of the tables.
 #[derive(Clone, Debug, Default)]
@@ -21,7 +21,7 @@ impl MirroredRows {
     /// # Errors
     /// [`Corruption`] if a row of [`Table::Journal`] is malformed.
     pub fn new(mut rows: Snapshot) -> Result<Self, Corruption> {
-        let journal = Journal::take_from(&mut rows, has_row_of)?;
+        let journal = Journal::take_from(&mut rows, has_target_row)?;
         for write in journal.writes() {
             rows.apply(std::slice::from_ref(write));
         }
@@ -41,28 +41,28 @@ impl MirroredRows {
 
 impl LiveRows for MirroredRows {
     fn lookups(&self, transitions: &[Transition]) -> Vec<Read> {
-        let mut reads = vec![Journal::fence_lookup()];
+        let mut reads = vec![Journal::commit_count_lookup()];
         reads.extend(transitions.iter().flat_map(Transition::record_reads));
         reads
     }
 
-    fn decide(&self, transitions: &[Transition], found: &Snapshot, flush: Flush) -> Decided {
-        if !self.journal.matches_fence(found) {
-            return Err((0, Refusal::Overtaken));
+    fn decide(&self, transitions: &[Transition], found: &Snapshot, flush: FlushMode) -> BatchDecision {
+        if !self.journal.matches_commit_count(found) {
+            return Err((0, Rejection::ConcurrentWriter));
         }
         let mut reads = ReadSet::new();
         for read in transitions.iter().flat_map(Transition::reads) {
             let (Read::Row(table, _) | Read::Prefix(table, _)) = read;
-            reads.answer(read, if is_mirrored(table) { &self.rows } else { found });
+            reads.perform(read, if is_mirrored(table) { &self.rows } else { found });
         }
         let (outcomes, decided) = decide_batch(transitions, reads)?;
         let mirrored = decided.iter().filter(|write| is_mirrored(write.target().0));
         let changes = mirrored.cloned().collect();
-        let existed = |write: &Write| has_row_of(&self.rows, write);
+        let existed = |write: &Write| has_target_row(&self.rows, write);
         let mut journal = self.journal.clone();
         let mut writes = journal.append(decided, flush, existed);
         if !writes.is_empty() {
-            writes.push(journal.put_fence());
+            writes.push(journal.put_commit_count());
         }
         let commit = Commit {
             outcomes,
@@ -82,7 +82,7 @@ impl LiveRows for MirroredRows {
         &self.journal
     }
 
-    fn needs_last_flush(&self) -> bool {
+    fn needs_flush_on_close(&self) -> bool {
         !self.journal.is_empty()
     }
 }

@@ -11,11 +11,11 @@ mod read_through;
 
 use std::fmt::Debug;
 
-pub use journal::{Flush, Journal};
+pub use journal::{FlushMode, Journal};
 pub use mirrored::MirroredRows;
 pub use read_through::ReadThroughRows;
 
-use super::{Outcome, Read, Refusal, Snapshot, Transition, Write};
+use super::{Outcome, Read, Rejection, Snapshot, Transition, Write};
 
 /// The current rows of a store, as seen by its only writer.
 ///
@@ -31,7 +31,7 @@ pub trait LiveRows: Debug + Send {
     /// # Errors
     /// Fails if a transition is refused. A commit by another writer is reported as a refusal of the first
     /// transition.
-    fn decide(&self, transitions: &[Transition], found: &Snapshot, flush: Flush) -> Decided;
+    fn decide(&self, transitions: &[Transition], found: &Snapshot, flush: FlushMode) -> BatchDecision;
 
     /// Updates the in-memory state once a commit's writes are durable, and returns the outcome of each
     /// transition.
@@ -41,7 +41,7 @@ pub trait LiveRows: Debug + Send {
     fn journal(&self) -> &Journal;
 
     /// Returns whether the journal should be flushed before the store closes.
-    fn needs_last_flush(&self) -> bool;
+    fn needs_flush_on_close(&self) -> bool;
 }
 
 /// Defaults to the rows of an empty store.
@@ -53,7 +53,7 @@ impl Default for Box<dyn LiveRows> {
 
 /// The result of deciding a batch: a commit and its database writes, or the index of the refused transition
 /// and the reason.
-pub type Decided = Result<(Commit, Vec<Write>), (usize, Refusal)>;
+pub type BatchDecision = Result<(Commit, Vec<Write>), (usize, Rejection)>;
 
 /// A batch of transitions whose writes have been computed. Pass it to [`LiveRows::apply`] once those writes
 /// are durable.
@@ -65,12 +65,12 @@ pub struct Commit {
     journal: Journal,
 }
 
-fn is_among(reads: &[Read], write: &Write) -> bool {
+fn is_covered_by_reads(reads: &[Read], write: &Write) -> bool {
     let (table, key) = write.target();
     reads.iter().any(|read| read.covers(table, key))
 }
 
-fn has_row_of(rows: &Snapshot, write: &Write) -> bool {
+fn has_target_row(rows: &Snapshot, write: &Write) -> bool {
     let (table, key) = write.target();
     rows.bytes(table, key).is_some()
 }

@@ -5,7 +5,7 @@
 //! missing row. There is no check for a second writer, because a Durable Object has only one and every row
 //! written is billed.
 
-use super::{Commit, Decided, Flush, Journal, LiveRows, has_row_of, is_among};
+use super::{BatchDecision, Commit, FlushMode, Journal, LiveRows, has_target_row, is_covered_by_reads};
 use crate::store::transition::decide_batch;
 use crate::store::{Corruption, Outcome, Read, ReadSet, Snapshot, Transition, Write};
 
@@ -45,16 +45,16 @@ impl LiveRows for ReadThroughRows {
         reads
     }
 
-    fn decide(&self, transitions: &[Transition], found: &Snapshot, flush: Flush) -> Decided {
+    fn decide(&self, transitions: &[Transition], found: &Snapshot, flush: FlushMode) -> BatchDecision {
         let asked: Vec<Read> = transitions.iter().flat_map(Transition::reads).collect();
         let rows = self.journal.overlay(&asked, found.clone());
         let mut reads = ReadSet::new();
         for read in &asked {
-            reads.answer(read.clone(), &rows);
+            reads.perform(read.clone(), &rows);
         }
         let (outcomes, decided) = decide_batch(transitions, reads)?;
         // If no transition read a row, we cannot tell whether it exists, so assume that it does.
-        let existed = |write: &Write| !is_among(&asked, write) || has_row_of(&rows, write);
+        let existed = |write: &Write| !is_covered_by_reads(&asked, write) || has_target_row(&rows, write);
         let mut journal = self.journal.clone();
         let writes = journal.append(decided, flush, existed);
         let commit = Commit {
@@ -74,7 +74,7 @@ impl LiveRows for ReadThroughRows {
         &self.journal
     }
 
-    fn needs_last_flush(&self) -> bool {
+    fn needs_flush_on_close(&self) -> bool {
         self.journal.encode().len() > CLOSED_BYTES_MAX
     }
 }

@@ -72,6 +72,6 @@ row!(BucketsRow, Buckets, |_row| BucketsRow::singleton_key());
 impl BucketsRow {
     /// Returns the key of the table's only row.
     pub fn singleton_key() -> Key {
-        Key::of(1_u64)
+        Key::single(1_u64)
     }
 }

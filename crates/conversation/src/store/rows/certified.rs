@@ -133,8 +133,8 @@ impl PackedRecord {
 
 impl CertifiedRecordRow {
     /// Returns the key of the record at index `ordinal` in a conversation's chain.
-    pub fn key_of(conversation_id: ConversationId, ordinal: u64) -> Key {
-        Key::of(conversation_id).with(ordinal)
+    pub fn key_for(conversation_id: ConversationId, ordinal: u64) -> Key {
+        Key::single(conversation_id).with(ordinal)
     }
 }
 
@@ -142,7 +142,7 @@ impl Row for CertifiedRecordRow {
     const TABLE: Table = Table::CertifiedRecords;
 
     fn key(&self) -> Key {
-        Self::key_of(self.conversation_id, self.ordinal)
+        Self::key_for(self.conversation_id, self.ordinal)
     }
 
     fn encode(&self) -> Vec<u8> {
@@ -165,7 +165,7 @@ impl Row for CertifiedRecordRow {
     }
 
     fn decode(key: &Key, bytes: &[u8]) -> Result<Self, Corruption> {
-        let (conversation_id, ordinal) = chain_position(Self::TABLE, key)?;
+        let (conversation_id, ordinal) = parse_chain_key(Self::TABLE, key)?;
         RowReader::read_whole(Self::TABLE, key, bytes, |reader| {
             reader.row(conversation_id, ordinal)
         })
@@ -173,7 +173,7 @@ impl Row for CertifiedRecordRow {
 }
 
 /// Parses a key that consists of a conversation id and a number (a record ordinal or page number).
-pub(super) fn chain_position(table: Table, key: &Key) -> Result<(ConversationId, u64), Corruption> {
+pub(super) fn parse_chain_key(table: Table, key: &Key) -> Result<(ConversationId, u64), Corruption> {
     let position = match key.parts() {
         [KeyPart::Text(id), KeyPart::Number(number)] => id.parse().ok().zip(Some(*number)),
         _ => None,

@@ -22,7 +22,7 @@ pub enum Party {
 impl Party {
     /// Returns the party that an agent belongs to: its user if its card has one, and otherwise the agent
     /// itself.
-    pub fn of(card: &AgentCard) -> Self {
+    pub fn from_card(card: &AgentCard) -> Self {
         card.user().map_or(Party::Agent(card.agent_id()), Party::User)
     }
 }

@@ -28,9 +28,9 @@ pub use certified::{
 pub use chain_mac::{ChainMac, MacTag};
 pub use ids::{Feed, Party, SubjectId};
 pub use notice::NoticeRow;
-pub use page::{PAGE_RECORDS, RecordFacts, RecordPageRow};
+pub use page::{PAGE_RECORDS, RecordMetadata, RecordPageRow};
 pub use send_key::{SEND_KEY_BYTES_MAX, SendKey, SendKeyError};
-pub use summary::{Due, Index, IndexRow, ReadTo, SummaryRow, UsageRow};
+pub use summary::{Index, IndexRow, LoadSchedule, ReadPosition, SummaryRow, UsageRow};
 pub use tombstone::{DeletionRow, TombstoneRow};
 pub use traffic::*;
 
@@ -53,7 +53,7 @@ row!(IdentityBindingRow, IdentityBinding, |_row| {
 impl IdentityBindingRow {
     /// Returns the key of the table's only row.
     pub fn singleton_key() -> Key {
-        Key::of(1_u64)
+        Key::single(1_u64)
     }
 }
 
@@ -68,7 +68,7 @@ pub struct MembershipRow {
     /// The membership descriptor, as canonical JSON.
     pub canonical_membership: String,
 }
-row!(MembershipRow, Memberships, |row| Key::of(row.conversation_id));
+row!(MembershipRow, Memberships, |row| Key::single(row.conversation_id));
 
 /// A stored anchor: the statement that ties a conversation's history to one Router instance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,7 +87,7 @@ pub struct AnchorRow {
     /// The genesis anchor body or the completed re-anchor, as canonical JSON.
     pub canonical_anchor: String,
 }
-row!(AnchorRow, Anchors, |row| Key::of(row.conversation_id)
+row!(AnchorRow, Anchors, |row| Key::single(row.conversation_id)
     .with(row.anchor_hash));
 
 impl AnchorRow {
@@ -115,7 +115,7 @@ pub struct ConversationStateRow {
     #[serde(default, skip_serializing_if = "ChainMac::is_empty")]
     pub mac: ChainMac,
 }
-row!(ConversationStateRow, ConversationState, |row| Key::of(
+row!(ConversationStateRow, ConversationState, |row| Key::single(
     row.conversation_id
 ));
 
@@ -146,7 +146,7 @@ pub struct PostIntentRow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub send_key: Option<SendKey>,
 }
-row!(PostIntentRow, PostIntents, |row| PostIntentRow::key_of(
+row!(PostIntentRow, PostIntents, |row| PostIntentRow::key_for(
     row.conversation_id,
     row.author_agent_id,
     row.post_id
@@ -154,8 +154,8 @@ row!(PostIntentRow, PostIntents, |row| PostIntentRow::key_of(
 
 impl PostIntentRow {
     /// Returns the key of a post's row.
-    pub fn key_of(conversation_id: ConversationId, author_agent_id: AgentId, post_id: PostId) -> Key {
-        Key::of(conversation_id).with(author_agent_id).with(post_id)
+    pub fn key_for(conversation_id: ConversationId, author_agent_id: AgentId, post_id: PostId) -> Key {
+        Key::single(conversation_id).with(author_agent_id).with(post_id)
     }
 }
 
@@ -174,15 +174,15 @@ pub struct ProposalLockRow {
     /// The locked action, as canonical JSON.
     pub canonical_action_core: String,
 }
-row!(ProposalLockRow, ProposalLocks, |row| ProposalLockRow::key_of(
+row!(ProposalLockRow, ProposalLocks, |row| ProposalLockRow::key_for(
     row.conversation_id,
     row.previous_record_hash
 ));
 
 impl ProposalLockRow {
     /// Returns the key of the lock for the position after `previous_record_hash`.
-    pub fn key_of(conversation_id: ConversationId, previous_record_hash: Option<RecordHash>) -> Key {
-        Key::of(conversation_id).with(Self::predecessor_key(previous_record_hash).as_str())
+    pub fn key_for(conversation_id: ConversationId, previous_record_hash: Option<RecordHash>) -> Key {
+        Key::single(conversation_id).with(Self::predecessor_key(previous_record_hash).as_str())
     }
 
     /// Returns the last part of a lock's key: the preceding record's hash, or the empty string for GENESIS.
@@ -214,8 +214,10 @@ pub struct StagedRecordRow {
     /// The record core, as canonical JSON.
     pub canonical_record_core: String,
 }
-row!(StagedRecordRow, StagedRecords, |row| Key::of(row.conversation_id)
-    .with(row.record_hash));
+row!(StagedRecordRow, StagedRecords, |row| Key::single(
+    row.conversation_id
+)
+.with(row.record_hash));
 
 /// The kind of a stored signature or vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -256,25 +258,25 @@ pub struct EvidenceRow {
     pub canonical_evidence: String,
 }
 row!(EvidenceRow, ProtocolEvidence, |row| {
-    EvidenceRow::below_kind(row.conversation_id, row.evidence_kind)
+    EvidenceRow::kind_prefix(row.conversation_id, row.evidence_kind)
         .with(row.subject_id)
         .with(row.evidence_key)
 });
 
 impl EvidenceRow {
     /// Returns the key prefix of a conversation's signatures or votes of one kind.
-    pub fn below_kind(conversation_id: ConversationId, kind: EvidenceKind) -> Key {
-        Key::of(conversation_id).with(kind.name())
+    pub fn kind_prefix(conversation_id: ConversationId, kind: EvidenceKind) -> Key {
+        Key::single(conversation_id).with(kind.name())
     }
 
     /// Returns the key prefix of all signatures or votes on `subject`.
-    pub fn below(conversation_id: ConversationId, subject: impl Into<SubjectId>) -> Key {
+    pub fn subject_prefix(conversation_id: ConversationId, subject: impl Into<SubjectId>) -> Key {
         let subject = subject.into();
-        Self::below_kind(conversation_id, subject.kind()).with(subject)
+        Self::kind_prefix(conversation_id, subject.kind()).with(subject)
     }
 
     /// Returns whether this row is stored as a signature or vote on `subject`.
-    pub fn is_about(&self, subject: impl Into<SubjectId>) -> bool {
+    pub fn has_subject(&self, subject: impl Into<SubjectId>) -> bool {
         self.subject_id == subject.into() && self.evidence_kind == self.subject_id.kind()
     }
 }
@@ -298,5 +300,5 @@ pub struct ReanchorRow {
     /// The completed re-anchor as canonical JSON, or `None` while it is still a candidate.
     pub canonical_completed_reanchor: Option<String>,
 }
-row!(ReanchorRow, Reanchors, |row| Key::of(row.conversation_id)
+row!(ReanchorRow, Reanchors, |row| Key::single(row.conversation_id)
     .with(row.anchor_hash));

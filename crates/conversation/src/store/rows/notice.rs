@@ -31,14 +31,14 @@ pub struct NoticeRow {
     /// longer wait for this post to be certified.
     pub is_passed_over: bool,
 }
-row!(NoticeRow, Notices, |row| NoticeRow::key_of(
+row!(NoticeRow, Notices, |row| NoticeRow::key_for(
     row.conversation_id,
     row.notice_sequence
 ));
 
 impl NoticeRow {
     /// Returns the key of a post notice's row.
-    pub fn key_of(conversation_id: ConversationId, notice_sequence: u64) -> Key {
-        Key::of(conversation_id).with(notice_sequence)
+    pub fn key_for(conversation_id: ConversationId, notice_sequence: u64) -> Key {
+        Key::single(conversation_id).with(notice_sequence)
     }
 }

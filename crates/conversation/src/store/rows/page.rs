@@ -13,7 +13,7 @@
 use conclave_crypto::{AgentId, WireVersion};
 
 use super::SendKey;
-use super::certified::{RowReader, chain_position, put_field};
+use super::certified::{RowReader, parse_chain_key, put_field};
 use crate::store::{Corruption, Key, Row, Table};
 use crate::values::{AnchorHash, ConversationId, PostId, PostIntentHash, RecordHash};
 
@@ -23,7 +23,7 @@ pub const PAGE_RECORDS: u64 = 64;
 /// Everything that the engine keeps in memory about an older certified record whose delivery has been
 /// acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RecordFacts {
+pub struct RecordMetadata {
     /// The record's hash.
     pub record_hash: RecordHash,
     /// The hash of the anchor under which the record was certified.
@@ -50,7 +50,7 @@ pub struct RecordPageRow {
     /// [`PAGE_RECORDS`].
     pub number: u64,
     /// The entries for exactly [`PAGE_RECORDS`] records, in chain order.
-    pub records: Vec<RecordFacts>,
+    pub records: Vec<RecordMetadata>,
 }
 
 const NO_KEY: u8 = 0;
@@ -58,7 +58,11 @@ const KEY: u8 = 1;
 
 impl RecordPageRow {
     /// Creates a page from `records`, or returns `None` unless they fill exactly one page.
-    pub fn of(conversation_id: ConversationId, number: u64, records: Vec<RecordFacts>) -> Option<Self> {
+    pub fn from_records(
+        conversation_id: ConversationId,
+        number: u64,
+        records: Vec<RecordMetadata>,
+    ) -> Option<Self> {
         (records.len() as u64 == PAGE_RECORDS).then_some(RecordPageRow {
             conversation_id,
             number,
@@ -67,8 +71,8 @@ impl RecordPageRow {
     }
 
     /// Returns the key of a checkpoint page's row.
-    pub fn key_of(conversation_id: ConversationId, number: u64) -> Key {
-        Key::of(conversation_id).with(number)
+    pub fn key_for(conversation_id: ConversationId, number: u64) -> Key {
+        Key::single(conversation_id).with(number)
     }
 }
 
@@ -76,19 +80,19 @@ impl Row for RecordPageRow {
     const TABLE: Table = Table::RecordPages;
 
     fn key(&self) -> Key {
-        Self::key_of(self.conversation_id, self.number)
+        Self::key_for(self.conversation_id, self.number)
     }
 
     fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
-        for facts in &self.records {
-            bytes.extend_from_slice(facts.record_hash.as_bytes());
-            bytes.extend_from_slice(facts.anchor_hash.as_bytes());
-            bytes.extend_from_slice(facts.intent_hash.as_bytes());
-            bytes.extend_from_slice(facts.author_agent_id.as_bytes());
-            bytes.extend_from_slice(facts.post_id.as_bytes());
-            bytes.extend_from_slice(&facts.content_bytes.to_be_bytes());
-            match &facts.send_key {
+        for metadata in &self.records {
+            bytes.extend_from_slice(metadata.record_hash.as_bytes());
+            bytes.extend_from_slice(metadata.anchor_hash.as_bytes());
+            bytes.extend_from_slice(metadata.intent_hash.as_bytes());
+            bytes.extend_from_slice(metadata.author_agent_id.as_bytes());
+            bytes.extend_from_slice(metadata.post_id.as_bytes());
+            bytes.extend_from_slice(&metadata.content_bytes.to_be_bytes());
+            match &metadata.send_key {
                 None => bytes.push(NO_KEY),
                 Some((key, version)) => {
                     put_field(&mut bytes, KEY, key.as_str().as_bytes());
@@ -100,19 +104,21 @@ impl Row for RecordPageRow {
     }
 
     fn decode(key: &Key, bytes: &[u8]) -> Result<Self, Corruption> {
-        let (conversation_id, number) = chain_position(Self::TABLE, key)?;
+        let (conversation_id, number) = parse_chain_key(Self::TABLE, key)?;
         RowReader::read_whole(Self::TABLE, key, bytes, |reader| {
             Some(RecordPageRow {
                 conversation_id,
                 number,
-                records: (0..PAGE_RECORDS).map(|_| facts(reader)).collect::<Option<_>>()?,
+                records: (0..PAGE_RECORDS)
+                    .map(|_| read_metadata(reader))
+                    .collect::<Option<_>>()?,
             })
         })
     }
 }
 
-fn facts(reader: &mut RowReader<'_>) -> Option<RecordFacts> {
-    Some(RecordFacts {
+fn read_metadata(reader: &mut RowReader<'_>) -> Option<RecordMetadata> {
+    Some(RecordMetadata {
         record_hash: RecordHash::from_bytes(reader.array()?),
         anchor_hash: AnchorHash::from_bytes(reader.array()?),
         intent_hash: PostIntentHash::from_bytes(reader.array()?),

@@ -72,11 +72,11 @@ pub struct SummaryRow {
     #[serde(rename = "bill")]
     pub charges: Vec<UsageRow>,
     /// How far the conversation's topic has been read.
-    pub read_to: ReadTo,
+    pub read_to: ReadPosition,
     /// When the conversation must be loaded, even without new envelopes.
-    pub due: Option<Due>,
+    pub due: Option<LoadSchedule>,
 }
-row!(SummaryRow, Summaries, |row| SummaryRow::key_of(
+row!(SummaryRow, Summaries, |row| SummaryRow::key_for(
     row.conversation_id
 ));
 
@@ -84,7 +84,7 @@ row!(SummaryRow, Summaries, |row| SummaryRow::key_of(
 /// lags behind during recovery and after junk envelopes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct ReadTo {
+pub struct ReadPosition {
     /// The Router instance that assigned the position; `None` if the topic was never read to its end.
     pub instance: Option<RouterInstanceId>,
     /// The sequence id of the last envelope, or 0.
@@ -102,7 +102,7 @@ pub struct ReadTo {
 /// A conversation's entry in the due queue, which schedules when a lazy engine loads it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Due {
+pub struct LoadSchedule {
     /// When to load the conversation, in milliseconds on the engine's clock. It is 0 while the conversation
     /// is loaded, so that after a crash the conversation is immediately due and its pending work resumes.
     pub at_ms: u64,
@@ -145,11 +145,11 @@ pub struct UsageRow {
     /// bytes.
     pub notice_bytes: u64,
 }
-row!(UsageRow, Summaries, |row| UsageRow::key_of(row.party));
+row!(UsageRow, Summaries, |row| UsageRow::key_for(row.party));
 
 impl UsageRow {
     /// Creates an empty usage row for a party, or for all strangers if `party` is `None`.
-    pub fn of(party: Option<Party>) -> Self {
+    pub fn empty(party: Option<Party>) -> Self {
         UsageRow {
             party,
             ..UsageRow::default()
@@ -157,8 +157,8 @@ impl UsageRow {
     }
 
     /// Returns the key of a party's usage row. The prefix `account` is a legacy name.
-    pub fn key_of(party: Option<Party>) -> Key {
-        Key::of("account").with(payer_part(party))
+    pub fn key_for(party: Option<Party>) -> Key {
+        Key::single("account").with(party_key_part(party))
     }
 
     /// Adds the usage that one conversation contributes (`charge`) to this row's totals.
@@ -193,11 +193,11 @@ impl UsageRow {
 impl SummaryRow {
     /// Returns the key prefix shared by all summaries.
     pub fn prefix() -> Key {
-        Key::of("conversation")
+        Key::single("conversation")
     }
 
     /// Returns the key of a conversation's summary.
-    pub fn key_of(conversation_id: ConversationId) -> Key {
+    pub fn key_for(conversation_id: ConversationId) -> Key {
         Self::prefix().with(conversation_id)
     }
 
@@ -217,14 +217,18 @@ impl SummaryRow {
             keys.push(Index::Topic(topic).prefix().with(id));
         }
         if let Some(watch_sequence) = self.invitation {
-            let beginner = self.beginner_party;
-            let pool = (self.payer.is_some() || self.is_known_waiting).then_some(beginner);
+            let initiator = self.beginner_party;
+            let pool = (self.payer.is_some() || self.is_known_waiting).then_some(initiator);
             let key = Index::Invitations(pool).prefix();
-            keys.push(key.with(id).with(watch_sequence).with(payer_part(Some(beginner))));
+            keys.push(
+                key.with(id)
+                    .with(watch_sequence)
+                    .with(party_key_part(Some(initiator))),
+            );
         }
         if let Some(due) = self.due {
             let key = Index::Work.prefix().with(due.at_ms.min(KeyPart::NUMBER_MAX));
-            keys.push(key.with(id).with(payer_part(self.payer)));
+            keys.push(key.with(id).with(party_key_part(self.payer)));
         }
         keys
     }
@@ -251,8 +255,8 @@ impl Index<'_> {
         match self {
             Index::Address(address) => Key::new(["address", address]),
             Index::Topic(topic) => Key::new(["topic", topic]),
-            Index::Invitations(payer) => Key::of("invitation").with(payer_part(payer)),
-            Index::Work => Key::of("work"),
+            Index::Invitations(payer) => Key::single("invitation").with(party_key_part(payer)),
+            Index::Work => Key::single("work"),
         }
     }
 }
@@ -298,7 +302,7 @@ fn is_zero(number: &u64) -> bool {
     *number == 0
 }
 
-fn payer_part(party: Option<Party>) -> KeyPart {
+fn party_key_part(party: Option<Party>) -> KeyPart {
     match party {
         Some(Party::Agent(agent)) => agent.into(),
         Some(Party::User(user)) => KeyPart::Text(user.to_string()),

@@ -22,18 +22,18 @@ pub struct TombstoneRow {
     /// delivery counter.
     pub deliveries: u64,
 }
-row!(TombstoneRow, Tombstones, |row| TombstoneRow::key_of(
+row!(TombstoneRow, Tombstones, |row| TombstoneRow::key_for(
     row.conversation_id
 ));
 
 impl TombstoneRow {
     /// Returns the key prefix shared by all tombstones.
     pub fn prefix() -> Key {
-        Key::of("conversation")
+        Key::single("conversation")
     }
 
     /// Returns the key of a conversation's tombstone.
-    pub fn key_of(conversation_id: ConversationId) -> Key {
+    pub fn key_for(conversation_id: ConversationId) -> Key {
         Self::prefix().with(conversation_id)
     }
 }
@@ -55,6 +55,6 @@ row!(DeletionRow, Tombstones, |row| DeletionRow::prefix()
 impl DeletionRow {
     /// Returns the key prefix shared by all deletion rows.
     pub fn prefix() -> Key {
-        Key::of("deletion")
+        Key::single("deletion")
     }
 }

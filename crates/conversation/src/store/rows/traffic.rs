@@ -13,7 +13,7 @@ use crate::values::{ConversationId, RecordHash};
 /// accepted or discarded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Disposition {
+pub enum OutboundState {
     /// Not sent yet, or sent with an unknown outcome.
     Pending,
 }
@@ -39,19 +39,19 @@ pub struct OutboundRow {
     /// Whether a send was ever attempted.
     pub attempted: bool,
     /// The envelope's state.
-    pub disposition: Disposition,
+    pub disposition: OutboundState,
     /// The wire version under which the envelope was signed.
     pub wire_version: WireVersion,
 }
-row!(OutboundRow, OutboundMessages, |row| OutboundRow::key_of(
+row!(OutboundRow, OutboundMessages, |row| OutboundRow::key_for(
     row.conversation_id,
     row.outbound_sequence
 ));
 
 impl OutboundRow {
     /// Returns the key of an outbox row.
-    pub fn key_of(conversation_id: ConversationId, outbound_sequence: u64) -> Key {
-        Key::of(conversation_id).with(outbound_sequence)
+    pub fn key_for(conversation_id: ConversationId, outbound_sequence: u64) -> Key {
+        Key::single(conversation_id).with(outbound_sequence)
     }
 }
 
@@ -68,7 +68,7 @@ pub struct ObligationRow {
     /// The id of the envelope that carries the copy of the record, or `None` until one is queued.
     pub outbound_id: Option<MessageId>,
 }
-row!(ObligationRow, DisseminationObligations, |row| Key::of(
+row!(ObligationRow, DisseminationObligations, |row| Key::single(
     row.conversation_id
 )
 .with(row.record_hash));
@@ -84,7 +84,7 @@ pub struct TransportCursorRow {
     /// The sequence id of the last message whose effects are durable.
     pub position: u64,
 }
-row!(TransportCursorRow, TransportCursors, |row| Key::of(row.feed));
+row!(TransportCursorRow, TransportCursors, |row| Key::single(row.feed));
 
 /// The host application's consent to taking part in a conversation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -144,13 +144,13 @@ pub struct WatchedConversationRow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub asked_instance: Option<RouterInstanceId>,
 }
-row!(WatchedConversationRow, WatchedConversations, |row| Key::of(
+row!(WatchedConversationRow, WatchedConversations, |row| Key::single(
     row.conversation_id
 ));
 
 impl WatchedConversationRow {
     /// Creates the row for a new invitation, leaving the membership unset.
-    pub const fn invited(
+    pub const fn for_invitation(
         conversation_id: ConversationId,
         beginner_agent_id: AgentId,
         watch_sequence: u64,
@@ -209,7 +209,7 @@ impl Sequence {
 
     /// Returns the key of the sequence's row.
     pub fn key(self) -> Key {
-        Key::of(self.name())
+        Key::single(self.name())
     }
 }
 
@@ -222,4 +222,4 @@ pub struct SequenceRow {
     /// The number to assign to the next row.
     pub next: u64,
 }
-row!(SequenceRow, Sequences, |row| Key::of(row.name.as_str()));
+row!(SequenceRow, Sequences, |row| Key::single(row.name.as_str()));

@@ -2,7 +2,8 @@
 
 use super::tombstone::{is_forgotten, tombstone_read};
 use super::{
-    Decision, Read, ReadSet, Refusal, Sequence, Table, Write, put_once, row_of, sequence_read, take_number,
+    Decision, Read, ReadSet, Rejection, Sequence, Table, Write, advance_sequence, put_once, row_read,
+    sequence_read,
 };
 use crate::store::rows::{
     AnchorRow, ChainMac, ConversationStateRow, IdentityBindingRow, MembershipRow, PostIntentRow,
@@ -19,10 +20,10 @@ pub struct BindIdentity {
 
 impl BindIdentity {
     pub(super) fn reads(&self) -> Vec<Read> {
-        vec![row_of(&self.identity)]
+        vec![row_read(&self.identity)]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         put_once(reads, &self.identity, "the store is bound to another identity")
     }
 }
@@ -39,9 +40,9 @@ impl RetireKey {
         )]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         let identity = reads.get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?;
-        let mut identity = identity.ok_or(Refusal::InvalidInput("the store has no identity"))?;
+        let mut identity = identity.ok_or(Rejection::InvalidInput("the store has no identity"))?;
         if std::mem::replace(&mut identity.key_used_elsewhere, true) {
             return Ok(Decision::existing());
         }
@@ -51,14 +52,14 @@ impl RetireKey {
 
 /// The rows of an empty conversation: its membership and genesis anchor.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Foundation {
+pub struct GenesisRows {
     /// The verified membership.
     pub membership: MembershipRow,
     /// The genesis anchor.
     pub anchor: AnchorRow,
 }
 
-impl Foundation {
+impl GenesisRows {
     /// Returns the conversation's initial state, before any record is certified.
     pub fn state(&self) -> ConversationStateRow {
         ConversationStateRow {
@@ -73,27 +74,29 @@ impl Foundation {
 
     pub(super) fn reads(&self) -> Vec<Read> {
         vec![
-            row_of(&self.membership),
-            row_of(&self.anchor),
-            row_of(&self.state()),
+            row_read(&self.membership),
+            row_read(&self.anchor),
+            row_read(&self.state()),
             tombstone_read(self.membership.conversation_id),
         ]
     }
 
     /// Returns the writes that store the foundation, or none if it is already stored.
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Vec<Write>, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Vec<Write>, Rejection> {
         if !self.anchor.is_genesis() || self.anchor.conversation_id != self.membership.conversation_id {
-            return Err(Refusal::InvalidInput("a foundation needs its own genesis anchor"));
+            return Err(Rejection::InvalidInput(
+                "a foundation needs its own genesis anchor",
+            ));
         }
         if is_forgotten(reads, self.membership.conversation_id)? {
-            return Err(Refusal::Conflict("the conversation was forgotten"));
+            return Err(Rejection::Conflict("the conversation was forgotten"));
         }
         match reads.get::<MembershipRow>(&self.membership.key())? {
             None => Ok(vec![self.membership.put(), self.anchor.put(), self.state().put()]),
-            Some(existing) if existing != self.membership => Err(Refusal::Conflict("membership mismatch")),
+            Some(existing) if existing != self.membership => Err(Rejection::Conflict("membership mismatch")),
             Some(_) => match reads.get::<AnchorRow>(&self.anchor.key())? {
                 Some(existing) if existing == self.anchor => Ok(Vec::new()),
-                _ => Err(Refusal::Conflict("genesis anchor mismatch")),
+                _ => Err(Rejection::Conflict("genesis anchor mismatch")),
             },
         }
     }
@@ -103,7 +106,7 @@ impl Foundation {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BindPostIntent {
     /// The conversation's membership and genesis anchor, if this post creates the conversation.
-    pub foundation: Option<Foundation>,
+    pub genesis_rows: Option<GenesisRows>,
     /// The post.
     pub intent: PostIntentRow,
 }
@@ -112,38 +115,38 @@ impl BindPostIntent {
     pub(super) fn reads(&self) -> Vec<Read> {
         let mut reads = vec![
             Read::Row(Table::IdentityBinding, IdentityBindingRow::singleton_key()),
-            Read::Row(Table::ConversationState, Key::of(self.intent.conversation_id)),
-            row_of(&self.intent),
+            Read::Row(Table::ConversationState, Key::single(self.intent.conversation_id)),
+            row_read(&self.intent),
             sequence_read(Sequence::Intent),
         ];
-        reads.extend(self.foundation.iter().flat_map(Foundation::reads));
+        reads.extend(self.genesis_rows.iter().flat_map(GenesisRows::reads));
         reads
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         let identity = reads.get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?;
         if identity.is_none_or(|identity| identity.agent_id != self.intent.author_agent_id) {
-            return Err(Refusal::InvalidInput("only its author can bind a post intent"));
+            return Err(Rejection::InvalidInput("only its author can bind a post intent"));
         }
-        let mut writes = match &self.foundation {
-            Some(foundation) if foundation.membership.conversation_id != self.intent.conversation_id => {
-                return Err(Refusal::InvalidInput(
+        let mut writes = match &self.genesis_rows {
+            Some(genesis_rows) if genesis_rows.membership.conversation_id != self.intent.conversation_id => {
+                return Err(Rejection::InvalidInput(
                     "the foundation is for another conversation",
                 ));
             }
-            Some(foundation) => foundation.decide(reads)?,
+            Some(genesis_rows) => genesis_rows.decide(reads)?,
             None => Vec::new(),
         };
-        let membership_hash = match &self.foundation {
-            Some(foundation) => Some(foundation.membership.membership_hash),
+        let membership_hash = match &self.genesis_rows {
+            Some(genesis_rows) => Some(genesis_rows.membership.membership_hash),
             None => reads
-                .get::<ConversationStateRow>(&Key::of(self.intent.conversation_id))?
+                .get::<ConversationStateRow>(&Key::single(self.intent.conversation_id))?
                 .map(|state| state.membership_hash),
         };
         match membership_hash {
-            None => return Err(Refusal::InvalidInput("the conversation has no foundation")),
+            None => return Err(Rejection::InvalidInput("the conversation has no foundation")),
             Some(hash) if hash != self.intent.membership_hash => {
-                return Err(Refusal::Conflict("membership mismatch"));
+                return Err(Rejection::Conflict("membership mismatch"));
             }
             Some(_) => {}
         }
@@ -151,9 +154,13 @@ impl BindPostIntent {
             Some(existing) if existing.canonical_intent == self.intent.canonical_intent => {
                 Ok(Decision::existing())
             }
-            Some(_) => Err(Refusal::Conflict("the post was bound to another intent")),
+            Some(_) => Err(Rejection::Conflict("the post was bound to another intent")),
             None => {
-                writes.push(take_number(reads, Sequence::Intent, self.intent.intent_sequence)?);
+                writes.push(advance_sequence(
+                    reads,
+                    Sequence::Intent,
+                    self.intent.intent_sequence,
+                )?);
                 writes.push(self.intent.put());
                 Ok(Decision::applied(writes))
             }

@@ -1,6 +1,6 @@
 //! Mark a delivery as acknowledged by the host.
 
-use super::{Decision, Read, ReadSet, Refusal, Table};
+use super::{Decision, Read, ReadSet, Rejection, Table};
 use crate::store::rows::{CertifiedRecordRow, Origin};
 use crate::store::{Key, Row};
 use crate::values::{ConversationId, DeliveryToken};
@@ -18,7 +18,7 @@ pub struct AcknowledgeDelivery {
 
 impl AcknowledgeDelivery {
     fn key(&self) -> Key {
-        CertifiedRecordRow::key_of(self.conversation_id, self.ordinal)
+        CertifiedRecordRow::key_for(self.conversation_id, self.ordinal)
     }
 
     pub(super) fn record_read(&self) -> Read {
@@ -29,8 +29,8 @@ impl AcknowledgeDelivery {
         vec![self.record_read()]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
-        let unknown = || Refusal::InvalidInput("there is no such delivery");
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+        let unknown = || Rejection::InvalidInput("there is no such delivery");
         let mut row = reads
             .get::<CertifiedRecordRow>(&self.key())?
             .ok_or_else(unknown)?;
@@ -38,7 +38,9 @@ impl AcknowledgeDelivery {
             return Err(unknown());
         };
         if delivery.delivery_token != self.delivery_token {
-            return Err(Refusal::Conflict("the record was delivered under another token"));
+            return Err(Rejection::Conflict(
+                "the record was delivered under another token",
+            ));
         }
         if std::mem::replace(&mut delivery.acknowledged, true) {
             return Ok(Decision::existing());

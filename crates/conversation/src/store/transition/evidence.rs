@@ -2,7 +2,7 @@
 
 use conclave_crypto::AgentId;
 
-use super::{Decision, Read, ReadSet, Refusal, Table, put_once, require_state, row_of};
+use super::{Decision, Read, ReadSet, Rejection, Table, put_once, require_state, row_read};
 use crate::store::rows::{
     CertifiedRecordRow, EvidenceKind, EvidenceRow, IdentityBindingRow, PackedStatement, ProposalLockRow,
     ReanchorRow, StagedRecordRow, SubjectId,
@@ -25,15 +25,15 @@ pub struct MergeEvidence {
 
 impl MergeEvidence {
     fn lock_key(&self) -> Key {
-        ProposalLockRow::key_of(self.evidence.conversation_id, self.previous_record_hash)
+        ProposalLockRow::key_for(self.evidence.conversation_id, self.previous_record_hash)
     }
 
     fn record_key(&self) -> Key {
-        Key::of(self.evidence.conversation_id).with(self.evidence.subject_id)
+        Key::single(self.evidence.conversation_id).with(self.evidence.subject_id)
     }
 
     fn conversation_key(&self) -> Key {
-        Key::of(self.evidence.conversation_id)
+        Key::single(self.evidence.conversation_id)
     }
 
     pub(super) fn reads(&self) -> Vec<Read> {
@@ -43,14 +43,14 @@ impl MergeEvidence {
             Read::Row(Table::ProposalLocks, self.lock_key()),
             Read::Row(Table::StagedRecords, self.record_key()),
             Read::Prefix(Table::Reanchors, self.conversation_key()),
-            row_of(&self.evidence),
+            row_read(&self.evidence),
         ]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         require_state(reads, self.evidence.conversation_id)?;
         if self.evidence.evidence_kind != self.evidence.subject_id.kind() {
-            return Err(Refusal::InvalidInput("the subject is of the wrong kind"));
+            return Err(Rejection::InvalidInput("the subject is of the wrong kind"));
         }
         match self.evidence.subject_id {
             SubjectId::Action(action_hash) => self.require_lock(reads, action_hash)?,
@@ -64,35 +64,35 @@ impl MergeEvidence {
         )
     }
 
-    fn require_lock(&self, reads: &ReadSet, action_hash: ActionHash) -> Result<(), Refusal> {
+    fn require_lock(&self, reads: &ReadSet, action_hash: ActionHash) -> Result<(), Rejection> {
         match reads.get::<ProposalLockRow>(&self.lock_key())? {
             Some(lock) if lock.action_hash == action_hash => Ok(()),
-            _ => Err(Refusal::InvalidInput("the statement's action is not locked")),
+            _ => Err(Rejection::InvalidInput("the statement's action is not locked")),
         }
     }
 
-    fn require_candidate(&self, reads: &ReadSet) -> Result<(), Refusal> {
-        let candidates = reads.below::<ReanchorRow>(&self.conversation_key())?;
+    fn require_candidate(&self, reads: &ReadSet) -> Result<(), Rejection> {
+        let candidates = reads.with_prefix::<ReanchorRow>(&self.conversation_key())?;
         if candidates
             .iter()
-            .any(|row| self.evidence.is_about(row.anchor_hash))
+            .any(|row| self.evidence.has_subject(row.anchor_hash))
         {
             Ok(())
         } else {
-            Err(Refusal::InvalidInput("the vote's re-anchor is not staged"))
+            Err(Rejection::InvalidInput("the vote's re-anchor is not staged"))
         }
     }
 
-    fn require_staged(&self, reads: &ReadSet) -> Result<(), Refusal> {
+    fn require_staged(&self, reads: &ReadSet) -> Result<(), Rejection> {
         let Some(record) = reads.get::<StagedRecordRow>(&self.record_key())? else {
-            return Err(Refusal::InvalidInput("the vote's record is not staged"));
+            return Err(Rejection::InvalidInput("the vote's record is not staged"));
         };
         if record.previous_record_hash != self.previous_record_hash {
-            return Err(Refusal::InvalidInput("the vote's predecessor does not match"));
+            return Err(Rejection::InvalidInput("the vote's predecessor does not match"));
         }
         if is_local(reads, self.evidence.evidence_key)? {
             self.require_lock(reads, record.action_hash)?;
-            require_no_candidate_away(reads, &self.conversation_key(), record.anchor_hash)?;
+            require_no_staged_reanchor(reads, &self.conversation_key(), record.anchor_hash)?;
         }
         Ok(())
     }
@@ -119,7 +119,7 @@ pub struct AddLateEvidence {
 
 impl AddLateEvidence {
     fn key(&self) -> Key {
-        CertifiedRecordRow::key_of(self.conversation_id, self.ordinal)
+        CertifiedRecordRow::key_for(self.conversation_id, self.ordinal)
     }
 
     pub(super) fn record_read(&self) -> Read {
@@ -130,55 +130,57 @@ impl AddLateEvidence {
         vec![
             self.record_read(),
             Read::Row(Table::IdentityBinding, IdentityBindingRow::singleton_key()),
-            Read::Prefix(Table::Reanchors, Key::of(self.conversation_id)),
+            Read::Prefix(Table::Reanchors, Key::single(self.conversation_id)),
         ]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         let row = reads.get::<CertifiedRecordRow>(&self.key())?;
         let Some(mut row) = row.filter(|row| row.record_hash == self.record_hash) else {
-            return Err(Refusal::InvalidInput(
+            return Err(Rejection::InvalidInput(
                 "the statement's record is not certified at that position",
             ));
         };
         let existing = match self.kind {
             EvidenceKind::Action => &mut row.packed.signatures,
             EvidenceKind::Durability => &mut row.packed.votes,
-            EvidenceKind::Reanchor => return Err(Refusal::InvalidInput("the subject is of the wrong kind")),
+            EvidenceKind::Reanchor => {
+                return Err(Rejection::InvalidInput("the subject is of the wrong kind"));
+            }
         };
         match existing.binary_search_by_key(&self.statement.member, |existing| existing.member) {
             Ok(index) if existing[index] == self.statement => return Ok(Decision::existing()),
             Ok(_) => {
-                return Err(Refusal::Conflict("a different copy of the statement is stored"));
+                return Err(Rejection::Conflict("a different copy of the statement is stored"));
             }
             Err(index) => existing.insert(index, self.statement.clone()),
         }
         if self.kind == EvidenceKind::Durability && is_local(reads, self.signer)? {
-            require_no_candidate_away(reads, &Key::of(self.conversation_id), row.anchor_hash)?;
+            require_no_staged_reanchor(reads, &Key::single(self.conversation_id), row.anchor_hash)?;
         }
         Ok(Decision::applied(vec![row.put()]))
     }
 }
 
 /// Returns whether the store is bound to `agent`.
-fn is_local(reads: &ReadSet, agent: AgentId) -> Result<bool, Refusal> {
+fn is_local(reads: &ReadSet, agent: AgentId) -> Result<bool, Rejection> {
     let identity = reads.get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?;
     Ok(identity.is_some_and(|identity| identity.agent_id == agent))
 }
 
 /// Fails if a re-anchor away from `anchor_hash` is staged, because records under that anchor may then no
 /// longer be staged or voted for.
-pub(super) fn require_no_candidate_away(
+pub(super) fn require_no_staged_reanchor(
     reads: &ReadSet,
     conversation: &Key,
     anchor_hash: AnchorHash,
-) -> Result<(), Refusal> {
-    let candidates = reads.below::<ReanchorRow>(conversation)?;
+) -> Result<(), Rejection> {
+    let candidates = reads.with_prefix::<ReanchorRow>(conversation)?;
     let away = |row: &ReanchorRow| {
         row.previous_anchor_hash == anchor_hash && row.canonical_completed_reanchor.is_none()
     };
     if candidates.iter().any(away) {
-        return Err(Refusal::Conflict(
+        return Err(Rejection::Conflict(
             "a re-anchor from the record's anchor is staged",
         ));
     }

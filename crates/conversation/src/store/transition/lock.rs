@@ -1,22 +1,22 @@
 //! Lock the single action that the local agent may sign as the successor of a given record.
 
-use super::{Decision, Foundation, Read, ReadSet, Refusal, Table, put_once, require_state, row_of};
+use super::{Decision, GenesisRows, Read, ReadSet, Rejection, Table, put_once, require_state, row_read};
 use crate::store::rows::{EvidenceRow, ProposalLockRow, StagedRecordRow};
 use crate::store::{Key, Row};
 use crate::values::{ActionHash, RecordHash};
 
-fn require_consistent(lock: &ProposalLockRow) -> Result<(), Refusal> {
+fn require_consistent(lock: &ProposalLockRow) -> Result<(), Rejection> {
     if lock.predecessor_key != ProposalLockRow::predecessor_key(lock.previous_record_hash) {
-        return Err(Refusal::InvalidInput("a lock's key must be its predecessor"));
+        return Err(Rejection::InvalidInput("a lock's key must be its predecessor"));
     }
     Ok(())
 }
 
 /// Checks that the lock's predecessor is the conversation's head. An action's lock is deleted on
 /// certification, so only this check prevents a second lock at the same predecessor.
-fn require_at_head(reads: &ReadSet, lock: &ProposalLockRow) -> Result<(), Refusal> {
+fn require_at_head(reads: &ReadSet, lock: &ProposalLockRow) -> Result<(), Rejection> {
     if require_state(reads, lock.conversation_id)?.head_record_hash != lock.previous_record_hash {
-        return Err(Refusal::Conflict("head mismatch"));
+        return Err(Rejection::Conflict("head mismatch"));
     }
     Ok(())
 }
@@ -32,12 +32,12 @@ pub struct LockProposal {
 impl LockProposal {
     pub(super) fn reads(&self) -> Vec<Read> {
         vec![
-            row_of(&self.lock),
-            Read::Row(Table::ConversationState, Key::of(self.lock.conversation_id)),
+            row_read(&self.lock),
+            Read::Row(Table::ConversationState, Key::single(self.lock.conversation_id)),
         ]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         require_consistent(&self.lock)?;
         require_at_head(reads, &self.lock)?;
         put_once(reads, &self.lock, "another action is locked at this predecessor")
@@ -48,28 +48,28 @@ impl LockProposal {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LockGenesis {
     /// The membership and genesis anchor of the proposed conversation.
-    pub foundation: Foundation,
+    pub genesis_rows: GenesisRows,
     /// The lock.
     pub lock: ProposalLockRow,
 }
 
 impl LockGenesis {
     pub(super) fn reads(&self) -> Vec<Read> {
-        let mut reads = self.foundation.reads();
-        reads.push(row_of(&self.lock));
+        let mut reads = self.genesis_rows.reads();
+        reads.push(row_read(&self.lock));
         reads
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         require_consistent(&self.lock)?;
         if self.lock.previous_record_hash.is_some()
-            || self.lock.conversation_id != self.foundation.membership.conversation_id
+            || self.lock.conversation_id != self.genesis_rows.membership.conversation_id
         {
-            return Err(Refusal::InvalidInput(
+            return Err(Rejection::InvalidInput(
                 "a GENESIS lock has a predecessor or the wrong conversation",
             ));
         }
-        let mut writes = self.foundation.decide(reads)?;
+        let mut writes = self.genesis_rows.decide(reads)?;
         if writes.is_empty() {
             require_at_head(reads, &self.lock)?;
         }
@@ -79,7 +79,7 @@ impl LockGenesis {
                 Ok(Decision::applied(writes))
             }
             Some(existing) if existing == self.lock => Ok(Decision::existing()),
-            Some(_) => Err(Refusal::Conflict("another GENESIS is locked")),
+            Some(_) => Err(Rejection::Conflict("another GENESIS is locked")),
         }
     }
 }
@@ -104,46 +104,48 @@ pub struct SupersedeLock {
 
 impl SupersedeLock {
     fn superseded_evidence(&self) -> Key {
-        EvidenceRow::below(self.lock.conversation_id, self.superseded_action_hash)
+        EvidenceRow::subject_prefix(self.lock.conversation_id, self.superseded_action_hash)
     }
 
     fn superseded_record(&self) -> Key {
-        Key::of(self.lock.conversation_id).with(self.superseded_record_hash)
+        Key::single(self.lock.conversation_id).with(self.superseded_record_hash)
     }
 
     pub(super) fn reads(&self) -> Vec<Read> {
         vec![
-            row_of(&self.lock),
+            row_read(&self.lock),
             Read::Row(Table::StagedRecords, self.superseded_record()),
             Read::Prefix(Table::ProtocolEvidence, self.superseded_evidence()),
         ]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         require_consistent(&self.lock)?;
         if self.lock.previous_record_hash.is_none() {
-            return Err(Refusal::InvalidInput("a GENESIS lock cannot be superseded"));
+            return Err(Rejection::InvalidInput("a GENESIS lock cannot be superseded"));
         }
         let names_the_action = |row: &EvidenceRow| {
-            row.conversation_id == self.lock.conversation_id && row.is_about(self.lock.action_hash)
+            row.conversation_id == self.lock.conversation_id && row.has_subject(self.lock.action_hash)
         };
         if self.certificate.is_empty() || !self.certificate.iter().all(names_the_action) {
-            return Err(Refusal::InvalidInput("the certificate is for another action"));
+            return Err(Rejection::InvalidInput("the certificate is for another action"));
         }
         let Some(existing) = reads.get::<ProposalLockRow>(&self.lock.key())? else {
-            return Err(Refusal::InvalidInput("there is no lock to supersede"));
+            return Err(Rejection::InvalidInput("there is no lock to supersede"));
         };
         if existing == self.lock {
             return Ok(Decision::existing());
         }
         if existing.action_hash != self.superseded_action_hash {
-            return Err(Refusal::Conflict("another action is locked at this predecessor"));
+            return Err(Rejection::Conflict(
+                "another action is locked at this predecessor",
+            ));
         }
         if reads.get::<StagedRecordRow>(&self.superseded_record())?.is_some() {
-            return Err(Refusal::Conflict("the locked action is staged"));
+            return Err(Rejection::Conflict("the locked action is staged"));
         }
         let mut writes: Vec<_> = reads
-            .below::<EvidenceRow>(&self.superseded_evidence())?
+            .with_prefix::<EvidenceRow>(&self.superseded_evidence())?
             .iter()
             .map(Row::delete)
             .collect();

@@ -16,19 +16,19 @@ mod transport;
 use std::collections::BTreeSet;
 
 use super::rows::{ConversationStateRow, Sequence, SequenceRow};
-use super::{Decision, Key, Outcome, Read, ReadSet, Refusal, Row, Table, Write};
+use super::{Decision, Key, Outcome, Read, ReadSet, Rejection, Row, Table, Write};
 use crate::values::ConversationId;
 
-pub use buckets::KeepBuckets;
-pub use conversation::{BindIdentity, BindPostIntent, Foundation, RetireKey};
+pub use buckets::PutBuckets;
+pub use conversation::{BindIdentity, BindPostIntent, GenesisRows, RetireKey};
 pub use delivery::AcknowledgeDelivery;
 pub use evidence::{AddLateEvidence, MergeEvidence};
 pub use lock::{LockGenesis, LockProposal, SupersedeLock};
-pub use notice::{CloseNotice, KeepNotice};
-pub use outbox::{AttachObligation, BeginOutbound, CompleteOutbound, DiscardOutbound, Enqueue};
-pub use reanchor::{HeadLock, LeaveAnchor, RestartEmpty, StageReanchor};
-pub use record::{CertifyRecord, Completion, DropPage, KeepMac, KeepPage, StageRecord};
-pub use summary::KeepSummary;
+pub use notice::{CloseNotice, PutNotice};
+pub use outbox::{AttachObligation, CompleteOutbound, DiscardOutbound, Enqueue, StartOutbound};
+pub use reanchor::{HeadLock, RestartEmpty, StageReanchor, SwitchAnchor};
+pub use record::{CertifyRecord, Completion, DropPage, PutMac, PutPage, StageRecord};
+pub use summary::PutSummary;
 pub use tombstone::{DeleteRecords, ForgetConversation};
 pub use transport::{AdvanceCursor, UnwatchConversation, WatchConversation};
 
@@ -50,7 +50,7 @@ macro_rules! transitions {
 
             /// Checks every precondition and returns the writes. If the transition is refused, the caller
             /// must write nothing.
-            pub fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+            pub fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
                 match self {
                     $(Self::$name(inner) => inner.decide(reads),)+
                 }
@@ -76,42 +76,42 @@ transitions! {
     AddLateEvidence,
     StageRecord,
     CertifyRecord,
-    KeepMac,
-    KeepPage,
+    PutMac,
+    PutPage,
     DropPage,
     StageReanchor,
-    LeaveAnchor,
+    SwitchAnchor,
     RestartEmpty,
     Enqueue,
     AttachObligation,
-    BeginOutbound,
+    StartOutbound,
     CompleteOutbound,
     DiscardOutbound,
     AcknowledgeDelivery,
     AdvanceCursor,
     WatchConversation,
     UnwatchConversation,
-    KeepNotice,
+    PutNotice,
     CloseNotice,
-    KeepBuckets,
-    KeepSummary,
+    PutBuckets,
+    PutSummary,
     ForgetConversation,
     DeleteRecords,
 }
 
 impl Transition {
     /// Returns the conversation whose summary this transition may change, if any.
-    pub(crate) fn changes_summary_of(&self) -> Option<ConversationId> {
+    pub(crate) fn affected_summary(&self) -> Option<ConversationId> {
         Some(match self {
             Self::BindPostIntent(bind) => bind.intent.conversation_id,
             Self::LockProposal(LockProposal { lock, .. })
             | Self::LockGenesis(LockGenesis { lock, .. })
             | Self::SupersedeLock(SupersedeLock { lock, .. }) => lock.conversation_id,
             Self::CertifyRecord(certify) => certify.record.conversation_id,
-            Self::LeaveAnchor(LeaveAnchor { anchor, .. })
+            Self::SwitchAnchor(SwitchAnchor { anchor, .. })
             | Self::RestartEmpty(RestartEmpty { anchor, .. }) => anchor.conversation_id,
             Self::WatchConversation(watch) => watch.watched.conversation_id,
-            Self::KeepNotice(keep) => keep.notice.conversation_id,
+            Self::PutNotice(keep) => keep.notice.conversation_id,
             Self::UnwatchConversation(UnwatchConversation { conversation_id })
             | Self::CloseNotice(CloseNotice { conversation_id, .. })
             | Self::AcknowledgeDelivery(AcknowledgeDelivery { conversation_id, .. }) => *conversation_id,
@@ -138,21 +138,23 @@ impl Transition {
 pub(super) fn decide_batch(
     transitions: &[Transition],
     mut reads: ReadSet,
-) -> Result<(Vec<Outcome>, Vec<Write>), (usize, Refusal)> {
+) -> Result<(Vec<Outcome>, Vec<Write>), (usize, Rejection)> {
     let mut outcomes = Vec::with_capacity(transitions.len());
     let mut writes = Vec::new();
     for (index, transition) in transitions.iter().enumerate() {
-        let decision = transition.decide(&reads).map_err(|refusal| (index, refusal))?;
+        let decision = transition
+            .decide(&reads)
+            .map_err(|rejection| (index, rejection))?;
         reads.overlay(&decision.writes);
         outcomes.push(decision.outcome);
         writes.extend(decision.writes);
     }
-    Ok((outcomes, last_of_each_row(writes)))
+    Ok((outcomes, keep_last_write_per_row(writes)))
 }
 
 /// Keeps only the last write to each row, because a batch may write a row many times. For example, it updates
 /// its cursor once per message.
-fn last_of_each_row(mut writes: Vec<Write>) -> Vec<Write> {
+fn keep_last_write_per_row(mut writes: Vec<Write>) -> Vec<Write> {
     let mut rows = BTreeSet::new();
     writes.reverse();
     writes.retain(|(Write::Put { table, key, .. } | Write::Delete { table, key })| {
@@ -162,7 +164,7 @@ fn last_of_each_row(mut writes: Vec<Write>) -> Vec<Write> {
     writes
 }
 
-fn row_of<R: Row>(row: &R) -> Read {
+fn row_read<R: Row>(row: &R) -> Read {
     Read::Row(R::TABLE, row.key())
 }
 
@@ -172,12 +174,12 @@ fn sequence_read(sequence: Sequence) -> Read {
 
 /// Returns the write that advances `sequence` past `number`, which must be its next number. The engine is the
 /// only writer, so a mismatch means that this is not the store from which the engine loaded its state.
-fn take_number(reads: &ReadSet, sequence: Sequence, number: u64) -> Result<Write, Refusal> {
+fn advance_sequence(reads: &ReadSet, sequence: Sequence, number: u64) -> Result<Write, Rejection> {
     let next = reads
         .get::<SequenceRow>(&sequence.key())?
         .map_or(0, |row| row.next);
     if next != number {
-        return Err(Refusal::Conflict("unexpected sequence number"));
+        return Err(Rejection::Conflict("unexpected sequence number"));
     }
     Ok(SequenceRow {
         name: sequence.name().to_owned(),
@@ -191,17 +193,17 @@ fn put_once<R: Row + PartialEq>(
     reads: &ReadSet,
     row: &R,
     conflict: &'static str,
-) -> Result<Decision, Refusal> {
+) -> Result<Decision, Rejection> {
     match reads.get::<R>(&row.key())? {
         None => Ok(Decision::applied(vec![row.put()])),
         Some(stored) if stored == *row => Ok(Decision::existing()),
-        Some(_) => Err(Refusal::Conflict(conflict)),
+        Some(_) => Err(Rejection::Conflict(conflict)),
     }
 }
 
 /// Returns a conversation's state row, or refuses the transition if the conversation is not stored.
-fn require_state(reads: &ReadSet, id: ConversationId) -> Result<ConversationStateRow, Refusal> {
+fn require_state(reads: &ReadSet, id: ConversationId) -> Result<ConversationStateRow, Rejection> {
     reads
-        .get(&Key::of(id))?
-        .ok_or(Refusal::InvalidInput("the conversation has no foundation"))
+        .get(&Key::single(id))?
+        .ok_or(Rejection::InvalidInput("the conversation has no foundation"))
 }

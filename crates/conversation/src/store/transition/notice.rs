@@ -1,24 +1,24 @@
 //! Transitions for open post notices. No protocol guarantee depends on these rows, so they are written
 //! without checking any preconditions.
 
-use super::{Decision, Read, ReadSet, Refusal, Table, Write};
+use super::{Decision, Read, ReadSet, Rejection, Table, Write};
 use crate::store::Row;
 use crate::store::rows::NoticeRow;
 use crate::values::ConversationId;
 
 /// Create or update an open post notice.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct KeepNotice {
+pub struct PutNotice {
     /// The new row.
     pub notice: NoticeRow,
 }
 
-impl KeepNotice {
+impl PutNotice {
     pub(super) fn reads(&self) -> Vec<Read> {
         Vec::new()
     }
 
-    pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Rejection> {
         Ok(Decision::applied(vec![self.notice.put()]))
     }
 }
@@ -37,10 +37,10 @@ impl CloseNotice {
         Vec::new()
     }
 
-    pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Rejection> {
         Ok(Decision::applied(vec![Write::Delete {
             table: Table::Notices,
-            key: NoticeRow::key_of(self.conversation_id, self.notice_sequence),
+            key: NoticeRow::key_for(self.conversation_id, self.notice_sequence),
         }]))
     }
 }

@@ -3,22 +3,23 @@
 use conclave_crypto::MessageId;
 
 use super::{
-    Decision, Read, ReadSet, Refusal, Sequence, Table, require_state, row_of, sequence_read, take_number,
+    Decision, Read, ReadSet, Rejection, Sequence, Table, advance_sequence, require_state, row_read,
+    sequence_read,
 };
 use crate::store::rows::{ObligationRow, OutboundRow, SequenceRow};
 use crate::store::{Key, Row};
 use crate::values::{ConversationId, RecordHash};
 
-fn decide_enqueue(outbound: &OutboundRow, reads: &ReadSet) -> Result<Decision, Refusal> {
+fn decide_enqueue(outbound: &OutboundRow, reads: &ReadSet) -> Result<Decision, Rejection> {
     if outbound.attempted {
-        return Err(Refusal::InvalidInput("a new envelope is marked as attempted"));
+        return Err(Rejection::InvalidInput("a new envelope is marked as attempted"));
     }
     require_state(reads, outbound.conversation_id)?;
     match reads.get::<OutboundRow>(&outbound.key())? {
         Some(existing) if existing.outbound_id == outbound.outbound_id => Ok(Decision::existing()),
-        Some(_) => Err(Refusal::Conflict("another envelope has this number")),
+        Some(_) => Err(Rejection::Conflict("another envelope has this number")),
         None => Ok(Decision::applied(vec![
-            take_number(reads, Sequence::Outbound, outbound.outbound_sequence)?,
+            advance_sequence(reads, Sequence::Outbound, outbound.outbound_sequence)?,
             outbound.put(),
         ])),
     }
@@ -26,8 +27,8 @@ fn decide_enqueue(outbound: &OutboundRow, reads: &ReadSet) -> Result<Decision, R
 
 fn enqueue_reads(outbound: &OutboundRow) -> Vec<Read> {
     vec![
-        Read::Row(Table::ConversationState, Key::of(outbound.conversation_id)),
-        row_of(outbound),
+        Read::Row(Table::ConversationState, Key::single(outbound.conversation_id)),
+        row_read(outbound),
         sequence_read(Sequence::Outbound),
     ]
 }
@@ -44,7 +45,7 @@ impl Enqueue {
         enqueue_reads(&self.outbound)
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         decide_enqueue(&self.outbound, reads)
     }
 }
@@ -61,7 +62,7 @@ pub struct AttachObligation {
 
 impl AttachObligation {
     fn obligation_key(&self) -> Key {
-        Key::of(self.outbound.conversation_id).with(self.record_hash)
+        Key::single(self.outbound.conversation_id).with(self.record_hash)
     }
 
     pub(super) fn reads(&self) -> Vec<Read> {
@@ -70,13 +71,13 @@ impl AttachObligation {
         reads
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         let Some(obligation) = reads.get::<ObligationRow>(&self.obligation_key())? else {
-            return Err(Refusal::InvalidInput("this record has no obligation"));
+            return Err(Rejection::InvalidInput("this record has no obligation"));
         };
         match &obligation.outbound_id {
             Some(id) if *id == self.outbound.outbound_id => return Ok(Decision::existing()),
-            Some(_) => return Err(Refusal::Conflict("another envelope serves the obligation")),
+            Some(_) => return Err(Rejection::Conflict("another envelope serves the obligation")),
             None => {}
         }
         let mut decision = decide_enqueue(&self.outbound, reads)?;
@@ -94,7 +95,7 @@ impl AttachObligation {
 /// Mark an envelope's send as attempted. The outcome `Existing` means that it was already marked, so this
 /// attempt is a retry.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BeginOutbound {
+pub struct StartOutbound {
     /// The conversation.
     pub conversation_id: ConversationId,
     /// The envelope's sequence number in the outbox.
@@ -103,18 +104,21 @@ pub struct BeginOutbound {
     pub outbound_id: MessageId,
 }
 
-impl BeginOutbound {
+impl StartOutbound {
     pub(super) fn reads(&self) -> Vec<Read> {
         vec![Read::Row(
             Table::OutboundMessages,
-            OutboundRow::key_of(self.conversation_id, self.outbound_sequence),
+            OutboundRow::key_for(self.conversation_id, self.outbound_sequence),
         )]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
-        match reads.get::<OutboundRow>(&OutboundRow::key_of(self.conversation_id, self.outbound_sequence))? {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+        match reads.get::<OutboundRow>(&OutboundRow::key_for(
+            self.conversation_id,
+            self.outbound_sequence,
+        ))? {
             Some(row) if row.outbound_id != self.outbound_id => {
-                Err(Refusal::Conflict("another envelope has this number"))
+                Err(Rejection::Conflict("another envelope has this number"))
             }
             Some(row) if row.attempted => Ok(Decision::existing()),
             Some(row) => Ok(Decision::applied(vec![
@@ -124,7 +128,7 @@ impl BeginOutbound {
                 }
                 .put(),
             ])),
-            None => Err(Refusal::InvalidInput("the envelope is no longer pending")),
+            None => Err(Rejection::InvalidInput("the envelope is no longer pending")),
         }
     }
 }
@@ -145,16 +149,19 @@ impl CompleteOutbound {
         vec![
             Read::Row(
                 Table::OutboundMessages,
-                OutboundRow::key_of(self.conversation_id, self.outbound_sequence),
+                OutboundRow::key_for(self.conversation_id, self.outbound_sequence),
             ),
             sequence_read(Sequence::Outbound),
         ]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
-        match reads.get::<OutboundRow>(&OutboundRow::key_of(self.conversation_id, self.outbound_sequence))? {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+        match reads.get::<OutboundRow>(&OutboundRow::key_for(
+            self.conversation_id,
+            self.outbound_sequence,
+        ))? {
             Some(row) if row.outbound_id != self.outbound_id => {
-                Err(Refusal::Conflict("another envelope has this number"))
+                Err(Rejection::Conflict("another envelope has this number"))
             }
             Some(row) => Ok(Decision::applied(vec![row.delete()])),
             None => {
@@ -164,7 +171,7 @@ impl CompleteOutbound {
                 if self.outbound_sequence < next {
                     Ok(Decision::existing())
                 } else {
-                    Err(Refusal::InvalidInput("no envelope ever had this number"))
+                    Err(Rejection::InvalidInput("no envelope ever had this number"))
                 }
             }
         }
@@ -184,26 +191,26 @@ impl DiscardOutbound {
     pub(super) fn reads(&self) -> Vec<Read> {
         self.outbound
             .iter()
-            .map(row_of)
-            .chain(self.obligations.iter().map(row_of))
+            .map(row_read)
+            .chain(self.obligations.iter().map(row_read))
             .collect()
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         let mut writes = Vec::new();
         for row in &self.outbound {
             if reads.get::<OutboundRow>(&row.key())?.as_ref() != Some(row) {
-                return Err(Refusal::Conflict("an envelope differs from the stored one"));
+                return Err(Rejection::Conflict("an envelope differs from the stored one"));
             }
             writes.push(row.delete());
         }
         for obligation in &self.obligations {
             if reads.get::<ObligationRow>(&obligation.key())?.as_ref() != Some(obligation) {
-                return Err(Refusal::Conflict("an obligation differs from the stored one"));
+                return Err(Rejection::Conflict("an obligation differs from the stored one"));
             }
             let served = |row: &OutboundRow| Some(row.outbound_id) == obligation.outbound_id;
             if !self.outbound.iter().any(served) {
-                return Err(Refusal::InvalidInput(
+                return Err(Rejection::InvalidInput(
                     "an obligation is served by an envelope outside the set",
                 ));
             }

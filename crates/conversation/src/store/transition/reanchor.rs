@@ -3,7 +3,7 @@
 //! Completing a re-anchor deletes all candidates that leave the same anchor, and their votes. They can never
 //! complete once that anchor is no longer current.
 
-use super::{Decision, Read, ReadSet, Refusal, Table, Write, require_state, row_of};
+use super::{Decision, Read, ReadSet, Rejection, Table, Write, require_state, row_read};
 use crate::store::rows::{
     AnchorRow, ConversationStateRow, EvidenceKind, EvidenceRow, MembershipRow, ObligationRow,
     ProposalLockRow, ReanchorRow, StagedRecordRow,
@@ -41,27 +41,27 @@ impl StageReanchor {
         reads
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         let candidate = &self.candidate;
         if candidate.canonical_completed_reanchor.is_some() {
-            return Err(Refusal::InvalidInput("a new candidate is already completed"));
+            return Err(Rejection::InvalidInput("a new candidate is already completed"));
         }
         let of_scope = candidates(reads, candidate)?
             .into_iter()
             .find(|existing| existing.router_instance_id == candidate.router_instance_id);
         match of_scope {
             Some(existing) if existing == *candidate => return Ok(Decision::existing()),
-            Some(_) => return Err(Refusal::Conflict("another candidate is staged in this scope")),
+            Some(_) => return Err(Rejection::Conflict("another candidate is staged in this scope")),
             None => {}
         }
-        require_selected(reads, candidate)?;
+        require_at_head(reads, candidate)?;
         require_lock(reads, candidate, self.locked.as_ref())?;
         if let Some(locked) = &self.locked
             && reads
-                .get::<StagedRecordRow>(&Key::of(candidate.conversation_id).with(locked.record_hash))?
+                .get::<StagedRecordRow>(&Key::single(candidate.conversation_id).with(locked.record_hash))?
                 .is_some()
         {
-            return Err(Refusal::Conflict("a successor of the selected head is staged"));
+            return Err(Rejection::Conflict("a successor of the selected head is staged"));
         }
         Ok(Decision::applied(vec![candidate.put()]))
     }
@@ -69,7 +69,7 @@ impl StageReanchor {
 
 /// Make a completed re-anchor the current anchor.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LeaveAnchor {
+pub struct SwitchAnchor {
     /// The completed re-anchor.
     pub reanchor: ReanchorRow,
     /// The new anchor.
@@ -82,9 +82,9 @@ pub struct LeaveAnchor {
     pub adopted: bool,
 }
 
-impl LeaveAnchor {
+impl SwitchAnchor {
     pub(super) fn reads(&self) -> Vec<Read> {
-        let conversation = Key::of(self.reanchor.conversation_id);
+        let conversation = Key::single(self.reanchor.conversation_id);
         let mut reads = position_reads(&self.reanchor);
         reads.push(Read::Prefix(Table::Anchors, conversation.clone()));
         reads.push(Read::Prefix(
@@ -95,7 +95,7 @@ impl LeaveAnchor {
             reads.push(staged_read(&self.reanchor, released));
             reads.push(Read::Row(
                 Table::DisseminationObligations,
-                Key::of(self.reanchor.conversation_id).with(released.record_hash),
+                Key::single(self.reanchor.conversation_id).with(released.record_hash),
             ));
             reads.extend(
                 self.released_evidence(released)
@@ -108,13 +108,13 @@ impl LeaveAnchor {
     fn released_evidence(&self, released: &HeadLock) -> [Key; 2] {
         let id = self.reanchor.conversation_id;
         [
-            EvidenceRow::below(id, released.action_hash),
-            EvidenceRow::below(id, released.record_hash),
+            EvidenceRow::subject_prefix(id, released.action_hash),
+            EvidenceRow::subject_prefix(id, released.record_hash),
         ]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
-        let LeaveAnchor {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+        let SwitchAnchor {
             reanchor,
             anchor,
             released,
@@ -126,24 +126,26 @@ impl LeaveAnchor {
             && anchor.previous_anchor_hash == Some(reanchor.previous_anchor_hash)
             && anchor.selected_record_hash == Some(reanchor.selected_record_hash);
         if !consistent {
-            return Err(Refusal::InvalidInput("the anchor is not the completed re-anchor"));
+            return Err(Rejection::InvalidInput(
+                "the anchor is not the completed re-anchor",
+            ));
         }
-        let conversation = Key::of(reanchor.conversation_id);
-        let anchors = reads.below::<AnchorRow>(&conversation)?;
+        let conversation = Key::single(reanchor.conversation_id);
+        let anchors = reads.with_prefix::<AnchorRow>(&conversation)?;
         if anchors.contains(anchor) {
             return Ok(Decision::existing());
         }
-        let state = require_selected(reads, reanchor)?;
+        let state = require_at_head(reads, reanchor)?;
         require_lock(reads, reanchor, released.as_ref())?;
         if anchor.position != anchors.len() as u64 {
-            return Err(Refusal::Conflict("anchor index mismatch"));
+            return Err(Rejection::Conflict("anchor index mismatch"));
         }
         let left = candidates(reads, reanchor)?;
         let same = |existing: &ReanchorRow| {
             existing.anchor_hash == reanchor.anchor_hash && existing.canonical_body == reanchor.canonical_body
         };
         if !adopted && !left.iter().any(same) {
-            return Err(Refusal::InvalidInput("the candidate is not staged"));
+            return Err(Rejection::InvalidInput("the candidate is not staged"));
         }
         let mut writes = vec![
             anchor.put(),
@@ -154,28 +156,33 @@ impl LeaveAnchor {
             .put(),
         ];
         for candidate in left {
-            let of_it = |row: &EvidenceRow| row.is_about(candidate.anchor_hash);
+            let of_it = |row: &EvidenceRow| row.has_subject(candidate.anchor_hash);
             let prefix = conversation.clone().with(EvidenceKind::Reanchor.name());
-            let votes = reads.below::<EvidenceRow>(&prefix)?;
+            let votes = reads.with_prefix::<EvidenceRow>(&prefix)?;
             writes.extend(votes.iter().filter(|row| of_it(row)).map(Row::delete));
             writes.push(candidate.delete());
         }
         if let Some(released) = released {
-            self.release(reads, released, &mut writes)?;
+            self.release_lock(reads, released, &mut writes)?;
         }
         Ok(Decision::applied(writes))
     }
 
     /// Appends the writes that delete the lock at the selected head, the locked action's signatures, and its
     /// staged record with that record's votes and obligation.
-    fn release(&self, reads: &ReadSet, released: &HeadLock, writes: &mut Vec<Write>) -> Result<(), Refusal> {
+    fn release_lock(
+        &self,
+        reads: &ReadSet,
+        released: &HeadLock,
+        writes: &mut Vec<Write>,
+    ) -> Result<(), Rejection> {
         let id = self.reanchor.conversation_id;
-        let record = Key::of(id).with(released.record_hash);
+        let record = Key::single(id).with(released.record_hash);
         if let Some(lock) = reads.get::<ProposalLockRow>(&lock_key(&self.reanchor))? {
             writes.push(lock.delete());
         }
         for prefix in self.released_evidence(released) {
-            writes.extend(reads.below::<EvidenceRow>(&prefix)?.iter().map(Row::delete));
+            writes.extend(reads.with_prefix::<EvidenceRow>(&prefix)?.iter().map(Row::delete));
         }
         if let Some(staged) = reads.get::<StagedRecordRow>(&record)? {
             writes.push(staged.delete());
@@ -200,7 +207,7 @@ pub struct RestartEmpty {
 }
 
 /// The tables whose rows are deleted when an empty conversation restarts.
-const EMPTIED: [Table; 5] = [
+const TABLES_CLEARED_ON_RESTART: [Table; 5] = [
     Table::DisseminationObligations,
     Table::ProtocolEvidence,
     Table::ProposalLocks,
@@ -209,46 +216,46 @@ const EMPTIED: [Table; 5] = [
 ];
 
 impl RestartEmpty {
-    fn conversation(&self) -> Key {
-        Key::of(self.membership.conversation_id)
+    fn conversation_key(&self) -> Key {
+        Key::single(self.membership.conversation_id)
     }
 
     pub(super) fn reads(&self) -> Vec<Read> {
         let mut reads = vec![
-            row_of(&self.membership),
-            Read::Prefix(Table::Anchors, self.conversation()),
-            Read::Row(Table::ConversationState, self.conversation()),
+            row_read(&self.membership),
+            Read::Prefix(Table::Anchors, self.conversation_key()),
+            Read::Row(Table::ConversationState, self.conversation_key()),
         ];
-        reads.extend(EMPTIED.map(|table| Read::Prefix(table, self.conversation())));
+        reads.extend(TABLES_CLEARED_ON_RESTART.map(|table| Read::Prefix(table, self.conversation_key())));
         reads
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
-        let key = self.conversation();
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+        let key = self.conversation_key();
         let genesis =
             |row: &AnchorRow| row.conversation_id == self.membership.conversation_id && row.is_genesis();
         if !genesis(&self.anchor) || !genesis(&self.expected) {
-            return Err(Refusal::InvalidInput(
+            return Err(Rejection::InvalidInput(
                 "an empty conversation needs a genesis anchor",
             ));
         }
         if reads.get::<MembershipRow>(&self.membership.key())?.as_ref() != Some(&self.membership) {
-            return Err(Refusal::Conflict("membership mismatch"));
+            return Err(Rejection::Conflict("membership mismatch"));
         }
         let state = require_state(reads, self.membership.conversation_id)?;
         if state.head_record_hash.is_some() || state.head_ordinal != -1 {
-            return Err(Refusal::Conflict("the conversation is not empty"));
+            return Err(Rejection::Conflict("the conversation is not empty"));
         }
-        let anchors = reads.below::<AnchorRow>(&key)?;
+        let anchors = reads.with_prefix::<AnchorRow>(&key)?;
         if anchors == [self.anchor.clone()] {
             return Ok(Decision::existing());
         }
         if anchors != [self.expected.clone()] || state.current_anchor_hash != self.expected.anchor_hash {
-            return Err(Refusal::Conflict("genesis anchor mismatch"));
+            return Err(Rejection::Conflict("genesis anchor mismatch"));
         }
         let mut writes: Vec<Write> = Vec::new();
-        for table in EMPTIED {
-            writes.extend(reads.delete_below(table, &key)?);
+        for table in TABLES_CLEARED_ON_RESTART {
+            writes.extend(reads.delete_with_prefix(table, &key)?);
         }
         writes.push(self.expected.delete());
         writes.push(self.anchor.put());
@@ -264,18 +271,18 @@ impl RestartEmpty {
 }
 
 fn lock_key(reanchor: &ReanchorRow) -> Key {
-    ProposalLockRow::key_of(reanchor.conversation_id, Some(reanchor.selected_record_hash))
+    ProposalLockRow::key_for(reanchor.conversation_id, Some(reanchor.selected_record_hash))
 }
 
 fn staged_read(reanchor: &ReanchorRow, locked: &HeadLock) -> Read {
     Read::Row(
         Table::StagedRecords,
-        Key::of(reanchor.conversation_id).with(locked.record_hash),
+        Key::single(reanchor.conversation_id).with(locked.record_hash),
     )
 }
 
 fn position_reads(reanchor: &ReanchorRow) -> Vec<Read> {
-    let conversation = Key::of(reanchor.conversation_id);
+    let conversation = Key::single(reanchor.conversation_id);
     vec![
         Read::Row(Table::ConversationState, conversation.clone()),
         Read::Row(Table::ProposalLocks, lock_key(reanchor)),
@@ -284,30 +291,32 @@ fn position_reads(reanchor: &ReanchorRow) -> Vec<Read> {
 }
 
 /// Returns the stored re-anchor candidates that would replace the same previous anchor as `reanchor`.
-fn candidates(reads: &ReadSet, reanchor: &ReanchorRow) -> Result<Vec<ReanchorRow>, Refusal> {
-    let mut existing = reads.below::<ReanchorRow>(&Key::of(reanchor.conversation_id))?;
+fn candidates(reads: &ReadSet, reanchor: &ReanchorRow) -> Result<Vec<ReanchorRow>, Rejection> {
+    let mut existing = reads.with_prefix::<ReanchorRow>(&Key::single(reanchor.conversation_id))?;
     existing.retain(|row| row.previous_anchor_hash == reanchor.previous_anchor_hash);
     Ok(existing)
 }
 
 /// Checks that the re-anchor replaces the conversation's current anchor and is placed at its current head.
-fn require_selected(reads: &ReadSet, reanchor: &ReanchorRow) -> Result<ConversationStateRow, Refusal> {
+fn require_at_head(reads: &ReadSet, reanchor: &ReanchorRow) -> Result<ConversationStateRow, Rejection> {
     let state = require_state(reads, reanchor.conversation_id)?;
     if state.current_anchor_hash != reanchor.previous_anchor_hash {
-        return Err(Refusal::Conflict("anchor mismatch"));
+        return Err(Rejection::Conflict("anchor mismatch"));
     }
     if state.head_record_hash != Some(reanchor.selected_record_hash) {
-        return Err(Refusal::Conflict("head mismatch"));
+        return Err(Rejection::Conflict("head mismatch"));
     }
     Ok(state)
 }
 
 /// Checks that `named` matches the lock that is stored at the head where the re-anchor is placed.
-fn require_lock(reads: &ReadSet, reanchor: &ReanchorRow, named: Option<&HeadLock>) -> Result<(), Refusal> {
+fn require_lock(reads: &ReadSet, reanchor: &ReanchorRow, named: Option<&HeadLock>) -> Result<(), Rejection> {
     let existing = reads.get::<ProposalLockRow>(&lock_key(reanchor))?;
     if existing.map(|lock| lock.action_hash) == named.map(|lock| lock.action_hash) {
         Ok(())
     } else {
-        Err(Refusal::Conflict("another action is locked at the selected head"))
+        Err(Rejection::Conflict(
+            "another action is locked at the selected head",
+        ))
     }
 }

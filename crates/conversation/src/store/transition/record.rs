@@ -1,9 +1,9 @@
 //! Transitions that stage and certify records, and that maintain the MAC and the pages of old records.
 
-use super::evidence::require_no_candidate_away;
+use super::evidence::require_no_staged_reanchor;
 use super::{
-    Decision, Read, ReadSet, Refusal, Sequence, Table, Write, require_state, row_of, sequence_read,
-    take_number,
+    Decision, Read, ReadSet, Rejection, Sequence, Table, Write, advance_sequence, require_state, row_read,
+    sequence_read,
 };
 use crate::store::rows::{
     CertifiedRecordRow, ChainMac, ConversationStateRow, DeliveryState, EvidenceKind, EvidenceRow,
@@ -25,27 +25,27 @@ pub struct StageRecord {
 impl StageRecord {
     pub(super) fn reads(&self) -> Vec<Read> {
         let mut reads = position_reads(&self.record);
-        reads.push(row_of(&self.record));
-        reads.push(row_of(&self.obligation));
+        reads.push(row_read(&self.record));
+        reads.push(row_read(&self.obligation));
         reads.push(sequence_read(Sequence::Obligation));
         reads
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         let owed = self.obligation.conversation_id == self.record.conversation_id
             && self.obligation.record_hash == self.record.record_hash
             && self.obligation.outbound_id.is_none();
         if !owed {
-            return Err(Refusal::InvalidInput("the obligation is for another record"));
+            return Err(Rejection::InvalidInput("the obligation is for another record"));
         }
         match reads.get::<StagedRecordRow>(&self.record.key())? {
             Some(existing) if existing == self.record => return Ok(Decision::existing()),
-            Some(_) => return Err(Refusal::Conflict("a different version of the record is staged")),
+            Some(_) => return Err(Rejection::Conflict("a different version of the record is staged")),
             None => {}
         }
         require_position(reads, &self.record)?;
         Ok(Decision::applied(vec![
-            take_number(reads, Sequence::Obligation, self.obligation.obligation_sequence)?,
+            advance_sequence(reads, Sequence::Obligation, self.obligation.obligation_sequence)?,
             self.record.put(),
             self.obligation.put(),
         ]))
@@ -84,8 +84,8 @@ impl CertifyRecord {
     fn evidence_prefixes(&self) -> [Key; 2] {
         let record = &self.record;
         [
-            EvidenceRow::below(record.conversation_id, record.action_hash),
-            EvidenceRow::below(record.conversation_id, record.record_hash),
+            EvidenceRow::subject_prefix(record.conversation_id, record.action_hash),
+            EvidenceRow::subject_prefix(record.conversation_id, record.record_hash),
         ]
     }
 
@@ -93,7 +93,7 @@ impl CertifyRecord {
         let record = &self.record;
         let mut reads = position_reads(record);
         reads.extend([
-            row_of(record),
+            row_read(record),
             Read::Row(Table::IdentityBinding, IdentityBindingRow::singleton_key()),
             Read::Row(Table::PostIntents, intent_key(record)),
             sequence_read(Sequence::Delivery),
@@ -105,7 +105,7 @@ impl CertifyRecord {
         reads
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         let record = &self.record;
         let ordinal = i64::try_from(self.ordinal).ok();
         let state = require_state(reads, record.conversation_id)?;
@@ -114,27 +114,27 @@ impl CertifyRecord {
         }
         let local = reads
             .get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?
-            .ok_or(Refusal::InvalidInput("the store has no identity"))?
+            .ok_or(Rejection::InvalidInput("the store has no identity"))?
             .agent_id;
         require_extends_head(&state, record)?;
         if ordinal != state.head_ordinal.checked_add(1) {
-            return Err(Refusal::Conflict("the record is not next in the chain"));
+            return Err(Rejection::Conflict("the record is not next in the chain"));
         }
         require_lock(reads, record)?;
         match reads.get::<StagedRecordRow>(&record.key())? {
             Some(existing) if existing != *record => {
-                return Err(Refusal::Conflict("a different version of the record is staged"));
+                return Err(Rejection::Conflict("a different version of the record is staged"));
             }
-            None if !self.received_whole => return Err(Refusal::InvalidInput("the record is not staged")),
+            None if !self.received_whole => return Err(Rejection::InvalidInput("the record is not staged")),
             _ => {}
         }
         let is_own_vote =
             |row: &EvidenceRow| row.evidence_kind == EvidenceKind::Durability && row.evidence_key == local;
         if self.received_whole && self.evidence.iter().any(is_own_vote) {
-            require_no_candidate_away(reads, &conversation_key(record), record.anchor_hash)?;
+            require_no_staged_reanchor(reads, &conversation_key(record), record.anchor_hash)?;
         }
         let mut writes = self.replace_evidence(reads)?;
-        let (origin, completed) = self.complete(reads, local == record.author_agent_id)?;
+        let (origin, completed) = self.complete_post(reads, local == record.author_agent_id)?;
         let row = CertifiedRecordRow {
             conversation_id: record.conversation_id,
             ordinal: self.ordinal,
@@ -160,14 +160,14 @@ impl CertifyRecord {
 
     /// Returns the writes that delete the record's evidence rows. Fails if the certificates would lose or
     /// replace a stored signature or vote.
-    fn replace_evidence(&self, reads: &ReadSet) -> Result<Vec<Write>, Refusal> {
+    fn replace_evidence(&self, reads: &ReadSet) -> Result<Vec<Write>, Rejection> {
         let record = &self.record;
         let is_about_it = |row: &EvidenceRow| {
             row.conversation_id == record.conversation_id
-                && (row.is_about(record.action_hash) || row.is_about(record.record_hash))
+                && (row.has_subject(record.action_hash) || row.has_subject(record.record_hash))
         };
         if !self.evidence.iter().all(is_about_it) {
-            return Err(Refusal::InvalidInput("the evidence is for another record"));
+            return Err(Rejection::InvalidInput("the evidence is for another record"));
         }
         for (kind, packed) in [
             (EvidenceKind::Action, &self.packed.signatures),
@@ -179,16 +179,16 @@ impl CertifyRecord {
                 .filter(|row| row.evidence_kind == kind)
                 .count();
             if count == 0 || count != packed.len() {
-                return Err(Refusal::InvalidInput(
+                return Err(Rejection::InvalidInput(
                     "a certified record needs both complete certificates",
                 ));
             }
         }
         let mut writes = Vec::new();
         for prefix in self.evidence_prefixes() {
-            for existing in reads.below::<EvidenceRow>(&prefix)? {
+            for existing in reads.with_prefix::<EvidenceRow>(&prefix)? {
                 if !self.evidence.contains(&existing) {
-                    return Err(Refusal::Conflict("the certificates omit a stored statement"));
+                    return Err(Rejection::Conflict("the certificates omit a stored statement"));
                 }
                 writes.push(existing.delete());
             }
@@ -198,24 +198,26 @@ impl CertifyRecord {
 
     /// Returns the record's origin, and the write that either deletes the local post's intent or advances the
     /// delivery counter.
-    fn complete(&self, reads: &ReadSet, is_local: bool) -> Result<(Origin, Write), Refusal> {
+    fn complete_post(&self, reads: &ReadSet, is_local: bool) -> Result<(Origin, Write), Rejection> {
         match self.completion {
-            Completion::LocalPost if !is_local => Err(Refusal::InvalidInput("remote post without delivery")),
-            Completion::Delivery(_) if is_local => Err(Refusal::InvalidInput(
+            Completion::LocalPost if !is_local => {
+                Err(Rejection::InvalidInput("remote post without delivery"))
+            }
+            Completion::Delivery(_) if is_local => Err(Rejection::InvalidInput(
                 "a local post cannot be delivered to its author",
             )),
             Completion::Delivery(delivery) if delivery.acknowledged => {
-                Err(Refusal::InvalidInput("a new delivery is already acknowledged"))
+                Err(Rejection::InvalidInput("a new delivery is already acknowledged"))
             }
             Completion::LocalPost => {
                 let Some(intent) = reads.get::<PostIntentRow>(&intent_key(&self.record))? else {
-                    return Err(Refusal::Conflict("the store has no such unfinished post"));
+                    return Err(Rejection::Conflict("the store has no such unfinished post"));
                 };
                 let finished = intent.delete();
                 Ok((Origin::Local(intent.send_key), finished))
             }
             Completion::Delivery(delivery) => {
-                let counted = take_number(reads, Sequence::Delivery, delivery.delivery_sequence)?;
+                let counted = advance_sequence(reads, Sequence::Delivery, delivery.delivery_sequence)?;
                 Ok((Origin::Remote(delivery), counted))
             }
         }
@@ -225,19 +227,22 @@ impl CertifyRecord {
 /// Replace the MAC that covers a conversation's old records, which lets startup skip verifying their
 /// signatures.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct KeepMac {
+pub struct PutMac {
     /// The conversation.
     pub conversation_id: ConversationId,
     /// The new MAC.
     pub mac: ChainMac,
 }
 
-impl KeepMac {
+impl PutMac {
     pub(super) fn reads(&self) -> Vec<Read> {
-        vec![Read::Row(Table::ConversationState, Key::of(self.conversation_id))]
+        vec![Read::Row(
+            Table::ConversationState,
+            Key::single(self.conversation_id),
+        )]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         let state = ConversationStateRow {
             mac: self.mac,
             ..require_state(reads, self.conversation_id)?
@@ -249,17 +254,17 @@ impl KeepMac {
 /// Store a page row, which summarises 64 certified records. The page is derived from those records, so it is
 /// written without checking any preconditions.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct KeepPage {
+pub struct PutPage {
     /// The page.
     pub page: RecordPageRow,
 }
 
-impl KeepPage {
+impl PutPage {
     pub(super) fn reads(&self) -> Vec<Read> {
         Vec::new()
     }
 
-    pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Rejection> {
         Ok(Decision::applied(vec![self.page.put()]))
     }
 }
@@ -279,24 +284,24 @@ impl DropPage {
         Vec::new()
     }
 
-    pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Rejection> {
         Ok(Decision::applied(vec![Write::Delete {
             table: Table::RecordPages,
-            key: RecordPageRow::key_of(self.conversation_id, self.number),
+            key: RecordPageRow::key_for(self.conversation_id, self.number),
         }]))
     }
 }
 
 fn conversation_key(record: &StagedRecordRow) -> Key {
-    Key::of(record.conversation_id)
+    Key::single(record.conversation_id)
 }
 
 fn lock_key(record: &StagedRecordRow) -> Key {
-    ProposalLockRow::key_of(record.conversation_id, record.previous_record_hash)
+    ProposalLockRow::key_for(record.conversation_id, record.previous_record_hash)
 }
 
 fn intent_key(record: &StagedRecordRow) -> Key {
-    PostIntentRow::key_of(record.conversation_id, record.author_agent_id, record.post_id)
+    PostIntentRow::key_for(record.conversation_id, record.author_agent_id, record.post_id)
 }
 
 fn position_reads(record: &StagedRecordRow) -> Vec<Read> {
@@ -309,29 +314,31 @@ fn position_reads(record: &StagedRecordRow) -> Vec<Read> {
 
 /// Checks that the record extends the head under the current anchor, that its action is locked, and that no
 /// re-anchor is staged.
-fn require_position(reads: &ReadSet, record: &StagedRecordRow) -> Result<(), Refusal> {
+fn require_position(reads: &ReadSet, record: &StagedRecordRow) -> Result<(), Rejection> {
     require_extends_head(&require_state(reads, record.conversation_id)?, record)?;
     require_lock(reads, record)?;
-    require_no_candidate_away(reads, &conversation_key(record), record.anchor_hash)
+    require_no_staged_reanchor(reads, &conversation_key(record), record.anchor_hash)
 }
 
-fn require_extends_head(state: &ConversationStateRow, record: &StagedRecordRow) -> Result<(), Refusal> {
+fn require_extends_head(state: &ConversationStateRow, record: &StagedRecordRow) -> Result<(), Rejection> {
     if state.membership_hash != record.membership_hash {
-        return Err(Refusal::Conflict("membership mismatch"));
+        return Err(Rejection::Conflict("membership mismatch"));
     }
     if state.current_anchor_hash != record.anchor_hash {
-        return Err(Refusal::Conflict("anchor mismatch"));
+        return Err(Rejection::Conflict("anchor mismatch"));
     }
     if state.head_record_hash != record.previous_record_hash {
-        return Err(Refusal::Conflict("head mismatch"));
+        return Err(Rejection::Conflict("head mismatch"));
     }
     Ok(())
 }
 
-fn require_lock(reads: &ReadSet, record: &StagedRecordRow) -> Result<(), Refusal> {
+fn require_lock(reads: &ReadSet, record: &StagedRecordRow) -> Result<(), Rejection> {
     match reads.get::<ProposalLockRow>(&lock_key(record))? {
         Some(lock) if lock.action_hash == record.action_hash => Ok(()),
-        Some(_) => Err(Refusal::Conflict("another action is locked at this predecessor")),
-        None => Err(Refusal::InvalidInput("the record's action is not locked")),
+        Some(_) => Err(Rejection::Conflict(
+            "another action is locked at this predecessor",
+        )),
+        None => Err(Rejection::InvalidInput("the record's action is not locked")),
     }
 }

@@ -1,7 +1,7 @@
 //! Writes a conversation's summary, and updates its index rows and the parties' usage totals in the same
 //! commit (decision 0074).
 
-use super::{Decision, Read, ReadSet, Refusal, Table, Write, row_of};
+use super::{Decision, Read, ReadSet, Rejection, Table, Write, row_read};
 use crate::store::Row;
 use crate::store::rows::{SummaryRow, UsageRow};
 use crate::values::ConversationId;
@@ -9,7 +9,7 @@ use crate::values::ConversationId;
 /// Create, replace or delete the summary of a conversation, pending invitation or contact. Committed together
 /// with the changes that it describes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct KeepSummary {
+pub struct PutSummary {
     /// The conversation.
     pub conversation_id: ConversationId,
     /// The previous summary, exactly as stored. The transition is refused if it differs, so an engine that
@@ -19,9 +19,9 @@ pub struct KeepSummary {
     pub after: Option<Box<SummaryRow>>,
 }
 
-impl KeepSummary {
+impl PutSummary {
     /// Returns whether the conversation's entry in the due queue is unchanged.
-    pub(crate) fn keeps_due(&self) -> bool {
+    pub(crate) fn is_schedule_unchanged(&self) -> bool {
         let due = |row: &Option<Box<SummaryRow>>| row.as_ref().map(|row| row.due);
         due(&self.before) == due(&self.after)
     }
@@ -38,16 +38,16 @@ impl KeepSummary {
     }
 
     pub(super) fn reads(&self) -> Vec<Read> {
-        let own = Read::Row(Table::Summaries, SummaryRow::key_of(self.conversation_id));
-        let totals = self.charges().into_iter().flatten().map(row_of);
+        let own = Read::Row(Table::Summaries, SummaryRow::key_for(self.conversation_id));
+        let totals = self.charges().into_iter().flatten().map(row_read);
         totals.chain([own]).collect()
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         let table = Table::Summaries;
-        let key = SummaryRow::key_of(self.conversation_id);
+        let key = SummaryRow::key_for(self.conversation_id);
         if reads.get::<SummaryRow>(&key)?.as_ref() != self.before.as_deref() {
-            return Err(Refusal::Conflict("summary mismatch"));
+            return Err(Rejection::Conflict("summary mismatch"));
         }
         let mut writes = vec![
             self.after
@@ -65,8 +65,8 @@ impl KeepSummary {
         }
         let [old, new] = self.charges();
         for party in old.iter().chain(new).map(|charge| charge.party) {
-            let stored = reads.get::<UsageRow>(&UsageRow::key_of(party))?;
-            let mut usage = stored.unwrap_or(UsageRow::of(party));
+            let stored = reads.get::<UsageRow>(&UsageRow::key_for(party))?;
+            let mut usage = stored.unwrap_or(UsageRow::empty(party));
             let of_party = |charge: &&UsageRow| charge.party == party;
             old.iter()
                 .filter(of_party)
@@ -74,7 +74,7 @@ impl KeepSummary {
             new.iter().filter(of_party).for_each(|charge| usage.add(charge));
             // Delete an empty usage row, which would otherwise still identify the party of a forgotten
             // conversation.
-            let is_empty = usage == UsageRow::of(party);
+            let is_empty = usage == UsageRow::empty(party);
             writes.push(if is_empty { usage.delete() } else { usage.put() });
         }
         Ok(Decision::applied(writes))

@@ -3,7 +3,7 @@
 //!
 //! Both transitions tolerate damaged rows in the conversation, so a corrupt conversation can be deleted too.
 
-use super::{Decision, Read, ReadSet, Refusal, Table, Write, row_of};
+use super::{Decision, Read, ReadSet, Rejection, Table, Write, row_read};
 use crate::store::rows::{
     CertifiedRecordRow, DeletionRow, Origin, PAGE_RECORDS, RecordPageRow, TombstoneRow,
 };
@@ -23,11 +23,11 @@ pub struct ForgetConversation {
 impl ForgetConversation {
     pub(super) fn reads(&self) -> Vec<Read> {
         let id = self.conversation_id;
-        let rows = tables_deleted_at_once().map(|table| Read::Prefix(table, Key::of(id)));
+        let rows = tables_deleted_at_once().map(|table| Read::Prefix(table, Key::single(id)));
         rows.chain([tombstone_read(id)]).collect()
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         let conversation_id = self.conversation_id;
         let records = self.records;
         if is_forgotten(reads, conversation_id)? {
@@ -35,7 +35,7 @@ impl ForgetConversation {
         }
         let mut writes = Vec::new();
         for table in tables_deleted_at_once() {
-            writes.extend(reads.delete_below(table, &Key::of(conversation_id))?);
+            writes.extend(reads.delete_with_prefix(table, &Key::single(conversation_id))?);
         }
         let is_post = |write: &&Write| write.target().0 == Table::PostIntents;
         let tombstone = TombstoneRow {
@@ -63,7 +63,7 @@ pub struct DeleteRecords {
 
 impl DeleteRecords {
     /// Returns the deletion row as it will be after this transition, or `None` if no records will remain.
-    pub(crate) fn rest(&self) -> Option<DeletionRow> {
+    pub(crate) fn remaining_deletion(&self) -> Option<DeletionRow> {
         let records = self.page() * PAGE_RECORDS;
         (records > 0).then_some(DeletionRow {
             records,
@@ -77,7 +77,7 @@ impl DeleteRecords {
 
     fn record_keys(&self) -> impl Iterator<Item = Key> {
         let ordinals = self.page() * PAGE_RECORDS..self.deletion.records;
-        ordinals.map(|ordinal| CertifiedRecordRow::key_of(self.deletion.conversation_id, ordinal))
+        ordinals.map(|ordinal| CertifiedRecordRow::key_for(self.deletion.conversation_id, ordinal))
     }
 
     pub(super) fn record_reads(&self) -> Vec<Read> {
@@ -88,21 +88,21 @@ impl DeleteRecords {
     pub(super) fn reads(&self) -> Vec<Read> {
         let mut reads = self.record_reads();
         reads.extend([
-            row_of(&self.deletion),
+            row_read(&self.deletion),
             tombstone_read(self.deletion.conversation_id),
         ]);
         reads
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         let id = self.deletion.conversation_id;
-        let tombstone = reads.get::<TombstoneRow>(&TombstoneRow::key_of(id))?;
-        let mut tombstone = tombstone.ok_or(Refusal::InvalidInput("the conversation is not forgotten"))?;
+        let tombstone = reads.get::<TombstoneRow>(&TombstoneRow::key_for(id))?;
+        let mut tombstone = tombstone.ok_or(Rejection::InvalidInput("the conversation is not forgotten"))?;
         if reads.get(&self.deletion.key())? != Some(self.deletion) {
-            return Err(Refusal::Conflict("deletion progress mismatch"));
+            return Err(Rejection::Conflict("deletion progress mismatch"));
         }
         let table = Table::RecordPages;
-        let key = RecordPageRow::key_of(id, self.page());
+        let key = RecordPageRow::key_for(id, self.page());
         let mut writes = vec![Write::Delete { table, key }];
         for key in self.record_keys() {
             // Expected: decoding fails for a damaged row, which is then deleted without being counted in the
@@ -119,17 +119,20 @@ impl DeleteRecords {
             writes.push(Write::Delete { table, key });
         }
         writes.push(tombstone.put());
-        writes.push(self.rest().map_or(self.deletion.delete(), |rest| rest.put()));
+        writes.push(
+            self.remaining_deletion()
+                .map_or(self.deletion.delete(), |rest| rest.put()),
+        );
         Ok(Decision::applied(writes))
     }
 }
 
 pub(super) fn tombstone_read(id: ConversationId) -> Read {
-    Read::Row(Table::Tombstones, TombstoneRow::key_of(id))
+    Read::Row(Table::Tombstones, TombstoneRow::key_for(id))
 }
 
-pub(super) fn is_forgotten(reads: &ReadSet, id: ConversationId) -> Result<bool, Refusal> {
-    Ok(reads.get::<TombstoneRow>(&TombstoneRow::key_of(id))?.is_some())
+pub(super) fn is_forgotten(reads: &ReadSet, id: ConversationId) -> Result<bool, Rejection> {
+    Ok(reads.get::<TombstoneRow>(&TombstoneRow::key_for(id))?.is_some())
 }
 
 /// Returns the tables from which a forgotten conversation is deleted in a single commit: those that are keyed
@@ -149,7 +152,7 @@ fn tables_deleted_at_once() -> impl Iterator<Item = Table> {
         | Table::TransportCursors
         | Table::WatchedConversations
         | Table::Notices => true,
-        // `DeleteRecords` and `KeepSummary` delete the conversation's rows from these tables.
+        // `DeleteRecords` and `PutSummary` delete the conversation's rows from these tables.
         Table::CertifiedRecords | Table::RecordPages | Table::Summaries => false,
         Table::SchemaMeta
         | Table::IdentityBinding

@@ -1,6 +1,8 @@
 //! Transitions for feed cursors and watched conversations.
 
-use super::{Decision, Read, ReadSet, Refusal, Sequence, Table, Write, row_of, sequence_read, take_number};
+use super::{
+    Decision, Read, ReadSet, Rejection, Sequence, Table, Write, advance_sequence, row_read, sequence_read,
+};
 use crate::store::rows::{MembershipRow, TransportCursorRow, WatchedConversationRow};
 use crate::store::{Key, Row};
 use crate::values::ConversationId;
@@ -14,17 +16,17 @@ pub struct AdvanceCursor {
 
 impl AdvanceCursor {
     pub(super) fn reads(&self) -> Vec<Read> {
-        vec![row_of(&self.cursor)]
+        vec![row_read(&self.cursor)]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         match reads.get::<TransportCursorRow>(&self.cursor.key())? {
             Some(existing) if existing == self.cursor => Ok(Decision::existing()),
             Some(existing)
                 if existing.router_instance_id == self.cursor.router_instance_id
                     && existing.position > self.cursor.position =>
             {
-                Err(Refusal::Conflict("the cursor cannot move backwards"))
+                Err(Rejection::Conflict("the cursor cannot move backwards"))
             }
             _ => Ok(Decision::applied(vec![self.cursor.put()])),
         }
@@ -43,19 +45,19 @@ pub struct WatchConversation {
 
 impl WatchConversation {
     pub(super) fn reads(&self) -> Vec<Read> {
-        vec![row_of(&self.watched), sequence_read(Sequence::Watch)]
+        vec![row_read(&self.watched), sequence_read(Sequence::Watch)]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         let row = &self.watched;
         let mut writes = vec![row.put()];
         match reads.get::<WatchedConversationRow>(&row.key())? {
-            None => writes.push(take_number(reads, Sequence::Watch, row.watch_sequence)?),
+            None => writes.push(advance_sequence(reads, Sequence::Watch, row.watch_sequence)?),
             Some(stored) if stored == *row => return Ok(Decision::existing()),
             Some(stored) => {
                 let keeps_secret = stored.secret.is_none() || stored.secret == row.secret;
                 if stored.has_signed && !(row.has_signed && keeps_secret) {
-                    return Err(Refusal::Conflict("the secret cannot change after signing"));
+                    return Err(Rejection::Conflict("the secret cannot change after signing"));
                 }
             }
         }
@@ -75,7 +77,7 @@ pub struct UnwatchConversation {
 
 impl UnwatchConversation {
     fn key(&self) -> Key {
-        Key::of(self.conversation_id)
+        Key::single(self.conversation_id)
     }
 
     pub(super) fn reads(&self) -> Vec<Read> {
@@ -85,9 +87,9 @@ impl UnwatchConversation {
         ]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         if reads.get::<MembershipRow>(&self.key())?.is_some() {
-            return Err(Refusal::Conflict("the conversation is already stored"));
+            return Err(Rejection::Conflict("the conversation is already stored"));
         }
         Ok(match reads.get::<WatchedConversationRow>(&self.key())? {
             Some(row) => Decision::applied(vec![row.delete(), delete_cursor(&row)]),

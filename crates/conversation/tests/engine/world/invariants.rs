@@ -9,11 +9,11 @@ use conclave_conversation::values::{
 use conclave_crypto::RouterInstanceId;
 
 use super::World;
-use super::seen::statement;
+use super::inspection::statement;
 
 impl World {
     /// Checks the honest members' safety invariants against the Router's whole log and every store.
-    pub(crate) fn check(&self, membership: &Membership) {
+    pub(crate) fn check_invariants(&self, membership: &Membership) {
         type Slot = (Option<RecordHash>, AnchorHash);
         let mut predecessor: BTreeMap<ActionHash, Slot> = BTreeMap::new();
         let mut record_predecessor: BTreeMap<RecordHash, Slot> = BTreeMap::new();
@@ -21,12 +21,12 @@ impl World {
         let mut voted: BTreeMap<(usize, Slot), RecordHash> = BTreeMap::new();
         let mut reanchored: BTreeMap<(usize, AnchorHash, RouterInstanceId), AnchorHash> = BTreeMap::new();
         let mut copies: BTreeSet<(usize, RecordHash)> = BTreeSet::new();
-        for (sender, plaintext) in self.opened(membership) {
+        for (sender, plaintext) in self.opened_messages(membership) {
             match plaintext {
                 Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => {
                     let previous = (
                         proposal.action.previous_record_hash().copied(),
-                        anchor_of(&proposal.action),
+                        action_anchor(&proposal.action),
                     );
                     predecessor.insert(proposal.action.hash(), previous);
                 }
@@ -38,7 +38,7 @@ impl World {
                     record_predecessor.insert(record.record_hash, previous);
                     copies.insert((sender, record.record_hash));
                 }
-                Plaintext::Evidence(_) if self.deviants.contains(&sender) => {}
+                Plaintext::Evidence(_) if self.byzantine.contains(&sender) => {}
                 Plaintext::Evidence(evidence) => match statement(&evidence) {
                     EvidenceStatement::ActionSignature(statement) => {
                         let slot = (sender, predecessor[&statement.action_hash]);
@@ -74,7 +74,7 @@ impl World {
                 Plaintext::Packet(_) | Plaintext::Notice(_) => {}
             }
         }
-        let honest = |member: &usize| !self.deviants.contains(member);
+        let honest = |member: &usize| !self.byzantine.contains(member);
         let chains: Vec<_> = (0..self.members.len())
             .filter(honest)
             .map(|member| self.chain(member, membership))
@@ -101,7 +101,7 @@ impl World {
     }
 }
 
-fn anchor_of(action: &ActionCore) -> AnchorHash {
+fn action_anchor(action: &ActionCore) -> AnchorHash {
     match action {
         ActionCore::Genesis(genesis) => AnchorBody::from(genesis.anchor.clone()).hash(),
         ActionCore::Post(post) => post.anchor_hash,

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use conclave_conversation::engine::{
-    CacheEvent, ConversationStatus, Delivery, Effect, Engine, Fatal, Feed, Ignored, Local, Policy, ReadId,
-    RecoveryState, RequestId, SendError, SentPost, Stage, Stall, TimerId, Transmit,
+    CacheEvent, ConversationStatus, Delivery, Effect, Engine, FatalError, Feed, IgnoreReason, LocalAgent,
+    Policy, PublishAttempt, ReadId, RecoveryState, RequestId, SendError, SentPost, Stage, Stall, TimerId,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{MemoryStore, Read};
@@ -49,7 +49,7 @@ pub(crate) struct Member {
     /// Whether the engine can look ahead at all the envelopes that have been ordered but not yet delivered.
     /// If false, it sees them one at a time.
     pub(crate) sees_unread: bool,
-    pub(crate) transmits: VecDeque<Transmit>,
+    pub(crate) transmits: VecDeque<PublishAttempt>,
     /// The last delivered position of each watched feed.
     pub(crate) feeds: BTreeMap<Feed, u64>,
     /// The total size in bytes of all envelopes delivered to this member.
@@ -70,9 +70,9 @@ pub(crate) struct Member {
     pub(crate) progress: Vec<(PostId, Stage)>,
     /// The posts in the engine's latest preview of the newest unread posts.
     pub(crate) preview: Vec<PostIntent>,
-    pub(crate) ignored: Vec<Ignored>,
+    pub(crate) ignored: Vec<IgnoreReason>,
     pub(crate) status: BTreeMap<ConversationId, ConversationStatus>,
-    pub(crate) fatal: Option<Fatal>,
+    pub(crate) fatal: Option<FatalError>,
     /// Whether the member's engine loads conversations on demand.
     pub(crate) is_lazy: bool,
     pub(crate) cache_events: Vec<CacheEvent>,
@@ -89,7 +89,7 @@ impl Member {
             release: Release::current(),
             // Disable pacing, because the clock does not advance while the world settles.
             policy: Policy {
-                is_paced: false,
+                is_rate_limited: false,
                 ..Policy::default()
             },
             readers: BTreeMap::new(),
@@ -118,13 +118,13 @@ impl Member {
         }
     }
 
-    pub(crate) fn local(&self) -> Local {
-        let mut local = Local::new(
+    pub(crate) fn local(&self) -> LocalAgent {
+        let mut local = LocalAgent::new(
             self.agent.card.clone(),
             self.agent.key.clone(),
             test_support::registry(),
         );
-        local.history = test_support::history();
+        local.history = test_support::history_versions();
         local.wire_version = self.release.emits;
         local.policy = self.policy;
         local.live = self.release.live.clone();
@@ -136,16 +136,16 @@ impl Member {
     }
 
     /// Records an effect, or queues it for the test to carry out.
-    pub(super) fn carry_out(&mut self, effect: Effect, current: RouterInstanceId) {
+    pub(super) fn apply_effect(&mut self, effect: Effect, current: RouterInstanceId) {
         match effect {
             Effect::Transmit(transmit) => self.transmits.push_back(*transmit),
             Effect::Watch {
                 feed,
                 after,
                 topic,
-                reading,
+                reader_id,
             } => {
-                self.readers.insert(topic, (feed, reading));
+                self.readers.insert(topic, (feed, reader_id));
                 if self.feeds_of != current {
                     self.feeds_of = current;
                     self.feeds.clear();
@@ -162,7 +162,7 @@ impl Member {
             Effect::CancelTimer { id } => {
                 self.timers.remove(&id);
             }
-            Effect::Bound {
+            Effect::IntentStored {
                 request_id, post_id, ..
             } => {
                 self.bound.insert(request_id, post_id);
@@ -190,7 +190,7 @@ impl Member {
                 conversation_id,
                 stall,
             } => self.stalls.push((conversation_id, stall)),
-            Effect::InvitationWaits { .. } | Effect::Quota { .. } | Effect::MemberFull { .. } => {
+            Effect::InvitationPending { .. } | Effect::Quota { .. } | Effect::MemberQuotaFull { .. } => {
                 self.notices.push(effect)
             }
             Effect::Cache(event) => self.cache_events.push(event),
@@ -200,31 +200,31 @@ impl Member {
 
     /// Returns the last reported stall, unless it has ended.
     pub(crate) fn stall(&self, of: &Membership) -> Option<Stall> {
-        last(&self.stalls, of).flatten()
+        last_report(&self.stalls, of).flatten()
     }
 
     /// Returns the last reported recovery state, unless recovery has ended.
     pub(crate) fn recovery(&self, of: &Membership) -> Option<RecoveryState> {
-        last(&self.recoveries, of).flatten()
+        last_report(&self.recoveries, of).flatten()
     }
 
     /// Returns the texts of all deliveries.
     pub(crate) fn texts(&self) -> Vec<String> {
         self.delivered
             .iter()
-            .map(|delivery| text_of(&delivery.canonical_message(&self.store).expect("a message")))
+            .map(|delivery| message_text(&delivery.canonical_message(&self.store).expect("a message")))
             .collect()
     }
 }
 
-fn last<T: Clone>(reported: &[(ConversationId, T)], of: &Membership) -> Option<T> {
+fn last_report<T: Clone>(reported: &[(ConversationId, T)], of: &Membership) -> Option<T> {
     let mut latest = reported.iter().rev();
     latest
         .find(|(id, _)| id == of.conversation_id())
         .map(|(_, what)| what.clone())
 }
 
-pub(crate) fn text_of(canonical_message: &str) -> String {
+pub(crate) fn message_text(canonical_message: &str) -> String {
     let message: serde_json::Value = serde_json::from_str(canonical_message).expect("a message");
     message["content"][0]["text"].as_str().expect("a text").to_owned()
 }

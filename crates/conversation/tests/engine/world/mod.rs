@@ -6,28 +6,28 @@
 //! | `router` | orders messages and responds to transmissions |
 //! | `member` | holds one agent and the log of its effects |
 //! | `transport` | delivers messages and advances time |
-//! | `seen` | inspects sent messages and stores, and injects hand-built messages |
+//! | `inspection` | inspects sent messages and stores, and injects hand-built messages |
 //! | `invariants` | checks the safety invariants |
 
+mod inspection;
 mod invariants;
 mod member;
 mod router;
-mod seen;
 mod transport;
 
 use std::collections::BTreeMap;
 
 use conclave_conversation::engine::{
-    Choice, Context, Delivery, Engine, Input, Policy, RequestId, RouterKind, SendKey, SendRequest, Step,
-    TimerId,
+    ConsentChoice, Context, Delivery, Engine, Input, Policy, RequestId, RouterKind, SendKey, SendRequest,
+    Step, TimerId,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::test_support::{self, Agent, router_instance};
 use conclave_conversation::values::{Content, PostId};
 
-pub(crate) use self::member::{Member, Release, text_of};
-pub(crate) use self::router::{Ordered, Router};
-pub(crate) use self::seen::kind_of;
+pub(crate) use self::inspection::plaintext_kind;
+pub(crate) use self::member::{Member, Release, message_text};
+pub(crate) use self::router::{LogEntry, Router};
 
 /// The point at which a member crashes while handling its next input.
 #[derive(Clone, Copy, Debug)]
@@ -43,7 +43,7 @@ pub(crate) struct World {
     /// The members that will crash while handling their next input, and at which point.
     pub(crate) crash_at: BTreeMap<usize, CrashPoint>,
     /// Byzantine members. The test builds their messages, and the invariants do not apply to them.
-    pub(crate) deviants: Vec<usize>,
+    pub(crate) byzantine: Vec<usize>,
     pub(crate) router: Router,
     pub(crate) members: Vec<Member>,
     next_request: u64,
@@ -65,7 +65,7 @@ impl World {
 
     /// Creates a world like [`new`](Self::new), with custom agents. `agent` receives each member's index and
     /// agent number, and may return that agent with a different agent card.
-    pub(crate) fn of(members: usize, agent: impl Fn(usize, usize) -> Agent) -> Self {
+    pub(crate) fn from_agents(members: usize, agent: impl Fn(usize, usize) -> Agent) -> Self {
         let mut world = Self::opened_with(RouterKind::Backend, members, agent);
         for member in 0..members {
             world.attach(member);
@@ -104,7 +104,7 @@ impl World {
         let mut world = World {
             now_ms: 1_000_000,
             crash_at: BTreeMap::new(),
-            deviants: Vec::new(),
+            byzantine: Vec::new(),
             router,
             members: members.collect(),
             next_request: 0,
@@ -121,7 +121,7 @@ impl World {
             .iter()
             .map(|member| self.members[*member].agent.card.clone())
             .collect();
-        Membership::from_cards(cards, &test_support::history()).expect("a membership")
+        Membership::from_cards(cards, &test_support::history_versions()).expect("a membership")
     }
 
     pub(crate) fn everyone(&self) -> Membership {
@@ -193,9 +193,9 @@ impl World {
     pub(crate) fn step(&mut self, member: usize, input: Input) -> Step {
         let unread = self.unread(member);
         let heads = matches!(input, Input::Timer(TimerId::CacheTick)).then(|| self.heads(member));
-        let step = self.drive(member, |engine, context| match heads {
+        let step = self.call_engine(member, |engine, context| match heads {
             Some(heads) => engine.tick_cache(&heads, context),
-            None => engine.handle_before(input, &unread, context),
+            None => engine.handle_with_unread(input, &unread, context),
         });
         self.end_batch(member, step)
     }
@@ -204,7 +204,7 @@ impl World {
     /// if any.
     pub(crate) fn unload_all(&mut self, member: usize) -> Option<u64> {
         let heads = self.heads(member);
-        let step = self.drive(member, |engine, context| engine.unload_all(&heads, context));
+        let step = self.call_engine(member, |engine, context| engine.unload_all(&heads, context));
         let step = self.end_batch(member, step);
         self.commit(member, step);
         let due_ms = self.engine(member).first_due_ms().expect("a due queue");
@@ -213,14 +213,14 @@ impl World {
     }
 
     fn end_batch(&mut self, member: usize, mut step: Step) -> Step {
-        let begun = self.drive(member, Engine::begin);
-        step.transitions.extend(begun.transitions);
-        step.effects.extend(begun.effects);
+        let started = self.call_engine(member, Engine::start_publishes);
+        step.transitions.extend(started.transitions);
+        step.effects.extend(started.effects);
         step
     }
 
     /// Calls a member's engine with the world's time.
-    pub(crate) fn drive(
+    pub(crate) fn call_engine(
         &mut self,
         member: usize,
         call: impl FnOnce(&mut Engine, Context<'_>) -> Step,
@@ -243,7 +243,7 @@ impl World {
         this.ignored.extend(step.ignored);
         let current = self.router.instance;
         for effect in step.effects {
-            self.members[member].carry_out(effect, current);
+            self.members[member].apply_effect(effect, current);
         }
         while let Some((read_id, reads)) = self.members[member].reads.pop_front() {
             let rows = self.members[member].store.read(&reads);
@@ -256,7 +256,7 @@ impl World {
         self.members[member].engine.as_ref().expect("an open engine")
     }
 
-    pub(crate) fn choose(&mut self, member: usize, choice: Choice) {
+    pub(crate) fn choose(&mut self, member: usize, choice: ConsentChoice) {
         self.handle(member, Input::Choice(Box::new(choice)));
     }
 
@@ -290,7 +290,7 @@ impl World {
     }
 
     /// Submits `text` as a post with the idempotency key `key`.
-    pub(crate) fn send_once(
+    pub(crate) fn send_with_key(
         &mut self,
         member: usize,
         membership: &Membership,

@@ -1,38 +1,38 @@
 //! Drives the test world: transmissions, deliveries, timers and Router restarts.
 
 use conclave_conversation::engine::{
-    Delivered, Feed, Input, RequestId, SendOutcome, ShellState, Transmit, Unread,
+    DeliveredEnvelope, Feed, Input, PublishAttempt, RequestId, SendOutcome, ShellState, UnreadEnvelopes,
 };
 use conclave_conversation::membership::Membership;
 
-use super::router::Ordered;
+use super::router::LogEntry;
 use super::{Member, World};
 
 /// The envelopes that a member has received but not yet passed to its engine.
-pub(crate) struct Waiting(pub(crate) Vec<Delivered>);
+pub(crate) struct QueuedEnvelopes(pub(crate) Vec<DeliveredEnvelope>);
 
-impl Unread for Waiting {
-    fn after(&self, reading: u64, position: u64) -> Option<Delivered> {
-        let is_next = |next: &&Delivered| next.reading == reading && next.position > position;
+impl UnreadEnvelopes for QueuedEnvelopes {
+    fn peek_after(&self, reading: u64, position: u64) -> Option<DeliveredEnvelope> {
+        let is_next = |next: &&DeliveredEnvelope| next.reader_id == reading && next.position > position;
         self.0.iter().find(is_next).cloned()
     }
 }
 
 /// The ids of the topic readers (from `Watch` effects) that have read up to the end of their topic.
-pub(crate) struct Heads(Vec<u64>);
+pub(crate) struct CaughtUpReaders(Vec<u64>);
 
-impl ShellState for Heads {
-    fn is_read_to_head(&self, reading: u64) -> bool {
+impl ShellState for CaughtUpReaders {
+    fn is_caught_up(&self, reading: u64) -> bool {
         self.0.contains(&reading)
     }
 
-    fn awaits(&self, _: RequestId) -> bool {
+    fn is_send_awaited(&self, _: RequestId) -> bool {
         false
     }
 }
 
 impl World {
-    pub(crate) fn heads(&self, member: usize) -> Heads {
+    pub(crate) fn heads(&self, member: usize) -> CaughtUpReaders {
         let this = &self.members[member];
         let is_read = |topic: &Vec<u8>, feed: &Feed| {
             let mut log = self
@@ -46,19 +46,19 @@ impl World {
             .readers
             .iter()
             .filter(|(topic, (feed, _))| this.online && is_read(topic, feed));
-        Heads(readers.map(|(_, (_, reading))| *reading).collect())
+        CaughtUpReaders(readers.map(|(_, (_, reading))| *reading).collect())
     }
 
     /// Returns the undelivered envelopes that a member's engine can look ahead at.
-    pub(crate) fn unread(&self, member: usize) -> Waiting {
+    pub(crate) fn unread(&self, member: usize) -> QueuedEnvelopes {
         let this = &self.members[member];
         let waiting = self.router.log.iter().filter_map(|ordered| {
             let (feed, _) = *this.readers.get(&ordered.envelope.topic)?;
             let is_unread =
                 ordered.instance == self.router.instance && ordered.position > *this.feeds.get(&feed)?;
-            is_unread.then(|| self.delivered(member, ordered))
+            is_unread.then(|| self.to_delivered(member, ordered))
         });
-        Waiting(if this.sees_unread {
+        QueuedEnvelopes(if this.sees_unread {
             waiting.collect()
         } else {
             Vec::new()
@@ -113,7 +113,7 @@ impl World {
 
     /// Sends a member's oldest queued transmission to the Router, but loses the response, so the engine sees
     /// a transport failure.
-    pub(crate) fn transmit_and_lose_the_answer(&mut self, member: usize) {
+    pub(crate) fn transmit_and_lose_response(&mut self, member: usize) {
         let transmit = self.members[member]
             .transmits
             .pop_front()
@@ -131,11 +131,11 @@ impl World {
 
     /// Responds to a member's oldest queued transmission with the result of `outcome`, and returns that
     /// transmission.
-    pub(crate) fn answer(
+    pub(crate) fn respond(
         &mut self,
         member: usize,
-        outcome: impl FnOnce(&Transmit) -> SendOutcome,
-    ) -> Transmit {
+        outcome: impl FnOnce(&PublishAttempt) -> SendOutcome,
+    ) -> PublishAttempt {
         let transmit = self.members[member]
             .transmits
             .pop_front()
@@ -177,32 +177,32 @@ impl World {
                     })
         });
         let ordered = next?.clone();
-        Some(self.read(member, &ordered))
+        Some(self.mark_read(member, &ordered))
     }
 
     /// Delivers `ordered` to a member, regardless of its position in the log.
-    pub(crate) fn deliver(&mut self, member: usize, ordered: &Ordered) {
-        let input = self.read(member, ordered);
+    pub(crate) fn deliver(&mut self, member: usize, ordered: &LogEntry) {
+        let input = self.mark_read(member, ordered);
         self.handle(member, input);
     }
 
-    fn read(&mut self, member: usize, ordered: &Ordered) -> Input {
+    fn mark_read(&mut self, member: usize, ordered: &LogEntry) -> Input {
         let (feed, _) = self.members[member].readers[&ordered.envelope.topic];
         self.members[member].feeds.insert(feed, ordered.position);
         self.members[member].downloaded_bytes += ordered.envelope.data.len() as u64;
-        self.input(member, ordered)
+        self.to_input(member, ordered)
     }
 
     /// Converts an envelope from the Router's log to an input for a member's engine.
-    pub(crate) fn input(&self, member: usize, ordered: &Ordered) -> Input {
-        Input::Delivered(Box::new(self.delivered(member, ordered)))
+    pub(crate) fn to_input(&self, member: usize, ordered: &LogEntry) -> Input {
+        Input::Delivered(Box::new(self.to_delivered(member, ordered)))
     }
 
-    fn delivered(&self, member: usize, ordered: &Ordered) -> Delivered {
-        let (feed, reading) = self.members[member].readers[&ordered.envelope.topic];
-        Delivered {
+    fn to_delivered(&self, member: usize, ordered: &LogEntry) -> DeliveredEnvelope {
+        let (feed, reader_id) = self.members[member].readers[&ordered.envelope.topic];
+        DeliveredEnvelope {
             feed,
-            reading,
+            reader_id,
             data: ordered.envelope.data.clone(),
             position: ordered.position,
             router_instance_id: ordered.instance,
@@ -230,7 +230,7 @@ impl World {
     }
 
     /// Advances the clock to the next timer of any member and fires it. Returns false if there is none.
-    pub(crate) fn next_timer(&mut self) -> bool {
+    pub(crate) fn fire_next_timer(&mut self) -> bool {
         let next = (0..self.members.len())
             .filter(|member| self.members[*member].engine.is_some())
             .flat_map(|member| {
@@ -251,21 +251,21 @@ impl World {
 
     /// Advances the clock by `duration_ms`, firing the timers that fall due and settling the world after
     /// each.
-    pub(crate) fn pass(&mut self, duration_ms: u64) {
+    pub(crate) fn advance_clock(&mut self, duration_ms: u64) {
         let until_ms = self.now_ms + duration_ms;
         let is_due = |member: &Member| member.timers.values().any(|at_ms| *at_ms <= until_ms);
         while self.members.iter().any(is_due) {
-            self.next_timer();
+            self.fire_next_timer();
             self.settle();
         }
         self.now_ms = until_ms;
     }
 
     /// Processes messages and timers until none are left.
-    pub(crate) fn run_out(&mut self) {
+    pub(crate) fn run_until_idle(&mut self) {
         for _ in 0..10_000 {
             self.settle();
-            if !self.next_timer() {
+            if !self.fire_next_timer() {
                 return;
             }
         }

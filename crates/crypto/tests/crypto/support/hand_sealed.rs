@@ -59,7 +59,7 @@ impl HandSealed {
     }
 
     /// Returns the protected header in base64url.
-    pub(crate) fn protected(&self) -> String {
+    pub(crate) fn protected_header(&self) -> String {
         let epk = match self.layout {
             Layout::InEntries => String::new(),
             Layout::InHeader => {
@@ -82,15 +82,15 @@ impl HandSealed {
         let tag = Aes256Gcm::new((&self.content_keys[0]).into())
             .encrypt_inout_detached(
                 &self.iv.into(),
-                self.protected().as_bytes(),
+                self.protected_header().as_bytes(),
                 ciphertext.as_mut_slice().into(),
             )
             .unwrap();
-        self.around(&ciphertext, &tag.into())
+        self.body_with_ciphertext(&ciphertext, &tag.into())
     }
 
     /// Builds a body with the given ciphertext and tag.
-    pub(crate) fn around(&self, ciphertext: &[u8], tag: &[u8; 16]) -> Vec<u8> {
+    pub(crate) fn body_with_ciphertext(&self, ciphertext: &[u8], tag: &[u8; 16]) -> Vec<u8> {
         let entries: Vec<String> = (0..self.recipients.len())
             .map(|index| self.entry(index))
             .collect();
@@ -98,7 +98,7 @@ impl HandSealed {
             r#"{{"ciphertext":"{}","iv":"{}","protected":"{}","recipients":[{}],"tag":"{}"}}"#,
             base64url::encode(ciphertext),
             base64url::encode(&self.iv),
-            self.protected(),
+            self.protected_header(),
             entries.join(","),
             base64url::encode(tag),
         )
@@ -111,7 +111,7 @@ impl HandSealed {
             Layout::InHeader => self.ephemeral_secrets[0],
             Layout::InEntries => self.ephemeral_secrets[index],
         };
-        let public = self.recipients[index].public_key().x25519().unwrap();
+        let public = self.recipients[index].public_key().to_x25519().unwrap();
         let shared = x25519::shared_secret(&secret, &public).unwrap();
         let encrypted_key = base64url::encode(&wrap(&shared, &self.content_keys[index]));
         match self.layout {

@@ -83,7 +83,7 @@ pub(crate) fn message_id(byte: u8) -> MessageId {
 }
 
 /// Signs `body` as a message from test agent A.
-pub(crate) fn message_of_a(recipients: &[AgentId], id: u8, body: &[u8]) -> SignedMessage {
+pub(crate) fn message_from_a(recipients: &[AgentId], id: u8, body: &[u8]) -> SignedMessage {
     SignedMessage::sign(
         &card_a(),
         &key_a(),
@@ -128,9 +128,9 @@ pub(crate) fn jws_parts(jws: &[u8]) -> (String, String) {
 }
 
 /// A source of randomness that returns predefined bytes.
-pub(crate) struct Scripted(pub(crate) Vec<u8>);
+pub(crate) struct ScriptedRandomness(pub(crate) Vec<u8>);
 
-impl Randomness for Scripted {
+impl Randomness for ScriptedRandomness {
     fn fill(&mut self, bytes: &mut [u8]) {
         let rest = self.0.split_off(bytes.len());
         bytes.copy_from_slice(&self.0);
@@ -140,10 +140,10 @@ impl Randomness for Scripted {
 
 /// Returns a randomness source that yields the fixed bytes used to seal the test vector with this number of
 /// recipients.
-pub(crate) fn scripted_seal(recipients: u8) -> Scripted {
+pub(crate) fn scripted_seal(recipients: u8) -> ScriptedRandomness {
     let mut bytes = vec![0x5a; 32];
     bytes.extend(0x10..=0x2f);
     bytes.extend(0xa0..=0xab);
     (0..recipients).for_each(|entry| bytes.extend([0x41 + entry; 32]));
-    Scripted(bytes)
+    ScriptedRandomness(bytes)
 }

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use conclave_identity::{
-    AssociationState, Candidate, HandleOwner, HandlePolicy, History, HistoryEntry, IdentityFailure, Refusal,
-    StateCache, ValidatedUpdate, ValidationInputs, WalletQuestion, WalletVerdict,
+    AssociationState, CandidateUpdate, HandleOwner, HandlePolicy, History, HistoryEntry, IdentityFailure,
+    Rejection, StateCache, ValidatedUpdate, ValidationInputs, WalletQuery, WalletVerdict,
 };
 use conclave_proto::xmtp::{
     backend::v1::{ClientEnvelope, client_envelope::Payload, publish_error::Reason},
@@ -14,7 +14,9 @@ use conclave_proto::xmtp::{
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 
-pub(crate) use conclave_identity::building::{Account, Installation, Passkey, Signer, Step, Wallet, update};
+pub(crate) use conclave_identity::builder::{
+    Account, ActionSpec, Installation, Passkey, Signer, Wallet, build_update,
+};
 
 /// Seven days, in nanoseconds.
 pub(crate) const WEEK_NS: u64 = 604_800_000_000_000;
@@ -47,28 +49,29 @@ impl Default for Log {
 impl Log {
     /// Validates an update and stores it if it is valid.
     pub(crate) fn publish(&mut self, update: &IdentityUpdate) -> Result<ValidatedUpdate, IdentityFailure> {
-        let validated = self.judge(update)?;
+        let validated = self.validate(update)?;
         self.store(update);
         Ok(validated)
     }
 
     /// Stores an update without validating it.
     pub(crate) fn store(&mut self, update: &IdentityUpdate) {
-        self.history.push(stored(update, self.now_ns));
+        self.history.push(stored_entry(update, self.now_ns));
     }
 
-    pub(crate) fn judge(&mut self, update: &IdentityUpdate) -> Result<ValidatedUpdate, IdentityFailure> {
-        let hash = stored(update, 0).message_hash;
-        let candidate = Candidate::begin(update, hash, self.history.len(), self.max_identity_entries)?;
+    pub(crate) fn validate(&mut self, update: &IdentityUpdate) -> Result<ValidatedUpdate, IdentityFailure> {
+        let hash = stored_entry(update, 0).message_hash;
+        let candidate =
+            CandidateUpdate::start_validation(update, hash, self.history.len(), self.max_identity_entries)?;
         let verdict = self.verdict;
         let inputs = ValidationInputs {
-            verdicts: &|_: &WalletQuestion| verdict,
+            verdicts: &|_: &WalletQuery| verdict,
             handles: &self.handles,
             handle_owner: self.handle_owner,
             now_ns: self.now_ns,
         };
         let history = replay(&self.history, &mut self.cache)?;
-        candidate.admit(&history, &inputs, &mut self.cache)
+        candidate.validate(&history, &inputs, &mut self.cache)
     }
 
     /// Returns the inbox's state after replaying the stored updates.
@@ -89,7 +92,7 @@ pub(crate) fn replay(entries: &[HistoryEntry], cache: &mut StateCache) -> Result
 }
 
 /// Encodes an update as a shard stores it.
-pub(crate) fn stored(update: &IdentityUpdate, server_ns: u64) -> HistoryEntry {
+pub(crate) fn stored_entry(update: &IdentityUpdate, server_ns: u64) -> HistoryEntry {
     let envelope = ClientEnvelope {
         payload: Some(Payload::IdentityUpdate(update.clone())),
     };
@@ -102,14 +105,14 @@ pub(crate) fn stored(update: &IdentityUpdate, server_ns: u64) -> HistoryEntry {
 }
 
 /// Returns the refusal. Panics on any other result.
-pub(crate) fn refusal(result: Result<ValidatedUpdate, IdentityFailure>) -> Refusal {
+pub(crate) fn rejection(result: Result<ValidatedUpdate, IdentityFailure>) -> Rejection {
     match result {
-        Err(IdentityFailure::Refused(refusal)) => refusal,
+        Err(IdentityFailure::Rejected(rejection)) => rejection,
         other => panic!("neither admitted nor refused: {other:?}"),
     }
 }
 
 /// Returns the refusal's reason code. Panics on any other result.
 pub(crate) fn reason(result: Result<ValidatedUpdate, IdentityFailure>) -> Reason {
-    refusal(result).reason()
+    rejection(result).reason()
 }

@@ -2,10 +2,10 @@
 
 use std::{cell::RefCell, ops::Deref};
 
-use conclave_limits::{Evictable, Eviction, has_stalled};
+use conclave_limits::{Evictable, EvictionLevel, has_stalled};
 
 use super::Shared;
-use crate::{platform::Platform, status::busy};
+use crate::{platform::Platform, status::busy_error};
 
 /// A stream's state, shared by its client side, its background task and the isolate's memory pool.
 pub(super) struct SharedCell<P: Platform>(RefCell<Shared<P>>);
@@ -33,19 +33,19 @@ impl<P: Platform> Evictable for SharedCell<P> {
     ///
     /// The shard connections stay open, because only the request that opened them may close them. The
     /// stream's task does so on the next message, request or timer.
-    fn evict(&self, eviction: Eviction) {
+    fn evict(&self, eviction: EvictionLevel) {
         let Ok(mut shared) = self.try_borrow_mut() else {
             return;
         };
-        let not_reading = shared.session.output.give_up();
+        let not_reading = shared.session.output.fail_stalled_client();
         let failure = match shared.session.memory.unread_since_ns() {
             Some(since_ns) if has_stalled(since_ns, shared.platform.now_ns()) => not_reading,
-            _ => busy("memory"),
+            _ => busy_error("memory"),
         };
         shared.failure.get_or_insert(failure);
-        shared.is_over = true;
-        shared.session.retire();
-        if eviction == Eviction::All {
+        shared.is_ended = true;
+        shared.session.release_state();
+        if eviction == EvictionLevel::All {
             shared.session.memory.release();
         }
     }

@@ -14,7 +14,7 @@ pub struct Requests<P: Platform> {
 }
 
 impl<P: Platform> Requests<P> {
-    /// Returns a handle to the stream's shard connections, for use with [`crate::Backend::publishing_over`].
+    /// Returns a handle to the stream's shard connections, for use with [`crate::Backend::with_shard_links`].
     #[must_use]
     pub fn shard_links(&self) -> ShardLinks<P> {
         ShardLinks {
@@ -24,28 +24,30 @@ impl<P: Platform> Requests<P> {
 
     /// Handles one encoded request frame.
     pub fn push(&self, message: Bytes) {
-        self.act(|shared| {
+        self.with_state(|shared| {
             let now_ns = shared.platform.now_ns();
-            shared.session.receive_client(message, now_ns)
+            shared.session.on_client_message(message, now_ns)
         });
     }
 
     /// Returns whether the stream has ended, in which case the transport must discard any partially received
     /// frame.
     #[must_use]
-    pub fn is_over(&self) -> bool {
-        self.shared.upgrade().is_none_or(|shared| shared.borrow().is_over)
+    pub fn is_ended(&self) -> bool {
+        self.shared
+            .upgrade()
+            .is_none_or(|shared| shared.borrow().is_ended)
     }
 
     /// Signals that the client will send no more requests. The stream ends successfully once the earlier
     /// requests have been handled (API-259).
     pub fn end(&self) {
-        self.act(|shared| shared.session.end_requests());
+        self.with_state(|shared| shared.session.end_requests());
     }
 
     /// Reports unreadable client input. The stream fails with `status` after the queued frames.
     pub fn fail(&self, status: Status) {
-        self.act(|_| Err(status));
+        self.with_state(|_| Err(status));
     }
 
     /// Returns whether the transport may read the client's next frame, or should apply backpressure instead.
@@ -53,7 +55,7 @@ impl<P: Platform> Requests<P> {
     pub fn is_ready(&self) -> bool {
         self.shared.upgrade().is_none_or(|shared| {
             let shared = shared.borrow();
-            shared.is_over || shared.session.has_room_for_requests()
+            shared.is_ended || shared.session.has_room_for_requests()
         })
     }
 
@@ -71,12 +73,12 @@ impl<P: Platform> Requests<P> {
         .await;
     }
 
-    fn act(&self, act: impl FnOnce(&mut Shared<P>) -> Result<(), Status>) {
+    fn with_state(&self, act: impl FnOnce(&mut Shared<P>) -> Result<(), Status>) {
         let Some(shared) = self.shared.upgrade() else {
             return;
         };
         let mut state = shared.borrow_mut();
-        if state.is_over {
+        if state.is_ended {
             // Eviction wakes no task, so wake the stream's task now that the client is waiting for a
             // response.
             state.wake_task();

@@ -46,19 +46,19 @@ impl<P: Platform> ShardLinks<P> {
             return Err(request);
         };
         let shared = &mut *shared.borrow_mut();
-        let link_index = shared.session.registrar.link_to(shard);
+        let link_index = shared.session.registrar.find_link(shard);
         let Some(Link::Open(upstream)) = link_index.and_then(|link_index| shared.links.get(link_index))
         else {
             return Err(request);
         };
-        let (id, answer) = shared.session.pending_publishes.begin();
+        let (id, response) = shared.session.pending_publishes.register();
         let request = request.into();
         let message = Some(Message::Store(Store { id, request }));
         upstream.send(ToShard { message }.encode_to_vec());
         let platform = shared.platform.clone();
         Ok(async move {
-            match select(answer, pin!(platform.delay(deadline_ms))).await {
-                Either::Left((Ok(answer), _)) => Ok(answer.into()),
+            match select(response, pin!(platform.delay(deadline_ms))).await {
+                Either::Left((Ok(response), _)) => Ok(response.into()),
                 Either::Left((Err(_), _)) => Err(CallError::OutcomeUnknown {
                     reason: "the connection to the shard was closed".to_owned(),
                 }),

@@ -8,7 +8,7 @@ mod updates;
 use bytes::Bytes;
 use conclave_envelope::{
     Topic,
-    request::{StaticPlan, TopicPosition as Position},
+    request::{SubscribeStaticPlan, TopicPosition as Position},
 };
 use conclave_grpc_web::{Code, Status};
 use conclave_proto::{
@@ -21,7 +21,7 @@ use conclave_proto::{
 };
 use prost::Message as _;
 
-use super::machine::Session;
+use super::state_machine::Session;
 use crate::{Configuration, routing::Routing};
 
 /// An encoded ClientEnvelope with an empty group message.
@@ -29,7 +29,7 @@ const EMPTY_GROUP_MESSAGE: &[u8] = &[0x0a, 0];
 
 /// A message to a shard, with topics given as numbers.
 #[derive(Debug, PartialEq, Eq)]
-enum Sent {
+enum SentToShard {
     /// A Register request that replaces the whole topic set.
     Whole(Vec<u8>),
     /// A Register request with the added topics and the removed topics.
@@ -40,7 +40,7 @@ enum Sent {
 
 /// A frame to the client. Each pair is a topic number and a target or sequence id.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Shown {
+enum ClientFrame {
     Started(u32),
     StaticStarted(Vec<(u8, u64)>),
     Applied(u64, Vec<(u8, u64)>),
@@ -56,11 +56,11 @@ fn topic(n: u8) -> Topic {
     Topic::parse(&bytes).expect("a topic")
 }
 
-fn number_of(topic: &[u8]) -> u8 {
+fn topic_number(topic: &[u8]) -> u8 {
     topic[1]
 }
 
-fn stored(n: u8, sequence_id: u64) -> StoredEnvelope {
+fn stored_envelope(n: u8, sequence_id: u64) -> StoredEnvelope {
     let meta = wire::EnvelopeMeta {
         cursor: Some(wire::Cursor { sequence_id }),
         topic: Some(topic(n).to_wire()),
@@ -75,7 +75,7 @@ fn stored(n: u8, sequence_id: u64) -> StoredEnvelope {
 fn push(n: u8, previous: u64, sequence_id: u64) -> Incoming {
     Incoming::Push(Push {
         links: vec![Link {
-            stored: Some(stored(n, sequence_id)),
+            stored: Some(stored_envelope(n, sequence_id)),
             previous,
         }],
     })
@@ -83,7 +83,7 @@ fn push(n: u8, previous: u64, sequence_id: u64) -> Incoming {
 
 fn page(id: u64, runs: &[(u8, &[u64], bool)]) -> Incoming {
     let runs = runs.iter().map(|(n, ids, has_more)| Run {
-        envelopes: ids.iter().map(|id| stored(*n, *id)).collect(),
+        envelopes: ids.iter().map(|id| stored_envelope(*n, *id)).collect(),
         has_more: *has_more,
     });
     Incoming::Page(Page {
@@ -122,8 +122,8 @@ impl Stream {
         let session = Session::new_bidirectional(configuration, &routing, 0).expect("opens");
         let mut stream = Self { session, now_ns: 0 };
         assert_eq!(
-            stream.frames(),
-            [Shown::Started(configuration.keepalive_interval_ms)]
+            stream.take_frames(),
+            [ClientFrame::Started(configuration.keepalive_interval_ms)]
         );
         stream
     }
@@ -134,7 +134,7 @@ impl Stream {
             topic: topic(n),
             cursor: *cursor,
         });
-        let plan = StaticPlan {
+        let plan = SubscribeStaticPlan {
             positions: positions.collect(),
         };
         let session = Session::new_static(plan, &configuration(), &Routing::initial(1), 0).expect("opens");
@@ -146,7 +146,7 @@ impl Stream {
             request: Some(request),
         };
         self.session
-            .receive_client(frame.encode_to_vec().into(), self.now_ns)
+            .on_client_message(frame.encode_to_vec().into(), self.now_ns)
     }
 
     fn update(&mut self, id: u64, adds: &[(u8, u64)], removes: &[u8]) -> Result<(), Status> {
@@ -171,31 +171,31 @@ impl Stream {
     }
 
     /// Delivers a message from the first shard.
-    fn tell(&mut self, message: Incoming) -> Result<(), Status> {
+    fn receive_from_shard(&mut self, message: Incoming) -> Result<(), Status> {
         let message = FromShard {
             message: Some(message),
         };
-        self.session.receive(0, message.encode_to_vec(), 0)
+        self.session.on_shard_message(0, message.encode_to_vec(), 0)
     }
 
     /// Delivers a message from the shard at `link_index`.
-    fn tell_at(&mut self, link_index: usize, message: Incoming) {
+    fn receive_on_link(&mut self, link_index: usize, message: Incoming) {
         let message = FromShard {
             message: Some(message),
         };
         self.session
-            .receive(link_index, message.encode_to_vec(), 0)
+            .on_shard_message(link_index, message.encode_to_vec(), 0)
             .expect("taken");
     }
 
     /// Responds with `heads` to the latest Register request sent to the first shard.
-    fn heads(&mut self, heads: &[u64]) -> Result<(), Status> {
+    fn respond_with_heads(&mut self, heads: &[u64]) -> Result<(), Status> {
         let id = self.session.registrar.last_id(0);
-        self.answer_register(id, heads)
+        self.respond_to_register(id, heads)
     }
 
-    fn answer_register(&mut self, id: u64, heads: &[u64]) -> Result<(), Status> {
-        self.tell(Incoming::Registered(Registered {
+    fn respond_to_register(&mut self, id: u64, heads: &[u64]) -> Result<(), Status> {
+        self.receive_from_shard(Incoming::Registered(Registered {
             id,
             heads: heads.to_vec(),
             router_instance: "rti_x".to_owned(),
@@ -203,52 +203,52 @@ impl Stream {
     }
 
     fn reintroduce(&mut self) -> Result<(), Status> {
-        self.tell(Incoming::Reintroduce(Reintroduce {}))
+        self.receive_from_shard(Incoming::Reintroduce(Reintroduce {}))
     }
 
     /// Takes the messages sent to shards since the previous call.
-    fn sent(&mut self) -> Vec<Sent> {
-        let numbers = |topics: Vec<Bytes>| topics.iter().map(|topic| number_of(topic)).collect();
-        let decode = |(_, bytes): (usize, Vec<u8>)| match ToShard::decode(&bytes[..])
-            .expect("decodes")
-            .message
-        {
-            Some(Outgoing::Register(register)) if register.is_whole => Sent::Whole(numbers(register.topics)),
-            Some(Outgoing::Register(register)) => {
-                Sent::Change(numbers(register.topics), numbers(register.removes))
-            }
-            Some(Outgoing::Read(read)) => {
-                let positions = read.positions.iter();
-                let positions = positions.map(|position| (number_of(&position.topic), position.after));
-                Sent::Read(read.id, positions.collect())
-            }
-            Some(Outgoing::Store(_)) | None => panic!("no message of a session"),
-        };
+    fn take_sent(&mut self) -> Vec<SentToShard> {
+        let numbers = |topics: Vec<Bytes>| topics.iter().map(|topic| topic_number(topic)).collect();
+        let decode =
+            |(_, bytes): (usize, Vec<u8>)| match ToShard::decode(&bytes[..]).expect("decodes").message {
+                Some(Outgoing::Register(register)) if register.is_whole => {
+                    SentToShard::Whole(numbers(register.topics))
+                }
+                Some(Outgoing::Register(register)) => {
+                    SentToShard::Change(numbers(register.topics), numbers(register.removes))
+                }
+                Some(Outgoing::Read(read)) => {
+                    let positions = read.positions.iter();
+                    let positions = positions.map(|position| (topic_number(&position.topic), position.after));
+                    SentToShard::Read(read.id, positions.collect())
+                }
+                Some(Outgoing::Store(_)) | None => panic!("no message of a session"),
+            };
         self.session.take_outbox().into_iter().map(decode).collect()
     }
 
     /// Takes the queued frames, in order.
-    fn frames(&mut self) -> Vec<Shown> {
+    fn take_frames(&mut self) -> Vec<ClientFrame> {
         let mut frames = Vec::new();
         while let Some(frame) = self.session.pop_frame(self.now_ns) {
             frames.push(match self.session.output.kind() {
-                super::output::Kind::Static => show_static(&frame),
-                super::output::Kind::Bidirectional => show(&frame),
+                super::output::Kind::Static => decode_static_frame(&frame),
+                super::output::Kind::Bidirectional => decode_frame(&frame),
             });
         }
         frames
     }
 
     /// Takes the queued frames and returns their envelopes, in order.
-    fn delivered(&mut self) -> Vec<(u8, u64)> {
-        let messages = self.frames().into_iter().filter_map(|frame| match frame {
-            Shown::Messages(ids) => Some(ids),
+    fn take_delivered(&mut self) -> Vec<(u8, u64)> {
+        let messages = self.take_frames().into_iter().filter_map(|frame| match frame {
+            ClientFrame::Messages(ids) => Some(ids),
             _ => None,
         });
         messages.flatten().collect()
     }
 
-    fn pass_ms(&mut self, milliseconds: u64) {
+    fn advance_ms(&mut self, milliseconds: u64) {
         self.now_ns += milliseconds * 1_000_000;
     }
 }
@@ -256,7 +256,7 @@ impl Stream {
 fn targets(targets: Vec<wire::CatchupTarget>) -> Vec<(u8, u64)> {
     let target = |target: wire::CatchupTarget| {
         let topic = target.topic.expect("a topic").topic;
-        (number_of(&topic), target.through_sequence_id)
+        (topic_number(&topic), target.through_sequence_id)
     };
     targets.into_iter().map(target).collect()
 }
@@ -265,32 +265,32 @@ fn ids(envelopes: Vec<wire::ServerEnvelope>) -> Vec<(u8, u64)> {
     let id = |stored: wire::ServerEnvelope| {
         let meta = stored.meta.expect("metadata");
         let sequence_id = meta.cursor.expect("a cursor").sequence_id;
-        (number_of(&meta.topic.expect("a topic").topic), sequence_id)
+        (topic_number(&meta.topic.expect("a topic").topic), sequence_id)
     };
     envelopes.into_iter().map(id).collect()
 }
 
-fn show_static(frame: &[u8]) -> Shown {
+fn decode_static_frame(frame: &[u8]) -> ClientFrame {
     use wire::subscribe_static_response::Response;
     match wire::SubscribeStaticResponse::decode(frame)
         .expect("decodes")
         .response
     {
-        Some(Response::Started(started)) => Shown::StaticStarted(targets(started.targets)),
-        Some(Response::Messages(messages)) => Shown::Messages(ids(messages.envelopes)),
-        Some(Response::Keepalive(_)) => Shown::Keepalive,
+        Some(Response::Started(started)) => ClientFrame::StaticStarted(targets(started.targets)),
+        Some(Response::Messages(messages)) => ClientFrame::Messages(ids(messages.envelopes)),
+        Some(Response::Keepalive(_)) => ClientFrame::Keepalive,
         None => panic!("an empty frame"),
     }
 }
 
-fn show(frame: &[u8]) -> Shown {
+fn decode_frame(frame: &[u8]) -> ClientFrame {
     use wire::subscribe_response::Response;
     match wire::SubscribeResponse::decode(frame).expect("decodes").response {
-        Some(Response::Started(started)) => Shown::Started(started.keepalive_interval_ms),
-        Some(Response::Applied(applied)) => Shown::Applied(applied.id, targets(applied.added_targets)),
-        Some(Response::Messages(messages)) => Shown::Messages(ids(messages.envelopes)),
-        Some(Response::Ping(ping)) => Shown::Ping(ping.nonce),
-        Some(Response::Pong(pong)) => Shown::Pong(pong.nonce),
+        Some(Response::Started(started)) => ClientFrame::Started(started.keepalive_interval_ms),
+        Some(Response::Applied(applied)) => ClientFrame::Applied(applied.id, targets(applied.added_targets)),
+        Some(Response::Messages(messages)) => ClientFrame::Messages(ids(messages.envelopes)),
+        Some(Response::Ping(ping)) => ClientFrame::Ping(ping.nonce),
+        Some(Response::Pong(pong)) => ClientFrame::Pong(pong.nonce),
         None => panic!("an empty frame"),
     }
 }

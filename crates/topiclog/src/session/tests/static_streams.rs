@@ -5,11 +5,11 @@ use conclave_proto::conclave::internal::v1::Failure;
 use super::*;
 use crate::session::output::{Kind, OUTPUT_BYTES_MAX, Output};
 
-fn started(cursors: &[u64], heads: &[u64]) -> Stream {
+fn started_stream(cursors: &[u64], heads: &[u64]) -> Stream {
     let mut stream = Stream::open_static(cursors);
     let topics = (1u8..).take(cursors.len()).collect();
-    assert_eq!(stream.sent(), [Sent::Whole(topics)]);
-    stream.heads(heads).expect("taken");
+    assert_eq!(stream.take_sent(), [SentToShard::Whole(topics)]);
+    stream.respond_with_heads(heads).expect("taken");
     assert!(stream.session.is_started());
     stream
 }
@@ -18,81 +18,99 @@ fn started(cursors: &[u64], heads: &[u64]) -> Stream {
 #[test]
 fn nothing_is_sent_before_started() {
     let mut stream = Stream::open_static(&[0]);
-    stream.tell(push(1, 0, 5)).expect("taken");
+    stream.receive_from_shard(push(1, 0, 5)).expect("taken");
     assert!(!stream.session.has_frame());
-    stream.heads(&[5]).expect("taken");
-    assert_eq!(stream.frames(), [Shown::StaticStarted(vec![(1, 5)])]);
+    stream.respond_with_heads(&[5]).expect("taken");
+    assert_eq!(stream.take_frames(), [ClientFrame::StaticStarted(vec![(1, 5)])]);
     assert_eq!(stream.session.router_instance(), Some("rti_x"));
 }
 
 // API-254
 #[test]
 fn a_push_is_delivered_where_it_continues_the_chain_and_read_where_it_does_not() {
-    let mut stream = started(&[7], &[5]);
-    stream.sent();
+    let mut stream = started_stream(&[7], &[5]);
+    stream.take_sent();
     for (previous, id) in [(5, 8), (8, 9), (8, 9), (5, 8), (0, 6)] {
-        stream.tell(push(1, previous, id)).expect("taken");
+        stream.receive_from_shard(push(1, previous, id)).expect("taken");
     }
-    assert_eq!(stream.delivered(), [(1, 8), (1, 9)]);
-    stream.tell(push(1, 11, 12)).expect("taken");
-    stream.tell(push(1, 12, 14)).expect("taken");
-    assert_eq!(stream.delivered(), []);
-    assert_eq!(stream.sent(), [Sent::Read(1, vec![(1, 9)])]);
-    stream.tell(page(1, &[(1, &[11, 12, 14], false)])).expect("taken");
-    stream.tell(push(1, 14, 15)).expect("taken");
-    assert_eq!(stream.delivered(), [(1, 11), (1, 12), (1, 14), (1, 15)]);
-    assert_eq!(stream.sent(), []);
+    assert_eq!(stream.take_delivered(), [(1, 8), (1, 9)]);
+    stream.receive_from_shard(push(1, 11, 12)).expect("taken");
+    stream.receive_from_shard(push(1, 12, 14)).expect("taken");
+    assert_eq!(stream.take_delivered(), []);
+    assert_eq!(stream.take_sent(), [SentToShard::Read(1, vec![(1, 9)])]);
+    stream
+        .receive_from_shard(page(1, &[(1, &[11, 12, 14], false)]))
+        .expect("taken");
+    stream.receive_from_shard(push(1, 14, 15)).expect("taken");
+    assert_eq!(stream.take_delivered(), [(1, 11), (1, 12), (1, 14), (1, 15)]);
+    assert_eq!(stream.take_sent(), []);
 }
 
 // API-254
 #[test]
 fn a_page_that_comes_twice_or_after_its_read_was_given_up_changes_nothing() {
-    let mut stream = started(&[0], &[3]);
-    assert_eq!(stream.sent(), [Sent::Read(1, vec![(1, 0)])]);
+    let mut stream = started_stream(&[0], &[3]);
+    assert_eq!(stream.take_sent(), [SentToShard::Read(1, vec![(1, 0)])]);
     stream.reintroduce().expect("taken");
-    assert_eq!(stream.sent(), [Sent::Whole(vec![1]), Sent::Read(2, vec![(1, 0)])]);
-    stream.tell(page(1, &[(1, &[1, 2, 3], false)])).expect("taken");
-    stream.tell(page(2, &[(1, &[1, 2], true)])).expect("taken");
-    stream.tell(page(2, &[(1, &[1, 2], true)])).expect("taken");
-    assert_eq!(stream.sent(), [Sent::Read(3, vec![(1, 2)])]);
-    stream.tell(page(3, &[(1, &[3], false)])).expect("taken");
-    assert_eq!(stream.delivered(), [(1, 1), (1, 2), (1, 3)]);
+    assert_eq!(
+        stream.take_sent(),
+        [SentToShard::Whole(vec![1]), SentToShard::Read(2, vec![(1, 0)])]
+    );
+    stream
+        .receive_from_shard(page(1, &[(1, &[1, 2, 3], false)]))
+        .expect("taken");
+    stream
+        .receive_from_shard(page(2, &[(1, &[1, 2], true)]))
+        .expect("taken");
+    stream
+        .receive_from_shard(page(2, &[(1, &[1, 2], true)]))
+        .expect("taken");
+    assert_eq!(stream.take_sent(), [SentToShard::Read(3, vec![(1, 2)])]);
+    stream
+        .receive_from_shard(page(3, &[(1, &[3], false)]))
+        .expect("taken");
+    assert_eq!(stream.take_delivered(), [(1, 1), (1, 2), (1, 3)]);
 }
 
 // API-254
 #[test]
 fn a_shard_that_restarted_is_caught_up_with_by_its_heads() {
-    let mut stream = started(&[0, 0], &[0, 0]);
+    let mut stream = started_stream(&[0, 0], &[0, 0]);
     stream.reintroduce().expect("taken");
-    assert_eq!(stream.sent(), [Sent::Whole(vec![1, 2])]);
-    stream.heads(&[4, 0]).expect("taken");
-    assert_eq!(stream.sent(), [Sent::Read(1, vec![(1, 0)])]);
-    stream.tell(page(1, &[(1, &[4], false)])).expect("taken");
-    assert_eq!(stream.delivered(), [(1, 4)]);
+    assert_eq!(stream.take_sent(), [SentToShard::Whole(vec![1, 2])]);
+    stream.respond_with_heads(&[4, 0]).expect("taken");
+    assert_eq!(stream.take_sent(), [SentToShard::Read(1, vec![(1, 0)])]);
+    stream
+        .receive_from_shard(page(1, &[(1, &[4], false)]))
+        .expect("taken");
+    assert_eq!(stream.take_delivered(), [(1, 4)]);
 }
 
 // API-261
 #[test]
 fn every_topic_that_is_behind_gets_a_turn_before_any_gets_its_next() {
-    let mut stream = started(&[0, 0, 0], &[9, 3, 1]);
-    assert_eq!(stream.sent(), [Sent::Read(1, vec![(1, 0), (2, 0), (3, 0)])]);
+    let mut stream = started_stream(&[0, 0, 0], &[9, 3, 1]);
+    assert_eq!(
+        stream.take_sent(),
+        [SentToShard::Read(1, vec![(1, 0), (2, 0), (3, 0)])]
+    );
     // The shard read only two of the three topics.
     stream
-        .tell(page(1, &[(1, &[1], true), (2, &[3], false)]))
+        .receive_from_shard(page(1, &[(1, &[1], true), (2, &[3], false)]))
         .expect("taken");
     // The unread topic goes before the topic that already had a turn.
-    assert_eq!(stream.sent(), [Sent::Read(2, vec![(3, 0), (1, 1)])]);
+    assert_eq!(stream.take_sent(), [SentToShard::Read(2, vec![(3, 0), (1, 1)])]);
     stream
-        .tell(page(2, &[(3, &[1], false), (1, &[9], false)]))
+        .receive_from_shard(page(2, &[(3, &[1], false), (1, &[9], false)]))
         .expect("taken");
-    assert_eq!(stream.sent(), []);
-    assert_eq!(stream.delivered(), [(1, 1), (2, 3), (3, 1), (1, 9)]);
+    assert_eq!(stream.take_sent(), []);
+    assert_eq!(stream.take_delivered(), [(1, 1), (2, 3), (3, 1), (1, 9)]);
 }
 
 // API-281
 #[test]
 fn a_shard_that_breaks_its_word_fails_the_stream() {
-    let code_of = |message| code(started(&[0], &[3]).tell(message));
+    let code_of = |message| code(started_stream(&[0], &[3]).receive_from_shard(message));
     assert_eq!(
         code_of(page(1, &[(1, &[], false)])),
         Some(Code::Unavailable),
@@ -106,7 +124,7 @@ fn a_shard_that_breaks_its_word_fails_the_stream() {
     assert_eq!(code_of(page(1, &[])), Some(Code::Internal), "no run");
     let mut stream = Stream::open_static(&[0]);
     assert_eq!(
-        code(stream.heads(&[1, 2])),
+        code(stream.respond_with_heads(&[1, 2])),
         Some(Code::Internal),
         "too many heads"
     );
@@ -116,26 +134,28 @@ fn a_shard_that_breaks_its_word_fails_the_stream() {
         ..Default::default()
     };
     assert_eq!(code_of(Incoming::Failure(failure)), Some(Code::Unavailable));
-    let mut stream = started(&[0], &[3]);
+    let mut stream = started_stream(&[0], &[3]);
     assert_eq!(
-        code(stream.session.receive(0, vec![0xff], 0)),
+        code(stream.session.on_shard_message(0, vec![0xff], 0)),
         Some(Code::Internal)
     );
-    let of_a_later_version = started(&[0], &[3]).session.receive(0, vec![15 << 3, 1], 0);
+    let of_a_later_version = started_stream(&[0], &[3])
+        .session
+        .on_shard_message(0, vec![15 << 3, 1], 0);
     assert_eq!(code(of_a_later_version), Some(Code::Unavailable));
 }
 
 // API-281
 #[test]
 fn a_shard_that_leaves_a_read_or_a_registration_unanswered_fails_the_stream() {
-    for mut stream in [Stream::open_static(&[0]), started(&[0], &[3])] {
-        assert_eq!(code(stream.session.check_waiting()), None);
-        assert_eq!(code(stream.session.check_waiting()), Some(Code::Unavailable));
+    for mut stream in [Stream::open_static(&[0]), started_stream(&[0], &[3])] {
+        assert_eq!(code(stream.session.check_stalls()), None);
+        assert_eq!(code(stream.session.check_stalls()), Some(Code::Unavailable));
     }
-    let mut stream = started(&[0], &[0]);
+    let mut stream = started_stream(&[0], &[0]);
     for _ in 0..100 {
-        assert_eq!(code(stream.session.check_waiting()), None);
-        stream.frames();
+        assert_eq!(code(stream.session.check_stalls()), None);
+        stream.take_frames();
     }
 }
 
@@ -144,5 +164,8 @@ fn a_shard_that_leaves_a_read_or_a_registration_unanswered_fails_the_stream() {
 fn a_started_frame_longer_than_a_response_may_be_fails_the_stream() {
     let mut stream = Stream::open_static(&[0; 50]);
     stream.session.output = Output::new(Kind::Static, OUTPUT_BYTES_MAX, 1_000);
-    assert_eq!(code(stream.heads(&[1; 50])), Some(Code::ResourceExhausted));
+    assert_eq!(
+        code(stream.respond_with_heads(&[1; 50])),
+        Some(Code::ResourceExhausted)
+    );
 }

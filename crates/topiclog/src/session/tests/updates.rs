@@ -3,11 +3,11 @@
 use super::*;
 
 /// Returns a stream whose first update has registered `adds` and been acknowledged.
-fn registered(adds: &[(u8, u64)], heads: &[u64]) -> Stream {
+fn registered_stream(adds: &[(u8, u64)], heads: &[u64]) -> Stream {
     let mut stream = Stream::open();
     stream.update(1, adds, &[]).expect("accepted");
-    stream.heads(heads).expect("taken");
-    stream.sent();
+    stream.respond_with_heads(heads).expect("taken");
+    stream.take_sent();
     stream
 }
 
@@ -20,7 +20,10 @@ fn started_is_there_before_anything_is_read() {
     };
     assert!(stream.session.is_started());
     stream.ping(7).expect("answered");
-    assert_eq!(stream.frames(), [Shown::Started(1_000), Shown::Pong(7)]);
+    assert_eq!(
+        stream.take_frames(),
+        [ClientFrame::Started(1_000), ClientFrame::Pong(7)]
+    );
 }
 
 // API-252
@@ -28,18 +31,20 @@ fn started_is_there_before_anything_is_read() {
 fn an_update_is_acknowledged_with_the_heads_read_after_its_topics_were_registered() {
     let mut stream = Stream::open();
     stream.update(3, &[(2, 0), (1, 4)], &[]).expect("accepted");
-    assert_eq!(stream.sent(), [Sent::Whole(vec![2, 1])]);
+    assert_eq!(stream.take_sent(), [SentToShard::Whole(vec![2, 1])]);
     // An envelope stored before the shard answers is delivered only after the acknowledgement.
-    stream.tell(push(1, 4, 6)).expect("taken");
-    assert_eq!(stream.frames(), []);
-    stream.heads(&[0, 6]).expect("taken");
-    assert_eq!(stream.sent(), [Sent::Read(1, vec![(1, 4)])]);
-    stream.tell(page(1, &[(1, &[6], false)])).expect("taken");
+    stream.receive_from_shard(push(1, 4, 6)).expect("taken");
+    assert_eq!(stream.take_frames(), []);
+    stream.respond_with_heads(&[0, 6]).expect("taken");
+    assert_eq!(stream.take_sent(), [SentToShard::Read(1, vec![(1, 4)])]);
+    stream
+        .receive_from_shard(page(1, &[(1, &[6], false)]))
+        .expect("taken");
     assert_eq!(
-        stream.frames(),
+        stream.take_frames(),
         [
-            Shown::Applied(3, vec![(2, 0), (1, 6)]),
-            Shown::Messages(vec![(1, 6)])
+            ClientFrame::Applied(3, vec![(2, 0), (1, 6)]),
+            ClientFrame::Messages(vec![(1, 6)])
         ]
     );
 }
@@ -51,18 +56,24 @@ fn updates_are_acknowledged_one_by_one_in_the_order_they_came() {
     stream.update(1, &[(1, 0)], &[]).expect("accepted");
     stream.update(2, &[(2, 0)], &[]).expect("accepted");
     stream.update(5, &[], &[9]).expect("accepted");
-    assert_eq!(stream.sent(), [Sent::Whole(vec![1])]);
-    assert_eq!(stream.frames(), []);
-    stream.heads(&[7]).expect("taken");
-    assert_eq!(stream.frames(), [Shown::Applied(1, vec![(1, 7)])]);
+    assert_eq!(stream.take_sent(), [SentToShard::Whole(vec![1])]);
+    assert_eq!(stream.take_frames(), []);
+    stream.respond_with_heads(&[7]).expect("taken");
+    assert_eq!(stream.take_frames(), [ClientFrame::Applied(1, vec![(1, 7)])]);
     assert_eq!(
-        stream.sent(),
-        [Sent::Change(vec![2], vec![]), Sent::Read(1, vec![(1, 0)])]
+        stream.take_sent(),
+        [
+            SentToShard::Change(vec![2], vec![]),
+            SentToShard::Read(1, vec![(1, 0)])
+        ]
     );
-    stream.heads(&[0]).expect("taken");
+    stream.respond_with_heads(&[0]).expect("taken");
     assert_eq!(
-        stream.frames(),
-        [Shown::Applied(2, vec![(2, 0)]), Shown::Applied(5, vec![])]
+        stream.take_frames(),
+        [
+            ClientFrame::Applied(2, vec![(2, 0)]),
+            ClientFrame::Applied(5, vec![])
+        ]
     );
 }
 
@@ -75,10 +86,10 @@ fn an_update_over_several_shards_waits_for_every_one_of_them() {
     });
     let adds: Vec<(u8, u64)> = (1..40).map(|n| (n, 0)).collect();
     stream.update(1, &adds, &[]).expect("accepted");
-    assert_eq!(stream.session.take_connects().len(), 4);
+    assert_eq!(stream.session.take_shards_to_connect().len(), 4);
     for link_index in 0..4 {
-        assert_eq!(stream.frames(), []);
-        let heads = vec![0; stream.session.registrations.members(link_index).len()];
+        assert_eq!(stream.take_frames(), []);
+        let heads = vec![0; stream.session.registrations.ids_on_link(link_index).len()];
         let registered = Registered {
             id: 1,
             heads,
@@ -89,69 +100,84 @@ fn an_update_over_several_shards_waits_for_every_one_of_them() {
         };
         stream
             .session
-            .receive(link_index, message.encode_to_vec(), 0)
+            .on_shard_message(link_index, message.encode_to_vec(), 0)
             .expect("taken");
     }
-    assert_eq!(stream.frames(), [Shown::Applied(1, adds)]);
+    assert_eq!(stream.take_frames(), [ClientFrame::Applied(1, adds)]);
 }
 
 // API-253
 #[test]
 fn adding_what_is_registered_changes_nothing_and_removing_what_is_not_neither() {
-    let mut stream = registered(&[(1, 5)], &[5]);
-    stream.frames();
+    let mut stream = registered_stream(&[(1, 5)], &[5]);
+    stream.take_frames();
     stream.update(2, &[(1, 0), (2, 0)], &[3]).expect("accepted");
-    assert_eq!(stream.sent(), [Sent::Change(vec![2], vec![])]);
-    stream.heads(&[0]).expect("taken");
+    assert_eq!(stream.take_sent(), [SentToShard::Change(vec![2], vec![])]);
+    stream.respond_with_heads(&[0]).expect("taken");
     stream.update(3, &[(1, 0)], &[]).expect("accepted");
     assert_eq!(
-        stream.frames(),
-        [Shown::Applied(2, vec![(2, 0)]), Shown::Applied(3, vec![])]
+        stream.take_frames(),
+        [
+            ClientFrame::Applied(2, vec![(2, 0)]),
+            ClientFrame::Applied(3, vec![])
+        ]
     );
-    assert_eq!(stream.sent(), [], "nothing is read again");
-    stream.tell(push(1, 5, 8)).expect("taken");
-    assert_eq!(stream.delivered(), [(1, 8)]);
+    assert_eq!(stream.take_sent(), [], "nothing is read again");
+    stream.receive_from_shard(push(1, 5, 8)).expect("taken");
+    assert_eq!(stream.take_delivered(), [(1, 8)]);
 }
 
 // API-253
 #[test]
 fn nothing_of_a_removed_topic_comes_behind_the_acknowledgement() {
-    let mut stream = registered(&[(1, 0), (2, 0)], &[9, 0]);
-    stream.frames();
-    stream.tell(push(2, 0, 4)).expect("taken");
+    let mut stream = registered_stream(&[(1, 0), (2, 0)], &[9, 0]);
+    stream.take_frames();
+    stream.receive_from_shard(push(2, 0, 4)).expect("taken");
     stream.update(2, &[], &[1, 2]).expect("accepted");
-    assert_eq!(stream.sent(), [Sent::Change(vec![], vec![1, 2])]);
+    assert_eq!(stream.take_sent(), [SentToShard::Change(vec![], vec![1, 2])]);
     // A page and a push were still in flight when the topics were removed.
-    stream.tell(page(1, &[(1, &[3, 9], false)])).expect("taken");
-    stream.tell(push(2, 4, 6)).expect("taken");
+    stream
+        .receive_from_shard(page(1, &[(1, &[3, 9], false)]))
+        .expect("taken");
+    stream.receive_from_shard(push(2, 4, 6)).expect("taken");
     assert_eq!(
-        stream.frames(),
-        [Shown::Messages(vec![(2, 4)]), Shown::Applied(2, vec![])]
+        stream.take_frames(),
+        [
+            ClientFrame::Messages(vec![(2, 4)]),
+            ClientFrame::Applied(2, vec![])
+        ]
     );
-    assert_eq!(stream.sent(), []);
+    assert_eq!(stream.take_sent(), []);
 }
 
 // API-253
 #[test]
 fn a_topic_added_again_starts_from_the_cursor_of_that_add() {
-    let mut stream = registered(&[(1, 0)], &[9]);
-    stream.tell(page(1, &[(1, &[3, 9], false)])).expect("taken");
-    assert_eq!(stream.delivered(), [(1, 3), (1, 9)]);
+    let mut stream = registered_stream(&[(1, 0)], &[9]);
+    stream
+        .receive_from_shard(page(1, &[(1, &[3, 9], false)]))
+        .expect("taken");
+    assert_eq!(stream.take_delivered(), [(1, 3), (1, 9)]);
     stream.update(2, &[], &[1]).expect("accepted");
     stream.update(3, &[(1, 3)], &[]).expect("accepted");
     assert_eq!(
-        stream.sent(),
-        [Sent::Change(vec![], vec![1]), Sent::Change(vec![1], vec![])]
-    );
-    stream.heads(&[9]).expect("taken");
-    assert_eq!(stream.sent(), [Sent::Read(2, vec![(1, 3)])]);
-    stream.tell(page(2, &[(1, &[9], false)])).expect("taken");
-    assert_eq!(
-        stream.frames(),
+        stream.take_sent(),
         [
-            Shown::Applied(2, vec![]),
-            Shown::Applied(3, vec![(1, 9)]),
-            Shown::Messages(vec![(1, 9)])
+            SentToShard::Change(vec![], vec![1]),
+            SentToShard::Change(vec![1], vec![])
+        ]
+    );
+    stream.respond_with_heads(&[9]).expect("taken");
+    assert_eq!(stream.take_sent(), [SentToShard::Read(2, vec![(1, 3)])]);
+    stream
+        .receive_from_shard(page(2, &[(1, &[9], false)]))
+        .expect("taken");
+    assert_eq!(
+        stream.take_frames(),
+        [
+            ClientFrame::Applied(2, vec![]),
+            ClientFrame::Applied(3, vec![(1, 9)]),
+            ClientFrame::Messages(vec![(1, 9)])
         ]
     );
 }
@@ -159,74 +185,81 @@ fn a_topic_added_again_starts_from_the_cursor_of_that_add() {
 // API-253, API-254
 #[test]
 fn what_was_read_for_a_former_registration_is_not_taken_for_the_next() {
-    let mut stream = registered(&[(1, 0)], &[9]);
-    stream.frames();
+    let mut stream = registered_stream(&[(1, 0)], &[9]);
+    stream.take_frames();
     stream.update(2, &[], &[1]).expect("accepted");
     stream.update(3, &[(1, 5)], &[]).expect("accepted");
-    stream.heads(&[9]).expect("taken");
+    stream.respond_with_heads(&[9]).expect("taken");
     // The old registration's read is still pending. The new registration starts its own read afterwards.
-    stream.sent();
-    stream.tell(page(1, &[(1, &[3, 9], false)])).expect("taken");
-    assert_eq!(stream.delivered(), []);
-    assert_eq!(stream.sent(), [Sent::Read(2, vec![(1, 5)])]);
-    stream.tell(page(2, &[(1, &[9], false)])).expect("taken");
-    assert_eq!(stream.delivered(), [(1, 9)]);
+    stream.take_sent();
+    stream
+        .receive_from_shard(page(1, &[(1, &[3, 9], false)]))
+        .expect("taken");
+    assert_eq!(stream.take_delivered(), []);
+    assert_eq!(stream.take_sent(), [SentToShard::Read(2, vec![(1, 5)])]);
+    stream
+        .receive_from_shard(page(2, &[(1, &[9], false)]))
+        .expect("taken");
+    assert_eq!(stream.take_delivered(), [(1, 9)]);
 }
 
 // API-252, API-254
 #[test]
 fn a_shard_that_restarts_while_an_update_is_applied_tells_every_head_again() {
-    let mut stream = registered(&[(1, 0)], &[0]);
-    stream.frames();
+    let mut stream = registered_stream(&[(1, 0)], &[0]);
+    stream.take_frames();
     stream.update(2, &[(2, 0)], &[]).expect("accepted");
-    assert_eq!(stream.sent(), [Sent::Change(vec![2], vec![])]);
+    assert_eq!(stream.take_sent(), [SentToShard::Change(vec![2], vec![])]);
     stream.reintroduce().expect("taken");
-    assert_eq!(stream.sent(), [Sent::Whole(vec![1, 2])]);
+    assert_eq!(stream.take_sent(), [SentToShard::Whole(vec![1, 2])]);
     stream
-        .answer_register(2, &[0])
+        .respond_to_register(2, &[0])
         .expect("of the former run: nobody waits for it");
-    assert_eq!(stream.frames(), []);
-    stream.heads(&[4, 6]).expect("taken");
-    assert_eq!(stream.frames(), [Shown::Applied(2, vec![(2, 6)])]);
-    assert_eq!(stream.sent(), [Sent::Read(1, vec![(1, 0), (2, 0)])]);
+    assert_eq!(stream.take_frames(), []);
+    stream.respond_with_heads(&[4, 6]).expect("taken");
+    assert_eq!(stream.take_frames(), [ClientFrame::Applied(2, vec![(2, 6)])]);
+    assert_eq!(stream.take_sent(), [SentToShard::Read(1, vec![(1, 0), (2, 0)])]);
 }
 
 // API-254
 #[test]
 fn a_change_does_not_overtake_the_heads_that_heal_a_restart() {
-    let mut stream = registered(&[(1, 0)], &[0]);
-    stream.frames();
+    let mut stream = registered_stream(&[(1, 0)], &[0]);
+    stream.take_frames();
     stream.reintroduce().expect("taken");
-    assert_eq!(stream.sent(), [Sent::Whole(vec![1])]);
+    assert_eq!(stream.take_sent(), [SentToShard::Whole(vec![1])]);
     stream.update(2, &[(2, 0)], &[]).expect("accepted");
-    assert_eq!(stream.sent(), []);
-    stream.heads(&[4]).expect("taken");
+    assert_eq!(stream.take_sent(), []);
+    stream.respond_with_heads(&[4]).expect("taken");
     assert_eq!(
-        stream.sent(),
-        [Sent::Change(vec![2], vec![]), Sent::Read(1, vec![(1, 0)])]
+        stream.take_sent(),
+        [
+            SentToShard::Change(vec![2], vec![]),
+            SentToShard::Read(1, vec![(1, 0)])
+        ]
     );
-    assert_eq!(stream.frames(), []);
-    stream.heads(&[0]).expect("taken");
-    assert_eq!(stream.frames(), [Shown::Applied(2, vec![(2, 0)])]);
+    assert_eq!(stream.take_frames(), []);
+    stream.respond_with_heads(&[0]).expect("taken");
+    assert_eq!(stream.take_frames(), [ClientFrame::Applied(2, vec![(2, 0)])]);
 }
 
 // API-254, API-261
 #[test]
 fn turns_of_removed_topics_delay_nobody() {
-    let mut stream = registered(&[(1, 0), (2, 0)], &[5, 5]);
-    stream.frames();
+    let mut stream = registered_stream(&[(1, 0), (2, 0)], &[5, 5]);
+    stream.take_frames();
     stream
-        .tell(page(1, &[(1, &[1], true)]))
+        .receive_from_shard(page(1, &[(1, &[1], true)]))
         .expect("the shard reached one of two");
-    assert_eq!(stream.sent(), [Sent::Read(2, vec![(2, 0), (1, 1)])]);
+    assert_eq!(stream.take_sent(), [SentToShard::Read(2, vec![(2, 0), (1, 1)])]);
     stream.update(2, &[], &[2]).expect("accepted");
     stream.reintroduce().expect("the read is given up");
     assert_eq!(
-        stream.sent(),
+        stream.take_sent(),
         [
-            Sent::Change(vec![], vec![2]),
-            Sent::Whole(vec![1]),
-            Sent::Read(3, vec![(1, 1)])
+            SentToShard::Change(vec![], vec![2]),
+            SentToShard::Whole(vec![1]),
+            SentToShard::Read(3, vec![(1, 1)])
         ]
     );
 }
@@ -234,21 +267,23 @@ fn turns_of_removed_topics_delay_nobody() {
 // API-261
 #[test]
 fn a_topic_that_is_registered_while_another_is_read_gets_its_turn_before_the_next_of_that_one() {
-    let mut stream = registered(&[(1, 0)], &[9]);
-    stream.frames();
+    let mut stream = registered_stream(&[(1, 0)], &[9]);
+    stream.take_frames();
     stream.update(2, &[(2, 0)], &[]).expect("accepted");
-    stream.heads(&[5]).expect("taken");
-    stream.sent();
-    stream.tell(page(1, &[(1, &[3], true)])).expect("taken");
-    assert_eq!(stream.sent(), [Sent::Read(2, vec![(2, 0), (1, 3)])]);
+    stream.respond_with_heads(&[5]).expect("taken");
+    stream.take_sent();
     stream
-        .tell(page(2, &[(2, &[5], false), (1, &[9], false)]))
+        .receive_from_shard(page(1, &[(1, &[3], true)]))
+        .expect("taken");
+    assert_eq!(stream.take_sent(), [SentToShard::Read(2, vec![(2, 0), (1, 3)])]);
+    stream
+        .receive_from_shard(page(2, &[(2, &[5], false), (1, &[9], false)]))
         .expect("taken");
     assert_eq!(
-        stream.frames(),
+        stream.take_frames(),
         [
-            Shown::Applied(2, vec![(2, 5)]),
-            Shown::Messages(vec![(1, 3), (2, 5), (1, 9)])
+            ClientFrame::Applied(2, vec![(2, 5)]),
+            ClientFrame::Messages(vec![(1, 3), (2, 5), (1, 9)])
         ]
     );
 }
@@ -263,18 +298,23 @@ fn a_topic_that_is_registered_while_another_waits_for_its_client_gets_its_first_
         ..configuration()
     });
     stream.update(1, &[(1, 0)], &[]).expect("accepted");
-    stream.heads(&[9]).expect("taken");
-    stream.frames();
-    stream.sent();
-    stream.tell(page(1, &[(1, &[3], true)])).expect("taken");
+    stream.respond_with_heads(&[9]).expect("taken");
+    stream.take_frames();
+    stream.take_sent();
+    stream
+        .receive_from_shard(page(1, &[(1, &[3], true)]))
+        .expect("taken");
     stream.update(2, &[(2, 0)], &[]).expect("accepted");
-    stream.heads(&[5]).expect("taken");
-    stream.sent();
+    stream.respond_with_heads(&[5]).expect("taken");
+    stream.take_sent();
     assert_eq!(
-        stream.frames(),
-        [Shown::Messages(vec![(1, 3)]), Shown::Applied(2, vec![(2, 5)])]
+        stream.take_frames(),
+        [
+            ClientFrame::Messages(vec![(1, 3)]),
+            ClientFrame::Applied(2, vec![(2, 5)])
+        ]
     );
-    assert_eq!(stream.sent(), [Sent::Read(2, vec![(2, 0), (1, 3)])]);
+    assert_eq!(stream.take_sent(), [SentToShard::Read(2, vec![(2, 0), (1, 3)])]);
 }
 
 // API-261
@@ -286,10 +326,10 @@ fn topics_of_several_shards_take_turns_in_one_order() {
     });
     let adds: Vec<(u8, u64)> = (1..9).map(|n| (n, 0)).collect();
     stream.update(1, &adds, &[]).expect("accepted");
-    let shards = stream.session.take_connects().len();
+    let shards = stream.session.take_shards_to_connect().len();
     for link_index in 0..shards {
-        let heads = vec![9; stream.session.registrations.members(link_index).len()];
-        stream.tell_at(
+        let heads = vec![9; stream.session.registrations.ids_on_link(link_index).len()];
+        stream.receive_on_link(
             link_index,
             Incoming::Registered(Registered {
                 id: 1,
@@ -314,7 +354,7 @@ fn topics_of_several_shards_take_turns_in_one_order() {
         let numbers: Vec<u8> = read
             .positions
             .iter()
-            .map(|position| number_of(&position.topic))
+            .map(|position| topic_number(&position.topic))
             .collect();
         let next = u64::from(id);
         let runs: Vec<(u8, &[u64], bool)> = numbers
@@ -322,7 +362,7 @@ fn topics_of_several_shards_take_turns_in_one_order() {
             .map(|n| (*n, std::slice::from_ref(&next), true))
             .collect();
         turns.extend(numbers.iter().copied());
-        stream.tell_at(link_index, page(read.id, &runs));
+        stream.receive_on_link(link_index, page(read.id, &runs));
     }
     assert!(turns.len() >= 24);
     for (at, turn) in turns.iter().enumerate().skip(8) {
@@ -358,19 +398,19 @@ fn an_invalid_update_fails_the_stream() {
             stream.request(wire::subscribe_request::Request::Update(update))
         }),
         ("no request", |stream| {
-            stream.session.receive_client(Bytes::new(), stream.now_ns)
+            stream.session.on_client_message(Bytes::new(), stream.now_ns)
         }),
         ("no frame", |stream| {
             stream
                 .session
-                .receive_client(Bytes::from_static(&[0x0a, 9]), stream.now_ns)
+                .on_client_message(Bytes::from_static(&[0x0a, 9]), stream.now_ns)
         }),
     ];
     for (what, send) in cases {
-        let mut stream = registered(&[(1, 0)], &[0]);
+        let mut stream = registered_stream(&[(1, 0)], &[0]);
         assert_eq!(code(send(&mut stream)), Some(Code::InvalidArgument), "{what}");
     }
-    let mut stream = registered(&[(1, 0)], &[0]);
+    let mut stream = registered_stream(&[(1, 0)], &[0]);
     assert_eq!(code(stream.update(2, &[(5, (1 << 63) - 1)], &[])), None);
 }
 
@@ -380,9 +420,9 @@ fn an_invalid_update_behind_one_that_is_being_applied_fails_the_stream_after_its
     let mut stream = Stream::open();
     stream.update(1, &[(1, 0)], &[]).expect("accepted");
     stream.update(1, &[], &[]).expect("not looked at yet");
-    let failed = stream.heads(&[0]);
+    let failed = stream.respond_with_heads(&[0]);
     assert_eq!(code(failed), Some(Code::InvalidArgument));
-    assert_eq!(stream.frames(), [Shown::Applied(1, vec![(1, 0)])]);
+    assert_eq!(stream.take_frames(), [ClientFrame::Applied(1, vec![(1, 0)])]);
 }
 
 // API-281
@@ -395,13 +435,13 @@ fn no_update_makes_more_topics_than_a_stream_may_have() {
     stream
         .update(1, &[(1, 0), (2, 0), (3, 0)], &[])
         .expect("accepted");
-    stream.heads(&[0, 0, 0]).expect("taken");
+    stream.respond_with_heads(&[0, 0, 0]).expect("taken");
     stream
         .update(2, &[(1, 0), (2, 0), (4, 0)], &[3])
         .expect("three again");
-    stream.heads(&[0]).expect("taken");
-    let refused = stream.update(3, &[(5, 0)], &[]);
-    assert_eq!(code(refused), Some(Code::InvalidArgument));
+    stream.respond_with_heads(&[0]).expect("taken");
+    let rejected = stream.update(3, &[(5, 0)], &[]);
+    assert_eq!(code(rejected), Some(Code::InvalidArgument));
 }
 
 // API-281
@@ -412,7 +452,10 @@ fn an_acknowledgement_longer_than_a_response_may_be_fails_the_stream() {
     let mut stream = Stream::open_with(&configuration);
     let adds: Vec<(u8, u64)> = (1..40).map(|n| (n, 0)).collect();
     stream.update(1, &adds, &[]).expect("accepted");
-    assert_eq!(code(stream.heads(&[0; 39])), Some(Code::ResourceExhausted));
+    assert_eq!(
+        code(stream.respond_with_heads(&[0; 39])),
+        Some(Code::ResourceExhausted)
+    );
 }
 
 // API-258
@@ -433,7 +476,7 @@ fn updates_and_pings_beyond_their_buckets_fail_the_stream_and_pongs_never_do() {
     for nonce in 0..3 {
         stream.ping(nonce).expect("within the burst");
     }
-    stream.pass_ms(1_000);
+    stream.advance_ms(1_000);
     for id in 6..=7 {
         stream.update(id, &[], &[]).expect("two a second");
     }
@@ -451,11 +494,14 @@ fn a_client_that_ends_its_half_gets_what_it_asked_for_and_then_the_end() {
     stream.session.end_requests().expect("taken");
     stream.update(3, &[(2, 0)], &[]).expect("not looked at");
     assert!(!stream.session.is_finished());
-    stream.heads(&[0]).expect("taken");
+    stream.respond_with_heads(&[0]).expect("taken");
     assert!(!stream.session.is_finished(), "frames wait");
     assert_eq!(
-        stream.frames(),
-        [Shown::Applied(1, vec![(1, 0)]), Shown::Applied(2, vec![])]
+        stream.take_frames(),
+        [
+            ClientFrame::Applied(1, vec![(1, 0)]),
+            ClientFrame::Applied(2, vec![])
+        ]
     );
     assert!(stream.session.is_finished());
 }
@@ -465,27 +511,27 @@ fn a_client_that_ends_its_half_gets_what_it_asked_for_and_then_the_end() {
 fn a_client_that_ends_its_half_is_not_asked_to_answer_any_more() {
     let mut stream = Stream::open();
     stream.update(1, &[(1, 0)], &[]).expect("accepted");
-    stream.pass_ms(1_000);
-    stream.session.check_silence(stream.now_ns).expect("silent");
-    assert_eq!(stream.frames(), [Shown::Ping(1)]);
+    stream.advance_ms(1_000);
+    stream.session.check_keepalive(stream.now_ns).expect("silent");
+    assert_eq!(stream.take_frames(), [ClientFrame::Ping(1)]);
     stream.session.end_requests().expect("taken");
-    assert_eq!(stream.session.check_pong(1), Ok(true));
+    assert_eq!(stream.session.on_pong_timeout(1), Ok(true));
     stream.pong(1).expect("on a WebSocket it may still come");
-    stream.pass_ms(5_000);
-    stream.session.check_silence(stream.now_ns).expect("silent");
-    assert_eq!(stream.frames(), []);
-    stream.heads(&[0]).expect("taken");
-    assert_eq!(stream.frames(), [Shown::Applied(1, vec![(1, 0)])]);
+    stream.advance_ms(5_000);
+    stream.session.check_keepalive(stream.now_ns).expect("silent");
+    assert_eq!(stream.take_frames(), []);
+    stream.respond_with_heads(&[0]).expect("taken");
+    assert_eq!(stream.take_frames(), [ClientFrame::Applied(1, vec![(1, 0)])]);
     assert!(stream.session.is_finished());
 }
 
 // API-259
 #[test]
 fn a_client_that_ends_its_half_gets_no_more_deliveries() {
-    let mut stream = registered(&[(1, 0)], &[0]);
-    stream.frames();
+    let mut stream = registered_stream(&[(1, 0)], &[0]);
+    stream.take_frames();
     stream.session.end_requests().expect("taken");
-    stream.tell(push(1, 0, 5)).expect("taken");
+    stream.receive_from_shard(push(1, 0, 5)).expect("taken");
     assert!(stream.session.is_finished());
 }
 
@@ -494,8 +540,8 @@ fn a_client_that_ends_its_half_gets_no_more_deliveries() {
 fn a_stream_without_topics_does_not_end() {
     let mut stream = Stream::open();
     for _ in 0..1_000 {
-        stream.pass_ms(15_000);
-        stream.session.check_waiting().expect("nothing waits");
+        stream.advance_ms(15_000);
+        stream.session.check_stalls().expect("nothing waits");
         assert!(!stream.session.is_finished());
     }
 }
@@ -513,10 +559,10 @@ fn what_waits_for_earlier_updates_is_bounded() {
         prost::encoding::encode_varint(length.into(), &mut frame);
         [frame, body].concat().into()
     };
-    let mut refused = None;
+    let mut rejected = None;
     for id in 2..10 {
-        refused = refused.or(code(stream.session.receive_client(long(id), 0)));
+        rejected = rejected.or(code(stream.session.on_client_message(long(id), 0)));
         assert!(!stream.session.has_room_for_requests());
     }
-    assert_eq!(refused, Some(Code::ResourceExhausted));
+    assert_eq!(rejected, Some(Code::ResourceExhausted));
 }

@@ -7,9 +7,9 @@
 use conclave_grpc_web::Status;
 use conclave_sql::Sql as _;
 
-use super::{loading, moving::Entry};
+use super::{loading, move_bodies::Entry};
 use crate::{
-    archive::catalog::{self, Segment, integers},
+    archive::catalog::{self, Segment, integer_params},
     platform::ObjectPlatform,
     shard::Shard,
     status::from_sql_error,
@@ -23,7 +23,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let sql = self.platform.sql();
         match catalog::take_due(sql, self.archive_now_ms(), self.retry_at_ms()).map_err(from_sql_error)? {
             None => Ok(()),
-            Some(segment) if segment.is_used => self.rewrite(&segment).await,
+            Some(segment) if segment.is_used => self.rewrite_segment(&segment).await,
             Some(segment) if segment.is_borrowed() => catalog::remove(sql, &segment).map_err(from_sql_error),
             Some(_) if !self.may_delete_segments().await? => Ok(()),
             Some(segment) => {
@@ -39,15 +39,15 @@ impl<P: ObjectPlatform> Shard<P> {
         }
     }
 
-    async fn rewrite(&self, old: &Segment) -> Result<(), Status> {
+    async fn rewrite_segment(&self, old: &Segment) -> Result<(), Status> {
         let sql = self.platform.sql();
-        let remaining = loading::locate_in(sql, old).map_err(from_sql_error)?;
+        let remaining = loading::locate_segment_bodies(sql, old).map_err(from_sql_error)?;
         // The bodies are all in one segment, so it is cheapest to read them as a single range, gaps included.
-        let bodies = self.load(&remaining, u64::MAX).await?;
+        let bodies = self.load_bodies(&remaining, u64::MAX).await?;
         let relink = |new: u64, entries: &[Entry]| {
-            entries
-                .iter()
-                .try_for_each(|entry| sql.execute(RELINK, &integers([new, entry.start, entry.sequence_id])?))
+            entries.iter().try_for_each(|entry| {
+                sql.execute(RELINK, &integer_params([new, entry.start, entry.sequence_id])?)
+            })
         };
         self.write_segment(bodies, &relink).await?;
         let due_ms = self.archive_now_ms() + self.configuration.archive.keep_deleted_ms();

@@ -17,10 +17,10 @@ use sha2::{Digest as _, Sha256};
 use crate::{
     archive::{
         catalog::{COLUMNS, Segment},
-        store::{Location, damaged},
+        store::{Location, corrupt_segment_error},
     },
     platform::ObjectPlatform,
-    shard::{Shard, read::json_list, runs},
+    shard::{Shard, history_runs, read::json_list},
     status::{self, from_sql_error},
 };
 
@@ -46,7 +46,7 @@ impl<P: ObjectPlatform> Shard<P> {
     /// Reads a page of history for a stream, including archived bodies. If the reader has hit a rate or
     /// memory limit, returns an empty page with a retry delay, so that its stream stays open.
     pub(in crate::shard) async fn read_runs(&self, request: &Read) -> Result<Page, Status> {
-        let mut runs = runs::read(self.platform.sql(), request).map_err(from_sql_error)?;
+        let mut runs = history_runs::read(self.platform.sql(), request).map_err(from_sql_error)?;
         let mut archived = 0;
         runs.retain(|run| {
             let has_room = archived < STREAM_BODIES;
@@ -60,7 +60,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let envelopes = runs.iter_mut().flat_map(|run| &mut run.envelopes);
         let (runs, delay_ms) = match self.fill_envelopes(envelopes, &request.reader).await {
             Ok(()) => (runs, None),
-            Err(refusal) => (Vec::new(), Some(retry_delay_ms(&refusal).ok_or(refusal)?)),
+            Err(rejection) => (Vec::new(), Some(retry_delay_ms(&rejection).ok_or(rejection)?)),
         };
         Ok(Page {
             id: request.id,
@@ -101,9 +101,9 @@ impl<P: ObjectPlatform> Shard<P> {
         }
         let list = json_list(&empty, |json, (id, _)| json.push_str(&id.to_string()));
         let from = "envelope CROSS JOIN segment ON id = envelope.segment WHERE seq IN (SELECT value FROM json_each(?))";
-        let locations = locate(self.platform.sql(), from, list.into()).map_err(from_sql_error)?;
+        let locations = locate_bodies(self.platform.sql(), from, list.into()).map_err(from_sql_error)?;
         let _memory = self.charge_reader(reader.parse().ok(), &locations, bytes)?;
-        let mut loaded = self.load(&locations, 0).await?;
+        let mut loaded = self.load_bodies(&locations, 0).await?;
         loaded.sort_unstable_by_key(|(id, _)| *id);
         for (id, body) in empty {
             let index = loaded.binary_search_by_key(&id, |(id, _)| *id);
@@ -139,14 +139,14 @@ impl<P: ObjectPlatform> Shard<P> {
             pool_bytes / 2
         };
         if self.memory.used() + bytes > used_max || !memory.try_resize(bytes, 0) {
-            return Err(status::busy("memory"));
+            return Err(status::busy_error("memory"));
         }
         if let Some(reader) = reader {
             let rates = self
                 .configuration
                 .limit_scale
-                .rates(self.configuration.archive.reads);
-            let spend = (reader, rates, neighbours(locations, 0).count() as u64);
+                .scale_rates(self.configuration.archive.reads);
+            let spend = (reader, rates, group_adjacent(locations, 0).count() as u64);
             let spent = self.archiving.readers.borrow_mut().spend(&[spend], now_ns);
             spent.map_err(|denied| rate_limited("archive_read", denied.delay_ms))?;
         }
@@ -155,20 +155,20 @@ impl<P: ObjectPlatform> Shard<P> {
 
     /// Loads bodies from the archive and verifies their hashes. Bodies at most `gap_bytes` apart in the same
     /// segment are read as a single range.
-    pub(super) async fn load(
+    pub(super) async fn load_bodies(
         &self,
         locations: &[BodyLocation],
         gap_bytes: u64,
     ) -> Result<Vec<(u64, Bytes)>, Status> {
-        let ranges = Vec::from_iter(neighbours(locations, gap_bytes).map(range_of));
+        let ranges = Vec::from_iter(group_adjacent(locations, gap_bytes).map(covering_range));
         let parts = self.archiving.store.get(&ranges).await?;
         let mut bodies = Vec::with_capacity(locations.len());
-        for (group, part) in neighbours(locations, gap_bytes).zip(parts) {
+        for (group, part) in group_adjacent(locations, gap_bytes).zip(parts) {
             let within = |position: u64| (position - group[0].start) as usize;
             for location in group {
                 let body = part.slice(within(location.start)..within(location.end));
                 if Sha256::digest(&body)[..] != location.hash[..] {
-                    return Err(damaged(&location.segment.name));
+                    return Err(corrupt_segment_error(&location.segment.name));
                 }
                 bodies.push((location.sequence_id, body));
             }
@@ -178,18 +178,21 @@ impl<P: ObjectPlatform> Shard<P> {
 }
 
 /// Finds the bodies in `segment` whose envelopes still exist.
-pub(super) fn locate_in(sql: &impl Sql, segment: &Segment) -> Result<Vec<BodyLocation>, SqlError> {
+pub(super) fn locate_segment_bodies(
+    sql: &impl Sql,
+    segment: &Segment,
+) -> Result<Vec<BodyLocation>, SqlError> {
     let from = "segment CROSS JOIN envelope ON seq BETWEEN first_seq AND last_seq AND envelope.segment = id WHERE id = ?";
-    locate(sql, from, Value::integer(segment.id)?)
+    locate_bodies(sql, from, Value::integer(segment.id)?)
 }
 
-fn locate(sql: &impl Sql, from: &str, parameter: Value) -> Result<Vec<BodyLocation>, SqlError> {
+fn locate_bodies(sql: &impl Sql, from: &str, parameter: Value) -> Result<Vec<BodyLocation>, SqlError> {
     let statement = format!(
         "SELECT {COLUMNS}, seq, archived_start, archived_bytes, hash FROM {from} ORDER BY volume, id, archived_start"
     );
     let locations = sql.query(&statement, &[parameter])?.into_iter().map(|row| {
         Ok(BodyLocation {
-            segment: Segment::of(&row)?,
+            segment: Segment::from_row(&row)?,
             sequence_id: row.unsigned(5)?,
             start: row.unsigned(6)?,
             end: row.unsigned(6)? + row.unsigned(7)?,
@@ -199,7 +202,7 @@ fn locate(sql: &impl Sql, from: &str, parameter: Value) -> Result<Vec<BodyLocati
     locations.collect()
 }
 
-fn neighbours(locations: &[BodyLocation], gap_bytes: u64) -> impl Iterator<Item = &[BodyLocation]> {
+fn group_adjacent(locations: &[BodyLocation], gap_bytes: u64) -> impl Iterator<Item = &[BodyLocation]> {
     locations.chunk_by(move |one, next| {
         one.segment.id == next.segment.id
             && next
@@ -209,7 +212,7 @@ fn neighbours(locations: &[BodyLocation], gap_bytes: u64) -> impl Iterator<Item 
     })
 }
 
-fn range_of(neighbours: &[BodyLocation]) -> (Location, SegmentRange) {
+fn covering_range(neighbours: &[BodyLocation]) -> (Location, SegmentRange) {
     let first = &neighbours[0];
     let last = &neighbours[neighbours.len() - 1];
     let range = SegmentRange {

@@ -1,15 +1,15 @@
 //! The shard's side of the [archive](crate::archive). This file runs the background work from the alarm, one
 //! bounded step at a time, and sets no alarm once no work is left. Start at `Shard::run_archiving`.
 //!
-//! - `moving`: moves old bodies into segments;
+//! - `move_bodies`: moves old bodies into segments;
 //! - `compaction`: rewrites and deletes segments;
 //! - `loading`: restores archived bodies in read results;
-//! - `loan`: shares segments with the child shards of a reshard.
+//! - `borrowed_segments`: shares segments with the child shards of a reshard.
 
+pub(crate) mod borrowed_segments;
 mod compaction;
 mod loading;
-pub(crate) mod loan;
-mod moving;
+mod move_bodies;
 
 use std::cell::{Cell, RefCell};
 
@@ -17,12 +17,12 @@ use conclave_grpc_web::Status;
 use conclave_limits::{BucketTable, CallerId};
 use conclave_sql::{Sql as _, SqlError};
 
-use super::{Shard, commit::Running, recover::NS_PER_MS};
+use super::{Shard, commit::RunningGuard, recover::NS_PER_MS};
 use crate::{
     archive::{
         ABANDONED_MS, ArchiveSettings,
         catalog::{self, Progress},
-        search,
+        orphan_search,
         store::Store,
     },
     platform::ObjectPlatform,
@@ -47,7 +47,7 @@ const TASKS: [Task; 3] = [Task::Search, Task::Compact, Task::Move];
 
 /// A shard's in-memory archiving state. Losing it only causes some work to be repeated.
 #[derive(Debug)]
-pub(super) struct Archiving<P> {
+pub(super) struct ArchiveState<P> {
     store: Store<P>,
     /// A cached copy of the stored progress row, so that publishes do not have to query it.
     progress: RefCell<Progress>,
@@ -59,7 +59,7 @@ pub(super) struct Archiving<P> {
     readers: RefCell<BucketTable<CallerId>>,
 }
 
-impl<P: ObjectPlatform> Archiving<P> {
+impl<P: ObjectPlatform> ArchiveState<P> {
     pub(super) fn open(platform: P, shard: u32, settings: &ArchiveSettings) -> Result<Self, SqlError> {
         Ok(Self {
             progress: RefCell::new(Progress::load(platform.sql())?),
@@ -76,10 +76,10 @@ impl<P: ObjectPlatform> Shard<P> {
     pub(super) async fn run_archiving(&self) {
         let archiving = &self.archiving;
         let sql = self.platform.sql();
-        if self.commit.check().is_err() || archiving.is_running.replace(true) {
+        if self.commit.check_not_broken().is_err() || archiving.is_running.replace(true) {
             return;
         }
-        let _running = Running(&archiving.is_running);
+        let _running = RunningGuard(&archiving.is_running);
         for task in TASKS {
             if self
                 .due_ms(task)
@@ -88,8 +88,8 @@ impl<P: ObjectPlatform> Shard<P> {
                 continue;
             }
             // Set the retry alarm first, in case the shard crashes during the step.
-            self.arm_at(self.retry_at_ms());
-            let failure = self.step(task).await.err().map(|status| status.message);
+            self.schedule_alarm_at(self.retry_at_ms());
+            let failure = self.run_task(task).await.err().map(|status| status.message);
             let retry_at_ms = failure.as_ref().map_or(0, |_| self.retry_at_ms());
             archiving.retry_at_ms[task as usize].set(retry_at_ms);
             if failure.is_some()
@@ -109,33 +109,36 @@ impl<P: ObjectPlatform> Shard<P> {
             // scan.
             let _ = self.reload_progress();
         }
-        self.arm_archiving();
+        self.schedule_archiving();
     }
 
     /// Sets the alarm for the next archiving step, if any work is left. Call this after deleting envelopes.
-    pub(crate) fn arm_archiving(&self) {
-        TASKS.into_iter().for_each(|task| self.arm_task(task));
+    pub(crate) fn schedule_archiving(&self) {
+        TASKS.into_iter().for_each(|task| self.schedule_task(task));
     }
 
     /// Returns how full the archive is, in whole tenths of its capacity, or 0 if archiving is disabled.
-    pub(super) fn archive_tenths(&self) -> u64 {
+    pub(super) fn archive_filled_tenths(&self) -> u64 {
         let bytes = self.archiving.progress.borrow().bytes;
         (10 * bytes)
             .checked_div(self.configuration.archive.capacity_bytes())
             .unwrap_or(0)
     }
 
-    async fn step(&self, task: Task) -> Result<(), Status> {
+    async fn run_task(&self, task: Task) -> Result<(), Status> {
         match task {
-            Task::Search => search::step(&self.platform, &self.archiving.store, &self.configuration).await,
+            Task::Search => {
+                orphan_search::scan_next_batch(&self.platform, &self.archiving.store, &self.configuration)
+                    .await
+            }
             Task::Compact => self.compact_segment().await,
             Task::Move => self.move_bodies().await,
         }
     }
 
-    fn arm_task(&self, task: Task) {
+    fn schedule_task(&self, task: Task) {
         if let Some(due_ms) = self.due_ms(task) {
-            self.arm_at(due_ms.max(self.archive_now_ms() + STEP_PAUSE_MS));
+            self.schedule_alarm_at(due_ms.max(self.archive_now_ms() + STEP_PAUSE_MS));
         }
     }
 
@@ -158,7 +161,7 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     fn retry_at_ms(&self) -> u64 {
-        self.archive_now_ms() + self.configuration.archive.after_ms().min(RETRY_MS_MAX)
+        self.archive_now_ms() + self.configuration.archive.archive_after_ms().min(RETRY_MS_MAX)
     }
 
     fn archive_now_ms(&self) -> u64 {

@@ -2,7 +2,7 @@
 
 use conclave_envelope::{
     key_package::{InvalidKeyPackage, ParsedKeyPackage},
-    mls::{Malformed, reader::Reader},
+    mls::{MalformedMls, reader::Reader},
 };
 use openmls::prelude::{Ciphersuite, Extension};
 use tls_codec::Deserialize as _;
@@ -20,8 +20,8 @@ struct Extensions<'a> {
 
 /// Returns the known difference, if any, that explains two verdicts on a key package.
 #[must_use]
-pub(crate) fn key_package(input: &[u8], ours: Verdict, theirs: Verdict) -> Option<&'static str> {
-    let extensions = read(input).ok()?;
+pub(crate) fn key_package_difference(input: &[u8], ours: Verdict, theirs: Verdict) -> Option<&'static str> {
+    let extensions = read_extensions(input).ok()?;
     let suite_is_unknown = Ciphersuite::try_from(extensions.cipher_suite).is_err();
     let in_package = |kinds: &[u16]| extensions.package.iter().any(|(kind, _)| kinds.contains(kind));
     let in_leaf = |kinds: &[u16]| extensions.leaf.iter().any(|(kind, _)| kinds.contains(kind));
@@ -63,18 +63,18 @@ pub(crate) fn key_package(input: &[u8], ours: Verdict, theirs: Verdict) -> Optio
 /// Returns the known difference, if any, for a group message: openmls validates the contents of proposals and
 /// commits.
 #[must_use]
-pub(crate) fn group_message(input: &[u8], ours: Verdict, theirs: Verdict) -> Option<&'static str> {
+pub(crate) fn group_message_difference(input: &[u8], ours: Verdict, theirs: Verdict) -> Option<&'static str> {
     let is_public = input.get(2..4) == Some(&[0, 1]);
     (is_public && ours == Verdict::Accepted(true) && theirs == Verdict::Malformed)
         .then_some("D7 what a proposal or a commit holds")
 }
 
 fn has_a_body_openmls_cannot_read((kind, body): &(u16, &[u8])) -> bool {
-    let encoded = [&kind.to_be_bytes()[..], &super::building::vector(body)].concat();
+    let encoded = [&kind.to_be_bytes()[..], &super::builder::encode_vector(body)].concat();
     Extension::tls_deserialize_exact(encoded).is_err()
 }
 
-fn read(input: &[u8]) -> Result<Extensions<'_>, Malformed> {
+fn read_extensions(input: &[u8]) -> Result<Extensions<'_>, MalformedMls> {
     let mut reader = Reader::new(input);
     let _version = reader.u16()?;
     let mut read = Extensions {
@@ -88,7 +88,7 @@ fn read(input: &[u8]) -> Result<Extensions<'_>, Malformed> {
     let _credential = reader.vec()?;
     let _versions = reader.vec()?;
     let _cipher_suites = reader.vec()?;
-    reader.vec_of(|kind| {
+    reader.for_each_in_vec(|kind| {
         read.capable.push(kind.u16()?);
         Ok(())
     })?;
@@ -110,8 +110,8 @@ fn read(input: &[u8]) -> Result<Extensions<'_>, Malformed> {
     Ok(read)
 }
 
-fn read_list<'a>(reader: &mut Reader<'a>, list: &mut Vec<(u16, &'a [u8])>) -> Result<(), Malformed> {
-    reader.vec_of(|extension| {
+fn read_list<'a>(reader: &mut Reader<'a>, list: &mut Vec<(u16, &'a [u8])>) -> Result<(), MalformedMls> {
+    reader.for_each_in_vec(|extension| {
         list.push((extension.u16()?, extension.vec()?));
         Ok(())
     })

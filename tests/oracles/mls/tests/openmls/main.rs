@@ -16,7 +16,7 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use conclave_envelope::key_package::building;
+use conclave_envelope::key_package::builder;
 use random::Random;
 
 /// What a run of comparisons found.
@@ -25,7 +25,7 @@ struct Report {
     /// How many inputs both sides accepted.
     both_accept: usize,
     /// How many inputs both sides refused for the same reason.
-    both_refuse: usize,
+    both_reject: usize,
     /// The number of disagreements for each known difference.
     differences: BTreeMap<&'static str, usize>,
     /// The inputs of all other disagreements, in hexadecimal, with both verdicts.
@@ -44,7 +44,7 @@ impl Report {
             if matches!(ours, verdict::Verdict::Accepted(_)) {
                 self.both_accept += 1;
             } else {
-                self.both_refuse += 1;
+                self.both_reject += 1;
             }
         } else if let Some(why) = why {
             *self.differences.entry(why).or_default() += 1;
@@ -62,7 +62,7 @@ impl fmt::Display for Report {
             out,
             "{} accepted by both, {} refused by both, differences {:?}, {} unexplained",
             self.both_accept,
-            self.both_refuse,
+            self.both_reject,
             self.differences,
             self.unexplained.len()
         )
@@ -78,9 +78,14 @@ fn compare_group_messages(seed: u64, runs: usize) -> Report {
     for _ in 0..runs {
         let fixture = random.pick(&fixtures);
         let input = random.damage(fixture);
-        let ours = verdict::of_group_message(&input);
-        let theirs = verdict::of_group_message_by_openmls(&input);
-        report.record(&input, ours, theirs, explain::group_message(&input, ours, theirs));
+        let ours = verdict::check_group_message(&input);
+        let theirs = verdict::check_group_message_with_openmls(&input);
+        report.record(
+            &input,
+            ours,
+            theirs,
+            explain::group_message_difference(&input, ours, theirs),
+        );
     }
     report
 }
@@ -98,11 +103,16 @@ fn compare_key_packages(seed: u64, runs: usize) -> Report {
                 let fixture = random.pick(&fixtures);
                 random.damage(fixture)
             }
-            _ => odd_packages::draw(&mut random, now_seconds),
+            _ => odd_packages::generate(&mut random, now_seconds),
         };
-        let ours = verdict::of_key_package(&input, now_seconds);
-        let theirs = verdict::of_key_package_by_openmls(&input);
-        report.record(&input, ours, theirs, explain::key_package(&input, ours, theirs));
+        let ours = verdict::check_key_package(&input, now_seconds);
+        let theirs = verdict::check_key_package_with_openmls(&input);
+        report.record(
+            &input,
+            ours,
+            theirs,
+            explain::key_package_difference(&input, ours, theirs),
+        );
     }
     report
 }
@@ -116,12 +126,12 @@ fn now_seconds() -> u64 {
 }
 
 /// Reads a number from the environment.
-fn setting<T: std::str::FromStr>(name: &str) -> Option<T> {
+fn env_number<T: std::str::FromStr>(name: &str) -> Option<T> {
     std::env::var(name).ok()?.parse().ok()
 }
 
-fn runs() -> usize {
-    setting("CONCLAVE_ORACLE_RUNS").unwrap_or(6000)
+fn run_count() -> usize {
+    env_number("CONCLAVE_ORACLE_RUNS").unwrap_or(6000)
 }
 
 fn assert_explained(report: &Report, seed: u64) {
@@ -130,21 +140,21 @@ fn assert_explained(report: &Report, seed: u64) {
         "seed {seed}: {report}\n{}",
         report.unexplained.join("\n")
     );
-    assert!(report.both_accept > 0 && report.both_refuse > 0, "{report}");
+    assert!(report.both_accept > 0 && report.both_reject > 0, "{report}");
 }
 
 // API-230
 #[test]
 fn group_messages_are_read_as_openmls_reads_them() {
-    let seed = setting("CONCLAVE_ORACLE_SEED").unwrap_or(1);
-    assert_explained(&compare_group_messages(seed, runs()), seed);
+    let seed = env_number("CONCLAVE_ORACLE_SEED").unwrap_or(1);
+    assert_explained(&compare_group_messages(seed, run_count()), seed);
 }
 
 // API-230, API-235
 #[test]
 fn key_packages_are_judged_as_openmls_judges_them_but_for_named_differences() {
-    let seed = setting("CONCLAVE_ORACLE_SEED").unwrap_or(2);
-    let report = compare_key_packages(seed, runs());
+    let seed = env_number("CONCLAVE_ORACLE_SEED").unwrap_or(2);
+    let report = compare_key_packages(seed, run_count());
     assert_explained(&report, seed);
     for named in ["D1", "D2", "D3", "D5", "D6"] {
         let met = report

@@ -2,7 +2,7 @@
 //! rejection comes from the changed field.
 
 use super::{
-    building::{NOW, Package, credential_of, lifetime, vector},
+    builder::{NOW, Package, encode_credential, encode_lifetime, encode_vector},
     random::Random,
 };
 
@@ -11,18 +11,18 @@ const FAR_SECONDS: u64 = 10_000_000;
 
 /// Generates a key package with up to two random fields set to invalid or borderline values.
 #[must_use]
-pub(crate) fn draw(random: &mut Random, now_seconds: u64) -> Vec<u8> {
+pub(crate) fn generate(random: &mut Random, now_seconds: u64) -> Vec<u8> {
     let mut package = Package {
-        source: lifetime(NOW, now_seconds + FAR_SECONDS),
-        ..Package::sound()
+        source: encode_lifetime(NOW, now_seconds + FAR_SECONDS),
+        ..Package::valid()
     };
     for _ in 0..random.below(3) {
-        bend(&mut package, random, now_seconds);
+        mutate_field(&mut package, random, now_seconds);
     }
     package.write()
 }
 
-fn bend(package: &mut Package, random: &mut Random, now_seconds: u64) {
+fn mutate_field(package: &mut Package, random: &mut Random, now_seconds: u64) {
     match random.below(14) {
         0 => package.version = *random.pick(&[0, 2, 0x0a0a, 0xffff]),
         1 => {
@@ -42,14 +42,14 @@ fn bend(package: &mut Package, random: &mut Random, now_seconds: u64) {
                     vec![0x0a, 9],
                     vec![8, 1],
                     vec![0x12, 1, 7],
-                    credential_of("any"),
+                    encode_credential("any"),
                 ])
                 .clone();
         }
         6 => package.capable_extensions = random.pick(&[vec![], vec![1], vec![0xfabc, 0x000a]]).clone(),
         7 => {
             package.source = random
-                .pick(&[vec![2], [vec![3], vector(&[1; 32])].concat()])
+                .pick(&[vec![2], [vec![3], encode_vector(&[1; 32])].concat()])
                 .clone()
         }
         8 => {
@@ -60,17 +60,17 @@ fn bend(package: &mut Package, random: &mut Random, now_seconds: u64) {
                 now_seconds + FAR_SECONDS,
                 u64::MAX,
             ];
-            package.source = lifetime(*random.pick(&times), *random.pick(&times));
+            package.source = encode_lifetime(*random.pick(&times), *random.pick(&times));
         }
         9 => package.wrong_leaf_signature = true,
         10 => package.wrong_package_signature = true,
         11 => package.init_key = vec![0xcc; *random.pick(&[0, 1, 31, 64, 1216])],
-        12 => package.leaf_extensions = extensions(random),
-        _ => package.package_extensions = extensions(random),
+        12 => package.leaf_extensions = random_extensions(random),
+        _ => package.package_extensions = random_extensions(random),
     }
 }
 
-fn extensions(random: &mut Random) -> Vec<(u16, Vec<u8>)> {
+fn random_extensions(random: &mut Random) -> Vec<(u16, Vec<u8>)> {
     let kinds = [0, 1, 2, 3, 4, 5, 6, 7, 0x000a, 0x0a0a, 0xf000, 0xff03, 0xfabc];
     let bodies = [
         vec![],

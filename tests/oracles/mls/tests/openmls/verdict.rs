@@ -30,7 +30,7 @@ pub(crate) enum Verdict {
 
 /// Checks a group message with our parser.
 #[must_use]
-pub(crate) fn of_group_message(input: &[u8]) -> Verdict {
+pub(crate) fn check_group_message(input: &[u8]) -> Verdict {
     match Framing::parse(input) {
         Ok(framing) if framing.group_id.len() == GROUP_ID_BYTES => {
             Verdict::Accepted(framing.content_type != ContentType::Application)
@@ -41,7 +41,7 @@ pub(crate) fn of_group_message(input: &[u8]) -> Verdict {
 
 /// Checks a group message with openmls, plus the group id length that topics require.
 #[must_use]
-pub(crate) fn of_group_message_by_openmls(input: &[u8]) -> Verdict {
+pub(crate) fn check_group_message_with_openmls(input: &[u8]) -> Verdict {
     let message = MlsMessageIn::tls_deserialize(&mut &input[..]).ok();
     match message.and_then(|message| message.try_into_protocol_message().ok()) {
         Some(message) if message.group_id().as_slice().len() == GROUP_ID_BYTES => {
@@ -53,7 +53,7 @@ pub(crate) fn of_group_message_by_openmls(input: &[u8]) -> Verdict {
 
 /// Checks a key package with our parser, at `now_seconds` since the Unix epoch.
 #[must_use]
-pub(crate) fn of_key_package(input: &[u8], now_seconds: u64) -> Verdict {
+pub(crate) fn check_key_package(input: &[u8], now_seconds: u64) -> Verdict {
     match ParsedKeyPackage::parse(input) {
         Err(_) => Verdict::Malformed,
         Ok(parsed) => match parsed.validate(now_seconds) {
@@ -65,7 +65,7 @@ pub(crate) fn of_key_package(input: &[u8], now_seconds: u64) -> Verdict {
 
 /// Checks a key package with openmls, plus the key length that topics require and the credential (JOIN-004).
 #[must_use]
-pub(crate) fn of_key_package_by_openmls(input: &[u8]) -> Verdict {
+pub(crate) fn check_key_package_with_openmls(input: &[u8]) -> Verdict {
     let Ok(package) = KeyPackageIn::tls_deserialize_exact(input) else {
         return Verdict::Malformed;
     };

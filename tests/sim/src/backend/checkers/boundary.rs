@@ -3,31 +3,31 @@
 
 use super::{
     Violation,
-    facts::{Facts, pages},
+    indexes::{HistoryIndexes, pages},
     violation,
 };
-use crate::backend::history::{Came, History, Moment, id_of};
+use crate::backend::history::{History, Moment, RecordedResponse, meta_id};
 
 /// A boundary as a client learned it.
-struct Seen {
+struct ObservedBoundary {
     invoked: Moment,
     returned: Moment,
     boundary: u64,
     last_allocated: u64,
 }
 
-pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
-    let seen: Vec<Seen> = history
+pub(super) fn check(history: &History, indexes: &HistoryIndexes) -> Vec<Violation> {
+    let seen: Vec<ObservedBoundary> = history
         .attempts
         .iter()
-        .filter_map(|attempt| match (&attempt.came, attempt.returned) {
+        .filter_map(|attempt| match (&attempt.response, attempt.returned) {
             (
-                Some(Came::Status {
+                Some(RecordedResponse::Status {
                     boundary: Some(boundary),
                     last_allocated,
                 }),
                 Some(returned),
-            ) => Some(Seen {
+            ) => Some(ObservedBoundary {
                 invoked: attempt.invoked,
                 returned,
                 boundary: *boundary,
@@ -50,21 +50,21 @@ pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
             );
             found.push(violation(text, [one.boundary, other.boundary]));
         }
-        nothing_is_stored_below(one, facts, &mut found);
-        nothing_is_hidden_below(one, history, facts, &mut found);
+        check_nothing_stored_below(one, indexes, &mut found);
+        check_nothing_hidden_below(one, history, indexes, &mut found);
     }
     found
 }
 
-fn nothing_is_stored_below(seen: &Seen, facts: &Facts, found: &mut Vec<Violation>) {
-    let mut late: Vec<u64> = facts
+fn check_nothing_stored_below(seen: &ObservedBoundary, indexes: &HistoryIndexes, found: &mut Vec<Violation>) {
+    let mut late: Vec<u64> = indexes
         .stored
         .iter()
         .filter(|(key, meta)| {
-            let sent = facts.first_sent.get(*key).copied().unwrap_or_default();
-            id_of(meta) <= seen.boundary && sent > seen.returned
+            let sent = indexes.first_sent.get(*key).copied().unwrap_or_default();
+            meta_id(meta) <= seen.boundary && sent > seen.returned
         })
-        .map(|(_, meta)| id_of(meta))
+        .map(|(_, meta)| meta_id(meta))
         .collect();
     late.sort_unstable();
     if !late.is_empty() {
@@ -76,12 +76,17 @@ fn nothing_is_stored_below(seen: &Seen, facts: &Facts, found: &mut Vec<Violation
     }
 }
 
-fn nothing_is_hidden_below(seen: &Seen, history: &History, facts: &Facts, found: &mut Vec<Violation>) {
+fn check_nothing_hidden_below(
+    seen: &ObservedBoundary,
+    history: &History,
+    indexes: &HistoryIndexes,
+    found: &mut Vec<Violation>,
+) {
     for page in pages(history).filter(|page| page.attempt.invoked > seen.returned) {
         for (topic, after) in page.positions {
-            let through = page.reaches(topic, *after).min(seen.boundary);
-            let shown = page.ids_of(topic);
-            let wanted = facts.ids_between(topic, *after, through);
+            let through = page.complete_through(topic, *after).min(seen.boundary);
+            let shown = page.topic_ids(topic);
+            let wanted = indexes.ids_between(topic, *after, through);
             let hidden: Vec<u64> = wanted.into_iter().filter(|id| !shown.contains(id)).collect();
             if !hidden.is_empty() {
                 let text = format!(

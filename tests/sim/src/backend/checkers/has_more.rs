@@ -4,12 +4,12 @@
 
 use super::{
     Violation,
-    facts::{Facts, pages},
+    indexes::{HistoryIndexes, pages},
     violation,
 };
-use crate::backend::history::{History, key_of};
+use crate::backend::history::{History, envelope_key};
 
-pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
+pub(super) fn check(history: &History, indexes: &HistoryIndexes) -> Vec<Violation> {
     let mut found = Vec::new();
     for page in pages(history).filter(|page| page.has_more) {
         if page.metas.len() < page.limit as usize {
@@ -18,11 +18,11 @@ pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
         }
         let returned = page.attempt.returned.unwrap_or_default();
         let is_more = page.positions.iter().any(|(topic, after)| {
-            let shown = page.ids_of(topic).last().copied().unwrap_or(*after);
-            let log = facts.logs.get(topic).map_or(&[][..], Vec::as_slice);
+            let shown = page.topic_ids(topic).last().copied().unwrap_or(*after);
+            let log = indexes.logs.get(topic).map_or(&[][..], Vec::as_slice);
             log.iter().any(|meta| {
-                let sent = facts.first_sent.get(&key_of(meta)).copied();
-                crate::backend::history::id_of(meta) > shown && sent.is_some_and(|sent| sent < returned)
+                let sent = indexes.first_sent.get(&envelope_key(meta)).copied();
+                crate::backend::history::meta_id(meta) > shown && sent.is_some_and(|sent| sent < returned)
             })
         });
         if !is_more {

@@ -7,8 +7,8 @@ mod all_or_nothing;
 mod boundary;
 mod ends;
 mod expected_heads;
-pub(super) mod facts;
 mod has_more;
+pub(super) mod indexes;
 mod one_copy;
 mod one_owner;
 mod out_of_range_is_settled;
@@ -29,9 +29,9 @@ mod tests;
 
 use super::history::History;
 use crate::report::Violation;
-use facts::Facts;
+use indexes::HistoryIndexes;
 
-type Checker = fn(&History, &Facts) -> Vec<Violation>;
+type Checker = fn(&History, &HistoryIndexes) -> Vec<Violation>;
 
 /// Every checker, by the name of its file.
 const CHECKERS: [(&str, Checker); 17] = [
@@ -56,7 +56,7 @@ const CHECKERS: [(&str, Checker); 17] = [
 
 /// Runs every checker.
 pub(super) fn check(history: &History) -> Vec<Violation> {
-    let facts = Facts::of(history);
+    let facts = HistoryIndexes::from_history(history);
     CHECKERS
         .into_iter()
         .flat_map(|(name, checker)| {

@@ -3,47 +3,52 @@
 
 use std::collections::HashMap;
 
-use super::{Violation, facts::Facts, violation};
-use crate::backend::history::{Asked, Came, History, id_of, key_of, short};
+use super::{Violation, indexes::HistoryIndexes, violation};
+use crate::backend::history::{History, RecordedRequest, RecordedResponse, envelope_key, meta_id, short_hex};
 
-pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
-    let mut found = receipts_match(history);
-    for (topic, log) in &facts.logs {
+pub(super) fn check(history: &History, indexes: &HistoryIndexes) -> Vec<Violation> {
+    let mut found = check_receipts(history);
+    for (topic, log) in &indexes.logs {
         let mut first = HashMap::new();
         for meta in log {
-            if let Some(earlier) = first.insert(key_of(meta), id_of(meta)) {
-                let text = format!("{} holds one envelope twice", short(topic));
-                found.push(violation(text, [earlier, id_of(meta)]));
+            if let Some(earlier) = first.insert(envelope_key(meta), meta_id(meta)) {
+                let text = format!("{} holds one envelope twice", short_hex(topic));
+                found.push(violation(text, [earlier, meta_id(meta)]));
             }
         }
     }
     let mut shown = HashMap::new();
-    let logged = facts.logs.values().flatten();
-    for meta in facts
+    let logged = indexes.logs.values().flatten();
+    for meta in indexes
         .sightings
         .iter()
         .map(|sighting| &sighting.meta)
         .chain(logged)
     {
-        let known = shown.entry(id_of(meta)).or_insert(meta);
+        let known = shown.entry(meta_id(meta)).or_insert(meta);
         if *known != meta {
             let text = format!("metadata changed from {known:?} to {meta:?}");
-            found.push(violation(text, [id_of(meta)]));
+            found.push(violation(text, [meta_id(meta)]));
         }
     }
     found
 }
 
-fn receipts_match(history: &History) -> Vec<Violation> {
+fn check_receipts(history: &History) -> Vec<Violation> {
     let mut found = Vec::new();
     for attempt in &history.attempts {
-        let (Asked::Publish(number), Some(Came::Receipts(metas))) = (&attempt.asked, &attempt.came) else {
+        let (RecordedRequest::Publish(number), Some(RecordedResponse::Receipts(metas))) =
+            (&attempt.request, &attempt.response)
+        else {
             continue;
         };
         let wanted = &history.publishes[*number].keys;
-        if !wanted.iter().eq(&metas.iter().map(key_of).collect::<Vec<_>>()) {
+        if !wanted
+            .iter()
+            .eq(&metas.iter().map(envelope_key).collect::<Vec<_>>())
+        {
             let text = format!("the receipts of publish #{number} are not of its envelopes");
-            found.push(violation(text, metas.iter().map(id_of).collect::<Vec<_>>()));
+            found.push(violation(text, metas.iter().map(meta_id).collect::<Vec<_>>()));
         }
     }
     found

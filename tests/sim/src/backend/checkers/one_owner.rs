@@ -6,25 +6,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use conclave_grpc_web::Code;
 
-use super::{Violation, facts::Facts, violation};
-use crate::backend::history::{Asked, Came, Condition, History, short};
+use super::{Violation, indexes::HistoryIndexes, violation};
+use crate::backend::history::{Condition, History, RecordedRequest, RecordedResponse, short_hex};
 
 /// The inboxes that claimed each handle.
 type Owners<'a> = BTreeMap<&'a Bytes, BTreeSet<&'a Bytes>>;
 
-pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
+pub(super) fn check(history: &History, indexes: &HistoryIndexes) -> Vec<Violation> {
     let mut found = Vec::new();
-    let owners = owners_of_stored(history, facts);
+    let owners = stored_handle_owners(history, indexes);
     for (handle, inboxes) in owners.iter().filter(|(_, inboxes)| inboxes.len() > 1) {
-        let names: Vec<String> = inboxes.iter().map(|inbox| short(inbox)).collect();
+        let names: Vec<String> = inboxes.iter().map(|inbox| short_hex(inbox)).collect();
         found.push(violation(
-            format!("{} is claimed by {}", short(handle), names.join(" and ")),
+            format!("{} is claimed by {}", short_hex(handle), names.join(" and ")),
             [],
         ));
     }
     for attempt in &history.attempts {
-        let (Asked::Publish(number), Some(Came::Failure(Code::InvalidArgument, _))) =
-            (&attempt.asked, &attempt.came)
+        let (RecordedRequest::Publish(number), Some(RecordedResponse::Failure(Code::InvalidArgument, _))) =
+            (&attempt.request, &attempt.response)
         else {
             continue;
         };
@@ -38,7 +38,7 @@ pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
             owners.is_some_and(|owners| owners.iter().any(|owner| **owner != condition.topic))
         };
         let is_full = |condition: &Condition| {
-            let log = facts.logs.get(&condition.topic);
+            let log = indexes.logs.get(&condition.topic);
             log.is_some_and(|log| log.len() >= condition.entries_max as usize)
         };
         if !conditions
@@ -59,12 +59,12 @@ fn claims(conditions: &[Condition]) -> impl Iterator<Item = (&Bytes, &Condition)
 }
 
 /// Returns the inboxes whose claim of each handle was stored.
-fn owners_of_stored<'a>(history: &'a History, facts: &Facts) -> Owners<'a> {
+fn stored_handle_owners<'a>(history: &'a History, indexes: &HistoryIndexes) -> Owners<'a> {
     let mut owners = Owners::new();
     for publish in &history.publishes {
         for (handle, condition) in claims(&publish.conditions) {
             let mut own = publish.keys.iter().filter(|key| key.0 == condition.topic);
-            if own.any(|key| facts.stored.contains_key(key)) {
+            if own.any(|key| indexes.stored.contains_key(key)) {
                 owners.entry(handle).or_default().insert(&condition.topic);
             }
         }

@@ -5,27 +5,27 @@ use std::collections::HashMap;
 
 use super::{
     Violation,
-    facts::{Facts, PageSeen, pages},
+    indexes::{HistoryIndexes, ObservedPage, pages},
     violation,
 };
-use crate::backend::history::{History, short};
+use crate::backend::history::{History, short_hex};
 
-pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
+pub(super) fn check(history: &History, indexes: &HistoryIndexes) -> Vec<Violation> {
     let mut found = Vec::new();
-    for (topic, log) in &facts.logs {
-        let ids: Vec<u64> = log.iter().map(crate::backend::history::id_of).collect();
+    for (topic, log) in &indexes.logs {
+        let ids: Vec<u64> = log.iter().map(crate::backend::history::meta_id).collect();
         if !ids.is_sorted_by(|one, next| one < next) {
             found.push(violation(
-                format!("the log of {} does not ascend: {ids:?}", short(topic)),
+                format!("the log of {} does not ascend: {ids:?}", short_hex(topic)),
                 ids,
             ));
         }
     }
-    pages(history).for_each(|page| check_page(&page, facts, &mut found));
+    pages(history).for_each(|page| check_page(&page, indexes, &mut found));
     found
 }
 
-fn check_page(page: &PageSeen<'_>, facts: &Facts, found: &mut Vec<Violation>) {
+fn check_page(page: &ObservedPage<'_>, indexes: &HistoryIndexes, found: &mut Vec<Violation>) {
     if page.limit > 0 && page.metas.len() > page.limit as usize {
         found.push(violation(
             format!("a page is longer than its limit: {}", page.attempt),
@@ -44,13 +44,13 @@ fn check_page(page: &PageSeen<'_>, facts: &Facts, found: &mut Vec<Violation>) {
         *known = (*known).min(*after);
     }
     for (topic, after) in lowest {
-        let shown = page.ids_of(topic);
+        let shown = page.topic_ids(topic);
         let through = shown.last().copied().unwrap_or(after);
-        let wanted = facts.ids_between(topic, after, through);
+        let wanted = indexes.ids_between(topic, after, through);
         if shown != wanted {
             let text = format!(
                 "a page of {} above {after} shows {shown:?}, and the topic holds {wanted:?} there: {}",
-                short(topic),
+                short_hex(topic),
                 page.attempt
             );
             found.push(violation(text, wanted));

@@ -4,33 +4,33 @@
 
 use super::{
     Violation,
-    facts::{Facts, pages},
+    indexes::{HistoryIndexes, pages},
     violation,
 };
-use crate::backend::history::{History, id_of, key_of, short, topic_of};
+use crate::backend::history::{History, envelope_key, meta_id, meta_topic, short_hex};
 
-pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
+pub(super) fn check(history: &History, indexes: &HistoryIndexes) -> Vec<Violation> {
     let mut found = Vec::new();
-    for sighting in &facts.sightings {
-        if !facts.stored.contains_key(&key_of(&sighting.meta)) {
+    for sighting in &indexes.sightings {
+        if !indexes.stored.contains_key(&envelope_key(&sighting.meta)) {
             let text = format!(
                 "{} on {} was shown at [{}] and is gone",
-                id_of(&sighting.meta),
-                short(&topic_of(&sighting.meta)),
+                meta_id(&sighting.meta),
+                short_hex(&meta_topic(&sighting.meta)),
                 sighting.moment
             );
-            found.push(violation(text, [id_of(&sighting.meta)]));
+            found.push(violation(text, [meta_id(&sighting.meta)]));
         }
     }
     for page in pages(history) {
         for (topic, after) in page.positions {
-            let shown = page.ids_of(topic);
-            let through = page.reaches(topic, *after);
-            let missing = facts
+            let shown = page.topic_ids(topic);
+            let through = page.complete_through(topic, *after);
+            let missing = indexes
                 .ids_between(topic, *after, through)
                 .into_iter()
                 .filter(|id| {
-                    let was_seen = facts
+                    let was_seen = indexes
                         .first_seen
                         .get(id)
                         .is_some_and(|moment| *moment < page.attempt.invoked);

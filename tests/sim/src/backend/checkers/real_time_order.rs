@@ -1,23 +1,23 @@
 //! Checks that a publish sent after an envelope became visible gets greater ids, across all topics (API-289).
 
-use super::{Violation, facts::Facts, violation};
-use crate::backend::history::{History, id_of, short};
+use super::{Violation, indexes::HistoryIndexes, violation};
+use crate::backend::history::{History, meta_id, short_hex};
 
-pub(super) fn check(_: &History, facts: &Facts) -> Vec<Violation> {
+pub(super) fn check(_: &History, indexes: &HistoryIndexes) -> Vec<Violation> {
     // Each moment at which the greatest visible id rose, with that id.
     let mut risen: Vec<(u64, u64)> = Vec::new();
-    for sighting in &facts.sightings {
-        let id = id_of(&sighting.meta);
+    for sighting in &indexes.sightings {
+        let id = meta_id(&sighting.meta);
         if risen.last().is_none_or(|(_, greatest)| *greatest < id) {
             risen.push((sighting.moment, id));
         }
     }
     let mut found = Vec::new();
-    for (key, meta) in &facts.stored {
-        let Some(sent) = facts.first_sent.get(key) else {
+    for (key, meta) in &indexes.stored {
+        let Some(sent) = indexes.first_sent.get(key) else {
             found.push(violation(
                 "an envelope is stored that nobody sent".to_owned(),
-                [id_of(meta)],
+                [meta_id(meta)],
             ));
             continue;
         };
@@ -25,13 +25,13 @@ pub(super) fn check(_: &History, facts: &Facts) -> Vec<Violation> {
         let Some((moment, visible)) = before.checked_sub(1).and_then(|index| risen.get(index)) else {
             continue;
         };
-        if *visible > id_of(meta) {
+        if *visible > meta_id(meta) {
             let text = format!(
                 "{} on {} was first sent at [{sent}], after {visible} was shown at [{moment}]",
-                id_of(meta),
-                short(&key.0)
+                meta_id(meta),
+                short_hex(&key.0)
             );
-            found.push(violation(text, [id_of(meta), *visible]));
+            found.push(violation(text, [meta_id(meta), *visible]));
         }
     }
     found.sort_by(|one, other| one.text.cmp(&other.text));

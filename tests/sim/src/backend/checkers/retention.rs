@@ -3,49 +3,55 @@
 
 use conclave_proto::xmtp::backend::v1::EnvelopeMeta;
 
-use super::{Violation, facts::Facts, violation};
-use crate::backend::history::{History, id_of, key_of, short};
+use super::{Violation, indexes::HistoryIndexes, violation};
+use crate::backend::history::{History, envelope_key, meta_id, short_hex};
 
-pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
+pub(super) fn check(history: &History, indexes: &HistoryIndexes) -> Vec<Violation> {
     let mut found = Vec::new();
     let Some(swept) = &history.swept else { return found };
     for ((topic, left), newest) in swept.logs.iter().zip(&swept.newest) {
-        let whole = facts.logs.get(topic).map_or(&[][..], Vec::as_slice);
-        if left.last().map_or(0, id_of) != *newest {
-            let text = format!("the newest envelope of {} is no longer {newest}", short(topic));
+        let whole = indexes.logs.get(topic).map_or(&[][..], Vec::as_slice);
+        if left.last().map_or(0, meta_id) != *newest {
+            let text = format!(
+                "the newest envelope of {} is no longer {newest}",
+                short_hex(topic)
+            );
             found.push(violation(text, [*newest]));
         }
         let changed: Vec<u64> = left
             .iter()
             .filter(|meta| !whole.contains(meta))
-            .map(id_of)
+            .map(meta_id)
             .collect();
         if !changed.is_empty() {
             found.push(violation(
-                format!("deletion changed {changed:?} of {}", short(topic)),
+                format!("deletion changed {changed:?} of {}", short_hex(topic)),
                 changed,
             ));
         }
         let is_expired = |expiry_ns: u64| expiry_ns != 0 && expiry_ns < swept.at_ns;
-        let published = || whole.iter().filter(|meta| id_of(meta) <= *newest);
+        let published = || whole.iter().filter(|meta| meta_id(meta) <= *newest);
         let lost = published().filter(|meta| !is_expired(meta.expiry_ns) && !left.contains(meta));
-        let lost: Vec<u64> = lost.map(id_of).collect();
+        let lost: Vec<u64> = lost.map(meta_id).collect();
         if !lost.is_empty() {
             found.push(violation(
-                format!("{lost:?} of {} were deleted and have not expired", short(topic)),
+                format!(
+                    "{lost:?} of {} were deleted and have not expired",
+                    short_hex(topic)
+                ),
                 lost,
             ));
         }
-        let epoch_of = |meta: &EnvelopeMeta| history.epochs.get(&key_of(meta)).copied().unwrap_or(0);
+        let epoch_of = |meta: &EnvelopeMeta| history.epochs.get(&envelope_key(meta)).copied().unwrap_or(0);
         // The epoch 0 is never spared.
         let highest = published().map(epoch_of).fold(1, u64::max);
         let unspared = published().filter(|meta| epoch_of(meta) == highest && !left.contains(meta));
-        let unspared: Vec<u64> = unspared.map(id_of).collect();
+        let unspared: Vec<u64> = unspared.map(meta_id).collect();
         if !unspared.is_empty() {
             found.push(violation(
                 format!(
                     "{unspared:?} of {} were deleted and have its highest epoch",
-                    short(topic)
+                    short_hex(topic)
                 ),
                 unspared,
             ));
@@ -53,15 +59,18 @@ pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
         // The shard may have deleted before the unexpired envelopes were published, so the envelopes that
         // were newest or had the highest epoch then may remain.
         let expired = || published().filter(|meta| is_expired(meta.expiry_ns));
-        let newest_expired = expired().map(id_of).max().unwrap_or(0);
+        let newest_expired = expired().map(meta_id).max().unwrap_or(0);
         let highest_expired = expired().map(epoch_of).fold(1, u64::max);
         let kept = expired()
-            .filter(|meta| id_of(meta) < newest_expired && epoch_of(meta) < highest_expired)
+            .filter(|meta| meta_id(meta) < newest_expired && epoch_of(meta) < highest_expired)
             .filter(|meta| left.contains(meta));
-        let kept: Vec<u64> = kept.map(id_of).collect();
+        let kept: Vec<u64> = kept.map(meta_id).collect();
         if !kept.is_empty() {
             found.push(violation(
-                format!("{kept:?} of {} have expired and are still there", short(topic)),
+                format!(
+                    "{kept:?} of {} have expired and are still there",
+                    short_hex(topic)
+                ),
                 kept,
             ));
         }

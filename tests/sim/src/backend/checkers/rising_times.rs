@@ -1,15 +1,15 @@
 //! Checks that sorting a topic by `server_ns` gives its order, as XMTP clients assume. Only envelopes of one
 //! publish may share a time.
 
-use super::{Violation, facts::Facts, violation};
-use crate::backend::history::{History, id_of, key_of, short};
+use super::{Violation, indexes::HistoryIndexes, violation};
+use crate::backend::history::{History, envelope_key, meta_id, short_hex};
 
-pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
+pub(super) fn check(history: &History, indexes: &HistoryIndexes) -> Vec<Violation> {
     let mut found = Vec::new();
-    for (topic, log) in &facts.logs {
+    for (topic, log) in &indexes.logs {
         for (earlier, later) in log.iter().zip(log.iter().skip(1)) {
             let are_of_one_publish = || {
-                let keys = [key_of(earlier), key_of(later)];
+                let keys = [envelope_key(earlier), envelope_key(later)];
                 history
                     .publishes
                     .iter()
@@ -20,11 +20,11 @@ pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
             {
                 let text = format!(
                     "{} on {} has no later time than {}",
-                    id_of(later),
-                    short(topic),
-                    id_of(earlier)
+                    meta_id(later),
+                    short_hex(topic),
+                    meta_id(earlier)
                 );
-                found.push(violation(text, [id_of(earlier), id_of(later)]));
+                found.push(violation(text, [meta_id(earlier), meta_id(later)]));
             }
         }
     }

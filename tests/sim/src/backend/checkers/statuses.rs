@@ -3,25 +3,25 @@
 
 use conclave_grpc_web::Code;
 
-use super::{Violation, facts::Facts, violation};
-use crate::backend::history::{Asked, Came, History};
+use super::{Violation, indexes::HistoryIndexes, violation};
+use crate::backend::history::{History, RecordedRequest, RecordedResponse};
 
-pub(super) fn check(history: &History, _: &Facts) -> Vec<Violation> {
+pub(super) fn check(history: &History, _: &HistoryIndexes) -> Vec<Violation> {
     let mut found = Vec::new();
     for attempt in &history.attempts {
-        let Some(Came::Failure(code, _)) = &attempt.came else {
+        let Some(RecordedResponse::Failure(code, _)) = &attempt.response else {
             continue;
         };
-        let is_publish = matches!(attempt.asked, Asked::Publish(_));
+        let is_publish = matches!(attempt.request, RecordedRequest::Publish(_));
         let is_fair = match code {
             Code::Unavailable | Code::DeadlineExceeded | Code::OutOfRange => true,
             Code::Unimplemented => is_publish,
-            Code::Aborted | Code::InvalidArgument => match attempt.asked {
-                Asked::Publish(number) => !history.publishes[number].conditions.is_empty(),
+            Code::Aborted | Code::InvalidArgument => match attempt.request {
+                RecordedRequest::Publish(number) => !history.publishes[number].conditions.is_empty(),
                 _ => false,
             },
-            Code::FailedPrecondition => match attempt.asked {
-                Asked::Publish(number) => history.publishes[number].is_misdirected,
+            Code::FailedPrecondition => match attempt.request {
+                RecordedRequest::Publish(number) => history.publishes[number].is_misdirected,
                 _ => false,
             },
             _ => false,

@@ -1,30 +1,30 @@
 //! Checks that a static stream first sends its catch-up targets (API-260), then delivers every envelope above
 //! its cursor once and in order, until it ends (API-254).
 
-use super::{Violation, facts::Facts, violation};
-use crate::backend::history::{History, Stream, id_of, short, topic_of};
+use super::{Violation, indexes::HistoryIndexes, violation};
+use crate::backend::history::{History, Stream, meta_id, meta_topic, short_hex};
 
-pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
+pub(super) fn check(history: &History, indexes: &HistoryIndexes) -> Vec<Violation> {
     let mut found = Vec::new();
     for stream in &history.streams {
-        check_stream(stream, facts, &mut found);
+        check_stream(stream, indexes, &mut found);
     }
     found
 }
 
-fn check_stream(stream: &Stream, facts: &Facts, found: &mut Vec<Violation>) {
+fn check_stream(stream: &Stream, indexes: &HistoryIndexes, found: &mut Vec<Violation>) {
     for (topic, after) in &stream.positions {
         let frames = stream.frames.iter().flat_map(|(_, metas)| metas);
         let delivered: Vec<u64> = frames
-            .filter(|meta| topic_of(meta) == *topic)
-            .map(id_of)
+            .filter(|meta| meta_topic(meta) == *topic)
+            .map(meta_id)
             .collect();
         let through = delivered.last().copied().unwrap_or(*after);
-        let wanted = facts.ids_between(topic, *after, through);
+        let wanted = indexes.ids_between(topic, *after, through);
         if delivered != wanted {
             let text = format!(
                 "{} delivered {delivered:?} above {after}, and the topic holds {wanted:?} there: {stream}",
-                short(topic)
+                short_hex(topic)
             );
             found.push(violation(text, wanted));
         }
@@ -39,9 +39,12 @@ fn check_stream(stream: &Stream, facts: &Facts, found: &mut Vec<Violation>) {
         ));
     }
     for ((topic, _), target) in stream.positions.iter().zip(&stream.targets) {
-        let is_known = *target == 0 || !facts.ids_between(topic, target - 1, *target).is_empty();
+        let is_known = *target == 0 || !indexes.ids_between(topic, target - 1, *target).is_empty();
         if !is_known {
-            let text = format!("the target {target} of {} is no envelope: {stream}", short(topic));
+            let text = format!(
+                "the target {target} of {} is no envelope: {stream}",
+                short_hex(topic)
+            );
             found.push(violation(text, [*target]));
         }
     }

@@ -4,10 +4,10 @@ use bytes::Bytes;
 use conclave_grpc_web::Code;
 use conclave_proto::xmtp::backend::v1::{Cursor, EnvelopeMeta, Topic};
 
-use super::{facts::Facts, subscriptions};
+use super::{indexes::HistoryIndexes, subscriptions};
 use crate::backend::{
     history::History,
-    subscription::{Asked, Event, Manner, Subscription},
+    subscription::{ClientBehaviour, Event, SentUpdate, Subscription},
 };
 
 fn topic(n: u8) -> Bytes {
@@ -23,7 +23,7 @@ fn meta(n: u8, id: u64) -> EnvelopeMeta {
 }
 
 fn update(id: u64, adds: &[(u8, u64)], removes: &[u8]) -> Event {
-    Event::Sent(Asked {
+    Event::Sent(SentUpdate {
         id,
         adds: adds.iter().map(|(n, cursor)| (topic(*n), *cursor)).collect(),
         removes: removes.iter().map(|n| topic(*n)).collect(),
@@ -42,7 +42,7 @@ fn messages(metas: &[(u8, u64)]) -> Event {
 }
 
 /// A valid stream: topics 1 and 2 catch up in turns, then topic 1 is removed and re-added from the middle.
-fn sound() -> Vec<Event> {
+fn valid_events() -> Vec<Event> {
     vec![
         Event::Started,
         update(1, &[(1, 0), (2, 0)], &[]),
@@ -67,9 +67,14 @@ fn sound() -> Vec<Event> {
 }
 
 /// Counts the violations in a stream with these events and this final status.
-fn found_with(events: Vec<Event>, ended: Option<Code>) -> usize {
+fn count_violations_with(events: Vec<Event>, ended: Option<Code>) -> usize {
     let mut history = History::default();
-    let mut subscription = Subscription::new(0, Manner { answers_pings: true });
+    let mut subscription = Subscription::new(
+        0,
+        ClientBehaviour {
+            responds_to_pings: true,
+        },
+    );
     subscription.is_open = ended.is_none();
     subscription.ended = ended;
     for event in events {
@@ -79,53 +84,59 @@ fn found_with(events: Vec<Event>, ended: Option<Code>) -> usize {
     history.subscriptions.push(subscription);
     let log = |n, ids: &[u64]| (topic(n), ids.iter().map(|id| meta(n, *id)).collect());
     history.logs = vec![log(1, &[1, 3, 5]), log(2, &[2, 6, 7])];
-    subscriptions::check(&history, &Facts::of(&history)).len()
+    subscriptions::check(&history, &HistoryIndexes::from_history(&history)).len()
 }
 
-fn found(events: Vec<Event>) -> usize {
-    found_with(events, None)
+fn count_violations(events: Vec<Event>) -> usize {
+    count_violations_with(events, None)
 }
 
 /// Counts the violations after replacing one event of the valid stream.
-fn with(index: usize, event: Event) -> usize {
-    let mut events = sound();
+fn violations_replacing(index: usize, event: Event) -> usize {
+    let mut events = valid_events();
     events[index] = event;
-    found(events)
+    count_violations(events)
 }
 
-fn without(index: usize) -> usize {
-    let mut events = sound();
+fn violations_removing(index: usize) -> usize {
+    let mut events = valid_events();
     events.remove(index);
-    found(events)
+    count_violations(events)
 }
 
 #[test]
 fn a_sound_stream_passes() {
-    assert_eq!(found(sound()), 0);
-    assert_eq!(found_with(sound(), Some(Code::Unavailable)), 0);
+    assert_eq!(count_violations(valid_events()), 0);
+    assert_eq!(count_violations_with(valid_events(), Some(Code::Unavailable)), 0);
 }
 
 // API-250
 #[test]
 fn a_stream_that_does_not_start_with_started_is_found() {
-    assert!(without(0) > 0);
-    assert!(with(3, Event::Started) > 0);
+    assert!(violations_removing(0) > 0);
+    assert!(violations_replacing(3, Event::Started) > 0);
 }
 
 // API-252
 #[test]
 fn acknowledgements_that_are_missing_or_wrong_are_found() {
-    assert!(without(10) > 0);
-    assert!(with(10, applied(3, &[])) > 0, "another id");
-    assert!(with(2, applied(1, &[(2, 6), (1, 5)])) > 0, "another order");
-    assert!(with(2, applied(1, &[(1, 5)])) > 0, "a topic less");
-    assert!(with(2, applied(1, &[(1, 4), (2, 6)])) > 0, "no envelope");
+    assert!(violations_removing(10) > 0);
+    assert!(violations_replacing(10, applied(3, &[])) > 0, "another id");
     assert!(
-        with(13, applied(4, &[(1, 3)])) > 0,
+        violations_replacing(2, applied(1, &[(2, 6), (1, 5)])) > 0,
+        "another order"
+    );
+    assert!(violations_replacing(2, applied(1, &[(1, 5)])) > 0, "a topic less");
+    assert!(
+        violations_replacing(2, applied(1, &[(1, 4), (2, 6)])) > 0,
+        "no envelope"
+    );
+    assert!(
+        violations_replacing(13, applied(4, &[(1, 3)])) > 0,
         "below what was known by then"
     );
     assert!(
-        with(13, applied(4, &[(1, 5), (2, 7)])) > 0,
+        violations_replacing(13, applied(4, &[(1, 5), (2, 7)])) > 0,
         "what was registered already"
     );
 }
@@ -133,26 +144,35 @@ fn acknowledgements_that_are_missing_or_wrong_are_found() {
 // API-253, API-254
 #[test]
 fn deliveries_that_are_unasked_missing_or_twice_are_found() {
-    assert!(with(11, messages(&[(1, 5)])) > 0, "removed");
-    assert!(with(3, messages(&[(1, 3)])) > 0, "a gap");
-    assert!(with(4, messages(&[(1, 1)])) > 0, "a repeat");
-    assert!(with(14, messages(&[(1, 1)])) > 0, "below the cursor of the add");
-    assert!(with(5, messages(&[(1, 5), (1, 3)])) > 0, "out of order");
+    assert!(violations_replacing(11, messages(&[(1, 5)])) > 0, "removed");
+    assert!(violations_replacing(3, messages(&[(1, 3)])) > 0, "a gap");
+    assert!(violations_replacing(4, messages(&[(1, 1)])) > 0, "a repeat");
+    assert!(
+        violations_replacing(14, messages(&[(1, 1)])) > 0,
+        "below the cursor of the add"
+    );
+    assert!(
+        violations_replacing(5, messages(&[(1, 5), (1, 3)])) > 0,
+        "out of order"
+    );
 }
 
 // API-261
 #[test]
 fn a_second_frame_of_history_before_another_has_its_first_is_found() {
-    let mut events = sound();
+    let mut events = valid_events();
     events.swap(4, 5);
-    assert!(found(events) > 0);
+    assert!(count_violations(events) > 0);
 }
 
 // API-255, API-256, API-257
 #[test]
 fn pings_and_pongs_that_do_not_match_are_found() {
-    assert!(without(16) > 0, "a second Ping while one is unanswered");
-    assert!(with(8, Event::Ponged(78)) > 0, "another nonce");
+    assert!(
+        violations_removing(16) > 0,
+        "a second Ping while one is unanswered"
+    );
+    assert!(violations_replacing(8, Event::Ponged(78)) > 0, "another nonce");
 }
 
 // API-259
@@ -165,9 +185,9 @@ fn an_end_for_no_reason_is_found() {
         Code::ResourceExhausted,
         Code::Internal,
     ] {
-        assert!(found_with(sound(), Some(code)) > 0, "{code}");
+        assert!(count_violations_with(valid_events(), Some(code)) > 0, "{code}");
     }
-    let mut events = sound();
+    let mut events = valid_events();
     events.push(Event::EndedItsHalf);
-    assert_eq!(found_with(events, Some(Code::Ok)), 0);
+    assert_eq!(count_violations_with(events, Some(Code::Ok)), 0);
 }

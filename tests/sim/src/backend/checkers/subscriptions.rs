@@ -13,17 +13,17 @@ use bytes::Bytes;
 use conclave_grpc_web::Code;
 use conclave_proto::xmtp::backend::v1::EnvelopeMeta;
 
-use super::{Violation, facts::Facts, violation};
+use super::{Violation, indexes::HistoryIndexes, violation};
 use crate::backend::{
-    history::{History, Moment, id_of, short, topic_of},
-    subscription::{Asked, Event, Subscription},
+    history::{History, Moment, meta_id, meta_topic, short_hex},
+    subscription::{Event, SentUpdate, Subscription},
 };
 
-pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
+pub(super) fn check(history: &History, indexes: &HistoryIndexes) -> Vec<Violation> {
     let subscriptions = history.subscriptions.iter();
     subscriptions
         .flat_map(|subscription| {
-            let mut replay = Replay::new(facts, history.is_output_short);
+            let mut replay = StreamReplay::new(indexes, history.is_output_short);
             replay.run(subscription);
             let found = replay.found.into_iter();
             found.map(move |(text, ids)| violation(format!("{text}: {subscription}"), ids))
@@ -32,22 +32,25 @@ pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
 }
 
 /// Describes the envelopes and acknowledgments that an open stream has not delivered yet.
-pub(in crate::backend) fn missing(subscription: &Subscription, facts: &Facts) -> Vec<String> {
-    let mut replay = Replay::new(facts, false);
+pub(in crate::backend) fn describe_undelivered(
+    subscription: &Subscription,
+    indexes: &HistoryIndexes,
+) -> Vec<String> {
+    let mut replay = StreamReplay::new(indexes, false);
     replay.run(subscription);
     let late = replay.registered.iter().filter(|(topic, known)| {
-        let log = facts.logs.get(*topic).and_then(|log| log.last());
-        known.last < log.map_or(0, id_of)
+        let log = indexes.logs.get(*topic).and_then(|log| log.last());
+        known.last < log.map_or(0, meta_id)
     });
     let mut missing: Vec<String> = late
-        .map(|(topic, known)| format!("{} stays at {}", short(topic), known.last))
+        .map(|(topic, known)| format!("{} stays at {}", short_hex(topic), known.last))
         .collect();
     let pending = replay.pending.iter();
     missing.extend(pending.map(|(_, asked)| format!("update {} stays unanswered", asked.id)));
     missing
 }
 
-struct Registered {
+struct Registration {
     number: u64,
     /// Everything up to this id was delivered, or lies below the cursor.
     last: u64,
@@ -56,44 +59,44 @@ struct Registered {
     waits_for: BTreeSet<u64>,
 }
 
-impl Registered {
+impl Registration {
     fn has_history(&self) -> bool {
         self.last < self.target
     }
 }
 
 /// A stream's state, rebuilt event by event.
-struct Replay<'a> {
-    facts: &'a Facts,
+struct StreamReplay<'a> {
+    indexes: &'a HistoryIndexes,
     is_output_short: bool,
     is_started: bool,
-    registered: BTreeMap<Bytes, Registered>,
+    registered: BTreeMap<Bytes, Registration>,
     last_number: u64,
-    pending: VecDeque<(Moment, Asked)>,
+    pending: VecDeque<(Moment, SentUpdate)>,
     /// The nonce of the server's unanswered Ping.
-    unanswered: Option<u64>,
+    pending_ping: Option<u64>,
     own_pings: VecDeque<u64>,
-    has_ended_its_half: bool,
+    is_half_closed: bool,
     found: Vec<(String, Vec<u64>)>,
 }
 
-impl<'a> Replay<'a> {
-    fn new(facts: &'a Facts, is_output_short: bool) -> Self {
+impl<'a> StreamReplay<'a> {
+    fn new(indexes: &'a HistoryIndexes, is_output_short: bool) -> Self {
         Self {
-            facts,
+            indexes,
             is_output_short,
             is_started: false,
             registered: BTreeMap::new(),
             last_number: 0,
             pending: VecDeque::new(),
-            unanswered: None,
+            pending_ping: None,
             own_pings: VecDeque::new(),
-            has_ended_its_half: false,
+            is_half_closed: false,
             found: Vec::new(),
         }
     }
 
-    fn find(&mut self, text: String, ids: &[u64]) {
+    fn report_violation(&mut self, text: String, ids: &[u64]) {
         self.found.push((text, ids.to_vec()));
     }
 
@@ -104,7 +107,7 @@ impl<'a> Replay<'a> {
                 Event::Sent(_) | Event::SentPing(_) | Event::SentPong(_) | Event::EndedItsHalf
             );
             if is_frame && self.is_started == matches!(event, Event::Started) {
-                self.find(format!("at {moment} Started is not the first frame"), &[]);
+                self.report_violation(format!("at {moment} Started is not the first frame"), &[]);
             }
             match event {
                 Event::Started => self.is_started = true,
@@ -112,33 +115,33 @@ impl<'a> Replay<'a> {
                 Event::Applied(id, targets) => self.apply(*moment, *id, targets),
                 Event::Messages(metas) => self.deliver(*moment, metas),
                 Event::Pinged(nonce) => {
-                    if let Some(earlier) = self.unanswered.replace(*nonce) {
-                        self.find(
+                    if let Some(earlier) = self.pending_ping.replace(*nonce) {
+                        self.report_violation(
                             format!("at {moment} a Ping came while {earlier} was unanswered"),
                             &[],
                         );
                     }
                 }
-                Event::SentPong(_) => self.unanswered = None,
+                Event::SentPong(_) => self.pending_ping = None,
                 Event::SentPing(nonce) => self.own_pings.push_back(*nonce),
                 Event::Ponged(nonce) => {
                     if self.own_pings.pop_front() != Some(*nonce) {
-                        self.find(format!("at {moment} a Pong answers nothing"), &[]);
+                        self.report_violation(format!("at {moment} a Pong answers nothing"), &[]);
                     }
                 }
-                Event::EndedItsHalf => self.has_ended_its_half = true,
+                Event::EndedItsHalf => self.is_half_closed = true,
             }
         }
-        self.end(subscription);
+        self.check_end(subscription);
     }
 
     fn apply(&mut self, moment: Moment, id: u64, targets: &[(Bytes, u64)]) {
         let Some((sent, asked)) = self.pending.pop_front().filter(|(_, asked)| asked.id == id) else {
-            return self.find(format!("at {moment} Applied {id} answers another update"), &[]);
+            return self.report_violation(format!("at {moment} Applied {id} answers another update"), &[]);
         };
         for topic in &asked.removes {
             if let Some(removed) = self.registered.remove(topic) {
-                self.settle(removed.number);
+                self.clear_waits_for(removed.number);
             }
         }
         let added: Vec<&(Bytes, u64)> = asked
@@ -146,16 +149,16 @@ impl<'a> Replay<'a> {
             .iter()
             .filter(|(topic, _)| !self.registered.contains_key(topic))
             .collect();
-        let topics = |list: Vec<&Bytes>| list.iter().map(|topic| short(topic)).collect::<Vec<_>>();
+        let topics = |list: Vec<&Bytes>| list.iter().map(|topic| short_hex(topic)).collect::<Vec<_>>();
         let wanted = topics(added.iter().map(|(topic, _)| topic).collect());
         let got = topics(targets.iter().map(|(topic, _)| topic).collect());
         if wanted != got {
-            return self.find(format!("Applied {id} lists {got:?} and not {wanted:?}"), &[]);
+            return self.report_violation(format!("Applied {id} lists {got:?} and not {wanted:?}"), &[]);
         }
         for ((topic, cursor), (_, target)) in added.into_iter().zip(targets) {
             self.check_target(moment, sent, topic, *target);
             self.last_number += 1;
-            let registered = Registered {
+            let registered = Registration {
                 number: self.last_number,
                 last: *cursor,
                 target: *target,
@@ -168,25 +171,25 @@ impl<'a> Replay<'a> {
     /// Checks that a target is 0 or an envelope of its topic, and that no client saw a later one before the
     /// update was sent.
     fn check_target(&mut self, moment: Moment, sent: Moment, topic: &Bytes, target: u64) {
-        let log = self.facts.logs.get(topic).map_or(&[][..], Vec::as_slice);
-        let known = log.iter().find(|meta| id_of(meta) == target);
+        let log = self.indexes.logs.get(topic).map_or(&[][..], Vec::as_slice);
+        let known = log.iter().find(|meta| meta_id(meta) == target);
         if target != 0 && known.is_none() {
-            self.find(
-                format!("the target {target} of {} is no envelope", short(topic)),
+            self.report_violation(
+                format!("the target {target} of {} is no envelope", short_hex(topic)),
                 &[target],
             );
         }
-        let seen = |id: u64| self.facts.first_seen.get(&id).copied();
+        let seen = |id: u64| self.indexes.first_seen.get(&id).copied();
         let above = log
             .iter()
-            .map(id_of)
+            .map(meta_id)
             .find(|id| *id > target && seen(*id).is_some_and(|seen| seen < sent));
         if let Some(id) = above {
             let text = format!(
                 "the target of {} at {moment} is {target}, and {id} was known by {sent}",
-                short(topic)
+                short_hex(topic)
             );
-            self.find(text, &[target, id]);
+            self.report_violation(text, &[target, id]);
         }
     }
 
@@ -194,20 +197,20 @@ impl<'a> Replay<'a> {
         let mut history_of = BTreeSet::new();
         let mut wrong = Vec::new();
         for meta in metas {
-            let topic = topic_of(meta);
-            let id = id_of(meta);
+            let topic = meta_topic(meta);
+            let id = meta_id(meta);
             let Some(known) = self.registered.get_mut(&topic) else {
                 wrong.push((
-                    format!("at {moment} {id} of {} comes unasked", short(&topic)),
+                    format!("at {moment} {id} of {} comes unasked", short_hex(&topic)),
                     vec![id],
                 ));
                 continue;
             };
-            let next = self.facts.ids_between(&topic, known.last, id);
+            let next = self.indexes.ids_between(&topic, known.last, id);
             if next != [id] {
                 let text = format!(
                     "at {moment} {id} of {} follows {}, and the topic holds {next:?} there",
-                    short(&topic),
+                    short_hex(&topic),
                     known.last
                 );
                 wrong.push((text, vec![id]));
@@ -219,13 +222,13 @@ impl<'a> Replay<'a> {
         }
         self.found.extend(wrong);
         for number in &history_of {
-            self.settle(*number);
+            self.clear_waits_for(*number);
         }
         self.check_fairness(moment, &history_of);
     }
 
     /// Removes a registration from every `waits_for` set.
-    fn settle(&mut self, number: u64) {
+    fn clear_waits_for(&mut self, number: u64) {
         for known in self.registered.values_mut() {
             known.waits_for.remove(&number);
         }
@@ -251,31 +254,32 @@ impl<'a> Replay<'a> {
             if !known.waits_for.is_empty() {
                 unfair.push(format!(
                     "at {moment} {} gets history twice before another got any",
-                    short(topic)
+                    short_hex(topic)
                 ));
             }
             known.waits_for.clone_from(&behind);
         }
         for text in unfair {
-            self.find(text, &[]);
+            self.report_violation(text, &[]);
         }
     }
 
-    fn end(&mut self, subscription: &Subscription) {
+    fn check_end(&mut self, subscription: &Subscription) {
         let Some(code) = subscription.ended else { return };
         let is_fair = match code {
             Code::Unavailable => true,
-            Code::Ok => self.has_ended_its_half && (self.pending.is_empty() || subscription.breaks_rules),
+            Code::Ok => self.is_half_closed && (self.pending.is_empty() || subscription.breaks_rules),
             Code::InvalidArgument => subscription.breaks_rules,
             // A Pong is missing, or a shard waited too long for the Sequencer while reading heads.
             Code::DeadlineExceeded => {
-                !self.pending.is_empty() || !subscription.manner.answers_pings && self.unanswered.is_some()
+                !self.pending.is_empty()
+                    || !subscription.behaviour.responds_to_pings && self.pending_ping.is_some()
             }
             Code::ResourceExhausted => self.is_output_short,
             _ => false,
         };
         if !is_fair {
-            self.find(format!("it ends with {code} for no reason"), &[]);
+            self.report_violation(format!("it ends with {code} for no reason"), &[]);
         }
     }
 }

@@ -4,7 +4,9 @@ use conclave_grpc_web::Code;
 use conclave_proto::xmtp::backend::v1::{Cursor, EnvelopeMeta, MessageHash, Topic, message_hash::Hash};
 
 use super::*;
-use crate::backend::history::{Asked, Came, Condition, Publish, Stream, Swept};
+use crate::backend::history::{
+    Condition, LogsAfterExpiry, Publish, RecordedRequest, RecordedResponse, Stream,
+};
 
 fn meta(topic: u8, id: u64, hash: u8) -> EnvelopeMeta {
     EnvelopeMeta {
@@ -22,7 +24,7 @@ fn meta(topic: u8, id: u64, hash: u8) -> EnvelopeMeta {
 }
 
 /// A valid history: three publishes to two topics, the second to both, then a query, a status and a stream.
-fn sound() -> History {
+fn valid_history() -> History {
     let mut history = History::default();
     let envelopes = [
         vec![meta(1, 1, 11)],
@@ -31,21 +33,21 @@ fn sound() -> History {
     ];
     for (number, metas) in envelopes.iter().enumerate() {
         history.publishes.push(Publish {
-            keys: metas.iter().map(crate::backend::history::key_of).collect(),
+            keys: metas.iter().map(crate::backend::history::envelope_key).collect(),
             ..Publish::default()
         });
-        answer(
+        add_attempt(
             &mut history,
-            Asked::Publish(number),
-            Came::Receipts(metas.clone()),
+            RecordedRequest::Publish(number),
+            RecordedResponse::Receipts(metas.clone()),
         );
     }
-    let status = Came::Status {
+    let status = RecordedResponse::Status {
         boundary: Some(5),
         last_allocated: 5,
     };
-    answer(&mut history, Asked::Status, status);
-    answer(
+    add_attempt(&mut history, RecordedRequest::Status, status);
+    add_attempt(
         &mut history,
         query(1, 0),
         page(vec![meta(1, 1, 11), meta(1, 2, 12)]),
@@ -66,28 +68,28 @@ fn sound() -> History {
     history
 }
 
-fn answer(history: &mut History, asked: Asked, came: Came) {
-    let attempt = history.invoke(0, 0, 0, asked);
-    history.conclude(attempt, came);
+fn add_attempt(history: &mut History, asked: RecordedRequest, came: RecordedResponse) {
+    let attempt = history.record_request(0, 0, 0, asked);
+    history.record_response(attempt, came);
 }
 
-fn query(topic: u8, after: u64) -> Asked {
-    Asked::Query {
+fn query(topic: u8, after: u64) -> RecordedRequest {
+    RecordedRequest::Query {
         positions: vec![(vec![topic].into(), after)],
         limit: 10,
     }
 }
 
-fn page(metas: Vec<EnvelopeMeta>) -> Came {
-    Came::Page {
+fn page(metas: Vec<EnvelopeMeta>) -> RecordedResponse {
+    RecordedResponse::Page {
         metas,
         has_more: false,
     }
 }
 
 /// Applies `change` to the valid history and returns the names of the checkers that fail.
-fn complaints(change: impl FnOnce(&mut History)) -> Vec<&'static str> {
-    let mut history = sound();
+fn failing_checkers(change: impl FnOnce(&mut History)) -> Vec<&'static str> {
+    let mut history = valid_history();
     change(&mut history);
     let mut names: Vec<_> = check(&history)
         .into_iter()
@@ -99,31 +101,39 @@ fn complaints(change: impl FnOnce(&mut History)) -> Vec<&'static str> {
 
 #[test]
 fn a_sound_history_passes_every_checker() {
-    assert_eq!(complaints(|_| {}), Vec::<&str>::new());
+    assert_eq!(failing_checkers(|_| {}), Vec::<&str>::new());
 }
 
 // API-287, API-288
 #[test]
 fn an_id_of_two_envelopes_and_two_ids_of_one_envelope_are_found() {
-    let twice = complaints(|history| answer(history, query(2, 0), page(vec![meta(2, 2, 13)])));
+    let twice = failing_checkers(|history| add_attempt(history, query(2, 0), page(vec![meta(2, 2, 13)])));
     assert!(twice.contains(&"unique_ids"), "{twice:?}");
 }
 
 // API-221, API-222
 #[test]
 fn changed_metadata_a_second_copy_and_a_receipt_of_another_envelope_are_found() {
-    let changed = complaints(|history| {
+    let changed = failing_checkers(|history| {
         let other = EnvelopeMeta {
             server_ns: 8,
             ..meta(1, 1, 11)
         };
-        answer(history, Asked::Newest(vec![]), Came::Newest(vec![other]));
+        add_attempt(
+            history,
+            RecordedRequest::Newest(vec![]),
+            RecordedResponse::Newest(vec![other]),
+        );
     });
     assert_eq!(changed, ["one_copy"]);
-    let copied = complaints(|history| history.logs[1].1.push(meta(2, 6, 13)));
+    let copied = failing_checkers(|history| history.logs[1].1.push(meta(2, 6, 13)));
     assert!(copied.contains(&"one_copy"), "{copied:?}");
-    let swapped = complaints(|history| {
-        answer(history, Asked::Publish(0), Came::Receipts(vec![meta(1, 2, 12)]));
+    let swapped = failing_checkers(|history| {
+        add_attempt(
+            history,
+            RecordedRequest::Publish(0),
+            RecordedResponse::Receipts(vec![meta(1, 2, 12)]),
+        );
     });
     assert_eq!(swapped, ["one_copy"]);
 }
@@ -131,35 +141,35 @@ fn changed_metadata_a_second_copy_and_a_receipt_of_another_envelope_are_found() 
 // API-201
 #[test]
 fn a_page_with_a_gap_is_found() {
-    let gap = complaints(|history| answer(history, query(2, 0), page(vec![meta(2, 5, 14)])));
+    let gap = failing_checkers(|history| add_attempt(history, query(2, 0), page(vec![meta(2, 5, 14)])));
     assert!(gap.contains(&"prefix"), "{gap:?}");
-    let backwards = complaints(|history| history.logs[0].1.reverse());
+    let backwards = failing_checkers(|history| history.logs[0].1.reverse());
     assert!(backwards.contains(&"prefix"), "{backwards:?}");
 }
 
 // API-240
 #[test]
 fn a_page_that_claims_more_than_there_is_is_found() {
-    let full = |has_more| Came::Page {
+    let full = |has_more| RecordedResponse::Page {
         metas: vec![meta(1, 1, 11), meta(1, 2, 12)],
         has_more,
     };
-    let asked = |limit| Asked::Query {
+    let asked = |limit| RecordedRequest::Query {
         positions: vec![(vec![1].into(), 0)],
         limit,
     };
-    let none_left = complaints(|history| answer(history, asked(2), full(true)));
+    let none_left = failing_checkers(|history| add_attempt(history, asked(2), full(true)));
     assert_eq!(none_left, ["has_more"]);
-    let short = complaints(|history| {
-        let half = Came::Page {
+    let short = failing_checkers(|history| {
+        let half = RecordedResponse::Page {
             metas: vec![meta(1, 1, 11)],
             has_more: true,
         };
-        answer(history, asked(2), half);
+        add_attempt(history, asked(2), half);
     });
     assert_eq!(short, ["has_more"]);
     assert_eq!(
-        complaints(|history| answer(history, asked(2), full(false))),
+        failing_checkers(|history| add_attempt(history, asked(2), full(false))),
         [""; 0]
     );
 }
@@ -167,12 +177,16 @@ fn a_page_that_claims_more_than_there_is_is_found() {
 // API-289
 #[test]
 fn a_later_publish_with_a_smaller_id_is_found() {
-    let smaller = complaints(|history| {
+    let smaller = failing_checkers(|history| {
         history.publishes.push(Publish {
-            keys: vec![crate::backend::history::key_of(&meta(1, 4, 15))],
+            keys: vec![crate::backend::history::envelope_key(&meta(1, 4, 15))],
             ..Publish::default()
         });
-        answer(history, Asked::Publish(3), Came::Receipts(vec![meta(1, 4, 15)]));
+        add_attempt(
+            history,
+            RecordedRequest::Publish(3),
+            RecordedResponse::Receipts(vec![meta(1, 4, 15)]),
+        );
         history.logs[0].1.push(meta(1, 4, 15));
     });
     // The id is below an earlier reported boundary, and a page omitted it.
@@ -182,7 +196,7 @@ fn a_later_publish_with_a_smaller_id_is_found() {
 #[test]
 fn a_later_publish_with_the_same_or_an_earlier_time_is_found() {
     for server_ns in [2, 1] {
-        let found = complaints(|history| history.logs[1].1[1].server_ns = server_ns);
+        let found = failing_checkers(|history| history.logs[1].1[1].server_ns = server_ns);
         assert!(found.contains(&"rising_times"), "{found:?}");
     }
 }
@@ -190,26 +204,26 @@ fn a_later_publish_with_the_same_or_an_earlier_time_is_found() {
 // API-202
 #[test]
 fn a_query_that_misses_an_answered_publish_is_found() {
-    let missed = complaints(|history| answer(history, query(2, 0), page(vec![meta(2, 3, 13)])));
+    let missed = failing_checkers(|history| add_attempt(history, query(2, 0), page(vec![meta(2, 3, 13)])));
     assert!(missed.contains(&"read_your_writes"), "{missed:?}");
-    let gone = complaints(|history| drop(history.logs[1].1.pop()));
+    let gone = failing_checkers(|history| drop(history.logs[1].1.pop()));
     assert!(gone.contains(&"read_your_writes"), "{gone:?}");
 }
 
 // API-220
 #[test]
-fn a_publish_stored_in_part_or_at_two_times_or_after_a_refusal_is_found() {
-    let part = complaints(|history| drop(history.logs[0].1.pop()));
+fn a_publish_stored_in_part_or_at_two_times_or_after_a_rejection_is_found() {
+    let part = failing_checkers(|history| drop(history.logs[0].1.pop()));
     assert!(part.contains(&"all_or_nothing"), "{part:?}");
-    let times = complaints(|history| history.logs[0].1[1].server_ns = 8);
+    let times = failing_checkers(|history| history.logs[0].1[1].server_ns = 8);
     assert!(times.contains(&"all_or_nothing"), "{times:?}");
-    let refusal = Came::Failure(Code::Unimplemented, "not served".to_owned());
-    let refused = complaints(|history| answer(history, Asked::Publish(1), refusal));
-    assert_eq!(refused, ["all_or_nothing"]);
+    let rejection = RecordedResponse::Failure(Code::Unimplemented, "not served".to_owned());
+    let rejected = failing_checkers(|history| add_attempt(history, RecordedRequest::Publish(1), rejection));
+    assert_eq!(rejected, ["all_or_nothing"]);
 }
 
 /// Publish #0 expects `expected_head` and claims a handle for topic 1. With `other_claims`, so does topic 2.
-fn conditioned(expected_head: u64, entries_max: u32, other_claims: bool) -> impl Fn(&mut History) {
+fn with_condition(expected_head: u64, entries_max: u32, other_claims: bool) -> impl Fn(&mut History) {
     move |history| {
         let condition = |topic: u8, expected_head| Condition {
             topic: vec![topic].into(),
@@ -224,51 +238,54 @@ fn conditioned(expected_head: u64, entries_max: u32, other_claims: bool) -> impl
     }
 }
 
-fn refusal(code: Code) -> Came {
-    Came::Failure(code, "refused".to_owned())
+fn rejection(code: Code) -> RecordedResponse {
+    RecordedResponse::Failure(code, "refused".to_owned())
 }
 
 /// Adds a rejected publish with the same condition.
-fn refuse(history: &mut History, code: Code, expected_head: u64) {
-    conditioned(0, 4, false)(history);
+fn add_rejected_publish(history: &mut History, code: Code, expected_head: u64) {
+    with_condition(0, 4, false)(history);
     let condition = Condition {
         expected_head,
         ..history.publishes[0].conditions[0].clone()
     };
     history.publishes.push(Publish {
-        keys: vec![crate::backend::history::key_of(&meta(1, 9, 19))],
+        keys: vec![crate::backend::history::envelope_key(&meta(1, 9, 19))],
         conditions: vec![condition],
         ..Publish::default()
     });
-    answer(history, Asked::Publish(3), refusal(code));
+    add_attempt(history, RecordedRequest::Publish(3), rejection(code));
 }
 
 // API-232, API-234
 #[test]
 fn an_envelope_after_another_than_expected_a_topic_too_full_and_a_false_abort_are_found() {
-    assert_eq!(complaints(conditioned(0, 4, false)), [""; 0]);
-    assert_eq!(complaints(conditioned(1, 4, false)), ["expected_heads"]);
-    assert_eq!(complaints(conditioned(0, 0, false)), ["expected_heads"]);
-    assert_eq!(complaints(|history| refuse(history, Code::Aborted, 1)), [""; 0]);
+    assert_eq!(failing_checkers(with_condition(0, 4, false)), [""; 0]);
+    assert_eq!(failing_checkers(with_condition(1, 4, false)), ["expected_heads"]);
+    assert_eq!(failing_checkers(with_condition(0, 0, false)), ["expected_heads"]);
     assert_eq!(
-        complaints(|history| refuse(history, Code::Aborted, 2)),
+        failing_checkers(|history| add_rejected_publish(history, Code::Aborted, 1)),
+        [""; 0]
+    );
+    assert_eq!(
+        failing_checkers(|history| add_rejected_publish(history, Code::Aborted, 2)),
         ["expected_heads"]
     );
 }
 
 // API-296
 #[test]
-fn a_handle_of_two_inboxes_and_one_refused_though_nobody_else_has_it_are_found() {
-    assert_eq!(complaints(conditioned(0, 4, true)), ["one_owner"]);
+fn a_handle_of_two_inboxes_and_one_rejected_though_nobody_else_has_it_are_found() {
+    assert_eq!(failing_checkers(with_condition(0, 4, true)), ["one_owner"]);
     assert_eq!(
-        complaints(|history| refuse(history, Code::InvalidArgument, 2)),
+        failing_checkers(|history| add_rejected_publish(history, Code::InvalidArgument, 2)),
         ["one_owner"]
     );
 }
 
 /// Deletes, at time 100, the envelopes that expire at 50. `left` then changes the second topic's remaining
 /// log.
-fn swept(left: impl Fn(&mut Vec<EnvelopeMeta>)) -> impl Fn(&mut History) {
+fn with_expired_deleted(left: impl Fn(&mut Vec<EnvelopeMeta>)) -> impl Fn(&mut History) {
     move |history| {
         history.logs[0].1.iter_mut().for_each(|meta| meta.expiry_ns = 50);
         history.attempts.clear();
@@ -277,7 +294,7 @@ fn swept(left: impl Fn(&mut Vec<EnvelopeMeta>)) -> impl Fn(&mut History) {
         logs[0].1.remove(0);
         left(&mut logs[1].1);
         let newest = vec![2, 5];
-        history.swept = Some(Swept {
+        history.swept = Some(LogsAfterExpiry {
             at_ns: 100,
             logs,
             newest,
@@ -287,26 +304,38 @@ fn swept(left: impl Fn(&mut Vec<EnvelopeMeta>)) -> impl Fn(&mut History) {
 
 #[test]
 fn deletion_of_the_newest_of_what_does_not_expire_and_none_at_all_is_found() {
-    assert_eq!(unordered(swept(|_| {})), [""; 0]);
-    assert_eq!(unordered(swept(|left| left.truncate(1))), ["retention"]);
-    assert_eq!(unordered(swept(|left| drop(left.remove(0)))), ["retention"]);
-    assert_eq!(unordered(swept(|left| left[0].server_ns = 9)), ["retention"]);
+    assert_eq!(
+        failing_checkers_ignoring_order(with_expired_deleted(|_| {})),
+        [""; 0]
+    );
+    assert_eq!(
+        failing_checkers_ignoring_order(with_expired_deleted(|left| left.truncate(1))),
+        ["retention"]
+    );
+    assert_eq!(
+        failing_checkers_ignoring_order(with_expired_deleted(|left| drop(left.remove(0)))),
+        ["retention"]
+    );
+    assert_eq!(
+        failing_checkers_ignoring_order(with_expired_deleted(|left| left[0].server_ns = 9)),
+        ["retention"]
+    );
     let late = |history: &mut History| {
-        swept(|_| {})(history);
+        with_expired_deleted(|_| {})(history);
         let whole = history.logs[0].1.clone();
         history.swept.as_mut().expect("it is there").logs[0].1 = whole;
     };
-    assert_eq!(unordered(late), ["retention"]);
+    assert_eq!(failing_checkers_ignoring_order(late), ["retention"]);
 }
 
 #[test]
 fn deletion_of_the_highest_epoch_and_keeping_of_a_lower_one_is_found() {
     // Gives the first topic's two expired envelopes these epochs, and keeps the older one if `is_kept`.
     let with_epochs = |epochs: [u64; 2], is_kept: bool| {
-        unordered(|history| {
-            swept(|_| {})(history);
+        failing_checkers_ignoring_order(|history| {
+            with_expired_deleted(|_| {})(history);
             let whole = history.logs[0].1.clone();
-            let keys = whole.iter().map(crate::backend::history::key_of);
+            let keys = whole.iter().map(crate::backend::history::envelope_key);
             history.epochs.extend(keys.zip(epochs));
             if is_kept {
                 history.swept.as_mut().expect("it is there").logs[0].1 = whole;
@@ -319,9 +348,9 @@ fn deletion_of_the_highest_epoch_and_keeping_of_a_lower_one_is_found() {
     assert_eq!(with_epochs([1, 2], true), ["retention"]);
 }
 
-/// Like `complaints`, but ignores `real_time_order`, which always fails for a history without requests.
-fn unordered(change: impl Fn(&mut History)) -> Vec<&'static str> {
-    let mut found = complaints(change);
+/// Like `failing_checkers`, but ignores `real_time_order`, which always fails for a history without requests.
+fn failing_checkers_ignoring_order(change: impl Fn(&mut History)) -> Vec<&'static str> {
+    let mut found = failing_checkers(change);
     found.retain(|checker| *checker != "real_time_order");
     found
 }
@@ -329,28 +358,28 @@ fn unordered(change: impl Fn(&mut History)) -> Vec<&'static str> {
 // API-203, API-291
 #[test]
 fn a_boundary_that_falls_or_lies_above_what_a_later_query_shows_is_found() {
-    let status = |boundary| Came::Status {
+    let status = |boundary| RecordedResponse::Status {
         boundary: Some(boundary),
         last_allocated: 5,
     };
-    let fallen = complaints(|history| answer(history, Asked::Status, status(4)));
+    let fallen = failing_checkers(|history| add_attempt(history, RecordedRequest::Status, status(4)));
     assert_eq!(fallen, ["boundary"]);
-    let hidden = complaints(|history| answer(history, query(2, 3), page(vec![])));
+    let hidden = failing_checkers(|history| add_attempt(history, query(2, 3), page(vec![])));
     assert!(hidden.contains(&"boundary"), "{hidden:?}");
 }
 
 // API-290
 #[test]
 fn an_envelope_stored_after_out_of_range_and_a_query_without_it_is_found() {
-    let late = complaints(|history| {
-        let key = crate::backend::history::key_of(&meta(1, 9, 19));
+    let late = failing_checkers(|history| {
+        let key = crate::backend::history::envelope_key(&meta(1, 9, 19));
         history.publishes.push(Publish {
             keys: vec![key],
             ..Publish::default()
         });
-        let refusal = Came::Failure(Code::OutOfRange, "too long".to_owned());
-        answer(history, Asked::Publish(3), refusal);
-        answer(history, query(1, 2), page(vec![]));
+        let rejection = RecordedResponse::Failure(Code::OutOfRange, "too long".to_owned());
+        add_attempt(history, RecordedRequest::Publish(3), rejection);
+        add_attempt(history, query(1, 2), page(vec![]));
         history.logs[0].1.push(meta(1, 9, 19));
     });
     assert_eq!(late, ["out_of_range_is_settled"]);
@@ -359,18 +388,18 @@ fn an_envelope_stored_after_out_of_range_and_a_query_without_it_is_found() {
 // API-254
 #[test]
 fn a_stream_that_skips_or_repeats_is_found() {
-    let skipped = complaints(|history| drop(history.streams[0].frames[0].1.remove(0)));
+    let skipped = failing_checkers(|history| drop(history.streams[0].frames[0].1.remove(0)));
     assert_eq!(skipped, ["streams"]);
-    let repeated = complaints(|history| history.streams[0].frames[0].1.push(meta(2, 5, 14)));
+    let repeated = failing_checkers(|history| history.streams[0].frames[0].1.push(meta(2, 5, 14)));
     assert_eq!(repeated, ["streams"]);
 }
 
 // API-281
 #[test]
 fn an_internal_error_is_found() {
-    let refusal = Came::Failure(Code::Internal, "broken".to_owned());
+    let rejection = RecordedResponse::Failure(Code::Internal, "broken".to_owned());
     assert_eq!(
-        complaints(|history| answer(history, Asked::Status, refusal)),
+        failing_checkers(|history| add_attempt(history, RecordedRequest::Status, rejection)),
         ["statuses"]
     );
 }
@@ -378,7 +407,7 @@ fn an_internal_error_is_found() {
 #[test]
 fn what_does_not_end_is_found() {
     assert_eq!(
-        complaints(|history| history.unended.push("a client waits".to_owned())),
+        failing_checkers(|history| history.liveness_failures.push("a client waits".to_owned())),
         ["ends"]
     );
 }

@@ -2,22 +2,22 @@
 
 use std::collections::HashMap;
 
-use super::{Violation, facts::Facts, violation};
-use crate::backend::history::{History, id_of, key_of, short};
+use super::{Violation, indexes::HistoryIndexes, violation};
+use crate::backend::history::{History, envelope_key, meta_id, short_hex};
 
-pub(super) fn check(_: &History, facts: &Facts) -> Vec<Violation> {
+pub(super) fn check(_: &History, indexes: &HistoryIndexes) -> Vec<Violation> {
     let mut id_by_key = HashMap::new();
     let mut key_by_id = HashMap::new();
     let mut found = Vec::new();
-    let logged = facts.logs.values().flatten();
-    for meta in facts
+    let logged = indexes.logs.values().flatten();
+    for meta in indexes
         .sightings
         .iter()
         .map(|sighting| &sighting.meta)
         .chain(logged)
     {
-        let id = id_of(meta);
-        let key = key_of(meta);
+        let id = meta_id(meta);
+        let key = envelope_key(meta);
         if id == 0 || i64::try_from(id).is_err() {
             found.push(violation(format!("{id} is no sequence id"), [id]));
         }
@@ -25,7 +25,7 @@ pub(super) fn check(_: &History, facts: &Facts) -> Vec<Violation> {
         if known != id {
             let text = format!(
                 "an envelope on {} was shown as {known} and as {id}",
-                short(&key.0)
+                short_hex(&key.0)
             );
             found.push(violation(text, [known, id]));
         }
@@ -33,8 +33,8 @@ pub(super) fn check(_: &History, facts: &Facts) -> Vec<Violation> {
         if *owner != key {
             let text = format!(
                 "{id} was shown for two envelopes, on {} and on {}",
-                short(&owner.0),
-                short(&key.0)
+                short_hex(&owner.0),
+                short_hex(&key.0)
             );
             found.push(violation(text, [id]));
         }

@@ -8,12 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use conclave_conversation::{
     binding::{Hint, HintedMessage},
     compact,
-    engine::{Effect, Input, Step, Transmit},
+    engine::{Effect, Input, PublishAttempt, Step},
     test_support::wire,
     values::{ConversationId, Plaintext, RecordHash},
 };
 
-use super::Mischief;
+use super::Attack;
 use crate::conversation::world::World;
 
 /// After this many forgeries, no more messages are forged ahead of their senders.
@@ -31,11 +31,15 @@ pub(in crate::conversation) struct Forgeries {
 
 impl World {
     /// Publishes forgeries of some messages of an honest member, just before the Router stores the true ones.
-    pub(in crate::conversation) fn run_ahead(&mut self, member: usize, transmit: &Transmit) {
+    pub(in crate::conversation) fn publish_forgeries_first(
+        &mut self,
+        member: usize,
+        transmit: &PublishAttempt,
+    ) {
         let id = *self.conversations[0].conversation_id();
         let liars_forge = self.adversary.as_ref().is_some_and(|adversary| {
-            adversary.mischief.contains(&Mischief::Forge)
-                && adversary.speaks()
+            adversary.attacks.contains(&Attack::Forge)
+                && adversary.may_send()
                 && self.now_us >= adversary.turns_us
         });
         let forges =
@@ -48,9 +52,9 @@ impl World {
             for message in wire::messages_in(&keys, &envelope.data) {
                 if self.random.chance(400) {
                     let forgery = if self.random.chance(600) {
-                        self.under_false_hint(&id, &message)
+                        self.with_false_hint(&id, &message)
                     } else {
-                        HintedMessage::new(message.hint(), self.damaged(message.form()))
+                        HintedMessage::new(message.hint(), self.corrupt_bytes(message.wire_form()))
                     };
                     self.publish_forgery(&id, forgery);
                 }
@@ -59,7 +63,7 @@ impl World {
     }
 
     /// The hints about the head make most members drop the message. The others make them open it.
-    fn under_false_hint(&self, id: &ConversationId, message: &HintedMessage) -> HintedMessage {
+    fn with_false_hint(&self, id: &ConversationId, message: &HintedMessage) -> HintedMessage {
         let unknown = RecordHash::from_bytes([0xee; 32]);
         let head = self.tips.get(id).map_or(unknown, |(record, _)| *record);
         let mut hints = vec![
@@ -69,11 +73,11 @@ impl World {
             Hint::Other,
         ];
         hints.retain(|hint| *hint != message.hint());
-        HintedMessage::new(*self.random.pick(&hints), message.form().to_vec())
+        HintedMessage::new(*self.random.pick(&hints), message.wire_form().to_vec())
     }
 
     /// The bytes, cut short, made longer, or with one wrong bit.
-    fn damaged(&self, bytes: &[u8]) -> Vec<u8> {
+    fn corrupt_bytes(&self, bytes: &[u8]) -> Vec<u8> {
         let mut damaged = bytes.to_vec();
         let index = self.random.below(bytes.len());
         match self.random.below(4) {
@@ -89,21 +93,21 @@ impl World {
     pub(super) fn forge_summary(&mut self, liar: usize, id: &ConversationId) {
         let membership = self.conversations[0].clone();
         let recent = self
-            .pool()
-            .and_then(|pool| Plaintext::decode(&pool.messages.last()?.2).ok());
+            .knowledge()
+            .and_then(|knowledge| Plaintext::decode(&knowledge.messages.last()?.2).ok());
         let Some(plaintext) = recent else { return };
         let Some(mut summary) = compact::pack(&plaintext, &membership) else {
             return;
         };
         if self.random.chance(600) {
-            summary = self.damaged(&summary);
+            summary = self.corrupt_bytes(&summary);
         }
         let sender = self.random.below(membership.len() + 1) as u8;
         let form =
             wire::unsigned_short_form(&membership, sender, &summary, &mut self.members[liar].randomness);
-        self.publish_forgery(id, HintedMessage::new(Hint::of(&plaintext), form));
-        if let Some(pool) = self.pool() {
-            pool.said += 1;
+        self.publish_forgery(id, HintedMessage::new(Hint::for_plaintext(&plaintext), form));
+        if let Some(knowledge) = self.knowledge() {
+            knowledge.sent_count += 1;
         }
     }
 
@@ -112,7 +116,7 @@ impl World {
         self.forgeries.envelopes.insert(envelope.data.clone());
         self.forgeries
             .hints
-            .insert(forgery.form().to_vec(), forgery.hint());
+            .insert(forgery.wire_form().to_vec(), forgery.hint());
         self.publish(&envelope);
     }
 
@@ -121,11 +125,11 @@ impl World {
     }
 
     /// Reports a member whose step for a forgery shows or advances a post.
-    pub(in crate::conversation) fn require_refused(&mut self, member: usize, step: &Step) {
+    pub(in crate::conversation) fn check_forgery_rejected(&mut self, member: usize, step: &Step) {
         let advances = |effect: &Effect| matches!(effect, Effect::Progress { .. } | Effect::Notice(_));
         // Any envelope may wake a conversation, which then advances by itself.
         if step.ignored.is_empty() && step.effects.iter().any(advances) {
-            self.broken(
+            self.mark_broken(
                 member,
                 "forgery",
                 "it acts on a false hint or a damaged form".to_owned(),
@@ -134,7 +138,7 @@ impl World {
     }
 
     pub(in crate::conversation) fn was_published_under_another_hint(&self, message: &HintedMessage) -> bool {
-        let hint = self.forgeries.hints.get(message.form());
+        let hint = self.forgeries.hints.get(message.wire_form());
         hint.is_some_and(|hint| *hint != message.hint())
     }
 }

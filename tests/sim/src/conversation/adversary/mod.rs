@@ -2,13 +2,13 @@
 //! messages, seal them to only some members, and send arbitrary extra messages under false epochs.
 //!
 //! All Byzantine members of a seed share their knowledge ([`pool`]) and one random plan, which ranges from
-//! silence to every attack at once. `lies`, `split`, `secrets` and `forgeries` implement the attacks, and
-//! `craft` builds their messages.
+//! silence to every attack at once. `attacks`, `split`, `secrets` and `forgeries` implement the attacks, and
+//! `messages` builds their messages.
 
-mod craft;
+mod attacks;
 mod forgeries;
-mod lies;
-mod pool;
+mod knowledge;
+mod messages;
 mod secrets;
 mod split;
 
@@ -16,15 +16,15 @@ use std::rc::Rc;
 
 use conclave_conversation::{
     binding::{Epoch, HintedMessage},
-    engine::{Delivered, Transmit},
+    engine::{DeliveredEnvelope, PublishAttempt},
     outer_message::OuterMessage,
     values::{ConversationId, DirectPacket, Plaintext},
 };
 
-use self::{pool::Pool, secrets::Bridge};
+use self::{knowledge::SharedKnowledge, secrets::TopicBridge};
 use super::{
-    history::Said,
-    world::{Future, MS, SECOND, World},
+    history::MessageSummary,
+    world::{MS, SECOND, ScheduledEvent, World},
 };
 use crate::random::Random;
 
@@ -32,7 +32,7 @@ pub(super) use self::forgeries::Forgeries;
 
 /// An attack that a Byzantine member runs in addition to its engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Mischief {
+enum Attack {
     /// Two proposals at one head.
     Equivocate,
     /// Two proposals at one head, signed so that one may be certified against the locks of the other.
@@ -42,11 +42,11 @@ enum Mischief {
     /// Replays any member's earlier messages, unchanged or in a new envelope.
     Replay,
     /// Answers catch-up requests with nothing, the wrong item, or a false `hasMore`.
-    AnswerJunk,
+    RespondWithJunk,
     /// Sends catch-up requests, votes for nonexistent records, and random bytes.
     Flood,
     /// Assembles certificates itself and reveals them late, to chosen members.
-    ShowLate,
+    RevealLate,
     /// Names wrong secrets, and asks for the right one.
     NameSecrets,
     /// Publishes honest messages ahead of their senders, under false hints or damaged, and short forms that
@@ -54,15 +54,15 @@ enum Mischief {
     Forge,
 }
 
-impl Mischief {
+impl Attack {
     const ALL: [Self; 9] = [
         Self::Equivocate,
         Self::SplitLocks,
         Self::SignAll,
         Self::Replay,
-        Self::AnswerJunk,
+        Self::RespondWithJunk,
         Self::Flood,
-        Self::ShowLate,
+        Self::RevealLate,
         Self::NameSecrets,
         Self::Forge,
     ];
@@ -80,10 +80,10 @@ pub(super) struct Adversary {
     holds_back: bool,
     /// Whether they answer every catch-up request with "incomplete".
     denies: bool,
-    mischief: Vec<Mischief>,
+    attacks: Vec<Attack>,
     is_silent: bool,
-    pool: Pool,
-    bridge: Option<Bridge>,
+    knowledge: SharedKnowledge,
+    bridge: Option<TopicBridge>,
     /// Chooses the epochs of their own envelopes. It is separate from the run's source, so that it changes no
     /// other draw.
     epochs: Random,
@@ -91,7 +91,7 @@ pub(super) struct Adversary {
 
 impl Adversary {
     /// Creates a random plan.
-    pub(super) fn draw(random: &Random, seed: u64) -> Self {
+    pub(super) fn generate(random: &Random, seed: u64) -> Self {
         let share = || {
             if random.chance(400) {
                 random.between(50, 1000)
@@ -103,7 +103,7 @@ impl Adversary {
         let sealed_away = share();
         let holds_back = random.chance(120);
         // Withheld signatures and votes must be revealed eventually.
-        let does = |kind: &Mischief| random.chance(450) || (holds_back && *kind == Mischief::ShowLate);
+        let does = |kind: &Attack| random.chance(450) || (holds_back && *kind == Attack::RevealLate);
         Adversary {
             turns_us: if random.chance(200) {
                 0
@@ -114,9 +114,9 @@ impl Adversary {
             sealed_away,
             holds_back,
             denies: random.chance(250),
-            mischief: Mischief::ALL.into_iter().filter(does).collect(),
+            attacks: Attack::ALL.into_iter().filter(does).collect(),
             is_silent: false,
-            pool: Pool::default(),
+            knowledge: SharedKnowledge::default(),
             bridge: None,
             epochs: Random::new(seed.rotate_left(32)),
         }
@@ -128,8 +128,8 @@ impl Adversary {
     /// still lie.
     pub(super) fn cooperate(&mut self) {
         (self.withheld, self.sealed_away, self.holds_back) = (0, 0, false);
-        self.mischief
-            .retain(|kind| !matches!(kind, Mischief::Equivocate | Mischief::SplitLocks));
+        self.attacks
+            .retain(|kind| !matches!(kind, Attack::Equivocate | Attack::SplitLocks));
     }
 
     /// Picks a false epoch: none, that of some nearby post, or one so high that the backend spares nothing
@@ -137,24 +137,28 @@ impl Adversary {
     fn false_epoch(&self) -> Epoch {
         match self.epochs.below(4) {
             0 => Epoch::NONE,
-            1 => Epoch::of_post(u64::MAX),
-            _ => Epoch::of_post(self.epochs.between(0, 12)),
+            1 => Epoch::for_post(u64::MAX),
+            _ => Epoch::for_post(self.epochs.between(0, 12)),
         }
     }
 
     /// Whether the Byzantine members may still send extra messages.
-    fn speaks(&self) -> bool {
-        !self.is_silent && self.pool.said <= MISCHIEF_MAX
+    fn may_send(&self) -> bool {
+        !self.is_silent && self.knowledge.sent_count <= ATTACK_MESSAGES_MAX
     }
 }
 
 /// The limit on all Byzantine members' extra messages: enough for every attack, few enough for the run to
 /// end.
-const MISCHIEF_MAX: usize = 150;
+const ATTACK_MESSAGES_MAX: usize = 150;
 
 impl World {
     /// Lets a Byzantine member intercept its engine's message. Returns `None` if it was withheld or replaced.
-    pub(super) fn bend(&mut self, member: usize, transmit: Rc<Transmit>) -> Option<Rc<Transmit>> {
+    pub(super) fn intercept_outgoing(
+        &mut self,
+        member: usize,
+        transmit: Rc<PublishAttempt>,
+    ) -> Option<Rc<PublishAttempt>> {
         if self.history.honest[member] {
             return Some(transmit);
         }
@@ -170,18 +174,19 @@ impl World {
         let holds_back = adversary.holds_back;
         if holds_back
             && let Some(message) = transmit.messages.first()
-            && let Said::Signature { .. } | Said::Vote { .. } = self.said(message, &transmit.conversation_id)
+            && let MessageSummary::Signature { .. } | MessageSummary::Vote { .. } =
+                self.cached_summary(message, &transmit.conversation_id)
         {
             return None;
         }
         if self.now_us >= turns_us && self.random.chance(sealed_away) {
-            let away = self.some_of(&transmit.conversation_id);
-            if let Some(messages) = self.seal_again(member, &transmit, &away) {
-                for envelope in &transmit.envelopes[..transmit.carriers[0]] {
+            let away = self.random_honest_subset(&transmit.conversation_id);
+            if let Some(messages) = self.reseal(member, &transmit, &away) {
+                for envelope in &transmit.envelopes[..transmit.envelope_indexes[0]] {
                     self.publish(envelope);
                 }
                 for message in messages {
-                    self.say(&transmit.conversation_id, message);
+                    self.append_message(&transmit.conversation_id, message);
                 }
                 return None;
             }
@@ -190,12 +195,12 @@ impl World {
     }
 
     /// Falsely reports to an engine that the Router accepted its message.
-    pub(super) fn pretend(&mut self, member: usize, life: u32, transmit: &Transmit) {
+    pub(super) fn fake_acceptance(&mut self, member: usize, life: u32, transmit: &PublishAttempt) {
         let id = transmit.attempt;
-        let outcome = transmit.accepted();
+        let outcome = transmit.accepted_outcome();
         self.schedule(
             20 * MS,
-            Future::Outcome {
+            ScheduledEvent::Outcome {
                 member,
                 life,
                 id,
@@ -208,25 +213,27 @@ impl World {
     ///
     /// The engine does not get the posts that the adversary made with its key. It would stop for good, and a
     /// stopped engine is a weaker attacker.
-    pub(super) fn intercept(&mut self, member: usize, delivered: &mut Delivered) {
+    pub(super) fn intercept_incoming(&mut self, member: usize, delivered: &mut DeliveredEnvelope) {
         if self.history.honest[member] {
             return;
         }
         self.filter_delivered(member, delivered, |world, id, message, outer| {
             let action = match world.summarize(&outer.plaintext) {
-                Said::Proposal(action) => Some(action),
-                Said::Copy(record) | Said::Certified(record) | Said::PageOfRecord(record) => {
+                MessageSummary::Proposal(action) => Some(action),
+                MessageSummary::Copy(record)
+                | MessageSummary::Certified(record)
+                | MessageSummary::PageOfRecord(record) => {
                     world.history.records.get(&record).map(|(action, _)| *action)
                 }
                 _ => None,
             };
-            world.overhear(id, message, outer);
-            let invented = action.zip(world.pool());
+            world.observe_message(id, message, outer);
+            let invented = action.zip(world.knowledge());
             !invented.is_some_and(|(action, pool)| pool.invented.contains(&(member, action)))
         });
     }
 
-    fn overhear(&mut self, id: &ConversationId, message: &HintedMessage, outer: OuterMessage) {
+    fn observe_message(&mut self, id: &ConversationId, message: &HintedMessage, outer: OuterMessage) {
         let Some(adversary) = &mut self.adversary else {
             return;
         };
@@ -234,7 +241,7 @@ impl World {
             .conversations
             .iter()
             .any(|known| known.conversation_id() == id);
-        if !is_known || adversary.pool.has_seen(&outer) {
+        if !is_known || adversary.knowledge.has_seen(&outer) {
             return;
         }
         let denied = match &outer.plaintext {
@@ -243,60 +250,60 @@ impl World {
             }
             _ => None,
         };
-        adversary.pool.learn(*id, message, outer);
-        let speaks = self.now_us >= adversary.turns_us && adversary.speaks();
+        adversary.knowledge.learn(*id, message, outer);
+        let speaks = self.now_us >= adversary.turns_us && adversary.may_send();
         if let Some(request) = denied.filter(|_| speaks) {
-            self.deny(id, &request);
+            self.deny_catch_up(id, &request);
         }
     }
 
     /// Stops all further messages from Byzantine members.
-    pub(super) fn silence(&mut self) {
+    pub(super) fn silence_adversary(&mut self) {
         if let Some(adversary) = &mut self.adversary {
             adversary.is_silent = true;
         }
     }
 
     /// Sends a Byzantine member's delayed message, unless the adversary has been silenced.
-    pub(super) fn tell_prepared(&mut self, member: usize, conversation: &ConversationId, plaintext: &[u8]) {
+    pub(super) fn send_delayed(&mut self, member: usize, conversation: &ConversationId, plaintext: &[u8]) {
         if self
             .adversary
             .as_ref()
             .is_some_and(|adversary| !adversary.is_silent)
         {
-            self.tell(member, conversation, plaintext);
+            self.send_to_some(member, conversation, plaintext);
         }
     }
 
-    pub(super) fn is_silent(&self) -> bool {
+    pub(super) fn is_adversary_silent(&self) -> bool {
         self.adversary
             .as_ref()
             .is_some_and(|adversary| adversary.is_silent)
     }
 
     /// Runs one random attack by a Byzantine member and schedules the next.
-    pub(super) fn mischief(&mut self, member: usize) {
+    pub(super) fn run_attack(&mut self, member: usize) {
         let Some(adversary) = &self.adversary else { return };
-        if !adversary.speaks() {
+        if !adversary.may_send() {
             return;
         }
         let turned = self.now_us >= adversary.turns_us;
-        let choices = adversary.mischief.clone();
+        let choices = adversary.attacks.clone();
         if turned && !choices.is_empty() {
             let conversation = *self.conversations[0].conversation_id();
             match *self.random.pick(&choices) {
-                Mischief::Equivocate => self.equivocate(member, &conversation),
-                Mischief::SplitLocks => self.split_locks(member, &conversation),
-                Mischief::SignAll => self.sign_all(member, &conversation),
-                Mischief::Replay => self.replay(member, &conversation),
-                Mischief::AnswerJunk => self.answer_junk(member, &conversation),
-                Mischief::Flood => self.flood(member, &conversation),
-                Mischief::ShowLate => self.show_late(member, &conversation),
-                Mischief::Forge => self.forge_summary(member, &conversation),
-                Mischief::NameSecrets => self.name_secrets(member, &conversation),
+                Attack::Equivocate => self.equivocate(member, &conversation),
+                Attack::SplitLocks => self.split_locks(member, &conversation),
+                Attack::SignAll => self.sign_all(member, &conversation),
+                Attack::Replay => self.replay(member, &conversation),
+                Attack::RespondWithJunk => self.respond_with_junk(member, &conversation),
+                Attack::Flood => self.flood(member, &conversation),
+                Attack::RevealLate => self.reveal_record_late(member, &conversation),
+                Attack::Forge => self.forge_summary(member, &conversation),
+                Attack::NameSecrets => self.send_misleading_secrets(member, &conversation),
             }
         }
         let delay = self.random.between(100 * MS, 4 * SECOND);
-        self.schedule(delay, Future::Mischief { member });
+        self.schedule(delay, ScheduledEvent::Attack { member });
     }
 }

@@ -17,7 +17,7 @@ const LURES_MAX: usize = 20;
 
 /// A second topic for some honest members. The liar copies every envelope between the two topics, so the
 /// conversation seems to work. When the liar goes silent, the victims would be cut off.
-pub(super) struct Bridge {
+pub(super) struct TopicBridge {
     liar: usize,
     victims: Vec<usize>,
     true_keys: TopicKeys,
@@ -30,26 +30,26 @@ impl World {
     pub(in crate::conversation) fn build_bridge(&mut self) {
         let id = *self.conversations[0].conversation_id();
         let Some(liar) = self
-            .colluders()
+            .byzantine_members()
             .into_iter()
             .min_by_key(|member| self.history.agents[*member])
         else {
             return;
         };
-        let mut victims = self.honest_of(&id);
-        victims.retain(|member| !self.conversations[0].is_among_first_two(&self.history.agents[*member]));
+        let mut victims = self.honest_members(&id);
+        victims.retain(|member| !self.conversations[0].can_derive_secret(&self.history.agents[*member]));
         while victims.len() > 1 && self.random.chance(700) {
             victims.swap_remove(self.random.below(victims.len()));
         }
         self.history
-            .note(self.now_us, format!("{liar} builds a bridge for {victims:?}"));
+            .add_note(self.now_us, format!("{liar} builds a bridge for {victims:?}"));
         // The secret of another conversation must not lead to that conversation's topic.
         let reused = victims
             .first()
             .and_then(|victim| self.direct_secret(liar, *victim));
-        let invented = ConversationSecret::from_bytes(self.bytes(liar));
+        let invented = ConversationSecret::from_bytes(self.random_bytes(liar));
         let secret = reused.filter(|_| self.random.chance(500)).unwrap_or(invented);
-        let bridge = Bridge {
+        let bridge = TopicBridge {
             liar,
             victims,
             true_keys: self.true_keys(&id),
@@ -59,10 +59,10 @@ impl World {
         if let Some(adversary) = &mut self.adversary {
             adversary.bridge = Some(bridge);
         }
-        self.lure_victims();
+        self.resend_false_secret();
     }
 
-    fn bridge(&mut self) -> Option<&mut Bridge> {
+    fn bridge(&mut self) -> Option<&mut TopicBridge> {
         self.adversary
             .as_mut()
             .filter(|adversary| !adversary.is_silent)?
@@ -71,7 +71,7 @@ impl World {
     }
 
     /// Names the false secret again, because a member uses the latest one.
-    pub(in crate::conversation) fn lure_victims(&mut self) {
+    pub(in crate::conversation) fn resend_false_secret(&mut self) {
         let Some(bridge) = self.bridge().filter(|bridge| bridge.lures < LURES_MAX) else {
             return;
         };
@@ -79,14 +79,14 @@ impl World {
         let liar = bridge.liar;
         let keys = bridge.false_keys.clone();
         for victim in bridge.victims.clone() {
-            self.name_secret(liar, victim, Some(keys.secret()), true);
+            self.send_secret(liar, victim, Some(keys.secret()), true);
         }
         self.sign_topic(&keys);
     }
 
     /// Copies an envelope of one of the bridge's topics to the other.
-    pub(in crate::conversation) fn carry_over_bridge(&mut self, envelope: &Publication) {
-        let Some(Bridge {
+    pub(in crate::conversation) fn relay_over_bridge(&mut self, envelope: &Publication) {
+        let Some(TopicBridge {
             true_keys,
             false_keys,
             ..
@@ -104,7 +104,7 @@ impl World {
 
     /// Publishes every Byzantine member's signature on a topic.
     pub(super) fn sign_topic(&mut self, keys: &TopicKeys) {
-        for member in self.colluders() {
+        for member in self.byzantine_members() {
             if let Some(signature) =
                 TopicSignature::sign(&self.conversations[0], keys, &self.members[member].agent.key)
             {
@@ -114,25 +114,25 @@ impl World {
     }
 
     /// Tells some members a random secret, the secret of another conversation, the right one, or none.
-    pub(super) fn name_secrets(&mut self, liar: usize, conversation: &ConversationId) {
-        for victim in self.some_of(conversation) {
+    pub(super) fn send_misleading_secrets(&mut self, liar: usize, conversation: &ConversationId) {
+        for victim in self.random_honest_subset(conversation) {
             let secret = match self.random.below(4) {
-                0 => Some(ConversationSecret::from_bytes(self.bytes(liar))),
+                0 => Some(ConversationSecret::from_bytes(self.random_bytes(liar))),
                 1 => self.direct_secret(liar, victim),
                 2 => Some(self.true_keys(conversation).secret()),
                 _ => None,
             };
-            self.name_secret(liar, victim, secret, self.random.chance(500));
+            self.send_secret(liar, victim, secret, self.random.chance(500));
         }
     }
 
     fn direct_secret(&self, liar: usize, victim: usize) -> Option<ConversationSecret> {
         let cards = [liar, victim].map(|member| self.members[member].agent.card.clone());
-        let direct = Membership::from_cards(cards.into(), &test_support::history()).ok()?;
+        let direct = Membership::from_cards(cards.into(), &test_support::history_versions()).ok()?;
         ConversationSecret::derive(&direct, &self.members[liar].agent.key)
     }
 
-    fn name_secret(
+    fn send_secret(
         &mut self,
         liar: usize,
         victim: usize,

@@ -13,7 +13,7 @@ use crate::conversation::world::World;
 
 impl World {
     /// The honest members of a conversation.
-    pub(super) fn honest_of(&self, conversation: &ConversationId) -> Vec<usize> {
+    pub(super) fn honest_members(&self, conversation: &ConversationId) -> Vec<usize> {
         let known = self
             .history
             .conversations
@@ -28,7 +28,7 @@ impl World {
     }
 
     /// The Byzantine members. They are only in the first conversation.
-    pub(super) fn colluders(&self) -> Vec<usize> {
+    pub(super) fn byzantine_members(&self) -> Vec<usize> {
         (0..self.members.len())
             .filter(|member| !self.history.honest[*member])
             .collect()
@@ -40,8 +40,8 @@ impl World {
         let Some((record, anchor)) = self.tips.get(conversation).copied() else {
             return;
         };
-        let mut lesser = self.honest_of(conversation);
-        let needed = quorum(self.members.len()).saturating_sub(self.colluders().len());
+        let mut lesser = self.honest_members(conversation);
+        let needed = quorum(self.members.len()).saturating_sub(self.byzantine_members().len());
         let mut greater = Vec::new();
         while greater.len() < needed && !lesser.is_empty() {
             greater.push(lesser.swap_remove(self.random.below(lesser.len())));
@@ -50,23 +50,24 @@ impl World {
         let holds_back = self.random.chance(300);
         let mut actions = Vec::new();
         for (number, away) in [lesser, greater].iter().enumerate() {
-            let post = PostId::from_bytes(self.bytes(member));
-            let Some((action, packet)) = self.proposal(member, conversation, post, number, record, anchor)
+            let post = PostId::from_bytes(self.random_bytes(member));
+            let Some((action, packet)) =
+                self.build_proposal(member, conversation, post, number, record, anchor)
             else {
                 return;
             };
-            self.tell_but(member, conversation, &packet.encode(), away);
+            self.send_except(member, conversation, &packet.encode(), away);
             actions.push(action);
         }
         for (number, action) in actions.into_iter().enumerate() {
-            for colluder in self.colluders() {
+            for colluder in self.byzantine_members() {
                 let Some(signed) = self.sign_action(colluder, action) else {
                     continue;
                 };
                 if number == 0 && holds_back {
                     continue;
                 }
-                self.tell_soon(colluder, conversation, ClosedValue::encode(&signed));
+                self.send_to_some_later(colluder, conversation, ClosedValue::encode(&signed));
             }
         }
     }

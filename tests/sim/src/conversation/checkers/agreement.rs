@@ -9,15 +9,15 @@ use conclave_conversation::{
     values::{ConversationId, RecordHash},
 };
 
-use super::durable;
-use crate::conversation::history::{Event, History, Said, short};
+use super::durable_transitions;
+use crate::conversation::history::{Event, History, MessageSummary, abbreviate};
 
 type Predecessor = (ConversationId, Option<RecordHash>);
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
     let mut successors: BTreeMap<Predecessor, BTreeSet<RecordHash>> = BTreeMap::new();
-    for (_, _, transition) in durable(history) {
+    for (_, _, transition) in durable_transitions(history) {
         let row = match transition {
             Transition::CertifyRecord(certify) => &certify.record,
             _ => continue,
@@ -35,11 +35,11 @@ pub(super) fn check(history: &History) -> Vec<String> {
             found.push(format!(
                 "{} certified successors of {}",
                 records.len(),
-                name(previous.as_ref())
+                describe_predecessor(previous.as_ref())
             ));
         }
     }
-    found.extend(possible(history));
+    found.extend(find_certifiable_forks(history));
     found
 }
 
@@ -47,7 +47,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
 ///
 /// Skips GENESIS. An empty conversation restarts under each Router instance, and a GENESIS is unique because
 /// all members must sign it.
-fn possible(history: &History) -> Vec<String> {
+fn find_certifiable_forks(history: &History) -> Vec<String> {
     let mut votes: BTreeMap<RecordHash, BTreeSet<usize>> = BTreeMap::new();
     for happened in history
         .events
@@ -55,10 +55,10 @@ fn possible(history: &History) -> Vec<String> {
         .filter(|happened| history.honest[happened.member])
     {
         if let Event::Left {
-            said: Said::Vote { signer, record },
+            said: MessageSummary::Vote { signer, record },
             ..
         } = &happened.event
-            && history.number(signer) == Some(happened.member)
+            && history.agent_number(signer) == Some(happened.member)
         {
             votes.entry(*record).or_default().insert(happened.member);
         }
@@ -92,12 +92,12 @@ fn possible(history: &History) -> Vec<String> {
             format!(
                 "{} successors of {} can be certified",
                 records.len(),
-                name(previous.as_ref())
+                describe_predecessor(previous.as_ref())
             )
         })
         .collect()
 }
 
-fn name(previous: Option<&RecordHash>) -> String {
-    previous.map_or_else(|| "nothing".to_owned(), short)
+fn describe_predecessor(previous: Option<&RecordHash>) -> String {
+    previous.map_or_else(|| "nothing".to_owned(), abbreviate)
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::conversation::history::{Event, History, short};
+use crate::conversation::history::{Event, History, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut bound_at = BTreeMap::new();
@@ -26,7 +26,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
             if index < latest {
                 found.push(format!(
                     "post {} of {holder} is certified after a later one",
-                    short(&post)
+                    abbreviate(&post)
                 ));
             }
             latest = latest.max(index);

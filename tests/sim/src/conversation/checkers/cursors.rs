@@ -10,12 +10,12 @@ use conclave_crypto::RouterInstanceId;
 use crate::conversation::history::{Event, History};
 
 /// How far a member read a feed: the instance and a position under it.
-type Read = BTreeMap<(usize, Feed), (RouterInstanceId, u64)>;
+type FeedPositions = BTreeMap<(usize, Feed), (RouterInstanceId, u64)>;
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
-    let mut durable = Read::new();
-    let mut handed_over = Read::new();
+    let mut durable = FeedPositions::new();
+    let mut handed_over = FeedPositions::new();
     let mut gaps = BTreeSet::new();
     let mut topics = BTreeMap::new();
     for happened in history
@@ -58,7 +58,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
             } => {
                 let key = (member, *feed);
                 let instance = *instance;
-                let of_instance = |read: &Read| {
+                let of_instance = |read: &FeedPositions| {
                     let known = read.get(&key).filter(|(of, _)| *of == instance);
                     known.map(|(_, position)| *position)
                 };

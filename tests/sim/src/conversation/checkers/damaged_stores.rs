@@ -3,35 +3,41 @@
 //! send.
 
 use crate::conversation::{
-    damage::{Condition, Trial, Verdict},
+    damage::{StartupTrial, StartupVerdict, StoreCondition},
     history::History,
 };
 
 pub(super) fn check(history: &History) -> Vec<String> {
-    let describe = |trial: &Trial| {
-        let problem = problem_of(trial)?;
+    let describe = |trial: &StartupTrial| {
+        let problem = check_trial(trial)?;
         let edits = match &trial.condition {
-            Condition::Sound { .. } => "no damage".to_owned(),
-            Condition::Damaged { edits, .. } => edits.join(" and "),
+            StoreCondition::Sound { .. } => "no damage".to_owned(),
+            StoreCondition::Damaged { edits, .. } => edits.join(" and "),
         };
         Some(format!("after {edits}, {trial} {problem}"))
     };
     history.trials.iter().filter_map(describe).collect()
 }
 
-fn problem_of(trial: &Trial) -> Option<String> {
-    let is_forged = matches!(trial.condition, Condition::Damaged { is_forged: true, .. });
+fn check_trial(trial: &StartupTrial) -> Option<String> {
+    let is_forged = matches!(trial.condition, StoreCondition::Damaged { is_forged: true, .. });
     match (&trial.usual.verdict, &trial.full.verdict) {
-        (Verdict::Opened { .. }, _) if is_forged => Some("accepts a forged record".to_owned()),
-        (Verdict::Refused(_), _) if trial.usual.signed > 0 => Some("signs, and then fails".to_owned()),
+        (StartupVerdict::Opened { .. }, _) if is_forged => Some("accepts a forged record".to_owned()),
+        (StartupVerdict::Rejected(_), _) if trial.usual.signed > 0 => {
+            Some("signs, and then fails".to_owned())
+        }
         (usual, full) if usual == full => None,
-        (usual, full) => Some(format!("{}, but the full check {}", ending(usual), ending(full))),
+        (usual, full) => Some(format!(
+            "{}, but the full check {}",
+            describe_verdict(usual),
+            describe_verdict(full)
+        )),
     }
 }
 
-fn ending(verdict: &Verdict) -> String {
+fn describe_verdict(verdict: &StartupVerdict) -> String {
     match verdict {
-        Verdict::Opened { conversations, .. } => format!("opens with {conversations:?}"),
-        Verdict::Refused(error) => format!("fails ({error})"),
+        StartupVerdict::Opened { conversations, .. } => format!("opens with {conversations:?}"),
+        StartupVerdict::Rejected(error) => format!("fails ({error})"),
     }
 }

@@ -12,11 +12,11 @@ use conclave_conversation::{
     store::Transition,
 };
 
-use crate::conversation::history::{Event, History, short};
+use crate::conversation::history::{Event, History, abbreviate};
 
 /// The deliveries to one host.
 #[derive(Default)]
-struct Given {
+struct HostDeliveries {
     /// The first delivery of each record.
     first: BTreeMap<RecordHash, Delivery>,
     /// Records certified durably.
@@ -28,8 +28,8 @@ struct Given {
     last: BTreeMap<Option<ConversationId>, u64>,
 }
 
-impl Given {
-    fn give(&mut self, delivery: &Delivery, is_lazy: bool) -> Option<&'static str> {
+impl HostDeliveries {
+    fn check_delivery(&mut self, delivery: &Delivery, is_lazy: bool) -> Option<&'static str> {
         let record = delivery.record_hash;
         let is_certified = self.certified.contains(&record);
         let before = self.first.entry(record).or_insert_with(|| delivery.clone());
@@ -53,7 +53,7 @@ impl Given {
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
-    let mut all: BTreeMap<usize, Given> = BTreeMap::new();
+    let mut all: BTreeMap<usize, HostDeliveries> = BTreeMap::new();
     for happened in history
         .events
         .iter()
@@ -63,8 +63,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
         match &happened.event {
             Event::Opened => given.last.clear(),
             Event::Delivered(delivery) => {
-                if let Some(problem) = given.give(delivery, history.lazy == Some(happened.member)) {
-                    let record = short(&delivery.record_hash);
+                if let Some(problem) = given.check_delivery(delivery, history.lazy == Some(happened.member)) {
+                    let record = abbreviate(&delivery.record_hash);
                     found.push(format!("{} is given {record} {problem}", happened.member));
                 }
             }
@@ -89,8 +89,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
         let mut last = None;
         for certified in chain {
             let delivery = given.first.get(&certified.record);
-            let is_own = history.number(&certified.author) == Some(*member);
-            let name = short(&certified.record);
+            let is_own = history.agent_number(&certified.author) == Some(*member);
+            let name = abbreviate(&certified.record);
             match delivery {
                 None if is_own => {}
                 None => found.push(format!("{member} is never given {name}")),

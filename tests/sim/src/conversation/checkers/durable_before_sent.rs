@@ -11,13 +11,13 @@ use conclave_conversation::store::{
 use conclave_conversation::values::{ActionHash, AnchorHash, PostId, RecordHash};
 use conclave_crypto::{AgentId, MessageId};
 
-use crate::conversation::history::{Event, History, Said};
+use crate::conversation::history::{Event, History, MessageSummary};
 
 /// Everything that a member has made durable so far.
 #[derive(Default)]
-struct Made {
+struct DurableState {
     envelopes: BTreeSet<MessageId>,
-    begun: BTreeSet<MessageId>,
+    started: BTreeSet<MessageId>,
     intents: BTreeSet<PostId>,
     locks: BTreeSet<ActionHash>,
     staged: BTreeSet<RecordHash>,
@@ -30,13 +30,13 @@ struct Made {
     shown: BTreeSet<RecordHash>,
 }
 
-impl Made {
-    fn state(&mut self, own: AgentId, rows: &[EvidenceRow]) {
+impl DurableState {
+    fn add_own_statements(&mut self, own: AgentId, rows: &[EvidenceRow]) {
         let own_rows = rows.iter().filter(|row| row.evidence_key == own);
         self.declared.extend(own_rows.map(|row| row.subject_id));
     }
 
-    fn make(&mut self, own: AgentId, transition: &Transition) {
+    fn apply_transition(&mut self, own: AgentId, transition: &Transition) {
         match transition {
             Transition::BindPostIntent(bind) => {
                 self.intents.insert(bind.intent.post_id);
@@ -50,25 +50,27 @@ impl Made {
             Transition::SupersedeLock(supersede) => {
                 self.locks.insert(supersede.lock.action_hash);
             }
-            Transition::MergeEvidence(merge) => self.state(own, std::slice::from_ref(&merge.evidence)),
+            Transition::MergeEvidence(merge) => {
+                self.add_own_statements(own, std::slice::from_ref(&merge.evidence))
+            }
             Transition::StageRecord(stage) => {
                 self.staged.insert(stage.record.record_hash);
             }
             Transition::CertifyRecord(certify) => {
                 self.certified.insert(certify.record.record_hash);
-                self.state(own, &certify.evidence);
+                self.add_own_statements(own, &certify.evidence);
             }
             Transition::StageReanchor(stage) => {
                 self.candidates.insert(stage.candidate.anchor_hash);
             }
-            Transition::LeaveAnchor(leave) => {
+            Transition::SwitchAnchor(leave) => {
                 self.anchors.insert(leave.anchor.anchor_hash);
             }
             Transition::Enqueue(enqueue) => {
                 self.envelopes.insert(enqueue.outbound.outbound_id);
             }
-            Transition::BeginOutbound(begin) => {
-                self.begun.insert(begin.outbound_id);
+            Transition::StartOutbound(begin) => {
+                self.started.insert(begin.outbound_id);
             }
             Transition::AttachObligation(attach) => {
                 self.envelopes.insert(attach.outbound.outbound_id);
@@ -78,36 +80,41 @@ impl Made {
     }
 
     /// Names a missing prerequisite of a message, if there is one.
-    fn lacks(&self, history: &History, member: usize, said: &Said) -> Option<&'static str> {
-        let is_own = |signer| history.number(signer) == Some(member);
+    fn missing_prerequisite(
+        &self,
+        history: &History,
+        member: usize,
+        said: &MessageSummary,
+    ) -> Option<&'static str> {
+        let is_own = |signer| history.agent_number(signer) == Some(member);
         let missing = |is_there: bool, what| (!is_there).then_some(what);
         match said {
-            Said::Proposal(action) => {
+            MessageSummary::Proposal(action) => {
                 let post = history.actions.get(action).map(|action| action.post);
                 missing(
                     post.is_some_and(|post| self.intents.contains(&post)),
                     "its intent",
                 )
             }
-            Said::Notice(post) => missing(self.intents.contains(post), "its intent"),
-            Said::Signature { signer, action } if is_own(signer) => {
+            MessageSummary::Notice(post) => missing(self.intents.contains(post), "its intent"),
+            MessageSummary::Signature { signer, action } if is_own(signer) => {
                 missing(self.locks.contains(action), "its lock")
                     .or_else(|| missing(self.declared.contains(&(*action).into()), "the signature"))
             }
-            Said::Copy(record) => missing(self.staged.contains(record), "the staged record"),
-            Said::Vote { signer, record } if is_own(signer) => {
+            MessageSummary::Copy(record) => missing(self.staged.contains(record), "the staged record"),
+            MessageSummary::Vote { signer, record } if is_own(signer) => {
                 missing(self.staged.contains(record), "the staged record")
                     .or_else(|| missing(self.declared.contains(&(*record).into()), "the vote"))
                     .or_else(|| missing(self.shown.contains(record), "the copy on the wire"))
             }
-            Said::ReanchorVote { signer, anchor } if is_own(signer) => {
+            MessageSummary::ReanchorVote { signer, anchor } if is_own(signer) => {
                 missing(self.candidates.contains(anchor), "the candidate")
                     .or_else(|| missing(self.declared.contains(&(*anchor).into()), "the vote"))
             }
-            Said::Completed(anchor) | Said::PageOfAnchor(anchor) => {
+            MessageSummary::Completed(anchor) | MessageSummary::PageOfAnchor(anchor) => {
                 missing(self.anchors.contains(anchor), "the anchor")
             }
-            Said::Certified(record) | Said::PageOfRecord(record) => {
+            MessageSummary::Certified(record) | MessageSummary::PageOfRecord(record) => {
                 missing(self.certified.contains(record), "the certified record")
             }
             _ => None,
@@ -117,7 +124,7 @@ impl Made {
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
-    let mut made: BTreeMap<usize, Made> = BTreeMap::new();
+    let mut made: BTreeMap<usize, DurableState> = BTreeMap::new();
     for happened in history
         .events
         .iter()
@@ -129,20 +136,20 @@ pub(super) fn check(history: &History) -> Vec<String> {
         match &happened.event {
             Event::Durable(transitions) => transitions
                 .iter()
-                .for_each(|transition| made.make(own, transition)),
+                .for_each(|transition| made.apply_transition(own, transition)),
             Event::Left { id, said, .. } => {
                 if !made.envelopes.contains(id) {
                     found.push(format!(
                         "{member} sends the {said} before its envelope is durable"
                     ));
                 }
-                if !made.begun.contains(id) {
+                if !made.started.contains(id) {
                     found.push(format!("{member} sends the {said} before its row is begun"));
                 }
-                if let Some(what) = made.lacks(history, member, said) {
+                if let Some(what) = made.missing_prerequisite(history, member, said) {
                     found.push(format!("{member} sends the {said} before {what}"));
                 }
-                if let Said::Copy(record) = said {
+                if let MessageSummary::Copy(record) = said {
                     made.shown.insert(*record);
                 }
             }

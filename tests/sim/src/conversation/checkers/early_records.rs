@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use conclave_conversation::store::Transition;
 
 use super::honest_events;
-use crate::conversation::history::{Event, History, short};
+use crate::conversation::history::{Event, History, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
@@ -21,7 +21,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
             }
             Event::AppliedEarly(record) if !extended.contains(record) => {
                 let member = happened.member;
-                let record = short(record);
+                let record = abbreviate(record);
                 found.push(format!("{member} applies {record} early, which has no successor"));
             }
             _ => {}

@@ -3,14 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::conversation::history::{History, short};
+use crate::conversation::history::{History, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
     let mut by_content = BTreeMap::new();
     let mut by_nonce = BTreeMap::new();
     for envelope in &history.envelopes {
-        let mut report = |problem| found.push(format!("{} {problem}", short(&envelope.id)));
+        let mut report = |problem| found.push(format!("{} {problem}", abbreviate(&envelope.id)));
         let first = *by_content
             .entry((&envelope.topic, envelope.content))
             .or_insert(envelope);

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::conversation::history::{Event, History, Said};
+use crate::conversation::history::{Event, History, MessageSummary};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
@@ -28,8 +28,10 @@ pub(super) fn check(history: &History) -> Vec<String> {
             Event::Left {
                 conversation, said, ..
             } if fenced.contains(&(member, *conversation)) => {
-                if let Said::Proposal(_) | Said::Signature { .. } | Said::Certified(_) | Said::Notice(_) =
-                    said
+                if let MessageSummary::Proposal(_)
+                | MessageSummary::Signature { .. }
+                | MessageSummary::Certified(_)
+                | MessageSummary::Notice(_) = said
                 {
                     found.push(format!("{member} sends the {said} behind the fence"));
                 }

@@ -1,7 +1,7 @@
 //! Checks that no member reads a conversation on a topic that strangers could compute.
 
 use super::honest_events;
-use crate::conversation::history::{Event, History, short};
+use crate::conversation::history::{Event, History, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
@@ -12,7 +12,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
             found.push(format!(
                 "strangers know where {} reads {}",
                 happened.member,
-                short(conversation)
+                abbreviate(conversation)
             ));
         }
     }

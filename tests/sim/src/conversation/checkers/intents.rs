@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use conclave_conversation::store::Transition;
 use conclave_conversation::values::{PostId, RecordHash};
 
-use crate::conversation::history::{Event, History, short};
+use crate::conversation::history::{Event, History, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
@@ -35,7 +35,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
             Event::Bound { post, .. } if !bound.get(&member).is_some_and(|bound| bound.contains(post)) => {
                 found.push(format!(
                     "{member} is told that {} is bound, which is not durable",
-                    short(post)
+                    abbreviate(post)
                 ));
             }
             Event::Sent {
@@ -71,7 +71,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
             .iter()
             .filter(|post| !made.contains(*post) && !still.contains(*post))
         {
-            found.push(format!("{member} lost its post {}", short(post)));
+            found.push(format!("{member} lost its post {}", abbreviate(post)));
         }
     }
     found

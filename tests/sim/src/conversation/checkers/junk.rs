@@ -3,7 +3,7 @@
 
 use conclave_conversation::store::Transition;
 
-use super::{durable, honest_events};
+use super::{durable_transitions, honest_events};
 use crate::conversation::history::{Event, History};
 
 pub(super) fn check(history: &History) -> Vec<String> {
@@ -18,7 +18,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
             ));
         }
     }
-    for (_, member, transition) in durable(history) {
+    for (_, member, transition) in durable_transitions(history) {
         if let Transition::WatchConversation(watch) = transition
             && history.forged.contains(&watch.watched.conversation_id)
         {

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::honest_events;
-use crate::conversation::history::{Event, History, Said, short};
+use crate::conversation::history::{Event, History, MessageSummary, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
@@ -16,7 +16,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
         match &happened.event {
             Event::Left {
                 conversation,
-                said: Said::Signature { .. },
+                said: MessageSummary::Signature { .. },
                 ..
             } => {
                 signed.insert((*conversation, member));
@@ -26,13 +26,13 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 if topics.insert(key, topic) != Some(topic) && signed.contains(&key) {
                     found.push(format!(
                         "{member} moves {} to another topic after signing",
-                        short(conversation)
+                        abbreviate(conversation)
                     ));
                 }
                 if *uses.entry((member, topic)).or_insert(conversation) != conversation {
                     found.push(format!(
                         "{member} reads {} on another conversation's topic",
-                        short(conversation)
+                        abbreviate(conversation)
                     ));
                 }
             }
@@ -42,7 +42,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
     let end = &history.end;
     for key @ (conversation, member) in end.chains.keys() {
         if end.is_at_rest && signed.contains(key) && end.topics.get(key) != topics.get(key).copied() {
-            found.push(format!("{member} no longer reads {}", short(conversation)));
+            found.push(format!("{member} no longer reads {}", abbreviate(conversation)));
         }
     }
     found

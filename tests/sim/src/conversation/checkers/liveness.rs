@@ -8,18 +8,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use conclave_conversation::store::Transition;
 
-use super::durable;
-use crate::conversation::history::{History, Loss, short};
+use super::durable_transitions;
+use crate::conversation::history::{History, RouterLoss, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let until = history.end.router_restarted_at.unwrap_or(history.events.len());
-    let has_restarted = |(index, loss): &(usize, Loss)| *loss == Loss::Instance && *index < until;
-    if history.byzantine() > 0 || history.has_false_notices || history.losses.iter().any(has_restarted) {
+    let has_restarted = |(index, loss): &(usize, RouterLoss)| *loss == RouterLoss::Instance && *index < until;
+    if history.byzantine_count() > 0 || history.has_false_notices || history.losses.iter().any(has_restarted)
+    {
         return Vec::new();
     }
     let mut sent = BTreeMap::new();
     let mut certified = BTreeSet::new();
-    for (_, member, transition) in durable(history).take_while(|(index, ..)| *index < until) {
+    for (_, member, transition) in durable_transitions(history).take_while(|(index, ..)| *index < until) {
         match transition {
             Transition::BindPostIntent(bind) => {
                 sent.insert(bind.intent.post_id, (member, bind.intent.conversation_id));
@@ -43,7 +44,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
         if !missing.is_empty() {
             found.push(format!(
                 "{} of {author} is not certified at {missing:?}",
-                short(&post)
+                abbreviate(&post)
             ));
         }
     }

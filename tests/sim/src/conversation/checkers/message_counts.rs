@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use conclave_conversation::values::ConversationId;
 
-use crate::conversation::history::{Event, History, Said};
+use crate::conversation::history::{Event, History, MessageSummary};
 
 /// The messages of one conversation.
 #[derive(Default)]
-struct Counted {
+struct MessageCounts {
     genesis_proposals: usize,
     proposals: usize,
     heads: usize,
@@ -25,7 +25,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
         return Vec::new();
     }
     let mut seen = BTreeSet::new();
-    let mut counted: BTreeMap<ConversationId, Counted> = BTreeMap::new();
+    let mut counted: BTreeMap<ConversationId, MessageCounts> = BTreeMap::new();
     for happened in &history.events[..history.exact_until] {
         let Event::Left {
             id,
@@ -40,7 +40,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
         }
         let counted = counted.entry(*conversation).or_default();
         match said {
-            Said::Proposal(action)
+            MessageSummary::Proposal(action)
                 if history
                     .actions
                     .get(action)
@@ -48,12 +48,12 @@ pub(super) fn check(history: &History) -> Vec<String> {
             {
                 counted.genesis_proposals += 1;
             }
-            Said::Proposal(_) => counted.proposals += 1,
-            Said::Certified(_) => counted.heads += 1,
-            Said::Signature { .. } => counted.signatures += 1,
-            Said::Copy(_) => counted.copies += 1,
-            Said::Vote { .. } => counted.votes += 1,
-            Said::Notice(_) => counted.notices += 1,
+            MessageSummary::Proposal(_) => counted.proposals += 1,
+            MessageSummary::Certified(_) => counted.heads += 1,
+            MessageSummary::Signature { .. } => counted.signatures += 1,
+            MessageSummary::Copy(_) => counted.copies += 1,
+            MessageSummary::Vote { .. } => counted.votes += 1,
+            MessageSummary::Notice(_) => counted.notices += 1,
             _ => counted.others += 1,
         }
     }

@@ -45,9 +45,9 @@ mod verified_once;
 #[cfg(test)]
 mod tests;
 
-use conclave_conversation::{certificates::faults, store::Transition};
+use conclave_conversation::{certificates::tolerated_faults, store::Transition};
 
-use super::history::{Event, Happened, History};
+use super::history::{Event, History, TimedEvent};
 use crate::report::Violation;
 
 type Checker = fn(&History) -> Vec<String>;
@@ -100,8 +100,8 @@ const WITHIN_F: [(&str, Checker); 18] = [
 
 /// Runs every checker that applies.
 pub(super) fn check(history: &History) -> Vec<Violation> {
-    let byzantine = history.byzantine();
-    let within = byzantine <= faults(history.honest.len());
+    let byzantine = history.byzantine_count();
+    let within = byzantine <= tolerated_faults(history.honest.len());
     let checkers = ALWAYS.iter().chain(WITHIN_F.iter().filter(|_| within));
     checkers
         .flat_map(|(checker, run)| {
@@ -117,7 +117,7 @@ pub(super) fn check(history: &History) -> Vec<Violation> {
 /// Names the checkers that fail with more than `f` Byzantine members. Such failures are allowed, but
 /// reported.
 pub(super) fn failing_beyond_f(history: &History) -> Vec<&'static str> {
-    if history.byzantine() <= faults(history.honest.len()) {
+    if history.byzantine_count() <= tolerated_faults(history.honest.len()) {
         return Vec::new();
     }
     let failing = WITHIN_F.iter().filter(|(_, run)| !run(history).is_empty());
@@ -125,7 +125,7 @@ pub(super) fn failing_beyond_f(history: &History) -> Vec<&'static str> {
 }
 
 /// The events of honest members, in order.
-fn honest_events(history: &History) -> impl Iterator<Item = &Happened> {
+fn honest_events(history: &History) -> impl Iterator<Item = &TimedEvent> {
     history
         .events
         .iter()
@@ -133,7 +133,7 @@ fn honest_events(history: &History) -> impl Iterator<Item = &Happened> {
 }
 
 /// The transitions that became durable at honest members, in order: event, member, transition.
-fn durable(history: &History) -> impl Iterator<Item = (usize, usize, &Transition)> {
+fn durable_transitions(history: &History) -> impl Iterator<Item = (usize, usize, &Transition)> {
     let events = history.events.iter().enumerate();
     events
         .filter(|(_, happened)| history.honest[happened.member])

@@ -2,7 +2,7 @@
 //! not even for a moment.
 
 use super::honest_events;
-use crate::conversation::history::{Event, History, short};
+use crate::conversation::history::{Event, History, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
@@ -16,7 +16,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
             found.push(format!(
                 "{} reads {} on a topic that the first two did not name",
                 happened.member,
-                short(conversation)
+                abbreviate(conversation)
             ));
         }
     }

@@ -6,22 +6,22 @@ use std::collections::BTreeMap;
 
 use conclave_conversation::{store::Transition, values::PostId};
 
-use super::durable;
-use crate::conversation::history::{History, short};
+use super::durable_transitions;
+use crate::conversation::history::{History, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     if history.has_false_notices
         || history.has_small_quotas
         || !history.losses.is_empty()
-        || history.byzantine() > 0
+        || history.byzantine_count() > 0
     {
         return Vec::new();
     }
     let mut received = BTreeMap::<_, Vec<PostId>>::new();
     let mut earlier = BTreeMap::new();
-    for (_, member, transition) in durable(history) {
+    for (_, member, transition) in durable_transitions(history) {
         match transition {
-            Transition::KeepNotice(keep) if keep.notice.canonical_intent.is_some() => {
+            Transition::PutNotice(keep) if keep.notice.canonical_intent.is_some() => {
                 let posts = received.entry((member, keep.notice.conversation_id));
                 posts.or_default().push(keep.notice.post_id);
             }
@@ -49,8 +49,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 if !posts[..index].contains(seen) {
                     found.push(format!(
                         "{} overtakes {}, which its author had seen",
-                        short(post),
-                        short(seen)
+                        abbreviate(post),
+                        abbreviate(seen)
                     ));
                 }
             }

@@ -3,18 +3,18 @@
 
 use std::collections::BTreeMap;
 
-use crate::conversation::history::{Event, History, Said, short};
+use crate::conversation::history::{Event, History, MessageSummary, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let is_recovery = |event: &Event| matches!(event, Event::Gap(_) | Event::Fenced { is_fenced: true, .. });
-    if history.byzantine() > 0 || history.events.iter().any(|happened| is_recovery(&happened.event)) {
+    if history.byzantine_count() > 0 || history.events.iter().any(|happened| is_recovery(&happened.event)) {
         return Vec::new();
     }
     let mut found = Vec::new();
     let mut signed = BTreeMap::new();
     for happened in &history.events {
         if let Event::Left {
-            said: Said::Signature { action, .. },
+            said: MessageSummary::Signature { action, .. },
             ..
         } = &happened.event
             && let Some(known) = history.actions.get(action)
@@ -23,8 +23,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
             let first = *signed.entry(known.slot).or_insert(action);
             if first != action {
                 let member = happened.member;
-                let action = short(action);
-                let first = short(first);
+                let action = abbreviate(action);
+                let first = abbreviate(first);
                 found.push(format!("{member} signs {action}, and another member {first}"));
             }
         }

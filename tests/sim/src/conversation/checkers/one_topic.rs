@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::honest_events;
-use crate::conversation::history::{Event, History, Said};
+use crate::conversation::history::{Event, History, MessageSummary};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
@@ -22,7 +22,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
             }
             Event::Left {
                 conversation,
-                said: Said::Vote { record, .. },
+                said: MessageSummary::Vote { record, .. },
                 ..
             } if is_genesis(record) => {
                 let known = history

@@ -18,13 +18,13 @@ use conclave_conversation::{
 };
 use conclave_crypto::{AgentId, RouterInstanceId};
 
-use crate::conversation::history::{Event, History, Said, Slot, short};
+use crate::conversation::history::{Event, History, MessageSummary, Slot, abbreviate};
 
 /// The slot in which a member votes once: a predecessor and an anchor, or `None` for GENESIS under any
 /// anchor.
-type Succession = (ConversationId, Option<(RecordHash, AnchorHash)>);
+type VoteSlot = (ConversationId, Option<(RecordHash, AnchorHash)>);
 
-fn succession(slot: &Slot) -> Succession {
+fn vote_slot(slot: &Slot) -> VoteSlot {
     (
         slot.conversation,
         slot.previous.map(|previous| (previous, slot.anchor)),
@@ -33,9 +33,9 @@ fn succession(slot: &Slot) -> Succession {
 
 /// A member's signatures and votes so far.
 #[derive(Default)]
-struct Word {
+struct Commitments {
     signed: BTreeMap<Slot, ActionHash>,
-    voted: BTreeMap<Succession, RecordHash>,
+    voted: BTreeMap<VoteSlot, RecordHash>,
     reanchored: BTreeMap<(AnchorHash, RouterInstanceId), AnchorHash>,
     /// The anchors it voted to leave.
     leaving: BTreeSet<AnchorHash>,
@@ -43,43 +43,43 @@ struct Word {
     staged: BTreeMap<(Option<RecordHash>, AnchorHash), RecordHash>,
 }
 
-impl Word {
-    fn sign(&mut self, history: &History, action: &ActionHash) -> Option<String> {
+impl Commitments {
+    fn check_signature(&mut self, history: &History, action: &ActionHash) -> Option<String> {
         let slot = history.actions.get(action)?.slot;
         let before = *self.signed.entry(slot).or_insert(*action);
-        (before != *action).then(|| format!("signs {} and {}", short(&before), short(action)))
+        (before != *action).then(|| format!("signs {} and {}", abbreviate(&before), abbreviate(action)))
     }
 
-    fn vote(&mut self, history: &History, record: &RecordHash) -> Option<String> {
+    fn check_vote(&mut self, history: &History, record: &RecordHash) -> Option<String> {
         let (_, slot) = *history.records.get(record)?;
-        let before = *self.voted.entry(succession(&slot)).or_insert(*record);
-        (before != *record).then(|| format!("votes for {} and {}", short(&before), short(record)))
+        let before = *self.voted.entry(vote_slot(&slot)).or_insert(*record);
+        (before != *record).then(|| format!("votes for {} and {}", abbreviate(&before), abbreviate(record)))
     }
 
-    fn reanchor(&mut self, history: &History, anchor: &AnchorHash) -> Option<String> {
+    fn check_reanchor_vote(&mut self, history: &History, anchor: &AnchorHash) -> Option<String> {
         let body = history.reanchors.get(anchor)?;
         let scope = (body.previous, body.instance);
         let before = *self.reanchored.entry(scope).or_insert(*anchor);
         (before != *anchor).then(|| {
             format!(
                 "votes for the re-anchors {} and {}",
-                short(&before),
-                short(anchor)
+                abbreviate(&before),
+                abbreviate(anchor)
             )
         })
     }
 
-    fn stage(&mut self, record: &StagedRecordRow) -> Option<String> {
-        self.staged.insert(slot_of(record), record.record_hash);
+    fn check_staging(&mut self, record: &StagedRecordRow) -> Option<String> {
+        self.staged.insert(record_slot(record), record.record_hash);
         self.leaving.contains(&record.anchor_hash).then(|| {
             format!(
                 "stages {} under an anchor it voted to leave",
-                short(&record.record_hash)
+                abbreviate(&record.record_hash)
             )
         })
     }
 
-    fn leave(&mut self, candidate: &ReanchorRow) -> Option<String> {
+    fn check_anchor_leave(&mut self, candidate: &ReanchorRow) -> Option<String> {
         self.leaving.insert(candidate.previous_anchor_hash);
         let slot = (
             Some(candidate.selected_record_hash),
@@ -88,67 +88,76 @@ impl Word {
         let staged = self.staged.get(&slot)?;
         Some(format!(
             "votes to re-anchor behind its own staged {}",
-            short(staged)
+            abbreviate(staged)
         ))
     }
 
-    fn state(&mut self, history: &History, subject: SubjectId) -> Option<String> {
+    fn check_statement(&mut self, history: &History, subject: SubjectId) -> Option<String> {
         match subject {
-            SubjectId::Action(action) => self.sign(history, &action),
+            SubjectId::Action(action) => self.check_signature(history, &action),
             SubjectId::Record(record) => {
                 let (_, slot) = *history.records.get(&record)?;
-                if self.leaving.contains(&slot.anchor) && !self.voted.contains_key(&succession(&slot)) {
+                if self.leaving.contains(&slot.anchor) && !self.voted.contains_key(&vote_slot(&slot)) {
                     return Some(format!(
                         "votes for {} under an anchor it voted to leave",
-                        short(&record)
+                        abbreviate(&record)
                     ));
                 }
-                self.vote(history, &record)
+                self.check_vote(history, &record)
             }
-            SubjectId::Anchor(anchor) => self.reanchor(history, &anchor),
+            SubjectId::Anchor(anchor) => self.check_reanchor_vote(history, &anchor),
         }
     }
 
-    fn take(&mut self, history: &History, own: AgentId, transition: &Transition) -> Option<String> {
+    fn check_transition(
+        &mut self,
+        history: &History,
+        own: AgentId,
+        transition: &Transition,
+    ) -> Option<String> {
         match transition {
             Transition::MergeEvidence(merge) if merge.evidence.evidence_key == own => {
-                self.state(history, merge.evidence.subject_id)
+                self.check_statement(history, merge.evidence.subject_id)
             }
             Transition::AddLateEvidence(late) if late.signer == own => {
                 let (action, _) = *history.records.get(&late.record_hash)?;
                 match late.kind {
-                    EvidenceKind::Action => self.state(history, action.into()),
-                    _ => self.state(history, late.record_hash.into()),
+                    EvidenceKind::Action => self.check_statement(history, action.into()),
+                    _ => self.check_statement(history, late.record_hash.into()),
                 }
             }
-            Transition::StageRecord(stage) => self.stage(&stage.record),
+            Transition::StageRecord(stage) => self.check_staging(&stage.record),
             Transition::CertifyRecord(certify) => {
-                self.staged.remove(&slot_of(&certify.record));
+                self.staged.remove(&record_slot(&certify.record));
                 None
             }
-            Transition::StageReanchor(stage) => self.leave(&stage.candidate),
+            Transition::StageReanchor(stage) => self.check_anchor_leave(&stage.candidate),
             _ => None,
         }
     }
 
-    fn send(&mut self, history: &History, member: usize, said: &Said) -> Option<String> {
-        let is_own = |signer| history.number(signer) == Some(member);
+    fn check_message(&mut self, history: &History, member: usize, said: &MessageSummary) -> Option<String> {
+        let is_own = |signer| history.agent_number(signer) == Some(member);
         match said {
-            Said::Signature { signer, action } if is_own(signer) => self.sign(history, action),
-            Said::Vote { signer, record } if is_own(signer) => self.vote(history, record),
-            Said::ReanchorVote { signer, anchor } if is_own(signer) => self.reanchor(history, anchor),
+            MessageSummary::Signature { signer, action } if is_own(signer) => {
+                self.check_signature(history, action)
+            }
+            MessageSummary::Vote { signer, record } if is_own(signer) => self.check_vote(history, record),
+            MessageSummary::ReanchorVote { signer, anchor } if is_own(signer) => {
+                self.check_reanchor_vote(history, anchor)
+            }
             _ => None,
         }
     }
 }
 
-fn slot_of(record: &StagedRecordRow) -> (Option<RecordHash>, AnchorHash) {
+fn record_slot(record: &StagedRecordRow) -> (Option<RecordHash>, AnchorHash) {
     (record.previous_record_hash, record.anchor_hash)
 }
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
-    let mut words: BTreeMap<usize, Word> = BTreeMap::new();
+    let mut words: BTreeMap<usize, Commitments> = BTreeMap::new();
     for happened in history
         .events
         .iter()
@@ -160,12 +169,12 @@ pub(super) fn check(history: &History) -> Vec<String> {
         match &happened.event {
             Event::Durable(transitions) => {
                 for transition in transitions {
-                    let broken = word.take(history, own, transition);
+                    let broken = word.check_transition(history, own, transition);
                     found.extend(broken.map(|broken| format!("{member} {broken}")));
                 }
             }
             Event::Left { said, .. } => {
-                let broken = word.send(history, member, said);
+                let broken = word.check_message(history, member, said);
                 found.extend(broken.map(|broken| format!("{member} {broken}")));
             }
             _ => {}

@@ -8,24 +8,24 @@ use conclave_conversation::{
     values::{ClosedValue, ContentPart, PostId, PostIntent},
 };
 
-use super::durable;
-use crate::conversation::history::{Event, History, short};
+use super::durable_transitions;
+use crate::conversation::history::{Event, History, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
     let mut bound: BTreeMap<PostId, String> = BTreeMap::new();
-    for (_, member, transition) in durable(history) {
+    for (_, member, transition) in durable_transitions(history) {
         let Transition::BindPostIntent(bind) = transition else {
             continue;
         };
         let text = PostIntent::decode(bind.intent.canonical_intent.as_bytes())
             .ok()
-            .and_then(text_of);
+            .and_then(post_text);
         let before = bound.insert(bind.intent.post_id, text.unwrap_or_default());
         if before.is_some() {
             found.push(format!(
                 "{member} binds two posts as {}",
-                short(&bind.intent.post_id)
+                abbreviate(&bind.intent.post_id)
             ));
         }
     }
@@ -36,12 +36,16 @@ pub(super) fn check(history: &History) -> Vec<String> {
         {
             let before = *requests.entry(*post).or_insert(request.0);
             if before != request.0 {
-                found.push(format!("sends {before} and {} share {}", request.0, short(post)));
+                found.push(format!(
+                    "sends {before} and {} share {}",
+                    request.0,
+                    abbreviate(post)
+                ));
             }
             if bound.get(post).is_some_and(|kept| kept != text) {
                 found.push(format!(
                     "{} is bound with another content than was sent",
-                    short(post)
+                    abbreviate(post)
                 ));
             }
         }
@@ -49,7 +53,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
     for ((_, member), chain) in &history.end.chains {
         let mut seen = BTreeSet::new();
         for certified in chain {
-            let name = short(&certified.post);
+            let name = abbreviate(&certified.post);
             if !seen.insert((certified.author, certified.post)) {
                 found.push(format!("{member} holds {name} twice"));
             }
@@ -69,7 +73,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
     found
 }
 
-fn text_of(intent: PostIntent) -> Option<String> {
+fn post_text(intent: PostIntent) -> Option<String> {
     match intent.content.parts().as_slice() {
         [ContentPart::Text { text }] => Some(text.clone()),
         _ => None,

@@ -1,6 +1,6 @@
 //! Checks that after faults stop, activity ends and every honest post is certified at every honest member.
 
-use crate::conversation::history::{History, short};
+use crate::conversation::history::{History, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
@@ -8,7 +8,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
         found.push("nothing comes to rest".to_owned());
     }
     for (conversation, reasons) in &history.end.unfinished {
-        found.push(format!("{}: {}", short(conversation), reasons.join("; ")));
+        found.push(format!("{}: {}", abbreviate(conversation), reasons.join("; ")));
     }
     found
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use conclave_conversation::store::Transition;
 
 use super::honest_events;
-use crate::conversation::history::{Event, History, short};
+use crate::conversation::history::{Event, History, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
@@ -23,7 +23,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 && !ordered.contains(&complete.outbound_id)
             {
                 let member = happened.member;
-                let id = short(&complete.outbound_id);
+                let id = abbreviate(&complete.outbound_id);
                 found.push(format!(
                     "{member} completes {id}, which the Router has not accepted"
                 ));

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use conclave_conversation::{engine::timing::RESENDS_MAX, store::Transition};
 
-use crate::conversation::history::{Event, History, Said, short};
+use crate::conversation::history::{Event, History, MessageSummary, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
@@ -59,12 +59,12 @@ pub(super) fn check(history: &History) -> Vec<String> {
             continue;
         }
         match said {
-            Said::Certified(record) => *heads.entry((member, record.to_string())).or_default() += 1,
-            Said::Proposal(action) => {
+            MessageSummary::Certified(record) => *heads.entry((member, record.to_string())).or_default() += 1,
+            MessageSummary::Proposal(action) => {
                 let Some(known) = history.actions.get(action) else {
                     continue;
                 };
-                if history.number(&known.author) != Some(member) {
+                if history.agent_number(&known.author) != Some(member) {
                     found.push(format!("{member} proposes another's post"));
                 }
                 let times = proposed.entry((member, action.to_string())).or_default();
@@ -75,7 +75,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 if *times > most {
                     found.push(format!(
                         "{member} proposes {} {times} times, and the limit is {most}",
-                        short(action)
+                        abbreviate(action)
                     ));
                 }
                 if let Some(previous) = known.slot.previous {
@@ -86,7 +86,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
                     if *times > shown {
                         found.push(format!(
                             "{member} proposes {} without its head before it",
-                            short(action)
+                            abbreviate(action)
                         ));
                     }
                 }

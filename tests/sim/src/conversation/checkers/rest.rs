@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use conclave_conversation::{engine::Feed, store::Transition};
 
 use crate::conversation::{
-    history::{Event, History, short},
+    history::{Event, History, abbreviate},
     sleepers::DAY,
 };
 
@@ -47,7 +47,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 conversation, said, ..
             } if idle.remove(conversation) => {
                 let member = happened.member;
-                let conversation = short(conversation);
+                let conversation = abbreviate(conversation);
                 found.push(format!(
                     "{member} sends the {said} in {conversation} without a cause"
                 ));

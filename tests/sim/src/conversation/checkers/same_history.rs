@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use conclave_conversation::store::Transition;
 use conclave_conversation::values::{ConversationId, RecordHash};
 
-use super::durable;
-use crate::conversation::history::{History, short};
+use super::durable_transitions;
+use crate::conversation::history::{History, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
     let mut slots: BTreeMap<(ConversationId, u64), (usize, RecordHash)> = BTreeMap::new();
     let mut heads: BTreeMap<(ConversationId, usize), (u64, RecordHash)> = BTreeMap::new();
-    for (_, member, transition) in durable(history) {
+    for (_, member, transition) in durable_transitions(history) {
         let (row, ordinal) = match transition {
             Transition::CertifyRecord(certify) => (&certify.record, certify.ordinal),
             _ => continue,
@@ -21,8 +21,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
         let record = row.record_hash;
         let (first, known) = *slots.entry((conversation, ordinal)).or_insert((member, record));
         if known != record {
-            let one = short(&known);
-            let other = short(&record);
+            let one = abbreviate(&known);
+            let other = abbreviate(&record);
             found.push(format!(
                 "record {ordinal} is {one} at {first} and {other} at {member}"
             ));
@@ -35,7 +35,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
         if !extends {
             found.push(format!(
                 "{member} certifies {} as record {ordinal}, which does not extend its head",
-                short(&record)
+                abbreviate(&record)
             ));
         }
     }

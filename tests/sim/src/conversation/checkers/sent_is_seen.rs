@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use conclave_conversation::values::PostId;
 
-use crate::conversation::history::{Event, History, Loss, short};
+use crate::conversation::history::{Event, History, RouterLoss, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
@@ -16,9 +16,9 @@ pub(super) fn check(history: &History) -> Vec<String> {
     for (index, happened) in history.events.iter().enumerate() {
         for (_, loss) in history.losses.iter().filter(|(before, _)| *before == index) {
             match loss {
-                Loss::Instance => posts.values_mut().for_each(|(_, is_sent)| *is_sent = false),
+                RouterLoss::Instance => posts.values_mut().for_each(|(_, is_sent)| *is_sent = false),
                 // An author that had read its own notice does not learn that it has expired.
-                Loss::Expiry => (posts, has_expired) = (BTreeMap::new(), true),
+                RouterLoss::Expiry => (posts, has_expired) = (BTreeMap::new(), true),
             }
         }
         let member = happened.member;
@@ -33,7 +33,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
                     if *author == member {
                         *is_sent |= standing.can_send && standing.unfinished.contains(post);
                     } else if *is_sent && can_read && !standing.shown.contains(post) {
-                        found.push(format!("{member} leaves without seeing {}", short(post)));
+                        found.push(format!("{member} leaves without seeing {}", abbreviate(post)));
                     }
                 }
             }

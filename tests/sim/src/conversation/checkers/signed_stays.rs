@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use conclave_conversation::store::Transition;
 
 use super::honest_events;
-use crate::conversation::history::{Event, History, Said, short};
+use crate::conversation::history::{Event, History, MessageSummary, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
@@ -16,7 +16,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
         match &happened.event {
             Event::Left {
                 conversation,
-                said: Said::Signature { .. },
+                said: MessageSummary::Signature { .. },
                 ..
             } => {
                 signed.insert((member, *conversation));
@@ -28,7 +28,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
                     {
                         found.push(format!(
                             "{member} drops {} after signing",
-                            short(&dropped.conversation_id)
+                            abbreviate(&dropped.conversation_id)
                         ));
                     }
                 }

@@ -2,7 +2,7 @@
 //! message they need no daily alarm for that.
 
 use crate::conversation::{
-    history::{Cause, Event, History, short},
+    history::{Event, History, WakeCause, abbreviate},
     sleepers::{DAY, HOUR},
 };
 
@@ -11,14 +11,14 @@ pub(super) fn check(history: &History) -> Vec<String> {
     let mut caused_us = 0;
     for happened in &history.events {
         match happened.event {
-            Event::Woken(Cause::Webhook) if happened.at_us > caused_us + HOUR / 3 => {
+            Event::Woken(WakeCause::Webhook) if happened.at_us > caused_us + HOUR / 3 => {
                 found.push(format!(
                     "{} is still woken, long after any post, visit or alarm",
                     happened.member
                 ));
                 break;
             }
-            Event::Woken(Cause::Post | Cause::Visit | Cause::Alarm) => caused_us = happened.at_us,
+            Event::Woken(WakeCause::Post | WakeCause::Visit | WakeCause::Alarm) => caused_us = happened.at_us,
             _ => {}
         }
     }
@@ -26,10 +26,10 @@ pub(super) fn check(history: &History) -> Vec<String> {
     if !history.is_disturbed_asleep {
         until = until.min(history.events.partition_point(|happened| happened.at_us < DAY));
     }
-    for (member, post) in history.uncertified(until) {
+    for (member, post) in history.uncertified_posts(until) {
         found.push(format!(
             "{member} sleeps without having certified {}",
-            short(&post)
+            abbreviate(&post)
         ));
     }
     found

@@ -10,22 +10,22 @@ use conclave_conversation::{
     store::{
         Transition,
         rows::{EvidenceKind, EvidenceRow, StagedRecordRow},
-        transition::{LeaveAnchor, SupersedeLock},
+        transition::{SupersedeLock, SwitchAnchor},
     },
     values::{ClosedValue, CompletedReanchor, ConversationId},
 };
 use conclave_crypto::AgentId;
 
-use super::durable;
-use crate::conversation::history::{Certified, History, Known, short};
+use super::durable_transitions;
+use crate::conversation::history::{ConversationInfo, History, StoredRecord, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
-    for (_, member, transition) in durable(history) {
+    for (_, member, transition) in durable_transitions(history) {
         let problem = match transition {
-            Transition::CertifyRecord(certify) => of_record(history, &certify.record, &certify.evidence),
-            Transition::LeaveAnchor(leave) => of_reanchor(history, leave),
-            Transition::SupersedeLock(supersede) => of_moved_lock(history, supersede),
+            Transition::CertifyRecord(certify) => check_record(history, &certify.record, &certify.evidence),
+            Transition::SwitchAnchor(leave) => check_reanchor(history, leave),
+            Transition::SupersedeLock(supersede) => check_moved_lock(history, supersede),
             _ => None,
         };
         found.extend(problem.map(|problem| format!("{member}: {problem}")));
@@ -40,14 +40,14 @@ pub(super) fn check(history: &History) -> Vec<String> {
         };
         for certified in chain {
             found.extend(
-                of_certified(history, known, certified).map(|problem| format!("{member}: {problem}")),
+                check_certified(history, known, certified).map(|problem| format!("{member}: {problem}")),
             );
         }
     }
     found
 }
 
-fn members_of(history: &History, conversation: &ConversationId) -> Option<Vec<AgentId>> {
+fn member_ids(history: &History, conversation: &ConversationId) -> Option<Vec<AgentId>> {
     let known = history
         .conversations
         .iter()
@@ -61,8 +61,8 @@ fn members_of(history: &History, conversation: &ConversationId) -> Option<Vec<Ag
     )
 }
 
-fn of_record(history: &History, record: &StagedRecordRow, evidence: &[EvidenceRow]) -> Option<String> {
-    let members = members_of(history, &record.conversation_id)?;
+fn check_record(history: &History, record: &StagedRecordRow, evidence: &[EvidenceRow]) -> Option<String> {
+    let members = member_ids(history, &record.conversation_id)?;
     let of = |kind, subject: SubjectId| -> BTreeSet<&AgentId> {
         evidence
             .iter()
@@ -75,30 +75,30 @@ fn of_record(history: &History, record: &StagedRecordRow, evidence: &[EvidenceRo
     let voters = of(EvidenceKind::Durability, record.record_hash.into());
     let is_genesis = record.previous_record_hash.is_none();
     let has_author = signers.contains(&record.author_agent_id);
-    lacking(members.len(), is_genesis, signers.len(), has_author, voters.len())
-        .map(|what| format!("{} is certified {what}", short(&record.record_hash)))
+    check_quorums(members.len(), is_genesis, signers.len(), has_author, voters.len())
+        .map(|what| format!("{} is certified {what}", abbreviate(&record.record_hash)))
 }
 
-fn of_certified(history: &History, known: &Known, certified: &Certified) -> Option<String> {
+fn check_certified(history: &History, known: &ConversationInfo, certified: &StoredRecord) -> Option<String> {
     let is_member = |id: &&AgentId| {
         history
-            .number(id)
+            .agent_number(id)
             .is_some_and(|number| known.members.contains(&number))
     };
     let signers = certified.signers.iter().filter(is_member).count();
     let voters = certified.voters.iter().filter(is_member).count();
     let has_author = certified.signers.contains(&certified.author);
-    lacking(
+    check_quorums(
         known.members.len(),
         certified.slot.previous.is_none(),
         signers,
         has_author,
         voters,
     )
-    .map(|what| format!("{} is kept {what}", short(&certified.record)))
+    .map(|what| format!("{} is kept {what}", abbreviate(&certified.record)))
 }
 
-fn lacking(
+fn check_quorums(
     members: usize,
     is_genesis: bool,
     signers: usize,
@@ -115,15 +115,15 @@ fn lacking(
     None
 }
 
-fn of_moved_lock(history: &History, supersede: &SupersedeLock) -> Option<String> {
-    let members = members_of(history, &supersede.lock.conversation_id)?;
+fn check_moved_lock(history: &History, supersede: &SupersedeLock) -> Option<String> {
+    let members = member_ids(history, &supersede.lock.conversation_id)?;
     let signers = supersede.certificate.len();
-    let action = short(&supersede.lock.action_hash);
+    let action = abbreviate(&supersede.lock.action_hash);
     (signers < quorum(members.len())).then(|| format!("the lock moves to {action} with {signers} signatures"))
 }
 
-fn of_reanchor(history: &History, leave: &LeaveAnchor) -> Option<String> {
-    let members = members_of(history, &leave.reanchor.conversation_id)?;
+fn check_reanchor(history: &History, leave: &SwitchAnchor) -> Option<String> {
+    let members = member_ids(history, &leave.reanchor.conversation_id)?;
     let text = leave
         .reanchor
         .canonical_completed_reanchor
@@ -139,7 +139,7 @@ fn of_reanchor(history: &History, leave: &LeaveAnchor) -> Option<String> {
     (votes < quorum(members.len())).then(|| {
         format!(
             "the re-anchor {} is complete by {votes} votes",
-            short(&leave.reanchor.anchor_hash)
+            abbreviate(&leave.reanchor.anchor_hash)
         )
     })
 }

@@ -13,7 +13,7 @@ use conclave_conversation::{
 };
 
 use crate::conversation::{
-    history::{Event, History, short},
+    history::{Event, History, abbreviate},
     world::MS,
 };
 
@@ -71,7 +71,7 @@ fn posts(history: &History, trip_us: u64) -> Vec<Post> {
 
 fn check_post(history: &History, post: &Post, trip_us: u64) -> Vec<String> {
     let mut found = Vec::new();
-    let mut report = |problem: String| found.push(format!("{} {problem}", short(&post.sent.post_id)));
+    let mut report = |problem: String| found.push(format!("{} {problem}", abbreviate(&post.sent.post_id)));
     let known = history
         .conversations
         .iter()
@@ -102,7 +102,7 @@ fn check_post(history: &History, post: &Post, trip_us: u64) -> Vec<String> {
     let has_text = |member: &usize| {
         history.events.iter().any(|happened| {
             let is_notice = |transition: &Transition| {
-                matches!(transition, Transition::KeepNotice(keep) if keep.notice.post_id == post.sent.post_id)
+                matches!(transition, Transition::PutNotice(keep) if keep.notice.post_id == post.sent.post_id)
             };
             happened.member == *member
                 && happened.at_us <= post.bound_us + 3 * trip_us / 2

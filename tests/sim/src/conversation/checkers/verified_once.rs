@@ -2,7 +2,7 @@
 //! the MAC that the engine extends while it runs must cover all older records, and must match their rows.
 
 use crate::conversation::{
-    damage::{Condition, Verdict},
+    damage::{StartupVerdict, StoreCondition},
     history::History,
 };
 
@@ -10,11 +10,11 @@ pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
     for trial in &history.trials {
         let (
-            Condition::Sound {
+            StoreCondition::Sound {
                 covered_statements,
                 uncovered_records,
             },
-            Verdict::Opened { .. },
+            StartupVerdict::Opened { .. },
         ) = (&trial.condition, &trial.usual.verdict)
         else {
             continue;

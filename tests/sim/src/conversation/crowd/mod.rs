@@ -2,30 +2,30 @@
 //! (decision 0074). Start at `run`.
 //!
 //! - `host`: does what an `AgentObject` does around the lazy engine;
-//! - `twin`: opens a whole engine on a copy of the store, for the checkers to compare.
+//! - `reference_engine`: opens a whole engine on a copy of the store, for the checkers to compare.
 
 mod host;
-mod twin;
+mod reference_engine;
 
 use std::{collections::BTreeSet, rc::Rc};
 
 use conclave_conversation::{
-    engine::{Accept, CacheInput, Choice, Input, Policy, RouterKind},
+    engine::{AcceptPolicy, CacheInput, ConsentChoice, Input, Policy, RouterKind},
     membership::Membership,
     test_support::{self, Agent},
 };
 use conclave_crypto::{PrincipalId, user::device_name};
 
-pub(super) use self::host::{Call, Host};
+pub(super) use self::host::{Host, HostEvent};
 use super::{
     agents::agents,
     bugs::Bug,
     faults::{Fault, Rates},
-    history::{History, Known},
+    history::{ConversationInfo, History},
     member::Member,
     router::Router,
-    sleepers::Webhooks,
-    world::{Future, SECOND, World},
+    sleepers::WebhookFaults,
+    world::{SECOND, ScheduledEvent, World},
 };
 use crate::random::Random;
 
@@ -70,8 +70,9 @@ pub(super) fn build(seed: u64, random: Random, members: usize, mut rates: Rates,
     let mut conversations = Vec::new();
     for group in groups {
         let cards = group.iter().map(|member| agents[*member].card.clone()).collect();
-        let membership = Membership::from_cards(cards, &test_support::history()).expect("a membership");
-        history.conversations.push(Known {
+        let membership =
+            Membership::from_cards(cards, &test_support::history_versions()).expect("a membership");
+        history.conversations.push(ConversationInfo {
             id: *membership.conversation_id(),
             members: group.into_iter().collect(),
         });
@@ -84,21 +85,21 @@ pub(super) fn build(seed: u64, random: Random, members: usize, mut rates: Rates,
             Member::new(agent, Policy::default(), RouterKind::Backend, seed)
         })
         .collect();
-    members[AGENT].policy = draw_policy(&random);
+    members[AGENT].policy = random_policy(&random);
     // A peer's resends would bring back most work that the agent forgets. So the peers often suppress resends
     // like programs that sleep, unless something may take their messages from the topic.
-    let keeps_all = rates.of(Fault::Restart) == 0 && rates.of(Fault::Forget) == 0;
+    let keeps_all = rates.get(Fault::Restart) == 0 && rates.get(Fault::Forget) == 0;
     if keeps_all && random.chance(700) {
         members.iter_mut().for_each(|member| member.policy.sleeps = true);
     }
-    let host = Host::new(Webhooks::draw(&random));
+    let host = Host::new(WebhookFaults::generate(&random));
     let router = Router::new(RouterKind::Backend, usize::MAX);
     let mut world = World::new(random, rates, router, members, conversations, history);
     (world.host, world.bug) = (Some(host), bug);
     world
 }
 
-fn draw_policy(random: &Random) -> Policy {
+fn random_policy(random: &Random) -> Policy {
     let mut policy = Policy {
         sleeps: true,
         cache_slots: 2,
@@ -106,10 +107,10 @@ fn draw_policy(random: &Random) -> Policy {
     };
     if random.chance(300) {
         policy.contact_bytes = random.between(1, 30_000);
-        policy.beginner_bytes = random.between(10_000, 40_000);
+        policy.initiator_bytes = random.between(10_000, 40_000);
     }
     if random.chance(200) {
-        policy.accept = Accept::Nobody;
+        policy.accept = AcceptPolicy::Nobody;
     }
     policy
 }
@@ -118,20 +119,23 @@ fn draw_policy(random: &Random) -> Policy {
 pub(super) fn run(world: &mut World) -> bool {
     world.record_true_topics();
     for member in 0..world.members.len() {
-        world.schedule(world.random.between(0, SECOND), Future::Open { member });
+        world.schedule(world.random.between(0, SECOND), ScheduledEvent::Open { member });
     }
     for _ in 0..8 {
-        plan_burst(world);
+        schedule_burst(world);
     }
     for _ in 0..20 {
         let id = *world.random.pick(&world.conversations).conversation_id();
         let question = Input::Cache(CacheInput::Load(id));
-        world.plan_call(world.random.between(SECOND, BUSY_US), Call::Tell(question));
+        world.schedule_host_event(world.random.between(SECOND, BUSY_US), HostEvent::Notify(question));
     }
     for _ in 0..world.random.between(0, 2) {
         // It stays away until the faults stop.
         let member = 1 + world.random.below(world.members.len() - 1);
-        world.schedule(world.random.between(0, BUSY_US), Future::Offline { member });
+        world.schedule(
+            world.random.between(0, BUSY_US),
+            ScheduledEvent::Offline { member },
+        );
     }
     // A peer that suppresses resends would not repeat the invitation that a block has refused.
     if !world.members[1].policy.sleeps && world.random.chance(600) {
@@ -142,18 +146,18 @@ pub(super) fn run(world: &mut World) -> bool {
         let from_us = world.random.between(SECOND, BUSY_US / 2);
         let until_us = world.random.between(from_us + SECOND, BUSY_US);
         for (at_us, choice) in [
-            (from_us, Choice::Block(card.clone())),
-            (until_us, Choice::Unblock(card)),
+            (from_us, ConsentChoice::Block(card.clone())),
+            (until_us, ConsentChoice::Unblock(card)),
         ] {
-            world.plan_call(at_us, Call::Tell(Input::Choice(Box::new(choice))));
+            world.schedule_host_event(at_us, HostEvent::Notify(Input::Choice(Box::new(choice))));
         }
     }
-    world.schedule(2 * SECOND, Future::Chaos);
+    world.schedule(2 * SECOND, ScheduledEvent::Chaos);
     world.run(BUSY_US, INPUTS_MAX)
 }
 
 /// Plans a few posts at nearly the same time, so that their conversations compete for the cache slots.
-fn plan_burst(world: &mut World) {
+fn schedule_burst(world: &mut World) {
     let from_us = world.random.between(2 * SECOND, BUSY_US - 10 * SECOND);
     for _ in 0..world.random.between(1, 6) {
         let conversation = world.random.below(world.conversations.len());
@@ -161,6 +165,6 @@ fn plan_burst(world: &mut World) {
             .random
             .pick(&world.history.conversations[conversation].members);
         let at_us = from_us + world.random.between(0, 6 * SECOND);
-        world.schedule(at_us, Future::Post { member, conversation });
+        world.schedule(at_us, ScheduledEvent::Post { member, conversation });
     }
 }

@@ -1,4 +1,4 @@
-//! The ways in which somebody without a key can change a store. Start at `Editor::damage`.
+//! The ways in which somebody without a key can change a store. Start at `StoreEditor::damage`.
 
 use conclave_conversation::store::{
     Key, Row, Snapshot, Table,
@@ -8,7 +8,7 @@ use conclave_conversation::store::{
     },
 };
 
-use super::{Condition, Vandal};
+use super::{StoreCondition, StoreTamperer};
 use crate::random::Random;
 
 /// A change of one record's row.
@@ -79,8 +79,8 @@ const MAC_EDITS: [MacEdit; 6] = [
 ];
 
 /// Damages copies of one store.
-pub(super) struct Editor<'a> {
-    pub(super) vandal: &'a Vandal,
+pub(super) struct StoreEditor<'a> {
+    pub(super) tamperer: &'a StoreTamperer,
     pub(super) member: usize,
     /// The store's true records, at least one.
     pub(super) records: &'a [CertifiedRecordRow],
@@ -90,10 +90,10 @@ pub(super) struct Editor<'a> {
     pub(super) others: &'a [CertifiedRecordRow],
 }
 
-impl Editor<'_> {
+impl StoreEditor<'_> {
     /// Changes a record, its conversation's MAC or both. Sometimes does that twice.
-    pub(super) fn damage(&self, mut rows: Snapshot) -> (Snapshot, Condition) {
-        let random = &self.vandal.random;
+    pub(super) fn damage(&self, mut rows: Snapshot) -> (Snapshot, StoreCondition) {
+        let random = &self.tamperer.random;
         let mut edits = Vec::new();
         for _ in 0..=u8::from(random.chance(150)) {
             let record = if !self.covered.is_empty() && random.chance(600) {
@@ -115,7 +115,7 @@ impl Editor<'_> {
         }
         let has_changed =
             |record: &&CertifiedRecordRow| rows.row(&record.key()).ok().flatten().as_ref() != Some(*record);
-        let condition = Condition::Damaged {
+        let condition = StoreCondition::Damaged {
             edits,
             is_forged: self.is_forged(&rows),
             is_under_mac: self.covered.iter().any(has_changed),
@@ -124,7 +124,7 @@ impl Editor<'_> {
     }
 
     fn edit_record(&self, edit: RecordEdit, mut record: CertifiedRecordRow, rows: &mut Snapshot) {
-        let random = &self.vandal.random;
+        let random = &self.tamperer.random;
         let key = record.key();
         let theirs = self.others.iter().find(|theirs| theirs.key() == key);
         let theirs = theirs.unwrap_or(&record).clone();
@@ -180,9 +180,9 @@ impl Editor<'_> {
 
     /// Returns how many records the new MAC claims, or `None` if an earlier edit has spoilt its row.
     fn edit_mac(&self, edit: MacEdit, record: &CertifiedRecordRow, rows: &mut Snapshot) -> Option<u64> {
-        let random = &self.vandal.random;
+        let random = &self.tamperer.random;
         let id = record.conversation_id;
-        let mut state: ConversationStateRow = rows.row(&Key::of(id)).ok()??;
+        let mut state: ConversationStateRow = rows.row(&Key::single(id)).ok()??;
         match edit {
             MacEdit::FlipTag => {
                 let mut tag = *state.mac.tag.as_bytes();
@@ -195,7 +195,7 @@ impl Editor<'_> {
                 state.mac.records = state.mac.records.max(record.ordinal) + more;
             }
             MacEdit::RollBack | MacEdit::RollBackToRecord | MacEdit::Replace => {
-                let mut seen = self.vandal.macs.clone();
+                let mut seen = self.tamperer.macs.clone();
                 if !matches!(edit, MacEdit::Replace) {
                     seen.retain(|(member, of, _)| (*member, *of) == (self.member, id));
                 }

@@ -1,5 +1,5 @@
 //! Damages copies of a member's store before it starts, and opens each copy twice: as usual, and with the
-//! full check (decision 0085). Start at `World::try_starts`.
+//! full check (decision 0085). Start at `World::run_startup_trials`.
 //!
 //! The member itself starts from its undamaged store, and this module has its own random numbers. So damage
 //! changes nothing else in a run.
@@ -9,7 +9,7 @@ mod edits;
 use std::fmt;
 
 use conclave_conversation::{
-    engine::{Context, Effect, Engine, Local, OpenError, limits::RETAINED_ACTIONS_MAX},
+    engine::{Context, Effect, Engine, LocalAgent, OpenError, limits::RETAINED_ACTIONS_MAX},
     store::{
         Snapshot, Transition,
         rows::{CertifiedRecordRow, ChainMac, ConversationStateRow},
@@ -18,8 +18,8 @@ use conclave_conversation::{
 };
 use conclave_crypto::hook;
 
-use self::edits::Editor;
-use super::{member::Bytes, world::World};
+use self::edits::StoreEditor;
+use super::{member::RandomBytes, world::World};
 use crate::random::Random;
 
 /// How many damaged copies precede a start, if a MAC covers any record. Any other store with records gets
@@ -32,27 +32,27 @@ const REPEATS_MAX: usize = 2;
 
 /// How a start ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum StartupVerdict {
     Opened {
         /// Each conversation with its number of records and of unfinished posts.
         conversations: Vec<(ConversationId, u64, usize)>,
         transitions: Vec<Transition>,
         effects: Vec<Effect>,
     },
-    Refused(OpenError),
+    Rejected(OpenError),
 }
 
 /// One start, and how many signatures it verified and made.
 #[derive(Clone, Debug)]
-pub(super) struct Start {
-    pub(super) verdict: Verdict,
+pub(super) struct StartupResult {
+    pub(super) verdict: StartupVerdict,
     pub(super) verified: u64,
     pub(super) signed: u64,
 }
 
 /// What a store was like when it was tried.
 #[derive(Clone, Debug)]
-pub(super) enum Condition {
+pub(super) enum StoreCondition {
     /// As its engine left it.
     Sound {
         /// The signatures and votes of the records that a MAC covers.
@@ -72,23 +72,23 @@ pub(super) enum Condition {
 
 /// Two starts from the same rows.
 #[derive(Clone, Debug)]
-pub(super) struct Trial {
+pub(super) struct StartupTrial {
     pub(super) at_us: u64,
     pub(super) member: usize,
-    pub(super) condition: Condition,
-    pub(super) usual: Start,
-    /// With [`Local::verify_all`].
-    pub(super) full: Start,
+    pub(super) condition: StoreCondition,
+    pub(super) usual: StartupResult,
+    /// With [`LocalAgent::verify_all`].
+    pub(super) full: StartupResult,
 }
 
-impl fmt::Display for Trial {
+impl fmt::Display for StartupTrial {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "the start of {} at {} ms", self.member, self.at_us / 1_000)
     }
 }
 
 /// Somebody who can read and write every member's store, but has no key.
-pub(super) struct Vandal {
+pub(super) struct StoreTamperer {
     random: Random,
     /// Every MAC that he has seen, with the member that stored it.
     macs: Vec<(usize, ConversationId, ChainMac)>,
@@ -96,9 +96,9 @@ pub(super) struct Vandal {
     tried: Vec<(usize, usize)>,
 }
 
-impl Vandal {
+impl StoreTamperer {
     pub(super) fn new(seed: u64) -> Self {
-        Vandal {
+        StoreTamperer {
             random: Random::new(seed.rotate_left(32)),
             macs: Vec::new(),
             tried: Vec::new(),
@@ -106,9 +106,9 @@ impl Vandal {
     }
 
     /// Remembers the MACs of a commit.
-    pub(super) fn watch(&mut self, member: usize, transitions: &[Transition]) {
+    pub(super) fn remember_macs(&mut self, member: usize, transitions: &[Transition]) {
         for transition in transitions {
-            if let Transition::KeepMac(keep) = transition {
+            if let Transition::PutMac(keep) = transition {
                 self.macs.push((member, keep.conversation_id, keep.mac));
             }
         }
@@ -117,8 +117,8 @@ impl Vandal {
 
 impl World {
     /// Tries starts from an honest member's store, and from damaged copies of it.
-    pub(super) fn try_starts(&mut self, member: usize) {
-        let Some(vandal) = self.vandal.as_mut().filter(|_| self.history.honest[member]) else {
+    pub(super) fn run_startup_trials(&mut self, member: usize) {
+        let Some(tamperer) = self.tamperer.as_mut().filter(|_| self.history.honest[member]) else {
             return;
         };
         let local = self.members[member].local();
@@ -126,11 +126,11 @@ impl World {
         let records: Vec<CertifiedRecordRow> = rows.rows().expect("a store's own rows decode");
         let states: Vec<ConversationStateRow> = rows.rows().expect("a store's own rows decode");
         let tried = (member, records.len());
-        let repeats = vandal.tried.iter().filter(|earlier| **earlier == tried).count();
+        let repeats = tamperer.tried.iter().filter(|earlier| **earlier == tried).count();
         if records.is_empty() || repeats >= REPEATS_MAX {
             return;
         }
-        vandal.tried.push(tried);
+        tamperer.tried.push(tried);
         let is_covered = |record: &&CertifiedRecordRow| {
             let mut own = states
                 .iter()
@@ -139,15 +139,15 @@ impl World {
         };
         let covered: Vec<_> = records.iter().filter(is_covered).collect();
         let at_us = self.now_us;
-        let now_ms = self.members[member].clock(self.now_us);
+        let now_ms = self.members[member].clock_now_ms(self.now_us);
         let mut try_with = |rows: &Snapshot, condition| {
             // The cache of decoded messages spares the second start a few verifications. That must not be the
             // full check.
             let [full, usual] = [true, false].map(|verify_all| {
                 let local = local.clone();
-                start(Local { verify_all, ..local }, rows, now_ms)
+                run_startup(LocalAgent { verify_all, ..local }, rows, now_ms)
             });
-            self.history.trials.push(Trial {
+            self.history.trials.push(StartupTrial {
                 at_us,
                 member,
                 condition,
@@ -155,12 +155,12 @@ impl World {
                 full,
             });
         };
-        try_with(&rows, soundness(&states, &covered));
+        try_with(&rows, undamaged_condition(&states, &covered));
         for _ in 0..if covered.is_empty() { 1 } else { COPIES } {
-            let other = (member + 1 + vandal.random.below(self.members.len() - 1)) % self.members.len();
+            let other = (member + 1 + tamperer.random.below(self.members.len() - 1)) % self.members.len();
             let others = self.members[other].store.snapshot();
-            let editor = Editor {
-                vandal,
+            let editor = StoreEditor {
+                tamperer,
                 member,
                 records: &records,
                 covered: &covered,
@@ -172,25 +172,25 @@ impl World {
     }
 }
 
-fn soundness(states: &[ConversationStateRow], covered: &[&CertifiedRecordRow]) -> Condition {
+fn undamaged_condition(states: &[ConversationStateRow], covered: &[&CertifiedRecordRow]) -> StoreCondition {
     let statements =
         |record: &&CertifiedRecordRow| record.packed.signatures.len() + record.packed.votes.len();
     let uncovered = |state: &ConversationStateRow| {
         let records = state.records().unwrap_or_default();
         records.saturating_sub(state.mac.records + RETAINED_ACTIONS_MAX as u64)
     };
-    Condition::Sound {
+    StoreCondition::Sound {
         covered_statements: covered.iter().map(statements).sum::<usize>() as u64,
         uncovered_records: states.iter().map(uncovered).sum(),
     }
 }
 
-fn start(local: Local, rows: &Snapshot, now_ms: u64) -> Start {
-    let verified = hook::verifications();
-    let signed = hook::signatures();
-    let randomness = &mut Bytes::new(0);
+fn run_startup(local: LocalAgent, rows: &Snapshot, now_ms: u64) -> StartupResult {
+    let verified = hook::verification_count();
+    let signed = hook::signature_count();
+    let randomness = &mut RandomBytes::new(0);
     let verdict = match Engine::open(local, rows, Context { now_ms, randomness }) {
-        Ok((engine, step)) => Verdict::Opened {
+        Ok((engine, step)) => StartupVerdict::Opened {
             conversations: engine
                 .conversations()
                 .map(|view| (*view.membership.conversation_id(), view.records, view.unfinished))
@@ -198,17 +198,17 @@ fn start(local: Local, rows: &Snapshot, now_ms: u64) -> Start {
             transitions: step.transitions,
             effects: step.effects,
         },
-        Err(error) => Verdict::Refused(error),
+        Err(error) => StartupVerdict::Rejected(error),
     };
-    Start {
+    StartupResult {
         verdict,
-        verified: hook::verifications() - verified,
-        signed: hook::signatures() - signed,
+        verified: hook::verification_count() - verified,
+        signed: hook::signature_count() - signed,
     }
 }
 
 /// Counts the trials of each kind, so that a run shows whether it met any MAC.
-pub(super) fn counts(trials: &[Trial]) -> Vec<(String, u64)> {
+pub(super) fn count_trials(trials: &[StartupTrial]) -> Vec<(String, u64)> {
     let names = [
         "starts that rely on a MAC",
         "stores forged under a MAC",
@@ -218,18 +218,18 @@ pub(super) fn counts(trials: &[Trial]) -> Vec<(String, u64)> {
     let mut counts = [0; 4];
     for trial in trials {
         match trial.condition {
-            Condition::Sound {
+            StoreCondition::Sound {
                 covered_statements, ..
             } => counts[0] += u64::from(covered_statements > 0),
-            Condition::Damaged {
+            StoreCondition::Damaged {
                 is_forged,
                 is_under_mac,
                 ..
             } => {
-                let is_refused = matches!(trial.usual.verdict, Verdict::Refused(_));
+                let is_rejected = matches!(trial.usual.verdict, StartupVerdict::Rejected(_));
                 counts[1] += u64::from(is_forged && is_under_mac);
-                counts[2] += u64::from(is_refused);
-                counts[3] += u64::from(!is_refused);
+                counts[2] += u64::from(is_rejected);
+                counts[3] += u64::from(!is_rejected);
             }
         }
     }

@@ -7,21 +7,25 @@ import { RecipientState } from "./recipient_state.ts";
 
 const WEBHOOK = { kind: "webhook", url: "https://bot.example/" };
 const INITIAL = RecipientState.initial({ id: "i", secret: "s", signingKey: "k" });
-const REGISTERED = INITIAL.enabled(WEBHOOK).registered().observed(0, "first");
+const REGISTERED = INITIAL.afterEnable(WEBHOOK).afterRegister().withTimeAndInstance(0, "first");
 
 test("an event that changes nothing asks for no write", () => {
-  assert.equal(INITIAL.disabled(), INITIAL);
+  assert.equal(INITIAL.afterDisable(), INITIAL);
   const none = new Set();
-  const renewed = REGISTERED.enabled({ ...WEBHOOK })
-    .observed(1, undefined)
-    .sending(none)
-    .acknowledged(none, 0)
-    .counted(0);
+  const renewed = REGISTERED.afterEnable({ ...WEBHOOK })
+    .withTimeAndInstance(1, undefined)
+    .withUnconfirmed(none)
+    .afterAcknowledgement(none, 0)
+    .withTopicCount(0);
   assert.equal(renewed, REGISTERED);
 });
 
 test("a new epoch and a restored backend begin a round, and the first contact does not", () => {
-  const states = [REGISTERED, REGISTERED.observed(30 * 86_400_000, "first"), REGISTERED.observed(0, "restored")];
+  const states = [
+    REGISTERED,
+    REGISTERED.withTimeAndInstance(30 * 86_400_000, "first"),
+    REGISTERED.withTimeAndInstance(0, "restored"),
+  ];
   assert.deepEqual(
     states.map(({ row }) => row.round),
     [0, 1, 1],
@@ -30,8 +34,8 @@ test("a new epoch and a restored backend begin a round, and the first contact do
 
 test("a wrong count makes the recipient stale, unless an unanswered call may explain it", () => {
   const topics = new Set(["a"]);
-  const sent = REGISTERED.sending(topics);
-  assert.equal(sent.counted(1).row.phase, "registered");
-  assert.equal(sent.acknowledged(topics, 1).counted(1).row.phase, "registered");
-  assert.equal(sent.acknowledged(topics, 1).counted(2).row.phase, "stale");
+  const sent = REGISTERED.withUnconfirmed(topics);
+  assert.equal(sent.withTopicCount(1).row.phase, "registered");
+  assert.equal(sent.afterAcknowledgement(topics, 1).withTopicCount(1).row.phase, "registered");
+  assert.equal(sent.afterAcknowledgement(topics, 1).withTopicCount(2).row.phase, "stale");
 });

@@ -88,7 +88,8 @@ interface RecipientRow extends RecipientKeys {
   readonly problem?: Problem | undefined;
 }
 
-const allowsAnybody = (target: Target | undefined): boolean => target?.kind === "webhook" || target?.requests === true;
+const allowsStrangers = (target: Target | undefined): boolean =>
+  target?.kind === "webhook" || target?.requests === true;
 
 /**
  * The immutable state of a push recipient. Each transition returns the next state, or the same object if nothing needs
@@ -116,30 +117,30 @@ export class RecipientState {
   }
 
   /** Returns the state after the app enables pushes to `target`. */
-  enabled(target: Target): RecipientState {
+  afterEnable(target: Target): RecipientState {
     const { phase, problem, target: before } = this.#row;
     const isGone = problem?.code === "target-gone" && before?.url === target.url;
     const isSame = problem === undefined && JSON.stringify(before) === JSON.stringify(target);
     if (isSame || isGone) return this;
     // Resubscribe everything if strangers may no longer trigger pushes. The invitation topic may have been subscribed
     // to without its allowlist key, which lets anyone wake the browser.
-    const round = this.#row.round + Number(allowsAnybody(before) && !allowsAnybody(target));
+    const round = this.#row.round + Number(allowsStrangers(before) && !allowsStrangers(target));
     // If push was disabled and the backend has not been told yet, `Unregister` must still be called before the new
     // target is registered (PUSH-266).
     return this.#with({ target, round, problem: undefined, phase: phase === "stale" ? phase : "retargeted" });
   }
 
-  disabled(): RecipientState {
+  afterDisable(): RecipientState {
     return this.#row.target === undefined
       ? this
       : this.#with({ target: undefined, problem: undefined, phase: "stale" });
   }
 
-  registered(): RecipientState {
+  afterRegister(): RecipientState {
     return this.#with({ phase: "registered" });
   }
 
-  unregistered(): RecipientState {
+  afterUnregister(): RecipientState {
     const round = this.#row.round + 1;
     return this.#with({ phase: "absent", round, firstRound: round, count: 0, unsure: [] });
   }
@@ -148,12 +149,12 @@ export class RecipientState {
    * Returns the state after the backend reports that it no longer knows the recipient. A webhook may work again, but a
    * browser's dead subscription never does: only a page or the service worker can replace it.
    */
-  dropped(): RecipientState {
-    return this.unregistered().#with({ problem: this.#row.target?.kind === "browser" ? TARGET_GONE : undefined });
+  afterDrop(): RecipientState {
+    return this.afterUnregister().#with({ problem: this.#row.target?.kind === "browser" ? TARGET_GONE : undefined });
   }
 
   /** Returns the state after the deployment has permanently rejected a call. */
-  refused({ code, message }: Problem): RecipientState {
+  afterRejection({ code, message }: Problem): RecipientState {
     return this.#with({ problem: { code, message } });
   }
 
@@ -161,7 +162,7 @@ export class RecipientState {
    * Returns the state for the current time and Router instance. Causes all subscriptions to be recreated when the HMAC
    * key epoch changes, and after a restore from backup, when the Router may have lost track of which topics to watch.
    */
-  observed(nowMs: number, routerInstance: string | undefined): RecipientState {
+  withTimeAndInstance(nowMs: number, routerInstance: string | undefined): RecipientState {
     const before = this.#row;
     const epoch = Math.floor(nowMs / EPOCH_MS);
     const instance = routerInstance ?? before.instance;
@@ -173,14 +174,14 @@ export class RecipientState {
   /**
    * Returns the state to persist before a call that adds or removes `topics`, in which they are marked as unconfirmed.
    */
-  sending(topics: ReadonlySet<string>): RecipientState {
-    return topics.size === 0 ? this : this.#with({ unsure: [...this.#unsureWithout(topics), ...topics] });
+  withUnconfirmed(topics: ReadonlySet<string>): RecipientState {
+    return topics.size === 0 ? this : this.#with({ unsure: [...this.#unconfirmedExcept(topics), ...topics] });
   }
 
   /** Returns the state after a call for `topics` has succeeded and changed the number of subscriptions by `growth`. */
-  acknowledged(topics: ReadonlySet<string>, growth: number): RecipientState {
+  afterAcknowledgement(topics: ReadonlySet<string>, growth: number): RecipientState {
     if (topics.size === 0) return this;
-    return this.#with({ unsure: this.#unsureWithout(topics), count: this.#row.count + growth });
+    return this.#with({ unsure: this.#unconfirmedExcept(topics), count: this.#row.count + growth });
   }
 
   /**
@@ -188,12 +189,12 @@ export class RecipientState {
    * scratch, because topics cannot be listed and a restored backend may still have the topic of an agent that has since
    * been blocked.
    */
-  counted(topicCount: number): RecipientState {
+  withTopicCount(topicCount: number): RecipientState {
     const { unsure, count } = this.#row;
     return unsure.length === 0 && topicCount !== count ? this.#with({ phase: "stale" }) : this;
   }
 
-  #unsureWithout(topics: ReadonlySet<string>): string[] {
+  #unconfirmedExcept(topics: ReadonlySet<string>): string[] {
     return this.#row.unsure.filter((topic) => !topics.has(topic));
   }
 

@@ -43,7 +43,7 @@ export class SubscriptionDiff {
    * those rounds from the store and pass them to {@link record} before calling {@link next}.
    */
   missingRounds(state: RecipientState): string[] {
-    return [...this.#listed, ...this.#unconfirmed(state)].filter((topic) => !this.#rounds.has(topic));
+    return [...this.#listed, ...this.#unconfirmedTopics(state)].filter((topic) => !this.#rounds.has(topic));
   }
 
   /**
@@ -88,7 +88,7 @@ export class SubscriptionDiff {
    * Returns one call's worth of the changes that lead to `wanted`. Removals come first, because they free up capacity.
    */
   #compare(wanted: ReadonlyMap<string, string | undefined>, state: RecipientState): Pick<Batch, "adds" | "removes"> {
-    const unconfirmed = new Set(this.#unconfirmed(state));
+    const unconfirmed = new Set(this.#unconfirmedTopics(state));
     const possiblySubscribed = new Set([...unconfirmed, ...this.#rounds.keys()]);
     const isUpToDate = (topic: string) => !unconfirmed.has(topic) && this.#rounds.get(topic) === state.row.round;
 
@@ -101,7 +101,7 @@ export class SubscriptionDiff {
    * Returns the topics in this update's scope that were part of a call with no response, so the backend may or may not
    * have subscriptions for them.
    */
-  #unconfirmed(state: RecipientState): string[] {
+  #unconfirmedTopics(state: RecipientState): string[] {
     return state.row.unsure.filter((topic) => this.#listed.has(topic) || this.#listing.covers(topic));
   }
 }

@@ -4,11 +4,11 @@
  */
 import { type ReactNode, useState } from "react";
 import { safeFileName } from "../../../rules/content/file_name.js";
-import { Drawing, type PictureSource } from "../post/drawing.js";
+import { PictureCanvas, type PictureSource } from "../post/picture_canvas.js";
 import { FileCard } from "../post/files.js";
 import { Viewer } from "../post/viewer.js";
 import type { Presenter } from "../presenter.js";
-import { claimsPicture } from "../rules/pictures.js";
+import { looksLikePicture } from "../rules/pictures.js";
 import { Button } from "../task.js";
 
 const keys = /* @__PURE__ */ new WeakMap<File, number>();
@@ -18,7 +18,7 @@ let nextKey = 0;
  * Returns a stable React key for a file. Names are not unique, and with the index as its key, a file would inherit the
  * thumbnail of a removed one.
  */
-function keyOf(file: File): number {
+function fileKey(file: File): number {
   const key = keys.get(file) ?? nextKey++;
   keys.set(file, key);
   return key;
@@ -26,10 +26,10 @@ function keyOf(file: File): number {
 
 interface ThumbnailProps {
   readonly file: File;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
-function Thumbnail({ file, show }: ThumbnailProps): ReactNode {
+function Thumbnail({ file, presenter }: ThumbnailProps): ReactNode {
   const [state, setState] = useState<"small" | "enlarged" | "failed">("small");
   // If the picture cannot be drawn, render nothing so that the generic file icon shows. The file can still be sent.
   if (state === "failed") return null;
@@ -40,14 +40,16 @@ function Thumbnail({ file, show }: ThumbnailProps): ReactNode {
       <button
         type="button"
         className="conclave-thumbnail"
-        aria-label={`${show.labels.enlarge} ${name}`}
+        aria-label={`${presenter.labels.enlarge} ${name}`}
         aria-haspopup="dialog"
         // Ignore the second click of a double click, because the first may have just closed the viewer.
         onClick={({ detail }) => detail < 2 && setState("enlarged")}
       >
-        <Drawing source={source} name={name} onFailure={() => setState("failed")} />
+        <PictureCanvas source={source} name={name} onFailure={() => setState("failed")} />
       </button>
-      {state === "enlarged" && <Viewer source={source} name={name} onClose={() => setState("small")} show={show} />}
+      {state === "enlarged" && (
+        <Viewer source={source} name={name} onClose={() => setState("small")} presenter={presenter} />
+      )}
     </>
   );
 }
@@ -56,17 +58,17 @@ interface AttachmentsProps {
   readonly files: readonly File[];
   /** Called with the remaining files when the user removes one. */
   readonly onChange: (files: readonly File[]) => void;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
-export function Attachments({ files, onChange, show }: AttachmentsProps): ReactNode {
-  const { labels } = show;
+export function Attachments({ files, onChange, presenter }: AttachmentsProps): ReactNode {
+  const { labels } = presenter;
   return files.map((file, index) => (
     <FileCard
-      key={keyOf(file)}
+      key={fileKey(file)}
       file={file}
-      thumbnail={claimsPicture(file) && <Thumbnail file={file} show={show} />}
-      show={show}
+      thumbnail={looksLikePicture(file) && <Thumbnail file={file} presenter={presenter} />}
+      presenter={presenter}
     >
       <Button
         label={labels.remove}

@@ -16,14 +16,14 @@ import {
 import { Icon } from "../icon.js";
 import type { Presenter } from "../presenter.js";
 import { Attachments } from "./attachments.js";
-import { RefusedFiles } from "./refused_files.js";
-import { addFiles, isTextPaste, mayHaveLocation, type OfferedFile, type Refusals } from "../rules/attachments.js";
+import { RejectedFiles } from "./rejected_files.js";
+import { addFiles, isTextPaste, mayHaveLocation, type OfferedFile, type Rejections } from "../rules/attachments.js";
 import { isSendKey } from "../rules/enter_key.js";
 import { Alert } from "../task.js";
-import { Unsent } from "./unsent.js";
+import { UnsentPostItem } from "./unsent_post.js";
 import { useAutoHeight } from "./use_auto_height.js";
 import { type SenderProps, useSavedDraft } from "./use_draft.js";
-import { type Attach, offeredFiles } from "./use_file_drop.js";
+import { type AttachFiles, offeredFiles } from "./use_file_drop.js";
 
 /**
  * Returns whether this is a phone or tablet. A laptop's primary pointer is its trackpad, even if it has a touch screen.
@@ -39,16 +39,16 @@ function focusUnlessTouch(field: HTMLElement | null): void {
 interface ComposerProps extends SenderProps {
   readonly onSubmit: () => void;
   /** A ref that the composer sets to its handler for dropped files. */
-  readonly attachRef: Ref<Attach | undefined>;
+  readonly attachRef: Ref<AttachFiles | undefined>;
   readonly autoFocus: boolean;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
 export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerProps): ReactNode {
-  const { address, writing, getShown, send, onSubmit, attachRef, autoFocus, show } = props;
-  const { labels } = show;
+  const { address, writing, getShown, send, onSubmit, attachRef, autoFocus, presenter } = props;
+  const { labels } = presenter;
   const [draft, store] = useSavedDraft(address);
-  const [refusals, setRefusals] = useState<Refusals | undefined>(undefined);
+  const [rejections, setRejections] = useState<Rejections | undefined>(undefined);
   const field = useRef<HTMLTextAreaElement>(null);
   const picker = useRef<HTMLInputElement>(null);
   const isComposing = useRef(false);
@@ -73,17 +73,17 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
       field.current?.blur();
       field.current?.focus();
     }
-    setRefusals(undefined);
+    setRejections(undefined);
     if (store.submit(send, getShown() ?? [])) onSubmit();
   }
-  function setFiles(files: readonly File[], refused?: Refusals): void {
-    setRefusals(refused);
+  function setFiles(files: readonly File[], rejected?: Rejections): void {
+    setRejections(rejected);
     store.edit({ files }, getShown());
     focusUnlessTouch(field.current);
   }
   function attach(offered: readonly OfferedFile[]): void {
     const added = addFiles(draft.files, offered);
-    setFiles(added.files, added.refusals);
+    setFiles(added.files, added.rejections);
   }
   function onPaste(event: ClipboardEvent): void {
     const { clipboardData } = event;
@@ -92,29 +92,29 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
     attach(offeredFiles(clipboardData));
   }
   // The pressed button is about to disappear, so move the focus to the field.
-  const andFocus = (act: () => void) => () => (act(), focusUnlessTouch(field.current));
+  const withFieldFocus = (act: () => void) => () => (act(), focusUnlessTouch(field.current));
 
   // This is not a `<form>`, so that an app can place the chat inside its own form.
   return (
     <div className="conclave-composer">
       <div className="conclave-tray">
         {draft.unsent.map((post) => (
-          <Unsent
+          <UnsentPostItem
             key={post.id}
             post={post}
-            onCancel={andFocus(() => store.cancel(post.id))}
-            onRetry={writing === "open" ? andFocus(() => store.retry(post.id, send)) : undefined}
-            onEdit={andFocus(() => store.takeBack(post.id))}
-            show={show}
+            onCancel={withFieldFocus(() => store.cancel(post.id))}
+            onRetry={writing === "open" ? withFieldFocus(() => store.retry(post.id, send)) : undefined}
+            onEdit={withFieldFocus(() => store.returnToField(post.id))}
+            presenter={presenter}
           />
         ))}
-        <Attachments files={draft.files} onChange={setFiles} show={show} />
+        <Attachments files={draft.files} onChange={setFiles} presenter={presenter} />
       </div>
       {/* These hints are outside the scrolling list of unsent posts and attachments, where they could scroll out of
           view. */}
       {draft.files.length > 1 && <p className="conclave-hint">{labels.attached(draft.files.length)}</p>}
       {draft.files.some(mayHaveLocation) && <p className="conclave-hint">{labels.metadataWarning}</p>}
-      {refusals && <RefusedFiles refusals={refusals} show={show} />}
+      {rejections && <RejectedFiles rejections={rejections} presenter={presenter} />}
       {draft.isTooLong && <Alert text={labels.tooLong} />}
       <div className="conclave-field">
         <button type="button" aria-label={labels.attach} title={labels.attach} onClick={() => picker.current?.click()}>

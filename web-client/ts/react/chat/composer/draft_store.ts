@@ -52,9 +52,9 @@ export class DraftStore {
     return this.#draft.files.length > 0 || this.#draft.hasFailed || !this.#sync.isSaved;
   }
 
-  /** Restores the saved text and keeps it in sync with the endpoint's store. See `DraftSync.follow`. */
-  follow(endpoint: Endpoint): () => void {
-    return this.#sync.follow(endpoint);
+  /** Restores the saved text and keeps it in sync with the endpoint's store. See `DraftSync.syncWith`. */
+  syncWith(endpoint: Endpoint): () => void {
+    return this.#sync.syncWith(endpoint);
   }
 
   readonly get = (): Draft => this.#draft;
@@ -93,8 +93,8 @@ export class DraftStore {
     this.#sending.get(id)?.abort();
   }
 
-  takeBack(id: number): void {
-    this.#set(this.#draft.takeBack(id));
+  returnToField(id: number): void {
+    this.#set(this.#draft.returnToField(id));
   }
 
   async #send({ draft, post }: { draft: Draft; post: UnsentPost }, send: Send): Promise<void> {
@@ -116,8 +116,8 @@ export class DraftStore {
     const isCancelled = sending.signal.aborted;
     this.#sending.delete(id);
     sending.abort();
-    const next = failure === undefined ? this.#draft.stored(id) : this.#draft.update(id, failure);
-    this.#set(isCancelled ? next.takeBack(id) : next);
+    const next = failure === undefined ? this.#draft.markStored(id) : this.#draft.update(id, failure);
+    this.#set(isCancelled ? next.returnToField(id) : next);
   }
 
   #set(draft: Draft): void {

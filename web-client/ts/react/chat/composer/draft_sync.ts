@@ -8,7 +8,7 @@
 import { watchEvents } from "../../../conversations/live.js";
 import { valueKey } from "../../../conversations/rules/value_key.js";
 import type { Endpoint } from "../../../endpoint/endpoint.js";
-import { DRAFT } from "../../../rules/conversation_keys.js";
+import { DRAFT_PREFIX } from "../../../rules/conversation_keys.js";
 import type { Address } from "../../../rules/types.js";
 import { KeyedQueue } from "../../../rules/util/keyed_queue.js";
 import { SaveThrottle } from "../rules/save_throttle.js";
@@ -24,7 +24,7 @@ export interface SyncedField {
 }
 
 /** What this tab knows about the draft in the store. */
-type Stored =
+type StoredDraftState =
   | { readonly kind: "unread"; readonly draft?: undefined }
   | { readonly kind: "known"; readonly draft: SavedDraft | undefined }
   /** A write is in flight or has failed, so the store may contain either `draft` or `written`. */
@@ -35,16 +35,16 @@ export class DraftSync {
   readonly #field: SyncedField;
   readonly #queue = new KeyedQueue<string>();
   /**
-   * The endpoint passed to the latest `follow` call. It is kept after following stops, because a write may still be
+   * The endpoint passed to the latest `syncWith` call. It is kept after following stops, because a write may still be
    * queued.
    */
   #endpoint: Endpoint | undefined;
   #throttle: SaveThrottle | undefined;
-  #stored: Stored = { kind: "unread" };
+  #stored: StoredDraftState = { kind: "unread" };
   #stopWatching: (() => void) | undefined;
 
   constructor(address: Address, field: SyncedField) {
-    this.#key = valueKey(DRAFT, address);
+    this.#key = valueKey(DRAFT_PREFIX, address);
     this.#field = field;
   }
 
@@ -58,7 +58,7 @@ export class DraftSync {
    * unmounts, which saves any unsaved change. If the field contains text, watching continues even then, because another
    * tab may send that text.
    */
-  follow(endpoint: Endpoint): () => void {
+  syncWith(endpoint: Endpoint): () => void {
     this.#endpoint = endpoint;
     this.#throttle = new SaveThrottle(endpoint.clock, () => this.#sync());
     this.#stopWatching?.();
@@ -82,8 +82,8 @@ export class DraftSync {
   #saveBeforeClosing({ pendingSends, log }: Endpoint): void {
     if (this.isSaved) return;
     this.saveNow();
-    const saved = (): Promise<void> => this.#queue.run(this.#key, () => Promise.resolve());
-    pendingSends.prepare(saved).catch(log.onFailure("saving a draft"));
+    const waitUntilSaved = (): Promise<void> => this.#queue.run(this.#key, () => Promise.resolve());
+    pendingSends.prepare(waitUntilSaved).catch(log.failureHandler("saving a draft"));
   }
 
   /** Saves any unsaved change as soon as the throttle allows. */
@@ -127,7 +127,7 @@ export class DraftSync {
     if (endpoint === undefined) return;
     const job = (): Promise<void> =>
       this.#hasChanged && !this.#throttle?.isScheduled ? this.#write(this.#field.get()) : this.#read();
-    this.#queue.join(this.#key, job).catch(endpoint.log.onFailure("saving a draft"));
+    this.#queue.runCoalesced(this.#key, job).catch(endpoint.log.failureHandler("saving a draft"));
   }
 
   async #read(): Promise<void> {

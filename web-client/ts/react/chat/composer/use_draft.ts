@@ -4,19 +4,19 @@
  */
 import { useEffect, useSyncExternalStore } from "react";
 import type { Address } from "../../../rules/types.js";
-import { addressesOf } from "../../../conversations/rules/address.js";
+import { toConversationAddresses } from "../../../conversations/rules/address.js";
 import type { Row } from "../../../conversations/rules/types.js";
 import type { ConversationActions } from "../../../conversations/types.js";
-import { useProvidedSession, useReadable } from "../../provider.js";
+import { useProvidedSession, useReadableEndpoint } from "../../provider.js";
 import type { Session } from "../../session.js";
 import { DraftStore } from "./draft_store.js";
 import type { Draft } from "../rules/draft.js";
-import type { Writing } from "../rules/notices.js";
+import type { ComposerMode } from "../rules/notices.js";
 
 /** The props that a component needs to send a post through the draft. */
 export interface SenderProps {
   readonly address: Address;
-  readonly writing: Writing;
+  readonly writing: ComposerMode;
   /**
    * Returns the timeline rows that a new post may record as seen by its author, or `undefined` while the conversation
    * is loading.
@@ -34,7 +34,7 @@ const stores = /* @__PURE__ */ new WeakMap<Session, Map<string, DraftStore>>();
 export function useDraftStore(address: Address): DraftStore {
   const session = useProvidedSession();
   const own = session.lastAddress;
-  const canonical = own === undefined ? address : addressesOf(address, own).address;
+  const canonical = own === undefined ? address : toConversationAddresses(address, own).address;
   const key = own === undefined ? "" : `${own} ${canonical}`;
   const byKey = stores.get(session) ?? new Map<string, DraftStore>();
   const store = byKey.get(key) ?? new DraftStore(canonical, () => session.isStarted);
@@ -53,8 +53,8 @@ export function useDraft(address: Address): [Draft, DraftStore] {
  */
 export function useSavedDraft(address: Address): [Draft, DraftStore] {
   const [draft, store] = useDraft(address);
-  const endpoint = useReadable();
-  useEffect(() => endpoint && store.follow(endpoint), [endpoint, store]);
+  const endpoint = useReadableEndpoint();
+  useEffect(() => endpoint && store.syncWith(endpoint), [endpoint, store]);
   return [draft, store];
 }
 

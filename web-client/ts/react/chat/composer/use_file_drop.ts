@@ -5,13 +5,13 @@
 import { type DOMAttributes, type DragEvent, type Ref, useRef, useState } from "react";
 import type { OfferedFile } from "../rules/attachments.js";
 
-export type Attach = (offered: readonly OfferedFile[]) => void;
+export type AttachFiles = (offered: readonly OfferedFile[]) => void;
 
 interface FileDrop {
   /** The effect that a drop would have, or `undefined` unless files are being dragged over the chat. */
   readonly effect: "copy" | "none" | undefined;
   /** A ref to the function that attaches files. The message field sets it while it accepts files. */
-  readonly attachRef: Ref<Attach | undefined>;
+  readonly attachRef: Ref<AttachFiles | undefined>;
   readonly handlers: DOMAttributes<HTMLElement>;
 }
 
@@ -38,7 +38,7 @@ function isForChat(event: DragEvent): boolean {
 
 export function useFileDrop(): FileDrop {
   const [effect, setEffect] = useState<FileDrop["effect"]>(undefined);
-  const attachRef = useRef<Attach | undefined>(undefined);
+  const attachRef = useRef<AttachFiles | undefined>(undefined);
   const hovered = useRef<EventTarget | undefined>(undefined);
 
   function onDragOver(event: DragEvent): void {

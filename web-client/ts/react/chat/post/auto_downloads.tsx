@@ -11,7 +11,7 @@ import type { FilePart } from "../../../rules/content/read.js";
 import type { Contact } from "../../../rules/types.js";
 import { useEndpoint } from "../../provider.js";
 import { useLive } from "../../use_live.js";
-import { autoDownloads, claimedPictures, knownAgents } from "../rules/pictures.js";
+import { autoDownloads, likelyPictures, knownAgents } from "../rules/pictures.js";
 
 const Files = /* @__PURE__ */ createContext<ReadonlySet<FilePart> | undefined>(undefined);
 
@@ -34,7 +34,7 @@ function liveContacts(endpoint: Endpoint): LiveValue<ContactsSnapshot> {
  */
 function useContacts(rows: readonly Row[]): readonly Contact[] {
   const endpoint = useEndpoint();
-  const pictures = rows.filter((row) => !row.mine && claimedPictures(row).length > 0);
+  const pictures = rows.filter((row) => !row.mine && likelyPictures(row).length > 0);
   const isNeeded = pictures.length > 0;
   const live = useMemo(() => (endpoint && isNeeded ? liveContacts(endpoint) : undefined), [endpoint, isNeeded]);
   const snapshot = useLive(live, LOADING);

@@ -6,18 +6,30 @@
  * does not re-render any row.
  */
 import { createContext, memo, type ReactNode, useContext, useMemo, useRef } from "react";
-import { describedExcerpt, describedQuotation, describedText, drawableData } from "../../../rules/display/app_data.js";
+import {
+  excerptWithDescriptions,
+  quotationWithDescriptions,
+  textWithDescriptions,
+  renderableData,
+} from "../../../rules/display/app_data.js";
 import type { Quotation } from "../../../rules/display/types.js";
 import type { Content, JsonValue, Party } from "../../../rules/types.js";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 import { useEndpoint } from "../../provider.js";
 import { useStableCallback } from "../../use_stable_callback.js";
-import { Guarded, useGuarded, useGuardedText } from "../app_code.js";
+import { AppErrorBoundary, useGuardedCallback, useGuardedText } from "../callback_guards.js";
 import type { DraftStore } from "../composer/draft_store.js";
 import type { Presenter } from "../presenter.js";
-import { awaitsOwnReply, INPUT_DELAY_MS, isSameThread, takesReplies, type Thread, threadsOf } from "../rules/cards.js";
+import {
+  awaitsOwnReply,
+  INPUT_DELAY_MS,
+  isSameThread,
+  acceptsCardReplies,
+  type Thread,
+  buildThreads,
+} from "../rules/cards.js";
 import { type SenderProps, useDraftStore, useHasReplied } from "../composer/use_draft.js";
-import { useHasLasted } from "../use_has_lasted.js";
+import { useIsStable } from "../use_is_stable.js";
 
 /** The argument of {@link ChatProps.renderData}, which describes one data part of a post. */
 export interface DataCard {
@@ -77,17 +89,17 @@ export function CardsProvider(props: CardsProviderProps): ReactNode {
   const { view, getShown, renderData, describeData } = props;
   const endpoint = useEndpoint();
   const drafts = useDraftStore(props.address);
-  const render = useGuarded("renderData", renderData);
+  const render = useGuardedCallback("renderData", renderData);
   const describe = useGuardedText("describeData", describeData);
   const send = useStableCallback((to: Row, body: string | Content) => {
     const describeOwn = (data: JsonValue) => endpoint && describe(data, endpoint.user ?? endpoint.address);
-    const text = typeof body === "string" ? body : describedExcerpt({ content: body }, describeOwn);
+    const text = typeof body === "string" ? body : excerptWithDescriptions({ content: body }, describeOwn);
     drafts.reply({ to, body }, text, props.send, getShown() ?? []);
   });
-  const isOpen = takesReplies(props.writing, view);
+  const isOpen = acceptsCardReplies(props.writing, view);
   const host = useMemo(() => ({ render, isOpen, drafts, send }), [render, isOpen, drafts, send]);
   const rows = (renderData ?? describeData) && view.rows;
-  const cards = useMemo(() => rows && { host, threads: threadsOf(rows) }, [host, rows]);
+  const cards = useMemo(() => rows && { host, threads: buildThreads(rows) }, [host, rows]);
   return (
     <CardsContext.Provider value={cards}>
       <DescribeContext.Provider value={describe}>{props.children}</DescribeContext.Provider>
@@ -100,18 +112,18 @@ interface DataPartProps {
   readonly hash: string;
   /** The part's index within the post. */
   readonly index: number;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
   /** The part rendered as JSON. */
   readonly children: ReactNode;
 }
 
 /** Renders the app's card for a data part, falling back to its JSON. */
-export function DataPart({ hash, index, show, children }: DataPartProps): ReactNode {
+export function DataPart({ hash, index, presenter, children }: DataPartProps): ReactNode {
   const cards = useContext(CardsContext);
   const thread = cards?.threads.get(hash);
-  const data = thread && drawableData(thread.row, index);
+  const data = thread && renderableData(thread.row, index);
   if (cards === undefined || thread === undefined || data === undefined) return children;
-  return <Card data={data} thread={thread} host={cards.host} json={children} show={show} />;
+  return <Card data={data} thread={thread} host={cards.host} json={children} presenter={presenter} />;
 }
 
 interface CardProps {
@@ -119,16 +131,16 @@ interface CardProps {
   readonly thread: Thread;
   readonly host: CardHost;
   readonly json: ReactNode;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
 /** Compares a card's props for `memo`. It skips `data` and `json`, which are derived from the thread's row. */
 const isSameCard = (one: CardProps, other: CardProps): boolean =>
-  isSameThread(one.thread, other.thread) && one.host === other.host && one.show === other.show;
+  isSameThread(one.thread, other.thread) && one.host === other.host && one.presenter === other.presenter;
 
-const Card = /* @__PURE__ */ memo(function Card({ data, thread, host, json, show }: CardProps): ReactNode {
+const Card = /* @__PURE__ */ memo(function Card({ data, thread, host, json, presenter }: CardProps): ReactNode {
   const { row, replies } = thread;
-  const isNew = !useHasLasted(row.hash, INPUT_DELAY_MS);
+  const isNew = !useIsStable(row.hash, INPUT_DELAY_MS);
   const hasReplied = useHasReplied(host.drafts, row);
   const canReply = host.isOpen && !isNew && !hasReplied && awaitsOwnReply(thread);
 
@@ -145,22 +157,22 @@ const Card = /* @__PURE__ */ memo(function Card({ data, thread, host, json, show
   const drawn = host.render({ data, row, replies, canReply, reply });
   if (!drawn) return json;
   return (
-    <Guarded prop="renderData" resetKey={row} fallback={json}>
+    <AppErrorBoundary prop="renderData" resetKey={row} fallback={json}>
       <div className="conclave-card">
         <div>{drawn}</div>
         <details>
-          <summary ref={summary}>{show.labels.signedData}</summary>
+          <summary ref={summary}>{presenter.labels.signedData}</summary>
           {json}
         </details>
       </div>
-    </Guarded>
+    </AppErrorBoundary>
   );
 }, isSameCard);
 
 /** Returns a row's `text`, with each data part replaced by the app's description of it. */
 export function useDescribedText(row: Row): string {
   const describe = useContext(DescribeContext);
-  return useMemo(() => describedText(row, (data) => describe(data, row.from)), [row, describe]);
+  return useMemo(() => textWithDescriptions(row, (data) => describe(data, row.from)), [row, describe]);
 }
 
 /**
@@ -168,22 +180,22 @@ export function useDescribedText(row: Row): string {
  */
 export function QuotedText({
   quotation,
-  show,
+  presenter,
 }: {
   readonly quotation: Quotation;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }): ReactNode {
   const cards = useContext(CardsContext);
   const row = cards?.threads.get(quotation.hash)?.row;
   const describe = useContext(DescribeContext);
   const { text, isShortened } = useMemo(
-    () => (row ? describedQuotation(row, (data) => describe(data, row.from)) : quotation),
+    () => (row ? quotationWithDescriptions(row, (data) => describe(data, row.from)) : quotation),
     [row, describe, quotation],
   );
   return (
     <>
       <div dir="auto">{text}</div>
-      {isShortened && <strong>{show.labels.quoteShortened}</strong>}
+      {isShortened && <strong>{presenter.labels.quoteShortened}</strong>}
     </>
   );
 }

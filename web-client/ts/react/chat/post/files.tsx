@@ -1,12 +1,12 @@
 /** Renders a file's name, size and transfer progress. Only pictures can be downloaded without the user asking. */
 import { memo, type ReactNode, useState } from "react";
-import { bytesOf } from "../../../rules/content/file_label.js";
+import { readBlobBytes } from "../../../rules/content/file_metadata.js";
 import { safeFileName } from "../../../rules/content/file_name.js";
 import { checkPicture } from "../../../rules/content/picture.js";
 import type { FilePart } from "../../../rules/content/read.js";
 import { useEndpoint } from "../../provider.js";
 import { Picture } from "./picture.js";
-import { claimsPicture } from "../rules/pictures.js";
+import { looksLikePicture } from "../rules/pictures.js";
 import { saveFile } from "./save_file.js";
 import type { Presenter } from "../presenter.js";
 import { Alert, Button, useTask } from "../task.js";
@@ -31,11 +31,11 @@ interface FileCardProps {
   readonly note?: ReactNode;
   /** The action button for the file. */
   readonly children?: ReactNode;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
-export function FileCard({ file, isCaption, thumbnail, note, children, show }: FileCardProps): ReactNode {
-  const size = show.size(file.size);
+export function FileCard({ file, isCaption, thumbnail, note, children, presenter }: FileCardProps): ReactNode {
+  const size = presenter.formatSize(file.size);
   return (
     <div className="conclave-attachment">
       {thumbnail}
@@ -45,7 +45,7 @@ export function FileCard({ file, isCaption, thumbnail, note, children, show }: F
           {safeFileName(file.name)}
         </bdi>
         {/* The size has its own line, because a name could imitate whatever follows it. */}
-        <small>{isCaption ? show.labels.pictureSize(size) : size}</small>
+        <small>{isCaption ? presenter.labels.pictureSize(size) : size}</small>
         {!COMMON_TYPE.test(file.type) && <small translate="no">{file.type}</small>}
         {note}
       </span>
@@ -56,16 +56,16 @@ export function FileCard({ file, isCaption, thumbnail, note, children, show }: F
 
 interface PostFileProps {
   readonly file: FilePart;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
 /** Renders a file attached to a post, with its download button and, for a picture, the picture itself. */
-export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, show }: PostFileProps): ReactNode {
+export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, presenter }: PostFileProps): ReactNode {
   const endpoint = useEndpoint();
-  const { isBusy, failure, run, cancel } = useTask(show);
+  const { isBusy, failure, run, cancel } = useTask(presenter);
   const [done, setDone] = useState<number | undefined>(undefined);
   const [isPictureAsked, setIsPictureAsked] = useState(false);
-  const askPicture = (): void => setIsPictureAsked(true);
+  const requestPicture = (): void => setIsPictureAsked(true);
   async function download(signal: AbortSignal): Promise<void> {
     setDone(undefined);
     const onProgress = ({ bytes }: { bytes: number }) => setDone(bytes / Math.max(file.size, 1));
@@ -74,24 +74,31 @@ export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, show }: P
     saveFile(blob, file.name);
     // The verification report for an exported history shows a picture whatever its file name, so the chat does the same
     // once it has the bytes.
-    if (checkPicture(await bytesOf(blob)) === "picture") askPicture();
+    if (checkPicture(await readBlobBytes(blob)) === "picture") requestPicture();
   }
   const name = safeFileName(file.name);
-  const isPicture = isPictureAsked || claimsPicture(file);
+  const isPicture = isPictureAsked || looksLikePicture(file);
   return (
     <>
-      {isPicture && <Picture file={file} isAsked={isPictureAsked} onAsk={askPicture} show={show} />}
+      {isPicture && (
+        <Picture file={file} isRequested={isPictureAsked} onRequest={requestPicture} presenter={presenter} />
+      )}
       <FileCard
         file={file}
         isCaption={isPicture}
         note={isBusy && <progress aria-label={name} value={done} />}
-        show={show}
+        presenter={presenter}
       >
         {isBusy ? (
-          <Button label={show.labels.cancel} icon={isPicture ? "close" : undefined} subject={name} onPress={cancel} />
+          <Button
+            label={presenter.labels.cancel}
+            icon={isPicture ? "close" : undefined}
+            subject={name}
+            onPress={cancel}
+          />
         ) : (
           <Button
-            label={show.labels.download}
+            label={presenter.labels.download}
             icon={isPicture ? "download" : undefined}
             subject={name}
             onPress={() => run(download)}

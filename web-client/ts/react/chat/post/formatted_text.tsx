@@ -3,9 +3,9 @@
  * signed, so the plain text is always one click away. Start at `FormattedText`.
  */
 import { createContext, type ReactNode, useContext } from "react";
-import { drawableText } from "../../../rules/display/app_data.js";
+import { renderableText } from "../../../rules/display/app_data.js";
 import type { Row } from "../../../conversations/rules/types.js";
-import { Guarded, useGuarded } from "../app_code.js";
+import { AppErrorBoundary, useGuardedCallback } from "../callback_guards.js";
 import type { Presenter } from "../presenter.js";
 
 /** The argument of {@link ChatProps.renderText}, which describes one text part of a post. */
@@ -23,26 +23,26 @@ interface FormattedTextProps {
   readonly row: Row;
   /** The part's index among the post's parts. */
   readonly index: number;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
   /** The part rendered as plain text. */
   readonly children: ReactNode;
 }
 
 /** Renders the app's formatted version of a text part, falling back to the plain text. */
-export function FormattedText({ row, index, show, children }: FormattedTextProps): ReactNode {
-  const render = useGuarded("renderText", useContext(RenderTextContext));
-  const text = drawableText(row, index);
+export function FormattedText({ row, index, presenter, children }: FormattedTextProps): ReactNode {
+  const render = useGuardedCallback("renderText", useContext(RenderTextContext));
+  const text = renderableText(row, index);
   const drawn = text !== undefined && render({ text, row });
   if (!drawn) return children;
   return (
-    <Guarded prop="renderText" resetKey={row} fallback={children}>
+    <AppErrorBoundary prop="renderText" resetKey={row} fallback={children}>
       <div className="conclave-formatted">
         <div dir="auto">{drawn}</div>
         <details>
-          <summary>{show.labels.signedText}</summary>
+          <summary>{presenter.labels.signedText}</summary>
           {children}
         </details>
       </div>
-    </Guarded>
+    </AppErrorBoundary>
   );
 }

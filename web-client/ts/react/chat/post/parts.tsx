@@ -15,7 +15,7 @@ import type { Presenter } from "../presenter.js";
 
 const PARTS_PER_BLOCK = 16;
 
-const block = (children: ReactNode, index: number): ReactNode => (
+const renderBlock = (children: ReactNode, index: number): ReactNode => (
   <div key={index} className="conclave-block">
     {children}
   </div>
@@ -25,9 +25,9 @@ const block = (children: ReactNode, index: number): ReactNode => (
  * Renders a text or data part. A post's link limit is divided among its parts. Data parts get no links, because JSON
  * escaping can alter a URL.
  */
-function drawText({ kind, text }: DisplayPart, partCount: number): ReactNode {
+function renderTextPart({ kind, text }: DisplayPart, partCount: number): ReactNode {
   const blocks = kind === "text" ? blocksWithLinks(text, Math.floor(LINKS_MAX / partCount)) : splitIntoBlocks(text);
-  return text.length > BLOCK_LENGTH ? blocks.map(block) : blocks[0];
+  return text.length > BLOCK_LENGTH ? blocks.map(renderBlock) : blocks[0];
 }
 
 interface PartsProps {
@@ -39,26 +39,26 @@ interface PartsProps {
    * `memo` around `Parts`.
    */
   readonly row: Row | undefined;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
-export const Parts = /* @__PURE__ */ memo(function Parts({ hash, parts, row, show }: PartsProps): ReactNode {
+export const Parts = /* @__PURE__ */ memo(function Parts({ hash, parts, row, presenter }: PartsProps): ReactNode {
   const drawn = parts.map((part, index) => {
-    if (part.kind === "file") return <PostFile key={index} file={part.file} show={show} />;
+    if (part.kind === "file") return <PostFile key={index} file={part.file} presenter={presenter} />;
     const text = (
       <div key={index} className="conclave-post-text" data-kind={part.kind} dir={part.kind === "data" ? "ltr" : "auto"}>
-        {drawText(part, parts.length)}
+        {renderTextPart(part, parts.length)}
       </div>
     );
     if (part.kind === "data")
       return (
-        <DataPart key={index} hash={hash} index={index} show={show}>
+        <DataPart key={index} hash={hash} index={index} presenter={presenter}>
           {text}
         </DataPart>
       );
     if (row === undefined) return text;
     return (
-      <FormattedText key={index} row={row} index={index} show={show}>
+      <FormattedText key={index} row={row} index={index} presenter={presenter}>
         {text}
       </FormattedText>
     );
@@ -66,6 +66,6 @@ export const Parts = /* @__PURE__ */ memo(function Parts({ hash, parts, row, sho
   const outsideBlocks = parts.reduce((sum, { text }) => sum + (text.length > BLOCK_LENGTH ? 0 : text.length), 0);
   if (parts.length <= PARTS_PER_BLOCK && outsideBlocks <= BLOCK_LENGTH) return drawn;
   return Array.from({ length: Math.ceil(parts.length / PARTS_PER_BLOCK) }, (_, index) =>
-    block(drawn.slice(index * PARTS_PER_BLOCK, (index + 1) * PARTS_PER_BLOCK), index),
+    renderBlock(drawn.slice(index * PARTS_PER_BLOCK, (index + 1) * PARTS_PER_BLOCK), index),
   );
 });

@@ -9,7 +9,7 @@ import type { FilePart } from "../../../rules/content/read.js";
 import { Semaphore } from "../../../rules/util/semaphore.js";
 import { useEndpoint } from "../../provider.js";
 import { useIsAutoDownload } from "./auto_downloads.js";
-import { Drawing, type Failure, failureText, type PictureSource } from "./drawing.js";
+import { PictureCanvas, type PictureFailure, failureText, type PictureSource } from "./picture_canvas.js";
 import type { Presenter } from "../presenter.js";
 import { Button } from "../task.js";
 import { Viewer } from "./viewer.js";
@@ -21,7 +21,7 @@ import { Viewer } from "./viewer.js";
 const loads = /* @__PURE__ */ new Semaphore(2);
 
 /** Returns whether an element is visible in the timeline, or within one timeline height of the visible area. */
-function useIsNear(element: Element | null): boolean {
+function useIsNearViewport(element: Element | null): boolean {
   const [isNear, setIsNear] = useState(false);
   useEffect(() => {
     const window = element?.ownerDocument.defaultView;
@@ -40,35 +40,35 @@ function useIsNear(element: Element | null): boolean {
 interface PictureProps {
   readonly file: FilePart;
   /** Whether the user has explicitly requested this file. */
-  readonly isAsked: boolean;
-  readonly onAsk: () => void;
-  readonly show: Presenter;
+  readonly isRequested: boolean;
+  readonly onRequest: () => void;
+  readonly presenter: Presenter;
 }
 
-export function Picture({ file, isAsked, onAsk, show }: PictureProps): ReactNode {
-  const { labels } = show;
+export function Picture({ file, isRequested, onRequest, presenter }: PictureProps): ReactNode {
+  const { labels } = presenter;
   const endpoint = useEndpoint();
   const [frame, setFrame] = useState<HTMLElement | null>(null);
-  const [failure, setFailure] = useState<Failure | undefined>(undefined);
+  const [failure, setFailure] = useState<PictureFailure | undefined>(undefined);
   const [isEnlarged, setIsEnlarged] = useState(false);
-  const isNear = useIsNear(frame);
-  const isWanted = useIsAutoDownload(file) || isAsked;
+  const isNear = useIsNearViewport(frame);
+  const isWanted = useIsAutoDownload(file) || isRequested;
   const name = safeFileName(file.name);
   const source: PictureSource | undefined =
     endpoint && isWanted ? async (signal, draw) => draw(await endpoint.download(file, { signal })) : undefined;
   // The viewer unmounts when the source goes away, and must not reopen by itself when a source is available again.
   if (isEnlarged && source === undefined) setIsEnlarged(false);
 
-  function ask(): void {
+  function requestPicture(): void {
     // The pressed button is about to disappear, so move the focus to the frame.
     frame?.focus({ preventScroll: true });
     setFailure(undefined);
-    onAsk();
+    onRequest();
   }
   const button = (label: string): ReactNode => (
-    <Button label={label} subject={name} onPress={ask} isDisabled={!endpoint} />
+    <Button label={label} subject={name} onPress={requestPicture} isDisabled={!endpoint} />
   );
-  function inside(): ReactNode {
+  function renderContent(): ReactNode {
     if (failure !== undefined)
       return (
         <>
@@ -77,7 +77,7 @@ export function Picture({ file, isAsked, onAsk, show }: PictureProps): ReactNode
         </>
       );
     if (source === undefined) return button(labels.showPicture);
-    const queued: PictureSource = (signal, draw) => loads.run(signal, () => source(signal, draw));
+    const queuedSource: PictureSource = (signal, draw) => loads.run(signal, () => source(signal, draw));
     return (
       <button
         type="button"
@@ -87,25 +87,27 @@ export function Picture({ file, isAsked, onAsk, show }: PictureProps): ReactNode
         onClick={({ detail }) => detail < 2 && setIsEnlarged(true)}
       >
         {isNear && (
-          <Drawing source={queued} name={name} onFailure={setFailure}>
+          <PictureCanvas source={queuedSource} name={name} onFailure={setFailure}>
             {labels.loading}
-          </Drawing>
+          </PictureCanvas>
         )}
       </button>
     );
   }
   return (
     <>
-      {isEnlarged && source && <Viewer source={source} name={name} onClose={() => setIsEnlarged(false)} show={show} />}
+      {isEnlarged && source && (
+        <Viewer source={source} name={name} onClose={() => setIsEnlarged(false)} presenter={presenter} />
+      )}
       <figure
         ref={setFrame}
         className="conclave-picture"
         tabIndex={-1}
         // Announce only requested pictures, or a screen reader would announce every picture that scrolls near the
         // viewport.
-        aria-live={isAsked ? "polite" : "off"}
+        aria-live={isRequested ? "polite" : "off"}
       >
-        {inside()}
+        {renderContent()}
       </figure>
     </>
   );

@@ -4,15 +4,15 @@
 import { memo, type ReactNode, useEffect, useRef, useState } from "react";
 import type { AgentAddress, Party } from "../../../rules/types.js";
 import type { Row } from "../../../conversations/rules/types.js";
-import { Guarded } from "../app_code.js";
+import { AppErrorBoundary } from "../callback_guards.js";
 import { useDescribedText } from "./cards.js";
-import { Display } from "./display.js";
+import { PostBody } from "./post_body.js";
 import { Avatar, Names } from "../names.js";
-import { OutcomeText } from "./outcome.js";
-import { labelOf } from "./post_label.js";
+import { PostStatusText } from "./post_status.js";
+import { screenReaderLabel } from "./post_label.js";
 import type { Presenter } from "../presenter.js";
-import type { OutcomeFacts } from "../rules/outcome.js";
-import { quorumOf, signersOf, timesOf } from "../rules/post.js";
+import type { PostStatusContext } from "../rules/post_status.js";
+import { requiredSignerCount, postSigners, postTimes } from "../rules/post.js";
 import type { Scroller } from "../timeline/scroller.js";
 
 /** The largest group that gets one circle per signer. Larger groups show a count instead. */
@@ -33,18 +33,18 @@ interface PostProps {
   /** Whether this is the last post, which is the only one in the tab order. The arrow keys reach the others. */
   readonly isLast: boolean;
   readonly members: readonly Signer[];
-  readonly outcomeFacts: OutcomeFacts;
+  readonly statusContext: PostStatusContext;
   readonly scroller: Scroller | undefined;
   readonly onGoTo: (hash: string) => void;
   readonly renderDetails: (row: Row) => ReactNode;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
-function Time({ row, show }: Pick<PostProps, "row" | "show">): ReactNode {
-  const { time, claimed } = timesOf(row);
-  const claim = claimed === undefined ? undefined : show.labels.claimedTime(show.time(claimed));
+function Time({ row, presenter }: Pick<PostProps, "row" | "presenter">): ReactNode {
+  const { time, claimed } = postTimes(row);
+  const claim = claimed === undefined ? undefined : presenter.labels.claimedTime(presenter.formatTime(claimed));
   if (time === undefined) return claim !== undefined && <span className="conclave-time">{claim}</span>;
-  const text = claim === undefined ? show.time(time) : `${show.time(time)} (${claim})`;
+  const text = claim === undefined ? presenter.formatTime(time) : `${presenter.formatTime(time)} (${claim})`;
   return (
     <time className="conclave-time" dateTime={new Date(time).toJSON()}>
       {text}
@@ -52,25 +52,27 @@ function Time({ row, show }: Pick<PostProps, "row" | "show">): ReactNode {
   );
 }
 
-interface SignerCountProps extends Pick<PostProps, "members" | "show"> {
+interface SignerCountProps extends Pick<PostProps, "members" | "presenter"> {
   readonly kind: "signed" | "stored";
   readonly done: readonly AgentAddress[];
 }
 
 /** Renders one circle per member, filled once that member has signed or stored the post, depending on `kind`. */
-function SignerCount({ kind, done, members, show }: SignerCountProps): ReactNode {
-  const nameOf = ({ party, isOwn }: Signer): string => (isOwn ? show.labels.you : show.name(party));
-  const title = show.labels[`${kind}By`](show.list(members.filter(({ agent }) => done.includes(agent)).map(nameOf)));
+function SignerCount({ kind, done, members, presenter }: SignerCountProps): ReactNode {
+  const signerName = ({ party, isOwn }: Signer): string => (isOwn ? presenter.labels.you : presenter.formatName(party));
+  const title = presenter.labels[`${kind}By`](
+    presenter.formatList(members.filter(({ agent }) => done.includes(agent)).map(signerName)),
+  );
   return (
     <span role="img" title={title} aria-label={title}>
-      <span>{show.labels[kind]}</span>
+      <span>{presenter.labels[kind]}</span>
       {members.length > CIRCLES_MAX
         ? `${done.length}/${members.length}`
         : members.map((one) => (
             <Avatar
               key={one.agent}
-              name={show.name(one.party)}
-              label={nameOf(one)}
+              name={presenter.formatName(one.party)}
+              label={signerName(one)}
               isMissing={!done.includes(one.agent)}
             />
           ))}
@@ -80,16 +82,16 @@ function SignerCount({ kind, done, members, show }: SignerCountProps): ReactNode
 
 /** Renders one post. It is memoised, so a new signature re-renders only the row that it affects. */
 export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps): ReactNode {
-  const { row, continues, isLast, members, scroller, renderDetails, show } = props;
-  const { labels } = show;
+  const { row, continues, isLast, members, scroller, renderDetails, presenter } = props;
+  const { labels } = presenter;
   const text = useDescribedText(row);
   const [isOpen, setIsOpen] = useState(false);
   const item = useRef<HTMLLIElement>(null);
   useEffect(() => {
     if (isOpen && item.current) scroller?.reveal(item.current);
   }, [isOpen, scroller]);
-  const { signed, stored } = signersOf(row);
-  const quorum = quorumOf(row, members.length);
+  const { signed, stored } = postSigners(row);
+  const quorum = requiredSignerCount(row, members.length);
   // Screen readers announce new posts and the final status of the user's own posts, but not each signature.
   const live = row.mine && (row.status === "certified" || row.status === "failed") ? undefined : "off";
   return (
@@ -100,27 +102,29 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
       data-mine={row.mine || undefined}
       data-continues={continues || undefined}
     >
-      <Avatar name={show.name(row.from)} />
-      <div className="conclave-author">{row.mine ? labels.you : <Names parties={[row.from]} show={show} />}</div>
-      <Display row={row} members={members} onGoTo={props.onGoTo} show={show} />
+      <Avatar name={presenter.formatName(row.from)} />
+      <div className="conclave-author">
+        {row.mine ? labels.you : <Names parties={[row.from]} presenter={presenter} />}
+      </div>
+      <PostBody row={row} members={members} onGoTo={props.onGoTo} presenter={presenter} />
       {props.isChanged && <p className="conclave-alert">{labels.postReplaced}</p>}
       <details onToggle={({ currentTarget }) => setIsOpen(currentTarget.open)}>
         <summary className="conclave-receipt" tabIndex={isLast ? 0 : -1}>
           <span
             className="conclave-sr-only"
-            data-text={labelOf({ ...row, text }, props.isChanged, show)}
+            data-text={screenReaderLabel({ ...row, text }, props.isChanged, presenter)}
             aria-live="off"
           />
           <span>
-            <Time row={row} show={show} />{" "}
+            <Time row={row} presenter={presenter} />{" "}
             <span className="conclave-outcome" aria-live={live}>
-              <OutcomeText row={row} facts={props.outcomeFacts} show={show} />
+              <PostStatusText row={row} facts={props.statusContext} presenter={presenter} />
             </span>
           </span>
           {row.entry && <span aria-live="off">{labels.postNumber(row.entry.position + 1)}</span>}
           <span className="conclave-steps" aria-live="off">
-            <SignerCount kind="signed" done={signed} members={members} show={show} />
-            <SignerCount kind="stored" done={stored} members={members} show={show} />
+            <SignerCount kind="signed" done={signed} members={members} presenter={presenter} />
+            <SignerCount kind="stored" done={stored} members={members} presenter={presenter} />
           </span>
         </summary>
         {isOpen && quorum !== undefined && (
@@ -130,9 +134,9 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
         )}
         {isOpen && (
           <div aria-live="off">
-            <Guarded prop="renderDetails" resetKey={row}>
+            <AppErrorBoundary prop="renderDetails" resetKey={row}>
               {renderDetails(row)}
-            </Guarded>
+            </AppErrorBoundary>
           </div>
         )}
       </details>

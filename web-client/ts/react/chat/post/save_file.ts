@@ -1,5 +1,5 @@
 /** Saves a file under its own name. Opening it in a tab instead would give it a random name with no extension. */
-import { UNKNOWN_TYPE } from "../../../rules/content/file_label.js";
+import { UNKNOWN_TYPE } from "../../../rules/content/file_metadata.js";
 import { safeFileName } from "../../../rules/content/file_name.js";
 
 /** How long a download's object URL stays valid. Some browsers read the URL only after the user has chosen a folder. */

@@ -3,10 +3,10 @@
  * restores it on closing.
  */
 import { type MouseEvent, type ReactNode, useId, useLayoutEffect, useRef, useState } from "react";
-import { viewerClosed, viewerOpened } from "../open_viewers.js";
+import { markViewerClosed, markViewerOpen } from "../open_viewers.js";
 import type { Presenter } from "../presenter.js";
 import { Button } from "../task.js";
-import { Drawing, type Failure, failureText, type PictureSource } from "./drawing.js";
+import { PictureCanvas, type PictureFailure, failureText, type PictureSource } from "./picture_canvas.js";
 
 interface ViewerProps {
   readonly source: PictureSource;
@@ -14,26 +14,26 @@ interface ViewerProps {
   readonly name: string;
   /** Called when the dialog has closed. The parent then unmounts the viewer, which frees the canvas. */
   readonly onClose: () => void;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
-export function Viewer({ source, name, onClose, show: { labels } }: ViewerProps): ReactNode {
+export function Viewer({ source, name, onClose, presenter: { labels } }: ViewerProps): ReactNode {
   const dialog = useRef<HTMLDialogElement>(null);
-  const [failure, setFailure] = useState<Failure | undefined>(undefined);
+  const [failure, setFailure] = useState<PictureFailure | undefined>(undefined);
   const nameId = useId();
   const captionId = useId();
   useLayoutEffect(() => {
     const element = dialog.current as HTMLDialogElement;
     if (!element.open) element.showModal();
-    viewerOpened(element);
-    return () => viewerClosed(element);
+    markViewerOpen(element);
+    return () => markViewerClosed(element);
   }, []);
   function close(): void {
     const element = dialog.current as HTMLDialogElement;
     element.close();
     // Record the close now, because the `close` event is asynchronous and the second click of a double click could
     // arrive before it.
-    viewerClosed(element);
+    markViewerClosed(element);
   }
   function closeOnBackdrop({ target, detail }: MouseEvent): void {
     // Ignore the second click of the double click that opened the dialog.
@@ -62,9 +62,9 @@ export function Viewer({ source, name, onClose, show: { labels } }: ViewerProps)
       </div>
       <div className="conclave-viewer-frame">
         {failure === undefined ? (
-          <Drawing source={source} name={name} isEnlarged onFailure={setFailure}>
+          <PictureCanvas source={source} name={name} isEnlarged onFailure={setFailure}>
             <p>{labels.loading}</p>
-          </Drawing>
+          </PictureCanvas>
         ) : (
           <p role="alert">{failureText(failure, labels)}</p>
         )}

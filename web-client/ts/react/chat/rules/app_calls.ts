@@ -1,21 +1,21 @@
 /**
  * Shields the chat from exceptions in app code. An app's callbacks receive content written by strangers, and its
  * translation table may be missing an entry. If either threw during a render, React would unmount the whole app on
- * every visit, so the chat runs all such code through `callApp`. Does no I/O.
+ * every visit, so the chat runs all such code through `tryAppCallback`. Does no I/O.
  */
-import { isError } from "../../../rules/util/kinds.js";
+import { isError } from "../../../rules/util/type_guards.js";
 
 /** Called whenever a value supplied by the app is rejected. `value` identifies it, for example `labels.displayName`. */
 export type OnInvalid = (value: string, reason: string) => void;
 
 /** Describes a thrown error for the log. It includes only the error's name, because the message may quote a post. */
-export const reasonOf = (error: unknown): string => `it threw ${isError(error) ? error.name : typeof error}`;
+export const describeThrown = (error: unknown): string => `it threw ${isError(error) ? error.name : typeof error}`;
 
 /**
  * Runs app code and returns its result. If `run` throws, reports that to `onInvalid` under the name `value` and returns
  * `undefined`.
  */
-export function callApp<Result>(
+export function tryAppCallback<Result>(
   value: string,
   run: () => Result,
   onInvalid: OnInvalid,
@@ -23,7 +23,7 @@ export function callApp<Result>(
   try {
     return { result: run() };
   } catch (error) {
-    onInvalid(value, reasonOf(error));
+    onInvalid(value, describeThrown(error));
     return undefined;
   }
 }

@@ -7,9 +7,9 @@ test("a draft takes files up to its limits, and a refused one uses up no room", 
   const attached = Array(ATTACHMENTS_MAX - 1).fill({ size: 1 });
   const [folder, huge, largest, ...rest] = [0, FILE_BYTES_MAX + 1, FILE_BYTES_MAX, 2, 3].map((size) => ({ size }));
   const offered = [folder, huge, largest, ...rest].map((file) => ({ file, isFolder: file === folder }));
-  const { files, refusals } = addFiles(attached, offered);
+  const { files, rejections } = addFiles(attached, offered);
   assert.deepEqual(files, [...attached, largest]);
-  assert.deepEqual(Object.fromEntries(refusals), { folder: [folder], "too-large": [huge], "too-many": rest });
+  assert.deepEqual(Object.fromEntries(rejections), { folder: [folder], "too-large": [huge], "too-many": rest });
 });
 
 test("a paste is a text if its picture comes from an office app, and not from a file manager", () => {

@@ -19,12 +19,12 @@ export interface OfferedFile {
   readonly isFolder: boolean;
 }
 
-export type RefusalReason = "folder" | "too-large" | "too-many";
+export type RejectionReason = "folder" | "too-large" | "too-many";
 
 /** The files that could not be attached, grouped by reason. */
-export type Refusals = ReadonlyMap<RefusalReason, readonly File[]>;
+export type Rejections = ReadonlyMap<RejectionReason, readonly File[]>;
 
-function reasonAgainst({ file, isFolder }: OfferedFile, attached: number): RefusalReason | undefined {
+function rejectionReason({ file, isFolder }: OfferedFile, attached: number): RejectionReason | undefined {
   if (isFolder) return "folder";
   if (file.size > FILE_BYTES_MAX) return "too-large";
   return attached >= ATTACHMENTS_MAX ? "too-many" : undefined;
@@ -37,16 +37,16 @@ function reasonAgainst({ file, isFolder }: OfferedFile, attached: number): Refus
 export function addFiles(
   attached: readonly File[],
   offered: readonly OfferedFile[],
-): { files: File[]; refusals: Refusals } {
+): { files: File[]; rejections: Rejections } {
   const files = [...attached];
-  const refusals = new Map<RefusalReason, File[]>();
+  const rejections = new Map<RejectionReason, File[]>();
   for (const one of offered) {
-    const reason = reasonAgainst(one, files.length);
+    const reason = rejectionReason(one, files.length);
     if (reason === undefined) files.push(one.file);
-    else if (refusals.has(reason)) refusals.get(reason)?.push(one.file);
-    else refusals.set(reason, [one.file]);
+    else if (rejections.has(reason)) rejections.get(reason)?.push(one.file);
+    else rejections.set(reason, [one.file]);
   }
-  return { files, refusals };
+  return { files, rejections };
 }
 
 /**

@@ -4,7 +4,7 @@
  * that the user has read. Does no I/O.
  */
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
-import type { Writing } from "./notices.js";
+import type { ComposerMode } from "./notices.js";
 
 /**
  * How long an app card ignores clicks after it appears or moves, in case it landed under the pointer just before a
@@ -19,7 +19,7 @@ export interface Thread {
 }
 
 /** Returns each row's thread, keyed by the row's hash. */
-export function threadsOf(rows: readonly Row[]): ReadonlyMap<string, Thread> {
+export function buildThreads(rows: readonly Row[]): ReadonlyMap<string, Thread> {
   const threads = new Map<string, { row: Row; replies: Row[] }>();
   for (const row of rows) if (!threads.has(row.hash)) threads.set(row.hash, { row, replies: [] });
   // With four or more members, a reply can be certified before the post that it answers. It then has no quotation, but
@@ -34,8 +34,10 @@ export function threadsOf(rows: readonly Row[]): ReadonlyMap<string, Thread> {
  * Replies are disabled after a dishonest author has changed posts, because any card may have replaced the one that the
  * user read.
  */
-export const takesReplies = (writing: Writing, { changedRows }: Pick<ConversationSnapshot, "changedRows">): boolean =>
-  writing === "open" && changedRows.length === 0;
+export const acceptsCardReplies = (
+  writing: ComposerMode,
+  { changedRows }: Pick<ConversationSnapshot, "changedRows">,
+): boolean => writing === "open" && changedRows.length === 0;
 
 export const awaitsOwnReply = ({ row, replies }: Thread): boolean =>
   row.status !== "failed" && !replies.some(({ mine }) => mine);

@@ -2,7 +2,7 @@
  * Validates the custom strings that an app supplies in `labels`, falling back to the default for each invalid one. Does
  * no I/O.
  */
-import { callApp, type OnInvalid } from "./app_calls.js";
+import { tryAppCallback, type OnInvalid } from "./app_calls.js";
 
 /** The only entry of `labels` that may return `undefined`. */
 const OPTIONAL_LABEL = "nameTag";
@@ -32,7 +32,7 @@ function checkedLabel(custom: object, name: string, fallback: unknown, onInvalid
    * in `types`.
    */
   function attempt(run: () => unknown, types: readonly string[], otherwise: () => unknown): unknown {
-    const call = callApp(`labels.${name}`, run, onInvalid);
+    const call = tryAppCallback(`labels.${name}`, run, onInvalid);
     if (call === undefined) return otherwise();
     const { result } = call;
     if (types.includes(typeof result)) return result;

@@ -27,9 +27,9 @@ test("no order of typing, sending, failing and retrying loses or doubles a word 
         if (action === "attach") draft = draft.edit({ files: [...draft.files, { name: `w${at}` }] }, []);
         if (action === "submit") start(draft.submit([]));
         if (action === "retry") start(draft.retry(id));
-        if (action === "takeBack") draft = draft.takeBack(id);
+        if (action === "takeBack") draft = draft.returnToField(id);
         const [ended] = action === "fail" || action === "store" ? calls.splice(choice, 1) : [];
-        if (ended) draft = action === "fail" ? draft.update(ended.id, FAILED) : draft.stored(ended.id);
+        if (ended) draft = action === "fail" ? draft.update(ended.id, FAILED) : draft.markStored(ended.id);
         if (ended && action === "store") stored.push(ended);
       }
       const places = [draft, ...draft.unsent.filter(({ state }) => state.kind === "failed"), ...calls, ...stored];
@@ -46,7 +46,7 @@ test("a failure leaves the field alone, and taking the post back puts it before 
   const { draft, post } = typed("first").submit([]);
   const failed = draft.edit({ text: "second" }, []).update(post.id, FAILED);
   assert.equal(failed.text, "second");
-  assert.equal(failed.takeBack(post.id).text, "first\nsecond");
+  assert.equal(failed.returnToField(post.id).text, "first\nsecond");
 });
 
 test("texts that are joined by taking posts back follow the earliest rows that one of them followed", () => {
@@ -54,7 +54,7 @@ test("texts that are joined by taking posts back follow the earliest rows that o
   const first = typed("Yes", rows.slice(0, 1)).submit([]);
   const second = first.draft.edit({ text: "Hello?" }, rows).submit([]);
   const failed = second.draft.update(0, FAILED).update(1, FAILED);
-  for (const joined of [failed.takeBack(0).takeBack(1), failed.takeBack(1).takeBack(0)]) {
+  for (const joined of [failed.returnToField(0).returnToField(1), failed.returnToField(1).returnToField(0)]) {
     assert.deepEqual(joined.submit(rows).post.shown, rows.slice(0, 1));
     assert.equal(joined.saved.reachedUpTo.hash, "offer 0");
   }
@@ -102,10 +102,10 @@ test("a card's reply is sent once, also before its row has come, and leaves the 
   const { draft, post } = typed("But", ["older"]).reply(reply, "Yes", ["older", "offer"]);
   assert.deepEqual(post.shown, ["older", "offer"]);
   const failed = draft.update(post.id, FAILED);
-  for (const next of [draft, failed, draft.stored(post.id), draft.stored(post.id).edit({}, [])]) {
+  for (const next of [draft, failed, draft.markStored(post.id), draft.markStored(post.id).edit({}, [])]) {
     assert.equal(next.reply(reply, "Yes", []), undefined);
     assert.partialDeepStrictEqual(next.submit([]).post, { text: "But", shown: ["older"] });
   }
   assert.equal(failed.retry(post.id).post.reply, reply);
-  assert.equal(failed.takeBack(post.id).reply(reply, "Yes", []).draft.text, "But");
+  assert.equal(failed.returnToField(post.id).reply(reply, "Yes", []).draft.text, "But");
 });

@@ -6,7 +6,7 @@
  */
 import { CONTENT_BYTES_MAX } from "../../../rules/content/encode.js";
 import type { Content } from "../../../rules/types.js";
-import { type Anchor, lastSettledOf } from "../../../conversations/rules/shown.js";
+import { type PostRef, lastContiguousCertified } from "../../../conversations/rules/post_context.js";
 import type { Row } from "../../../conversations/rules/types.js";
 import type { SavedDraft } from "./saved_draft.js";
 
@@ -41,7 +41,7 @@ export interface UnsentPost {
   /** The rows that the author had seen when they started writing. */
   readonly shown: readonly Row[];
   /** For a restored draft, the last post that counts as seen by the author. Later rows in `shown` are ignored. */
-  readonly reachedUpTo?: Anchor | undefined;
+  readonly reachedUpTo?: PostRef | undefined;
   readonly state:
     | { readonly kind: "sending" /** The upload's progress, from 0 to 1. */; readonly uploaded?: number }
     | { readonly kind: "failed"; readonly error: unknown };
@@ -51,19 +51,22 @@ export interface UnsentPost {
  * The contents of the message field. `shown` is `undefined` until the user starts writing in a conversation that has
  * loaded.
  */
-type Field = Pick<UnsentPost, "text" | "files" | "reachedUpTo"> & { readonly shown: readonly Row[] | undefined };
+type FieldContents = Pick<UnsentPost, "text" | "files" | "reachedUpTo"> & {
+  readonly shown: readonly Row[] | undefined;
+};
 
-const EMPTY: Field = { text: "", files: [], shown: undefined };
+const EMPTY: FieldContents = { text: "", files: [], shown: undefined };
 
-const isBlank = ({ text, files }: Field): boolean => text.trim() === "" && files.length === 0;
+const isBlank = ({ text, files }: FieldContents): boolean => text.trim() === "" && files.length === 0;
 
 /** Returns the last certified post that had reached the author when they started writing. */
-const anchorOf = ({ shown = [], reachedUpTo }: Field): Anchor => reachedUpTo ?? lastSettledOf(shown);
+const lastReceivedAnchor = ({ shown = [], reachedUpTo }: FieldContents): PostRef =>
+  reachedUpTo ?? lastContiguousCertified(shown);
 
 /** Returns whether the user had received fewer posts when starting the text in `field` than when starting `post`. */
-function isOlder(field: Field, post: UnsentPost): boolean {
+function wasStartedEarlier(field: FieldContents, post: UnsentPost): boolean {
   if (isBlank(field) || (field.shown ?? field.reachedUpTo) === undefined) return false;
-  const distance = anchorOf(post).position - anchorOf(field).position;
+  const distance = lastReceivedAnchor(post).position - lastReceivedAnchor(field).position;
   return distance === 0 ? (field.shown?.length ?? 0) < post.shown.length : distance > 0;
 }
 
@@ -73,7 +76,7 @@ function isOlder(field: Field, post: UnsentPost): boolean {
  */
 export class Draft {
   readonly unsent: readonly UnsentPost[];
-  readonly #field: Field;
+  readonly #field: FieldContents;
   readonly #nextId: number;
   /**
    * The hashes of the posts that the user most recently replied to from an app card, recorded once each reply is
@@ -109,7 +112,7 @@ export class Draft {
    * The part of the field to persist across a reload, or `undefined` if the field has no text. Files are not persisted.
    */
   get saved(): SavedDraft | undefined {
-    return this.text.trim() === "" ? undefined : { text: this.text, reachedUpTo: anchorOf(this.#field) };
+    return this.text.trim() === "" ? undefined : { text: this.text, reachedUpTo: lastReceivedAnchor(this.#field) };
   }
 
   get isTooLong(): boolean {
@@ -126,7 +129,7 @@ export class Draft {
    * Returns a draft with the field's text or files changed. The rows in `seen` are recorded only on the first edit,
    * because a "yes" does not answer a post that arrives an instant before Enter is pressed.
    */
-  edit(change: Partial<Pick<Field, "text" | "files">>, seen: readonly Row[] | undefined): Draft {
+  edit(change: Partial<Pick<FieldContents, "text" | "files">>, seen: readonly Row[] | undefined): Draft {
     const field = isBlank(this.#field) ? { ...EMPTY, text: this.text } : this.#field;
     return new Draft({ ...field, ...change, shown: field.shown ?? seen }, this.unsent, this.#nextId, this.#replied);
   }
@@ -177,7 +180,7 @@ export class Draft {
   }
 
   /** Removes a post from the unsent list once it has been stored. From then on, its row represents it. */
-  stored(id: number): Draft {
+  markStored(id: number): Draft {
     const replied = this.#replied.concat(this.#find(id)?.reply?.to.hash ?? []).slice(-REPLIED_MAX);
     return new Draft(this.#field, this.#without(id), this.#nextId, replied);
   }
@@ -186,14 +189,14 @@ export class Draft {
    * Moves a failed post back into the field, in front of the current text. An app card's reply is discarded instead, so
    * that the card accepts a new one.
    */
-  takeBack(id: number): Draft {
+  returnToField(id: number): Draft {
     const post = this.#find(id);
     if (post?.state.kind !== "failed") return this;
     if (post.reply) return new Draft(this.#field, this.#without(id), this.#nextId, this.#replied);
     const text = [post.text, this.text].filter((part) => part !== "").join("\n");
     // Keep the older of the two records of what the user had seen, so that the merged text does not claim to answer a
     // post that arrived after either half was started.
-    const { shown, reachedUpTo } = isOlder(this.#field, post) ? this.#field : post;
+    const { shown, reachedUpTo } = wasStartedEarlier(this.#field, post) ? this.#field : post;
     const field = { text, files: [...post.files, ...this.files], shown, reachedUpTo };
     return new Draft(field, this.#without(id), this.#nextId, this.#replied);
   }

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ConclaveError, storageFull } from "../../../rules/errors.ts";
+import { ConclaveError, storageFullError } from "../../../rules/errors.ts";
 import { LOADING } from "../../../conversations/rules/loading.ts";
-import { noticedWaitOf, noticesOf, offersBlock, warningsOf, writingOf } from "./notices.ts";
-import { outcomeOf } from "./outcome.ts";
+import { pendingNoticeInfo, selectNotices, shouldOfferBlock, conversationWarnings, composerMode } from "./notices.ts";
+import { postDisplayStatus } from "./post_status.ts";
 
 const ann = (fields) => ({ agent: "agent:u-ann", user: "user:ann", device: "ok", isAwaited: false, ...fields });
 const AWAITED = { members: [ann({ isAwaited: true })] };
@@ -32,13 +32,13 @@ function factsOf({
 
 function assertStates(states) {
   for (const [facts, kinds, writing] of states) {
-    const said = noticesOf(factsOf(facts)).map(({ kind }) => kind);
-    assert.deepEqual([said.join(" "), writingOf(factsOf(facts))], [kinds, writing], JSON.stringify(facts));
+    const said = selectNotices(factsOf(facts)).map(({ kind }) => kind);
+    assert.deepEqual([said.join(" "), composerMode(factsOf(facts))], [kinds, writing], JSON.stringify(facts));
   }
 }
 
 test("the chat says since when a member is awaited", () => {
-  const notices = noticesOf(factsOf({ ...AWAITED, waitingSince: 7 }));
+  const notices = selectNotices(factsOf({ ...AWAITED, waitingSince: 7 }));
   assert.deepEqual(notices, [
     { kind: "waitingForMembers", members: ["user:ann"], since: 7, enough: undefined, posts: 0 },
   ]);
@@ -48,7 +48,7 @@ test("the chat says how many of the awaited members are enough, unless all are n
   const members = ["ben", "cem"].map((name) => ({ agent: `agent:${name}`, isAwaited: true }));
   const enoughOf = (signaturesNeeded) => {
     const progress = { stage: "proposed", signedBy: ["agent:ann", "agent:dan"], signaturesNeeded };
-    return noticesOf(factsOf({ members, rows: [{ author: "agent:ann", progress }] }))[0].enough;
+    return selectNotices(factsOf({ members, rows: [{ author: "agent:ann", progress }] }))[0].enough;
   };
   assert.deepEqual([3, 4].map(enoughOf), [1, undefined]);
 });
@@ -75,10 +75,10 @@ function saidOfWait(rows, { members = AWAITED.members, ...more } = {}) {
   const own = "agent:eve";
   const postsNeedingYou = rows.filter(({ author, needsAuthor }) => author === own && needsAuthor).length;
   const facts = factsOf({ rows, members: [...members, { agent: own }], postsNeedingYou, ...more });
-  const notices = noticesOf(facts);
-  const noticed = noticedWaitOf(notices, facts.view);
+  const notices = selectNotices(facts);
+  const noticed = pendingNoticeInfo(notices, facts.view);
   const outcomes = rows.map((row, index) =>
-    outcomeOf(row, { own, members: facts.view.members, isQueued: index > 0, noticed }, true),
+    postDisplayStatus(row, { own, members: facts.view.members, isQueued: index > 0, noticed }, true),
   );
   return [...notices, ...outcomes].map(({ kind, members = [], posts }) =>
     [kind, ...members, ...(posts ? [posts] : [])].join(" "),
@@ -122,8 +122,8 @@ test("a row says what no notice says about its wait", () => {
 
 test("a retired device that has not signed its post is named, but not as a wait, and does not silence the others", () => {
   const facts = factsOf({ members: [ann({ isAwaited: true, device: "retired" })], status: "offline" });
-  assert.deepEqual(noticesOf(facts), [{ kind: "certificationStopped", members: ["user:ann"] }]);
-  assert.equal(writingOf(facts), "open");
+  assert.deepEqual(selectNotices(facts), [{ kind: "certificationStopped", members: ["user:ann"] }]);
+  assert.equal(composerMode(facts), "open");
 });
 
 test("each state of a view has its notice", () => {
@@ -142,7 +142,7 @@ test("each state of a view has its notice", () => {
     [{ ...AWAITED, isFull: true }, "storageLimitReached", "open"],
     [{ ...AWAITED, isBlocked: true }, "blocked", "closed"],
     [{ hasNewer: true }, "newerPostsExist", "closed"],
-    [{ status: "offline", error: storageFull(), failure: storageFull() }, "error", "open"],
+    [{ status: "offline", error: storageFullError(), failure: storageFullError() }, "error", "open"],
   ]);
 });
 
@@ -182,12 +182,14 @@ test("a final state is never shown as a wait, and takes no post", () => {
 
 test("the notice of an end names only those whose device is retired", () => {
   const members = [ann(), ann({ agent: "agent:u-ben", user: "user:ben", device: "retired" })];
-  assert.deepEqual(noticesOf(factsOf({ members, isEnded: true })), [{ kind: "membersRetired", members: ["user:ben"] }]);
+  assert.deepEqual(selectNotices(factsOf({ members, isEnded: true })), [
+    { kind: "membersRetired", members: ["user:ben"] },
+  ]);
 });
 
 test("the header offers a block only between two people, and only where no notice does", () => {
   const members = [ann(), ann({ agent: "agent:u-ben", user: "user:ben" })];
-  const offers = (view) => offersBlock(factsOf({ members, ...view }));
+  const offers = (view) => shouldOfferBlock(factsOf({ members, ...view }));
   assert.equal(offers({}), true);
   for (const view of [
     { isBlocked: true },
@@ -208,7 +210,7 @@ test("a chat warns only of its own members and its own conversation", () => {
     conversations: [{ address: "agent:zoe" }],
   };
   assert.deepEqual(
-    ["agent:bob", "agent:zoe"].map((address) => warningsOf(state, address, "agent:own")),
+    ["agent:bob", "agent:zoe"].map((address) => conversationWarnings(state, address, "agent:own")),
     [
       { changedKeys: ["agent:bob"], fullMembers: [], isPaused: false, isReadOnly: false },
       {

@@ -6,10 +6,10 @@ import { hasCode } from "../../../rules/errors.js";
 import type { EndpointState } from "../../../rules/events.js";
 import type { Address, AgentAddress, Party } from "../../../rules/types.js";
 import { membersOf } from "../../../conversations/rules/address.js";
-import { partiesOf, partyOfMember } from "../../../conversations/rules/membership.js";
-import { isStopped } from "../../../conversations/rules/needs_author.js";
+import { distinctParties, partyOfMember } from "../../../conversations/rules/membership.js";
+import { isStuckOnRetiredAuthor } from "../../../conversations/rules/needs_author.js";
 import type { ConversationInvitation, ConversationSnapshot } from "../../../conversations/rules/types.js";
-import { areSameParties, type NoticedWait, stepOf } from "./outcome.js";
+import { areSameParties, type PendingNoticeInfo, currentStepProgress } from "./post_status.js";
 
 /** Conditions affecting a conversation that come from the endpoint's state rather than from the conversation's view. */
 export interface Warnings {
@@ -22,7 +22,7 @@ export interface Warnings {
   readonly isReadOnly: boolean;
 }
 
-export function warningsOf(state: EndpointState, address: Address, own: AgentAddress): Warnings {
+export function conversationWarnings(state: EndpointState, address: Address, own: AgentAddress): Warnings {
   const members = membersOf(address, own);
   return {
     changedKeys: state.keyChanges.map((change) => change.address).filter((agent) => members.includes(agent)),
@@ -34,7 +34,7 @@ export function warningsOf(state: EndpointState, address: Address, own: AgentAdd
   };
 }
 
-export interface ChatFacts {
+export interface ChatState {
   readonly view: ConversationSnapshot;
   readonly warnings: Warnings;
   readonly connection: {
@@ -104,7 +104,7 @@ export type Notice =
     };
 
 /** Returns the banner for a permanent state, such as an ended conversation, or `undefined` if none applies. */
-function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): Notice | undefined {
+function permanentNotice({ view, warnings, connection, isEndedByApp }: ChatState): Notice | undefined {
   if (connection.status === "retired") return { kind: "deviceRetired" };
   if (hasCode(view.error, "not-a-member")) return { kind: isEndedByApp ? "ended" : "onOtherDevice" };
   if (hasCode(view.error, "user-not-in-group")) return { kind: "noAccess" };
@@ -112,7 +112,10 @@ function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): N
   if (hasCode(view.error, "invalid-address")) return { kind: "invalidAddress" };
   if (isEndedByApp) return { kind: "ended" };
   if (view.isEnded)
-    return { kind: "membersRetired", members: partiesOf(view.members.filter(({ device }) => device === "retired")) };
+    return {
+      kind: "membersRetired",
+      members: distinctParties(view.members.filter(({ device }) => device === "retired")),
+    };
   return warnings.isReadOnly ? { kind: "readOnly" } : undefined;
 }
 
@@ -122,11 +125,11 @@ function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): N
  * always-online program that is a member) can record when the backend received them. Otherwise a member could stop the
  * user from cancelling a deal by signing out.
  *
- * This uses the member's `isAwaited` flag, which has a grace period. `isStopped` would trigger too early, because the
+ * This uses the member's `isAwaited` flag, which has a grace period. `isStuckOnRetiredAuthor` would trigger too early, because the
  * retired device's signature may still be in flight.
  */
-function stopNotice({ members }: ConversationSnapshot): Notice | undefined {
-  const retired = partiesOf(members.filter(({ isAwaited, device }) => isAwaited && device === "retired"));
+function stuckNotice({ members }: ConversationSnapshot): Notice | undefined {
+  const retired = distinctParties(members.filter(({ isAwaited, device }) => isAwaited && device === "retired"));
   return retired.length > 0 ? { kind: "certificationStopped", members: retired } : undefined;
 }
 
@@ -134,19 +137,19 @@ function stopNotice({ members }: ConversationSnapshot): Notice | undefined {
  * Returns whether no post can be certified here, however long the user waits. In that case, no row may be shown as
  * waiting.
  */
-export function isFinal(facts: ChatFacts): boolean {
+export function isPermanentlyClosed(facts: ChatState): boolean {
   const { rows, members, isBlocked } = facts.view;
-  return finalNotice(facts) !== undefined || isBlocked || isStopped(rows, members);
+  return permanentNotice(facts) !== undefined || isBlocked || isStuckOnRetiredAuthor(rows, members);
 }
 
 /**
  * Returns how many more members the proposed post needs for its current step, if that is fewer than the `awaited`
  * members. Otherwise returns `undefined`.
  */
-function enoughOf({ rows }: ConversationSnapshot, awaited: number): number | undefined {
+function membersStillNeeded({ rows }: ConversationSnapshot, awaited: number): number | undefined {
   const post = rows.find(({ author, progress }) => progress?.signedBy.includes(author))?.progress;
   if (post === undefined) return undefined;
-  const { done, needed } = stepOf(post);
+  const { done, needed } = currentStepProgress(post);
   const missing = needed - done.length;
   return missing > 0 && missing < awaited ? missing : undefined;
 }
@@ -155,32 +158,32 @@ function enoughOf({ rows }: ConversationSnapshot, awaited: number): number | und
  * Returns the number of posts for which the user is asked to bring this device online again. It is 0 while the server
  * is unreachable, because another banner covers that case.
  */
-function postsToComeBackFor(facts: ChatFacts): number {
+function countPostsNeedingDevice(facts: ChatState): number {
   const { status } = facts.connection;
   const isExplained = status !== "online" && status !== "connecting";
-  return isExplained || isFinal(facts) ? 0 : facts.postsNeedingYou;
+  return isExplained || isPermanentlyClosed(facts) ? 0 : facts.postsNeedingYou;
 }
 
-const awaitedOf = ({ members }: ConversationSnapshot): Party[] =>
-  partiesOf(members.filter(({ isAwaited }) => isAwaited));
+const pendingMembers = ({ members }: ConversationSnapshot): Party[] =>
+  distinctParties(members.filter(({ isAwaited }) => isAwaited));
 
 /**
  * Returns the banner that explains why posts are not being certified right now. Only the first cause found is reported,
  * because it also explains the later ones: being offline, for example, explains a wait for other members.
  */
-function waitNotice({ view, warnings, connection }: ChatFacts): Notice | undefined {
+function waitNotice({ view, warnings, connection }: ChatState): Notice | undefined {
   const { status } = connection;
   if (status === "opening") return { kind: "checkingPosts" };
   if (status === "offline") return { kind: "offline" };
-  const full = partiesOf(view.members.filter(({ agent }) => warnings.fullMembers.includes(agent)));
+  const full = distinctParties(view.members.filter(({ agent }) => warnings.fullMembers.includes(agent)));
   if (full.length > 0) return { kind: "memberStorageFull", members: full };
-  const members = awaitedOf(view);
+  const members = pendingMembers(view);
   if (members.length > 0)
     return {
       kind: "waitingForMembers",
       members,
       since: view.waitingSince,
-      enough: enoughOf(view, members.length),
+      enough: membersStillNeeded(view, members.length),
       posts: 0,
     };
   return warnings.isPaused ? { kind: "catchingUp" } : undefined;
@@ -191,7 +194,7 @@ function waitNotice({ view, warnings, connection }: ChatFacts): Notice | undefin
  * banner. A new conversation is offered only once the user has accepted the new device, because it may belong to a
  * thief.
  */
-function moveNotices({ members, invitation }: ConversationSnapshot): Notice[] {
+function deviceChangeNotices({ members, invitation }: ConversationSnapshot): Notice[] {
   const devices = members.flatMap(({ movedTo }) => movedTo ?? []);
   if (devices.length === 0 || invitation !== undefined) return [];
   const unaccepted = devices.find(({ isAccepted }) => !isAccepted);
@@ -203,10 +206,10 @@ function moveNotices({ members, invitation }: ConversationSnapshot): Notice[] {
  * Returns the banner for the `cause` of a wait, together with advice on what the user can do. `waitingForMembers` and
  * `comeBackOnline` are merged into a single banner.
  */
-function withAdvice(cause: Notice | undefined, facts: ChatFacts): Notice[] {
-  const posts = postsToComeBackFor(facts);
+function withAdvice(cause: Notice | undefined, facts: ChatState): Notice[] {
+  const posts = countPostsNeedingDevice(facts);
   if (cause?.kind === "waitingForMembers") {
-    const moves = moveNotices(facts.view);
+    const moves = deviceChangeNotices(facts.view);
     // Keeping this page open does not help while a member is on another device.
     return moves.length > 0 ? [cause, ...moves] : [{ ...cause, posts }];
   }
@@ -217,7 +220,7 @@ function withAdvice(cause: Notice | undefined, facts: ChatFacts): Notice[] {
 /**
  * Returns the banners that ask the user for a decision: to unblock, to accept an invitation or to allow more storage.
  */
-function questions({ invitation, isBlocked, isFull }: ConversationSnapshot): Notice[] {
+function decisionNotices({ invitation, isBlocked, isFull }: ConversationSnapshot): Notice[] {
   if (isBlocked) return [{ kind: "blocked" }];
   if (invitation !== undefined) return [{ kind: "invitation", ...invitation }];
   return isFull ? [{ kind: "storageLimitReached" }] : [];
@@ -227,8 +230,8 @@ function questions({ invitation, isBlocked, isFull }: ConversationSnapshot): Not
  * Returns the banners that tell the user that their next post would be shown with a caveat, such as that they had not
  * seen some earlier posts. The user must learn this before writing.
  */
-function markWarnings(facts: ChatFacts): Notice[] {
-  if (writingOf(facts) !== "open") return [];
+function nextPostWarnings(facts: ChatState): Notice[] {
+  if (composerMode(facts) !== "open") return [];
   const { changedRows, gap } = facts.view;
   if (changedRows.length > 0) return [{ kind: "postsChanged" }];
   if (gap === "unread") return [{ kind: "olderUnreadPosts" }];
@@ -237,10 +240,10 @@ function markWarnings(facts: ChatFacts): Notice[] {
 }
 
 /** Returns the banners to show in a chat, most urgent first. */
-export function noticesOf(facts: ChatFacts): Notice[] {
+export function selectNotices(facts: ChatState): Notice[] {
   const { view, warnings, connection } = facts;
   const notices: Notice[] = [];
-  const changed = partiesOf(view.members.filter(({ agent }) => warnings.changedKeys.includes(agent)));
+  const changed = distinctParties(view.members.filter(({ agent }) => warnings.changedKeys.includes(agent)));
   if (changed.length > 0) notices.push({ kind: "changedKey", members: changed });
   const error = [view.error, connection.error].find(
     (one) => one && !hasCode(one, "not-a-member", "user-not-in-group", "invalid-address", "device-retired"),
@@ -252,25 +255,25 @@ export function noticesOf(facts: ChatFacts): Notice[] {
     if (member.device === "unaccepted")
       notices.push({ kind: "newDevice", from: partyOfMember(member), device: member.agent });
 
-  const final = finalNotice(facts);
+  const final = permanentNotice(facts);
   // A block also applies to the user's other conversations, so it can be lifted even after this one has ended.
   const canUnblock = view.isBlocked && !warnings.isReadOnly && connection.status !== "retired";
   if (final !== undefined) return canUnblock ? [...notices, final, { kind: "blocked" }] : [...notices, final];
   // The message field stays available, because each send queries the Registry again.
   if (view.unregistered.length > 0) notices.push({ kind: "agentsNotFound", members: view.unregistered });
-  const asked = questions(view);
+  const asked = decisionNotices(view);
   const isExplained = error !== undefined || view.isLoading || view.isBlocked || view.isFull;
-  const cause = stopNotice(view) ?? (isExplained ? undefined : waitNotice(facts));
-  return [...notices, ...markWarnings(facts), ...asked, ...withAdvice(cause, facts)];
+  const cause = stuckNotice(view) ?? (isExplained ? undefined : waitNotice(facts));
+  return [...notices, ...nextPostWarnings(facts), ...asked, ...withAdvice(cause, facts)];
 }
 
 /** Returns what the banners already say about pending posts, so that the rows do not repeat it. */
-export function noticedWaitOf(notices: readonly Notice[], view: ConversationSnapshot): NoticedWait {
+export function pendingNoticeInfo(notices: readonly Notice[], view: ConversationSnapshot): PendingNoticeInfo {
   return {
     namesAwaited: notices.some(
       (one) =>
         (one.kind === "waitingForMembers" || one.kind === "memberStorageFull") &&
-        areSameParties(one.members, awaitedOf(view)),
+        areSameParties(one.members, pendingMembers(view)),
     ),
     asksToComeBack: notices.some((one) => "posts" in one && one.posts > 0),
   };
@@ -280,10 +283,10 @@ export function noticedWaitOf(notices: readonly Notice[], view: ConversationSnap
  * Returns whether the header shows a button to block the other user in a two-person conversation. An invitation has its
  * own block button.
  */
-export function offersBlock(facts: ChatFacts): boolean {
+export function shouldOfferBlock(facts: ChatState): boolean {
   const { members, isBlocked, invitation } = facts.view;
   const areTwoPeople = members.length === 2 && members.every(({ user }) => user !== undefined);
-  return areTwoPeople && !isBlocked && invitation === undefined && finalNotice(facts) === undefined;
+  return areTwoPeople && !isBlocked && invitation === undefined && permanentNotice(facts) === undefined;
 }
 
 /**
@@ -294,12 +297,12 @@ export function offersBlock(facts: ChatFacts): boolean {
  *   that the user had not seen the posts that are still loading.
  * - `closed`: no post can be sent, or it would follow rows that the user has not seen.
  */
-export type Writing = "open" | "early" | "closed";
+export type ComposerMode = "open" | "early" | "closed";
 
-export function writingOf(facts: ChatFacts): Writing {
+export function composerMode(facts: ChatState): ComposerMode {
   const { view, connection } = facts;
   const isUnusable = connection.status === "failed" || (view.error !== undefined && !view.error.retryable);
-  if (isUnusable || finalNotice(facts) !== undefined || view.isBlocked || view.hasNewer) return "closed";
+  if (isUnusable || permanentNotice(facts) !== undefined || view.isBlocked || view.hasNewer) return "closed";
   if (view.invitation?.isWaiting) return "closed";
   return view.isLoading || facts.isLoadingUnread || connection.status === "opening" ? "early" : "open";
 }

@@ -12,13 +12,13 @@ import type { AgentAddress, Contact } from "../../../rules/types.js";
  * Returns whether a file's name, type and size suggest a picture that is worth downloading. These are only the author's
  * claims, so the bytes decide whether it is shown.
  */
-export function claimsPicture({ name, type, size }: Pick<FilePart, "name" | "type" | "size">): boolean {
+export function looksLikePicture({ name, type, size }: Pick<FilePart, "name" | "type" | "size">): boolean {
   const isLabelled = /^image\/(?:gif|jpeg|png|webp)$/.test(type) || /\.(?:gif|jpe?g|png|webp)$/i.test(name);
   return isLabelled && size <= PICTURE_MAX.bytes;
 }
 
-export const claimedPictures = ({ parts }: Row): FilePart[] =>
-  parts.flatMap((part) => (part.kind === "file" && claimsPicture(part.file) ? [part.file] : []));
+export const likelyPictures = ({ parts }: Row): FilePart[] =>
+  parts.flatMap((part) => (part.kind === "file" && looksLikePicture(part.file) ? [part.file] : []));
 
 export const knownAgents = (contacts: readonly Contact[]): Set<AgentAddress> =>
   new Set(contacts.filter(({ contactStatus }) => contactStatus === "known").map(({ agent }) => agent));
@@ -37,21 +37,21 @@ export function autoDownloads(
   const trusted = rows.filter(
     ({ mine, author, isRetired }) => !isRetired && (mine || (isAccepted && known.has(author))),
   );
-  return new Set(trusted.flatMap(claimedPictures));
+  return new Set(trusted.flatMap(likelyPictures));
 }
 
 /** A size in device pixels. */
-export interface Pixels {
+export interface PixelSize {
   readonly width: number;
   readonly height: number;
 }
 
 /** Returns whether `canvas` fits in the available space `room` without the browser skipping any of its pixels. */
-export function fitsIn(canvas: Pixels, room: Pixels): boolean {
+export function fitsIn(canvas: PixelSize, room: PixelSize): boolean {
   return canvas.width <= Math.round(room.width) && canvas.height <= Math.round(room.height);
 }
 
-function reachesEdge(canvas: Pixels, room: Pixels): boolean {
+function reachesEdge(canvas: PixelSize, room: PixelSize): boolean {
   return canvas.width >= Math.floor(room.width) || canvas.height >= Math.floor(room.height);
 }
 
@@ -59,7 +59,7 @@ function reachesEdge(canvas: Pixels, room: Pixels): boolean {
  * Returns whether a canvas that was drawn for the available space `drawnFor` would have a different size if drawn for
  * `room`.
  */
-export function needsRedraw(canvas: Pixels, drawnFor: Pixels, room: Pixels): boolean {
+export function needsRedraw(canvas: PixelSize, drawnFor: PixelSize, room: PixelSize): boolean {
   if (!fitsIn(canvas, room)) return true;
   // A canvas that did not fill its space is already at its maximum resolution.
   return reachesEdge(canvas, drawnFor) && !reachesEdge(canvas, room);

@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { timesOf } from "./post.ts";
+import { postTimes } from "./post.ts";
 
 test("another member's date is never shown as the time of her post", () => {
   const HOUR = 3_600_000;
-  assert.deepEqual(timesOf({ mine: false, receivedAt: HOUR, at: HOUR - 1 }), { time: HOUR, claimed: undefined });
-  assert.deepEqual(timesOf({ mine: false, receivedAt: HOUR, at: 1 }), { time: HOUR, claimed: 1 });
-  assert.deepEqual(timesOf({ mine: false, receivedAt: undefined, at: 1 }), { time: undefined, claimed: 1 });
-  assert.deepEqual(timesOf({ mine: true, receivedAt: undefined, at: 1 }), { time: 1, claimed: undefined });
+  assert.deepEqual(postTimes({ mine: false, receivedAt: HOUR, at: HOUR - 1 }), { time: HOUR, claimed: undefined });
+  assert.deepEqual(postTimes({ mine: false, receivedAt: HOUR, at: 1 }), { time: HOUR, claimed: 1 });
+  assert.deepEqual(postTimes({ mine: false, receivedAt: undefined, at: 1 }), { time: undefined, claimed: 1 });
+  assert.deepEqual(postTimes({ mine: true, receivedAt: undefined, at: 1 }), { time: 1, claimed: undefined });
 });

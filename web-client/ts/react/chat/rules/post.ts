@@ -21,7 +21,7 @@ export interface Signers {
   readonly stored: readonly AgentAddress[];
 }
 
-export function signersOf({ entry, progress }: Pick<Row, "entry" | "progress">): Signers {
+export function postSigners({ entry, progress }: Pick<Row, "entry" | "progress">): Signers {
   if (entry === undefined) return { signed: progress?.signedBy ?? [], stored: progress?.storedBy ?? [] };
   return {
     signed: entry.actionSigners.map(({ agent }) => agent),
@@ -33,13 +33,13 @@ export function signersOf({ entry, progress }: Pick<Row, "entry" | "progress">):
  * Returns how many members must sign a post, or `undefined` until the post is proposed. The number depends on the
  * post's position, because a conversation's first post needs every member.
  */
-export function quorumOf({ entry, progress }: Row, members: number): number | undefined {
+export function requiredSignerCount({ entry, progress }: Row, members: number): number | undefined {
   if (entry !== undefined) return signersNeeded(members, entry.position === 0);
   return progress?.signedBy.length ? progress.signaturesNeeded : undefined;
 }
 
 /** A post's times, in milliseconds since the epoch. */
-export interface Times {
+export interface PostTimes {
   /**
    * The time at which the backend received the post or, for the user's own post, the time by the sending device's
    * clock.
@@ -49,7 +49,7 @@ export interface Times {
   readonly claimed: number | undefined;
 }
 
-export function timesOf({ receivedAt, at, mine }: Pick<Row, "receivedAt" | "at" | "mine">): Times {
+export function postTimes({ receivedAt, at, mine }: Pick<Row, "receivedAt" | "at" | "mine">): PostTimes {
   if (receivedAt === undefined) return mine ? { time: at, claimed: undefined } : { time: undefined, claimed: at };
   const isOff = at !== undefined && Math.abs(at - receivedAt) > SAME_TIME_MS_MAX;
   return { time: receivedAt, claimed: isOff ? at : undefined };

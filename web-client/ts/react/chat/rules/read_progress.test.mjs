@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
-import { contextOf } from "../../../conversations/rules/shown.ts";
+import { buildPostContext } from "../../../conversations/rules/post_context.ts";
 import { ReadProgress } from "./read_progress.ts";
 
 const row = (key, fields) => ({ key, hash: key, mine: false, isUnread: true, ...fields });
@@ -13,58 +13,70 @@ const keysOf = (rows) => rows.map(({ key }) => key).join("");
 
 /** Simulates the browser's visibility report for each unseen row, with only the rows in `hashes` on screen. */
 function look(progress, rows, hashes) {
-  const sightings = progress.unseenOf(rows).map(({ hash }) => ({ hash, isOnScreen: hashes.includes(hash) }));
-  return progress.see(rows, sightings);
+  const sightings = progress.unseenRows(rows).map(({ hash }) => ({ hash, isOnScreen: hashes.includes(hash) }));
+  return progress.recordVisibility(rows, sightings);
 }
 const OPENED = look(new ReadProgress(), ROWS, "b");
 const JUMPED = look(OPENED, ROWS, "d");
 
 test("a row below the screen is not seen, and scrolling back forgets none", () => {
-  const progress = OPENED.see(ROWS, [{ hash: "b", isOnScreen: false }]);
-  assert.deepEqual([keysOf(progress.shownOf(ROWS)), progress.countBelow(ROWS), progress.missedOf(ROWS)], ["ab", 2, []]);
+  const progress = OPENED.recordVisibility(ROWS, [{ hash: "b", isOnScreen: false }]);
+  assert.deepEqual(
+    [keysOf(progress.rowsToReportSeen(ROWS)), progress.countUnseenBelow(ROWS), progress.skippedRows(ROWS)],
+    ["ab", 2, []],
+  );
 });
 
 test("a row that she has jumped past stays unread, also after her answer, and her posts end before it", () => {
-  for (const one of [JUMPED, JUMPED.answer()])
-    assert.deepEqual([one.seenOf(ROWS), one.shownOf(ROWS), one.missedOf(ROWS)].map(keysOf), ["bd", "ab", "c"]);
+  for (const one of [JUMPED, JUMPED.recordPostSent()])
+    assert.deepEqual([one.seenRows(ROWS), one.rowsToReportSeen(ROWS), one.skippedRows(ROWS)].map(keysOf), [
+      "bd",
+      "ab",
+      "c",
+    ]);
 });
 
 test("the chat stops at the first row that arrives at its end, and not at one that is filled in above", () => {
   const rows = [row("filled"), ...ROWS, row("e"), row("f")];
-  assert.equal(rows[OPENED.firstArrivalOf(rows)].key, "e");
-  assert.equal(look(OPENED, rows, "").firstArrivalOf(rows), undefined);
+  assert.equal(rows[OPENED.firstArrivalIndex(rows)].key, "e");
+  assert.equal(look(OPENED, rows, "").firstArrivalIndex(rows), undefined);
 });
 
 test("she may dismiss only the missed rows above a certified post of hers", () => {
   const rowsWith = (status) => [...ROWS, own("e", status), row("f"), row("g")];
   const progress = look(JUMPED, rowsWith("sent"), "g");
-  assert.equal(keysOf(progress.dismissibleOf(rowsWith("sent"))), "");
-  assert.equal(keysOf(progress.dismissibleOf(rowsWith("certified"))), "c");
+  assert.equal(keysOf(progress.dismissibleRows(rowsWith("sent"))), "");
+  assert.equal(keysOf(progress.dismissibleRows(rowsWith("certified"))), "c");
 });
 
 test("a row that is not drawn yet causes no warning, and is not named", () => {
   const rows = [row("a"), own("b", "sent")];
-  const progress = new ReadProgress().see(rows, []);
-  assert.deepEqual([progress.missedOf(rows), progress.shownOf(rows)], [[], []]);
+  const progress = new ReadProgress().recordVisibility(rows, []);
+  assert.deepEqual([progress.skippedRows(rows), progress.rowsToReportSeen(rows)], [[], []]);
 });
 
 test("a post that was begun before the store knew what is unread names no unseen row", () => {
-  const early = new ReadProgress().shownOf(ROWS.map((one) => ({ ...one, isUnread: false })));
-  assert.equal(keysOf(JUMPED.shownOf(ROWS, early)), "ab");
+  const early = new ReadProgress().rowsToReportSeen(ROWS.map((one) => ({ ...one, isUnread: false })));
+  assert.equal(keysOf(JUMPED.rowsToReportSeen(ROWS, early)), "ab");
 });
 
 test("the line stays while the person reads, moves when she returns, and goes when she answers", () => {
-  const lines = [new ReadProgress(), OPENED, OPENED.hide(), OPENED.answer()].map((one) => one.firstNewOf(ROWS));
+  const lines = [new ReadProgress(), OPENED, OPENED.markHidden(), OPENED.recordPostSent()].map((one) =>
+    one.firstNewRowKey(ROWS),
+  );
   assert.deepEqual(lines, ["b", "b", "c", undefined]);
-  assert.equal(OPENED.reopen().firstNewOf([row("older"), ...ROWS]), "older");
+  assert.equal(OPENED.unpinNewDivider().firstNewRowKey([row("older"), ...ROWS]), "older");
 });
 
 test("a row that she has jumped past does not pull her back when she returns", () => {
-  assert.deepEqual([JUMPED.hide().opensAt(ROWS), JUMPED.hide().opensAt([...ROWS, row("e")])], [undefined, "e"]);
+  assert.deepEqual(
+    [JUMPED.markHidden().initialScrollKey(ROWS), JUMPED.markHidden().initialScrollKey([...ROWS, row("e")])],
+    [undefined, "e"],
+  );
 });
 
 test("whatever happens, her post stands for no row that was never on the screen, and reading on clears all", () => {
-  const kinds = fc.constantFrom("insert", "insert", "replace", "look", "markRead", "hide", "answer");
+  const kinds = fc.constantFrom("insert", "insert", "replace", "look", "markRead", "markHidden", "recordPostSent");
   const property = fc.property(fc.array(fc.tuple(kinds, fc.nat()), { maxLength: 60, size: "max" }), (steps) => {
     let rows = [];
     let progress = new ReadProgress();
@@ -76,12 +88,12 @@ test("whatever happens, her post stands for no row that was never on the screen,
     };
     for (const [step, [kind, number]] of steps.entries()) {
       const at = number % (rows.length + 1);
-      const seen = progress.seenOf(rows);
+      const seen = progress.seenRows(rows);
       if (kind === "insert") rows = rows.toSpliced(at, 0, row(`post ${step}`));
       if (kind === "replace" && rows[at]) rows = rows.with(at, row(rows[at].key, { hash: `other ${step}` }));
       if (kind === "look") lookAt(at);
       if (kind === "markRead") rows = rows.map((one) => (seen.includes(one) ? { ...one, isUnread: false } : one));
-      if (kind === "hide" || kind === "answer") progress = progress[kind]();
+      if (kind === "markHidden" || kind === "recordPostSent") progress = progress[kind]();
 
       const history = rows.map((one, position) => ({
         ...one,
@@ -90,13 +102,13 @@ test("whatever happens, her post stands for no row that was never on the screen,
       const first = rows.findIndex(({ hash }) => !everOnScreen.has(hash));
       const after = rows[(first === -1 ? rows.length : first) - 1]?.hash ?? null;
       const facts = { own: "agent:ann", present: history, earlier: [], changed: [], absent: [] };
-      assert.equal(contextOf({ ...facts, reached: progress.shownOf(history) }).after, after);
-      assert.ok(progress.seenOf(rows).every(({ hash }) => everOnScreen.has(hash)));
+      assert.equal(buildPostContext({ ...facts, reached: progress.rowsToReportSeen(history) }).after, after);
+      assert.ok(progress.seenRows(rows).every(({ hash }) => everOnScreen.has(hash)));
     }
     lookAt(0);
-    assert.equal(progress.missedOf(rows).length + progress.countBelow(rows), progress.unseenOf(rows).length);
+    assert.equal(progress.skippedRows(rows).length + progress.countUnseenBelow(rows), progress.unseenRows(rows).length);
     for (const index of rows.keys()) lookAt(index);
-    assert.deepEqual(progress.shownOf(rows), rows);
+    assert.deepEqual(progress.rowsToReportSeen(rows), rows);
   });
   fc.assert(property);
 });

@@ -6,7 +6,7 @@
 import type { Row } from "../../../conversations/rules/types.js";
 
 /** A report of whether any part of the post with this hash is on screen. */
-export interface Sighting {
+export interface PostVisibility {
   readonly hash: string;
   readonly isOnScreen: boolean;
 }
@@ -45,7 +45,7 @@ export class ReadProgress {
   }
 
   /** Returns the rows that the user has written, or has seen in this chat. */
-  seenOf(rows: readonly Row[]): Row[] {
+  seenRows(rows: readonly Row[]): Row[] {
     return rows.filter(({ mine, hash }) => mine || this.#hasSeen(hash));
   }
 
@@ -53,7 +53,7 @@ export class ReadProgress {
    * Returns the unread rows that have not been on screen. This excludes rows read during an earlier visit or in another
    * tab.
    */
-  unseenOf(rows: readonly Row[]): Row[] {
+  unseenRows(rows: readonly Row[]): Row[] {
     return rows.filter((row) => this.#isUnseen(row));
   }
 
@@ -61,8 +61,8 @@ export class ReadProgress {
    * Returns the `candidates` that a new post may list as seen. The list stops before the first unseen row, because
    * listing a post implies having seen all posts above it.
    */
-  shownOf(rows: readonly Row[], candidates = rows): readonly Row[] {
-    const unseen = new Set(this.unseenOf(rows).map(({ hash }) => hash));
+  rowsToReportSeen(rows: readonly Row[], candidates = rows): readonly Row[] {
+    const unseen = new Set(this.unseenRows(rows).map(({ hash }) => hash));
     const end = candidates.findIndex(({ hash }) => unseen.has(hash));
     return end === -1 ? candidates : candidates.slice(0, end);
   }
@@ -71,21 +71,21 @@ export class ReadProgress {
    * Returns the unseen rows above a seen one. Either the user jumped past them, or they were inserted above the
    * viewport.
    */
-  missedOf(rows: readonly Row[]): Row[] {
-    return this.#offScreenOf(rows.slice(0, this.#countReached(rows)));
+  skippedRows(rows: readonly Row[]): Row[] {
+    return this.#offScreenRows(rows.slice(0, this.#countReached(rows)));
   }
 
   /** Returns the number of unseen rows below the last row that the user has seen. */
-  countBelow(rows: readonly Row[]): number {
-    return this.#offScreenOf(rows.slice(this.#countReached(rows))).length;
+  countUnseenBelow(rows: readonly Row[]): number {
+    return this.#offScreenRows(rows.slice(this.#countReached(rows))).length;
   }
 
   /**
    * Returns the missed rows that the user may mark as read without seeing them. These are the rows above the user's
    * last certified post, which already records that they were not seen.
    */
-  dismissibleOf(rows: readonly Row[]): Row[] {
-    return this.#offScreenOf(
+  dismissibleRows(rows: readonly Row[]): Row[] {
+    return this.#offScreenRows(
       rows.slice(0, rows.findLastIndex(({ mine, status }) => mine && status === "certified") + 1),
     );
   }
@@ -94,51 +94,52 @@ export class ReadProgress {
    * Returns the key of the row to scroll to when the user returns to the chat, if any. Rows that the user has already
    * jumped past are ignored.
    */
-  opensAt(rows: readonly Row[]): string | undefined {
+  initialScrollKey(rows: readonly Row[]): string | undefined {
     if (this.#phase === "reading") return undefined;
-    const missed = new Set(this.missedOf(rows));
-    return this.unseenOf(rows).find((row) => !missed.has(row))?.key;
+    const missed = new Set(this.skippedRows(rows));
+    return this.unseenRows(rows).find((row) => !missed.has(row))?.key;
   }
 
   /**
    * Returns the index of the first of the rows that have just arrived at the end, if any. Auto-scrolling past the start
    * of that row would make the user miss it.
    */
-  firstArrivalOf(rows: readonly Row[]): number | undefined {
+  firstArrivalIndex(rows: readonly Row[]): number | undefined {
     const index = rows.findLastIndex(({ isUnread, hash }) => !isUnread || this.#wasOnScreen.has(hash)) + 1;
     return index < rows.length ? index : undefined;
   }
 
   /** Returns the key of the row directly below the "New" divider, if any. */
-  firstNewOf(rows: readonly Row[]): string | undefined {
-    return this.opensAt(rows) ?? this.#firstNew;
+  firstNewRowKey(rows: readonly Row[]): string | undefined {
+    return this.initialScrollKey(rows) ?? this.#firstNew;
   }
 
-  /** Records that the chat is on screen with these `rows`, and which of them are visible according to `sightings`. */
-  see(rows: readonly Row[], sightings: readonly Sighting[]): ReadProgress {
-    if (sightings.length === 0) return this.isAway ? this.#inPhase("returning") : this;
+  /** Records that the chat is on screen with these `rows`, and which of them are visible according to `visibilities`. */
+  recordVisibility(rows: readonly Row[], visibilities: readonly PostVisibility[]): ReadProgress {
+    if (visibilities.length === 0) return this.isAway ? this.#withPhase("returning") : this;
     const hashes = new Set(rows.map(({ hash }) => hash));
     const wasOnScreen = new Map([...this.#wasOnScreen].filter(([hash]) => hashes.has(hash)));
-    for (const { hash, isOnScreen } of sightings) wasOnScreen.set(hash, isOnScreen || wasOnScreen.get(hash) === true);
-    return new ReadProgress(wasOnScreen, "reading", this.firstNewOf(rows));
+    for (const { hash, isOnScreen } of visibilities)
+      wasOnScreen.set(hash, isOnScreen || wasOnScreen.get(hash) === true);
+    return new ReadProgress(wasOnScreen, "reading", this.firstNewRowKey(rows));
   }
 
   /** Records that the chat is no longer on screen. */
-  hide(): ReadProgress {
-    return this.#inPhase("away");
+  markHidden(): ReadProgress {
+    return this.#withPhase("away");
   }
 
   /** Lets the "New" divider move again, so that it can move up to older unread rows that are being loaded. */
-  reopen(): ReadProgress {
-    return this.isAway ? this : this.#inPhase("returning");
+  unpinNewDivider(): ReadProgress {
+    return this.isAway ? this : this.#withPhase("returning");
   }
 
   /** Records that the user has sent a post, which removes the "New" divider. */
-  answer(): ReadProgress {
+  recordPostSent(): ReadProgress {
     return new ReadProgress(this.#wasOnScreen, this.isAway ? "away" : "reading");
   }
 
-  #inPhase(phase: Phase): ReadProgress {
+  #withPhase(phase: Phase): ReadProgress {
     return phase === this.#phase ? this : new ReadProgress(this.#wasOnScreen, phase, this.#firstNew);
   }
 
@@ -154,8 +155,8 @@ export class ReadProgress {
    * Returns the unseen rows that the browser has reported as off screen. Rows that are not rendered yet are excluded,
    * or a warning would flash for each new post.
    */
-  #offScreenOf(rows: readonly Row[]): Row[] {
-    return this.unseenOf(rows).filter(({ hash }) => this.#wasOnScreen.has(hash));
+  #offScreenRows(rows: readonly Row[]): Row[] {
+    return this.unseenRows(rows).filter(({ hash }) => this.#wasOnScreen.has(hash));
   }
 
   #countReached(rows: readonly Row[]): number {

@@ -1,5 +1,5 @@
 /** The part of a draft that survives a reload, in the format used in the endpoint's store. Does no I/O. */
-import type { Anchor } from "../../../conversations/rules/shown.js";
+import type { PostRef } from "../../../conversations/rules/post_context.js";
 
 export interface SavedDraft {
   /** The text in the message field. It is never blank. */
@@ -8,7 +8,7 @@ export interface SavedDraft {
    * The last certified post that had reached the author at the first keystroke. Without it, a restored "Yes" would
    * claim to answer offers that arrived after it was typed.
    */
-  readonly reachedUpTo: Anchor;
+  readonly reachedUpTo: PostRef;
 }
 
 /** Parses a stored value. Returns `undefined` if there is none, or if it is not a saved draft. */

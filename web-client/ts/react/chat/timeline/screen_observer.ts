@@ -4,7 +4,7 @@
  * observer omits: `visibility`, `opacity`, a hidden tab, and a picture viewer covering the chat.
  */
 import { isViewerOpen } from "../open_viewers.js";
-import type { Sighting } from "../rules/read_progress.js";
+import type { PostVisibility } from "../rules/read_progress.js";
 
 /**
  * The visible fraction that counts as being on the screen. It is small enough for one pixel of a very tall post, but
@@ -22,7 +22,7 @@ interface ScreenListener {
    * Called with visibility updates while the chat is on screen. Each observed post is reported once initially, and then
    * whenever it enters or leaves the viewport.
    */
-  readonly onShown: (sightings: readonly Sighting[]) => void;
+  readonly onShown: (visibilities: readonly PostVisibility[]) => void;
   readonly onHidden: () => void;
 }
 
@@ -46,8 +46,8 @@ function isPainted(element: Element): boolean {
 export class ScreenObserver {
   readonly #frame: HTMLElement;
   readonly #listener: ScreenListener;
-  readonly #observer = new IntersectionObserver((entries) => this.#take(entries), { threshold: THRESHOLD });
-  readonly #check = (): void => this.#take([]);
+  readonly #observer = new IntersectionObserver((entries) => this.#handleEntries(entries), { threshold: THRESHOLD });
+  readonly #check = (): void => this.#handleEntries([]);
   /** The post hash for each observed bubble. */
   #hashes: ReadonlyMap<Element, string> = new Map();
   /** The chat's visibility: `outside` the window or a clipping ancestor, inside but `invisible`, or `shown`. */
@@ -85,7 +85,7 @@ export class ScreenObserver {
     clearTimeout(this.#poll);
   }
 
-  #take(entries: readonly IntersectionObserverEntry[]): void {
+  #handleEntries(entries: readonly IntersectionObserverEntry[]): void {
     const before = this.#state;
     const isTabHidden = this.#frame.ownerDocument.hidden;
     const ofFrame = entries.findLast(({ target }) => target === this.#frame);

@@ -34,12 +34,12 @@ interface Anchor {
  * The reading position to preserve when the timeline or its content is resized: the end, a scroll anchor, or a `stop`,
  * which scrolls with new posts only until its `element` reaches the top edge.
  */
-type Place = { readonly kind: "end" } | { readonly kind: "stop"; readonly element: HTMLElement } | Anchor;
+type ScrollPosition = { readonly kind: "end" } | { readonly kind: "stop"; readonly element: HTMLElement } | Anchor;
 
 export class Scroller {
   readonly #element: HTMLElement;
-  #place: Place = { kind: "end" };
-  /** The scroll position that corresponds to `#place`. Any other position means that the user has scrolled. */
+  #position: ScrollPosition = { kind: "end" };
+  /** The scroll position that corresponds to `#position`. Any other position means that the user has scrolled. */
   #last = { top: 0, isAtEnd: true };
   #quietUntil = 0;
   #firstPost: Element | null = null;
@@ -65,11 +65,11 @@ export class Scroller {
     // A test runner's DOM may not implement `ResizeObserver`.
     if (typeof ResizeObserver === "undefined") return undefined;
     const element = this.#element;
-    const onScroll = (): void => this.#takeScroll();
+    const onScroll = (): void => this.#recordUserScroll();
     element.addEventListener("scroll", onScroll);
     const sizes = new ResizeObserver(() => {
-      this.keepPlace();
-      if (this.#place.kind !== "anchor") this.#markAsMoved();
+      this.restorePosition();
+      if (this.#position.kind !== "anchor") this.#markAsMoved();
     });
     for (const box of [element, ...element.children]) sizes.observe(box);
     // An app card may have appeared or moved behind the viewer, so restart its click delay once it is visible again.
@@ -82,8 +82,8 @@ export class Scroller {
   }
 
   /** Scrolls to the end, and stays there as posts arrive. */
-  follow(): void {
-    this.#place = { kind: "end" };
+  stickToEnd(): void {
+    this.#position = { kind: "end" };
     this.#restore();
   }
 
@@ -91,15 +91,15 @@ export class Scroller {
    * Limits auto-scrolling to new posts, so that `element` stays on screen. If the user has scrolled further up, the
    * position does not change.
    */
-  stopAt(element: HTMLElement): void {
-    this.#takeScroll();
-    if (this.#place.kind !== "anchor") this.#place = { kind: "stop", element };
+  limitAutoScroll(element: HTMLElement): void {
+    this.#recordUserScroll();
+    if (this.#position.kind !== "anchor") this.#position = { kind: "stop", element };
     this.#restore();
   }
 
-  /** Cancels `stopAt` without changing the scroll position. */
-  clearStop(): void {
-    if (this.#place.kind === "stop") this.#place = this.#findPlace();
+  /** Cancels `limitAutoScroll` without changing the scroll position. */
+  clearAutoScrollLimit(): void {
+    if (this.#position.kind === "stop") this.#position = this.#findPosition();
   }
 
   /** Focuses the scroll container, to take the keyboard focus from a button that is about to disappear. */
@@ -108,14 +108,14 @@ export class Scroller {
   }
 
   /** Restores the reading position. Call it after the content or its size has changed. */
-  keepPlace(): void {
+  restorePosition(): void {
     const element = this.#element;
     const first = element.querySelector(".conclave-bubble");
     if (first !== null && first !== this.#firstPost) this.#quietUntil = performance.now() + QUIET_MS;
     this.#firstPost = first;
     element.setAttribute("aria-live", performance.now() < this.#quietUntil ? "off" : "polite");
     // The user may have scrolled without the scroll event having fired yet.
-    this.#takeScroll();
+    this.#recordUserScroll();
     this.#restore();
   }
 
@@ -129,7 +129,7 @@ export class Scroller {
     const top = this.#offsetOf(target);
     const lowest = top + target.offsetHeight - clientHeight;
     this.#scrollTo(block === "start" ? top : Math.min(Math.max(scrollTop, lowest), top));
-    this.#place = this.#findPlace();
+    this.#position = this.#findPosition();
   }
 
   postAt(index: number): HTMLElement | undefined {
@@ -149,7 +149,7 @@ export class Scroller {
     return this.#element.clientHeight > 0;
   }
 
-  get #topMax(): number {
+  get #maxScrollTop(): number {
     return this.#element.scrollHeight - this.#element.clientHeight;
   }
 
@@ -180,27 +180,28 @@ export class Scroller {
     return post !== null && this.#offsetOf(post) + post.offsetHeight < this.#element.scrollTop;
   }
 
-  /** Updates `#place` if the user has scrolled. */
-  #takeScroll(): void {
+  /** Updates `#position` if the user has scrolled. */
+  #recordUserScroll(): void {
     if (!this.#hasLayout) return;
     const { scrollTop } = this.#element;
     // The browser itself scrolls up when the content becomes too short.
-    const moved = scrollTop - Math.min(this.#last.top, this.#topMax);
+    const moved = scrollTop - Math.min(this.#last.top, this.#maxScrollTop);
     if (Math.abs(moved) <= ROUNDING_PIXELS) return;
-    const place = this.#place;
-    this.#scrollTo(scrollTop + (place.kind === "anchor" ? this.#shiftOf(place) : 0));
+    const place = this.#position;
+    this.#scrollTo(scrollTop + (place.kind === "anchor" ? this.#anchorShift(place) : 0));
     // Only scrolling up stops following, because the distance to the end also increases when the list grows.
-    if (place.kind !== "end" || moved < 0) this.#place = this.#findPlace();
+    if (place.kind !== "end" || moved < 0) this.#position = this.#findPosition();
   }
 
   #restore(): void {
     if (!this.#hasLayout) return;
-    const place = this.#place;
+    const place = this.#position;
     if (place.kind === "anchor") {
-      this.#scrollTo(this.#last.top + this.#shiftOf(place));
+      this.#scrollTo(this.#last.top + this.#anchorShift(place));
       // Keep the same scroll anchor. Choosing a new one at each step would make the position drift from post to post
       // during a window resize.
-      this.#place = place.element.isConnected && !this.isAtEnd ? this.#anchorAt(place.element) : this.#findPlace();
+      this.#position =
+        place.element.isConnected && !this.isAtEnd ? this.#anchorAt(place.element) : this.#findPosition();
     } else this.#scrollTo(place.kind === "stop" ? this.#offsetOf(place.element) : this.#element.scrollHeight);
   }
 
@@ -208,11 +209,11 @@ export class Scroller {
     const element = this.#element;
     // Even scrolling to the current position would stop the momentum of a swipe.
     if (top !== element.scrollTop) element.scrollTo({ top, behavior: "instant" });
-    this.#last = { top: element.scrollTop, isAtEnd: this.#topMax - element.scrollTop <= END_PIXELS };
+    this.#last = { top: element.scrollTop, isAtEnd: this.#maxScrollTop - element.scrollTop <= END_PIXELS };
   }
 
   /** Returns how far a scroll anchor has moved within the content since it was measured. */
-  #shiftOf({ element, offset, width, height }: Anchor): number {
+  #anchorShift({ element, offset, width, height }: Anchor): number {
     if (!element.isConnected) return 0;
     // If the top edge cuts through a long text that has been rewrapped, keep the same fraction of the text above the
     // edge.
@@ -224,19 +225,19 @@ export class Scroller {
    * Returns the place to preserve for the current scroll position. Unless that is the end, a binary search finds the
    * scroll anchor: the first element that starts in the viewport, or else the one that fills it.
    */
-  #findPlace(): Place {
+  #findPosition(): ScrollPosition {
     if (this.isAtEnd || !this.#hasLayout) return { kind: "end" };
     const { scrollTop, clientHeight } = this.#element;
     const candidates = this.#element.querySelectorAll<HTMLElement>(ANCHORS);
-    const beginsAbove = (index: number, edge: number): boolean =>
+    const startsAbove = (index: number, edge: number): boolean =>
       index < candidates.length && this.#offsetOf(candidates.item(index)) < edge;
     let low = 0;
     for (let high = candidates.length; low < high; ) {
       const middle = Math.floor((low + high) / 2);
-      if (beginsAbove(middle, scrollTop)) low = middle + 1;
+      if (startsAbove(middle, scrollTop)) low = middle + 1;
       else high = middle;
     }
-    const element = candidates[low === 0 || beginsAbove(low, scrollTop + clientHeight) ? low : low - 1];
+    const element = candidates[low === 0 || startsAbove(low, scrollTop + clientHeight) ? low : low - 1];
     return element === undefined ? { kind: "end" } : this.#anchorAt(element);
   }
 

@@ -7,12 +7,12 @@ import type { AgentAddress } from "../../../rules/types.js";
 import { partyOfMember } from "../../../conversations/rules/membership.js";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 import type { ConversationActions } from "../../../conversations/types.js";
-import { Guarded, useGuarded } from "../app_code.js";
+import { AppErrorBoundary, useGuardedCallback } from "../callback_guards.js";
 import { PostItem, type Signer } from "../post/post.js";
 import type { Presenter } from "../presenter.js";
-import { isProposed, type NoticedWait, type OutcomeFacts } from "../rules/outcome.js";
+import { isProposed, type PendingNoticeInfo, type PostStatusContext } from "../rules/post_status.js";
 import { Button } from "../task.js";
-import { useGoTo } from "./use_go_to.js";
+import { useScrollToPost } from "./use_scroll_to_post.js";
 import type { ReadProgressState } from "./use_read_progress.js";
 
 interface TimelineProps {
@@ -20,19 +20,19 @@ interface TimelineProps {
   readonly view: ConversationSnapshot & ConversationActions;
   /** Whether no post can be certified in this chat, however long the user waits. */
   readonly isFinal: boolean;
-  readonly noticed: NoticedWait;
+  readonly noticed: PendingNoticeInfo;
   readonly reading: ReadProgressState;
   readonly renderDetails: ((row: Row) => ReactNode) | undefined;
   readonly renderAfter: ((row: Row) => ReactNode) | undefined;
-  readonly show: Presenter;
+  readonly presenter: Presenter;
 }
 
-export function Timeline({ own, view, isFinal, reading, show, ...props }: TimelineProps): ReactNode {
-  const renderDetails = useGuarded("renderDetails", props.renderDetails);
-  const renderAfter = useGuarded("renderAfter", props.renderAfter);
+export function Timeline({ own, view, isFinal, reading, presenter, ...props }: TimelineProps): ReactNode {
+  const renderDetails = useGuardedCallback("renderDetails", props.renderDetails);
+  const renderAfter = useGuardedCallback("renderAfter", props.renderAfter);
   const { rows, hasOlder, isLoading, error } = view;
   const { scroller } = reading;
-  const { labels } = show;
+  const { labels } = presenter;
   const members = useMemo((): Signer[] => {
     const all = view.members.map((one) => ({ agent: one.agent, party: partyOfMember(one), isOwn: one.agent === own }));
     return all.sort((one, other) => Number(other.isOwn) - Number(one.isOwn));
@@ -47,12 +47,12 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
   );
   const queuedFacts = useMemo(() => ({ ...waitingFacts, isQueued: true }), [waitingFacts]);
   const hasProposal = rows.some(isProposed);
-  function factsOf({ progress }: Row): OutcomeFacts {
+  function statusContextFor({ progress }: Row): PostStatusContext {
     if (progress === undefined) return outcomeFacts;
     return hasProposal && progress.stage === "sent" ? queuedFacts : waitingFacts;
   }
 
-  const goTo = useGoTo(view, scroller);
+  const goTo = useScrollToPost(view, scroller);
   const asides = rows.map((row) => renderAfter(row));
   const items = rows.map((row, index) => {
     const isFirstNew = row.key === reading.firstNew;
@@ -66,16 +66,16 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
           continues={rows[index - 1]?.author === row.author && !isFirstNew && !row.followsGap && !asides[index - 1]}
           isLast={index === rows.length - 1}
           members={members}
-          outcomeFacts={factsOf(row)}
+          statusContext={statusContextFor(row)}
           scroller={scroller}
           onGoTo={goTo}
           renderDetails={renderDetails}
-          show={show}
+          presenter={presenter}
         />
         {Boolean(asides[index]) && (
-          <Guarded prop="renderAfter" resetKey={row}>
+          <AppErrorBoundary prop="renderAfter" resetKey={row}>
             <li className="conclave-aside">{asides[index]}</li>
-          </Guarded>
+          </AppErrorBoundary>
         )}
       </Fragment>
     );
@@ -95,10 +95,10 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
     const isInField = (event.target as Element).matches("input, select, :read-write");
     if (!isEnd || isInField || event.shiftKey || event.defaultPrevented) return;
     event.preventDefault();
-    scroller?.follow();
+    scroller?.stickToEnd();
   }
   // The pressed button may disappear, so move the focus first.
-  const andFocus = (act: () => void) => () => (scroller?.focus(), act());
+  const withTimelineFocus = (act: () => void) => () => (scroller?.focus(), act());
 
   return (
     <div className="conclave-timeline">
@@ -113,7 +113,7 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
         aria-description={labels.keyboardHelp}
       >
         <div>
-          {hasOlder && <Button label={labels.showOlder} onPress={andFocus(() => void view.loadOlder())} />}
+          {hasOlder && <Button label={labels.showOlder} onPress={withTimelineFocus(() => void view.loadOlder())} />}
           {!hasOlder && !error && view.unregistered.length === 0 && (
             <p className="conclave-hint">{isLoading ? labels.loading : labels.conversationStart}</p>
           )}
@@ -123,7 +123,11 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
         </div>
       </div>
       {reading.unseenBelow > 0 && (
-        <Button label={labels.newPosts(reading.unseenBelow)} onPress={andFocus(() => scroller?.follow())} isPrimary />
+        <Button
+          label={labels.newPosts(reading.unseenBelow)}
+          onPress={withTimelineFocus(() => scroller?.stickToEnd())}
+          isPrimary
+        />
       )}
     </div>
   );

@@ -8,8 +8,8 @@ import type { ConversationActions } from "../../../conversations/types.js";
 import { useEndpoint } from "../../provider.js";
 import { useLayoutEffect } from "../../use_layout_effect.js";
 import { useStableCallback } from "../../use_stable_callback.js";
-import type { ChatFacts } from "../rules/notices.js";
-import { ReadProgress, type Sighting } from "../rules/read_progress.js";
+import type { ChatState } from "../rules/notices.js";
+import { ReadProgress, type PostVisibility } from "../rules/read_progress.js";
 import { ScreenObserver } from "./screen_observer.js";
 import { Scroller } from "./scroller.js";
 
@@ -32,7 +32,7 @@ export interface ReadProgressState {
   readonly getShown: () => readonly Row[] | undefined;
   /** The number of unseen posts from other members below the last row that the user has seen. */
   readonly unseenBelow: number;
-  readonly missed: ChatFacts["missed"];
+  readonly missed: ChatState["missed"];
   readonly goToMissed: () => Promise<void>;
   readonly dismissMissed: () => Promise<void>;
   /**
@@ -43,7 +43,7 @@ export interface ReadProgressState {
   readonly send: ConversationActions["send"];
   readonly firstNew: string | undefined;
   /** Removes the "New" divider and scrolls to the end. Call it when the user has sent a post. */
-  readonly onAnswer: () => void;
+  readonly onPostSent: () => void;
 }
 
 /** Loads older pages as long as they contain unread posts. Returns whether it is still loading. */
@@ -60,10 +60,10 @@ function useUnreadPages(view: ConversationSnapshot & ConversationActions): boole
 /**
  * Reports whether the chat is on screen, and which of `rows` are visible. Both callbacks must have stable identities.
  */
-function useScreen(
+function useScreenObserver(
   element: HTMLElement | null,
   rows: readonly Row[],
-  onShown: (sightings: readonly Sighting[]) => void,
+  onShown: (visibilities: readonly PostVisibility[]) => void,
   onHidden: () => void,
 ): void {
   const observer = useRef<ScreenObserver | undefined>(undefined);
@@ -81,17 +81,17 @@ function useScreen(
  * and the start of a post when it arrives.
  */
 function useScroller(element: HTMLElement | null, rows: readonly Row[], progress: ReadProgress): Scroller | undefined {
-  const opensAt = progress.opensAt(rows);
-  const arrival = progress.firstArrivalOf(rows);
+  const opensAt = progress.initialScrollKey(rows);
+  const arrival = progress.firstArrivalIndex(rows);
   const scroller = useMemo(() => (element === null ? undefined : new Scroller(element)), [element]);
   useLayoutEffect(() => scroller?.watch(), [scroller]);
   // This effect forces a layout, so it must not run for every signature. `watch` handles rows that change size.
   useLayoutEffect(() => {
     const line = opensAt !== undefined && element?.querySelector<HTMLElement>(".conclave-first-new");
     const stop = line || (arrival !== undefined && scroller?.isAtEnd && scroller.postAt(arrival));
-    if (stop) scroller?.stopAt(stop);
-    else scroller?.clearStop();
-    if (rows.length > 0) scroller?.keepPlace();
+    if (stop) scroller?.limitAutoScroll(stop);
+    else scroller?.clearAutoScrollLimit();
+    if (rows.length > 0) scroller?.restorePosition();
   }, [element, scroller, rows.length, opensAt, arrival]);
   return scroller;
 }
@@ -106,36 +106,38 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
   const update = useStableCallback((next: ReadProgress) => setProgress((latest.current = next)));
 
   const scroller = useScroller(element, rows, progress);
-  const onShown = useStableCallback((sightings: readonly Sighting[]) => update(latest.current.see(rows, sightings)));
-  const onHidden = useStableCallback(() => update(latest.current.hide()));
-  const unseen = progress.unseenOf(rows);
+  const onShown = useStableCallback((visibilities: readonly PostVisibility[]) =>
+    update(latest.current.recordVisibility(rows, visibilities)),
+  );
+  const onHidden = useStableCallback(() => update(latest.current.markHidden()));
+  const unseen = progress.unseenRows(rows);
   // Rows only flash past while unread pages are loading, so they do not count as seen.
-  useScreen(element, isLoadingUnread ? [] : unseen, onShown, onHidden);
+  useScreenObserver(element, isLoadingUnread ? [] : unseen, onShown, onHidden);
   useLayoutEffect(() => {
-    if (isLoadingUnread) update(latest.current.reopen());
+    if (isLoadingUnread) update(latest.current.unpinNewDivider());
   }, [isLoadingUnread, update]);
 
   // If the conversation has unread posts but none of the loaded rows is unread, they are all in older pages.
   const isRestAbove = unread > 0 && !progress.isAway && !rows.some(({ isUnread }) => isUnread);
-  const seen = useMemo(() => (isRestAbove ? rows : progress.seenOf(rows)), [isRestAbove, progress, rows]);
+  const seen = useMemo(() => (isRestAbove ? rows : progress.seenRows(rows)), [isRestAbove, progress, rows]);
   const log = useEndpoint()?.log;
   const isDue = seen.some(({ isUnread }) => isUnread) || isRestAbove;
   useEffect(() => {
     // If this fails, the rows stay unread, which the conversation list shows.
-    if (isDue && !isLoadingUnread && log) markRead(seen).catch(log.onFailure("marking posts as read"));
+    if (isDue && !isLoadingUnread && log) markRead(seen).catch(log.failureHandler("marking posts as read"));
   }, [isDue, isLoadingUnread, log, markRead, seen]);
 
   const getShown = useStableCallback(() =>
-    view.isLoading || isLoadingUnread ? undefined : latest.current.shownOf(rows),
+    view.isLoading || isLoadingUnread ? undefined : latest.current.rowsToReportSeen(rows),
   );
   const send: ConversationActions["send"] = (content, options) =>
-    view.send(content, { ...options, shown: latest.current.shownOf(rows, options?.shown) });
-  const onAnswer = useStableCallback(() => {
-    update(latest.current.answer());
-    scroller?.follow();
+    view.send(content, { ...options, shown: latest.current.rowsToReportSeen(rows, options?.shown) });
+  const onPostSent = useStableCallback(() => {
+    update(latest.current.recordPostSent());
+    scroller?.stickToEnd();
   });
-  const [firstMissed] = progress.missedOf(rows);
-  const dismissible = progress.dismissibleOf(rows);
+  const [firstMissed] = progress.skippedRows(rows);
+  const dismissible = progress.dismissibleRows(rows);
   return {
     ref,
     scroller,
@@ -143,12 +145,12 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
     getShown,
     // If the timeline is scrolled to the end, posts can be out of view only because of the surrounding page. The "new
     // posts" button could not reveal those, so do not count them.
-    unseenBelow: scroller?.isAtEnd ? 0 : progress.countBelow(rows),
+    unseenBelow: scroller?.isAtEnd ? 0 : progress.countUnseenBelow(rows),
     missed: firstMissed && { canDismiss: dismissible.length > 0 },
     goToMissed: async () => firstMissed && scroller?.goTo(rows.indexOf(firstMissed), "start"),
     dismissMissed: () => markRead(dismissible),
     send,
-    firstNew: progress.firstNewOf(rows),
-    onAnswer,
+    firstNew: progress.firstNewRowKey(rows),
+    onPostSent,
   };
 }

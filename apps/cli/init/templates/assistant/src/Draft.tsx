@@ -32,7 +32,7 @@ export function Draft({ post }: { post: string }) {
   const [latestText, onText] = useState("");
   useEffect(() => {
     const unmounted = new AbortController();
-    follow(post, { onPhase, onText }, unmounted.signal);
+    pollDraft(post, { onPhase, onText }, unmounted.signal);
     return () => unmounted.abort();
   }, [post]);
   const text = useDeferredValue(latestText);
@@ -62,7 +62,7 @@ export function Draft({ post }: { post: string }) {
  * Polls for the draft and reports its phase and text until `signal` aborts. A draft may start late, or restart after a
  * failure.
  */
-async function follow(post: string, listener: Listener, signal: AbortSignal) {
+async function pollDraft(post: string, listener: Listener, signal: AbortSignal) {
   for (let polls = 0; !signal.aborted; polls++) {
     try {
       const response = await fetch(`/api/assistant/draft?post=${post}`, { signal });

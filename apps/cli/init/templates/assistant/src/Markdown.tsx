@@ -26,13 +26,13 @@ function toNodes(tokens: Token[]) {
   let nodes: ReactNode[] = [];
   for (const token of tokens.filter(({ hidden }) => !hidden)) {
     if (token.nesting === 0) {
-      nodes.push(leaf(token, nodes.length));
+      nodes.push(renderLeaf(token, nodes.length));
     } else if (token.nesting === 1) {
       if (parents.push({ opening: token, siblings: nodes }) > DEPTH_MAX) return undefined;
       nodes = [];
     } else {
       const { opening, siblings } = parents.pop()!;
-      siblings.push(container(opening, nodes, siblings.length));
+      siblings.push(renderContainer(opening, nodes, siblings.length));
       nodes = siblings;
     }
   }
@@ -40,7 +40,7 @@ function toNodes(tokens: Token[]) {
 }
 
 // oxlint-disable-next-line conclave/no-raw-content -- This is the content of a token, and not of a post.
-function leaf({ type, content }: Token, key: number): ReactNode {
+function renderLeaf({ type, content }: Token, key: number): ReactNode {
   // Mark hidden characters after parsing, because that is when references such as `&#x202E;` are decoded.
   const text = markHidden(content);
   switch (type) {
@@ -69,7 +69,7 @@ function leaf({ type, content }: Token, key: number): ReactNode {
   }
 }
 
-function container(opening: Token, children: ReactNode[], key: number): ReactNode {
+function renderContainer(opening: Token, children: ReactNode[], key: number): ReactNode {
   // Number each list item as it was written, because the browser would count up from the first.
   if (opening.tag === "li") return createElement("li", { key, value: opening.info || undefined }, children);
   if (opening.tag !== "a") return createElement(opening.tag, { key }, children);

@@ -79,31 +79,31 @@ export function parseMarkdown(text: string): Token[] {
     if (token.type !== "link_close") continue;
     // Do not render a link whose URL runs straight into the following text. A link to `https://bank.ex` followed by
     // `ample/login` would look like a link to a longer URL.
-    const showsUrl = /^https?:\/\//i.test(tokens.slice(opening, index).map(textOf).join(""));
+    const showsUrl = /^https?:\/\//i.test(tokens.slice(opening, index).map(tokenText).join(""));
     if (showsUrl && continuesWord(tokens, index + 1)) tokens[opening].hidden = token.hidden = true;
   }
-  return withDetails(tokens);
+  return addDetailTokens(tokens);
 }
 
-/** Adds `detail` tokens that show the info string of each code block, and the URL and title of each link and image. */
-function withDetails(tokens: Token[]): Token[] {
+/** Adds `detailToken` tokens that show the info string of each code block, and the URL and title of each link and image. */
+function addDetailTokens(tokens: Token[]): Token[] {
   let opening: Token | undefined;
   return tokens.flatMap((token, index) => {
-    if (token.type === "fence" && token.info) return [detail(token.info), token];
-    if (token.type === "image") return [token, detail(` (${targetOf(token)})`)];
+    if (token.type === "fence" && token.info) return [detailToken(token.info), token];
+    if (token.type === "image") return [token, detailToken(` (${linkTarget(token)})`)];
     if (token.type === "link_open") opening = token;
     // The text of an automatic link is already its URL.
     if (token.type !== "link_close" || !opening || opening.info === "auto") return token;
-    const target = targetOf(opening);
-    const repeatsText = tokens[index - 2] === opening && textOf(tokens[index - 1]) === target;
-    return [token, detail(` (${target})`, repeatsText)];
+    const target = linkTarget(opening);
+    const repeatsText = tokens[index - 2] === opening && tokenText(tokens[index - 1]) === target;
+    return [token, detailToken(` (${target})`, repeatsText)];
   });
 }
 
-const targetOf = ({ attrs }: Token) =>
+const linkTarget = ({ attrs }: Token) =>
   (attrs ?? []).flatMap(([name, value]) => (name === "alt" ? [] : value)).join(" ");
 
-function detail(content: string, hidden = false): Token {
+function detailToken(content: string, hidden = false): Token {
   return Object.assign(new MarkdownIt.Token("detail", "", 0), { content, hidden });
 }
 
@@ -112,14 +112,14 @@ function detail(content: string, hidden = false): Token {
  * column, for example, and text that is nested too deeply.
  */
 export function isLossless(text: string, tokens: Token[]): boolean {
-  const wordsOf = (source: string) => parser.utils.unescapeAll(source).replace(SYNTAX, "");
+  const stripSyntax = (source: string) => parser.utils.unescapeAll(source).replace(SYNTAX, "");
   // A list item's `info` is its number.
-  const shown = tokens.map((token) => (token.type === "list_item_open" ? token.info : textOf(token)));
-  return wordsOf(shown.join("")) === wordsOf(text);
+  const shown = tokens.map((token) => (token.type === "list_item_open" ? token.info : tokenText(token)));
+  return stripSyntax(shown.join("")) === stripSyntax(text);
 }
 
 // oxlint-disable-next-line conclave/no-raw-content -- This is the content of a token, and not of a post.
-const textOf = ({ content }: Token) => content;
+const tokenText = ({ content }: Token) => content;
 
 /** Returns whether the tokens from `start` onwards would appear to continue the preceding word when rendered. */
 function continuesWord(tokens: Token[], start: number) {
@@ -127,8 +127,8 @@ function continuesWord(tokens: Token[], start: number) {
   for (let index = start; index < tokens.length; index++) {
     const token = tokens[index];
     if (token.block || token.tag === "br") break;
-    rest += textOf(token);
-    if (MORE_OF_URL.test(textOf(token))) break;
+    rest += tokenText(token);
+    if (MORE_OF_URL.test(tokenText(token))) break;
   }
   return MORE_OF_URL.test(rest) && !CLEAR_END.test(rest);
 }

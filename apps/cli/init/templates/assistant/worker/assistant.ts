@@ -3,14 +3,14 @@
 import type { Endpoint, Message, UserAddress } from "@conclave/client";
 import { AgentObject, type MessageContext, type Reply, type TimerContext } from "@conclave/client/cloudflare";
 import { Draft } from "./draft.ts";
-import { configuredModel, generate, isRejection, isTemporary, mayRefusePictures, type Model } from "./model.ts";
+import { configuredModel, generate, isRejection, isTemporary, mayRejectPictures, type Model } from "./model.ts";
 import { PRESS_A_BUTTON, readChoice } from "./order_posts.ts";
 import { Orders } from "./orders.ts";
 import { isPicture, PictureLoader, type Pictures } from "./pictures.ts";
 import {
   isNewChat,
   isTypedChoice,
-  readAround,
+  readPostsAround,
   readTurns,
   REJECTED,
   supersedes,
@@ -50,12 +50,13 @@ export class Assistant extends AgentObject<Env> {
   protected onMessage(message: Message, context: MessageContext) {
     // Orders are placed or declined by code, never by the model.
     const choice = readChoice(message);
-    if (choice) return this.withEndpoint((endpoint) => this.#orders.decide(endpoint, context.from, message, choice));
+    if (choice)
+      return this.withEndpoint((endpoint) => this.#orders.handleChoice(endpoint, context.from, message, choice));
 
     if (isNewChat(message)) return "This is a new chat. I will ignore the messages above.";
     const model = configuredModel(this.env);
     if (!model) return "I cannot answer yet, because no language model is configured.";
-    return this.withEndpoint((endpoint) => this.#answer(endpoint, model, message, context));
+    return this.withEndpoint((endpoint) => this.#generateAnswer(endpoint, model, message, context));
   }
 
   protected onTimer(name: string, context: TimerContext) {
@@ -80,20 +81,20 @@ export class Assistant extends AgentObject<Env> {
    * one.
    */
   readDraft(post: string, user: string) {
-    return this.#draftOf(post, user)?.read() ?? null;
+    return this.#findDraft(post, user)?.read() ?? null;
   }
 
   /** Stops generating the answer to `user`'s post with the hash `post`. The text so far becomes the reply. */
   stopDraft(post: string, user: string) {
-    this.#draftOf(post, user)?.end("stopped");
+    this.#findDraft(post, user)?.end("stopped");
   }
 
-  #draftOf(post: string, user: string) {
+  #findDraft(post: string, user: string) {
     const draft = this.#drafts.get(post);
     return draft?.user === user ? draft : undefined;
   }
 
-  async #answer(endpoint: Endpoint, model: Model, message: Message, { from, signal }: MessageContext) {
+  async #generateAnswer(endpoint: Endpoint, model: Model, message: Message, { from, signal }: MessageContext) {
     const draft = new Draft(from);
     this.#drafts.set(message.hash, draft);
     const cutOff = () => draft.end("cut-off");
@@ -101,18 +102,18 @@ export class Assistant extends AgentObject<Env> {
     signal.addEventListener("abort", cutOff);
     endWhenSuperseded(endpoint, message, draft).catch((error) => this.onError(error));
     try {
-      const { before, later } = await readAround(endpoint, message);
+      const { before, later } = await readPostsAround(endpoint, message);
       if (later.some(supersedes)) return undefined;
       const turns = await readTurns(endpoint, before, message);
       // The model might claim to have acted, or replace the proposal that the user meant to answer.
       if (isTypedChoice(turns)) return PRESS_A_BUTTON;
-      const calls = await this.#write(endpoint, model, turns, draft);
+      const calls = await this.#writeDraft(endpoint, model, turns, draft);
       const proposal = calls.find(Boolean);
-      if (!proposal || draft.ending) return replyOf(draft);
+      if (!proposal || draft.ending) return draftToReply(draft);
       // A proposal is posted without the model's text, so the user's "Yes" covers only the action's terms.
       return this.#orders.propose(from, proposal, message, calls.length > 1 ? ONLY_ONE : undefined);
     } catch (error) {
-      return draft.ending ? replyOf(draft) : await this.#apologiseOrRetry(endpoint, message, error);
+      return draft.ending ? draftToReply(draft) : await this.#apologiseOrRetry(endpoint, message, error);
     } finally {
       clearTimeout(timer);
       draft.end("complete");
@@ -124,7 +125,7 @@ export class Assistant extends AgentObject<Env> {
    * Has the model write into `draft`, passing it the attached pictures if it accepts them. Resolves with its tool
    * calls.
    */
-  async #write(endpoint: Endpoint, model: Model, turns: Turn[], draft: Draft) {
+  async #writeDraft(endpoint: Endpoint, model: Model, turns: Turn[], draft: Draft) {
     const ask = async (pictures: Pictures, maxRetries?: number) => {
       const calls = await generate(model, toMessages(turns, pictures), draft, maxRetries);
       const isLeftOut = turns.at(-1)?.files.some((file) => isPicture(file) && !pictures.has(file));
@@ -135,7 +136,7 @@ export class Assistant extends AgentObject<Env> {
     return this.#pictures.load(endpoint, files, draft.signal, (pictures) => {
       if (pictures.size === 0) return ask(pictures);
       return ask(pictures, 0).catch((error) => {
-        if (!mayRefusePictures(error)) throw error;
+        if (!mayRejectPictures(error)) throw error;
         console.warn(`Retrying without pictures after the model returned an error: ${error.message}`);
         return ask(new Map());
       });
@@ -148,7 +149,7 @@ export class Assistant extends AgentObject<Env> {
    */
   async #apologiseOrRetry(endpoint: Endpoint, message: Message, error: unknown) {
     const [receivedAt = 0] = await endpoint.receivedAt(message.address, [message.hash]);
-    const { later } = await readAround(endpoint, message);
+    const { later } = await readPostsAround(endpoint, message);
     const canWait = Date.now() < receivedAt + OUTAGE_MS_MAX && !later.some(readChoice);
     if (isTemporary(error) && canWait) throw error;
     this.onError(error);
@@ -161,12 +162,12 @@ async function endWhenSuperseded(endpoint: Endpoint, message: Message, draft: Dr
   for await (const event of endpoint.events({ signal: draft.signal })) {
     const isFromAuthor = event.kind === "post" && event.stage === "certified" && event.author === message.author;
     if (!isFromAuthor) continue;
-    const { later } = await readAround(endpoint, message);
+    const { later } = await readPostsAround(endpoint, message);
     if (later.some(supersedes)) draft.end("superseded");
   }
 }
 
-function replyOf({ text, ending }: Draft): Reply {
+function draftToReply({ text, ending }: Draft): Reply {
   if (ending === "superseded") return undefined;
   if (ending === "stopped") return `${text}\n\n[Stopped]`.trim();
   if (ending === "cut-off") return `${text}\n\n[This answer was cut off]`.trim();

@@ -15,7 +15,7 @@ const bytesInPost = (text: string) => byteLength(JSON.stringify(text).slice(1, -
  * Why a draft has ended: it is complete, the user pressed Stop or wrote again, or it was cut off by a limit, a
  * filter or a failure.
  */
-type Ending = "complete" | "stopped" | "superseded" | "cut-off";
+type EndReason = "complete" | "stopped" | "superseded" | "cut-off";
 
 export class Draft {
   /** The user who asked. Nobody else may read or stop the draft. */
@@ -28,7 +28,7 @@ export class Draft {
   #highSurrogate = "";
   /** How often the text has been cleared. */
   #revision = 0;
-  #ending: Ending | undefined;
+  #ending: EndReason | undefined;
   /** Resolves the next time the draft changes, and is then replaced with a new promise. */
   #change = Promise.withResolvers<void>();
 
@@ -86,7 +86,7 @@ export class Draft {
   }
 
   /** Ends the draft for the given reason and aborts its `signal`. Only the first call has an effect. */
-  end(ending: Ending) {
+  end(ending: EndReason) {
     this.#ending ??= ending;
     this.#controller.abort();
     this.#notify();

@@ -25,7 +25,7 @@ You cannot carry out or cancel anything yourself, so never say that you have. A 
 const TOOL_PREFIX = "propose_";
 
 /** Returns the name of the tool that proposes an action. */
-export const toolNameOf = (action: string) => TOOL_PREFIX + action;
+export const toToolName = (action: string) => TOOL_PREFIX + action;
 
 /**
  * The tools offered to the model, one for each action. None has an `execute` function, so a call is only a suggestion,
@@ -33,7 +33,7 @@ export const toolNameOf = (action: string) => TOOL_PREFIX + action;
  */
 const TOOLS = Object.fromEntries(
   Object.entries(ACTIONS).map(([action, { purpose, terms }]) => [
-    toolNameOf(action),
+    toToolName(action),
     tool({ description: `${purpose} Nothing happens until the user confirms.`, inputSchema: terms }),
   ]),
 );
@@ -64,7 +64,7 @@ export function configuredModel({ MODEL_URL, MODEL_NAME, MODEL_API_KEY }: Env): 
  */
 export async function generate(model: Model, messages: ModelMessage[], draft: Draft, maxRetries = 2) {
   const { stream } = streamText({
-    model: wrapLanguageModel({ model, middleware: streamInto(draft) }),
+    model: wrapLanguageModel({ model, middleware: draftMiddleware(draft) }),
     instructions: INSTRUCTIONS,
     messages,
     tools: TOOLS,
@@ -78,7 +78,7 @@ export async function generate(model: Model, messages: ModelMessage[], draft: Dr
   for await (const part of stream) {
     if (part.type === "error") throw RetryError.isInstance(part.error) ? part.error.lastError : part.error;
     // The SDK marks a call as `dynamic` if it names an unknown tool or does not match the schema.
-    if (part.type === "tool-call") calls.push(part.dynamic ? undefined : proposalOf(part));
+    if (part.type === "tool-call") calls.push(part.dynamic ? undefined : toProposal(part));
     if (part.type === "finish")
       ending = part.finishReason === "other" ? (part.rawFinishReason ?? "") : part.finishReason;
   }
@@ -86,7 +86,7 @@ export async function generate(model: Model, messages: ModelMessage[], draft: Dr
   return calls;
 }
 
-function proposalOf({ toolName, input }: { toolName: string; input: unknown }): Proposal {
+function toProposal({ toolName, input }: { toolName: string; input: unknown }): Proposal {
   return { action: toolName.slice(TOOL_PREFIX.length), terms: input as JsonValue };
 }
 
@@ -95,7 +95,7 @@ function proposalOf({ toolName, input }: { toolName: string; input: unknown }): 
  * retains about 1 KB per delta until the answer ends, so a few dozen long answers would exceed a Durable Object's 128
  * MB of memory.
  */
-function streamInto(draft: Draft): LanguageModelMiddleware {
+function draftMiddleware(draft: Draft): LanguageModelMiddleware {
   return {
     async wrapStream({ doStream }) {
       const { stream, ...rest } = await doStream();
@@ -140,6 +140,6 @@ export function isRejection(error: unknown): boolean {
  * Returns whether the error might mean that the model does not accept pictures. No API reports this up front, so we
  * find out by sending one. llama.cpp rejects pictures with status 500.
  */
-export function mayRefusePictures(error: unknown): boolean {
+export function mayRejectPictures(error: unknown): boolean {
   return APICallError.isInstance(error) && (isRejection(error) || error.statusCode === 500);
 }

@@ -18,7 +18,7 @@ export type Pictures = ReadonlyMap<FilePart, Uint8Array>;
 
 export const isPicture = (file: FilePart) => TYPES.includes(file.type);
 
-const sizeOf = (files: FilePart[]) => files.reduce((sum, { size }) => sum + size, 0);
+const totalBytes = (files: FilePart[]) => files.reduce((sum, { size }) => sum + size, 0);
 
 export class PictureLoader {
   readonly #onError: (error: unknown) => void;
@@ -37,10 +37,10 @@ export class PictureLoader {
   async load<T>(endpoint: Endpoint, files: FilePart[], signal: AbortSignal, use: (pictures: Pictures) => Promise<T>) {
     const chosen: FilePart[] = [];
     for (const file of files.filter(isPicture).toReversed())
-      if (chosen.length < COUNT_MAX && sizeOf([...chosen, file]) <= BYTES_MAX.perAnswer) chosen.push(file);
+      if (chosen.length < COUNT_MAX && totalBytes([...chosen, file]) <= BYTES_MAX.perAnswer) chosen.push(file);
 
-    const bytes = sizeOf(chosen);
-    while (this.#bytesInUse + bytes > BYTES_MAX.inTotal) await this.#untilReleased(signal);
+    const bytes = totalBytes(chosen);
+    while (this.#bytesInUse + bytes > BYTES_MAX.inTotal) await this.#waitForMemory(signal);
     this.#bytesInUse += bytes;
     try {
       return await use(await this.#download(endpoint, chosen, signal));
@@ -50,7 +50,7 @@ export class PictureLoader {
     }
   }
 
-  async #untilReleased(signal: AbortSignal) {
+  async #waitForMemory(signal: AbortSignal) {
     signal.throwIfAborted();
     const { promise, resolve } = Promise.withResolvers<void>();
     const wake = () => resolve();

@@ -11,7 +11,7 @@ import {
   readFiles,
 } from "@conclave/client";
 import type { ModelMessage } from "ai";
-import { toolNameOf } from "./model.ts";
+import { toToolName } from "./model.ts";
 import { PRESS_A_BUTTON, type Proposal, readChoice, readProposal } from "./order_posts.ts";
 import type { Pictures } from "./pictures.ts";
 import { byteLength, truncate } from "./utf8.ts";
@@ -56,7 +56,10 @@ export function isTypedChoice(turns: Turn[]): boolean {
  * Reads the most recent posts and splits them around `message`. `before` contains the earlier posts by any author, and
  * `later` the subsequent posts by the same author.
  */
-export async function readAround(endpoint: Endpoint, message: Message): Promise<{ before: Post[]; later: Post[] }> {
+export async function readPostsAround(
+  endpoint: Endpoint,
+  message: Message,
+): Promise<{ before: Post[]; later: Post[] }> {
   const { entries } = await endpoint.history(message.address, { last: HISTORY_MAX.posts });
   const index = entries.findIndex(({ hash }) => hash === message.hash);
   // The index is -1 if the message is older than all the posts read.
@@ -86,24 +89,26 @@ export async function readTurns(endpoint: Endpoint, before: Post[], message: Mes
     const sent = await endpoint.findSent(message.address, post.hash);
     if (!sent) continue;
     const proposal = readProposal(sent);
-    const text = proposal ? await readResult(endpoint, message.address, before, post) : readContent(sent.content).text;
+    const text = proposal
+      ? await readProposalResult(endpoint, message.address, before, post)
+      : readContent(sent.content).text;
     const reply = { text: shorten(text), proposal };
     // Leave out turns that the provider rejected, or it would reject every later prompt too.
-    if (reply.text !== REJECTED) turns.push(answeredTurnOf(posts, message, reply));
+    if (reply.text !== REJECTED) turns.push(toAnsweredTurn(posts, message, reply));
     posts = [];
   }
   // The posts that are still unanswered count as history too, and take priority because they are the newest.
   const budget = new HistoryBudget();
-  const unanswered = budget.takeNewest(posts, (post) => turnOf([post], message).text);
-  const answered = budget.takeNewest(turns, ({ text, reply }) => text + (reply?.text ?? "") + termsOf(reply));
-  return [...answered, turnOf([...unanswered, message], message)];
+  const unanswered = budget.takeNewest(posts, (post) => toTurn([post], message).text);
+  const answered = budget.takeNewest(turns, ({ text, reply }) => text + (reply?.text ?? "") + proposalJson(reply));
+  return [...answered, toTurn([...unanswered, message], message)];
 }
 
 /**
  * Describes the buttons that were pressed on the proposal that answers `request`, and what the app did about them. Each
  * press is a line of JSON, because a small model repeats a sentence such as "The user pressed Yes" as its own answer.
  */
-async function readResult(endpoint: Endpoint, address: Address, posts: Post[], request: Post): Promise<string> {
+async function readProposalResult(endpoint: Endpoint, address: Address, posts: Post[], request: Post): Promise<string> {
   const proposal = posts.find(
     ({ author, content }) => author === endpoint.address && readContent(content).context?.replyTo === request.hash,
   );
@@ -118,9 +123,9 @@ async function readResult(endpoint: Endpoint, address: Address, posts: Post[], r
   return presses.map((press) => JSON.stringify(press)).join("\n") || UNANSWERED;
 }
 
-const termsOf = (reply: Turn["reply"]) => (reply?.proposal ? JSON.stringify(reply.proposal) : "");
+const proposalJson = (reply: Turn["reply"]) => (reply?.proposal ? JSON.stringify(reply.proposal) : "");
 
-function turnOf(posts: Post[], message: Message): Turn {
+function toTurn(posts: Post[], message: Message): Turn {
   // `contentText` marks hidden characters, and describes each file in a sentence.
   const texts = posts.map((post) =>
     post === message ? contentText(post.content) : shorten(contentText(post.content)),
@@ -129,8 +134,8 @@ function turnOf(posts: Post[], message: Message): Turn {
 }
 
 /** Shortens the posts' joined text too, because a turn that exceeds the budget would leave the model no history. */
-function answeredTurnOf(posts: Post[], message: Message, reply: Turn["reply"]): Turn {
-  const { text, files } = turnOf(posts, message);
+function toAnsweredTurn(posts: Post[], message: Message, reply: Turn["reply"]): Turn {
+  const { text, files } = toTurn(posts, message);
   return { text: shorten(text), files, reply };
 }
 
@@ -174,7 +179,7 @@ function replyMessages({ reply }: Turn, index: number): ModelMessage[] {
   if (!reply) return [];
   const { text, proposal } = reply;
   if (!proposal) return [{ role: "assistant", content: text }];
-  const call = { toolName: toolNameOf(proposal.action), toolCallId: `call${String(index).padStart(5, "0")}` };
+  const call = { toolName: toToolName(proposal.action), toolCallId: `call${String(index).padStart(5, "0")}` };
   return [
     { role: "assistant", content: [{ type: "tool-call", ...call, input: proposal.terms }] },
     { role: "tool", content: [{ type: "tool-result", ...call, output: { type: "text", value: text } }] },

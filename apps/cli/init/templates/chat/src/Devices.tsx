@@ -1,6 +1,6 @@
 import { useConnection, useDevices } from "@conclave/client/react";
 import { Notifications } from "./Notifications.tsx";
-import { Action, messageOf, SafetyNumber, Time } from "./parts.tsx";
+import { Action, errorMessage, SafetyNumber, Time } from "./parts.tsx";
 
 /** Lists the user's devices. Each browser in which the user has signed in is a separate device with its own key. */
 export function Devices() {
@@ -37,7 +37,7 @@ export function Devices() {
         ))}
       </ul>
       <Notifications />
-      {error && canAsk && <p role="alert">{messageOf(error)}</p>}
+      {error && canAsk && <p role="alert">{errorMessage(error)}</p>}
     </section>
   );
 }

@@ -1,5 +1,5 @@
 import { useNotifications } from "@conclave/client/react";
-import { Action, messageOf } from "./parts.tsx";
+import { Action, errorMessage } from "./parts.tsx";
 import serviceWorker from "./service_worker.ts?worker&url";
 
 /**
@@ -14,7 +14,7 @@ export function Notifications() {
   if (status === "on") return <Action run={disable}>Stop notifying me</Action>;
   return (
     <>
-      {error && <p role="alert">Notifications have stopped. {messageOf(error)}</p>}
+      {error && <p role="alert">Notifications have stopped. {errorMessage(error)}</p>}
       {error && <Action run={disable}>Leave them off</Action>}
       <Action run={enable}>Notify me on this device</Action>
     </>

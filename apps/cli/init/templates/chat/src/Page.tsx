@@ -1,13 +1,13 @@
 import { ConclaveError } from "@conclave/client";
 import { useConnection, useEndpoint } from "@conclave/client/react";
 import type { ReactNode, SubmitEvent } from "react";
-import { Action, messageOf } from "./parts.tsx";
+import { Action, errorMessage } from "./parts.tsx";
 
 /**
  * Returns whether the error means that this browser's device cannot be opened and retrying will not help. Only the user
  * may decide to delete the device, because it may hold the only copy of a message.
  */
-const isBeyondRepair = (error: unknown) =>
+const isUnrecoverable = (error: unknown) =>
   error instanceof ConclaveError &&
   ["key-used-elsewhere", "agent-lost", "corrupt", "registry-untrusted"].includes(error.code);
 
@@ -16,7 +16,7 @@ export function Page({ user, children }: { user: string; children: ReactNode }) 
   const { status, error, retry, deleteStoreAndReopen } = useConnection();
   const endpoint = useEndpoint();
 
-  const askAndReset = () =>
+  const confirmAndDeleteStore = () =>
     confirm("Permanently delete all conversations on this device? Export any that you need first.") &&
     deleteStoreAndReopen();
 
@@ -48,14 +48,16 @@ export function Page({ user, children }: { user: string; children: ReactNode }) 
 
       {status === "failed" && (
         <div role="alert" className="row">
-          {messageOf(error, "This page will keep trying.")} <Action run={retry}>Try again</Action>
-          {isBeyondRepair(error) && <Action run={askAndReset}>Delete this device's history and start again</Action>}
+          {errorMessage(error, "This page will keep trying.")} <Action run={retry}>Try again</Action>
+          {isUnrecoverable(error) && (
+            <Action run={confirmAndDeleteStore}>Delete this device's history and start again</Action>
+          )}
         </div>
       )}
-      {status === "offline" && error && <p role="alert">{messageOf(error)}</p>}
+      {status === "offline" && error && <p role="alert">{errorMessage(error)}</p>}
       {status === "retired" && (
         <div role="alert" className="row">
-          This device is retired. <Action run={askAndReset}>Delete its history and start again</Action>
+          This device is retired. <Action run={confirmAndDeleteStore}>Delete its history and start again</Action>
         </div>
       )}
       {children}

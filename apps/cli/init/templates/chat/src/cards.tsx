@@ -27,10 +27,10 @@ export function renderData(card: DataCard) {
 }
 
 /** Returns the post that a row replies to. The assistant's cards are meant for the author of that post. */
-const quotedBy = ({ quotation }: Row) => (typeof quotation === "object" ? quotation : undefined);
+const quotedPost = ({ quotation }: Row) => (typeof quotation === "object" ? quotation : undefined);
 
 function ProposalCard({ row, replies, canReply, reply }: DataCard) {
-  const asked = quotedBy(row)?.author;
+  const asked = quotedPost(row)?.author;
   const isAsked = useEndpoint()?.address === asked;
   const answer = replies.find(({ author }) => author === asked);
   const state = useProposalState(row, answer);
@@ -54,7 +54,7 @@ function ProposalCard({ row, replies, canReply, reply }: DataCard) {
 }
 
 function OutcomeCard({ outcome: { order, status }, row }: { outcome: Outcome; row: Row }) {
-  const isMine = useEndpoint()?.address === quotedBy(row)?.author;
+  const isMine = useEndpoint()?.address === quotedPost(row)?.author;
   return (
     <div className="outcome row">
       <StatusBadge status={status} />
@@ -70,14 +70,14 @@ function OutcomeCard({ outcome: { order, status }, row }: { outcome: Outcome; ro
 function useProposalState(proposal: Row, answer: Row | undefined) {
   const { rows, isLoading, hasNewer, isEnded } = useConversation(useSelectedConversation().address);
   const hasExpired = useHasPassed((proposal.at ?? 0) + OPEN_MS);
-  const asked = quotedBy(proposal)?.author;
+  const asked = quotedPost(proposal)?.author;
   if (isLoading || !asked) return "loading";
   const fromAssistant = rows.filter(({ from }) => from === ASSISTANT);
   if (answer) {
-    const hasReply = hasNewer || fromAssistant.some((row) => quotedBy(row)?.hash === answer.hash);
+    const hasReply = hasNewer || fromAssistant.some((row) => quotedPost(row)?.hash === answer.hash);
     return hasReply || isEnded || answer.text !== "Yes" ? "answered" : "working";
   }
-  const latest = fromAssistant.findLast((row) => quotedBy(row)?.author === asked && readProposal(row));
+  const latest = fromAssistant.findLast((row) => quotedPost(row)?.author === asked && readProposal(row));
   if (latest?.hash !== proposal.hash) return "replaced";
   const laterPosts = rows.length - 1 - rows.indexOf(latest);
   return hasExpired || laterPosts >= DISTANCE_MAX ? "expired" : "open";

@@ -8,7 +8,7 @@ import { type ComponentProps, useEffect, useState } from "react";
  * Returns a user-facing message for an error. Outage messages, such as the one about waiting for a restore, are
  * replaced because they are written for the operator.
  */
-export function messageOf(error: unknown, advice = "Try again later."): string {
+export function errorMessage(error: unknown, advice = "Try again later."): string {
   if (error instanceof ConclaveError && ["network-unavailable", "unavailable"].includes(error.code))
     return `The service is currently unavailable. ${advice}`;
   if (error instanceof ConclaveError && error.code === "unauthenticated") return CHAT_LABELS.error(error);
@@ -28,7 +28,7 @@ export function useAction(run: () => unknown) {
       await run();
       setState("idle");
     } catch (error) {
-      setState({ error: messageOf(error) });
+      setState({ error: errorMessage(error) });
     }
   }
   const problem = typeof state === "object" && <p role="alert">{state.error}</p>;
@@ -54,7 +54,7 @@ export function SafetyNumber({ device }: { device: AgentAddress }) {
   const endpoint = useEndpoint();
   const [number, setNumber] = useState("…");
   useEffect(() => {
-    endpoint?.safetyNumber(device).then(setNumber, (error) => setNumber(`unknown (${messageOf(error)})`));
+    endpoint?.safetyNumber(device).then(setNumber, (error) => setNumber(`unknown (${errorMessage(error)})`));
   }, [endpoint, device]);
   return <small>Safety number: {number}</small>;
 }

@@ -5,7 +5,7 @@ import { AgentObject, type MessageContext, type TimerContext } from "@conclave/c
 import { ACTIONS } from "./actions.ts";
 import { PRESS_A_BUTTON, type Proposal, readChoice } from "./order_posts.ts";
 import { Orders } from "./orders.ts";
-import { termNamesOf } from "./proposals.ts";
+import { getTermNames } from "./proposals.ts";
 
 export class Assistant extends AgentObject<Env> {
   readonly #orders = new Orders(this.ctx.storage, {
@@ -23,7 +23,7 @@ export class Assistant extends AgentObject<Env> {
    */
   protected onMessage(message: Message, { from }: MessageContext) {
     const choice = readChoice(message);
-    if (choice) return this.withEndpoint((endpoint) => this.#orders.decide(endpoint, from, message, choice));
+    if (choice) return this.withEndpoint((endpoint) => this.#orders.handleChoice(endpoint, from, message, choice));
 
     const text = contentText(message.content);
     const proposal = parseCommand(text);
@@ -57,7 +57,7 @@ function parseCommand(text: string): Proposal | undefined {
   const [first, ...words] = text.trim().split(/\s+/);
   const action = first.toLowerCase();
   if (!Object.hasOwn(ACTIONS, action)) return undefined;
-  const names = termNamesOf(action);
+  const names = getTermNames(action);
   const valueAt = (index: number) => words.slice(index, index < names.length - 1 ? index + 1 : undefined).join(" ");
   return { action, terms: Object.fromEntries(names.map((name, index) => [name, valueAt(index)])) };
 }

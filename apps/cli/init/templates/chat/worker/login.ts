@@ -44,16 +44,18 @@ export async function routeLogin(request: Request): Promise<Response | null> {
       return Response.json(await authenticate(request));
     case "POST /api/login": {
       const email = new URLSearchParams(await request.text()).get("email")?.toLowerCase() ?? "";
-      return EMAIL.test(email) ? goHome(email, 30 * 86_400) : new Response("Invalid email address.", { status: 400 });
+      return EMAIL.test(email)
+        ? redirectHome(email, 30 * 86_400)
+        : new Response("Invalid email address.", { status: 400 });
     }
     case "POST /api/logout":
-      return goHome("", 0);
+      return redirectHome("", 0);
     default:
       return null;
   }
 }
 
-function goHome(user: string, seconds: number): Response {
+function redirectHome(user: string, seconds: number): Response {
   const cookie = `${COOKIE}=${user}; Max-Age=${seconds}; Path=/; HttpOnly; SameSite=Lax`;
   return new Response(null, { status: 303, headers: { location: "/", "set-cookie": cookie } });
 }

@@ -70,7 +70,7 @@ export class Orders {
   }
 
   /** Handles a press of Yes or No. An accepted "Yes" gets no reply here, because the timer posts its outcome. */
-  async decide(endpoint: Endpoint, from: string, answer: Message, { replyTo, isYes }: Choice): Promise<Reply> {
+  async handleChoice(endpoint: Endpoint, from: string, answer: Message, { replyTo, isYes }: Choice): Promise<Reply> {
     const { address, author, hash, postId } = answer;
     // The same answer may be redelivered after a crash, and must not place a second order.
     if (this.#store.get(hash)) return undefined;
@@ -125,7 +125,7 @@ export class Orders {
     // Exponential backoff: each pause equals the order's age.
     const ageMs = Date.now() - order.approvedAt;
     const pauseMs = Math.min(Math.max(ageMs, RETRY_MS.shortest), RETRY_MS.longest);
-    await this.#agent.setTimer(name, Math.min(Date.now() + pauseMs, deadlineOf(order)));
+    await this.#agent.setTimer(name, Math.min(Date.now() + pauseMs, retryDeadline(order)));
     // A delay of a few seconds is not worth a post.
     if (ageMs >= RETRY_MS.shortest) await this.#post(context, order, `${id}:delayed`, delayPost(order));
   }
@@ -134,16 +134,16 @@ export class Orders {
     const order = this.#store.get(id);
     if (!order || !isPending(order.status)) return;
     // Check the deadline first, so that it also ends an order whose schema or `describe` throws.
-    if (Date.now() >= deadlineOf(order)) return this.#giveUp(order, "I could not finish this within an hour.");
+    if (Date.now() >= retryDeadline(order)) return this.#abandon(order, "I could not finish this within an hour.");
     const action = resolveAction(JSON.parse(order.proposal));
     if (action?.description !== order.description)
-      return this.#giveUp(order, "The app has changed since you approved this.");
+      return this.#abandon(order, "The app has changed since you approved this.");
     if (order.status === "approved") await this.#storeReceipt(order, context);
     if (this.#store.get(id)?.status === "running") await this.#run(order, action.run, context);
   }
 
   /** Ends an order without a result. Once it is running, an earlier attempt may have taken effect. */
-  #giveUp({ id, status }: Order, reason: string): void {
+  #abandon({ id, status }: Order, reason: string): void {
     if (status === "approved") this.#store.finish(id, "cancelled", `${reason} ${ASK_AGAIN}`);
     else this.#store.finish(id, "unknown", `${reason} It may have happened, so check before you ask again.`);
   }
@@ -161,7 +161,7 @@ export class Orders {
     console.warn(`Cancelled the order ${order.id}, because its receipt has these warnings: ${warnings.join(", ")}`);
     const lasting = warnings.map((warning) => LASTING_WARNINGS[warning]).find(Boolean);
     if (lasting) this.#store.finish(order.id, "cancelled", `${lasting} ${ASK_ELSEWHERE}`);
-    else this.#giveUp(order, "The receipt had a warning, so it would not prove your approval.");
+    else this.#abandon(order, "The receipt had a warning, so it would not prove your approval.");
   }
 
   async #run({ id, user }: Order, run: (context: ActionContext) => Promise<void>, context: TimerContext) {
@@ -184,4 +184,4 @@ export class Orders {
   }
 }
 
-const deadlineOf = ({ approvedAt }: Order) => approvedAt + RETRY_MS.total;
+const retryDeadline = ({ approvedAt }: Order) => approvedAt + RETRY_MS.total;

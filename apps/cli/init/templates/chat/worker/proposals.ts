@@ -7,7 +7,7 @@ import { ACTIONS } from "./actions.ts";
 import { OPEN_MS, type Proposal, proposalPost, readProposal } from "./order_posts.ts";
 
 /** A proposal that a user has not answered yet. */
-interface Question {
+interface OpenProposal {
   /** The hash of the user's post to which the proposal replies. */
   request: string;
   expiresAt: number;
@@ -17,10 +17,10 @@ interface Question {
  * Returns the storage key for a user's question in a conversation. The user id is escaped, so that one user's prefix
  * never matches another user's keys.
  */
-const keyOf = (user: string, conversation = "") => `question:${encodeURIComponent(user)}:${conversation}`;
+const proposalKey = (user: string, conversation = "") => `question:${encodeURIComponent(user)}:${conversation}`;
 
 /** Returns the names of an action's terms, in the order of its schema. An unknown action has none. */
-export const termNamesOf = (action: string) => Object.keys(ACTIONS[action]?.terms?.shape ?? {});
+export const getTermNames = (action: string) => Object.keys(ACTIONS[action]?.terms?.shape ?? {});
 
 /** Looks up a proposal's action and validates its terms. Returns `undefined` if either is invalid. */
 export function resolveAction({ action: name, terms }: Proposal) {
@@ -49,18 +49,18 @@ export class Proposals {
     if (!from.startsWith("user:")) return "I take orders only from users, and cannot tell which user you are.";
     const action = resolveAction(proposal);
     if (!action)
-      return `I cannot propose that, because some details are missing or invalid. It needs: ${termNamesOf(proposal.action).join(", ")}.`;
+      return `I cannot propose that, because some details are missing or invalid. It needs: ${getTermNames(proposal.action).join(", ")}.`;
     const content = proposalPost(action.description, { action: proposal.action, terms: action.terms }, remark);
     if (/[\r\n]/.test(action.description) || isMisleading(content))
       return "I cannot propose that, because its wording could be misread. Please put it differently.";
-    const question: Question = { request: request.hash, expiresAt: Date.now() + OPEN_MS };
-    this.#kv.put(keyOf(from, request.address), question);
+    const question: OpenProposal = { request: request.hash, expiresAt: Date.now() + OPEN_MS };
+    this.#kv.put(proposalKey(from, request.address), question);
     return content;
   }
 
   /** Returns `from`'s open proposal in `answer`'s conversation, provided that its post has the hash `replyTo`. */
   async find(endpoint: Endpoint, from: string, { address }: Message, replyTo: string) {
-    const question = this.#kv.get<Question>(keyOf(from, address));
+    const question = this.#kv.get<OpenProposal>(proposalKey(from, address));
     if (!question || question.expiresAt < Date.now()) return undefined;
     // A reply returned by `onMessage` is stored under the hash of the post that it answers.
     const sent = await endpoint.findSent(address, question.request);
@@ -76,11 +76,11 @@ export class Proposals {
   }
 
   close(from: string, { address }: Message): void {
-    this.#kv.delete(keyOf(from, address));
+    this.#kv.delete(proposalKey(from, address));
   }
 
   erase(user: UserAddress): void {
-    const keys = Array.from(this.#kv.list({ prefix: keyOf(user) }), ([key]) => key);
+    const keys = Array.from(this.#kv.list({ prefix: proposalKey(user) }), ([key]) => key);
     for (const key of keys) this.#kv.delete(key);
   }
 }

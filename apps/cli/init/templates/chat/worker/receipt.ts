@@ -4,7 +4,7 @@ import { type Endpoint, readContent } from "@conclave/client";
 import wasm from "@conclave/client/conclave_web_client_bg.wasm";
 import { checkExport, type Report, severityOf } from "@conclave/client/verify";
 import type { Order } from "./order_store.ts";
-import { DISTANCE_MAX, widen } from "./receipt_range.ts";
+import { DISTANCE_MAX, widenToCitedPosts } from "./receipt_range.ts";
 
 /** How long after the "Yes" a receipt waits for a listed post to be certified. Its author may have abandoned it. */
 const WAIT_MS_MAX = 60_000;
@@ -22,19 +22,19 @@ export async function createReceipt(endpoint: Endpoint, order: Order, signal: Ab
   const nearby = { after: Math.max(yesPosition - DISTANCE_MAX, 0), limit: 2 * DISTANCE_MAX + 1, signal };
   const { entries } = await endpoint.history(conversation, nearby);
   const posts = entries.map((entry) => ({ ...entry, context: readContent(entry.content).context }));
-  const { from, to, isMissingPost } = widen({ from: proposalPosition, to: yesPosition }, posts);
+  const { from, to, isMissingPost } = widenToCitedPosts({ from: proposalPosition, to: yesPosition }, posts);
   if (isMissingPost && Date.now() < approvedAt + WAIT_MS_MAX) return undefined;
 
   const { file } = await endpoint.excerpt(conversation, { from, to, signal });
   const report = await checkExport(file, { key: await endpoint.registryKey(), wasm, signal });
-  return { file: await file.arrayBuffer(), warnings: file.size > BYTES_MAX ? ["too-large"] : warningsOf(report) };
+  return { file: await file.arrayBuffer(), warnings: file.size > BYTES_MAX ? ["too-large"] : warningKinds(report) };
 }
 
 /**
  * Returns the kinds of warnings in a report. In a direct conversation, one about the user's name is ignored, because it
  * would block that user forever. In a group it counts, because the user could have added a look-alike on purpose.
  */
-function warningsOf({ verdict, findings, result }: Report): string[] {
+function warningKinds({ verdict, findings, result }: Report): string[] {
   if (verdict === "failed") return [verdict];
   const ignored = result?.members.length === 2 ? "unclear-member" : undefined;
   const doubts = findings.flatMap((finding) => (finding.support === "full" ? [] : finding.concerns));

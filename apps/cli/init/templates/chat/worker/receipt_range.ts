@@ -24,22 +24,24 @@ interface Range {
  *
  * `isMissingPost` says that a listed post is not among `entries`, perhaps because it is still uncertified.
  */
-export function widen(range: Range, entries: readonly Entry[]): Range & { isMissingPost: boolean } {
+export function widenToCitedPosts(range: Range, entries: readonly Entry[]): Range & { isMissingPost: boolean } {
   const included = entries.filter(({ position }) => range.from <= position && position <= range.to);
   const cited = entries.filter((entry) => included.some((post) => cites(post, entry))).map(({ position }) => position);
   const wider = { from: Math.min(range.from, ...cited), to: Math.max(range.to, ...cited) };
   const distance = wider.to - wider.from;
-  if (distance > range.to - range.from && distance <= DISTANCE_MAX) return widen(wider, entries);
-  const isMissingPost = included.flatMap(listedBy).some((listed) => !entries.some(({ hash }) => hash === listed));
+  if (distance > range.to - range.from && distance <= DISTANCE_MAX) return widenToCitedPosts(wider, entries);
+  const isMissingPost = included
+    .flatMap(shownPostHashes)
+    .some((listed) => !entries.some(({ hash }) => hash === listed));
   return { ...range, isMissingPost };
 }
 
 /** Returns the hashes of the uncertified posts that a post's author had been shown. */
-const listedBy = ({ context }: Entry) => [...(context?.announced ?? []), ...(context?.meanwhile ?? [])];
+const shownPostHashes = ({ context }: Entry) => [...(context?.announced ?? []), ...(context?.meanwhile ?? [])];
 
 function cites(post: Entry, { hash, author }: Entry): boolean {
   // An excerpt may leave out the `after` post, even if it is also the one that is replied to.
   if (hash === post.context?.replyTo && hash !== post.context.after) return true;
   // Only a modified client lists its own posts, for example to get a later "I cancel that" into the receipt.
-  return author !== post.author && listedBy(post).includes(hash);
+  return author !== post.author && shownPostHashes(post).includes(hash);
 }

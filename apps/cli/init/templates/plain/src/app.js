@@ -2,7 +2,7 @@
 
 import { Endpoint, splitIntoBlocks } from "@conclave/client";
 import { conversation } from "@conclave/client/app";
-import { postItem, warningOf } from "./post.js";
+import { renderPost, composerWarning } from "./post.js";
 import { SeenRows } from "./seen.js";
 
 const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
@@ -17,7 +17,7 @@ fields.to.value = to ?? fields.to.value;
 element("start").onsubmit = () => choose(fields.name.value);
 element("other").onclick = () => choose(to);
 
-if (name && to && localStorage.getItem(`chosen:${name}`)) open().then(allowPosts, askAgain).catch(showProblem);
+if (name && to && localStorage.getItem(`chosen:${name}`)) open().then(allowPosts, showStartForm).catch(showProblem);
 else element("start").hidden = false;
 
 /** Opens the agent. On first use, this generates its key and registers its name. */
@@ -25,7 +25,7 @@ async function open() {
   const credential = localStorage.getItem("key") ?? undefined;
   try {
     // `onReadable` lets the page show the stored posts while the store is still being verified.
-    return await Endpoint.open({ url: "/conclave", name, credential, onReadable: chat });
+    return await Endpoint.open({ url: "/conclave", name, credential, onReadable: startChat });
   } catch (error) {
     const key = error.code === "unauthenticated" && prompt("This deployment requires an access key:");
     if (!key) throw error;
@@ -34,19 +34,19 @@ async function open() {
   }
 }
 
-function askAgain(error) {
+function showStartForm(error) {
   element("start").hidden = false;
   showProblem(error);
 }
 
 function allowPosts(endpoint) {
-  chat(endpoint);
+  startChat(endpoint);
   element("submit").disabled = false;
 }
 
 let shownEndpoint;
 
-function chat(endpoint) {
+function startChat(endpoint) {
   if (endpoint === shownEndpoint) return;
   shownEndpoint = endpoint;
   document.title = document.querySelector("h1").textContent = `${name}, talking to ${to}`;
@@ -56,7 +56,7 @@ function chat(endpoint) {
   // The conversation view's latest error. Such errors (full storage, for example) are transient, so the alert is
   // cleared by the next snapshot without one.
   let passing;
-  const showPassing = (error) => {
+  const showTransientError = (error) => {
     if (error) showProblem(error);
     else if (passing && element("problem").dataset.code === passing.code) showText("");
     passing = error;
@@ -67,11 +67,11 @@ function chat(endpoint) {
   const seen = new SeenRows();
   const update = (snapshot) => {
     show(snapshot);
-    showPassing(snapshot.error);
+    showTransientError(snapshot.error);
     seen.watch(snapshot.rows, element("posts").children, (rows) => {
-      readOut("warning", warningOf(snapshot, seen.limit(snapshot.rows).length < snapshot.rows.length));
+      announce("warning", composerWarning(snapshot, seen.takeSeenPrefix(snapshot.rows).length < snapshot.rows.length));
       // `markRead` also marks all older posts as read, so do not call it while some unread posts have not been loaded.
-      if (snapshot.unread > 0 && snapshot.gap !== "unread") talk.markRead(rows).catch(showPassing);
+      if (snapshot.unread > 0 && snapshot.gap !== "unread") talk.markRead(rows).catch(showTransientError);
     });
   };
   talk.subscribe(update);
@@ -81,7 +81,7 @@ function chat(endpoint) {
   // appears to answer by slipping in a post just before it.
   let shown = [];
   element("send").onbeforeinput = ({ target }) => {
-    if (target.value === "") shown = seen.limit(talk.get().rows);
+    if (target.value === "") shown = seen.takeSeenPrefix(talk.get().rows);
   };
   element("send").onsubmit = (event) => {
     event.preventDefault();
@@ -91,7 +91,7 @@ function chat(endpoint) {
     field.value = "";
     // Trim `shown` again to the rows that the user has actually seen. No row looks unread while the store is being
     // verified, so the list taken at the first keystroke may be too long.
-    talk.send(text, { shown: seen.limit(shown) }).catch((error) => {
+    talk.send(text, { shown: seen.takeSeenPrefix(shown) }).catch((error) => {
       // Nothing was stored, so put the text back in the field.
       field.value ||= text;
       showProblem(error);
@@ -109,13 +109,13 @@ function chat(endpoint) {
   element("submit").onmousedown = (event) => event.preventDefault();
   element("accept").onclick = () => talk.accept().catch(showProblem);
   element("older").onclick = () => talk.loadOlder().catch(showProblem);
-  element("export").onclick = () => save(talk).catch(showProblem);
+  element("export").onclick = () => saveExport(talk).catch(showProblem);
   element("chat").hidden = false;
 }
 
 function show(snapshot) {
   const { rows, members, hasOlder, changedRows, invitation } = snapshot;
-  element("posts").replaceChildren(...rows.map((row) => postItem(row, changedRows.includes(row.key), members)));
+  element("posts").replaceChildren(...rows.map((row) => renderPost(row, changedRows.includes(row.key), members)));
   element("older").hidden = !hasOlder;
   // The view reads and sends nothing while an invitation is waiting, for example because strangers' posts have used up
   // their storage quota.
@@ -123,15 +123,15 @@ function show(snapshot) {
   element("send").hidden = Boolean(invitation?.isWaiting);
   // The browser lays out this screen reader element even though it is hidden, so give it only the start of a long text.
   const [start, more] = splitIntoBlocks(rows.findLast(({ mine }) => !mine)?.text ?? "");
-  readOut("newest", more ? `${start}…` : start);
+  announce("newest", more ? `${start}…` : start);
 }
 
 /** Sets the text of a live region, unless it is unchanged, because a screen reader would announce it again. */
-function readOut(id, text) {
+function announce(id, text) {
   if (element(id).textContent !== text) element(id).textContent = text;
 }
 
-async function save(talk) {
+async function saveExport(talk) {
   const file = await talk.export();
   const link = document.createElement("a");
   link.href = URL.createObjectURL(file);

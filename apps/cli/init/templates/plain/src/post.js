@@ -20,43 +20,43 @@ const MARKS = {
   spoofing: "This post contains characters or data that could be misleading. Read it carefully.",
 };
 
-function make(tag, className, ...children) {
+function createElement(tag, className, ...children) {
   const made = Object.assign(document.createElement(tag), { className });
   made.append(...children.filter(Boolean));
   return made;
 }
 
 /** Splits text into block elements, because a malicious text could take seconds to lay out in a single element. */
-const blocksOf = (text) => splitIntoBlocks(text).map((block) => make("span", "block", block));
-const nameOf = (agent) => agent.replace("agent:", "");
+const renderBlocks = (text) => splitIntoBlocks(text).map((block) => createElement("span", "block", block));
+const displayName = (agent) => agent.replace("agent:", "");
 const timeText = (time) => new Date(time).toLocaleString([], { dateStyle: "short", timeStyle: "short" });
 
 /**
  * Renders one part of a post. Text direction affects the order of words and numbers, so it must match the direction
  * used in an export.
  */
-function part({ kind, text }) {
-  const made = make("div", kind, ...blocksOf(text));
+function renderPart({ kind, text }) {
+  const made = createElement("div", kind, ...renderBlocks(text));
   made.setAttribute("dir", kind === "text" || kind === "quoted" ? "auto" : "ltr");
   return made;
 }
 
-function quote(quotation) {
-  if (quotation === "not-shown") return make("small", "", "In reply to a post that is not shown");
+function renderQuotation(quotation) {
+  if (quotation === "not-shown") return createElement("small", "", "In reply to a post that is not shown");
   const { number, author, text, isShortened } = quotation;
-  const title = `In reply to ${number ? `#${number}` : "an uncertified post"} by ${nameOf(author)}${isShortened ? " (shortened)" : ""}`;
-  return make("blockquote", "", make("small", "", title), part({ kind: "quoted", text }));
+  const title = `In reply to ${number ? `#${number}` : "an uncertified post"} by ${displayName(author)}${isShortened ? " (shortened)" : ""}`;
+  return createElement("blockquote", "", createElement("small", "", title), renderPart({ kind: "quoted", text }));
 }
 
 /**
  * Renders the line that says who a post is waiting for. Every post briefly needs its sender to be online, so the style
  * sheet hides this line until the post is 1.5 seconds old.
  */
-function waitLine({ mine, author, receivedAt, at }, members) {
-  const awaited = members.filter(({ isAwaited }) => isAwaited).map(({ agent }) => nameOf(agent));
+function renderWaitingFor({ mine, author, receivedAt, at }, members) {
+  const awaited = members.filter(({ isAwaited }) => isAwaited).map(({ agent }) => displayName(agent));
   const others = awaited.length > 0 ? `Waiting for ${awaited.join(", ")}. ` : "";
   const own = `${others}You will need to be online again for this post to be certified. Keep this page open, or come back later on this device.`;
-  const line = make("small", "wait", mine ? own : `Waiting for ${nameOf(author)} to be online again.`);
+  const line = createElement("small", "wait", mine ? own : `Waiting for ${displayName(author)} to be online again.`);
   line.style.animationDelay = `${Math.min((receivedAt ?? at ?? 0) - Date.now(), 0)}ms`;
   return line;
 }
@@ -65,29 +65,34 @@ function waitLine({ mine, author, receivedAt, at }, members) {
  * Renders a row as a list item. Until a post is certified, a dishonest author can still change it, so show it but never
  * act on it.
  */
-export function postItem(row, isChanged, members = []) {
+export function renderPost(row, isChanged, members = []) {
   const { author, mine, receivedAt, at, status, entry } = row;
   // `receivedAt` is the server's timestamp, whereas `at` is whatever date the sender claimed.
   const time = receivedAt ? timeText(receivedAt) : at && `${timeText(at)}${mine ? "" : " according to the sender"}`;
   const state = status === "certified" ? status : `${status}, not final`;
-  return make(
+  return createElement(
     "li",
     `${mine ? "mine" : "theirs"} ${status}`,
-    row.followsGap && make("mark", "", "Some posts above this one are not shown."),
-    row.quotation && quote(row.quotation),
-    ...row.parts.map(part),
-    ...row.marks.map(({ kind, isWarning }) => make(isWarning ? "mark" : "small", kind, MARKS[kind] ?? kind)),
-    isChanged && make("mark", "changed", "A different post was shown here earlier. Make sure you read this one."),
+    row.followsGap && createElement("mark", "", "Some posts above this one are not shown."),
+    row.quotation && renderQuotation(row.quotation),
+    ...row.parts.map(renderPart),
+    ...row.marks.map(({ kind, isWarning }) => createElement(isWarning ? "mark" : "small", kind, MARKS[kind] ?? kind)),
+    isChanged &&
+      createElement("mark", "changed", "A different post was shown here earlier. Make sure you read this one."),
     row.isRetired &&
-      make("mark", "retired", "This came from a retired or suspended device. Someone else may have written it."),
-    make(
+      createElement(
+        "mark",
+        "retired",
+        "This came from a retired or suspended device. Someone else may have written it.",
+      ),
+    createElement(
       "small",
       "receipt",
-      [nameOf(author), time, entry && `#${entry.position + 1}`, state].filter(Boolean).join(" · "),
+      [displayName(author), time, entry && `#${entry.position + 1}`, state].filter(Boolean).join(" · "),
     ),
     // After the device has been offline, the newest posts appear first, without a `receivedAt`. They may have been
     // certified long ago, so do not show them as waiting for anyone.
-    row.needsAuthor && (mine || receivedAt !== undefined) && waitLine(row, members),
+    row.needsAuthor && (mine || receivedAt !== undefined) && renderWaitingFor(row, members),
   );
 }
 
@@ -96,7 +101,7 @@ export function postItem(row, isChanged, members = []) {
  * example as written without seeing earlier posts. It is shown next to the message field, because the post concerned
  * may be far above.
  */
-export function warningOf({ changedRows, gap, unregistered }, hasUnseen) {
+export function composerWarning({ changedRows, gap, unregistered }, hasUnseen) {
   if (unregistered.length > 0)
     return `${unregistered[0]} could not be found. Check the name, or open its window first.`;
   if (changedRows.length > 0)

@@ -30,7 +30,7 @@ export class SeenRows {
    * Returns the rows before the first one that the user has not seen, because a post that reports its author as having
    * seen a row implies that they saw all the rows above it too.
    */
-  limit(rows) {
+  takeSeenPrefix(rows) {
     const end = rows.findIndex(({ hash }) => this.#unread.has(hash) && !this.#seen.has(hash));
     return end === -1 ? rows : rows.slice(0, end);
   }

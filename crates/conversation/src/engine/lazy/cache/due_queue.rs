@@ -1,5 +1,5 @@
 //! A priority queue of the conversations that are due to be loaded, earliest first. Start at
-//! `DueQueue::choose`.
+//! `DueQueue::assign_slots`.
 //!
 //! The queue itself is an index in the store ([`Index::Work`]). `DueQueue` scans it a few pages at a time,
 //! and assigns the free cache slots to the due rows. For fairness, each party (a user, or an agent without a
@@ -13,7 +13,7 @@ use super::weight;
 use crate::engine::io::OpenError;
 use crate::engine::io::limits::PARTIES_TO_FILL_CACHE;
 use crate::engine::io::timing::CONTENDED_TICK_MS;
-use crate::store::rows::{Due, Index, IndexRow, Party, SummaryRow};
+use crate::store::rows::{Index, IndexRow, LoadSchedule, Party, SummaryRow};
 use crate::store::{Corruption, Key, Table};
 use crate::values::ConversationId;
 
@@ -78,14 +78,14 @@ impl DueQueue {
     /// Assigns the free slots to due conversations, and returns those conversations. `slots` is the cache's
     /// capacity, and `taken` lists the party of each slot in use. `is_skipped` identifies the conversations
     /// whose rows are stale because they are loaded or were changed by the current batch.
-    pub(super) fn choose(
+    pub(super) fn assign_slots(
         &mut self,
         summaries: &SummaryStore,
         slots: usize,
         mut taken: Vec<Option<Party>>,
         is_skipped: &dyn Fn(&ConversationId) -> bool,
         now_ms: u64,
-    ) -> Result<Vec<(Due, SummaryRow)>, OpenError> {
+    ) -> Result<Vec<(LoadSchedule, SummaryRow)>, OpenError> {
         let mut chosen = Vec::new();
         if self.next_ms.take_if(|at_ms| *at_ms <= now_ms).is_none() {
             return Ok(chosen);
@@ -111,7 +111,7 @@ impl DueQueue {
                     return Ok(chosen);
                 } else if taken.iter().filter(|payer| **payer == row.party).count() < per_party {
                     let (due, summary) = read_due(summaries, row.conversation_id)?;
-                    taken.extend(repeat_n(row.party, weight::slots(&summary, slots)));
+                    taken.extend(repeat_n(row.party, weight::slots_needed(&summary, slots)));
                     chosen.push((due, summary));
                 } else if !self.scan.at_limit.contains(&row.party) {
                     self.scan.at_limit.push(row.party);
@@ -138,10 +138,10 @@ impl DueQueue {
 }
 
 /// Reads the summary and due time of a conversation listed in the due queue.
-fn read_due(summaries: &SummaryStore, id: ConversationId) -> Result<(Due, SummaryRow), OpenError> {
+fn read_due(summaries: &SummaryStore, id: ConversationId) -> Result<(LoadSchedule, SummaryRow), OpenError> {
     let problem = "the due queue lists a conversation that is not due";
     summaries
         .get(&id)?
         .and_then(|summary| Some((summary.due?, summary)))
-        .ok_or_else(|| Corruption::at(Table::Summaries, &SummaryRow::key_of(id), problem).into())
+        .ok_or_else(|| Corruption::at(Table::Summaries, &SummaryRow::key_for(id), problem).into())
 }

@@ -21,11 +21,11 @@ use crate::engine::io::timing::{
     DAY_MS, DELIVERY_BACKOFF_MS, QUIET_MS, STABLE_AFTER_MS, TIME_SLICE_MS, UNUSED_MS, WAIT_BACKOFF_MS,
     WORK_BACKOFF_MS,
 };
-use crate::store::rows::{Due, ReadTo, SummaryRow};
+use crate::store::rows::{LoadSchedule, ReadPosition, SummaryRow};
 
 /// How urgently a loaded conversation's cache slot is needed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Pressure {
+pub(crate) enum EvictionPressure {
     None,
     /// Another conversation is waiting for the slot, or the cache is over capacity.
     Contended,
@@ -37,7 +37,7 @@ pub(crate) enum Pressure {
 
 /// The state of a loaded conversation that the eviction policy depends on.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct ConversationFacts {
+pub(crate) struct EvictionInputs {
     /// Whether a caller is waiting for one of the conversation's posts, or a store read is in flight.
     pub(crate) is_pinned: bool,
     /// Whether the conversation has something that it can send without waiting for another member.
@@ -67,7 +67,7 @@ enum Phase {
     Cached,
     /// The conversation will be evicted at the end of the batch, unless it is used before then. Holds the
     /// values for its final summary.
-    Evicting(ReadTo, Option<Due>),
+    Evicting(ReadPosition, Option<LoadSchedule>),
 }
 
 /// The cache's bookkeeping for one loaded conversation.
@@ -77,8 +77,8 @@ pub(crate) struct CacheEntry {
     /// such conversation.
     summary: Option<SummaryRow>,
     /// How far the topic has been read. This and `due` are copied into the next summary.
-    read_to: ReadTo,
-    due: Due,
+    read_to: ReadPosition,
+    due: LoadSchedule,
     phase: Phase,
     loaded_ms: u64,
     used_ms: u64,
@@ -91,9 +91,9 @@ pub(crate) struct CacheEntry {
 impl CacheEntry {
     pub(super) fn new(summary: Option<SummaryRow>, now_ms: u64) -> Self {
         let due = summary.as_ref().and_then(|summary| summary.due);
-        let never_read = ReadTo {
+        let never_read = ReadPosition {
             at_ms: now_ms,
-            ..ReadTo::default()
+            ..ReadPosition::default()
         };
         let mut read_to = summary.as_ref().map_or(never_read, |summary| summary.read_to);
         // A due time of 0 ("immediately") is only stored while the conversation is cached, so the previous
@@ -104,7 +104,7 @@ impl CacheEntry {
         }
         CacheEntry {
             read_to,
-            due: Due {
+            due: LoadSchedule {
                 at_ms: 0,
                 since_ms: due.map_or(now_ms, |due| due.since_ms),
                 tries: due.map_or(1, |due| due.tries.max(1)),
@@ -138,7 +138,7 @@ impl CacheEntry {
             // Keep the old activity time, because storing the time of each envelope would rewrite the summary
             // on every step. After a crash, the next load treats the conversation as just active anyway.
             let active_ms = self.summary.as_ref().map_or(0, |last| last.read_to.active_ms);
-            next.read_to = ReadTo {
+            next.read_to = ReadPosition {
                 active_ms,
                 ..self.read_to
             };
@@ -213,8 +213,8 @@ impl CacheEntry {
 
     /// Returns whether the conversation is suspected of crashing the process: its recent loads ended in
     /// crashes, and the current load has not yet run long enough to clear it.
-    pub(super) fn is_suspect(&self) -> bool {
-        super::quarantine::is_suspect(self.due.tries)
+    pub(super) fn is_crash_suspect(&self) -> bool {
+        super::quarantine::is_crash_suspect(self.due.tries)
     }
 
     /// Returns whether the entry counts against the cache's capacity. Pinned entries do not, because posts to
@@ -237,37 +237,37 @@ impl CacheEntry {
 
     /// Decides whether to evict the conversation at the end of this batch and, if so, when it is due to be
     /// loaded again.
-    pub(crate) fn plan_eviction(&mut self, facts: ConversationFacts, pressure: Pressure, now_ms: u64) {
+    pub(crate) fn plan_eviction(&mut self, inputs: EvictionInputs, pressure: EvictionPressure, now_ms: u64) {
         let cached_ms = now_ms.abs_diff(self.loaded_ms);
         let unused_ms = now_ms.abs_diff(self.used_ms);
-        self.is_pinned = facts.is_pinned;
-        let is_caught_up = !facts.has_feed || (facts.head.is_some() && self.read_to.is_subscribed);
-        let is_done = is_caught_up && !facts.is_sending;
+        self.is_pinned = inputs.is_pinned;
+        let is_caught_up = !inputs.has_feed || (inputs.head.is_some() && self.read_to.is_subscribed);
+        let is_done = is_caught_up && !inputs.is_sending;
         // Until this time, members assume that we are still reading, and may publish without the nudge that
         // triggers a webhook.
         let quiet_at_ms = self.read_to.active_ms + QUIET_MS;
         let is_quiet = !(self.read_to.active_ms..quiet_at_ms).contains(&now_ms);
         let evicts = match pressure {
-            Pressure::Closing => true,
-            Pressure::Overflow => !facts.is_pinned,
-            _ if facts.is_pinned || self.phase == Phase::JustLoaded => false,
-            Pressure::Contended => (is_done && unused_ms >= UNUSED_MS) || cached_ms >= TIME_SLICE_MS,
-            Pressure::None => is_done && is_quiet && !facts.has_deliveries && unused_ms >= QUIET_MS,
+            EvictionPressure::Closing => true,
+            EvictionPressure::Overflow => !inputs.is_pinned,
+            _ if inputs.is_pinned || self.phase == Phase::JustLoaded => false,
+            EvictionPressure::Contended => (is_done && unused_ms >= UNUSED_MS) || cached_ms >= TIME_SLICE_MS,
+            EvictionPressure::None => is_done && is_quiet && !inputs.has_deliveries && unused_ms >= QUIET_MS,
         };
         if !evicts {
             return;
         }
-        let mut read_to = ReadTo {
-            is_waiting: facts.is_waiting,
+        let mut read_to = ReadPosition {
+            is_waiting: inputs.is_waiting,
             ..self.read_to
         };
-        if let Some((instance, position)) = facts.head {
+        if let Some((instance, position)) = inputs.head {
             (read_to.instance, read_to.position) = (Some(instance), position);
-            if !facts.is_recovering {
+            if !inputs.is_recovering {
                 read_to.at_ms = now_ms;
             }
         }
-        let has_unread = facts.has_feed && read_to.position < self.reported_position;
+        let has_unread = inputs.has_feed && read_to.position < self.reported_position;
         let waited_ms = now_ms.saturating_sub(self.due.since_ms);
         // Using the time spent without progress as the next delay gives exponential backoff.
         let backoff = |(least_ms, most_ms)| now_ms + waited_ms.clamp(least_ms, most_ms);
@@ -275,18 +275,18 @@ impl CacheEntry {
         // before then must be reloaded to read its topic once more. A recovering conversation backs off,
         // because each load may send a catch-up request, and reading that back counts as activity that would
         // call for yet another reload.
-        let recheck_ms = quiet_at_ms.max(if facts.is_recovering {
+        let recheck_ms = quiet_at_ms.max(if inputs.is_recovering {
             backoff(WORK_BACKOFF_MS)
         } else {
             0
         });
         let times = [
             (!is_done || has_unread).then(|| backoff(WORK_BACKOFF_MS)),
-            (!is_quiet && facts.has_feed).then_some(recheck_ms),
-            facts.has_deliveries.then(|| backoff(DELIVERY_BACKOFF_MS)),
-            (facts.needs_nudge || facts.lacks_room).then(|| backoff(WAIT_BACKOFF_MS)),
+            (!is_quiet && inputs.has_feed).then_some(recheck_ms),
+            inputs.has_deliveries.then(|| backoff(DELIVERY_BACKOFF_MS)),
+            (inputs.needs_nudge || inputs.lacks_room).then(|| backoff(WAIT_BACKOFF_MS)),
         ];
-        let due = times.into_iter().flatten().min().map(|at_ms| Due {
+        let due = times.into_iter().flatten().min().map(|at_ms| LoadSchedule {
             at_ms,
             since_ms: self.due.since_ms,
             tries: 0,

@@ -8,7 +8,7 @@
 //! - **On schedule,** when it is due. A periodic *tick* gives the free slots to due conversations, and the
 //!   next tick loads them.
 //!
-//! The [`Source`] shows only committed rows, so a conversation is evicted only at the end of a batch that is
+//! The [`StoreReader`] shows only committed rows, so a conversation is evicted only at the end of a batch that is
 //! committed immediately.
 //!
 //! | file | purpose |
@@ -32,16 +32,16 @@ use std::iter::repeat_n;
 use litemap::LiteMap;
 
 use self::due_queue::DueQueue;
-use self::quarantine::{SuspectGate, Verdict};
+use self::quarantine::{CrashSuspectGate, LoadDecision};
 use self::scheduler::Scheduler;
 use self::summary_store::SummaryStore;
 use crate::engine::io::timing::{CONTENDED_TICK_MS, TICK_MS};
 use crate::engine::io::{CacheEvent, Effect, OpenError, StepBuilder};
-use crate::store::rows::{Due, Index, IndexRow, Party, SummaryRow};
-use crate::store::{Key, Source};
+use crate::store::rows::{Index, IndexRow, LoadSchedule, Party, SummaryRow};
+use crate::store::{Key, StoreReader};
 use crate::values::ConversationId;
 
-pub(crate) use self::entry::{CacheEntry, ConversationFacts, Pressure};
+pub(crate) use self::entry::{CacheEntry, EvictionInputs, EvictionPressure};
 
 /// A lazy engine's cache bookkeeping: an entry for each loaded conversation, and access to the stored
 /// summaries of the unloaded ones.
@@ -56,7 +56,7 @@ pub(crate) struct ConversationCache {
 
 impl ConversationCache {
     /// Creates an empty cache. Its first tick fires immediately and reads the queue of due conversations.
-    pub(crate) fn new(source: Box<dyn Source>, slots: usize, builder: &mut StepBuilder<'_>) -> Self {
+    pub(crate) fn new(source: Box<dyn StoreReader>, slots: usize, builder: &mut StepBuilder<'_>) -> Self {
         let mut cache = ConversationCache {
             slots,
             entries: LiteMap::new(),
@@ -69,7 +69,7 @@ impl ConversationCache {
         cache
     }
 
-    pub(crate) fn source(&self) -> &dyn Source {
+    pub(crate) fn source(&self) -> &dyn StoreReader {
         self.summaries.source()
     }
 
@@ -92,7 +92,7 @@ impl ConversationCache {
     /// Returns whether any conversation is due but not loaded yet. Strangers' conversations that are held
     /// back by their slot limit count only if `with_strangers` is set.
     pub(crate) fn has_waiting(&self, with_strangers: bool, now_ms: u64) -> bool {
-        !self.scheduler.chosen().is_empty()
+        !self.scheduler.next_loads().is_empty()
             || self.summaries.has_uncommitted()
             || self.due_queue.has_waiting(with_strangers, now_ms)
     }
@@ -108,7 +108,7 @@ impl ConversationCache {
 
     /// Reads one page of an index. Returns the summaries that its rows point to, and the cursor for the next
     /// page.
-    pub(crate) fn page(
+    pub(crate) fn index_page(
         &self,
         after: &Key,
         rows_max: u32,
@@ -122,7 +122,7 @@ impl ConversationCache {
     }
 
     /// Returns the rows of `index` whose conversations are not loaded.
-    pub(crate) fn unloaded(&self, index: Index<'_>) -> Result<Vec<IndexRow>, OpenError> {
+    pub(crate) fn unloaded_rows(&self, index: Index<'_>) -> Result<Vec<IndexRow>, OpenError> {
         let mut rows = self.summaries.index(index)?;
         rows.retain(|row| !self.entries.contains_key(&row.conversation_id));
         Ok(rows)
@@ -160,32 +160,32 @@ impl ConversationCache {
             Some(entry) => entry.replace_summary(summary),
             None => [None, summary],
         };
-        summary_store::commit(id, before, after, builder);
+        summary_store::commit_if_changed(id, before, after, builder);
     }
 
     /// Marks a topic's conversation as due, because a webhook or the sweep for lost webhooks reported an
-    /// envelope at `position`. `is_read` returns whether a summary shows that the envelope was already read.
+    /// envelope at `position`. `should_read` returns whether a summary shows that the envelope was already read.
     pub(crate) fn on_new_envelope(
         &mut self,
         topic: &str,
         position: u64,
-        is_read: &dyn Fn(&SummaryRow) -> bool,
+        should_read: &dyn Fn(&SummaryRow) -> bool,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
         let now_ms = builder.now_ms;
-        for entry in self.with_topic(topic) {
+        for entry in self.entries_for_topic(topic) {
             entry.on_new_envelope(position, now_ms);
         }
-        for row in self.unloaded(Index::Topic(topic))? {
+        for row in self.unloaded_rows(Index::Topic(topic))? {
             let Some(summary) = self
                 .summary(&row.conversation_id)?
-                .filter(|summary| !is_read(summary))
+                .filter(|summary| !should_read(summary))
             else {
                 continue;
             };
             // Another webhook neither postpones a due conversation nor ends its quarantine.
             if summary.due.is_none_or(|due| due.at_ms > now_ms && due.tries == 0) {
-                let due = Due {
+                let due = LoadSchedule {
                     at_ms: now_ms,
                     since_ms: now_ms,
                     tries: 0,
@@ -197,12 +197,12 @@ impl ConversationCache {
     }
 
     pub(crate) fn on_subscribed(&mut self, topic: &str, now_ms: u64) {
-        for entry in self.with_topic(topic) {
+        for entry in self.entries_for_topic(topic) {
             entry.on_subscribed(now_ms);
         }
     }
 
-    fn with_topic(&mut self, topic: &str) -> impl Iterator<Item = &mut CacheEntry> {
+    fn entries_for_topic(&mut self, topic: &str) -> impl Iterator<Item = &mut CacheEntry> {
         let entries = self.entries.iter_mut().map(|(_, entry)| entry);
         entries.filter(move |entry| {
             entry
@@ -229,14 +229,14 @@ impl ConversationCache {
         builder: &mut StepBuilder<'_>,
     ) {
         let address = summary.address.clone();
-        builder.effect(Effect::Cache(CacheEvent::Quarantined { address, damage }));
-        let due = quarantine::due_after(builder.now_ms);
+        builder.emit(Effect::Cache(CacheEvent::Quarantined { address, damage }));
+        let due = quarantine::retry_schedule(builder.now_ms);
         self.summaries.set_due(summary, due, builder);
     }
 
     /// Starts a tick (one round of the cache's periodic work), and returns the conversations to load now.
-    pub(crate) fn begin_tick(&mut self) -> Vec<ConversationId> {
-        self.scheduler.begin_tick(|id| self.entries.contains_key(id))
+    pub(crate) fn start_tick(&mut self) -> Vec<ConversationId> {
+        self.scheduler.start_tick(|id| self.entries.contains_key(id))
     }
 
     /// Stops ticking, and rolls back the load attempts recorded for conversations that were chosen but not
@@ -256,36 +256,36 @@ impl ConversationCache {
 
     /// Returns how urgently a loaded conversation's slot is needed. `taken` is the result of
     /// [`slots_needed`](Self::slots_needed).
-    pub(crate) fn pressure(&self, id: &ConversationId, taken: usize) -> Pressure {
+    pub(crate) fn eviction_pressure(&self, id: &ConversationId, taken: usize) -> EvictionPressure {
         let summary = self.get(id).and_then(CacheEntry::summary);
         let payer = summary.and_then(|summary| summary.payer);
         // A conversation with many post notices yields its slots even if it was loaded on schedule. Otherwise
         // it could crowd out one that the host has requested.
-        let gives_way = !self.scheduler.scheduled().contains(id)
+        let gives_way = !self.scheduler.scheduled_loads().contains(id)
             || summary.is_some_and(|row| weight::notice_slots(row) > 0);
         if self.is_closing() {
-            Pressure::Closing
+            EvictionPressure::Closing
         } else if (taken > self.slots && gives_way) || self.due_queue.is_contended(payer) {
-            Pressure::Contended
+            EvictionPressure::Contended
         } else {
-            Pressure::None
+            EvictionPressure::None
         }
     }
 
     /// Returns the conversations that must be evicted immediately because too many post notices are in memory
-    /// ([`Pressure::Overflow`]).
-    pub(crate) fn overflow(&self) -> Vec<ConversationId> {
-        weight::overflow(&self.entries)
+    /// ([`EvictionPressure::Overflow`]).
+    pub(crate) fn overflow_evictions(&self) -> Vec<ConversationId> {
+        weight::overflow_evictions(&self.entries)
     }
 
     /// Returns the total number of slots that the loaded conversations need, which may exceed the capacity.
     pub(crate) fn slots_needed(&self) -> usize {
-        self.taken(&self.ids()).len()
+        self.occupied_slots(&self.ids()).len()
     }
 
     /// Returns one element per slot that these conversations occupy, identifying the party it is charged to
     /// (`None` for strangers).
-    fn taken(&self, ids: &[ConversationId]) -> Vec<Option<Party>> {
+    fn occupied_slots(&self, ids: &[ConversationId]) -> Vec<Option<Party>> {
         let mut taken = Vec::new();
         for entry in ids
             .iter()
@@ -295,15 +295,15 @@ impl ConversationCache {
             let Some(summary) = entry.summary() else {
                 continue;
             };
-            taken.extend(repeat_n(summary.payer, weight::slots(summary, self.slots)));
+            taken.extend(repeat_n(summary.payer, weight::slots_needed(summary, self.slots)));
         }
         taken
     }
 
     /// Returns the conversations that will be evicted at the end of the current batch.
-    pub(crate) fn to_evict(&self) -> Vec<ConversationId> {
-        let to_evict = self.entries.iter().filter(|(_, entry)| entry.is_evicting());
-        to_evict.map(|(id, _)| *id).collect()
+    pub(crate) fn planned_evictions(&self) -> Vec<ConversationId> {
+        let planned_evictions = self.entries.iter().filter(|(_, entry)| entry.is_evicting());
+        planned_evictions.map(|(id, _)| *id).collect()
     }
 
     /// Removes a conversation's entry, then stores and returns its final summary. Call
@@ -313,7 +313,7 @@ impl ConversationCache {
         self.summaries.replace(id, before, summary.clone(), builder);
         let address = summary.as_ref()?.address.clone();
         // This effect cannot be deferred, so it forces the batch to be committed immediately.
-        builder.effect(Effect::Cache(CacheEvent::Unloaded {
+        builder.emit(Effect::Cache(CacheEvent::Unloaded {
             conversation_id: id,
             address,
         }));
@@ -324,11 +324,11 @@ impl ConversationCache {
     /// the timer for the next tick.
     pub(crate) fn end_batch(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
         if self.scheduler.end_tick() {
-            self.choose(builder)?;
+            self.choose_next_loads(builder)?;
         }
         for (id, summary) in self.summaries.end_batch() {
             if let Some(due) = summary.and_then(|summary| summary.due)
-                && !self.scheduler.chosen().contains(&id)
+                && !self.scheduler.next_loads().contains(&id)
             {
                 self.due_queue.on_added(due.at_ms);
             }
@@ -339,27 +339,27 @@ impl ConversationCache {
 
     /// Chooses the conversations that the next tick will load, and records a load attempt for each.
     /// Quarantines any that have had too many attempts.
-    fn choose(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
+    fn choose_next_loads(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
         let now_ms = builder.now_ms;
         // Only scheduled loads count against the capacity here. Any member's invitation loads its
         // conversation on demand, so a stranger could otherwise starve the due queue.
-        let taken = self.taken(self.scheduler.scheduled());
+        let taken = self.occupied_slots(self.scheduler.scheduled_loads());
         let is_skipped =
             |id: &ConversationId| self.entries.contains_key(id) || self.summaries.is_uncommitted(id);
-        let candidates = self
-            .due_queue
-            .choose(&self.summaries, self.slots, taken, &is_skipped, now_ms)?;
+        let candidates =
+            self.due_queue
+                .assign_slots(&self.summaries, self.slots, taken, &is_skipped, now_ms)?;
 
-        let mut gate = SuspectGate::new(self.entries.values().any(CacheEntry::is_suspect));
+        let mut gate = CrashSuspectGate::new(self.entries.values().any(CacheEntry::is_crash_suspect));
         for (mut due, summary) in candidates {
             due.tries += 1;
-            match gate.judge(due.tries) {
-                Verdict::Load => {
-                    self.scheduler.choose(summary.conversation_id);
+            match gate.decide_load(due.tries) {
+                LoadDecision::Load => {
+                    self.scheduler.schedule_load(summary.conversation_id);
                     self.summaries.set_due(summary, due, builder);
                 }
-                Verdict::Postpone => self.due_queue.on_added(now_ms + TICK_MS),
-                Verdict::Quarantine => self.quarantine(summary, None, builder),
+                LoadDecision::Postpone => self.due_queue.on_added(now_ms + TICK_MS),
+                LoadDecision::Quarantine => self.quarantine(summary, None, builder),
             }
         }
         Ok(())
@@ -374,12 +374,12 @@ impl ConversationCache {
             TICK_MS
         };
         let times = [
-            (!self.scheduler.chosen().is_empty()).then_some(builder.now_ms),
+            (!self.scheduler.next_loads().is_empty()).then_some(builder.now_ms),
             (!self.entries.is_empty()).then_some(builder.now_ms + pause_ms),
             self.due_queue.next_ms(),
         ];
         if let Some(at_ms) = times.into_iter().flatten().min() {
-            self.scheduler.tick_by(at_ms, builder);
+            self.scheduler.schedule_tick(at_ms, builder);
         }
     }
 }

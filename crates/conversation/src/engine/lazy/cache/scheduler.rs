@@ -20,17 +20,17 @@ enum Phase {
 pub(super) struct Scheduler {
     phase: Phase,
     /// The conversations that the next tick loads.
-    chosen: Vec<ConversationId>,
+    next_loads: Vec<ConversationId>,
     /// The conversations that earlier ticks have loaded.
-    scheduled: Vec<ConversationId>,
+    scheduled_loads: Vec<ConversationId>,
 }
 
 impl Scheduler {
     pub(super) fn new() -> Self {
         Scheduler {
             phase: Phase::Waiting(None),
-            chosen: Vec::new(),
-            scheduled: Vec::new(),
+            next_loads: Vec::new(),
+            scheduled_loads: Vec::new(),
         }
     }
 
@@ -39,30 +39,30 @@ impl Scheduler {
     }
 
     /// Returns the conversations that the next tick loads.
-    pub(super) fn chosen(&self) -> &[ConversationId] {
-        &self.chosen
+    pub(super) fn next_loads(&self) -> &[ConversationId] {
+        &self.next_loads
     }
 
     /// Returns the conversations that were loaded on schedule, including any that were evicted since the last
     /// tick.
-    pub(super) fn scheduled(&self) -> &[ConversationId] {
-        &self.scheduled
+    pub(super) fn scheduled_loads(&self) -> &[ConversationId] {
+        &self.scheduled_loads
     }
 
     /// Makes the next tick load a conversation.
-    pub(super) fn choose(&mut self, id: ConversationId) {
-        self.chosen.push(id);
+    pub(super) fn schedule_load(&mut self, id: ConversationId) {
+        self.next_loads.push(id);
     }
 
     /// Starts a tick (one round of the cache's periodic work), and returns the conversations to load now.
-    pub(super) fn begin_tick(&mut self, is_loaded: impl Fn(&ConversationId) -> bool) -> Vec<ConversationId> {
+    pub(super) fn start_tick(&mut self, is_loaded: impl Fn(&ConversationId) -> bool) -> Vec<ConversationId> {
         if self.is_closing() {
             return Vec::new();
         }
         self.phase = Phase::Ticking;
-        self.scheduled.retain(is_loaded);
-        self.scheduled.extend(&self.chosen);
-        std::mem::take(&mut self.chosen)
+        self.scheduled_loads.retain(is_loaded);
+        self.scheduled_loads.extend(&self.next_loads);
+        std::mem::take(&mut self.next_loads)
     }
 
     /// Ends the running tick, and returns whether there was one.
@@ -76,7 +76,7 @@ impl Scheduler {
 
     /// Sets the timer so that the next tick runs no later than `at_ms`. Does nothing during a tick or while
     /// closing.
-    pub(super) fn tick_by(&mut self, at_ms: u64, builder: &mut StepBuilder<'_>) {
+    pub(super) fn schedule_tick(&mut self, at_ms: u64, builder: &mut StepBuilder<'_>) {
         if let Phase::Waiting(timer_ms) = self.phase
             && timer_ms.is_none_or(|timer_ms| at_ms < timer_ms)
         {
@@ -89,6 +89,6 @@ impl Scheduler {
     pub(super) fn close(&mut self, builder: &mut StepBuilder<'_>) -> Vec<ConversationId> {
         self.phase = Phase::Closing;
         builder.cancel_timer(TimerId::CacheTick);
-        std::mem::take(&mut self.chosen)
+        std::mem::take(&mut self.next_loads)
     }
 }

@@ -1,32 +1,32 @@
 //! Reads and writes conversation summaries and their indexes without loading the conversations.
 //!
-//! The [`Source`] shows only committed rows, so the summaries that the current batch has changed are read
+//! The [`StoreReader`] shows only committed rows, so the summaries that the current batch has changed are read
 //! from memory until the batch ends.
 
 use litemap::LiteMap;
 
 use crate::engine::io::{OpenError, StepBuilder};
-use crate::store::rows::{Due, Index, IndexRow, SummaryRow};
-use crate::store::transition::KeepSummary;
-use crate::store::{Key, Read, Source, Table};
+use crate::store::rows::{Index, IndexRow, LoadSchedule, SummaryRow};
+use crate::store::transition::PutSummary;
+use crate::store::{Key, Read, StoreReader, Table};
 use crate::values::ConversationId;
 
 /// The stored summaries, overlaid with the current batch's changes to conversations that are not loaded.
 pub(super) struct SummaryStore {
-    source: Box<dyn Source>,
+    source: Box<dyn StoreReader>,
     /// The summaries that the current batch has changed. `None` means that the summary was deleted.
     uncommitted: LiteMap<ConversationId, Option<SummaryRow>>,
 }
 
 impl SummaryStore {
-    pub(super) fn new(source: Box<dyn Source>) -> Self {
+    pub(super) fn new(source: Box<dyn StoreReader>) -> Self {
         SummaryStore {
             source,
             uncommitted: LiteMap::new(),
         }
     }
 
-    pub(super) fn source(&self) -> &dyn Source {
+    pub(super) fn source(&self) -> &dyn StoreReader {
         &*self.source
     }
 
@@ -36,7 +36,7 @@ impl SummaryStore {
         if let Some(summary) = self.uncommitted.get(id) {
             return Ok(summary.clone());
         }
-        let key = SummaryRow::key_of(*id);
+        let key = SummaryRow::key_for(*id);
         let rows = self.source.read(&[Read::Row(Table::Summaries, key.clone())])?;
         Ok(rows.row(&key)?)
     }
@@ -83,7 +83,7 @@ impl SummaryStore {
     }
 
     /// Reschedules a conversation that is not loaded.
-    pub(super) fn set_due(&mut self, before: SummaryRow, due: Due, builder: &mut StepBuilder<'_>) {
+    pub(super) fn set_due(&mut self, before: SummaryRow, due: LoadSchedule, builder: &mut StepBuilder<'_>) {
         if before.due == Some(due) {
             return;
         }
@@ -103,7 +103,7 @@ impl SummaryStore {
         builder: &mut StepBuilder<'_>,
     ) {
         self.uncommitted.insert(id, after.clone());
-        commit(id, before, after, builder);
+        commit_if_changed(id, before, after, builder);
     }
 
     /// Forgets the uncommitted summary of a conversation that was loaded, because its cache entry holds it
@@ -128,14 +128,14 @@ impl SummaryStore {
 }
 
 /// Adds the write of a summary to the current step, unless the summary is unchanged.
-pub(super) fn commit(
+pub(super) fn commit_if_changed(
     conversation_id: ConversationId,
     before: Option<SummaryRow>,
     after: Option<SummaryRow>,
     builder: &mut StepBuilder<'_>,
 ) {
     if before != after {
-        builder.commit(KeepSummary {
+        builder.commit(PutSummary {
             conversation_id,
             before: before.map(Box::new),
             after: after.map(Box::new),

@@ -1,5 +1,5 @@
 //! Weighs conversations by their memory use, and finds the ones that do not fit in the cache. Start at
-//! `overflow`.
+//! `overflow_evictions`.
 //!
 //! Slots only limit scheduled loads. A conversation can also be loaded on demand, or receive post notices
 //! after it was loaded, so there is also a hard limit on the notices of all loaded conversations.
@@ -15,7 +15,7 @@ use crate::values::ConversationId;
 
 /// Returns the number of slots that a conversation occupies in a cache of `capacity` slots. A conversation
 /// with many posts or post notices occupies several.
-pub(super) fn slots(summary: &SummaryRow, capacity: usize) -> usize {
+pub(super) fn slots_needed(summary: &SummaryRow, capacity: usize) -> usize {
     let posts = summary.records.unwrap_or_default() + summary.unfinished;
     let more = posts / RECORDS_PER_CACHE_SLOT + notice_slots(summary);
     1 + more.min(capacity as u64 / 2) as usize
@@ -31,7 +31,7 @@ pub(super) fn notice_slots(summary: &SummaryRow) -> u64 {
 ///
 /// Lighter conversations are kept first, so a flood only evicts conversations that are similarly heavy. Ties
 /// favour the one loaded earlier, so that it has time to read its topic.
-pub(super) fn overflow(entries: &LiteMap<ConversationId, CacheEntry>) -> Vec<ConversationId> {
+pub(super) fn overflow_evictions(entries: &LiteMap<ConversationId, CacheEntry>) -> Vec<ConversationId> {
     let mut weighed = Vec::new();
     for (id, entry) in entries.iter().filter(|(_, entry)| entry.takes_slot()) {
         if let Some(summary) = entry.summary().filter(|summary| summary.notice_bytes() > 0) {

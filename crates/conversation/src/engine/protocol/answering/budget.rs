@@ -1,5 +1,5 @@
 //! Limits the bytes of catch-up responses sent to each other agent (decision 0024). Start at
-//! `AnswerBudget::wait_ms`.
+//! `ResponseBudget::wait_ms`.
 //!
 //! The limit is needed because a short request triggers a long response, and the deployment charges the agent
 //! that publishes the response.
@@ -9,24 +9,24 @@ use litemap::LiteMap;
 
 use crate::engine::io::LeakyBucket;
 use crate::engine::io::limits::{
-    ANSWER_RESERVE_PER_AGENT, ANSWERS_OF_ALL_AGENTS, ANSWERS_PER_AGENT, FIRST_PAGES,
+    FIRST_PAGES_RATE, RESPONSE_RATE_ALL_AGENTS, RESPONSE_RATE_PER_AGENT, RESPONSE_RESERVE_PER_AGENT,
 };
 use crate::store::rows::{Budget, StoredBucket};
 
 /// The member that sent a catch-up request, and whether the request is for a new position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Asker {
+pub(crate) enum RequestOrigin {
     /// The member is requesting this position for the first time. The length of the history bounds the number
     /// of such requests.
     First(AgentId),
     /// Any request that is not the member's first for a new position, such as a repeated request or one for
     /// an unknown position.
-    Again(AgentId),
+    Repeat(AgentId),
 }
 
-impl Asker {
+impl RequestOrigin {
     pub(crate) fn agent(self) -> AgentId {
-        let (Asker::First(agent) | Asker::Again(agent)) = self;
+        let (RequestOrigin::First(agent) | RequestOrigin::Repeat(agent)) = self;
         agent
     }
 }
@@ -42,47 +42,54 @@ struct AgentBuckets {
 /// The byte budgets for catch-up responses: one per requesting agent, one for all agents together, and a pool
 /// for positions requested for the first time. Only members of stored conversations can make requests.
 #[derive(Debug, Default)]
-pub(crate) struct AnswerBudget {
+pub(crate) struct ResponseBudget {
     agents: LiteMap<AgentId, AgentBuckets>,
     all_agents: LeakyBucket,
     first_pages: LeakyBucket,
 }
 
-impl AnswerBudget {
-    /// Returns how many milliseconds a response to `asker` must wait for budget, or 0 if it can be sent now.
-    pub(super) fn wait_ms(&mut self, asker: Asker, now_ms: u64) -> u64 {
-        let all_ms = self.all_agents.wait_ms(ANSWERS_OF_ALL_AGENTS.burst_ms(), now_ms);
-        let agent_ms = self.agents.get_mut(&asker.agent()).map_or(0, |buckets| {
-            let own_ms = buckets.own.wait_ms(ANSWERS_PER_AGENT.burst_ms(), now_ms);
+impl ResponseBudget {
+    /// Returns how many milliseconds a response to `origin` must wait for budget, or 0 if it can be sent now.
+    pub(super) fn wait_ms(&mut self, origin: RequestOrigin, now_ms: u64) -> u64 {
+        let all_ms = self
+            .all_agents
+            .wait_ms(RESPONSE_RATE_ALL_AGENTS.burst_ms(), now_ms);
+        let agent_ms = self.agents.get_mut(&origin.agent()).map_or(0, |buckets| {
+            let own_ms = buckets.own.wait_ms(RESPONSE_RATE_PER_AGENT.burst_ms(), now_ms);
             let reserve_ms = buckets
                 .reserve
-                .wait_ms(ANSWER_RESERVE_PER_AGENT.burst_ms(), now_ms);
+                .wait_ms(RESPONSE_RESERVE_PER_AGENT.burst_ms(), now_ms);
             own_ms.max(all_ms.min(reserve_ms))
         });
-        agent_ms.min(self.pool_wait_ms(asker, now_ms))
+        agent_ms.min(self.pool_wait_ms(origin, now_ms))
     }
 
     /// Charges a response to the `first_pages` pool if it is for a first request and the pool has capacity,
     /// and otherwise to the requesting agent's budget.
-    pub(crate) fn charge(&mut self, asker: Asker, bytes: u64, now_ms: u64) {
-        if self.pool_wait_ms(asker, now_ms) == 0 {
-            self.first_pages.add(FIRST_PAGES.cost_ms(bytes), now_ms);
+    pub(crate) fn charge(&mut self, origin: RequestOrigin, bytes: u64, now_ms: u64) {
+        if self.pool_wait_ms(origin, now_ms) == 0 {
+            self.first_pages.add(FIRST_PAGES_RATE.cost_ms(bytes), now_ms);
             return;
         }
-        let buckets = self.agents.entry(asker.agent()).or_default();
-        buckets.own.add(ANSWERS_PER_AGENT.cost_ms(bytes), now_ms);
+        let buckets = self.agents.entry(origin.agent()).or_default();
+        buckets.own.add(RESPONSE_RATE_PER_AGENT.cost_ms(bytes), now_ms);
         // Overdraw the shared budget by at most one response, so that it recovers soon after an attack.
-        if self.all_agents.wait_ms(ANSWERS_OF_ALL_AGENTS.burst_ms(), now_ms) == 0 {
-            self.all_agents.add(ANSWERS_OF_ALL_AGENTS.cost_ms(bytes), now_ms);
+        if self
+            .all_agents
+            .wait_ms(RESPONSE_RATE_ALL_AGENTS.burst_ms(), now_ms)
+            == 0
+        {
+            self.all_agents
+                .add(RESPONSE_RATE_ALL_AGENTS.cost_ms(bytes), now_ms);
         } else {
             buckets
                 .reserve
-                .add(ANSWER_RESERVE_PER_AGENT.cost_ms(bytes), now_ms);
+                .add(RESPONSE_RESERVE_PER_AGENT.cost_ms(bytes), now_ms);
         }
     }
 
     /// Appends the current level of every bucket to `buckets`, so that it can be persisted.
-    pub(crate) fn list(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
+    pub(crate) fn list_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
         let mut list = |budget, agent_id, bucket: &mut LeakyBucket| {
             buckets.push(StoredBucket {
                 agent_id,
@@ -110,10 +117,10 @@ impl AnswerBudget {
         bucket.add(stored.level_ms, counted_ms);
     }
 
-    fn pool_wait_ms(&mut self, asker: Asker, now_ms: u64) -> u64 {
-        match asker {
-            Asker::First(_) => self.first_pages.wait_ms(FIRST_PAGES.burst_ms(), now_ms),
-            Asker::Again(_) => u64::MAX,
+    fn pool_wait_ms(&mut self, origin: RequestOrigin, now_ms: u64) -> u64 {
+        match origin {
+            RequestOrigin::First(_) => self.first_pages.wait_ms(FIRST_PAGES_RATE.burst_ms(), now_ms),
+            RequestOrigin::Repeat(_) => u64::MAX,
         }
     }
 }
@@ -126,18 +133,18 @@ mod tests {
     fn an_agent_that_empties_the_pool_leaves_every_other_agent_its_own_budget() {
         let mallory = AgentId::from_bytes([1; 16]);
         let bob = AgentId::from_bytes([2; 16]);
-        let mut budget = AnswerBudget::default();
+        let mut budget = ResponseBudget::default();
         let mut bytes = 0;
-        while budget.wait_ms(Asker::First(mallory), 0) == 0 {
-            budget.charge(Asker::First(mallory), 1 << 20, 0);
+        while budget.wait_ms(RequestOrigin::First(mallory), 0) == 0 {
+            budget.charge(RequestOrigin::First(mallory), 1 << 20, 0);
             bytes += 1 << 20;
         }
         // Each of the two budgets can be overdrawn by one response.
         assert_eq!(
             bytes,
-            FIRST_PAGES.burst_bytes + ANSWERS_PER_AGENT.burst_bytes + (2 << 20)
+            FIRST_PAGES_RATE.burst_bytes + RESPONSE_RATE_PER_AGENT.burst_bytes + (2 << 20)
         );
-        assert_eq!(budget.wait_ms(Asker::First(bob), 0), 0);
-        assert_eq!(budget.wait_ms(Asker::Again(bob), 0), 0);
+        assert_eq!(budget.wait_ms(RequestOrigin::First(bob), 0), 0);
+        assert_eq!(budget.wait_ms(RequestOrigin::Repeat(bob), 0), 0);
     }
 }

@@ -11,25 +11,25 @@ mod budget;
 use conclave_crypto::AgentId;
 use litemap::LiteMap;
 
-use super::chain::{Chain, Next};
-use crate::engine::io::limits::{REPEATED_ANSWER_INTERVAL_MS, REPEATED_ANSWERS_MAX};
-use crate::engine::io::{Ignored, LeakyBucket};
+use super::chain::{Chain, ChainItem};
+use crate::engine::io::limits::{REPEATED_RESPONSE_INTERVAL_MS, REPEATED_RESPONSES_MAX};
+use crate::engine::io::{IgnoreReason, LeakyBucket};
 use crate::values::CatchUpRequest;
 use crate::verification::{Position, VerifiedCatchUpRequest};
 
-pub(super) use self::budget::{AnswerBudget, Asker};
+pub(super) use self::budget::{RequestOrigin, ResponseBudget};
 
 /// What the conversation must do about a catch-up request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub(super) enum Answer {
+pub(super) enum ResponseAction {
     /// Nothing yet: the request is queued behind the response in progress for the same member.
     Queued,
     /// Nothing yet: the member is over its budget. If `timer_ms` is `Some`, set the answer timer to that
     /// time.
     Postponed { timer_ms: Option<u64> },
-    /// Read this item from the store, and call [`Answering::on_rows`] when its rows arrive.
-    Read(Next),
+    /// Read this item from the store, and call [`CatchUpResponder::on_rows`] when its rows arrive.
+    Read(ChainItem),
     /// Respond that there is no next item: the member already has the whole chain.
     AtEnd,
     /// Respond that there is no next item: the member's position is not on the local chain.
@@ -39,9 +39,9 @@ pub(super) enum Answer {
 /// A pending catch-up response, whose item is being read from the store.
 #[derive(Clone, Debug)]
 pub(super) struct Page {
-    pub(super) asker: Asker,
+    pub(super) origin: RequestOrigin,
     pub(super) request: CatchUpRequest,
-    pub(super) item: Next,
+    pub(super) item: ChainItem,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -58,7 +58,7 @@ enum Phase {
 
 /// A catch-up request that is waiting for its sender's budget to refill.
 #[derive(Clone, Debug)]
-struct Postponed {
+struct PostponedRequest {
     request: CatchUpRequest,
     position: Option<Position>,
     due_ms: u64,
@@ -75,16 +75,16 @@ struct Requester {
     repeats: LeakyBucket,
     /// The clock used for `repeats`. It advances in whole intervals and never goes backwards.
     clock_ms: u64,
-    postponed: Option<Postponed>,
+    postponed: Option<PostponedRequest>,
 }
 
 /// Tracks the catch-up requests from the other members of one conversation.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Answering {
+pub(super) struct CatchUpResponder {
     requesters: LiteMap<AgentId, Requester>,
 }
 
-impl Answering {
+impl CatchUpResponder {
     /// Decides how to answer a catch-up request. `known_items` is the number of records and re-anchors that
     /// its sender is known to have.
     pub(super) fn on_request(
@@ -92,53 +92,57 @@ impl Answering {
         verified: &VerifiedCatchUpRequest,
         known_items: u64,
         chain: &Chain,
-        budget: &mut AnswerBudget,
+        budget: &mut ResponseBudget,
         now_ms: u64,
-    ) -> Result<Answer, Ignored> {
+    ) -> Result<ResponseAction, IgnoreReason> {
         let request = verified.value();
         let position = verified.position();
         let sender = request.requester_agent_id;
         let requester = self.requesters.entry(sender).or_insert(Requester::new(now_ms));
         if let Phase::Reading { page, queued } = &mut requester.phase {
             if page.request == *request {
-                return Err(Ignored::Duplicate);
+                return Err(IgnoreReason::Duplicate);
             }
             *queued = Some(Box::new(request.clone()));
-            return Ok(Answer::Queued);
+            return Ok(ResponseAction::Queued);
         }
 
         let index = chain.items_before(position.as_ref());
-        let asker = match index {
-            Some(index) if index >= requester.furthest.max(known_items) => Asker::First(sender),
-            _ => Asker::Again(sender),
+        let origin = match index {
+            Some(index) if index >= requester.furthest.max(known_items) => RequestOrigin::First(sender),
+            _ => RequestOrigin::Repeat(sender),
         };
         let is_latest = requester.is_latest(position.as_ref(), chain);
-        let wait_ms = budget.wait_ms(asker, now_ms);
+        let wait_ms = budget.wait_ms(origin, now_ms);
         if wait_ms > 0 {
             if is_latest {
-                requester.postponed = Some(Postponed {
+                requester.postponed = Some(PostponedRequest {
                     request: request.clone(),
                     position,
                     due_ms: now_ms + wait_ms,
                 });
             }
             let timer_ms = self.next_due_ms().filter(|_| is_latest);
-            return Ok(Answer::Postponed { timer_ms });
+            return Ok(ResponseAction::Postponed { timer_ms });
         }
-        if !requester.admits(index, now_ms) {
-            return Err(Ignored::RepeatedTooOften);
+        if !requester.try_admit(index, now_ms) {
+            return Err(IgnoreReason::RepeatedTooOften);
         }
         requester.postponed.take_if(|_| is_latest);
 
-        Ok(match chain.next(position.as_ref()) {
+        Ok(match chain.item_after(position.as_ref()) {
             Some(item) => {
                 let request = request.clone();
-                let page = Box::new(Page { asker, request, item });
+                let page = Box::new(Page {
+                    origin,
+                    request,
+                    item,
+                });
                 requester.phase = Phase::Reading { page, queued: None };
-                Answer::Read(item)
+                ResponseAction::Read(item)
             }
-            None if chain.ends_at(position.as_ref()) => Answer::AtEnd,
-            None => Answer::Unknown,
+            None if chain.ends_at(position.as_ref()) => ResponseAction::AtEnd,
+            None => ResponseAction::Unknown,
         })
     }
 
@@ -156,7 +160,7 @@ impl Answering {
     }
 
     /// Returns the number of catch-up responses that are waiting for a store read.
-    pub(super) fn reads(&self) -> usize {
+    pub(super) fn pending_reads(&self) -> usize {
         let is_reading = |requester: &&Requester| matches!(requester.phase, Phase::Reading { .. });
         self.requesters.values().filter(is_reading).count()
     }
@@ -192,14 +196,14 @@ impl Requester {
 
     /// Applies the rate limit on repeated requests, and returns whether this request may be answered. A
     /// request for a new furthest position always passes, so a genuine catch-up is never slowed.
-    fn admits(&mut self, index: Option<u64>, now_ms: u64) -> bool {
+    fn try_admit(&mut self, index: Option<u64>, now_ms: u64) -> bool {
         if let Some(index) = index.filter(|index| *index >= self.furthest) {
             self.furthest = index + 1;
             return true;
         }
-        let cost_ms = REPEATED_ANSWER_INTERVAL_MS;
+        let cost_ms = REPEATED_RESPONSE_INTERVAL_MS;
         self.clock_ms += now_ms.saturating_sub(self.clock_ms) / cost_ms * cost_ms;
-        let capacity_ms = u64::from(REPEATED_ANSWERS_MAX) * cost_ms;
+        let capacity_ms = u64::from(REPEATED_RESPONSES_MAX) * cost_ms;
         let admitted = self.repeats.wait_ms(capacity_ms - cost_ms, self.clock_ms) == 0;
         if admitted {
             self.repeats.add(cost_ms, self.clock_ms);

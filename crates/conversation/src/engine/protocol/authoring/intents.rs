@@ -22,7 +22,7 @@ pub(crate) struct Dependency {
 }
 
 #[derive(Clone, Debug)]
-struct Unfinished {
+struct UnfinishedPost {
     intent: PostIntent,
     /// The send requests waiting for this post, oldest first. Empty after a restart.
     waiting: Vec<RequestId>,
@@ -32,7 +32,7 @@ struct Unfinished {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Intents {
     /// The posts that are stored but not certified, oldest first.
-    unfinished: VecDeque<Unfinished>,
+    unfinished: VecDeque<UnfinishedPost>,
     /// The oldest unfinished post that must wait for another member's post, if any.
     dependency: Option<Dependency>,
     keys: SendKeys,
@@ -41,12 +41,12 @@ pub(crate) struct Intents {
 impl Intents {
     /// Returns the next post to propose: the oldest unfinished one, or `None` if it must wait for another
     /// member's post.
-    pub(crate) fn next(&self) -> Option<&PostIntent> {
-        self.posts().next().filter(|_| self.awaited_author().is_none())
+    pub(crate) fn next_to_propose(&self) -> Option<&PostIntent> {
+        self.posts().next().filter(|_| self.blocking_author().is_none())
     }
 
     /// Returns the member whose post must be certified before the oldest local post can be proposed, if any.
-    pub(crate) fn awaited_author(&self) -> Option<AgentId> {
+    pub(crate) fn blocking_author(&self) -> Option<AgentId> {
         let dependency = self.dependency?;
         let oldest = self.unfinished.front()?;
         (dependency.post_id == oldest.intent.post_id).then_some(dependency.behind)
@@ -55,7 +55,7 @@ impl Intents {
     /// Sets which local post must wait for another member's post. Returns whether the oldest post was blocked
     /// before this call.
     pub(crate) fn set_dependency(&mut self, dependency: Option<Dependency>) -> bool {
-        let was_waiting = self.awaited_author().is_some();
+        let was_waiting = self.blocking_author().is_some();
         self.dependency = dependency;
         was_waiting
     }
@@ -63,20 +63,20 @@ impl Intents {
     /// Appends a post that is being stored in this step, and registers the send request `request_id` as
     /// waiting for it.
     pub(crate) fn add(&mut self, intent: PostIntent, request_id: RequestId, builder: &mut StepBuilder<'_>) {
-        wait_for(request_id, &intent, builder);
+        emit_intent_stored(request_id, &intent, builder);
         let waiting = vec![request_id];
-        self.unfinished.push_back(Unfinished { intent, waiting });
+        self.unfinished.push_back(UnfinishedPost { intent, waiting });
     }
 
     /// Returns the send requests that are waiting for an unfinished post.
-    pub(crate) fn senders(&self) -> impl Iterator<Item = RequestId> {
+    pub(crate) fn waiting_requests(&self) -> impl Iterator<Item = RequestId> {
         self.unfinished.iter().flat_map(|post| &post.waiting).copied()
     }
 
     /// Appends a stored post at startup.
     pub(crate) fn restore(&mut self, intent: PostIntent) {
         let waiting = Vec::new();
-        self.unfinished.push_back(Unfinished { intent, waiting });
+        self.unfinished.push_back(UnfinishedPost { intent, waiting });
     }
 
     /// Records the send key (idempotency key) of a finished or unfinished post, if it has one. Returns
@@ -85,13 +85,13 @@ impl Intents {
     pub(crate) fn add_key(&mut self, key: Option<SendKey>, intent: &PostIntent) -> bool {
         let post_id = intent.post_id;
         let version = intent.sharness_version;
-        key.is_none_or(|key| self.add_keyed(key, KeyedPost { post_id, version }))
+        key.is_none_or(|key| self.add_keyed_post(key, KeyedPost { post_id, version }))
     }
 
     /// Records the send key of a post whose intent is not in memory. Like [`add_key`](Self::add_key), returns
     /// `false` if another post already had that key.
     #[must_use]
-    pub(crate) fn add_keyed(&mut self, key: SendKey, post: KeyedPost) -> bool {
+    pub(crate) fn add_keyed_post(&mut self, key: SendKey, post: KeyedPost) -> bool {
         self.keys.insert(key, post)
     }
 
@@ -100,25 +100,27 @@ impl Intents {
     ///
     /// Requests that share a send key come from different callers, so they all wait. A request without a key
     /// is only ever repeated by its original caller, so the earlier request ends with `DeliveryPending`.
-    pub(crate) fn join(
+    pub(crate) fn attach_request(
         &mut self,
-        asked: &PostIntent,
+        requested: &PostIntent,
         has_key: bool,
         request_id: RequestId,
         chain: &Chain,
         builder: &mut StepBuilder<'_>,
     ) -> Result<bool, SendError> {
-        let conversation_id = asked.conversation_id;
-        let post_id = asked.post_id;
+        let conversation_id = requested.conversation_id;
+        let post_id = requested.post_id;
         let differs = SendError::PostDiffers { post_id };
-        if let Some(made) = chain.post(asked.author_agent_id, post_id) {
-            let link = chain.link(made.ordinal).filter(|_| made.intent == asked.hash());
+        if let Some(made) = chain.post(requested.author_agent_id, post_id) {
+            let link = chain
+                .link(made.ordinal)
+                .filter(|_| made.intent == requested.hash());
             let post = SentPost {
                 conversation_id,
                 post_id,
                 record_hash: link.ok_or(differs)?.record_hash,
             };
-            builder.sent(request_id, Ok(post));
+            builder.emit_send_result(request_id, Ok(post));
             return Ok(true);
         }
         let Some(post) = self
@@ -128,15 +130,15 @@ impl Intents {
         else {
             return Ok(false);
         };
-        if post.intent != *asked {
+        if post.intent != *requested {
             return Err(differs);
         }
         post.waiting.push(request_id);
         if post.waiting.len() > if has_key { SENDS_PER_KEY_MAX } else { 1 } {
             let pending = Err(SendError::DeliveryPending { post_id });
-            answer(conversation_id, post.waiting.remove(0), pending, builder);
+            finish_send(conversation_id, post.waiting.remove(0), pending, builder);
         }
-        wait_for(request_id, &post.intent, builder);
+        emit_intent_stored(request_id, &post.intent, builder);
         Ok(true)
     }
 
@@ -162,19 +164,19 @@ impl Intents {
                 post_id,
                 record_hash,
             };
-            answer(conversation_id, request_id, Ok(sent), builder);
+            finish_send(conversation_id, request_id, Ok(sent), builder);
         }
     }
 
     /// Ends every waiting send request with `DeliveryPending`. The posts themselves still proceed towards
     /// certification.
-    pub(crate) fn stop_waiting(&mut self, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn fail_waiting_sends(&mut self, builder: &mut StepBuilder<'_>) {
         for post in &mut self.unfinished {
             let id = post.intent.conversation_id;
             let post_id = post.intent.post_id;
             for request_id in std::mem::take(&mut post.waiting) {
                 let pending = Err(SendError::DeliveryPending { post_id });
-                answer(id, request_id, pending, builder);
+                finish_send(id, request_id, pending, builder);
             }
         }
     }
@@ -198,7 +200,7 @@ impl Intents {
     }
 
     /// Returns the post that the host sent with this send key, if any.
-    pub(crate) fn keyed(&self, key: &SendKey) -> Option<KeyedPost> {
+    pub(crate) fn keyed_post(&self, key: &SendKey) -> Option<KeyedPost> {
         self.keys.get(key)
     }
 
@@ -212,8 +214,8 @@ impl Intents {
 
 /// Reports that the request's post is bound (durably stored), and starts the timeout for the Router to accept
 /// its envelopes.
-fn wait_for(request_id: RequestId, intent: &PostIntent, builder: &mut StepBuilder<'_>) {
-    builder.effect(Effect::Bound {
+fn emit_intent_stored(request_id: RequestId, intent: &PostIntent, builder: &mut StepBuilder<'_>) {
+    builder.emit(Effect::IntentStored {
         request_id,
         conversation_id: intent.conversation_id,
         post_id: intent.post_id,
@@ -223,12 +225,12 @@ fn wait_for(request_id: RequestId, intent: &PostIntent, builder: &mut StepBuilde
 }
 
 /// Reports the result of a waiting send request and cancels its timeout.
-fn answer(
+fn finish_send(
     id: ConversationId,
     request_id: RequestId,
     result: Result<SentPost, SendError>,
     builder: &mut StepBuilder<'_>,
 ) {
     builder.cancel_timer(TimerId::Delivery(id, request_id));
-    builder.sent(request_id, result);
+    builder.emit_send_result(request_id, result);
 }

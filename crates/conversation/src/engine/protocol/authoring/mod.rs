@@ -1,4 +1,4 @@
-//! The author's side of a post. [`Intents`] decides which local post is next, and [`Authoring`] when its
+//! The author's side of a post. [`Intents`] decides which local post is next, and [`Proposer`] when its
 //! proposal is sent.
 //!
 //! The local agent has at most one open proposal per conversation, for its oldest unfinished post. A
@@ -54,7 +54,7 @@ enum Phase {
 /// What the conversation must do when the resend timer fires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub(super) enum Resend {
+pub(super) enum ResendAction {
     No,
     /// Set the timer again for `at_ms`, because the signatures may just be slow to arrive.
     Later {
@@ -65,14 +65,14 @@ pub(super) enum Resend {
 
 /// Tracks the local agent's open proposal and schedules its resends.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Authoring {
+pub(super) struct Proposer {
     phase: Phase,
 }
 
-impl Authoring {
+impl Proposer {
     /// Opens a proposal for `action`, replacing any other. Returns `false` if that proposal is already open.
     pub(super) fn open(&mut self, action: ActionCore, action_hash: ActionHash, outbox: &Outbox) -> bool {
-        if self.proposes(&action_hash) {
+        if self.is_proposing(&action_hash) {
             return false;
         }
         let packet: DirectPacket = ActionProposal {
@@ -99,7 +99,9 @@ impl Authoring {
 
     /// Starts waiting for signatures, and sets the resend timer unless the resend limit has been reached.
     pub(super) fn start_waiting(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
-        let Some(proposal) = self.take() else { return };
+        let Some(proposal) = self.take_proposal() else {
+            return;
+        };
         let since_ms = builder.now_ms;
         if proposal.resends < RESENDS_MAX {
             let at_ms = since_ms + backoff_ms(RESEND_BASE_MS, proposal.resends, builder.randomness);
@@ -116,32 +118,32 @@ impl Authoring {
         outbox: &Outbox,
         busy_ms: u64,
         now_ms: u64,
-    ) -> Resend {
+    ) -> ResendAction {
         let Some(open) = self.proposal().filter(|open| open.resends < RESENDS_MAX) else {
-            return Resend::No;
+            return ResendAction::No;
         };
         // The previous copy is still in the outbox, so another would only queue behind it.
-        if outbox.has_below(id, open.queued_below) {
-            self.phase = self.take().map_or(Phase::Idle, Phase::Queued);
-            return Resend::No;
+        if outbox.has_sequence_below(id, open.queued_below) {
+            self.phase = self.take_proposal().map_or(Phase::Idle, Phase::Queued);
+            return ResendAction::No;
         }
         if let Phase::Waiting { since_ms, .. } = self.phase {
             let calm_ms = (now_ms + busy_ms).min(since_ms + RESEND_POSTPONED_MS_MAX);
             let when_calm = (since_ms..calm_ms).contains(&now_ms).then_some(calm_ms);
-            if let Some(at_ms) = outbox.rtt().postponed(since_ms, now_ms).max(when_calm) {
-                return Resend::Later { at_ms };
+            if let Some(at_ms) = outbox.rtt().postpone_until_ms(since_ms, now_ms).max(when_calm) {
+                return ResendAction::Later { at_ms };
             }
         }
         if let Some(open) = self.proposal_mut() {
             open.resends += 1;
         }
-        Resend::Now
+        ResendAction::Now
     }
 
     /// Drops the open proposal and cancels its resend timer. Call this once the proposal has enough
     /// signatures, or the conversation's head or anchor has changed.
     pub(super) fn close(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
-        if self.take().is_some() {
+        if self.take_proposal().is_some() {
             builder.cancel_timer(TimerId::Resend(id));
         }
     }
@@ -152,12 +154,12 @@ impl Authoring {
 
     /// Returns whether resends are on hold until the Router confirms a publish, because the timer fired while
     /// the proposal was still in the outbox.
-    pub(super) fn awaits_receipt(&self) -> bool {
+    pub(super) fn is_waiting_for_receipt(&self) -> bool {
         matches!(self.phase, Phase::Queued(_))
     }
 
     /// Returns whether the open proposal is for the action with this hash.
-    pub(super) fn proposes(&self, action_hash: &ActionHash) -> bool {
+    pub(super) fn is_proposing(&self, action_hash: &ActionHash) -> bool {
         self.proposal()
             .is_some_and(|open| open.action_hash == *action_hash)
     }
@@ -181,7 +183,7 @@ impl Authoring {
         }
     }
 
-    fn take(&mut self) -> Option<Box<Proposal>> {
+    fn take_proposal(&mut self) -> Option<Box<Proposal>> {
         match std::mem::take(&mut self.phase) {
             Phase::Idle => None,
             Phase::Queued(proposal) | Phase::Waiting { proposal, .. } => Some(proposal),

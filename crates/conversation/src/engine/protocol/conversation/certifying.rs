@@ -1,13 +1,13 @@
-//! Stages the locked action's record, votes for it and certifies it. Start at `evaluate`.
+//! Stages the locked action's record, votes for it and certifies it. Start at `try_stage_and_certify`.
 
-use super::{Conversation, Fact, Shared};
+use super::{Conversation, ProtocolEvent, SharedState};
 use crate::binding::{Epoch, HintedMessage};
 use crate::certificates::VerifiedEvidence;
-use crate::engine::io::{Delivery, Effect, Ignored, RecoveryReason, Stage, StepBuilder, take};
-use crate::engine::protocol::durability::{ActionProgress, Due};
+use crate::engine::io::{Delivery, Effect, IgnoreReason, RecoveryReason, Stage, StepBuilder, post_increment};
+use crate::engine::protocol::durability::{ActionProgress, NextAction};
 use crate::engine::protocol::stored::{MacKey, pack_parts, pack_record};
 use crate::store::rows::{DeliveryState, ObligationRow};
-use crate::store::transition::{CertifyRecord, Completion, KeepMac, StageRecord};
+use crate::store::transition::{CertifyRecord, Completion, PutMac, StageRecord};
 use crate::values::{
     CertifiedRecord, DeliveryToken, DirectPacket, DurabilityVoteKind, DurabilityVoteStatement, Plaintext,
     RecordHash,
@@ -17,15 +17,15 @@ use crate::verification::VerifiedCertifiedRecord;
 impl Conversation {
     /// Stages the locked action once it has enough signatures, and certifies it once it also has enough
     /// durability votes. Call this after any change that may let the action advance.
-    pub(crate) fn evaluate(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
-        while let Some(locked) = self.voting.locked() {
-            match locked.due(self.may_stage(), &self.membership) {
-                Due::Nothing => return,
-                Due::Stage => self.stage(shared, builder),
-                Due::Certify => {
-                    return match locked.certified(self.chain.current_anchor(), &self.membership) {
+    pub(crate) fn try_stage_and_certify(&mut self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
+        while let Some(locked) = self.lock.locked_action() {
+            match locked.next_action(self.may_stage(), &self.membership) {
+                NextAction::Nothing => return,
+                NextAction::Stage => self.stage(shared, builder),
+                NextAction::Certify => {
+                    return match locked.to_certified(self.chain.current_anchor(), &self.membership) {
                         Some(certified) => self.certify(certified, false, shared, builder),
-                        None => shared.fail_own_value("failed to assemble a complete record"),
+                        None => shared.fail_invalid_own_value("failed to assemble a complete record"),
                     };
                 }
             }
@@ -35,24 +35,24 @@ impl Conversation {
     /// Returns whether the local agent may stage a record now. After voting to re-anchor, it stages no more
     /// records under the old anchor. A GENESIS must also wait for every member's topic signature.
     fn may_stage(&self) -> bool {
-        !self.candidates.is_leaving() && (self.has_begun() || self.topic.unconfirmed.is_empty())
+        !self.candidates.has_voted() && (self.has_started() || self.topic.unconfirmed.is_empty())
     }
 
     /// Stages the locked action's record for the first time, then sends its action-certified copy followed by
     /// the durability vote.
-    fn stage(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+    fn stage(&mut self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
         assert!(
-            !self.candidates.is_leaving(),
+            !self.candidates.has_voted(),
             "nothing is staged after a vote to re-anchor"
         );
         let conversation_id = self.id();
-        let Some(locked) = self.voting.locked_mut() else {
+        let Some(locked) = self.lock.locked_action_mut() else {
             return;
         };
         locked.report(Stage::ActionComplete, builder);
         // Report the lock here too, because it may have come from a received certificate rather than a
         // proposal.
-        shared.tell(&self.membership, Fact::Locked);
+        shared.push_event(&self.membership, ProtocolEvent::Locked);
         let action_hash = *locked.record().action_hash();
         let record_hash = *locked.record().hash();
         builder.commit(StageRecord {
@@ -60,7 +60,7 @@ impl Conversation {
             obligation: ObligationRow {
                 conversation_id,
                 record_hash,
-                obligation_sequence: take(&mut shared.numbers.obligation),
+                obligation_sequence: post_increment(&mut shared.numbers.obligation),
                 outbound_id: None,
             },
         });
@@ -73,20 +73,20 @@ impl Conversation {
             membership_hash: *locked.record().membership_hash(),
             record_hash,
         };
-        self.send_copy(&record_hash, shared, builder);
+        self.send_record_copy(&record_hash, shared, builder);
         self.sign(vote.into(), shared, builder);
-        if self.authoring.proposes(&action_hash) {
-            self.authoring.close(conversation_id, builder);
+        if self.proposer.is_proposing(&action_hash) {
+            self.proposer.close(conversation_id, builder);
         }
     }
 
     /// Queues a copy of a staged record with its action certificate, which each member must send for every
     /// record that it stages. Does nothing if the record is no longer in memory, because then either the
     /// conversation has switched to another anchor or later records have been certified.
-    pub(super) fn send_copy(
+    pub(super) fn send_record_copy(
         &self,
         record_hash: &RecordHash,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
         let Some(staged) = self
@@ -96,11 +96,12 @@ impl Conversation {
             return;
         };
         let anchor = self.chain.anchor(staged.record().anchor_hash());
-        let Some(copy) = anchor.and_then(|anchor| staged.action_certified(anchor, &self.membership)) else {
-            return shared.fail_own_value("failed to assemble a staged record");
+        let Some(copy) = anchor.and_then(|anchor| staged.to_action_certified(anchor, &self.membership))
+        else {
+            return shared.fail_invalid_own_value("failed to assemble a staged record");
         };
         let packet: DirectPacket = copy.to_value().into();
-        let epoch = Epoch::of_post(staged.ordinal().unwrap_or(self.chain.records()));
+        let epoch = Epoch::for_post(staged.ordinal().unwrap_or(self.chain.records()));
         shared.enqueue_copy(&self.membership, packet.into(), epoch, *record_hash, builder);
     }
 
@@ -110,13 +111,13 @@ impl Conversation {
         &mut self,
         certified: VerifiedCertifiedRecord,
         received_whole: bool,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
-        let Some((completion, delivery)) = self.completion(&certified, shared, builder) else {
-            return shared.fail_own_value("a certified record yields no message");
+        let Some((completion, delivery)) = self.build_completion(&certified, shared, builder) else {
+            return shared.fail_invalid_own_value("a certified record yields no message");
         };
-        let Some(action) = self.voting.release() else {
+        let Some(action) = self.lock.release() else {
             return;
         };
         assert!(
@@ -145,26 +146,26 @@ impl Conversation {
             &self.membership,
         );
         if let Some(old) = self.recent.push(action, ordinal) {
-            self.cover_record(&old, shared, builder);
+            self.extend_mac(&old, shared, builder);
         }
         self.early.on_certified(&record_hash);
-        self.authoring.close(self.id(), builder);
+        self.proposer.close(self.id(), builder);
         self.intents.on_certified(post, record_hash, builder);
         shared.advanced.push(self.id());
-        shared.tell(
+        shared.push_event(
             &self.membership,
-            Fact::Certified(post.author_agent_id, post.post_id),
+            ProtocolEvent::Certified(post.author_agent_id, post.post_id),
         );
-        if self.is_recovered() {
+        if self.is_operating_normally() {
             self.propose(shared, builder);
         } else {
-            self.move_on(shared, builder);
+            self.request_next_item(shared, builder);
         }
     }
 
     /// Extends the chained MAC to cover a record that no longer accepts late signatures. The record's row is
     /// rebuilt from memory, because the stored copy may have been altered.
-    fn cover_record(&mut self, old: &ActionProgress, shared: &Shared, builder: &mut StepBuilder<'_>) {
+    fn extend_mac(&mut self, old: &ActionProgress, shared: &SharedState, builder: &mut StepBuilder<'_>) {
         if old.ordinal() != Some(self.mac.records) {
             return;
         }
@@ -172,7 +173,7 @@ impl Conversation {
         let packed = pack_parts(record.core(), old.signatures(), old.votes(), &self.membership);
         let hashes = (record.hash(), record.anchor_hash());
         self.mac = MacKey::new(&shared.local, &self.membership).extend(self.mac, hashes, &packed);
-        builder.commit(KeepMac {
+        builder.commit(PutMac {
             conversation_id: self.id(),
             mac: self.mac,
         });
@@ -180,10 +181,10 @@ impl Conversation {
 
     /// Builds the outcome of certifying a record: a finished local post or, for another member's post, a
     /// pending delivery and the effect that hands it to the host.
-    fn completion(
+    fn build_completion(
         &self,
         certified: &VerifiedCertifiedRecord,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) -> Option<(Completion, Option<Effect>)> {
         let record = certified.record();
@@ -196,10 +197,10 @@ impl Conversation {
             .deliveries
             .message(post, ordinal, &self.membership, shared.local_id)?;
         let author_name = self.membership.card(record.author())?.agent_name().clone();
-        let delivery_token = DeliveryToken::mint(builder.randomness);
+        let delivery_token = DeliveryToken::generate(builder.randomness);
         let delivery = Delivery {
             delivery_token,
-            delivery_sequence: take(&mut shared.numbers.delivery),
+            delivery_sequence: post_increment(&mut shared.numbers.delivery),
             conversation_id: self.id(),
             record_hash: *record.hash(),
             author_agent_id: *record.author(),
@@ -217,22 +218,22 @@ impl Conversation {
     }
 
     /// Handles a certified record received from a member, applying it in one transition without a local vote.
-    pub(super) fn on_certified(
+    pub(super) fn on_certified_record(
         &mut self,
         value: CertifiedRecord,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
-        if let Err(reason) = self.require_open(&value.action_certified_record, &shared.local_id) {
-            if reason == Ignored::NotGapFree && self.is_recovered() {
-                let verified = VerifiedCertifiedRecord::verify(value, &self.membership, &mut shared.memory)?;
-                if self.recovery.on_missed(*verified.record().hash()) {
-                    self.begin_run(RecoveryReason::HistoryMissing, None, shared, builder);
+    ) -> Result<(), IgnoreReason> {
+        if let Err(reason) = self.require_extends_head(&value.action_certified_record, &shared.local_id) {
+            if reason == IgnoreReason::NotGapFree && self.is_operating_normally() {
+                let verified = VerifiedCertifiedRecord::verify(value, &self.membership, &mut shared.cache)?;
+                if self.recovery.on_missed_record(*verified.record().hash()) {
+                    self.start_recovery(RecoveryReason::HistoryMissing, None, shared, builder);
                 }
             }
             return Err(reason);
         }
-        let verified = VerifiedCertifiedRecord::verify(value, &self.membership, &mut shared.memory)?;
+        let verified = VerifiedCertifiedRecord::verify(value, &self.membership, &mut shared.cache)?;
         self.apply_certified(&verified, shared, builder)
     }
 
@@ -240,27 +241,27 @@ impl Conversation {
     pub(super) fn apply_certified(
         &mut self,
         verified: &VerifiedCertifiedRecord,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
+    ) -> Result<(), IgnoreReason> {
         // Once the local agent has voted to re-anchor, it must not store its own durability vote under the
         // old anchor, even if that vote arrives inside another member's certificate.
         let is_allowed =
-            |vote: &&VerifiedEvidence| !self.candidates.is_leaving() || *vote.signer() != shared.local_id;
+            |vote: &&VerifiedEvidence| !self.candidates.has_voted() || *vote.signer() != shared.local_id;
         let votes: Vec<VerifiedEvidence> = verified.votes().iter().filter(is_allowed).cloned().collect();
         if votes.len() < self.membership.quorum() {
-            return Err(Ignored::CandidateStaged);
+            return Err(IgnoreReason::CandidateStaged);
         }
-        self.take_foundation(verified, builder);
+        self.adopt_genesis_anchor(verified, builder);
         match self.lock_certified(verified.record(), verified.signatures(), builder) {
             // If the record is staged and all its signatures are known, its votes must still be merged.
-            Ok(()) | Err(Ignored::Duplicate) => {}
+            Ok(()) | Err(IgnoreReason::Duplicate) => {}
             Err(reason) => return Err(reason),
         }
-        let locked = self.voting.locked_mut().ok_or(Ignored::NoSubject)?;
+        let locked = self.lock.locked_action_mut().ok_or(IgnoreReason::NoSubject)?;
         locked.add_certificate(votes);
-        let Some(certified) = locked.certified(self.chain.current_anchor(), &self.membership) else {
-            shared.fail_own_value("failed to assemble a verified record");
+        let Some(certified) = locked.to_certified(self.chain.current_anchor(), &self.membership) else {
+            shared.fail_invalid_own_value("failed to assemble a verified record");
             return Ok(());
         };
         for vote in certified.votes().iter() {
@@ -269,9 +270,9 @@ impl Conversation {
         self.certify(certified, true, shared, builder);
         // An adopted GENESIS may be anchored to a different Router instance, which calls for a re-anchor.
         if !self.recovery.is_reanchoring()
-            && let Some(reason) = self.instance_change(shared)
+            && let Some(reason) = self.reanchor_reason(shared)
         {
-            self.begin_run(reason, None, shared, builder);
+            self.start_recovery(reason, None, shared, builder);
         }
         Ok(())
     }
@@ -280,10 +281,10 @@ impl Conversation {
     /// applied directly, without signing or voting for them. No such record can exist if a quorum requires
     /// every member.
     pub(crate) fn may_apply_early(&self) -> bool {
-        !self.membership.needs_everybody()
-            && self.has_begun()
+        !self.membership.is_quorum_unanimous()
+            && self.has_started()
             && self.dormancy.is_awake()
-            && self.is_recovered()
+            && self.is_operating_normally()
     }
 
     /// Decrypts and verifies a message, and returns the certified record that it contains, if any. Does not
@@ -291,14 +292,14 @@ impl Conversation {
     pub(crate) fn open_certified(
         &self,
         message: &HintedMessage,
-        shared: &mut Shared,
+        shared: &mut SharedState,
     ) -> Option<VerifiedCertifiedRecord> {
         let local = &shared.local;
         let outer = message.open(&self.membership, &local.card, &local.key, &local.live);
         let Plaintext::Packet(DirectPacket::CertifiedRecord(record)) = outer.ok()?.plaintext else {
             return None;
         };
-        VerifiedCertifiedRecord::verify(*record, &self.membership, &mut shared.memory).ok()
+        VerifiedCertifiedRecord::verify(*record, &self.membership, &mut shared.cache).ok()
     }
 
     /// Applies `record` without signing or voting for it, provided that it extends the head and `successor`
@@ -307,14 +308,14 @@ impl Conversation {
         &mut self,
         record: &VerifiedCertifiedRecord,
         successor: &VerifiedCertifiedRecord,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) -> bool {
         assert!(self.may_apply_early(), "recovery fetches its own records");
         let is_new = self
             .require_new_post(record.record_core().post_intent(), &shared.local_id)
             .is_ok();
-        if !is_new || !self.early.admit(record, successor, self.chain.position()) {
+        if !is_new || !self.early.try_admit(record, successor, self.chain.position()) {
             return false;
         }
         let is_applied = self.apply_certified(record, shared, builder).is_ok();

@@ -3,17 +3,17 @@
 
 use conclave_crypto::{AgentId, RouterInstanceId};
 
-use super::{Conversation, Shared, TopicFacts};
-use crate::engine::io::text::{canonical, utf8};
-use crate::engine::io::{Ignored, SendError, Stage, StepBuilder};
+use super::{Conversation, SharedState, TopicState};
+use crate::engine::io::text::{into_string, to_canonical_text};
+use crate::engine::io::{IgnoreReason, SendError, Stage, StepBuilder};
 use crate::engine::protocol::Chain;
 use crate::engine::protocol::authoring::Intents;
-use crate::engine::protocol::durability::{ActionProgress, Recent};
-use crate::engine::protocol::recovery::{Candidates, Dormancy};
-use crate::engine::protocol::voting::Voting;
+use crate::engine::protocol::durability::{ActionProgress, RecentActions};
+use crate::engine::protocol::proposal_lock::ProposalLock;
+use crate::engine::protocol::recovery::{Dormancy, ReanchorCandidates};
 use crate::membership::Membership;
 use crate::store::rows::{AnchorRow, MembershipRow};
-use crate::store::transition::{Foundation, LockGenesis, RestartEmpty};
+use crate::store::transition::{GenesisRows, LockGenesis, RestartEmpty};
 use crate::values::{ActionCore, ActionProposal, ClosedValue, RouterAnchor};
 use crate::verification::{
     VerifiedAction, VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedRecordCore,
@@ -25,15 +25,15 @@ impl Conversation {
     pub(crate) fn for_first_post(
         membership: &Membership,
         instance: RouterInstanceId,
-        shared: &mut Shared,
+        shared: &mut SharedState,
     ) -> Result<Self, SendError> {
-        if !sealable(membership) {
+        if !can_seal_to_all(membership) {
             return Err(SendError::NotSealable);
         }
         let body = membership.genesis_anchor(instance);
-        let anchor = VerifiedRouterAnchor::verify(body.into(), membership, &mut shared.memory)
+        let anchor = VerifiedRouterAnchor::verify(body.into(), membership, &mut shared.cache)
             .map_err(|_| SendError::MembershipDiffers)?;
-        Ok(Conversation::founded(membership, anchor))
+        Ok(Conversation::new_empty(membership, anchor))
     }
 
     /// Creates a conversation from the first GENESIS proposal on its topic, and locks and signs it.
@@ -41,54 +41,54 @@ impl Conversation {
         sender: AgentId,
         proposal: ActionProposal,
         membership: &Membership,
-        topic: TopicFacts,
+        topic: TopicState,
         delivering: RouterInstanceId,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<Self, Ignored> {
+    ) -> Result<Self, IgnoreReason> {
         let ActionCore::Genesis(genesis) = &proposal.action else {
-            return Err(Ignored::UnknownConversation);
+            return Err(IgnoreReason::UnknownConversation);
         };
         if genesis.post_intent.author_agent_id != sender {
-            return Err(Ignored::ForeignProposal);
+            return Err(IgnoreReason::ForeignProposal);
         }
         // The local agent stores a conversation together with its own first post, so a proposal in its name
         // for an unknown conversation cannot have come from this store.
         if sender == shared.local_id {
-            return Err(Ignored::NotOurPost);
+            return Err(IgnoreReason::NotOurPost);
         }
         if genesis.anchor.router_instance_id != delivering {
-            return Err(Ignored::NotGapFree);
+            return Err(IgnoreReason::NotGapFree);
         }
-        if !sealable(membership) {
-            return Err(Ignored::NotSealable);
+        if !can_seal_to_all(membership) {
+            return Err(IgnoreReason::NotSealable);
         }
         let anchor = RouterAnchor::from(genesis.anchor.clone());
-        let anchor = VerifiedRouterAnchor::verify(anchor, membership, &mut shared.memory)?;
+        let anchor = VerifiedRouterAnchor::verify(anchor, membership, &mut shared.cache)?;
         let action = VerifiedAction::verify(proposal.action, membership)?;
-        let genesis = ActionProgress::new(VerifiedRecordCore::of_action(action));
-        let mut conversation = Conversation::founded(membership, anchor);
+        let genesis = ActionProgress::new(VerifiedRecordCore::from_action(action));
+        let mut conversation = Conversation::new_empty(membership, anchor);
         conversation.set_topic(topic);
         builder.commit(LockGenesis {
-            foundation: conversation.foundation(),
+            genesis_rows: conversation.genesis_rows(),
             lock: genesis.lock_row(),
         });
-        conversation.show_status(builder);
+        conversation.report_status(builder);
         genesis.report(Stage::Proposed, builder);
-        conversation.voting = Voting::locked_on(genesis);
+        conversation.lock = ProposalLock::with_locked_action(genesis);
         conversation.sign_locked(shared, builder);
         Ok(conversation)
     }
 
     /// Creates a conversation that has only its foundation: the membership and the genesis anchor.
-    fn founded(membership: &Membership, anchor: VerifiedRouterAnchor) -> Self {
-        Conversation::of_parts(
+    fn new_empty(membership: &Membership, anchor: VerifiedRouterAnchor) -> Self {
+        Conversation::from_parts(
             membership.clone().into(),
             Chain::new(anchor, membership),
-            Recent::default(),
+            RecentActions::default(),
             Intents::default(),
-            Voting::default(),
-            Candidates::default(),
+            ProposalLock::default(),
+            ReanchorCandidates::default(),
             Dormancy::default(),
         )
     }
@@ -98,17 +98,17 @@ impl Conversation {
     pub(super) fn restart_empty(
         &mut self,
         instance: RouterInstanceId,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
         assert!(!self.is_staged(), "a staged GENESIS is kept");
         let body = self.membership.genesis_anchor(instance);
-        let verified = VerifiedRouterAnchor::verify(body.into(), &self.membership, &mut shared.memory);
+        let verified = VerifiedRouterAnchor::verify(body.into(), &self.membership, &mut shared.cache);
         let Ok(anchor) = verified else {
-            return shared.fail_own_value("the local genesis anchor does not verify");
+            return shared.fail_invalid_own_value("the local genesis anchor does not verify");
         };
-        self.found_again(anchor, builder);
-        self.end_run(shared, builder);
+        self.replace_genesis_anchor(anchor, builder);
+        self.end_recovery(shared, builder);
     }
 
     /// Stages and votes for a GENESIS that every member has signed, unless a different one is already staged.
@@ -118,31 +118,31 @@ impl Conversation {
     /// The signers may not know whether this GENESIS was certified under its Router instance. An endpoint
     /// therefore votes for only one GENESIS across all instances, and signs no other after staging one. Any
     /// two certificates would have an honest voter in common, so at most one GENESIS is ever certified.
-    pub(super) fn take_genesis(
+    pub(super) fn stage_genesis(
         &mut self,
         genesis: &VerifiedActionCertifiedRecord,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
-        let staged = self.voting.staged().map(|own| *own.record().hash());
+    ) -> Result<(), IgnoreReason> {
+        let staged = self.lock.staged_action().map(|own| *own.record().hash());
         if staged.is_some_and(|staged| staged != *genesis.record().hash()) {
-            return Err(Ignored::LockedAndStaged);
+            return Err(IgnoreReason::LockedAndStaged);
         }
         // Check this before changing the anchor, because a member that dropped its lock without staging could
         // sign a second GENESIS.
         if staged.is_none() && !self.topic.unconfirmed.is_empty() {
-            return Err(Ignored::TopicUnconfirmed);
+            return Err(IgnoreReason::TopicUnconfirmed);
         }
         let comes_back = genesis.record().anchor_hash() != self.chain.current_anchor().hash();
         if comes_back {
-            self.found_again(genesis.verified_anchor(), builder);
+            self.replace_genesis_anchor(genesis.verified_anchor(), builder);
         }
         self.lock_certified(genesis.record(), genesis.signatures(), builder)?;
         shared.advanced.push(self.id());
-        if comes_back && let Some(reason) = self.instance_change(shared) {
-            self.begin_run(reason, None, shared, builder);
+        if comes_back && let Some(reason) = self.reanchor_reason(shared) {
+            self.start_recovery(reason, None, shared, builder);
         }
-        self.evaluate(shared, builder);
+        self.try_stage_and_certify(shared, builder);
         Ok(())
     }
 
@@ -150,8 +150,8 @@ impl Conversation {
     /// own.
     ///
     /// This is safe because no other GENESIS can be certified, not even one staged locally; see
-    /// [`take_genesis`](Self::take_genesis).
-    pub(super) fn take_foundation(
+    /// [`stage_genesis`](Self::stage_genesis).
+    pub(super) fn adopt_genesis_anchor(
         &mut self,
         genesis: &VerifiedCertifiedRecord,
         builder: &mut StepBuilder<'_>,
@@ -159,30 +159,30 @@ impl Conversation {
         let RouterAnchor::Genesis(_) = genesis.action_certified().anchor() else {
             return;
         };
-        if self.has_begun() || genesis.record().anchor_hash() == self.chain.current_anchor().hash() {
+        if self.has_started() || genesis.record().anchor_hash() == self.chain.current_anchor().hash() {
             return;
         }
         let anchor = genesis.action_certified().verified_anchor();
-        self.found_again(anchor, builder);
+        self.replace_genesis_anchor(anchor, builder);
     }
 
     /// Replaces an empty conversation's genesis anchor, and drops all state under the old one.
-    fn found_again(&mut self, anchor: VerifiedRouterAnchor, builder: &mut StepBuilder<'_>) {
+    fn replace_genesis_anchor(&mut self, anchor: VerifiedRouterAnchor, builder: &mut StepBuilder<'_>) {
         assert!(self.chain.is_empty(), "a certified GENESIS keeps its anchor");
-        let before = self.foundation();
+        let before = self.genesis_rows();
         self.chain = Chain::new(anchor, &self.membership);
         builder.commit(RestartEmpty {
             membership: before.membership,
             expected: before.anchor,
-            anchor: self.foundation().anchor,
+            anchor: self.genesis_rows().anchor,
         });
         self.drop_old_anchor(builder);
     }
 
     /// Builds the rows of an empty conversation's foundation: its membership and genesis anchor.
-    pub(super) fn foundation(&self) -> Foundation {
+    pub(super) fn genesis_rows(&self) -> GenesisRows {
         let anchor = self.chain.current_anchor();
-        Foundation {
+        GenesisRows {
             membership: self.membership_row(),
             anchor: AnchorRow {
                 conversation_id: self.id(),
@@ -190,7 +190,7 @@ impl Conversation {
                 position: 0,
                 previous_anchor_hash: None,
                 selected_record_hash: None,
-                canonical_anchor: utf8(anchor.value().encode()),
+                canonical_anchor: into_string(anchor.value().encode()),
             },
         }
     }
@@ -204,16 +204,16 @@ impl Conversation {
         MembershipRow {
             conversation_id: self.id(),
             membership_hash: *self.membership.hash(),
-            canonical_membership: canonical(self.membership.descriptor()),
+            canonical_membership: to_canonical_text(self.membership.descriptor()),
         }
     }
 }
 
 /// Returns whether messages can be encrypted to every member. The key in an agent card might not be a valid
 /// curve point.
-pub(crate) fn sealable(membership: &Membership) -> bool {
+pub(crate) fn can_seal_to_all(membership: &Membership) -> bool {
     membership
         .cards()
         .iter()
-        .all(|card| card.public_key().x25519().is_some())
+        .all(|card| card.public_key().to_x25519().is_some())
 }

@@ -4,7 +4,7 @@
 //! stored before it is signed and is never deleted, so replaying old messages cannot produce a false
 //! positive. The signature is verified first, so another member cannot forge the proof.
 
-use super::{Conversation, Shared};
+use super::{Conversation, SharedState};
 use crate::membership::Membership;
 use crate::outer_message::OuterMessage;
 use crate::values::{CatchUpItem, DirectPacket, Plaintext, PostIntent};
@@ -12,11 +12,11 @@ use crate::verification::VerifiedActionCertifiedRecord;
 
 /// Returns whether a verified outer message proves that the local agent's key is in use elsewhere.
 /// `conversation` is `None` if the conversation is not stored.
-pub(crate) fn proves_other_use(
+pub(crate) fn proves_key_used_elsewhere(
     outer: &OuterMessage,
     membership: &Membership,
     conversation: Option<&Conversation>,
-    shared: &mut Shared,
+    shared: &mut SharedState,
 ) -> bool {
     let id = membership.conversation_id();
     let local_id = shared.local_id;
@@ -45,6 +45,6 @@ pub(crate) fn proves_other_use(
         _ => return false,
     };
     is_foreign(record.record_core.post_intent())
-        && VerifiedActionCertifiedRecord::verify(record.clone(), membership, &mut shared.memory)
+        && VerifiedActionCertifiedRecord::verify(record.clone(), membership, &mut shared.cache)
             .is_ok_and(|verified| verified.signatures().contains(&local_id))
 }

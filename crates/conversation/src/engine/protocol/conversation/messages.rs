@@ -2,11 +2,11 @@
 
 use conclave_crypto::AgentId;
 
-use super::{Conversation, Shared};
+use super::{Conversation, SharedState};
 use crate::binding::{HeadMessage, HeadRole, HeadStatement, Hint};
 use crate::certificates::{Subject, verify_evidence};
-use crate::engine::io::{Ignored, StepBuilder};
-use crate::engine::protocol::heads::Reply;
+use crate::engine::io::{IgnoreReason, StepBuilder};
+use crate::engine::protocol::head_exchange::HeadReply;
 use crate::values::{DirectPacket, Plaintext};
 
 impl Conversation {
@@ -16,13 +16,13 @@ impl Conversation {
     /// Redundant messages are common, because every member sends a copy of each record and every author
     /// resends the head. Nothing is dropped during a recovery, because a message from any member restarts its
     /// retries.
-    pub(crate) fn knows(&self, hint: Hint) -> bool {
+    pub(crate) fn is_redundant(&self, hint: Hint) -> bool {
         let is_staged = |record| {
-            self.voting
-                .staged()
+            self.lock
+                .staged_action()
                 .is_some_and(|staged| *staged.record().hash() == record)
         };
-        self.is_recovered()
+        self.is_operating_normally()
             && match hint {
                 Hint::Copy(record) => self.chain.contains(&record) || is_staged(record),
                 Hint::Head(record) => self.chain.contains(&record),
@@ -36,16 +36,16 @@ impl Conversation {
         &mut self,
         sender: AgentId,
         plaintext: Plaintext,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
-        if !self.is_recovered() {
-            return self.on_fenced(sender, plaintext, shared, builder);
+    ) -> Result<(), IgnoreReason> {
+        if !self.is_operating_normally() {
+            return self.on_message_in_recovery(sender, plaintext, shared, builder);
         }
-        let taken = self.on_recovered(sender, plaintext, shared, builder);
+        let taken = self.on_normal_message(sender, plaintext, shared, builder);
         // A duplicate message must not restart a sleeping agent's suppressed resends. Otherwise two sleeping
         // agents would trigger each other's resends every time they start.
-        let is_repetition = shared.local.sleeps() && taken == Err(Ignored::Duplicate);
+        let is_repetition = shared.local.sleeps_when_idle() && taken == Err(IgnoreReason::Duplicate);
         if sender != shared.local_id && !is_repetition {
             self.resume_resends(shared, builder);
         }
@@ -53,13 +53,13 @@ impl Conversation {
     }
 
     /// Handles a member's message outside recovery.
-    fn on_recovered(
+    fn on_normal_message(
         &mut self,
         sender: AgentId,
         plaintext: Plaintext,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
+    ) -> Result<(), IgnoreReason> {
         match plaintext {
             Plaintext::Evidence(evidence) => self.on_evidence(&evidence, shared, builder),
             Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => {
@@ -69,7 +69,7 @@ impl Conversation {
                 self.on_action_certified(*record, shared, builder)
             }
             Plaintext::Packet(DirectPacket::CertifiedRecord(record)) => {
-                self.on_certified(*record, shared, builder)
+                self.on_certified_record(*record, shared, builder)
             }
             Plaintext::Packet(DirectPacket::CatchUpRequest(request)) => {
                 self.on_catch_up_request(sender, *request, shared, builder)
@@ -78,70 +78,72 @@ impl Conversation {
                 DirectPacket::CompletedReanchor(_)
                 | DirectPacket::CatchUpPage(_)
                 | DirectPacket::CatchUpIncomplete(_),
-            ) => Err(Ignored::NotRecovering),
+            ) => Err(IgnoreReason::NotRecovering),
             // Post notices are not protocol messages.
-            Plaintext::Notice(_) => Err(Ignored::NoSubject),
+            Plaintext::Notice(_) => Err(IgnoreReason::NoSubject),
         }
     }
 
     /// Handles a member's message during recovery.
-    fn on_fenced(
+    fn on_message_in_recovery(
         &mut self,
         sender: AgentId,
         plaintext: Plaintext,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
-        if sender != shared.local_id && (!self.recovery.is_parked() || self.shows_presence(&plaintext)) {
+    ) -> Result<(), IgnoreReason> {
+        if sender != shared.local_id
+            && (!self.recovery.are_retries_suspended() || self.proves_sender_online(&plaintext))
+        {
             let is_request = matches!(plaintext, Plaintext::Packet(DirectPacket::CatchUpRequest(_)));
             let task = self.recovery.on_message(is_request);
-            self.carry_out(task, shared, builder);
+            self.run_recovery_task(task, shared, builder);
         }
         match plaintext {
             Plaintext::Evidence(message) => {
-                let evidence = verify_evidence(&message, &self.membership, &mut shared.memory)?;
+                let evidence = verify_evidence(&message, &self.membership, &mut shared.cache)?;
                 match evidence.subject() {
-                    Subject::Action(_) => Err(Ignored::NotRecovered),
+                    Subject::Action(_) => Err(IgnoreReason::NotRecovered),
                     Subject::Record { record_hash, .. } => {
                         self.on_successor_vote(record_hash, evidence, shared, builder)
                     }
                     Subject::Reanchor(_) => self.on_reanchor_vote(evidence, shared, builder),
-                    Subject::CatchUp => Err(Ignored::NoSubject),
+                    Subject::CatchUp => Err(IgnoreReason::NoSubject),
                 }
             }
             Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => {
                 if let Some(buffer) = self.recovery.buffer_mut() {
                     buffer.add_proposal(sender, *proposal);
                 }
-                Err(Ignored::NotRecovered)
+                Err(IgnoreReason::NotRecovered)
             }
             Plaintext::Packet(DirectPacket::ActionCertifiedRecord(record)) => {
                 self.on_successor(*record, shared, builder)
             }
             Plaintext::Packet(DirectPacket::CertifiedRecord(record)) => {
-                self.on_certified(*record, shared, builder)
+                self.on_certified_record(*record, shared, builder)
             }
             Plaintext::Packet(DirectPacket::CatchUpRequest(request)) => {
                 self.on_catch_up_request(sender, *request, shared, builder)
             }
             Plaintext::Packet(DirectPacket::CatchUpPage(page)) => {
-                self.on_page(sender, *page, shared, builder)
+                self.on_catch_up_page(sender, *page, shared, builder)
             }
             Plaintext::Packet(DirectPacket::CatchUpIncomplete(incomplete)) => {
-                self.on_incomplete(sender, *incomplete, shared, builder)
+                self.on_catch_up_incomplete(sender, *incomplete, shared, builder)
             }
             Plaintext::Packet(DirectPacket::CompletedReanchor(completed)) => {
                 self.on_completed_reanchor(sender, *completed, shared, builder)
             }
             // Post notices are not protocol messages.
-            Plaintext::Notice(_) => Err(Ignored::NoSubject),
+            Plaintext::Notice(_) => Err(IgnoreReason::NoSubject),
         }
     }
 
     /// Returns whether a message shows that its sender is online now. Ordinary posts do not, because a topic
     /// restored from a backup still contains old ones. Recovery messages do, because a returning member
     /// starts with a recovery of its own, and so does a certified record that is new to the local agent.
-    fn shows_presence(&self, plaintext: &Plaintext) -> bool {
+    fn proves_sender_online(&self, plaintext: &Plaintext) -> bool {
         match plaintext {
             Plaintext::Packet(
                 DirectPacket::CatchUpRequest(_)
@@ -161,23 +163,25 @@ impl Conversation {
     pub(crate) fn on_head_message(
         &mut self,
         message: HeadMessage,
-        shared: &Shared,
+        shared: &SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<Option<HeadMessage>, Ignored> {
+    ) -> Result<Option<HeadMessage>, IgnoreReason> {
         let membership = &self.membership;
         let key = &shared.local.key;
         let reply = self
-            .heads
+            .head_exchange
             .on_message(message, membership, shared.local_id, builder);
         Ok(match reply? {
-            Reply::Nothing => None,
-            Reply::Marker(random) => Some(HeadMessage::Marker(random)),
-            Reply::Statement { .. } if !self.is_recovered() => return Err(Ignored::NotRecovered),
-            Reply::Statement { time_ms } => {
+            HeadReply::Nothing => None,
+            HeadReply::Marker(random) => Some(HeadMessage::Marker(random)),
+            HeadReply::Statement { .. } if !self.is_operating_normally() => {
+                return Err(IgnoreReason::NotRecovered);
+            }
+            HeadReply::Statement { time_ms } => {
                 let head = self.certified_head();
                 let pending = self.pending_posts();
                 HeadStatement::sign(HeadRole::Confirmer, membership, head, pending, time_ms, key)
-                    .map(HeadMessage::Answer)
+                    .map(HeadMessage::Response)
             }
         })
     }

@@ -11,19 +11,19 @@
 //! | `signing` | signs the locked action, and collects the members' signatures and votes |
 //! | `certifying` | stages a record, votes for it, and certifies it |
 //! | `genesis` | creates a conversation, and replaces its anchor while it has no record |
-//! | `answers` | answers the members' catch-up requests |
+//! | `catch_up_responses` | answers the members' catch-up requests |
 //! | `catching_up` | wakes a conversation, and carries out a recovery run |
 //! | `resuming` | resumes after a restart, and keeps a sleeping agent from resending needlessly |
 //! | `reanchoring` | votes for a re-anchor and completes it |
 //! | `successors` | handles a staged successor of the head, which rules out a re-anchor vote |
 //! | `queries`, `reports` | expose the conversation's state to the engine and the host application |
-//! | `shared`, `facts`, `post_ids` | hold the state shared by all conversations, and a step's events |
+//! | `shared_state`, `events`, `post_ids` | hold the state shared by all conversations, and a step's events |
 //! | `key_use` | detects that another endpoint is using the agent's key |
 
-mod answers;
+mod catch_up_responses;
 mod catching_up;
 mod certifying;
-mod facts;
+mod events;
 mod genesis;
 mod key_use;
 mod messages;
@@ -34,7 +34,7 @@ mod reanchoring;
 mod reports;
 mod resuming;
 mod sending;
-mod shared;
+mod shared_state;
 mod signing;
 mod successors;
 
@@ -43,33 +43,33 @@ use std::sync::Arc;
 use conclave_crypto::AgentId;
 use litemap::LiteMap;
 
-use super::answering::Answering;
-use super::authoring::{Authoring, Intents};
+use super::answering::CatchUpResponder;
+use super::authoring::{Intents, Proposer};
 use super::chain::Chain;
-use super::durability::Recent;
-use super::early::EarlyRecords;
-use super::heads::Heads;
-use super::recovery::{Candidates, Dormancy, Recovery};
+use super::durability::RecentActions;
+use super::early_records::EarlyRecords;
+use super::head_exchange::HeadExchange;
+use super::proposal_lock::ProposalLock;
+use super::recovery::{Dormancy, ReanchorCandidates, Recovery};
 use super::resend_state::ResendState;
-use super::stall::Reported;
-use super::voting::Voting;
+use super::stall::StatusReporter;
 use crate::membership::Membership;
 use crate::store::rows::ChainMac;
 use crate::values::ConversationId;
 
-pub(crate) use self::facts::Fact;
-pub(crate) use self::genesis::sealable;
-pub(crate) use self::key_use::proves_other_use;
+pub(crate) use self::events::ProtocolEvent;
+pub(crate) use self::genesis::can_seal_to_all;
+pub(crate) use self::key_use::proves_key_used_elsewhere;
 pub(crate) use self::post_ids::OwnPostIds;
 pub use self::queries::{ConversationView, LockedPost};
-pub(crate) use self::shared::{Numbers, Shared};
+pub(crate) use self::shared_state::{SequenceNumbers, SharedState};
 
 /// The stored conversations, by id.
 pub(crate) type Conversations = LiteMap<ConversationId, Conversation>;
 
 /// Everything that the protocol knows about a conversation's topic.
 #[derive(Clone, Debug)]
-pub(crate) struct TopicFacts {
+pub(crate) struct TopicState {
     /// Whether the local agent has the topic's secret, and so can publish on it. Nothing is proposed without
     /// it.
     pub(crate) has_secret: bool,
@@ -81,11 +81,11 @@ pub(crate) struct TopicFacts {
 #[derive(Clone, Debug)]
 pub(crate) struct Conversation {
     membership: Arc<Membership>,
-    topic: TopicFacts,
+    topic: TopicState,
 
     // The certified history.
     chain: Chain,
-    recent: Recent,
+    recent: RecentActions,
     /// The chained MAC over the records older than `recent`, which lets a later startup skip verifying their
     /// signatures. A lazy engine does not restore the MAC, so there it may cover no records.
     mac: ChainMac,
@@ -93,35 +93,35 @@ pub(crate) struct Conversation {
 
     // The progress of the next post. The locked action moves from `voting` to `recent` once it is certified.
     intents: Intents,
-    authoring: Authoring,
-    voting: Voting,
+    proposer: Proposer,
+    lock: ProposalLock,
     resend_state: ResendState,
 
     // Catch-up and recovery, both the other members' and our own.
-    answering: Answering,
+    responder: CatchUpResponder,
     recovery: Recovery,
-    candidates: Candidates,
+    candidates: ReanchorCandidates,
     dormancy: Dormancy,
 
     // These two fields have no effect on the history.
-    reported: Reported,
-    heads: Heads,
+    status_reporter: StatusReporter,
+    head_exchange: HeadExchange,
 }
 
 impl Conversation {
     /// Assembles a conversation from the components whose state is persisted. It does not propose or stage
     /// anything until [`set_topic`](Self::set_topic) is called.
-    pub(super) fn of_parts(
+    pub(super) fn from_parts(
         membership: Arc<Membership>,
         chain: Chain,
-        recent: Recent,
+        recent: RecentActions,
         intents: Intents,
-        voting: Voting,
-        candidates: Candidates,
+        lock: ProposalLock,
+        candidates: ReanchorCandidates,
         dormancy: Dormancy,
     ) -> Self {
         Conversation {
-            topic: TopicFacts {
+            topic: TopicState {
                 has_secret: false,
                 unconfirmed: membership.agent_ids(),
             },
@@ -131,27 +131,27 @@ impl Conversation {
             mac: ChainMac::default(),
             early: EarlyRecords::default(),
             intents,
-            authoring: Authoring::default(),
-            voting,
+            proposer: Proposer::default(),
+            lock,
             resend_state: ResendState::default(),
-            answering: Answering::default(),
+            responder: CatchUpResponder::default(),
             recovery: Recovery::default(),
             candidates,
             dormancy,
-            reported: Reported::default(),
-            heads: Heads::default(),
+            status_reporter: StatusReporter::default(),
+            head_exchange: HeadExchange::default(),
         }
     }
 
     /// Updates what the conversation knows about its topic. Call this when the conversation is created, and
     /// whenever the facts change before the first record is certified.
-    pub(crate) fn set_topic(&mut self, topic: TopicFacts) {
+    pub(crate) fn set_topic(&mut self, topic: TopicState) {
         self.topic = topic;
     }
 
     /// Sets the chained MAC that was computed over the stored records at startup, so that later records
     /// extend it.
-    pub(crate) fn resume_mac(&mut self, mac: ChainMac) {
+    pub(crate) fn restore_mac(&mut self, mac: ChainMac) {
         self.mac = mac;
     }
 

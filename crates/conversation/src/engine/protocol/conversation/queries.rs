@@ -2,15 +2,15 @@
 
 use conclave_crypto::{AgentCard, AgentId};
 
-use super::{Conversation, Shared};
-use crate::binding::{Head, HeadStatement, Hint, Pending};
+use super::{Conversation, SharedState};
+use crate::binding::{Head, HeadStatement, Hint, PendingPosts};
 use crate::certificates::SignerMap;
 use crate::engine::io::{ConversationStatus, RequestId, SendKey};
 use crate::engine::protocol::Chain;
 use crate::engine::protocol::authoring::KeyedPost;
 use crate::engine::protocol::durability::ActionProgress;
 use crate::engine::protocol::record_bytes::RecordBytes;
-use crate::engine::protocol::recovery::Run;
+use crate::engine::protocol::recovery::RecoveryRun;
 use crate::membership::Membership;
 use crate::values::{CertifiedRecord, PostId, PostIntent, PostIntentHash, RecordCore, RecordHash};
 
@@ -46,7 +46,7 @@ pub struct LockedPost<'a> {
 pub(crate) struct ItemCounts {
     pub(crate) actions: usize,
     pub(crate) buffered: usize,
-    pub(crate) answers: usize,
+    pub(crate) responses: usize,
 }
 
 impl Conversation {
@@ -62,11 +62,11 @@ impl Conversation {
     pub(crate) fn recent_record(&self, ordinal: u64) -> Option<CertifiedRecord> {
         let action = self.actions().find(|action| action.ordinal() == Some(ordinal))?;
         let anchor = self.chain.anchor(action.record().anchor_hash())?;
-        Some(action.certified(anchor, &self.membership)?.to_value())
+        Some(action.to_certified(anchor, &self.membership)?.to_value())
     }
 
     pub(crate) fn locked_post(&self) -> Option<LockedPost<'_>> {
-        let progress = self.voting.locked()?;
+        let progress = self.lock.locked_action()?;
         let signers = |of: &SignerMap| of.iter().map(|evidence| *evidence.signer()).collect();
         Some(LockedPost {
             intent: progress.record().core().post_intent(),
@@ -80,13 +80,13 @@ impl Conversation {
     /// Returns whether a message will be queued without any input from other members: either the signature on
     /// the local proposal, once that is read back, or a catch-up response whose rows are being read.
     pub(crate) fn is_about_to_send(&self) -> bool {
-        self.awaits_own_proposal() || self.answering.reads() > 0
+        self.is_own_proposal_in_flight() || self.responder.pending_reads() > 0
     }
 
     /// Returns the locked post if the local agent is its author and the Router has not confirmed the author's
     /// signature.
-    pub(crate) fn post_with_unsent_signature(&self, shared: &Shared) -> Option<&PostIntent> {
-        let record = self.voting.locked()?.record();
+    pub(crate) fn post_with_unsent_signature(&self, shared: &SharedState) -> Option<&PostIntent> {
+        let record = self.lock.locked_action()?.record();
         let signature = Hint::Signature(*record.action_hash());
         let is_unsent =
             *record.author() == shared.local_id && shared.outbox.has_first_copy(&self.id(), signature);
@@ -96,18 +96,18 @@ impl Conversation {
     pub(crate) fn item_counts(&self) -> ItemCounts {
         ItemCounts {
             actions: self.actions().count(),
-            buffered: self.recovery.run().map_or(0, Run::buffered),
-            answers: self.answering.reads(),
+            buffered: self.recovery.run().map_or(0, RecoveryRun::buffered_count),
+            responses: self.responder.pending_reads(),
         }
     }
 
     /// Returns the actions held in memory: the recently certified ones, followed by the locked one.
     pub(super) fn actions(&self) -> impl Iterator<Item = &ActionProgress> {
-        self.recent.actions().iter().chain(self.voting.locked())
+        self.recent.actions().iter().chain(self.lock.locked_action())
     }
 
-    pub(crate) fn is_recovered(&self) -> bool {
-        self.recovery.is_recovered()
+    pub(crate) fn is_operating_normally(&self) -> bool {
+        self.recovery.is_idle()
     }
 
     pub(crate) fn membership(&self) -> &Membership {
@@ -129,27 +129,27 @@ impl Conversation {
     }
 
     /// Returns whether the conversation's GENESIS has been certified.
-    pub(crate) fn has_begun(&self) -> bool {
+    pub(crate) fn has_started(&self) -> bool {
         !self.chain.is_empty()
     }
 
     /// Returns whether an action is locked at the head.
     pub(crate) fn is_locked(&self) -> bool {
-        self.voting.is_locked()
+        self.lock.is_locked()
     }
 
     /// Returns the post that is locked at the head, if any.
     pub(crate) fn locked_intent(&self) -> Option<&PostIntent> {
-        Some(self.voting.locked()?.record().core().post_intent())
+        Some(self.lock.locked_action()?.record().core().post_intent())
     }
 
     /// Returns whether the locked action's record is staged.
     pub(crate) fn is_staged(&self) -> bool {
-        self.voting.staged().is_some()
+        self.lock.staged_action().is_some()
     }
 
     /// Returns an opaque value that changes whenever a post is locked, staged or certified.
-    pub(crate) fn progress(&self) -> impl PartialEq + use<> {
+    pub(crate) fn progress_token(&self) -> impl PartialEq + use<> {
         (self.records(), self.lock_progress())
     }
 
@@ -159,19 +159,19 @@ impl Conversation {
     }
 
     /// Returns a certified post's index in the chain.
-    pub(crate) fn ordinal_of(&self, author: AgentId, post_id: PostId) -> Option<u64> {
+    pub(crate) fn post_ordinal(&self, author: AgentId, post_id: PostId) -> Option<u64> {
         Some(self.chain.post(author, post_id)?.ordinal)
     }
 
     /// Returns the hash of a certified post's intent.
-    pub(crate) fn hash_of(&self, author: AgentId, post_id: PostId) -> Option<PostIntentHash> {
+    pub(crate) fn post_hash(&self, author: AgentId, post_id: PostId) -> Option<PostIntentHash> {
         Some(self.chain.post(author, post_id)?.intent)
     }
 
     /// Returns the members whose signature on the locked action is missing, or all members if no action is
     /// locked.
     pub(crate) fn missing_signers(&self) -> Vec<AgentId> {
-        self.missing(self.voting.locked().map(ActionProgress::signatures))
+        self.members_not_in(self.lock.locked_action().map(ActionProgress::signatures))
     }
 
     /// Returns each member with the estimated total size of its certified posts.
@@ -182,7 +182,7 @@ impl Conversation {
 
     /// Returns the locked post's author and the estimated size of the post's record.
     pub(crate) fn locked_bytes(&self) -> Option<(AgentId, RecordBytes)> {
-        let locked = self.voting.locked()?;
+        let locked = self.lock.locked_action()?;
         Some((
             *locked.record().author(),
             locked.record_bytes(self.membership.len()),
@@ -204,8 +204,8 @@ impl Conversation {
 
     /// Summarises the posts beyond the certified head: how many local posts are unfinished, and whether a
     /// record is staged.
-    pub(crate) fn pending_posts(&self) -> Pending {
-        Pending {
+    pub(crate) fn pending_posts(&self) -> PendingPosts {
+        PendingPosts {
             unfinished: u32::try_from(self.intents.posts().len()).unwrap_or(u32::MAX),
             is_staged: self.is_staged(),
         }
@@ -213,8 +213,8 @@ impl Conversation {
 
     /// Returns the members' verified statements of where the history ends, received in response to our
     /// requests made at or after `since_ms`.
-    pub(crate) fn head_answers(&self, since_ms: u64) -> impl Iterator<Item = &HeadStatement> {
-        self.heads.answers(since_ms)
+    pub(crate) fn head_responses(&self, since_ms: u64) -> impl Iterator<Item = &HeadStatement> {
+        self.head_exchange.responses(since_ms)
     }
 
     /// Returns the local agent's posts that are stored but not yet certified, oldest first.
@@ -241,12 +241,12 @@ impl Conversation {
 
     /// Returns the local post that the host sent with this send key (idempotency key), if any.
     pub(crate) fn keyed_post(&self, key: &SendKey) -> Option<KeyedPost> {
-        self.intents.keyed(key)
+        self.intents.keyed_post(key)
     }
 
     /// Returns the send requests that are waiting for one of the conversation's posts.
-    pub(crate) fn senders(&self) -> impl Iterator<Item = RequestId> {
-        self.intents.senders()
+    pub(crate) fn waiting_requests(&self) -> impl Iterator<Item = RequestId> {
+        self.intents.waiting_requests()
     }
 
     /// Returns whether the send request `request_id` is waiting for one of the conversation's posts.
@@ -256,7 +256,7 @@ impl Conversation {
 
     /// Returns whether the local agent has proposed a post but has not yet read that proposal, or a competing
     /// one, from the topic.
-    pub(crate) fn awaits_own_proposal(&self) -> bool {
-        self.authoring.is_open() && !self.is_locked() && self.is_recovered()
+    pub(crate) fn is_own_proposal_in_flight(&self) -> bool {
+        self.proposer.is_open() && !self.is_locked() && self.is_operating_normally()
     }
 }

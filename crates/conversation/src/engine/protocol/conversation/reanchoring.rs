@@ -1,16 +1,16 @@
-//! Votes for a re-anchor, counts the members' votes, and switches to the new anchor. Start at `settle`.
+//! Votes for a re-anchor, counts the members' votes, and switches to the new anchor. Start at `on_caught_up`.
 
 use conclave_crypto::{AgentId, RouterInstanceId};
 
-use super::{Conversation, Fact, Shared};
+use super::{Conversation, ProtocolEvent, SharedState};
 use crate::binding::Epoch;
 use crate::certificates::{SignerMap, Subject, VerifiedEvidence};
-use crate::engine::io::text::utf8;
-use crate::engine::io::{Ignored, RecoveryReason, StepBuilder};
+use crate::engine::io::text::into_string;
+use crate::engine::io::{IgnoreReason, RecoveryReason, StepBuilder};
 use crate::engine::protocol::durability::evidence_row;
-use crate::engine::protocol::recovery::{Run, Settlement, VoteUse, reanchor_row};
+use crate::engine::protocol::recovery::{CaughtUpAction, RecoveryRun, VoteAction, reanchor_row};
 use crate::store::rows::AnchorRow;
-use crate::store::transition::{LeaveAnchor, MergeEvidence, StageReanchor};
+use crate::store::transition::{MergeEvidence, StageReanchor, SwitchAnchor};
 use crate::values::{
     ClosedValue, CompletedReanchor, DirectPacket, EvidenceStatement, ReanchorBody, ReanchorBodyKind,
     ReanchorVoteKind, ReanchorVoteStatement, RouterAnchor,
@@ -19,34 +19,34 @@ use crate::verification::{VerifiedCompletedReanchor, VerifiedRouterAnchor};
 
 impl Conversation {
     /// Ends the recovery run or starts the re-anchor, once catch-up has found the end of the history.
-    pub(super) fn settle(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+    pub(super) fn on_caught_up(&mut self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
         let Some(instance) = shared.instance else { return };
         match self
             .candidates
-            .on_settled(instance, &self.chain, self.is_staged())
+            .on_caught_up(instance, &self.chain, self.is_staged())
         {
-            Settlement::End => {
-                if self.recovery.run().is_some_and(Run::has_left_anchor) {
-                    self.relay(shared, builder);
+            CaughtUpAction::End => {
+                if self.recovery.run().is_some_and(RecoveryRun::has_anchor_changed) {
+                    self.relay_reanchor(shared, builder);
                 }
-                self.end_run(shared, builder);
+                self.end_recovery(shared, builder);
             }
-            Settlement::RestartEmpty => self.restart_empty(instance, shared, builder),
-            Settlement::ShowSuccessor => {
+            CaughtUpAction::RestartEmpty => self.restart_empty(instance, shared, builder),
+            CaughtUpAction::SendSuccessor => {
                 self.schedule_retry(builder);
-                self.show_successor(None, shared, builder);
+                self.send_successor(None, shared, builder);
             }
-            Settlement::Vote => {
+            CaughtUpAction::Vote => {
                 self.schedule_retry(builder);
                 self.stage_candidate(instance, shared, builder);
-                self.take_buffered_votes(instance, shared, builder);
+                self.process_buffered_votes(instance, shared, builder);
             }
-            Settlement::RepeatVote => {
+            CaughtUpAction::RepeatVote => {
                 self.schedule_retry(builder);
                 self.send_own_vote(instance, shared, builder);
-                self.take_buffered_votes(instance, shared, builder);
+                self.process_buffered_votes(instance, shared, builder);
             }
-            Settlement::Wait => self.schedule_retry(builder),
+            CaughtUpAction::Wait => self.schedule_retry(builder),
         }
     }
 
@@ -54,7 +54,7 @@ impl Conversation {
     fn stage_candidate(
         &mut self,
         instance: RouterInstanceId,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
         assert!(!self.is_staged(), "no re-anchor drops a staged record");
@@ -72,7 +72,7 @@ impl Conversation {
         };
         builder.commit(StageReanchor {
             candidate: reanchor_row(&body, None),
-            locked: self.voting.head_lock(),
+            locked: self.lock.head_lock(),
         });
         let statement = ReanchorVoteStatement {
             sharness_version: body.sharness_version,
@@ -85,7 +85,7 @@ impl Conversation {
         let Some(vote) = shared.sign(statement.into()) else {
             return;
         };
-        self.keep_vote(&vote, builder);
+        self.store_vote(&vote, builder);
         #[expect(
             clippy::let_underscore_must_use,
             reason = "cannot fail: the map's subject is this body"
@@ -93,20 +93,25 @@ impl Conversation {
         let _ = votes.merge(vote);
         self.candidates.add(body, votes);
         self.send_own_vote(instance, shared, builder);
-        shared.tell(&self.membership, Fact::Made);
+        shared.push_event(&self.membership, ProtocolEvent::NewMessage);
     }
 
     /// Sends the staged but uncertified record that follows the head or, if there is none, the local vote to
     /// re-anchor at the head. Used once catch-up has found the end of the history.
-    pub(super) fn show_settled(&self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+    pub(super) fn send_successor_or_vote(&self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
         if self.is_staged() {
-            self.show_successor(None, shared, builder);
+            self.send_successor(None, shared, builder);
         } else if let Some(instance) = shared.instance {
             self.send_own_vote(instance, shared, builder);
         }
     }
 
-    fn send_own_vote(&self, instance: RouterInstanceId, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+    fn send_own_vote(
+        &self,
+        instance: RouterInstanceId,
+        shared: &mut SharedState,
+        builder: &mut StepBuilder<'_>,
+    ) {
         if let Some(vote) = self.candidates.own_vote(instance, &self.chain, &shared.local_id) {
             shared.enqueue(
                 &self.membership,
@@ -117,7 +122,7 @@ impl Conversation {
         }
     }
 
-    fn keep_vote(&self, vote: &VerifiedEvidence, builder: &mut StepBuilder<'_>) {
+    fn store_vote(&self, vote: &VerifiedEvidence, builder: &mut StepBuilder<'_>) {
         if let Some(evidence) = evidence_row(self.id(), vote) {
             builder.commit(MergeEvidence {
                 evidence,
@@ -127,10 +132,10 @@ impl Conversation {
     }
 
     /// Processes the re-anchor votes that were buffered before the local agent voted.
-    fn take_buffered_votes(
+    fn process_buffered_votes(
         &mut self,
         instance: RouterInstanceId,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
         let buffer = self
@@ -138,7 +143,7 @@ impl Conversation {
             .buffer_mut()
             .map(|buffer| buffer.take_reanchor_votes());
         for (_, vote) in buffer.unwrap_or_default() {
-            if !self.recovery.run().is_some_and(Run::is_settled) {
+            if !self.recovery.run().is_some_and(RecoveryRun::is_caught_up) {
                 return;
             }
             if let Err(reason) = self.on_reanchor_vote(vote, shared, builder) {
@@ -152,21 +157,21 @@ impl Conversation {
     pub(super) fn on_reanchor_vote(
         &mut self,
         vote: VerifiedEvidence,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
+    ) -> Result<(), IgnoreReason> {
         let EvidenceStatement::ReanchorVote(statement) = vote.statement() else {
-            return Err(Ignored::NoSubject);
+            return Err(IgnoreReason::NoSubject);
         };
         let body = &statement.reanchor;
         if body.conversation_id != self.id() || body.membership_hash != *self.membership.hash() {
-            return Err(Ignored::NoSubject);
+            return Err(IgnoreReason::NoSubject);
         }
         if *vote.signer() == shared.local_id {
-            return Err(Ignored::Duplicate);
+            return Err(IgnoreReason::Duplicate);
         }
         let (Some(run), Some(instance)) = (self.recovery.run(), shared.instance) else {
-            return Err(Ignored::NotRecovering);
+            return Err(IgnoreReason::NotRecovering);
         };
         let voter = *vote.signer();
         let has_staged = self.is_staged();
@@ -174,20 +179,20 @@ impl Conversation {
             .candidates
             .on_vote(body, run, instance, &self.chain, has_staged)?;
         match vote_use {
-            VoteUse::Count => {
-                self.candidates.count(instance, vote.clone())?;
-                self.keep_vote(&vote, builder);
+            VoteAction::Count => {
+                self.candidates.count_vote(instance, vote.clone())?;
+                self.store_vote(&vote, builder);
                 self.complete_candidate(instance, shared, builder);
             }
-            VoteUse::Buffer | VoteUse::BufferAndAsk => {
+            VoteAction::Buffer | VoteAction::BufferAndCatchUp => {
                 if let Some(buffer) = self.recovery.buffer_mut() {
                     buffer.add_reanchor_vote(vote);
                 }
-                if vote_use == VoteUse::BufferAndAsk && self.recovery.on_hint(voter) {
-                    self.ask(shared, builder);
+                if vote_use == VoteAction::BufferAndCatchUp && self.recovery.on_member_ahead(voter) {
+                    self.request_catch_up(shared, builder);
                 }
             }
-            VoteUse::WaitForAll => self.recovery.on_vote_for_other_instance()?,
+            VoteAction::WaitForAll => self.recovery.on_vote_for_other_instance()?,
         }
         Ok(())
     }
@@ -197,18 +202,18 @@ impl Conversation {
     pub(super) fn on_vote_after_recovery(
         &mut self,
         vote: &VerifiedEvidence,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
+    ) -> Result<(), IgnoreReason> {
         let EvidenceStatement::ReanchorVote(statement) = vote.statement() else {
-            return Err(Ignored::NotRecovering);
+            return Err(IgnoreReason::NotRecovering);
         };
         let of_it = statement.reanchor.membership_hash == *self.membership.hash();
         let is_new = of_it && self.chain.is_empty() && *vote.signer() != shared.local_id;
         if !is_new || !self.recovery.on_vote_while_empty(*vote.signer()) {
-            return Err(Ignored::NotRecovering);
+            return Err(IgnoreReason::NotRecovering);
         }
-        self.begin_run(RecoveryReason::HistoryMissing, None, shared, builder);
+        self.start_recovery(RecoveryReason::HistoryMissing, None, shared, builder);
         Ok(())
     }
 
@@ -217,21 +222,21 @@ impl Conversation {
     fn complete_candidate(
         &mut self,
         instance: RouterInstanceId,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
         let complete = self
             .candidates
-            .complete(instance, &self.chain, self.membership.len());
-        let Some((body, votes)) = complete.filter(|_| !self.is_recovered()) else {
+            .candidate_with_quorum(instance, &self.chain, self.membership.len());
+        let Some((body, votes)) = complete.filter(|_| !self.is_operating_normally()) else {
             return;
         };
         let Some(completed) = VerifiedCompletedReanchor::assemble(body, votes, &self.membership) else {
-            return shared.fail_own_value("failed to assemble a complete re-anchor");
+            return shared.fail_invalid_own_value("failed to assemble a complete re-anchor");
         };
-        self.leave_anchor(completed, false, builder);
-        self.relay(shared, builder);
-        self.end_run(shared, builder);
+        self.switch_anchor(completed, false, builder);
+        self.relay_reanchor(shared, builder);
+        self.end_recovery(shared, builder);
     }
 
     /// Handles a completed re-anchor that a member relayed.
@@ -239,41 +244,41 @@ impl Conversation {
         &mut self,
         sender: AgentId,
         value: CompletedReanchor,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
+    ) -> Result<(), IgnoreReason> {
         if self.chain.anchor(&value.anchor_hash).is_some() {
-            return Err(Ignored::Duplicate);
+            return Err(IgnoreReason::Duplicate);
         }
-        let completed = VerifiedCompletedReanchor::verify(value, &self.membership, &mut shared.memory)?;
+        let completed = VerifiedCompletedReanchor::verify(value, &self.membership, &mut shared.cache)?;
         if self.chain.is_extended_by(completed.body()) {
-            return self.adopt(completed, shared, builder);
+            return self.adopt_reanchor(completed, shared, builder);
         }
         // The re-anchor may apply once we have the items that precede it, so request them.
-        if self.recovery.on_hint(sender) {
-            self.ask(shared, builder);
+        if self.recovery.on_member_ahead(sender) {
+            self.request_catch_up(shared, builder);
         }
         Ok(())
     }
 
     /// Adopts a completed re-anchor at the current position, then catches up from the new anchor.
-    pub(super) fn adopt(
+    pub(super) fn adopt_reanchor(
         &mut self,
         completed: VerifiedCompletedReanchor,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
+    ) -> Result<(), IgnoreReason> {
         if !self.chain.is_extended_by(completed.body()) {
-            return Err(Ignored::NotGapFree);
+            return Err(IgnoreReason::NotGapFree);
         }
-        self.leave_anchor(completed, true, builder);
+        self.switch_anchor(completed, true, builder);
         shared.advanced.push(self.id());
-        self.move_on(shared, builder);
+        self.request_next_item(shared, builder);
         Ok(())
     }
 
     /// Makes a completed re-anchor the current anchor.
-    fn leave_anchor(
+    fn switch_anchor(
         &mut self,
         completed: VerifiedCompletedReanchor,
         adopted: bool,
@@ -291,29 +296,29 @@ impl Conversation {
             position: self.chain.anchors().len() as u64,
             previous_anchor_hash: Some(row.previous_anchor_hash),
             selected_record_hash: Some(row.selected_record_hash),
-            canonical_anchor: utf8(RouterAnchor::from(completed.value().clone()).encode()),
+            canonical_anchor: into_string(RouterAnchor::from(completed.value().clone()).encode()),
         };
-        builder.commit(LeaveAnchor {
+        builder.commit(SwitchAnchor {
             reanchor: row,
             anchor: anchor_row,
-            released: self.voting.head_lock(),
+            released: self.lock.head_lock(),
             adopted,
         });
         self.chain.push_anchor(VerifiedRouterAnchor::from(completed));
         self.drop_old_anchor(builder);
-        self.recovery.on_anchor_left();
+        self.recovery.on_anchor_changed();
     }
 
     /// Drops all state tied to the previous anchor: the lock and its staged record, the open proposal, and
     /// the re-anchor candidates.
     pub(super) fn drop_old_anchor(&mut self, builder: &mut StepBuilder<'_>) {
-        self.voting.release();
-        self.authoring.close(self.id(), builder);
+        self.lock.release();
+        self.proposer.close(self.id(), builder);
         self.candidates.clear();
     }
 
     /// Sends the members the completed re-anchor that established the current anchor.
-    fn relay(&self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
+    fn relay_reanchor(&self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
         if let RouterAnchor::Completed(completed) = self.chain.current_anchor().value() {
             let packet: DirectPacket = (**completed).clone().into();
             shared.enqueue(&self.membership, packet.into(), Epoch::NONE, builder);

@@ -1,27 +1,29 @@
 //! Works out what a conversation is waiting for, and reports it to the host application. Start at
-//! `show_wait`, which runs at the end of each step.
+//! `report_wait_state`, which runs at the end of each step.
 
 use conclave_crypto::AgentId;
 
-use super::{Conversation, Shared};
+use super::{Conversation, SharedState};
 use crate::certificates::{SignerMap, quorum};
 use crate::engine::io::{Effect, RecoveryPhase, RecoveryState, Stall, StepBuilder, WaitingFor};
-use crate::engine::protocol::stall::Wait;
+use crate::engine::protocol::stall::WaitState;
 
 impl Conversation {
     /// Reports any change in what the conversation is stalled on, and in the progress of its recovery.
-    pub(crate) fn show_wait(&mut self, shared: &Shared, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn report_wait_state(&mut self, shared: &SharedState, builder: &mut StepBuilder<'_>) {
         let id = self.id();
-        self.reported
-            .show_recovery(self.recovery_state(shared), id, builder);
-        let is_stalled = self.reported.on_wait(self.wait(), id, builder);
+        self.status_reporter
+            .report_recovery(self.recovery_state(shared), id, builder);
+        let is_stalled = self
+            .status_reporter
+            .set_wait_state(self.wait_state(), id, builder);
         let stall = is_stalled.then(|| self.stall(shared)).flatten();
-        self.reported.show_stall(stall, id, builder);
+        self.status_reporter.report_stall(stall, id, builder);
     }
 
     /// Reports whether the conversation is recovering.
-    pub(crate) fn show_status(&self, builder: &mut StepBuilder<'_>) {
-        builder.effect(Effect::ConversationState {
+    pub(crate) fn report_status(&self, builder: &mut StepBuilder<'_>) {
+        builder.emit(Effect::ConversationState {
             conversation_id: self.id(),
             status: self.recovery.status(),
         });
@@ -29,25 +31,27 @@ impl Conversation {
 
     /// Returns which messages the conversation is currently waiting for and from which members, or `None` if
     /// it is idle.
-    pub(crate) fn stall(&self, shared: &Shared) -> Option<Stall> {
-        let behind_another = self.intents.awaited_author().is_some()
-            || self.voting.locked().is_some_and(|progress| {
+    pub(crate) fn stall(&self, shared: &SharedState) -> Option<Stall> {
+        let behind_another = self.intents.blocking_author().is_some()
+            || self.lock.locked_action().is_some_and(|progress| {
                 *progress.record().author() != shared.local_id && !self.intents.is_empty()
             });
-        let (waiting_for, members) = match (self.recovery.run(), self.voting.locked()) {
-            (Some(run), _) if !run.is_settled() => {
-                let unanswered =
-                    |member: &AgentId| *member != shared.local_id && !run.answered().contains(member);
-                (WaitingFor::Answers, self.members(unanswered))
+        let (waiting_for, members) = match (self.recovery.run(), self.lock.locked_action()) {
+            (Some(run), _) if !run.is_caught_up() => {
+                let has_not_responded =
+                    |member: &AgentId| *member != shared.local_id && !run.responded().contains(member);
+                (WaitingFor::Responses, self.filter_members(has_not_responded))
             }
             (_, Some(progress)) if progress.is_staged() => {
-                (WaitingFor::Votes, self.missing(Some(progress.votes())))
+                (WaitingFor::Votes, self.members_not_in(Some(progress.votes())))
             }
             (Some(_), _) => (
                 WaitingFor::ReanchorVotes,
-                self.missing(self.reanchor_votes(shared)),
+                self.members_not_in(self.reanchor_votes(shared)),
             ),
-            (None, Some(progress)) if self.chain.is_empty() && progress.action_complete(&self.membership) => {
+            (None, Some(progress))
+                if self.chain.is_empty() && progress.has_enough_signatures(&self.membership) =>
+            {
                 (WaitingFor::Signatures, self.topic.unconfirmed.clone())
             }
             // Every quorum must include the author, so while the author's signature is missing, report only
@@ -55,13 +59,16 @@ impl Conversation {
             (None, Some(progress)) if !progress.signatures().contains(progress.record().author()) => {
                 (WaitingFor::Signatures, vec![*progress.record().author()])
             }
-            (None, Some(progress)) => (WaitingFor::Signatures, self.missing(Some(progress.signatures()))),
-            (None, None) if self.authoring.is_open() => (WaitingFor::Signatures, self.missing(None)),
-            (None, None) if self.waits_for_secret() => (
+            (None, Some(progress)) => (
                 WaitingFor::Signatures,
-                self.members(|member| self.membership.is_among_first_two(member)),
+                self.members_not_in(Some(progress.signatures())),
             ),
-            (None, None) => (WaitingFor::Proposal, vec![self.intents.awaited_author()?]),
+            (None, None) if self.proposer.is_open() => (WaitingFor::Signatures, self.members_not_in(None)),
+            (None, None) if self.is_waiting_for_secret() => (
+                WaitingFor::Signatures,
+                self.filter_members(|member| self.membership.can_derive_secret(member)),
+            ),
+            (None, None) => (WaitingFor::Proposal, vec![self.intents.blocking_author()?]),
         };
         Some(Stall {
             waiting_for,
@@ -72,50 +79,59 @@ impl Conversation {
 
     /// Handles the stall timer, marking the current wait as a stall. The stall is reported at the end of the
     /// step.
-    pub(crate) fn wait_lasts(&mut self) {
-        self.reported.on_timer();
+    pub(crate) fn on_stall_timer(&mut self) {
+        self.status_reporter.on_timer();
     }
 
-    fn waits_for_secret(&self) -> bool {
+    fn is_waiting_for_secret(&self) -> bool {
         !self.intents.is_empty() && !self.topic.has_secret
     }
 
-    fn wait(&self) -> Wait {
+    fn wait_state(&self) -> WaitState {
         match self.recovery.run() {
-            Some(run) if run.is_paused() => Wait::Paused,
-            Some(_) => Wait::Not,
-            None if self.is_locked() || self.authoring.is_open() || self.waits_for_secret() => {
-                let locked = self.voting.locked().map(|locked| *locked.record().action_hash());
-                Wait::Open(self.chain.position(), locked)
+            Some(run) if run.is_paused() => WaitState::Paused,
+            Some(_) => WaitState::NotWaiting,
+            None if self.is_locked() || self.proposer.is_open() || self.is_waiting_for_secret() => {
+                let locked = self
+                    .lock
+                    .locked_action()
+                    .map(|locked| *locked.record().action_hash());
+                WaitState::Open(self.chain.position(), locked)
             }
-            None if self.intents.awaited_author().is_some() => Wait::Open(self.chain.position(), None),
-            None => Wait::Not,
+            None if self.intents.blocking_author().is_some() => WaitState::Open(self.chain.position(), None),
+            None => WaitState::NotWaiting,
         }
     }
 
     /// Returns the state of the current recovery run, or `None` if the conversation is not recovering.
-    pub(crate) fn recovery_state(&self, shared: &Shared) -> Option<RecoveryState> {
+    pub(crate) fn recovery_state(&self, shared: &SharedState) -> Option<RecoveryState> {
         let run = self.recovery.run()?;
-        let (phase, heard, needed, missing) = match run.answers_needed() {
+        let (phase, responded, needed, missing) = match run.responses_needed() {
             None => {
-                let successor = self.voting.staged();
+                let successor = self.lock.staged_action();
                 let (phase, votes) = match successor {
                     Some(progress) => (RecoveryPhase::StagedSuccessor, Some(progress.votes())),
                     None => (RecoveryPhase::Reanchor, self.reanchor_votes(shared)),
                 };
                 let heard = votes.map_or(0, |votes| votes.iter().count());
-                (phase, heard, quorum(self.membership.len()), self.missing(votes))
+                (
+                    phase,
+                    heard,
+                    quorum(self.membership.len()),
+                    self.members_not_in(votes),
+                )
             }
             Some((phase, needed)) => {
-                let answered = run.answered();
-                let missing = self.members(|member| *member != shared.local_id && !answered.contains(member));
+                let answered = run.responded();
+                let missing =
+                    self.filter_members(|member| *member != shared.local_id && !answered.contains(member));
                 (phase, answered.len(), needed, missing)
             }
         };
         Some(RecoveryState {
             reason: run.reason(),
             phase,
-            heard,
+            responded,
             needed,
             missing,
             retries_left: run.retries_left(),
@@ -125,15 +141,15 @@ impl Conversation {
 
     /// Returns the votes to re-anchor to the current Router instance, or `None` until the local agent has
     /// voted.
-    fn reanchor_votes(&self, shared: &Shared) -> Option<&SignerMap> {
+    fn reanchor_votes(&self, shared: &SharedState) -> Option<&SignerMap> {
         self.candidates.votes(shared.instance?)
     }
 
-    pub(super) fn missing(&self, signers: Option<&SignerMap>) -> Vec<AgentId> {
-        self.members(|member| !signers.is_some_and(|signers| signers.contains(member)))
+    pub(super) fn members_not_in(&self, signers: Option<&SignerMap>) -> Vec<AgentId> {
+        self.filter_members(|member| !signers.is_some_and(|signers| signers.contains(member)))
     }
 
-    fn members(&self, matches: impl Fn(&AgentId) -> bool) -> Vec<AgentId> {
+    fn filter_members(&self, matches: impl Fn(&AgentId) -> bool) -> Vec<AgentId> {
         let mut members = self.membership.agent_ids();
         members.retain(|member| matches(member));
         members

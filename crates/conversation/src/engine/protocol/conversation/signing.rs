@@ -6,10 +6,10 @@
 
 use conclave_crypto::{AgentId, EncodedSignedMessage};
 
-use super::{Conversation, Fact, Shared};
+use super::{Conversation, ProtocolEvent, SharedState};
 use crate::binding::Epoch;
 use crate::certificates::{SignerMap, Subject, VerifiedEvidence, verify_evidence};
-use crate::engine::io::{Ignored, StepBuilder};
+use crate::engine::io::{IgnoreReason, StepBuilder};
 use crate::engine::protocol::durability::ActionProgress;
 use crate::engine::protocol::stored::pack_statement;
 use crate::store::rows::EvidenceKind;
@@ -26,23 +26,23 @@ impl Conversation {
         &mut self,
         sender: AgentId,
         proposal: ActionProposal,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
+    ) -> Result<(), IgnoreReason> {
         let intent = proposal.action.post_intent();
         if intent.author_agent_id != sender {
-            return Err(Ignored::ForeignProposal);
+            return Err(IgnoreReason::ForeignProposal);
         }
         self.require_new_post(intent, &shared.local_id)?;
-        self.voting
+        self.lock
             .on_proposal(proposal.action, &self.chain, &self.membership, builder)?;
         self.sign_locked(shared, builder);
         Ok(())
     }
 
     /// Signs the action that has just been locked in the current step.
-    pub(super) fn sign_locked(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
-        let Some(locked) = self.voting.locked() else {
+    pub(super) fn sign_locked(&mut self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
+        let Some(locked) = self.lock.locked_action() else {
             return;
         };
         let statement = ActionSignatureStatement {
@@ -53,8 +53,8 @@ impl Conversation {
         };
         self.sign(statement.into(), shared, builder);
         shared.advanced.push(self.id());
-        shared.tell(&self.membership, Fact::Locked);
-        self.evaluate(shared, builder);
+        shared.push_event(&self.membership, ProtocolEvent::Locked);
+        self.try_stage_and_certify(shared, builder);
     }
 
     /// Signs a statement (an action signature or a durability vote) about the locked action, then counts it,
@@ -62,52 +62,52 @@ impl Conversation {
     pub(super) fn sign(
         &mut self,
         statement: EvidenceStatement,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
-        let (Some(locked), Some(signed)) = (self.voting.locked_mut(), shared.sign(statement)) else {
+        let (Some(locked), Some(signed)) = (self.lock.locked_action_mut(), shared.sign(statement)) else {
             return;
         };
         locked.add_and_store(&signed, builder);
-        let epoch = Epoch::of_post(self.chain.records());
+        let epoch = Epoch::for_post(self.chain.records());
         shared.enqueue(&self.membership, signed.encoded().clone().into(), epoch, builder);
-        shared.tell(&self.membership, Fact::Made);
+        shared.push_event(&self.membership, ProtocolEvent::NewMessage);
     }
 
     /// Handles a signed statement, which any member may relay.
     pub(super) fn on_evidence(
         &mut self,
         message: &EncodedSignedMessage,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
-        let evidence = verify_evidence(message, &self.membership, &mut shared.memory)?;
+    ) -> Result<(), IgnoreReason> {
+        let evidence = verify_evidence(message, &self.membership, &mut shared.cache)?;
         match evidence.subject() {
-            Subject::Action(_) | Subject::Record { .. } => self.take_evidence(&evidence, shared, builder),
+            Subject::Action(_) | Subject::Record { .. } => self.add_evidence(&evidence, shared, builder),
             Subject::Reanchor(_) => self.on_vote_after_recovery(&evidence, shared, builder),
-            Subject::CatchUp => Err(Ignored::NoSubject),
+            Subject::CatchUp => Err(IgnoreReason::NoSubject),
         }
     }
 
     /// Counts and stores a signature or vote, for the locked action or for a recently certified one.
-    pub(super) fn take_evidence(
+    pub(super) fn add_evidence(
         &mut self,
         evidence: &VerifiedEvidence,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
+    ) -> Result<(), IgnoreReason> {
         let subject = evidence.subject();
         let action = self
-            .voting
-            .named_by(&subject)
-            .or_else(|| self.recent.named_by(&subject));
-        let action = action.ok_or(Ignored::NoSubject)?;
+            .lock
+            .find_by_subject(&subject)
+            .or_else(|| self.recent.find_by_subject(&subject));
+        let action = action.ok_or(IgnoreReason::NoSubject)?;
         let stage = action.add(evidence.clone())?;
         action.report(stage, builder);
         match action.ordinal() {
             None => {
                 action.store(evidence, builder);
-                self.evaluate(shared, builder);
+                self.try_stage_and_certify(shared, builder);
             }
             Some(ordinal) => builder.commit(AddLateEvidence {
                 conversation_id: *self.membership.conversation_id(),
@@ -128,10 +128,10 @@ impl Conversation {
     pub(super) fn on_action_certified(
         &mut self,
         value: ActionCertifiedRecord,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
-        self.require_open(&value, &shared.local_id)?;
+    ) -> Result<(), IgnoreReason> {
+        self.require_extends_head(&value, &shared.local_id)?;
         // Every member sends a copy. Skip verification if the record is staged and the copy has no new
         // signer.
         let brings_nothing = |staged: &ActionProgress| {
@@ -139,51 +139,55 @@ impl Conversation {
             *staged.record().hash() == value.record_hash
                 && signatures.all(|signature| staged.signatures().contains(&signature.sender()))
         };
-        if self.voting.staged().is_some_and(brings_nothing) {
-            return Err(Ignored::Duplicate);
+        if self.lock.staged_action().is_some_and(brings_nothing) {
+            return Err(IgnoreReason::Duplicate);
         }
-        let verified = VerifiedActionCertifiedRecord::verify(value, &self.membership, &mut shared.memory)?;
+        let verified = VerifiedActionCertifiedRecord::verify(value, &self.membership, &mut shared.cache)?;
         if self.chain.is_empty() {
-            return self.take_genesis(&verified, shared, builder);
+            return self.stage_genesis(&verified, shared, builder);
         }
         self.lock_certified(verified.record(), verified.signatures(), builder)?;
-        self.evaluate(shared, builder);
+        self.try_stage_and_certify(shared, builder);
         Ok(())
     }
 
-    /// Locks an action whose certificate is complete, if `voting` allows it.
+    /// Locks an action whose certificate is complete, if `lock` allows it.
     pub(super) fn lock_certified(
         &mut self,
         record: &VerifiedRecordCore,
         signatures: &SignerMap,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
-        self.voting
+    ) -> Result<(), IgnoreReason> {
+        self.lock
             .on_certificate(record, signatures, &self.chain, &self.membership, builder)
     }
 
     /// Checks that a record is new and extends the head. Call this before verifying its certificate.
-    pub(super) fn require_open(&self, value: &ActionCertifiedRecord, local: &AgentId) -> Result<(), Ignored> {
+    pub(super) fn require_extends_head(
+        &self,
+        value: &ActionCertifiedRecord,
+        local: &AgentId,
+    ) -> Result<(), IgnoreReason> {
         if self.chain.contains(&value.record_hash) {
-            return Err(Ignored::Duplicate);
+            return Err(IgnoreReason::Duplicate);
         }
         let core = &value.record_core;
         // An empty conversation accepts a fully signed GENESIS under any anchor.
         let of_anchor = core.anchor_hash() == self.chain.current_anchor().hash() || self.chain.is_empty();
         if core.previous_record_hash() != self.chain.head() || !of_anchor {
-            return Err(Ignored::NotGapFree);
+            return Err(IgnoreReason::NotGapFree);
         }
         self.require_new_post(core.post_intent(), local)
     }
 
     /// Rejects a post whose id is already certified, or that claims to be from the local agent but matches no
     /// stored intent.
-    pub(super) fn require_new_post(&self, intent: &PostIntent, local: &AgentId) -> Result<(), Ignored> {
+    pub(super) fn require_new_post(&self, intent: &PostIntent, local: &AgentId) -> Result<(), IgnoreReason> {
         if self.chain.post(intent.author_agent_id, intent.post_id).is_some() {
-            return Err(Ignored::PostExists);
+            return Err(IgnoreReason::PostExists);
         }
         if intent.author_agent_id == *local && !self.intents.posts().any(|own| own == intent) {
-            return Err(Ignored::NotOurPost);
+            return Err(IgnoreReason::NotOurPost);
         }
         Ok(())
     }

@@ -7,27 +7,27 @@
 
 use conclave_crypto::AgentId;
 
-use super::{Conversation, Shared};
+use super::{Conversation, SharedState};
 use crate::binding::Epoch;
-use crate::certificates::{Subject, VerifiedEvidence, conversion_votes};
-use crate::engine::io::{Ignored, StepBuilder};
-use crate::engine::protocol::answering::Asker;
+use crate::certificates::{Subject, VerifiedEvidence, successor_votes_needed};
+use crate::engine::io::{IgnoreReason, StepBuilder};
+use crate::engine::protocol::answering::RequestOrigin;
 use crate::values::{ActionCertifiedRecord, DirectPacket, RecordHash};
 use crate::verification::VerifiedActionCertifiedRecord;
 
 impl Conversation {
     /// Sends the staged successor (the staged but uncertified record after the head), if there is one,
     /// followed by the local vote for it.
-    pub(super) fn show_successor(
+    pub(super) fn send_successor(
         &self,
         requester: Option<AgentId>,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
-        let Some(progress) = self.voting.staged() else {
+        let Some(progress) = self.lock.staged_action() else {
             return;
         };
-        let copy = progress.action_certified(self.chain.current_anchor(), &self.membership);
+        let copy = progress.to_action_certified(self.chain.current_anchor(), &self.membership);
         let vote = progress.votes().get(&shared.local_id);
         let (Some(copy), Some(vote)) = (copy, vote) else {
             return;
@@ -35,9 +35,12 @@ impl Conversation {
         let packet: DirectPacket = copy.to_value().into();
         for plaintext in [packet.into(), vote.encoded().clone().into()] {
             match requester {
-                Some(requester) => {
-                    shared.enqueue_answer(&self.membership, plaintext, Asker::Again(requester), builder)
-                }
+                Some(requester) => shared.enqueue_response(
+                    &self.membership,
+                    plaintext,
+                    RequestOrigin::Repeat(requester),
+                    builder,
+                ),
                 None => shared.enqueue(&self.membership, plaintext, Epoch::NONE, builder),
             }
         }
@@ -47,30 +50,30 @@ impl Conversation {
     pub(super) fn on_successor(
         &mut self,
         value: ActionCertifiedRecord,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
-        self.require_open(&value, &shared.local_id)?;
-        if self.candidates.is_leaving() {
-            return Err(Ignored::CandidateStaged);
+    ) -> Result<(), IgnoreReason> {
+        self.require_extends_head(&value, &shared.local_id)?;
+        if self.candidates.has_voted() {
+            return Err(IgnoreReason::CandidateStaged);
         }
-        let verified = VerifiedActionCertifiedRecord::verify(value, &self.membership, &mut shared.memory)?;
+        let verified = VerifiedActionCertifiedRecord::verify(value, &self.membership, &mut shared.cache)?;
         if self.chain.is_empty() {
             // An empty conversation never re-anchors, so there is no need to wait for votes.
-            return self.take_genesis(&verified, shared, builder);
+            return self.stage_genesis(&verified, shared, builder);
         }
         let is_staged = self
-            .voting
-            .staged()
+            .lock
+            .staged_action()
             .is_some_and(|progress| progress.record().hash() == verified.record().hash());
         if is_staged || !self.recovery.is_reanchoring() {
             self.lock_certified(verified.record(), verified.signatures(), builder)?;
-            self.evaluate(shared, builder);
+            self.try_stage_and_certify(shared, builder);
             return Ok(());
         }
-        let buffer = self.recovery.buffer_mut().ok_or(Ignored::NotRecovering)?;
+        let buffer = self.recovery.buffer_mut().ok_or(IgnoreReason::NotRecovering)?;
         buffer.add_successor(verified)?;
-        self.convert(shared, builder);
+        self.stage_buffered_successor(shared, builder);
         Ok(())
     }
 
@@ -79,30 +82,30 @@ impl Conversation {
         &mut self,
         record_hash: RecordHash,
         vote: VerifiedEvidence,
-        shared: &mut Shared,
+        shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<(), Ignored> {
+    ) -> Result<(), IgnoreReason> {
         if self
             .actions()
             .any(|action| action.is_staged() && *action.record().hash() == record_hash)
         {
-            return self.take_evidence(&vote, shared, builder);
+            return self.add_evidence(&vote, shared, builder);
         }
         if self.chain.contains(&record_hash) || *vote.signer() == shared.local_id {
-            return Err(Ignored::Duplicate);
+            return Err(IgnoreReason::Duplicate);
         }
         if !self.is_about_this_conversation(&vote) {
-            return Err(Ignored::NoSubject);
+            return Err(IgnoreReason::NoSubject);
         }
-        if self.candidates.is_leaving() {
-            return Err(Ignored::CandidateStaged);
+        if self.candidates.has_voted() {
+            return Err(IgnoreReason::CandidateStaged);
         }
         if !self.recovery.is_reanchoring() {
-            return Err(Ignored::NotStaged);
+            return Err(IgnoreReason::NotStaged);
         }
-        let buffer = self.recovery.buffer_mut().ok_or(Ignored::NotRecovering)?;
+        let buffer = self.recovery.buffer_mut().ok_or(IgnoreReason::NotRecovering)?;
         buffer.add_successor_vote(vote)?;
-        self.convert(shared, builder);
+        self.stage_buffered_successor(shared, builder);
         Ok(())
     }
 
@@ -113,8 +116,8 @@ impl Conversation {
 
     /// Stages the buffered successor of the head once enough other members have voted for it. This is
     /// attempted only once per position.
-    fn convert(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
-        let needed = conversion_votes(self.membership.len());
+    fn stage_buffered_successor(&mut self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
+        let needed = successor_votes_needed(self.membership.len());
         let buffer = self.recovery.buffer_mut();
         let Some((record, votes)) = buffer.and_then(|buffer| buffer.take_voted_successor(needed)) else {
             return;
@@ -122,14 +125,14 @@ impl Conversation {
         let Ok(()) = self.lock_certified(record.record(), record.signatures(), builder) else {
             return;
         };
-        // Votes count only once the record is staged, so call `evaluate` twice: first to stage the record,
+        // Votes count only once the record is staged, so call `try_stage_and_certify` twice: first to stage the record,
         // and again after adding the buffered votes, which may certify it.
-        self.evaluate(shared, builder);
-        if let Some(locked) = self.voting.locked_mut() {
+        self.try_stage_and_certify(shared, builder);
+        if let Some(locked) = self.lock.locked_action_mut() {
             for vote in &votes {
                 locked.add_and_store(vote, builder);
             }
         }
-        self.evaluate(shared, builder);
+        self.try_stage_and_certify(shared, builder);
     }
 }

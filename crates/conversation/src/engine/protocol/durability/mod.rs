@@ -1,5 +1,5 @@
 //! Decides when a record is staged, and when it is certified ("Action validity and storage durability" in the
-//! conversation specification). Start at [`ActionProgress::due`]. `conversation/certifying.rs` acts on its
+//! conversation specification). Start at [`ActionProgress::next_action`]. `conversation/certifying.rs` acts on its
 //! answer, and `tests/engine/certification.rs` tests the rule.
 //!
 //! ```text
@@ -11,9 +11,9 @@ mod recent;
 mod rows;
 
 use super::record_bytes::RecordBytes;
-use crate::certificates::{CertificateRule, Merge, SignerMap, Subject, VerifiedEvidence};
-use crate::engine::io::text::canonical;
-use crate::engine::io::{Effect, Ignored, Stage, StepBuilder};
+use crate::certificates::{CertificateRule, MergeOutcome, SignerMap, Subject, VerifiedEvidence};
+use crate::engine::io::text::to_canonical_text;
+use crate::engine::io::{Effect, IgnoreReason, Stage, StepBuilder};
 use crate::membership::Membership;
 use crate::store::rows::{EvidenceRow, ProposalLockRow, StagedRecordRow};
 use crate::store::transition::MergeEvidence;
@@ -21,8 +21,8 @@ use crate::verification::{
     VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedRecordCore, VerifiedRouterAnchor,
 };
 
-pub(super) use self::recent::Recent;
-pub(super) use self::rows::{evidence_row, staged_row_of_text, subject_id};
+pub(super) use self::recent::RecentActions;
+pub(super) use self::rows::{evidence_row, staged_row_from_text, subject_id};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
@@ -37,7 +37,7 @@ enum Phase {
 /// What the conversation must do next for an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub(crate) enum Due {
+pub(crate) enum NextAction {
     Nothing,
     /// Store the record, send a copy of it, and vote for it.
     Stage,
@@ -63,11 +63,11 @@ impl ActionProgress {
     pub(crate) fn new(record: VerifiedRecordCore) -> Self {
         let signatures = SignerMap::new(record.action_subject());
         let votes = SignerMap::new(record.durability_subject());
-        ActionProgress::of_certificates(record, signatures, votes)
+        ActionProgress::from_certificates(record, signatures, votes)
     }
 
     /// Starts tracking an action with the signatures and votes of a stored record.
-    pub(crate) fn of_certificates(
+    pub(crate) fn from_certificates(
         record: VerifiedRecordCore,
         signatures: SignerMap,
         votes: SignerMap,
@@ -83,25 +83,25 @@ impl ActionProgress {
 
     /// Decides whether the action is ready to be staged or certified. `may_stage` indicates whether the local
     /// agent may currently vote for a record.
-    pub(crate) fn due(&self, may_stage: bool, membership: &Membership) -> Due {
+    pub(crate) fn next_action(&self, may_stage: bool, membership: &Membership) -> NextAction {
         match self.phase {
-            Phase::Signing if may_stage && self.action_complete(membership) => Due::Stage,
+            Phase::Signing if may_stage && self.has_enough_signatures(membership) => NextAction::Stage,
             Phase::Staged
                 if self
                     .votes
                     .satisfies(&CertificateRule::Durability, membership.len()) =>
             {
-                Due::Certify
+                NextAction::Certify
             }
-            Phase::Signing | Phase::Staged | Phase::Certified { .. } => Due::Nothing,
+            Phase::Signing | Phase::Staged | Phase::Certified { .. } => NextAction::Nothing,
         }
     }
 
     /// Counts a member's signature or vote. Returns the progress stage to report for the post.
-    pub(crate) fn add(&mut self, evidence: VerifiedEvidence) -> Result<Stage, Ignored> {
+    pub(crate) fn add(&mut self, evidence: VerifiedEvidence) -> Result<Stage, IgnoreReason> {
         let by = *evidence.signer();
         let (signers, stage) = match evidence.subject() {
-            Subject::Record { .. } if self.phase == Phase::Signing => return Err(Ignored::NotStaged),
+            Subject::Record { .. } if self.phase == Phase::Signing => return Err(IgnoreReason::NotStaged),
             Subject::Record { .. } => (&mut self.votes, Stage::Stored { by }),
             _ => (&mut self.signatures, Stage::ActionSigned { by }),
         };
@@ -174,7 +174,7 @@ impl ActionProgress {
     }
 
     /// Returns whether a statement's `subject` refers to this action or its record.
-    pub(crate) fn is_named_by(&self, subject: &Subject) -> bool {
+    pub(crate) fn matches_subject(&self, subject: &Subject) -> bool {
         match subject {
             Subject::Action(action_hash) => action_hash == self.record.action_hash(),
             Subject::Record { record_hash, .. } => record_hash == self.record.hash(),
@@ -183,13 +183,13 @@ impl ActionProgress {
     }
 
     /// Returns whether the action has enough signatures for its certificate.
-    pub(crate) fn action_complete(&self, membership: &Membership) -> bool {
+    pub(crate) fn has_enough_signatures(&self, membership: &Membership) -> bool {
         self.signatures
             .satisfies(&self.record.action_rule(), membership.len())
     }
 
     /// Returns the record with its action certificate, or `None` until there are enough signatures.
-    pub(crate) fn action_certified(
+    pub(crate) fn to_action_certified(
         &self,
         anchor: &VerifiedRouterAnchor,
         membership: &Membership,
@@ -203,23 +203,23 @@ impl ActionProgress {
     }
 
     /// Returns the record with both certificates, or `None` until there are enough signatures and votes.
-    pub(crate) fn certified(
+    pub(crate) fn to_certified(
         &self,
         anchor: &VerifiedRouterAnchor,
         membership: &Membership,
     ) -> Option<VerifiedCertifiedRecord> {
-        let action_certified = self.action_certified(anchor, membership)?;
+        let action_certified = self.to_action_certified(anchor, membership)?;
         VerifiedCertifiedRecord::assemble(action_certified, self.votes.clone(), membership)
     }
 
     /// Estimates the size of the record without having to pack it.
     pub(crate) fn record_bytes(&self, members: usize) -> RecordBytes {
-        RecordBytes::of(self.content_bytes, members)
+        RecordBytes::estimate(self.content_bytes, members)
     }
 
     /// Reports that the post reached `stage`.
     pub(crate) fn report(&self, stage: Stage, builder: &mut StepBuilder<'_>) {
-        builder.effect(Effect::Progress {
+        builder.emit(Effect::Progress {
             conversation_id: *self.record.core().conversation_id(),
             author_agent_id: *self.record.author(),
             post_id: self.record.core().post_intent().post_id,
@@ -248,7 +248,7 @@ impl ActionProgress {
     }
 
     pub(crate) fn staged_row(&self) -> StagedRecordRow {
-        staged_row_of_text(&self.record, canonical(self.record.core()))
+        staged_row_from_text(&self.record, to_canonical_text(self.record.core()))
     }
 
     pub(crate) fn lock_row(&self) -> ProposalLockRow {
@@ -258,10 +258,10 @@ impl ActionProgress {
 
 /// Adds a signed statement to `signers`. Fails if its signer is already present, or if it is a vote for a
 /// different conversation or membership.
-pub(super) fn add_signer(signers: &mut SignerMap, evidence: VerifiedEvidence) -> Result<(), Ignored> {
+pub(super) fn add_signer(signers: &mut SignerMap, evidence: VerifiedEvidence) -> Result<(), IgnoreReason> {
     match signers.merge(evidence)? {
-        Merge::Added => Ok(()),
-        Merge::Existing => Err(Ignored::Duplicate),
-        Merge::Different => Err(Ignored::DifferentCopy),
+        MergeOutcome::Added => Ok(()),
+        MergeOutcome::Existing => Err(IgnoreReason::Duplicate),
+        MergeOutcome::Different => Err(IgnoreReason::DifferentCopy),
     }
 }

@@ -6,9 +6,9 @@ use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
 
 /// The most recently certified actions, oldest first, ending with the head.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Recent(Vec<ActionProgress>);
+pub(crate) struct RecentActions(Vec<ActionProgress>);
 
-impl Recent {
+impl RecentActions {
     /// Appends the new head, which was certified at `ordinal`. If the list is full, evicts and returns the
     /// oldest action.
     pub(crate) fn push(&mut self, mut head: ActionProgress, ordinal: u64) -> Option<ActionProgress> {
@@ -27,7 +27,7 @@ impl Recent {
     }
 
     /// Returns the recent action that a statement's `subject` refers to, if any.
-    pub(crate) fn named_by(&mut self, subject: &Subject) -> Option<&mut ActionProgress> {
-        self.0.iter_mut().find(|action| action.is_named_by(subject))
+    pub(crate) fn find_by_subject(&mut self, subject: &Subject) -> Option<&mut ActionProgress> {
+        self.0.iter_mut().find(|action| action.matches_subject(subject))
     }
 }

@@ -1,13 +1,13 @@
 //! Builds the store rows for an uncertified action and for the signed statements about it.
 
 use crate::certificates::{Subject, VerifiedEvidence};
-use crate::engine::io::text::{canonical, message_text};
+use crate::engine::io::text::{message_text, to_canonical_text};
 use crate::store::rows::{EvidenceRow, ProposalLockRow, StagedRecordRow, SubjectId};
 use crate::values::ConversationId;
 use crate::verification::VerifiedRecordCore;
 
 /// Builds a record core's row from its already encoded canonical text.
-pub(crate) fn staged_row_of_text(
+pub(crate) fn staged_row_from_text(
     record: &VerifiedRecordCore,
     canonical_record_core: String,
 ) -> StagedRecordRow {
@@ -33,7 +33,7 @@ pub(super) fn lock_row(record: &VerifiedRecordCore) -> ProposalLockRow {
         predecessor_key: ProposalLockRow::predecessor_key(previous),
         previous_record_hash: previous,
         action_hash: *record.action_hash(),
-        canonical_action_core: canonical(&record.core().to_action()),
+        canonical_action_core: to_canonical_text(&record.core().to_action()),
     }
 }
 

@@ -5,7 +5,7 @@ use conclave_crypto::AgentId;
 use litemap::LiteMap;
 
 use crate::certificates::VerifiedEvidence;
-use crate::engine::io::{Ignored, take};
+use crate::engine::io::{IgnoreReason, post_increment};
 use crate::values::ActionProposal;
 use crate::verification::VerifiedActionCertifiedRecord;
 
@@ -39,9 +39,12 @@ impl MessageBuffer {
     }
 
     /// Buffers a record that extends the head, unless one is already buffered at this position.
-    pub(crate) fn add_successor(&mut self, record: VerifiedActionCertifiedRecord) -> Result<(), Ignored> {
+    pub(crate) fn add_successor(
+        &mut self,
+        record: VerifiedActionCertifiedRecord,
+    ) -> Result<(), IgnoreReason> {
         if self.successor.record.is_some() {
-            return Err(Ignored::Duplicate);
+            return Err(IgnoreReason::Duplicate);
         }
         self.successor.record = Some(record);
         Ok(())
@@ -49,7 +52,7 @@ impl MessageBuffer {
 
     /// Buffers a member's latest durability vote. A vote for the buffered successor is never replaced, so
     /// relaying an old vote cannot displace it.
-    pub(crate) fn add_successor_vote(&mut self, vote: VerifiedEvidence) -> Result<(), Ignored> {
+    pub(crate) fn add_successor_vote(&mut self, vote: VerifiedEvidence) -> Result<(), IgnoreReason> {
         let Successor { record, votes, .. } = &mut self.successor;
         let wanted = record
             .as_ref()
@@ -58,7 +61,7 @@ impl MessageBuffer {
             .get(vote.signer())
             .is_some_and(|buffered| Some(buffered.subject()) == wanted)
         {
-            return Err(Ignored::Duplicate);
+            return Err(IgnoreReason::Duplicate);
         }
         votes.insert(*vote.signer(), vote);
         Ok(())
@@ -100,7 +103,7 @@ impl MessageBuffer {
             .is_none_or(|(_, buffered)| *buffered != proposal)
         {
             self.proposals
-                .insert(sender, (take(&mut self.next_arrival), proposal));
+                .insert(sender, (post_increment(&mut self.next_arrival), proposal));
         }
     }
 

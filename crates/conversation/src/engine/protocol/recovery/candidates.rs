@@ -1,15 +1,15 @@
 //! Decides whether the local agent votes for a re-anchor, and which of the other members' votes count. Start
-//! at `on_settled`.
+//! at `on_caught_up`.
 //!
 //! A *candidate* is a re-anchor that the local agent has staged and voted for. There is at most one per
 //! Router instance, and all of them replace the current anchor.
 
 use conclave_crypto::{AgentId, RouterInstanceId};
 
-use super::run::Run;
+use super::run::RecoveryRun;
 use crate::certificates::{CertificateRule, SignerMap, VerifiedEvidence};
-use crate::engine::io::Ignored;
-use crate::engine::io::text::canonical;
+use crate::engine::io::IgnoreReason;
+use crate::engine::io::text::to_canonical_text;
 use crate::engine::protocol::Chain;
 use crate::engine::protocol::durability::add_signer;
 use crate::store::rows::ReanchorRow;
@@ -18,14 +18,14 @@ use crate::values::{CompletedReanchor, ReanchorBody};
 /// What the conversation must do once catch-up has found the end of the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub(crate) enum Settlement {
+pub(crate) enum CaughtUpAction {
     /// End the recovery run, because the chain is anchored to the current Router instance.
     End,
     /// Restart the conversation under the current Router instance, because it has no record to re-anchor.
     RestartEmpty,
     /// Send the staged successor of the head. It may have been certified elsewhere, so the local agent
     /// neither restarts the conversation nor votes to re-anchor.
-    ShowSuccessor,
+    SendSuccessor,
     /// Stage a re-anchor that selects the head, and vote for it.
     Vote,
     /// Resend the local vote to re-anchor at the head.
@@ -38,13 +38,13 @@ pub(crate) enum Settlement {
 /// What the conversation must do with another member's re-anchor vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub(crate) enum VoteUse {
+pub(crate) enum VoteAction {
     /// Count the vote towards the re-anchor that the local agent voted for.
     Count,
     /// Buffer the vote until the local agent has voted.
     Buffer,
     /// Buffer the vote, and request the history that the voter has and we are missing.
-    BufferAndAsk,
+    BufferAndCatchUp,
     /// Wait for every member's catch-up response. The vote is for a re-anchor at the end of our chain, but to
     /// a Router instance other than the current one, and that re-anchor may have completed without our
     /// knowledge.
@@ -52,7 +52,7 @@ pub(crate) enum VoteUse {
 }
 
 #[derive(Clone, Debug)]
-struct Candidate {
+struct ReanchorCandidate {
     body: ReanchorBody,
     votes: SignerMap,
 }
@@ -60,30 +60,30 @@ struct Candidate {
 /// The re-anchors that the local agent has staged and voted for (its candidates), with the votes collected
 /// for each.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Candidates(Vec<Candidate>);
+pub(crate) struct ReanchorCandidates(Vec<ReanchorCandidate>);
 
-impl Candidates {
+impl ReanchorCandidates {
     /// Decides what to do once catch-up has found the end of the history. `has_staged` indicates whether a
     /// successor of the head is staged.
-    pub(crate) fn on_settled(
+    pub(crate) fn on_caught_up(
         &self,
         instance: RouterInstanceId,
         chain: &Chain,
         has_staged: bool,
-    ) -> Settlement {
+    ) -> CaughtUpAction {
         if chain.instance() == instance {
-            return Settlement::End;
+            return CaughtUpAction::End;
         }
         if has_staged {
-            return Settlement::ShowSuccessor;
+            return CaughtUpAction::SendSuccessor;
         }
         if chain.is_empty() {
-            return Settlement::RestartEmpty;
+            return CaughtUpAction::RestartEmpty;
         }
-        match self.of(instance) {
-            None => Settlement::Vote,
-            Some(own) if chain.is_extended_by(&own.body) => Settlement::RepeatVote,
-            Some(_) => Settlement::Wait,
+        match self.for_instance(instance) {
+            None => CaughtUpAction::Vote,
+            Some(own) if chain.is_extended_by(&own.body) => CaughtUpAction::RepeatVote,
+            Some(_) => CaughtUpAction::Wait,
         }
     }
 
@@ -92,53 +92,59 @@ impl Candidates {
     pub(crate) fn on_vote(
         &self,
         body: &ReanchorBody,
-        run: &Run,
+        run: &RecoveryRun,
         instance: RouterInstanceId,
         chain: &Chain,
         has_staged: bool,
-    ) -> Result<VoteUse, Ignored> {
+    ) -> Result<VoteAction, IgnoreReason> {
         let is_here = chain.is_extended_by(body);
         if body.router_instance_id != instance {
-            return is_here.then_some(VoteUse::WaitForAll).ok_or(Ignored::NotGapFree);
+            return is_here
+                .then_some(VoteAction::WaitForAll)
+                .ok_or(IgnoreReason::NotGapFree);
         }
         if !run.is_reanchoring() || chain.instance() == instance {
-            return Err(Ignored::NotReanchoring);
+            return Err(IgnoreReason::NotReanchoring);
         }
         let selects_head = chain.head() == Some(&body.selected_record_hash);
         if selects_head && chain.anchor(&body.previous_anchor_hash).is_none() {
-            return Err(Ignored::NotGapFree);
+            return Err(IgnoreReason::NotGapFree);
         }
         if !chain.contains(&body.selected_record_hash) {
-            return match self.of(instance) {
-                Some(_) => Err(Ignored::CandidateStaged),
-                None => Ok(VoteUse::BufferAndAsk),
+            return match self.for_instance(instance) {
+                Some(_) => Err(IgnoreReason::CandidateStaged),
+                None => Ok(VoteAction::BufferAndCatchUp),
             };
         }
-        let counts = is_here && run.is_settled() && !has_staged && self.at_head(instance, chain).is_some();
-        Ok(if counts { VoteUse::Count } else { VoteUse::Buffer })
+        let counts = is_here && run.is_caught_up() && !has_staged && self.at_head(instance, chain).is_some();
+        Ok(if counts {
+            VoteAction::Count
+        } else {
+            VoteAction::Buffer
+        })
     }
 
     /// Adds a re-anchor candidate. It must already be stored, or be stored in the current step.
     pub(crate) fn add(&mut self, body: ReanchorBody, votes: SignerMap) {
-        self.0.push(Candidate { body, votes });
+        self.0.push(ReanchorCandidate { body, votes });
     }
 
     /// Counts a vote towards the local candidate for re-anchoring to `instance`.
-    pub(crate) fn count(
+    pub(crate) fn count_vote(
         &mut self,
         instance: RouterInstanceId,
         vote: VerifiedEvidence,
-    ) -> Result<(), Ignored> {
+    ) -> Result<(), IgnoreReason> {
         let own = self
             .0
             .iter_mut()
             .find(|own| own.body.router_instance_id == instance);
-        add_signer(&mut own.ok_or(Ignored::NoSubject)?.votes, vote)
+        add_signer(&mut own.ok_or(IgnoreReason::NoSubject)?.votes, vote)
     }
 
     /// Returns the candidate for re-anchoring to `instance` at the head, with its votes, once a quorum has
     /// voted for it.
-    pub(crate) fn complete(
+    pub(crate) fn candidate_with_quorum(
         &self,
         instance: RouterInstanceId,
         chain: &Chain,
@@ -156,13 +162,13 @@ impl Candidates {
 
     /// Returns whether the local agent has voted to leave the current anchor. If so, it must not stage or
     /// vote for any record under that anchor.
-    pub(crate) fn is_leaving(&self) -> bool {
+    pub(crate) fn has_voted(&self) -> bool {
         !self.0.is_empty()
     }
 
     /// Returns the votes to re-anchor to `instance`, or `None` until the local agent has voted.
     pub(crate) fn votes(&self, instance: RouterInstanceId) -> Option<&SignerMap> {
-        self.of(instance).map(|own| &own.votes)
+        self.for_instance(instance).map(|own| &own.votes)
     }
 
     /// Returns the local vote to re-anchor to `instance`, if that vote selects the head.
@@ -177,12 +183,12 @@ impl Candidates {
 
     /// Returns the votes of each re-anchor candidate that selects the head but targets a Router instance
     /// other than `current`.
-    pub(crate) fn earlier(
+    pub(crate) fn votes_for_other_instances(
         &self,
         current: Option<RouterInstanceId>,
         chain: &Chain,
     ) -> impl Iterator<Item = &SignerMap> {
-        let is_earlier = move |own: &&Candidate| {
+        let is_earlier = move |own: &&ReanchorCandidate| {
             chain.is_extended_by(&own.body) && Some(own.body.router_instance_id) != current
         };
         self.0.iter().filter(is_earlier).map(|own| &own.votes)
@@ -193,12 +199,13 @@ impl Candidates {
         self.0.iter().map(|own| own.votes.len()).sum()
     }
 
-    fn of(&self, instance: RouterInstanceId) -> Option<&Candidate> {
+    fn for_instance(&self, instance: RouterInstanceId) -> Option<&ReanchorCandidate> {
         self.0.iter().find(|own| own.body.router_instance_id == instance)
     }
 
-    fn at_head(&self, instance: RouterInstanceId, chain: &Chain) -> Option<&Candidate> {
-        self.of(instance).filter(|own| chain.is_extended_by(&own.body))
+    fn at_head(&self, instance: RouterInstanceId, chain: &Chain) -> Option<&ReanchorCandidate> {
+        self.for_instance(instance)
+            .filter(|own| chain.is_extended_by(&own.body))
     }
 }
 
@@ -210,7 +217,7 @@ pub(crate) fn reanchor_row(body: &ReanchorBody, completed: Option<&CompletedRean
         previous_anchor_hash: body.previous_anchor_hash,
         router_instance_id: body.router_instance_id,
         selected_record_hash: body.selected_record_hash,
-        canonical_body: canonical(body),
-        canonical_completed_reanchor: completed.map(canonical),
+        canonical_body: to_canonical_text(body),
+        canonical_completed_reanchor: completed.map(to_canonical_text),
     }
 }

@@ -8,7 +8,7 @@ use crate::values::RecordHash;
 
 /// What a dormant conversation must do when it wakes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Work {
+pub(crate) enum DeferredWork {
     /// Resend any messages that a restart may have interrupted.
     Resume,
     /// Catch up, and re-anchor if the conversation is not anchored to the current Router instance.
@@ -17,16 +17,16 @@ pub(crate) enum Work {
 
 /// The state that determines which messages are resent after a restart.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Resume {
-    owed: Vec<RecordHash>,
+pub(crate) struct ResumeState {
+    unsent_copies: Vec<RecordHash>,
     /// The plaintexts of the messages that are already in the outbox.
     pending: BTreeSet<Vec<u8>>,
 }
 
-impl Resume {
+impl ResumeState {
     /// Returns the staged records whose action-certified copy has not been queued yet.
-    pub(crate) fn owed(&self) -> &[RecordHash] {
-        &self.owed
+    pub(crate) fn unsent_copies(&self) -> &[RecordHash] {
+        &self.unsent_copies
     }
 
     /// Returns whether a message is already in the outbox, and so must not be queued again.
@@ -44,20 +44,23 @@ impl Resume {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Dormancy {
     /// The work to do on waking, or `None` while the conversation is awake.
-    work: Option<Work>,
+    work: Option<DeferredWork>,
     /// What to resend after the restart. Present from engine startup until the conversation first wakes or
     /// recovers.
-    resume: Option<Resume>,
+    resume: Option<ResumeState>,
 }
 
 impl Dormancy {
-    /// Creates the state for a conversation loaded from the store. `owed` lists the staged records whose
+    /// Creates the state for a conversation loaded from the store. `unsent_copies` lists the staged records whose
     /// action-certified copy has not been queued yet.
-    pub(crate) fn after_restart(owed: Vec<RecordHash>) -> Self {
+    pub(crate) fn after_restart(unsent_copies: Vec<RecordHash>) -> Self {
         let pending = BTreeSet::new();
         Dormancy {
             work: None,
-            resume: Some(Resume { owed, pending }),
+            resume: Some(ResumeState {
+                unsent_copies,
+                pending,
+            }),
         }
     }
 
@@ -67,21 +70,21 @@ impl Dormancy {
     }
 
     /// Makes the conversation dormant with `work` to do on waking, replacing any work deferred earlier.
-    pub(crate) fn defer(&mut self, work: Work) {
+    pub(crate) fn defer(&mut self, work: DeferredWork) {
         self.work = Some(work);
     }
 
     /// Marks the conversation as awake, and returns the deferred work, if any.
-    pub(crate) fn wake(&mut self) -> Option<Work> {
+    pub(crate) fn wake(&mut self) -> Option<DeferredWork> {
         self.work.take()
     }
 
     /// Returns the deferred work without waking the conversation.
-    pub(crate) fn work(&self) -> Option<Work> {
+    pub(crate) fn work(&self) -> Option<DeferredWork> {
         self.work
     }
 
-    pub(crate) fn take_resume(&mut self) -> Option<Resume> {
+    pub(crate) fn take_resume(&mut self) -> Option<ResumeState> {
         self.resume.take()
     }
 

@@ -35,22 +35,22 @@ use std::collections::BTreeSet;
 use conclave_crypto::AgentId;
 
 use self::buffer::MessageBuffer;
-use crate::engine::io::{ConversationStatus, Ignored, RecoveryReason};
+use crate::engine::io::{ConversationStatus, IgnoreReason, RecoveryReason};
 use crate::values::{CatchUpRequest, RecordHash};
 
-pub(super) use self::candidates::{Candidates, Settlement, VoteUse, reanchor_row};
-pub(super) use self::dormancy::{Dormancy, Resume, Work};
-pub(super) use self::run::{Run, Task};
+pub(super) use self::candidates::{CaughtUpAction, ReanchorCandidates, VoteAction, reanchor_row};
+pub(super) use self::dormancy::{DeferredWork, Dormancy, ResumeState};
+pub(super) use self::run::{RecoveryRun, RecoveryTask};
 
 #[derive(Clone, Debug, Default)]
 enum Phase {
     #[default]
     Recovered,
     /// A recovery run is in progress, and normal traffic is suspended until it ends.
-    Running(Box<Run>),
+    Running(Box<RecoveryRun>),
 }
 
-/// One conversation's recovery state. Unless a run is in progress, timers and messages produce no [`Task`].
+/// One conversation's recovery state. Unless a run is in progress, timers and messages produce no [`RecoveryTask`].
 #[derive(Clone, Debug, Default)]
 pub(super) struct Recovery {
     phase: Phase,
@@ -66,8 +66,8 @@ impl Recovery {
     ///
     /// The same record never triggers two runs in a row. Otherwise a single record from a fork (which
     /// requires more than `f` faulty members) would restart recovery forever.
-    pub(super) fn on_missed(&mut self, record: RecordHash) -> bool {
-        self.is_recovered() && self.missed.replace(record) != Some(record)
+    pub(super) fn on_missed_record(&mut self, record: RecordHash) -> bool {
+        self.is_idle() && self.missed.replace(record) != Some(record)
     }
 
     /// Decides whether a member's re-anchor vote should trigger a recovery run in a conversation with no
@@ -78,21 +78,21 @@ impl Recovery {
 
     /// Starts a recovery run, replacing any current run and inheriting the messages that it was due to
     /// resend. Returns whether the new run re-anchors.
-    pub(super) fn begin(
+    pub(super) fn start(
         &mut self,
         reason: RecoveryReason,
         request: CatchUpRequest,
         members: usize,
-        resume: Option<Resume>,
+        resume: Option<ResumeState>,
     ) -> bool {
         let resume = resume.or_else(|| self.run_mut()?.take_resume());
-        self.phase = Phase::Running(Box::new(Run::new(reason, request, members, resume)));
+        self.phase = Phase::Running(Box::new(RecoveryRun::new(reason, request, members, resume)));
         self.is_reanchoring()
     }
 
     /// Ends the recovery run and returns it, so that the caller can process its buffered messages and
     /// deferred resends.
-    pub(super) fn end(&mut self) -> Option<Box<Run>> {
+    pub(super) fn end(&mut self) -> Option<Box<RecoveryRun>> {
         match std::mem::take(&mut self.phase) {
             Phase::Recovered => None,
             Phase::Running(run) => Some(run),
@@ -100,102 +100,108 @@ impl Recovery {
     }
 
     /// Switches the run to a new catch-up request. Responses to earlier requests no longer count.
-    pub(super) fn ask(&mut self, request: CatchUpRequest, needs_everyone: bool) -> Task {
+    pub(super) fn set_request(&mut self, request: CatchUpRequest, needs_everyone: bool) -> RecoveryTask {
         self.run_mut()
-            .map_or(Task::Wait, |run| run.ask(request, needs_everyone))
+            .map_or(RecoveryTask::Wait, |run| run.set_request(request, needs_everyone))
     }
 
     /// Suspends retries of the catch-up request until there is activity from a member, the host or the
     /// transport.
-    pub(super) fn park(&mut self) {
+    pub(super) fn suspend_retries(&mut self) {
         if let Some(run) = self.run_mut() {
-            run.park();
+            run.suspend_retries();
         }
     }
 
-    pub(super) fn is_parked(&self) -> bool {
-        self.run().is_some_and(Run::is_parked)
+    pub(super) fn are_retries_suspended(&self) -> bool {
+        self.run().is_some_and(RecoveryRun::are_retries_suspended)
     }
 
     /// Handles the retry timer. `is_empty` indicates that the conversation has no records yet.
-    pub(super) fn on_timer(&mut self, is_empty: bool) -> Task {
-        self.run_mut().map_or(Task::Wait, |run| run.on_timer(is_empty))
+    pub(super) fn on_timer(&mut self, is_empty: bool) -> RecoveryTask {
+        self.run_mut()
+            .map_or(RecoveryTask::Wait, |run| run.on_timer(is_empty))
     }
 
     /// Ends catch-up without waiting for every member, provided that a quorum has responded.
-    pub(super) fn settle_early(&mut self) -> Option<Task> {
-        self.run_mut()?.settle_early()
+    pub(super) fn end_catch_up_early(&mut self) -> Option<RecoveryTask> {
+        self.run_mut()?.end_catch_up_early()
     }
 
     /// Restarts the retries of a paused recovery run, following activity from the host or the transport.
-    pub(super) fn on_activity(&mut self) -> Task {
-        self.run_mut().map_or(Task::Wait, Run::on_activity)
+    pub(super) fn on_activity(&mut self) -> RecoveryTask {
+        self.run_mut()
+            .map_or(RecoveryTask::Wait, RecoveryRun::on_activity)
     }
 
     /// Handles a message from another member, which restarts a paused recovery run. Once the end of the
     /// history has been found, only a catch-up request restarts it, because the requester may be missing our
     /// re-anchor vote.
-    pub(super) fn on_message(&mut self, is_request: bool) -> Task {
-        let run = self.run_mut().filter(|run| is_request || !run.is_settled());
-        run.map_or(Task::Wait, Run::on_activity)
+    pub(super) fn on_message(&mut self, is_request: bool) -> RecoveryTask {
+        let run = self.run_mut().filter(|run| is_request || !run.is_caught_up());
+        run.map_or(RecoveryTask::Wait, RecoveryRun::on_activity)
     }
 
     /// Checks that a catch-up response comes from another member and matches our latest request.
-    pub(super) fn require_asked(&self, sender: AgentId, request: &CatchUpRequest) -> Result<(), Ignored> {
-        let asked = self.run().ok_or(Ignored::NotRecovering)?.request();
+    pub(super) fn require_matching_request(
+        &self,
+        sender: AgentId,
+        request: &CatchUpRequest,
+    ) -> Result<(), IgnoreReason> {
+        let asked = self.run().ok_or(IgnoreReason::NotRecovering)?.request();
         if sender == asked.requester_agent_id || request != asked {
-            return Err(Ignored::NotAsked);
+            return Err(IgnoreReason::Unsolicited);
         }
         Ok(())
     }
 
     /// Counts a member's verified "incomplete" response, which states that it has no item after the requested
     /// position.
-    pub(super) fn on_incomplete(&mut self, sender: AgentId) -> Result<Task, Ignored> {
+    pub(super) fn on_incomplete(&mut self, sender: AgentId) -> Result<RecoveryTask, IgnoreReason> {
         self.run_mut()
-            .ok_or(Ignored::NotRecovering)?
+            .ok_or(IgnoreReason::NotRecovering)?
             .on_incomplete(sender)
     }
 
     /// Records that a member voted at the local position to re-anchor to a Router instance other than the
     /// current one.
-    pub(super) fn on_vote_for_other_instance(&mut self) -> Result<(), Ignored> {
+    pub(super) fn on_vote_for_other_instance(&mut self) -> Result<(), IgnoreReason> {
         self.run_mut()
-            .ok_or(Ignored::NotRecovering)?
+            .ok_or(IgnoreReason::NotRecovering)?
             .on_vote_for_other_instance()
     }
 
     /// Records that `member` appears to have more history than we do. Returns whether to send a new catch-up
     /// request.
-    pub(super) fn on_hint(&mut self, member: AgentId) -> bool {
-        self.run_mut().is_some_and(|run| run.on_hint(member))
+    pub(super) fn on_member_ahead(&mut self, member: AgentId) -> bool {
+        self.run_mut().is_some_and(|run| run.on_member_ahead(member))
     }
 
     /// Handles a change of the head or the anchor. Returns whether a run is in progress, in which case it
     /// must send a catch-up request for the new position.
-    pub(super) fn on_moved(&mut self) -> bool {
-        self.run_mut().map(Run::on_moved).is_some()
+    pub(super) fn on_position_changed(&mut self) -> bool {
+        self.run_mut().map(RecoveryRun::on_position_changed).is_some()
     }
 
-    pub(super) fn on_anchor_left(&mut self) {
+    pub(super) fn on_anchor_changed(&mut self) {
         if let Some(run) = self.run_mut() {
-            run.on_anchor_left();
+            run.on_anchor_changed();
         }
     }
 
     /// Returns the buffer of messages that the recovery run cannot use yet, or `None` if there is no run.
     pub(super) fn buffer_mut(&mut self) -> Option<&mut MessageBuffer> {
-        self.run_mut().map(Run::buffer_mut)
+        self.run_mut().map(RecoveryRun::buffer_mut)
     }
 
-    pub(super) fn is_recovered(&self) -> bool {
+    pub(super) fn is_idle(&self) -> bool {
         self.run().is_none()
     }
 
     /// Returns whether a run is in progress that started because the conversation is anchored to a different
     /// Router instance.
     pub(super) fn is_reanchoring(&self) -> bool {
-        self.run().is_some_and(Run::is_reanchoring)
+        self.run().is_some_and(RecoveryRun::is_reanchoring)
     }
 
     pub(super) fn status(&self) -> ConversationStatus {
@@ -205,14 +211,14 @@ impl Recovery {
         }
     }
 
-    pub(super) fn run(&self) -> Option<&Run> {
+    pub(super) fn run(&self) -> Option<&RecoveryRun> {
         match &self.phase {
             Phase::Recovered => None,
             Phase::Running(run) => Some(run),
         }
     }
 
-    fn run_mut(&mut self) -> Option<&mut Run> {
+    fn run_mut(&mut self) -> Option<&mut RecoveryRun> {
         match &mut self.phase {
             Phase::Recovered => None,
             Phase::Running(run) => Some(run),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use conclave_crypto::AgentId;
 
-use super::{Outline, corrupt, require, unpack_action};
+use super::{RecordOutline, corrupt, require, unpack_action};
 use crate::engine::io::{Corruption, Delivery};
 use crate::engine::protocol::Deliveries;
 use crate::engine::protocol::authoring::{Intents, KeyedPost};
@@ -13,7 +13,7 @@ use crate::membership::Membership;
 use crate::store::rows::{CertifiedRecordRow, Origin};
 
 /// The finished local posts and the deliveries found in the certified records read so far.
-pub(crate) struct Completions {
+pub(crate) struct CompletedPosts {
     local_id: AgentId,
     deliveries: Deliveries,
     pending: Vec<Delivery>,
@@ -21,9 +21,9 @@ pub(crate) struct Completions {
     remote_posts: u64,
 }
 
-impl Completions {
+impl CompletedPosts {
     pub(crate) fn new(local_id: AgentId) -> Self {
-        Completions {
+        CompletedPosts {
             local_id,
             deliveries: Deliveries::default(),
             pending: Vec::new(),
@@ -35,7 +35,7 @@ impl Completions {
     /// Creates an empty collection like [`new`](Self::new), but for a lazy engine, which leaves the
     /// deliveries' messages in the store.
     pub(crate) fn without_messages(local_id: AgentId) -> Self {
-        let mut completions = Completions::new(local_id);
+        let mut completions = CompletedPosts::new(local_id);
         completions.deliveries.leave_messages_in_store();
         completions
     }
@@ -45,20 +45,20 @@ impl Completions {
     pub(super) fn add(
         &mut self,
         row: &CertifiedRecordRow,
-        outline: &Outline,
+        outline: &RecordOutline,
         membership: &Arc<Membership>,
         intents: &mut Intents,
     ) -> Result<(), Corruption> {
-        let is_local = outline.facts.author_agent_id == self.local_id;
+        let is_local = outline.metadata.author_agent_id == self.local_id;
         let state = match &row.origin {
             Origin::Local(key) => {
                 require(row, is_local, "a certified remote post has no delivery")?;
                 self.local_posts += 1;
-                let post_id = outline.facts.post_id;
+                let post_id = outline.metadata.post_id;
                 let version = outline.version;
                 let is_unique = key
                     .clone()
-                    .is_none_or(|key| intents.add_keyed(key, KeyedPost { post_id, version }));
+                    .is_none_or(|key| intents.add_keyed_post(key, KeyedPost { post_id, version }));
                 return require(row, is_unique, "its key is already used by another post");
             }
             Origin::Remote(state) => state,

@@ -3,7 +3,7 @@
 use litemap::LiteMap;
 
 use super::{corrupt, require};
-use crate::engine::io::{Corruption, Local};
+use crate::engine::io::{Corruption, LocalAgent};
 use crate::engine::protocol::Chain;
 use crate::engine::protocol::authoring::Intents;
 use crate::membership::Membership;
@@ -29,11 +29,11 @@ pub(super) fn load_intents(
     intents: &mut Intents,
     chain: &Chain,
     membership: &Membership,
-    local: &Local,
+    local: &LocalAgent,
 ) -> Result<(), Corruption> {
     conclave_crypto::sort::by_key(&mut posts, |row| row.intent_sequence);
     for row in posts {
-        let intent = PostIntent::decode_over(&local.history, row.canonical_intent.as_bytes())
+        let intent = PostIntent::decode_with_versions(&local.history, row.canonical_intent.as_bytes())
             .map_err(|error| corrupt(&row, error))?;
         let agrees = row.author_agent_id == intent.author_agent_id
             && row.post_id == intent.post_id

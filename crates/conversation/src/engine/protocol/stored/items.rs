@@ -1,32 +1,32 @@
 //! Reads a single record or re-anchor back from the store, for a catch-up response or a page of history.
 
-use super::{Trust, load_anchor_at, load_certified};
+use super::{TrustContext, load_anchor_at, load_certified};
 use crate::engine::io::Corruption;
-use crate::engine::protocol::{Conversation, Next};
+use crate::engine::protocol::{ChainItem, Conversation};
 use crate::store::rows::{AnchorRow, CertifiedRecordRow};
 use crate::store::{Key, Read, Row, Snapshot};
 use crate::values::{AnchorHash, CatchUpItem, RouterAnchor};
 
 impl Conversation {
     /// Returns the store reads needed to load `item`, a record or re-anchor.
-    pub(crate) fn item_reads(&self, item: Next) -> Vec<Read> {
+    pub(crate) fn item_reads(&self, item: ChainItem) -> Vec<Read> {
         let id = *self.membership().conversation_id();
-        let key = Key::of(id);
+        let key = Key::single(id);
         let anchor_read = |hash: AnchorHash| Read::Row(AnchorRow::TABLE, key.clone().with(hash));
         match item {
-            Next::Anchor(index) => self
+            ChainItem::Anchor(index) => self
                 .chain()
                 .anchors()
                 .get(index)
                 .map(|anchor| anchor_read(*anchor.hash()))
                 .into_iter()
                 .collect(),
-            Next::Record(ordinal) => {
+            ChainItem::Record(ordinal) => {
                 let Some(link) = self.chain().link(ordinal) else {
                     return Vec::new();
                 };
                 let mut reads = vec![Read::Row(CertifiedRecordRow::TABLE, key.clone().with(ordinal))];
-                let anchor = self.chain().anchor_of(link);
+                let anchor = self.chain().anchor_for_record(link);
                 reads.extend(anchor.map(|anchor| anchor_read(*anchor.hash())));
                 reads
             }
@@ -38,18 +38,18 @@ impl Conversation {
     pub(crate) fn load_item(
         &self,
         rows: &Snapshot,
-        item: Next,
-        trust: &mut Trust<'_>,
+        item: ChainItem,
+        trust: &mut TrustContext<'_>,
     ) -> Result<Option<CatchUpItem>, Corruption> {
         match item {
-            Next::Record(ordinal) => {
+            ChainItem::Record(ordinal) => {
                 let Some(link) = self.chain().link(ordinal) else {
                     return Ok(None);
                 };
                 let record = load_certified(rows, ordinal, &link.record_hash, self.membership(), trust)?;
                 Ok(Some(record.to_value().into()))
             }
-            Next::Anchor(index) => {
+            ChainItem::Anchor(index) => {
                 let Some(anchor) = self.chain().anchors().get(index) else {
                     return Ok(None);
                 };

@@ -3,21 +3,22 @@
 
 use super::evidence::load_evidence;
 use super::intents::load_intents;
-use super::pages::paged;
+use super::pages::page_entry;
 use super::{
-    ChainWalk, Completions, Foundations, Trust, corrupt, load_record, require, unpack_action, verify_row,
+    ChainWalk, CompletedPosts, ConversationBase, TrustContext, corrupt, load_record, require, unpack_action,
+    verify_row,
 };
-use crate::certificates::{EvidenceMemory, Subject};
+use crate::certificates::{EvidenceCache, Subject};
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
-use crate::engine::io::{Corruption, Local};
+use crate::engine::io::{Corruption, LocalAgent};
 use crate::engine::protocol::authoring::{Intents, KeyedPost};
-use crate::engine::protocol::durability::{ActionProgress, Recent};
-use crate::engine::protocol::recovery::{Candidates, Dormancy, reanchor_row};
-use crate::engine::protocol::voting::Voting;
+use crate::engine::protocol::durability::{ActionProgress, RecentActions};
+use crate::engine::protocol::proposal_lock::ProposalLock;
+use crate::engine::protocol::recovery::{Dormancy, ReanchorCandidates, reanchor_row};
 use crate::engine::protocol::{Chain, Conversation};
 use crate::membership::Membership;
 use crate::store::rows::{
-    CertifiedRecordRow, ObligationRow, PostIntentRow, ProposalLockRow, ReanchorRow, RecordFacts,
+    CertifiedRecordRow, ObligationRow, PostIntentRow, ProposalLockRow, ReanchorRow, RecordMetadata,
     RecordPageRow, StagedRecordRow,
 };
 use crate::store::{Key, Row, Snapshot, Table};
@@ -26,57 +27,57 @@ use crate::verification::{VerifiedAction, VerifiedRecordCore};
 
 /// How the hashes and signatures of a stored certified record are checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verifier {
-    /// [`Loading::step`] verifies the record's hashes and signatures.
+pub(crate) enum VerifiedBy {
+    /// [`ConversationLoader::append_record`] verifies the record's hashes and signatures.
     Loader,
     /// The record was verified earlier, and the caller checks the MAC that proves it.
     Mac,
 }
 
 /// A conversation whose chain is being verified.
-pub(crate) struct Loading {
-    foundations: Foundations,
+pub(crate) struct ConversationLoader {
+    base: ConversationBase,
     walk: ChainWalk,
     chain: Chain,
-    recent: Recent,
+    recent: RecentActions,
     intents: Intents,
 }
 
-impl Loading {
-    pub(crate) fn begin(
+impl ConversationLoader {
+    pub(crate) fn start(
         rows: &Snapshot,
         id: ConversationId,
-        trust: &mut Trust<'_>,
+        trust: &mut TrustContext<'_>,
     ) -> Result<Self, Corruption> {
-        let foundations = Foundations::load(rows, &id, trust)?;
-        Ok(Loading {
-            walk: ChainWalk::begin(&foundations),
-            chain: Chain::new(foundations.anchors[0].anchor.clone(), &foundations.membership),
-            recent: Recent::default(),
+        let base = ConversationBase::load(rows, &id, trust)?;
+        Ok(ConversationLoader {
+            walk: ChainWalk::start(&base),
+            chain: Chain::new(base.anchors[0].anchor.clone(), &base.membership),
+            recent: RecentActions::default(),
             intents: Intents::default(),
-            foundations,
+            base,
         })
     }
 
     pub(crate) fn membership(&self) -> &Membership {
-        &self.foundations.membership
+        &self.base.membership
     }
 
     /// Returns the number of certified records according to the stored head.
     pub(crate) fn records(&self) -> u64 {
-        self.foundations.records()
+        self.base.records()
     }
 
     /// Appends the next records to the chain from a checkpoint page instead of their own rows. The page must
     /// not cover any of the most recent records, which are kept in memory in full.
-    pub(crate) fn step_page(&mut self, mut page: RecordPageRow) -> Result<(), Corruption> {
-        self.walk.pass_page(&self.foundations, &page)?;
+    pub(crate) fn append_page(&mut self, mut page: RecordPageRow) -> Result<(), Corruption> {
+        self.walk.skip_page(&self.base, &page)?;
         for facts in std::mem::take(&mut page.records) {
-            self.chain.push_facts(&facts, &self.foundations.membership);
+            self.chain.push_metadata(&facts, &self.base.membership);
             let post_id = facts.post_id;
-            let is_unique = facts
-                .send_key
-                .is_none_or(|(key, version)| self.intents.add_keyed(key, KeyedPost { post_id, version }));
+            let is_unique = facts.send_key.is_none_or(|(key, version)| {
+                self.intents.add_keyed_post(key, KeyedPost { post_id, version })
+            });
             require(&page, is_unique, "two posts have the same key")?;
         }
         Ok(())
@@ -86,32 +87,32 @@ impl Loading {
     /// the most recent records.
     ///
     /// Returns the record's entry for a checkpoint page, or `None` while its delivery is unacknowledged.
-    pub(crate) fn step(
+    pub(crate) fn append_record(
         &mut self,
         row: &CertifiedRecordRow,
-        verifier: Verifier,
-        completions: &mut Completions,
-        trust: &mut Trust<'_>,
-    ) -> Result<Option<RecordFacts>, Corruption> {
-        let membership = &self.foundations.membership;
-        let outline = self.walk.step(&self.foundations, row)?;
+        verifier: VerifiedBy,
+        completions: &mut CompletedPosts,
+        trust: &mut TrustContext<'_>,
+    ) -> Result<Option<RecordMetadata>, Corruption> {
+        let membership = &self.base.membership;
+        let outline = self.walk.verify_next_record(&self.base, row)?;
         completions.add(row, &outline, membership, &mut self.intents)?;
-        self.chain.push_facts(&outline.facts, membership);
-        if row.ordinal + (RETAINED_ACTIONS_MAX as u64) >= self.foundations.records() {
-            let unpacked = verify_row(row, unpack_action(row, membership)?, membership, trust.memory)?;
+        self.chain.push_metadata(&outline.metadata, membership);
+        if row.ordinal + (RETAINED_ACTIONS_MAX as u64) >= self.base.records() {
+            let unpacked = verify_row(row, unpack_action(row, membership)?, membership, trust.cache)?;
             let progress =
-                ActionProgress::of_certificates(unpacked.record, unpacked.signatures, unpacked.votes);
+                ActionProgress::from_certificates(unpacked.record, unpacked.signatures, unpacked.votes);
             self.recent.push(progress, row.ordinal);
-        } else if verifier == Verifier::Loader {
+        } else if verifier == VerifiedBy::Loader {
             // An old record is unlikely to be read soon, so don't fill the cache with its signatures.
             verify_row(
                 row,
                 unpack_action(row, membership)?,
                 membership,
-                &mut EvidenceMemory::new(0),
+                &mut EvidenceCache::new(0),
             )?;
         }
-        Ok(paged(row, outline))
+        Ok(page_entry(row, outline))
     }
 
     /// Verifies the rows outside the certified chain and returns the loaded conversation. `posts` are its
@@ -120,28 +121,28 @@ impl Loading {
         self,
         rows: &Snapshot,
         posts: Vec<PostIntentRow>,
-        local: &Local,
-        trust: &mut Trust<'_>,
+        local: &LocalAgent,
+        trust: &mut TrustContext<'_>,
     ) -> Result<Conversation, Corruption> {
-        let Loading {
-            foundations,
+        let ConversationLoader {
+            base,
             walk,
             mut chain,
             recent,
             mut intents,
         } = self;
-        walk.finish(&foundations)?;
-        let Foundations {
+        walk.finish(&base)?;
+        let ConversationBase {
             membership, anchors, ..
-        } = foundations;
-        let key = Key::of(membership.conversation_id());
+        } = base;
+        let key = Key::single(membership.conversation_id());
         for later in &anchors[1..] {
             chain.push_anchor(later.anchor.clone());
         }
         let candidates = load_candidates(rows, &key, &chain, &membership, trust)?;
         let voting = load_lock(rows, &key, &chain, &membership, trust)?;
-        let staged = usize::from(voting.staged().is_some());
-        if rows.count_below(Table::StagedRecords, &key) != staged {
+        let staged = usize::from(voting.staged_action().is_some());
+        if rows.count_with_prefix(Table::StagedRecords, &key) != staged {
             return Err(Corruption::at(
                 Table::StagedRecords,
                 &key,
@@ -149,9 +150,9 @@ impl Loading {
             ));
         }
         let live_evidence = voting
-            .locked()
+            .locked_action()
             .map_or(0, |locked| locked.signatures().len() + locked.votes().len());
-        if rows.count_below(Table::ProtocolEvidence, &key) != live_evidence + candidates.vote_count() {
+        if rows.count_with_prefix(Table::ProtocolEvidence, &key) != live_evidence + candidates.vote_count() {
             return Err(Corruption::at(
                 Table::ProtocolEvidence,
                 &key,
@@ -160,7 +161,7 @@ impl Loading {
         }
         load_intents(posts, &mut intents, &chain, &membership, local)?;
         let dormancy = Dormancy::after_restart(load_obligations(rows, &key)?);
-        Ok(Conversation::of_parts(
+        Ok(Conversation::from_parts(
             membership, chain, recent, intents, voting, candidates, dormancy,
         ))
     }
@@ -173,11 +174,11 @@ fn load_candidates(
     key: &Key,
     chain: &Chain,
     membership: &Membership,
-    trust: &mut Trust<'_>,
-) -> Result<Candidates, Corruption> {
-    let mut candidates = Candidates::default();
-    for row in rows.below::<ReanchorRow>(key)? {
-        let body = ReanchorBody::decode_over(trust.history, row.canonical_body.as_bytes())
+    trust: &mut TrustContext<'_>,
+) -> Result<ReanchorCandidates, Corruption> {
+    let mut candidates = ReanchorCandidates::default();
+    for row in rows.with_prefix::<ReanchorRow>(key)? {
+        let body = ReanchorBody::decode_with_versions(trust.history, row.canonical_body.as_bytes())
             .map_err(|error| corrupt(&row, error))?;
         require(
             &row,
@@ -203,12 +204,12 @@ fn load_lock(
     key: &Key,
     chain: &Chain,
     membership: &Membership,
-    trust: &mut Trust<'_>,
-) -> Result<Voting, Corruption> {
+    trust: &mut TrustContext<'_>,
+) -> Result<ProposalLock, Corruption> {
     let id = *membership.conversation_id();
     let head = chain.head().copied();
-    let row: Option<ProposalLockRow> = rows.row(&ProposalLockRow::key_of(id, head))?;
-    if rows.count_below(Table::ProposalLocks, key) != usize::from(row.is_some()) {
+    let row: Option<ProposalLockRow> = rows.row(&ProposalLockRow::key_for(id, head))?;
+    if rows.count_with_prefix(Table::ProposalLocks, key) != usize::from(row.is_some()) {
         return Err(Corruption::at(
             Table::ProposalLocks,
             key,
@@ -216,12 +217,12 @@ fn load_lock(
         ));
     }
     let Some(row) = row else {
-        return Ok(Voting::default());
+        return Ok(ProposalLock::default());
     };
-    let core = ActionCore::decode_over(trust.history, row.canonical_action_core.as_bytes())
+    let core = ActionCore::decode_with_versions(trust.history, row.canonical_action_core.as_bytes())
         .map_err(|error| corrupt(&row, error))?;
     let action = VerifiedAction::verify(core, membership).map_err(|error| corrupt(&row, error))?;
-    let mut progress = ActionProgress::new(VerifiedRecordCore::of_action(action));
+    let mut progress = ActionProgress::new(VerifiedRecordCore::from_action(action));
     let record = progress.record();
     require(
         &row,
@@ -246,19 +247,19 @@ fn load_lock(
         load_record(&staged, membership)?;
         require(
             &staged,
-            progress.action_complete(membership),
+            progress.has_enough_signatures(membership),
             "the action certificate is incomplete",
         )?;
         progress.restore_staged(load_evidence(rows, about_record, membership, trust)?);
     }
-    Ok(Voting::locked_on(progress))
+    Ok(ProposalLock::with_locked_action(progress))
 }
 
 /// Verifies the obligations to send a copy of each staged record to the other members, and returns the
 /// records whose copy has not been queued yet.
 fn load_obligations(rows: &Snapshot, key: &Key) -> Result<Vec<RecordHash>, Corruption> {
     let mut owed = Vec::new();
-    let mut obligations = rows.below::<ObligationRow>(key)?;
+    let mut obligations = rows.with_prefix::<ObligationRow>(key)?;
     conclave_crypto::sort::by_key(&mut obligations, |row| row.obligation_sequence);
     for row in obligations {
         let staged = rows.bytes(Table::StagedRecords, &row.key()).is_some();

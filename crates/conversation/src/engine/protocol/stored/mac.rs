@@ -9,10 +9,10 @@ use hmac::digest::CtOutput;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 
-use super::Verifier;
-use crate::binding::{derive_key, separated};
+use super::VerifiedBy;
+use crate::binding::{derive_key, with_domain_separator};
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
-use crate::engine::io::{Corruption, Local};
+use crate::engine::io::{Corruption, LocalAgent};
 use crate::membership::Membership;
 use crate::store::rows::{CertifiedRecordRow, ChainMac, ConversationStateRow, MacTag, PackedRecord};
 use crate::values::{AnchorHash, RecordHash};
@@ -28,14 +28,14 @@ pub(crate) struct MacKey(Hmac<Sha256>);
 impl MacKey {
     /// Derives the MAC key, binding it to everything that affects a row's validity: the verification rules,
     /// the membership and the accepted wire versions.
-    pub(crate) fn new(local: &Local, membership: &Membership) -> Self {
-        let info = separated(
+    pub(crate) fn new(local: &LocalAgent, membership: &Membership) -> Self {
+        let info = with_domain_separator(
             "store-mac-key",
             &[
                 &VERIFICATION_RULES.to_be_bytes(),
                 membership.conversation_id().as_bytes(),
                 membership.hash().as_bytes(),
-                listed(&local.history).as_bytes(),
+                format_versions(&local.history).as_bytes(),
             ],
         );
         let key = derive_key(&local.key.x25519_secret(), &info);
@@ -66,12 +66,12 @@ impl MacKey {
 }
 
 /// Returns whether two MACs are equal, comparing their tags in constant time.
-fn is_same(one: ChainMac, other: ChainMac) -> bool {
+fn constant_time_eq(one: ChainMac, other: ChainMac) -> bool {
     let tag = |mac: ChainMac| CtOutput::<Hmac<Sha256>>::new((*mac.tag.as_bytes()).into());
     one.records == other.records && tag(one) == tag(other)
 }
 
-fn listed(versions: &WireVersions) -> String {
+fn format_versions(versions: &WireVersions) -> String {
     versions.iter().map(|version| version.to_string() + ",").collect()
 }
 
@@ -88,7 +88,7 @@ pub(crate) struct MacCheck {
 }
 
 impl MacCheck {
-    pub(crate) fn begin(local: &Local, membership: &Membership, state: ConversationStateRow) -> Self {
+    pub(crate) fn start(local: &LocalAgent, membership: &Membership, state: ConversationStateRow) -> Self {
         let claimed = if local.verify_all {
             ChainMac::default()
         } else {
@@ -105,17 +105,17 @@ impl MacCheck {
 
     /// Processes the conversation's next record row, and returns whether its signatures are covered by the
     /// stored MAC or must be verified.
-    pub(crate) fn take(&mut self, row: &CertifiedRecordRow) -> Verifier {
+    pub(crate) fn add_record(&mut self, row: &CertifiedRecordRow) -> VerifiedBy {
         let records = self.state.records().unwrap_or_default();
         if self.computed.records < records.saturating_sub(RETAINED_ACTIONS_MAX as u64) {
             let hashes = (&row.record_hash, &row.anchor_hash);
             self.computed = self.key.extend(self.computed, hashes, &row.packed);
-            self.has_matched |= is_same(self.computed, self.claimed);
+            self.has_matched |= constant_time_eq(self.computed, self.claimed);
         }
         if row.ordinal < self.claimed.records {
-            Verifier::Mac
+            VerifiedBy::Mac
         } else {
-            Verifier::Loader
+            VerifiedBy::Loader
         }
     }
 

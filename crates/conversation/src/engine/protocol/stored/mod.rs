@@ -1,5 +1,5 @@
 //! Verifies that stored rows form a valid history ("Persistence and compatibility"). Startup and history
-//! reads use the same checks. Start at `ChainWalk`, which `Loading` uses to build a conversation.
+//! reads use the same checks. Start at `ChainWalk`, which `ConversationLoader` uses to build a conversation.
 
 mod completions;
 mod evidence;
@@ -11,16 +11,16 @@ mod outline;
 mod packing;
 mod pages;
 #[cfg(any(test, feature = "test-support"))]
-mod unfolding;
+mod replaced_rows;
 
 use std::sync::Arc;
 
 use conclave_crypto::{TrustedKeys, WireVersions};
 
-use self::outline::Outline;
-use super::durability::staged_row_of_text;
-use crate::certificates::EvidenceMemory;
-use crate::engine::io::{Corruption, Local};
+use self::outline::RecordOutline;
+use super::durability::staged_row_from_text;
+use crate::certificates::EvidenceCache;
+use crate::engine::io::{Corruption, LocalAgent};
 use crate::membership::Membership;
 use crate::store::rows::{
     AnchorRow, CertifiedRecordRow, ConversationStateRow, MembershipRow, PAGE_RECORDS, RecordPageRow,
@@ -33,9 +33,9 @@ use crate::verification::{
     VerifiedRouterAnchor,
 };
 
-pub(crate) use self::completions::Completions;
+pub(crate) use self::completions::CompletedPosts;
 pub(crate) use self::intents::posts_by_conversation;
-pub(crate) use self::loading::{Loading, Verifier};
+pub(crate) use self::loading::{ConversationLoader, VerifiedBy};
 pub(crate) use self::mac::{MacCheck, MacKey};
 #[cfg_attr(
     not(feature = "test-support"),
@@ -43,23 +43,23 @@ pub(crate) use self::mac::{MacCheck, MacKey};
 )]
 pub use self::packing::pack_record;
 pub(crate) use self::packing::{pack_parts, pack_statement, unpack_action, verify_row};
-pub(crate) use self::pages::{old_pages, page_reads, require_on_page, verify_page};
+pub(crate) use self::pages::{full_page_count, page_reads, require_on_page, verify_page};
 #[cfg(any(test, feature = "test-support"))]
-pub use self::unfolding::unfold;
+pub use self::replaced_rows::restore_replaced_rows;
 
 /// The Registry key, accepted versions and cache used to verify stored rows.
-pub(crate) struct Trust<'a> {
+pub(crate) struct TrustContext<'a> {
     pub(crate) registry: &'a dyn TrustedKeys,
     pub(crate) history: &'a WireVersions,
-    pub(crate) memory: &'a mut EvidenceMemory,
+    pub(crate) cache: &'a mut EvidenceCache,
 }
 
-impl<'a> Trust<'a> {
-    pub(crate) fn new(local: &'a Local, memory: &'a mut EvidenceMemory) -> Self {
-        Trust {
+impl<'a> TrustContext<'a> {
+    pub(crate) fn new(local: &'a LocalAgent, cache: &'a mut EvidenceCache) -> Self {
+        TrustContext {
             registry: &local.registry,
             history: &local.history,
-            memory,
+            cache,
         }
     }
 }
@@ -79,7 +79,7 @@ pub(crate) fn require(row: &impl Row, agrees: bool, problem: &'static str) -> Re
 }
 
 /// A conversation's verified membership and anchors, loaded from the store.
-pub(crate) struct Foundations {
+pub(crate) struct ConversationBase {
     pub(crate) membership: Arc<Membership>,
     state: ConversationStateRow,
     /// The conversation's anchors, oldest first. Never empty.
@@ -92,16 +92,16 @@ struct StoredAnchor {
     anchor: VerifiedRouterAnchor,
 }
 
-impl Foundations {
+impl ConversationBase {
     /// Loads and verifies a conversation's membership, state and anchors.
     pub(crate) fn load(
         rows: &Snapshot,
         id: &ConversationId,
-        trust: &mut Trust<'_>,
+        trust: &mut TrustContext<'_>,
     ) -> Result<Self, Corruption> {
-        let key = Key::of(id);
-        let state: ConversationStateRow = rows.required(&key)?;
-        let row: MembershipRow = rows.required(&key)?;
+        let key = Key::single(id);
+        let state: ConversationStateRow = rows.require_row(&key)?;
+        let row: MembershipRow = rows.require_row(&key)?;
         let membership = load_membership(&row, &row.canonical_membership, id, trust)?;
         require(
             &row,
@@ -113,7 +113,7 @@ impl Foundations {
             state.membership_hash == row.membership_hash,
             "membership hash mismatch",
         )?;
-        let mut anchor_rows: Vec<AnchorRow> = rows.below(&key)?;
+        let mut anchor_rows: Vec<AnchorRow> = rows.with_prefix(&key)?;
         conclave_crypto::sort::by_key(&mut anchor_rows, |row| row.position);
         let mut anchors = Vec::new();
         for (index, row) in (0..).zip(anchor_rows) {
@@ -127,7 +127,7 @@ impl Foundations {
             current == Some(state.current_anchor_hash),
             "the current anchor is not the last",
         )?;
-        Ok(Foundations {
+        Ok(ConversationBase {
             membership: Arc::new(membership),
             state,
             anchors,
@@ -140,7 +140,7 @@ impl Foundations {
     }
 
     /// Advances `position` to the anchor at `index`. Fails unless that anchor extends `position`.
-    fn extend(&self, index: usize, position: &mut Position) -> Result<(), &'static str> {
+    fn advance_to_anchor(&self, index: usize, position: &mut Position) -> Result<(), &'static str> {
         let next = self.anchors.get(index).ok_or("the record's anchor is missing")?;
         let previous = Some(position.anchor_hash);
         let selected = position.record_hash;
@@ -163,12 +163,12 @@ pub(crate) struct ChainWalk {
 
 impl ChainWalk {
     /// Starts a walk before the conversation's first record.
-    pub(crate) fn begin(foundations: &Foundations) -> Self {
+    pub(crate) fn start(base: &ConversationBase) -> Self {
         ChainWalk {
             anchor_index: 0,
             position: Position {
                 record_hash: None,
-                anchor_hash: *foundations.anchors[0].anchor.hash(),
+                anchor_hash: *base.anchors[0].anchor.hash(),
             },
             records: 0,
             posts: SeenPosts::default(),
@@ -178,21 +178,21 @@ impl ChainWalk {
     /// Checks that a row extends the chain, and returns its outline (the record's position and post). The
     /// check trusts the row's hashes, so the row must also be authenticated by [`verify_row`] or the
     /// conversation's MAC.
-    pub(crate) fn step(
+    pub(crate) fn verify_next_record(
         &mut self,
-        foundations: &Foundations,
+        base: &ConversationBase,
         row: &CertifiedRecordRow,
-    ) -> Result<Outline, Corruption> {
+    ) -> Result<RecordOutline, Corruption> {
         require(row, row.ordinal == self.records, "a record is missing before it")?;
-        let outline = Outline::of(row, &foundations.membership)?;
-        self.reach(foundations, &row.anchor_hash)
+        let outline = RecordOutline::from_row(row, &base.membership)?;
+        self.advance_to_anchor(base, &row.anchor_hash)
             .map_err(|problem| corrupt(row, problem))?;
         require(
             row,
             outline.previous == self.position.record_hash,
             "the record does not extend the previous one",
         )?;
-        let facts = &outline.facts;
+        let facts = &outline.metadata;
         self.posts
             .add(facts.author_agent_id, facts.post_id, facts.intent_hash)
             .map_err(|error| corrupt(row, error))?;
@@ -203,14 +203,14 @@ impl ChainWalk {
 
     /// Advances past the records summarised in a checkpoint `page`, checking their anchors but not their
     /// hashes or signatures. The next record must extend the page's last record.
-    fn pass_page(&mut self, foundations: &Foundations, page: &RecordPageRow) -> Result<(), Corruption> {
+    fn skip_page(&mut self, base: &ConversationBase, page: &RecordPageRow) -> Result<(), Corruption> {
         require(
             page,
             page.number * PAGE_RECORDS == self.records,
             "a record is missing before it",
         )?;
         for facts in &page.records {
-            self.reach(foundations, &facts.anchor_hash)
+            self.advance_to_anchor(base, &facts.anchor_hash)
                 .map_err(|problem| corrupt(page, problem))?;
             self.position.record_hash = Some(facts.record_hash);
             self.records += 1;
@@ -219,26 +219,29 @@ impl ChainWalk {
     }
 
     /// Advances through the anchors until it reaches `anchor_hash`, the anchor of the next record.
-    fn reach(&mut self, foundations: &Foundations, anchor_hash: &AnchorHash) -> Result<(), &'static str> {
+    fn advance_to_anchor(
+        &mut self,
+        base: &ConversationBase,
+        anchor_hash: &AnchorHash,
+    ) -> Result<(), &'static str> {
         while *anchor_hash != self.position.anchor_hash {
             self.anchor_index += 1;
-            foundations.extend(self.anchor_index, &mut self.position)?;
+            base.advance_to_anchor(self.anchor_index, &mut self.position)?;
         }
         Ok(())
     }
 
     /// Checks that the stored head matches the end of the chain, and that any anchors after the last record
     /// extend it.
-    pub(crate) fn finish(mut self, foundations: &Foundations) -> Result<(), Corruption> {
-        let state = &foundations.state;
+    pub(crate) fn finish(mut self, base: &ConversationBase) -> Result<(), Corruption> {
+        let state = &base.state;
         let agrees =
             state.head_record_hash == self.position.record_hash && state.records() == Some(self.records);
         require(state, agrees, "the head is not the last record")?;
-        while self.anchor_index + 1 < foundations.anchors.len() {
+        while self.anchor_index + 1 < base.anchors.len() {
             self.anchor_index += 1;
-            let row = &foundations.anchors[self.anchor_index].row;
-            foundations
-                .extend(self.anchor_index, &mut self.position)
+            let row = &base.anchors[self.anchor_index].row;
+            base.advance_to_anchor(self.anchor_index, &mut self.position)
                 .map_err(|problem| corrupt(row, problem))?;
         }
         Ok(())
@@ -251,9 +254,9 @@ pub(crate) fn load_certified(
     ordinal: u64,
     record_hash: &RecordHash,
     membership: &Membership,
-    trust: &mut Trust<'_>,
+    trust: &mut TrustContext<'_>,
 ) -> Result<VerifiedCertifiedRecord, Corruption> {
-    let row: CertifiedRecordRow = rows.required(&CertifiedRecordRow::key_of(
+    let row: CertifiedRecordRow = rows.require_row(&CertifiedRecordRow::key_for(
         *membership.conversation_id(),
         ordinal,
     ))?;
@@ -262,9 +265,9 @@ pub(crate) fn load_certified(
         row.record_hash == *record_hash,
         "another record has this index",
     )?;
-    let unpacked = verify_row(&row, unpack_action(&row, membership)?, membership, trust.memory)?;
-    let key = key_of_anchor(membership, &row.anchor_hash);
-    let anchor = load_anchor(&rows.required(&key)?, membership, trust)?;
+    let unpacked = verify_row(&row, unpack_action(&row, membership)?, membership, trust.cache)?;
+    let key = anchor_key(membership, &row.anchor_hash);
+    let anchor = load_anchor(&rows.require_row(&key)?, membership, trust)?;
     VerifiedActionCertifiedRecord::assemble(unpacked.record, &anchor, unpacked.signatures, membership)
         .and_then(|record| VerifiedCertifiedRecord::assemble(record, unpacked.votes, membership))
         .ok_or_else(|| corrupt(&row, "the record does not match its anchor"))
@@ -276,15 +279,15 @@ fn load_anchor_at(
     hash: &AnchorHash,
     index: u64,
     membership: &Membership,
-    trust: &mut Trust<'_>,
+    trust: &mut TrustContext<'_>,
 ) -> Result<VerifiedRouterAnchor, Corruption> {
-    let row: AnchorRow = rows.required(&key_of_anchor(membership, hash))?;
+    let row: AnchorRow = rows.require_row(&anchor_key(membership, hash))?;
     require(&row, row.position == index, "another anchor has this index")?;
     load_anchor(&row, membership, trust)
 }
 
-fn key_of_anchor(membership: &Membership, hash: &AnchorHash) -> Key {
-    Key::of(membership.conversation_id()).with(hash)
+fn anchor_key(membership: &Membership, hash: &AnchorHash) -> Key {
+    Key::single(membership.conversation_id()).with(hash)
 }
 
 /// Decodes and verifies a stored membership descriptor.
@@ -292,7 +295,7 @@ pub(crate) fn load_membership(
     row: &impl Row,
     canonical: &str,
     id: &ConversationId,
-    trust: &Trust<'_>,
+    trust: &TrustContext<'_>,
 ) -> Result<Membership, Corruption> {
     let membership = Membership::decode(canonical.as_bytes(), trust.registry, trust.history)
         .map_err(|error| corrupt(row, error))?;
@@ -307,12 +310,12 @@ pub(crate) fn load_membership(
 fn load_anchor(
     row: &AnchorRow,
     membership: &Membership,
-    trust: &mut Trust<'_>,
+    trust: &mut TrustContext<'_>,
 ) -> Result<VerifiedRouterAnchor, Corruption> {
-    let value = RouterAnchor::decode_over(trust.history, row.canonical_anchor.as_bytes())
+    let value = RouterAnchor::decode_with_versions(trust.history, row.canonical_anchor.as_bytes())
         .map_err(|error| corrupt(row, error))?;
     let anchor =
-        VerifiedRouterAnchor::verify(value, membership, trust.memory).map_err(|error| corrupt(row, error))?;
+        VerifiedRouterAnchor::verify(value, membership, trust.cache).map_err(|error| corrupt(row, error))?;
     let (previous, selected) = match anchor.value() {
         RouterAnchor::Genesis(_) => (None, None),
         RouterAnchor::Completed(completed) => (
@@ -348,11 +351,14 @@ pub(super) fn load_record(
     row: &StagedRecordRow,
     membership: &Membership,
 ) -> Result<VerifiedRecordCore, Corruption> {
-    let core = RecordCore::decode_over(membership.history(), row.canonical_record_core.as_bytes())
-        .map_err(|error| corrupt(row, error))?;
+    let core = RecordCore::decode_with_versions(
+        membership.accepted_versions(),
+        row.canonical_record_core.as_bytes(),
+    )
+    .map_err(|error| corrupt(row, error))?;
     let record = VerifiedRecordCore::verify(core, membership).map_err(|error| corrupt(row, error))?;
     // No need to encode the core again: decoding accepts only its canonical text.
-    let written = staged_row_of_text(&record, row.canonical_record_core.clone());
+    let written = staged_row_from_text(&record, row.canonical_record_core.clone());
     require(row, written == *row, "a column disagrees with the record core")?;
     Ok(record)
 }

@@ -7,7 +7,7 @@ use conclave_crypto::EncodedSignedMessage;
 
 use super::{corrupt, require};
 use crate::certificates::{
-    CertificateRule, EvidenceMemory, SignerMap, Subject, VerifiedEvidence, rebuild_evidence, verify_evidence,
+    CertificateRule, EvidenceCache, SignerMap, Subject, VerifiedEvidence, rebuild_evidence, verify_evidence,
 };
 use crate::compact::{Claim, CompactError, DecodeContent, Reader, Writer};
 use crate::engine::io::Corruption;
@@ -81,7 +81,7 @@ pub(crate) fn pack_statement(evidence: &VerifiedEvidence, membership: &Membershi
     let card = &membership.cards()[index];
     let message = evidence.encoded();
     let signature = *message.signature().as_bytes();
-    let rebuilt = claim_about(evidence.subject())
+    let rebuilt = subject_to_claim(evidence.subject())
         .and_then(|claim| rebuild_evidence(&claim.statement(card, membership), card, signature));
     PackedStatement {
         member: index as u8,
@@ -98,11 +98,11 @@ pub(crate) fn unpack_action(
     row: &CertifiedRecordRow,
     membership: &Membership,
 ) -> Result<ActionCore, Corruption> {
-    unpack_with(row, membership, Content::decode)
+    unpack_with_decoder(row, membership, Content::decode)
 }
 
 /// Like [`unpack_action`], but uses `decode` to decode the content of a compact post.
-pub(super) fn unpack_with(
+pub(super) fn unpack_with_decoder(
     row: &CertifiedRecordRow,
     membership: &Membership,
     decode: DecodeContent,
@@ -113,9 +113,8 @@ pub(super) fn unpack_with(
                 .map(ActionCore::from)
                 .map_err(|error| corrupt(row, error))
         }
-        PackedAction::Text(text) => {
-            ActionCore::decode_over(membership.history(), text).map_err(|error| corrupt(row, error))
-        }
+        PackedAction::Text(text) => ActionCore::decode_with_versions(membership.accepted_versions(), text)
+            .map_err(|error| corrupt(row, error)),
     }
 }
 
@@ -130,16 +129,16 @@ pub(crate) fn verify_row(
     row: &CertifiedRecordRow,
     action: ActionCore,
     membership: &Membership,
-    memory: &mut EvidenceMemory,
+    cache: &mut EvidenceCache,
 ) -> Result<UnpackedRecord, Corruption> {
     let action = VerifiedAction::verify(action, membership).map_err(|error| corrupt(row, error))?;
-    let record = VerifiedRecordCore::of_action(action);
+    let record = VerifiedRecordCore::from_action(action);
     let agrees = row.record_hash == *record.hash() && row.anchor_hash == *record.anchor_hash();
     require(row, agrees, "a column disagrees with the record core")?;
     let mut certificate = |statements: &[PackedStatement], subject: Subject, rule: CertificateRule| {
         let mut signers = SignerMap::new(subject);
         for statement in statements {
-            let evidence = verify_statement(row, statement, subject, membership, memory)?;
+            let evidence = verify_statement(row, statement, subject, membership, cache)?;
             signers.merge(evidence).map_err(|error| corrupt(row, error))?;
         }
         let is_complete = signers.satisfies(&rule, membership.len());
@@ -165,16 +164,22 @@ fn verify_statement(
     statement: &PackedStatement,
     subject: Subject,
     membership: &Membership,
-    memory: &mut EvidenceMemory,
+    cache: &mut EvidenceCache,
 ) -> Result<VerifiedEvidence, Corruption> {
     let card = membership.cards().get(usize::from(statement.member));
-    let (Some(card), Some(claim)) = (card, claim_about(subject)) else {
+    let (Some(card), Some(claim)) = (card, subject_to_claim(subject)) else {
         return Err(corrupt(row, "a signer is not a member"));
     };
     let evidence = match &statement.form {
         StatementForm::Signature(signature) => {
             let statement = claim.statement(card, membership);
-            VerifiedEvidence::of_signature(statement, *signature, card, membership.history(), memory)
+            VerifiedEvidence::from_signature(
+                statement,
+                *signature,
+                card,
+                membership.accepted_versions(),
+                cache,
+            )
         }
         StatementForm::Text(text) => {
             let message =
@@ -184,7 +189,7 @@ fn verify_statement(
                 message.sender() == card.agent_id(),
                 "the key does not match the signer",
             )?;
-            verify_evidence(&message, membership, memory)
+            verify_evidence(&message, membership, cache)
         }
     };
     evidence.map_err(|error| corrupt(row, error))
@@ -192,7 +197,7 @@ fn verify_statement(
 
 /// Returns the claim that a signature or vote makes about `subject`, or `None` for a kind of subject that
 /// never appears in a record's row.
-fn claim_about(subject: Subject) -> Option<Claim<'static>> {
+fn subject_to_claim(subject: Subject) -> Option<Claim<'static>> {
     match subject {
         Subject::Action(action_hash) => Some(Claim::Action(action_hash)),
         Subject::Record { record_hash, .. } => Some(Claim::Record(record_hash)),

@@ -1,42 +1,42 @@
 //! Builds and verifies *pages*. A page is a checkpoint: a single row with the hashes and ids of 64 verified
 //! records, which a lazily loading engine reads instead of the records themselves. Start at `verify_page`.
 
-use super::{Outline, Trust, require, unpack_action, verify_row};
+use super::{RecordOutline, TrustContext, require, unpack_action, verify_row};
 use crate::engine::io::Corruption;
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
 use crate::membership::Membership;
-use crate::store::rows::{CertifiedRecordRow, Origin, PAGE_RECORDS, RecordFacts, RecordPageRow};
+use crate::store::rows::{CertifiedRecordRow, Origin, PAGE_RECORDS, RecordMetadata, RecordPageRow};
 use crate::store::{Read, Snapshot, Table};
 use crate::values::ConversationId;
 
 /// Returns how many full checkpoint pages a chain of `records` records can have. The most recent records are
 /// excluded, because they are kept in memory in full.
-pub(crate) fn old_pages(records: u64) -> u64 {
+pub(crate) fn full_page_count(records: u64) -> u64 {
     records.saturating_sub(RETAINED_ACTIONS_MAX as u64) / PAGE_RECORDS
 }
 
 /// Returns a record's entry for a checkpoint page, or `None` while its delivery to the host is
 /// unacknowledged, because loading the conversation must then repeat the delivery.
-pub(super) fn paged(row: &CertifiedRecordRow, outline: Outline) -> Option<RecordFacts> {
+pub(super) fn page_entry(row: &CertifiedRecordRow, outline: RecordOutline) -> Option<RecordMetadata> {
     let key = match &row.origin {
         Origin::Local(key) => key.clone(),
         Origin::Remote(delivery) if delivery.acknowledged => None,
         Origin::Remote(_) => return None,
     };
-    Some(RecordFacts {
+    Some(RecordMetadata {
         send_key: key.map(|key| (key, outline.version)),
-        ..outline.facts
+        ..outline.metadata
     })
 }
 
-/// Checks that a stored checkpoint page's entry for the record at `ordinal` equals `facts`.
+/// Checks that a stored checkpoint page's entry for the record at `ordinal` equals `metadata`.
 pub(crate) fn require_on_page(
     page: &RecordPageRow,
     ordinal: u64,
-    facts: Option<&RecordFacts>,
+    metadata: Option<&RecordMetadata>,
 ) -> Result<(), Corruption> {
     let stored = page.records.get((ordinal % PAGE_RECORDS) as usize);
-    require(page, stored == facts, "it disagrees with its records")
+    require(page, stored == metadata, "it disagrees with its records")
 }
 
 /// Returns the reads that [`verify_page`] needs: the checkpoint page, its records and the record that
@@ -44,9 +44,9 @@ pub(crate) fn require_on_page(
 pub(crate) fn page_reads(id: ConversationId, number: u64) -> Vec<Read> {
     let ordinals = (number * PAGE_RECORDS).saturating_sub(1)..(number + 1) * PAGE_RECORDS;
     let records =
-        ordinals.map(|ordinal| Read::Row(Table::CertifiedRecords, CertifiedRecordRow::key_of(id, ordinal)));
+        ordinals.map(|ordinal| Read::Row(Table::CertifiedRecords, CertifiedRecordRow::key_for(id, ordinal)));
     records
-        .chain([Read::Row(Table::RecordPages, RecordPageRow::key_of(id, number))])
+        .chain([Read::Row(Table::RecordPages, RecordPageRow::key_for(id, number))])
         .collect()
 }
 
@@ -56,13 +56,14 @@ pub(crate) fn verify_page(
     rows: &Snapshot,
     number: u64,
     membership: &Membership,
-    trust: &mut Trust<'_>,
+    trust: &mut TrustContext<'_>,
 ) -> Result<Option<RecordPageRow>, Corruption> {
     let conversation_id = *membership.conversation_id();
     let first = number * PAGE_RECORDS;
-    let record =
-        |ordinal| rows.required::<CertifiedRecordRow>(&CertifiedRecordRow::key_of(conversation_id, ordinal));
-    let stored: Option<RecordPageRow> = rows.row(&RecordPageRow::key_of(conversation_id, number))?;
+    let record = |ordinal| {
+        rows.require_row::<CertifiedRecordRow>(&CertifiedRecordRow::key_for(conversation_id, ordinal))
+    };
+    let stored: Option<RecordPageRow> = rows.row(&RecordPageRow::key_for(conversation_id, number))?;
     let mut previous = first
         .checked_sub(1)
         .map(record)
@@ -71,15 +72,15 @@ pub(crate) fn verify_page(
     let mut records = Vec::new();
     for ordinal in first..first + PAGE_RECORDS {
         let row = record(ordinal)?;
-        let outline = Outline::of(&row, membership)?;
+        let outline = RecordOutline::from_row(&row, membership)?;
         let extends = outline.previous == previous.replace(row.record_hash);
         require(&row, extends, "the record does not extend the previous one")?;
-        let facts = paged(&row, outline);
-        verify_row(&row, unpack_action(&row, membership)?, membership, trust.memory)?;
+        let metadata = page_entry(&row, outline);
+        verify_row(&row, unpack_action(&row, membership)?, membership, trust.cache)?;
         if let Some(stored) = &stored {
-            require_on_page(stored, ordinal, facts.as_ref())?;
+            require_on_page(stored, ordinal, metadata.as_ref())?;
         }
-        records.extend(facts);
+        records.extend(metadata);
     }
-    Ok(RecordPageRow::of(conversation_id, number, records))
+    Ok(RecordPageRow::from_records(conversation_id, number, records))
 }

@@ -6,7 +6,7 @@ use super::*;
 
 #[test]
 fn a_record_is_applied_early_only_after_its_successor_was_stored() {
-    let mut history = quiet(4);
+    let mut history = empty_history(4);
     let successor = StageRecord {
         record: StagedRecordRow {
             conversation_id: CONVERSATION,
@@ -26,23 +26,23 @@ fn a_record_is_applied_early_only_after_its_successor_was_stored() {
             outbound_id: None,
         },
     };
-    history.makes_durable(0, successor.into());
+    history.add_durable(0, successor.into());
     history.push(0, 3, Event::AppliedEarly(record(10)));
-    assert!(!refuses(early_records::check, &history));
+    assert!(!rejects(early_records::check, &history));
     history.push(0, 3, Event::AppliedEarly(record(11)));
-    assert!(refuses(early_records::check, &history));
+    assert!(rejects(early_records::check, &history));
 }
 
 #[test]
 fn members_sign_different_proposals_only_with_a_liar() {
-    let mut history = quiet(4);
+    let mut history = empty_history(4);
     for (member, number) in [(0, 11), (3, 12)] {
-        history.knows(number, member, Some(10));
+        history.add_record(number, member, Some(10));
         let signer = history.agents[member];
         let action = action(number);
-        history.says(member, Said::Signature { signer, action });
+        history.add_message(member, MessageSummary::Signature { signer, action });
     }
-    assert!(refuses(one_lock::check, &history));
+    assert!(rejects(one_lock::check, &history));
     history.honest[1] = false;
-    assert!(!refuses(one_lock::check, &history));
+    assert!(!rejects(one_lock::check, &history));
 }

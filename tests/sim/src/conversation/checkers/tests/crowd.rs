@@ -5,7 +5,7 @@ use super::*;
 #[test]
 fn an_idle_conversation_sends_only_after_an_envelope() {
     for is_written_to in [false, true] {
-        let mut history = quiet(2);
+        let mut history = empty_history(2);
         history.lazy = Some(0);
         let conversation = CONVERSATION;
         let is_done = true;
@@ -31,21 +31,21 @@ fn an_idle_conversation_sends_only_after_an_envelope() {
                 },
             );
         }
-        history.says(0, Said::Proposal(action(11)));
-        assert_eq!(refuses(rest::check, &history), !is_written_to);
+        history.add_message(0, MessageSummary::Proposal(action(11)));
+        assert_eq!(rejects(rest::check, &history), !is_written_to);
     }
 }
 
 #[test]
 fn whatever_a_whole_start_finds_is_reported() {
-    let mut history = quiet(2);
+    let mut history = empty_history(2);
     let what = "a lock".into();
     let lazy = "absent".into();
     let whole = "held".into();
     history.push(0, 0, Event::Differs { what, lazy, whole });
-    assert!(refuses(same_as_start::check, &history) && !refuses(nothing_due::check, &history));
+    assert!(rejects(same_as_start::check, &history) && !rejects(nothing_due::check, &history));
     let conversation = CONVERSATION;
     let work = "sign";
     history.push(0, 0, Event::Overlooked { conversation, work });
-    assert!(refuses(nothing_due::check, &history));
+    assert!(rejects(nothing_due::check, &history));
 }

@@ -27,7 +27,7 @@ use conclave_crypto::MessageId;
 use super::*;
 use crate::conversation::{
     agents::agents,
-    history::{Action, Certified, Event, Known, Said, Slot},
+    history::{Action, ConversationInfo, Event, MessageSummary, Slot, StoredRecord},
 };
 
 const CONVERSATION: ConversationId = ConversationId::from_bytes([1; 32]);
@@ -54,11 +54,11 @@ fn slot(previous: Option<u8>) -> Slot {
 }
 
 /// An empty history with this many members.
-fn quiet(members: usize) -> History {
+fn empty_history(members: usize) -> History {
     let mut history = History {
         agents: agents(members).iter().map(|agent| agent.id()).collect(),
         honest: vec![true; members],
-        conversations: vec![Known {
+        conversations: vec![ConversationInfo {
             id: CONVERSATION,
             members: (0..members).collect(),
         }],
@@ -70,7 +70,7 @@ fn quiet(members: usize) -> History {
 
 impl History {
     /// Adds the action and record `number`, by `author`, following the record `previous`.
-    fn knows(&mut self, number: u8, author: usize, previous: Option<u8>) {
+    fn add_record(&mut self, number: u8, author: usize, previous: Option<u8>) {
         let slot = slot(previous);
         let author = self.agents[author];
         let post = post(number);
@@ -78,7 +78,7 @@ impl History {
         self.records.insert(record(number), (action(number), slot));
     }
 
-    fn says(&mut self, member: usize, said: Said) {
+    fn add_message(&mut self, member: usize, said: MessageSummary) {
         let id = MessageId::from_bytes([u8::try_from(self.events.len()).expect("few events"); 16]);
         let conversation = CONVERSATION;
         self.push(
@@ -92,12 +92,12 @@ impl History {
         );
     }
 
-    fn makes_durable(&mut self, member: usize, transition: Transition) {
+    fn add_durable(&mut self, member: usize, transition: Transition) {
         self.push(0, member, Event::Durable(vec![transition]));
     }
 
     /// Makes `member` apply the certified record `number`, with signatures and votes from `signers`.
-    fn applies(&mut self, member: usize, number: u8, ordinal: u64, signers: &[usize]) {
+    fn add_certified(&mut self, member: usize, number: u8, ordinal: u64, signers: &[usize]) {
         let (record_action, at) = self.records[&record(number)];
         let known = self.actions[&record_action];
         let row = StagedRecordRow {
@@ -132,7 +132,7 @@ impl History {
             votes: Vec::new(),
         };
         let completion = Completion::LocalPost;
-        self.makes_durable(
+        self.add_durable(
             member,
             Transition::CertifyRecord(CertifyRecord {
                 received_whole: true,
@@ -147,7 +147,7 @@ impl History {
             .chains
             .entry((CONVERSATION, member))
             .or_default()
-            .push(Certified {
+            .push(StoredRecord {
                 record: record(number),
                 action: record_action,
                 slot: at,
@@ -159,7 +159,7 @@ impl History {
             });
     }
 
-    fn is_given(&mut self, member: usize, number: u8, token: u8, sequence: u64) {
+    fn add_delivery(&mut self, member: usize, number: u8, token: u8, sequence: u64) {
         self.push(
             0,
             member,
@@ -177,25 +177,25 @@ impl History {
     }
 }
 
-fn refuses(checker: Checker, history: &History) -> bool {
+fn rejects(checker: Checker, history: &History) -> bool {
     !checker(history).is_empty()
 }
 
 /// A valid history: two posts by member 0, delivered to member 1.
-fn good() -> History {
-    let mut history = quiet(2);
-    history.knows(10, 0, None);
-    history.knows(11, 0, Some(10));
+fn valid_history() -> History {
+    let mut history = empty_history(2);
+    history.add_record(10, 0, None);
+    history.add_record(11, 0, Some(10));
     for (ordinal, number) in [10, 11].into_iter().enumerate() {
-        history.applies(1, number, ordinal as u64, &[0, 1]);
-        history.is_given(1, number, number, ordinal as u64);
+        history.add_certified(1, number, ordinal as u64, &[0, 1]);
+        history.add_delivery(1, number, number, ordinal as u64);
     }
     history
 }
 
 #[test]
 fn a_good_history_is_accepted_by_all_that_ask_for_no_binding() {
-    let history = good();
+    let history = valid_history();
     let asked = ["post_ids"];
     for (name, checker) in ALWAYS.iter().chain(&WITHIN_F) {
         if !asked.contains(name) {
@@ -205,95 +205,95 @@ fn a_good_history_is_accepted_by_all_that_ask_for_no_binding() {
 }
 
 #[test]
-fn two_certified_successors_are_refused() {
-    let mut history = good();
-    history.knows(12, 1, Some(10));
-    assert!(!refuses(agreement::check, &history));
-    history.applies(0, 12, 1, &[0, 1]);
-    assert!(refuses(agreement::check, &history));
-    assert!(refuses(same_history::check, &history));
+fn two_certified_successors_are_rejected() {
+    let mut history = valid_history();
+    history.add_record(12, 1, Some(10));
+    assert!(!rejects(agreement::check, &history));
+    history.add_certified(0, 12, 1, &[0, 1]);
+    assert!(rejects(agreement::check, &history));
+    assert!(rejects(same_history::check, &history));
 }
 
 #[test]
-fn two_successors_that_enough_members_voted_for_are_refused() {
-    let mut history = good();
-    history.knows(12, 1, Some(10));
+fn two_successors_that_enough_members_voted_for_are_rejected() {
+    let mut history = valid_history();
+    history.add_record(12, 1, Some(10));
     for member in 0..2 {
         for number in [11, 12] {
             let signer = history.agents[member];
-            history.says(
+            history.add_message(
                 member,
-                Said::Vote {
+                MessageSummary::Vote {
                     signer,
                     record: record(number),
                 },
             );
         }
     }
-    assert!(refuses(agreement::check, &history));
+    assert!(rejects(agreement::check, &history));
 }
 
 #[test]
-fn a_record_with_too_few_votes_or_without_its_author_is_refused() {
-    let mut history = quiet(4);
-    history.knows(10, 0, None);
-    history.applies(1, 10, 0, &[0, 1, 2, 3]);
-    history.knows(11, 0, Some(10));
-    history.applies(1, 11, 1, &[0, 1, 2]);
-    assert!(!refuses(thresholds::check, &history));
-    let mut few = quiet(4);
-    few.knows(11, 0, Some(10));
-    few.applies(1, 11, 1, &[0, 1]);
-    assert!(refuses(thresholds::check, &few));
-    let mut authorless = quiet(4);
-    authorless.knows(11, 0, Some(10));
-    authorless.applies(1, 11, 1, &[1, 2, 3]);
-    assert!(refuses(thresholds::check, &authorless));
+fn a_record_with_too_few_votes_or_without_its_author_is_rejected() {
+    let mut history = empty_history(4);
+    history.add_record(10, 0, None);
+    history.add_certified(1, 10, 0, &[0, 1, 2, 3]);
+    history.add_record(11, 0, Some(10));
+    history.add_certified(1, 11, 1, &[0, 1, 2]);
+    assert!(!rejects(thresholds::check, &history));
+    let mut few = empty_history(4);
+    few.add_record(11, 0, Some(10));
+    few.add_certified(1, 11, 1, &[0, 1]);
+    assert!(rejects(thresholds::check, &few));
+    let mut authorless = empty_history(4);
+    authorless.add_record(11, 0, Some(10));
+    authorless.add_certified(1, 11, 1, &[1, 2, 3]);
+    assert!(rejects(thresholds::check, &authorless));
 }
 
 #[test]
-fn what_is_sent_before_it_is_durable_is_refused() {
-    let mut history = quiet(2);
-    history.knows(10, 0, None);
+fn what_is_sent_before_it_is_durable_is_rejected() {
+    let mut history = empty_history(2);
+    history.add_record(10, 0, None);
     let signer = history.agents[1];
-    history.says(
+    history.add_message(
         1,
-        Said::Signature {
+        MessageSummary::Signature {
             signer,
             action: action(10),
         },
     );
-    assert!(refuses(durable_before_sent::check, &history));
+    assert!(rejects(durable_before_sent::check, &history));
 }
 
 #[test]
-fn two_signatures_at_one_slot_are_refused() {
-    let mut history = quiet(2);
-    history.knows(10, 0, None);
-    history.knows(11, 1, None);
+fn two_signatures_at_one_slot_are_rejected() {
+    let mut history = empty_history(2);
+    history.add_record(10, 0, None);
+    history.add_record(11, 1, None);
     let signer = history.agents[1];
-    history.says(
+    history.add_message(
         1,
-        Said::Signature {
+        MessageSummary::Signature {
             signer,
             action: action(10),
         },
     );
-    assert!(!refuses(own_votes::check, &history));
-    history.says(
+    assert!(!rejects(own_votes::check, &history));
+    history.add_message(
         1,
-        Said::Signature {
+        MessageSummary::Signature {
             signer,
             action: action(11),
         },
     );
-    assert!(refuses(own_votes::check, &history));
+    assert!(rejects(own_votes::check, &history));
 }
 
 #[test]
-fn a_vote_under_an_anchor_that_was_voted_away_is_refused() {
-    let mut history = quiet(2);
-    history.knows(11, 0, Some(10));
+fn a_vote_under_an_anchor_that_was_voted_away_is_rejected() {
+    let mut history = empty_history(2);
+    history.add_record(11, 0, Some(10));
     let candidate = ReanchorRow {
         conversation_id: CONVERSATION,
         anchor_hash: AnchorHash::from_bytes([9; 32]),
@@ -304,8 +304,8 @@ fn a_vote_under_an_anchor_that_was_voted_away_is_refused() {
         canonical_completed_reanchor: None,
     };
     let locked = None;
-    history.makes_durable(1, Transition::StageReanchor(StageReanchor { candidate, locked }));
-    assert!(!refuses(own_votes::check, &history));
+    history.add_durable(1, Transition::StageReanchor(StageReanchor { candidate, locked }));
+    assert!(!rejects(own_votes::check, &history));
     let vote = EvidenceRow {
         conversation_id: CONVERSATION,
         evidence_kind: EvidenceKind::Durability,
@@ -317,13 +317,13 @@ fn a_vote_under_an_anchor_that_was_voted_away_is_refused() {
         evidence: vote,
         previous_record_hash: None,
     };
-    history.makes_durable(1, Transition::MergeEvidence(merge));
-    assert!(refuses(own_votes::check, &history));
+    history.add_durable(1, Transition::MergeEvidence(merge));
+    assert!(rejects(own_votes::check, &history));
 }
 
 #[test]
-fn a_proposal_behind_the_fence_is_refused() {
-    let mut history = quiet(2);
+fn a_proposal_behind_the_fence_is_rejected() {
+    let mut history = empty_history(2);
     let conversation = CONVERSATION;
     let fence = |is_fenced| Event::Fenced {
         conversation,
@@ -331,35 +331,35 @@ fn a_proposal_behind_the_fence_is_refused() {
     };
     history.push(0, 0, fence(true));
     history.push(0, 0, fence(false));
-    history.says(0, Said::Proposal(action(10)));
-    assert!(!refuses(fence::check, &history));
+    history.add_message(0, MessageSummary::Proposal(action(10)));
+    assert!(!rejects(fence::check, &history));
     history.push(0, 0, fence(true));
-    history.says(0, Said::Proposal(action(10)));
-    assert!(refuses(fence::check, &history));
+    history.add_message(0, MessageSummary::Proposal(action(10)));
+    assert!(rejects(fence::check, &history));
 }
 
 #[test]
-fn a_delivery_that_is_missing_repeated_or_of_another_token_is_refused() {
-    let mut missing = good();
+fn a_delivery_that_is_missing_repeated_or_of_another_token_is_rejected() {
+    let mut missing = valid_history();
     missing
         .events
         .retain(|happened| !matches!(happened.event, Event::Delivered(_)));
-    assert!(refuses(deliveries::check, &missing));
-    let mut repeated = good();
-    repeated.is_given(1, 11, 11, 1);
-    assert!(refuses(deliveries::check, &repeated));
+    assert!(rejects(deliveries::check, &missing));
+    let mut repeated = valid_history();
+    repeated.add_delivery(1, 11, 11, 1);
+    assert!(rejects(deliveries::check, &repeated));
     repeated.events.pop();
     repeated.push(0, 1, Event::Opened);
-    repeated.is_given(1, 11, 11, 1);
-    assert!(!refuses(deliveries::check, &repeated));
+    repeated.add_delivery(1, 11, 11, 1);
+    assert!(!rejects(deliveries::check, &repeated));
     repeated.push(0, 1, Event::Opened);
-    repeated.is_given(1, 11, 12, 1);
-    assert!(refuses(deliveries::check, &repeated));
+    repeated.add_delivery(1, 11, 12, 1);
+    assert!(rejects(deliveries::check, &repeated));
 }
 
 #[test]
-fn a_send_that_succeeds_without_its_record_is_refused() {
-    let mut history = good();
+fn a_send_that_succeeds_without_its_record_is_rejected() {
+    let mut history = valid_history();
     let sent = |number| SentPost {
         conversation_id: CONVERSATION,
         post_id: post(number),
@@ -374,7 +374,7 @@ fn a_send_that_succeeds_without_its_record_is_refused() {
             result: Ok(sent(11)),
         },
     );
-    assert!(!refuses(intents::check, &history));
+    assert!(!rejects(intents::check, &history));
     history.push(
         0,
         0,
@@ -383,78 +383,78 @@ fn a_send_that_succeeds_without_its_record_is_refused() {
             result: Ok(sent(11)),
         },
     );
-    assert!(refuses(intents::check, &history));
+    assert!(rejects(intents::check, &history));
 }
 
 #[test]
-fn a_post_that_nobody_bound_is_refused() {
-    assert!(refuses(post_ids::check, &good()));
+fn a_post_that_nobody_bound_is_rejected() {
+    assert!(rejects(post_ids::check, &valid_history()));
 }
 
 #[test]
-fn a_message_too_many_is_refused_where_counts_are_exact() {
-    let mut history = good();
+fn a_message_too_many_is_rejected_where_counts_are_exact() {
+    let mut history = valid_history();
     for member in 0..2 {
         let signer = history.agents[member];
         for number in [10, 11] {
-            history.says(
+            history.add_message(
                 member,
-                Said::Signature {
+                MessageSummary::Signature {
                     signer,
                     action: action(number),
                 },
             );
-            history.says(member, Said::Copy(record(number)));
-            history.says(
+            history.add_message(member, MessageSummary::Copy(record(number)));
+            history.add_message(
                 member,
-                Said::Vote {
+                MessageSummary::Vote {
                     signer,
                     record: record(number),
                 },
             );
         }
     }
-    history.says(0, Said::Proposal(action(10)));
-    history.says(0, Said::Certified(record(10)));
-    history.says(0, Said::Proposal(action(11)));
+    history.add_message(0, MessageSummary::Proposal(action(10)));
+    history.add_message(0, MessageSummary::Certified(record(10)));
+    history.add_message(0, MessageSummary::Proposal(action(11)));
     history.is_exact = true;
     history.exact_until = history.events.len();
     assert_eq!(message_counts::check(&history), Vec::<String>::new());
-    history.says(1, Said::Certified(record(10)));
+    history.add_message(1, MessageSummary::Certified(record(10)));
     history.exact_until += 1;
-    assert!(refuses(message_counts::check, &history));
+    assert!(rejects(message_counts::check, &history));
 }
 
 #[test]
-fn a_proposal_without_its_head_or_too_often_is_refused() {
-    let mut headless = good();
-    headless.says(0, Said::Proposal(action(11)));
-    assert!(refuses(resends::check, &headless));
-    let mut often = good();
+fn a_proposal_without_its_head_or_too_often_is_rejected() {
+    let mut headless = valid_history();
+    headless.add_message(0, MessageSummary::Proposal(action(11)));
+    assert!(rejects(resends::check, &headless));
+    let mut often = valid_history();
     for _ in 0..9 {
-        often.says(0, Said::Proposal(action(10)));
+        often.add_message(0, MessageSummary::Proposal(action(10)));
     }
-    assert!(!refuses(resends::check, &often));
-    often.says(0, Said::Proposal(action(10)));
-    assert!(refuses(resends::check, &often));
+    assert!(!rejects(resends::check, &often));
+    often.add_message(0, MessageSummary::Proposal(action(10)));
+    assert!(rejects(resends::check, &often));
 }
 
 #[test]
-fn what_is_unfinished_and_what_is_broken_is_refused() {
-    let mut history = good();
+fn what_is_unfinished_and_what_is_broken_is_rejected() {
+    let mut history = valid_history();
     history
         .end
         .unfinished
         .insert(CONVERSATION, vec!["0 is down".to_owned()]);
-    assert!(refuses(progress::check, &history));
+    assert!(rejects(progress::check, &history));
     let what = "startup";
     let text = String::new();
     history.push(0, 0, Event::Broken { what, text });
-    assert!(refuses(unbroken::check, &history));
+    assert!(rejects(unbroken::check, &history));
 }
 
 #[test]
-fn a_message_that_is_passed_over_is_refused() {
+fn a_message_that_is_passed_over_is_rejected() {
     let feed = Feed::Conversation(CONVERSATION);
     let handed = |history: &mut History, position| {
         let instance = router_instance(0);
@@ -468,39 +468,39 @@ fn a_message_that_is_passed_over_is_refused() {
             },
         );
     };
-    let mut history = quiet(2);
+    let mut history = empty_history(2);
     handed(&mut history, 1);
     let cursor = TransportCursorRow {
         feed,
         router_instance_id: router_instance(0),
         position: 1,
     };
-    history.makes_durable(0, Transition::AdvanceCursor(AdvanceCursor { cursor }));
+    history.add_durable(0, Transition::AdvanceCursor(AdvanceCursor { cursor }));
     handed(&mut history, 2);
     history.push(0, 0, Event::Crashed);
     history.push(0, 0, Event::Opened);
     handed(&mut history, 2);
     history.push(0, 0, Event::Gap(feed));
     handed(&mut history, 5);
-    assert!(!refuses(cursors::check, &history));
+    assert!(!rejects(cursors::check, &history));
     // The messages were delivered, but the cursor never became durable.
     history.push(0, 0, Event::Opened);
     handed(&mut history, 3);
-    assert!(refuses(cursors::check, &history));
+    assert!(rejects(cursors::check, &history));
 }
 
 #[test]
-fn posts_certified_in_another_order_than_they_were_bound_are_refused() {
-    for (bound, is_refused) in [([10, 11], false), ([11, 10], true)] {
-        let mut history = good();
+fn posts_certified_in_another_order_than_they_were_bound_are_rejected() {
+    for (bound, is_rejected) in [([10, 11], false), ([11, 10], true)] {
+        let mut history = valid_history();
         for number in bound {
             let request = RequestId(number.into());
             let post = post(number);
             let text = String::new();
             history.push(0, 0, Event::Bound { request, post, text });
         }
-        history.applies(0, 10, 0, &[0, 1]);
-        history.applies(0, 11, 1, &[0, 1]);
-        assert_eq!(refuses(author_order::check, &history), is_refused);
+        history.add_certified(0, 10, 0, &[0, 1]);
+        history.add_certified(0, 11, 1, &[0, 1]);
+        assert_eq!(rejects(author_order::check, &history), is_rejected);
     }
 }

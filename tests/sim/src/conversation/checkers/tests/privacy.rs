@@ -10,12 +10,12 @@ use conclave_conversation::{
 
 use super::*;
 use crate::conversation::{
-    history::{Copied, Envelope},
+    history::{CopiedStoreRun, Envelope},
     world::SECOND,
 };
 
 impl History {
-    fn reads(&mut self, member: usize, topic: u8) {
+    fn add_topic_read(&mut self, member: usize, topic: u8) {
         let conversation = CONVERSATION;
         let topic = vec![topic];
         self.end.topics.insert((conversation, member), topic.clone());
@@ -24,40 +24,40 @@ impl History {
 }
 
 /// Both members read topic 1, and member 1 has signed there.
-fn signed() -> History {
-    let mut history = good();
-    history.reads(0, 1);
-    history.reads(1, 1);
+fn signed_history() -> History {
+    let mut history = valid_history();
+    history.add_topic_read(0, 1);
+    history.add_topic_read(1, 1);
     let signer = history.agents[1];
     let action = action(10);
-    history.says(1, Said::Signature { signer, action });
+    history.add_message(1, MessageSummary::Signature { signer, action });
     history
 }
 
-/// Asserts that `checker` accepts [`signed`], and refuses it after `change`.
+/// Asserts that `checker` accepts [`signed_history`], and refuses it after `change`.
 #[track_caller]
 fn assert_finds(checker: Checker, change: impl FnOnce(&mut History)) {
-    let mut history = signed();
-    assert!(!refuses(checker, &history));
+    let mut history = signed_history();
+    assert!(!rejects(checker, &history));
     change(&mut history);
-    assert!(refuses(checker, &history));
+    assert!(rejects(checker, &history));
 }
 
 #[test]
-fn a_vote_for_a_genesis_is_refused_while_a_member_reads_another_topic() {
+fn a_vote_for_a_genesis_is_rejected_while_a_member_reads_another_topic() {
     for topic in [1, 2] {
-        let mut history = signed();
-        history.reads(0, topic);
+        let mut history = signed_history();
+        history.add_topic_read(0, topic);
         let signer = history.agents[1];
         let record = record(10);
-        history.says(1, Said::Vote { signer, record });
-        assert_eq!(refuses(one_topic::check, &history), topic == 2);
+        history.add_message(1, MessageSummary::Vote { signer, record });
+        assert_eq!(rejects(one_topic::check, &history), topic == 2);
     }
 }
 
 #[test]
-fn a_topic_that_is_changed_left_or_shared_after_signing_is_refused() {
-    assert_finds(kept_topic::check, |history| history.reads(1, 2));
+fn a_topic_that_is_changed_left_or_shared_after_signing_is_rejected() {
+    assert_finds(kept_topic::check, |history| history.add_topic_read(1, 2));
     assert_finds(kept_topic::check, |history| history.end.topics.clear());
     let conversation = ConversationId::from_bytes([9; 32]);
     let topic = vec![1];
@@ -67,7 +67,7 @@ fn a_topic_that_is_changed_left_or_shared_after_signing_is_refused() {
 }
 
 #[test]
-fn a_topic_that_is_wrong_or_known_to_strangers_is_refused() {
+fn a_topic_that_is_wrong_or_known_to_strangers_is_rejected() {
     assert_finds(named_secrets::check, |history| {
         history.true_topics = [(CONVERSATION, vec![2])].into()
     });
@@ -77,10 +77,10 @@ fn a_topic_that_is_wrong_or_known_to_strangers_is_refused() {
 }
 
 #[test]
-fn two_first_posts_or_a_stall_without_faults_are_refused() {
+fn two_first_posts_or_a_stall_without_faults_are_rejected() {
     assert_finds(one_genesis::check, |history| {
-        history.knows(12, 1, None);
-        history.applies(0, 12, 0, &[0, 1]);
+        history.add_record(12, 1, None);
+        history.add_certified(0, 12, 0, &[0, 1]);
     });
     assert_finds(one_genesis::check, |history| {
         (history.is_exact, history.end.stages) = (true, 1)
@@ -88,7 +88,7 @@ fn two_first_posts_or_a_stall_without_faults_are_refused() {
 }
 
 #[test]
-fn a_changed_envelope_a_shared_nonce_and_an_unchanged_invitation_are_refused() {
+fn a_changed_envelope_a_shared_nonce_and_an_unchanged_invitation_are_rejected() {
     let envelope = |[id, nonce, content, frame]: [u8; 4]| Envelope {
         id: MessageId::from_bytes([id; 16]),
         topic: vec![1],
@@ -97,31 +97,31 @@ fn a_changed_envelope_a_shared_nonce_and_an_unchanged_invitation_are_refused() {
         frame: [frame; 32],
         is_invitation: true,
     };
-    for (second, is_refused) in [
+    for (second, is_rejected) in [
         ([1; 4], false),
         ([2; 4], false),
         ([1, 2, 1, 2], true),
         ([2, 1, 2, 2], true),
         ([2, 1, 1, 1], true),
     ] {
-        let mut history = quiet(2);
+        let mut history = empty_history(2);
         history.envelopes = vec![envelope([1; 4]), envelope(second)];
-        assert_eq!(refuses(envelopes::check, &history), is_refused, "{second:?}");
+        assert_eq!(rejects(envelopes::check, &history), is_rejected, "{second:?}");
     }
 }
 
 #[test]
-fn dropping_a_signed_conversation_is_refused() {
+fn dropping_a_signed_conversation_is_rejected() {
     let dropped = UnwatchConversation {
         conversation_id: CONVERSATION,
     };
     assert_finds(signed_stays::check, |history| {
-        history.makes_durable(1, dropped.into())
+        history.add_durable(1, dropped.into())
     });
 }
 
 #[test]
-fn junk_that_causes_a_commit_or_a_call_is_refused() {
+fn junk_that_causes_a_commit_or_a_call_is_rejected() {
     for (transitions, calls) in [(1, 0), (0, 1)] {
         assert_finds(junk::check, |history| {
             history.push(0, 0, Event::Junk { transitions, calls })
@@ -130,9 +130,9 @@ fn junk_that_causes_a_commit_or_a_call_is_refused() {
 }
 
 #[test]
-fn a_slow_post_among_friends_is_refused() {
+fn a_slow_post_among_friends_is_rejected() {
     for seconds in [1, 2] {
-        let mut history = quiet(2);
+        let mut history = empty_history(2);
         (history.is_exact, history.are_friends) = (true, true);
         let request = RequestId(1);
         let post = post(10);
@@ -144,38 +144,38 @@ fn a_slow_post_among_friends_is_refused() {
             record_hash: record(10),
         });
         history.push(seconds * SECOND, 0, Event::Sent { request, result });
-        assert_eq!(refuses(friends::check, &history), seconds == 2);
+        assert_eq!(rejects(friends::check, &history), seconds == 2);
     }
 }
 
 #[test]
 fn only_the_outdated_twin_gives_up_its_key_and_it_does_so_for_good() {
     assert_finds(key_use::check, |history| history.push(0, 0, Event::Retired));
-    for (events, is_refused) in [
+    for (events, is_rejected) in [
         (vec![(0, Event::Retired), (0, Event::StaysRetired)], false),
         (vec![(0, Event::Retired), (0, Event::Opened)], true),
         (vec![(0, Event::Retired), (1, Event::Retired)], true),
         (vec![], true),
     ] {
-        let mut history = quiet(2);
+        let mut history = empty_history(2);
         for (member, event) in events {
             history.push(0, member, event);
         }
         let outdated = vec![0];
         let events = std::mem::take(&mut history.events);
-        history.copied = Some(Copied { outdated, events });
-        assert_eq!(refuses(key_use::check, &history), is_refused);
+        history.copied = Some(CopiedStoreRun { outdated, events });
+        assert_eq!(rejects(key_use::check, &history), is_rejected);
     }
 }
 
 #[test]
 fn only_another_secret_allows_more_proposals_even_on_a_topic_that_is_not_read() {
-    for (second, is_refused) in [(1, true), (2, false)] {
-        let mut history = good();
+    for (second, is_rejected) in [(1, true), (2, false)] {
+        let mut history = valid_history();
         for secret in [1, second] {
             let watched = WatchedConversationRow {
                 secret: Some(ConversationSecret::from_bytes([secret; 32])),
-                ..WatchedConversationRow::invited(CONVERSATION, history.agents[1], 0, 0)
+                ..WatchedConversationRow::for_invitation(CONVERSATION, history.agents[1], 0, 0)
             };
             let forget_cursor = true;
             let watch = WatchConversation {
@@ -184,9 +184,9 @@ fn only_another_secret_allows_more_proposals_even_on_a_topic_that_is_not_read() 
             };
             history.push(0, 0, Event::Durable(vec![watch.into()]));
             for _ in 0..9 {
-                history.says(0, Said::Proposal(action(10)));
+                history.add_message(0, MessageSummary::Proposal(action(10)));
             }
         }
-        assert_eq!(refuses(resends::check, &history), is_refused);
+        assert_eq!(rejects(resends::check, &history), is_rejected);
     }
 }

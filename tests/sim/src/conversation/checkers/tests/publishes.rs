@@ -2,7 +2,7 @@
 
 use conclave_conversation::store::{
     rows::NoticeRow,
-    transition::{CompleteOutbound, KeepNotice},
+    transition::{CompleteOutbound, PutNotice},
 };
 
 use super::*;
@@ -10,10 +10,10 @@ use crate::conversation::world::SECOND;
 
 #[test]
 fn a_message_is_completed_only_after_the_router_accepted_it() {
-    let mut history = quiet(2);
+    let mut history = empty_history(2);
     let outbound_id = MessageId::from_bytes([1; 16]);
     history.push(0, 0, Event::Ordered(outbound_id));
-    history.makes_durable(
+    history.add_durable(
         0,
         CompleteOutbound {
             conversation_id: conclave_conversation::values::ConversationId::from_bytes([1; 32]),
@@ -22,18 +22,18 @@ fn a_message_is_completed_only_after_the_router_accepted_it() {
         }
         .into(),
     );
-    assert!(!refuses(receipts::check, &history));
+    assert!(!rejects(receipts::check, &history));
     history.events.reverse();
-    assert!(refuses(receipts::check, &history));
+    assert!(rejects(receipts::check, &history));
 }
 
 #[test]
 fn a_later_post_may_not_take_another_trip_publish_or_commit_and_is_shown_after_one_trip() {
-    let is_refused = |trips: u64, publishes, commits, shown_trips: u64| {
-        let mut history = quiet(2);
+    let is_rejected = |trips: u64, publishes, commits, shown_trips: u64| {
+        let mut history = empty_history(2);
         let request = RequestId(1);
         history.trip_us = Some(SECOND);
-        history.knows(11, 0, Some(10));
+        history.add_record(11, 0, Some(10));
         history.push(
             0,
             0,
@@ -55,7 +55,7 @@ fn a_later_post_may_not_take_another_trip_publish_or_commit_and_is_shown_after_o
                 outbound_sequence: None,
                 is_passed_over: false,
             };
-            history.push(at_us, member, Event::Durable(vec![KeepNotice { notice }.into()]));
+            history.push(at_us, member, Event::Durable(vec![PutNotice { notice }.into()]));
         }
         let result = Ok(SentPost {
             conversation_id: CONVERSATION,
@@ -64,9 +64,9 @@ fn a_later_post_may_not_take_another_trip_publish_or_commit_and_is_shown_after_o
         });
         history.push(trips * SECOND, 0, Event::Sent { request, result });
         history.exact_until = history.events.len();
-        refuses(trips::check, &history)
+        rejects(trips::check, &history)
     };
-    assert!(!is_refused(3, 5, 5, 1));
-    assert!(is_refused(4, 5, 5, 1) && is_refused(3, 6, 5, 1) && is_refused(3, 5, 6, 1));
-    assert!(is_refused(3, 5, 5, 2));
+    assert!(!is_rejected(3, 5, 5, 1));
+    assert!(is_rejected(4, 5, 5, 1) && is_rejected(3, 6, 5, 1) && is_rejected(3, 5, 6, 1));
+    assert!(is_rejected(3, 5, 5, 2));
 }

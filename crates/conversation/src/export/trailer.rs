@@ -1,0 +1,158 @@
+//! Verifies the closing lines of an export that has a header: first the other members' signed statements of
+//! where the history ends (confirmations), then the exporter's own (the ending), then the timestamp. An
+//! excerpt has only the timestamp.
+
+use conclave_crypto::timestamp::Timestamp;
+use conclave_crypto::user::UserId;
+use conclave_crypto::{AgentId, RegistryKeys};
+use sha2::{Digest, Sha256};
+
+use super::{ExportExtent, ExportLine, ExportProblem, MetadataLine};
+use crate::binding::{Head, HeadRole, HeadStatement};
+use crate::membership::Membership;
+use crate::values::RecordHash;
+
+/// A summary of an export's lines so far, against which its closing lines (signed heads and timestamp) are
+/// verified.
+#[derive(Debug)]
+pub(super) struct TrailerVerifier {
+    /// The head's hash after `n` records, indexed by `n`. All are kept because a member may confirm a record
+    /// earlier than the exporter's last.
+    heads: Vec<RecordHash>,
+    file_hash: Sha256,
+    signers: Vec<AgentId>,
+    users: Vec<UserId>,
+    required: RequiredLine,
+}
+
+/// The next line that the header requires. Records and confirmations may come before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum RequiredLine {
+    /// An excerpt's first record.
+    Record,
+    /// The exporter's signed ending.
+    Ending { is_timestamped: bool },
+    /// The Registry's timestamp.
+    Timestamp,
+    /// The file is complete, and no line may follow.
+    Nothing,
+}
+
+impl TrailerVerifier {
+    pub(super) fn new(extent: ExportExtent, users: Vec<UserId>) -> Self {
+        Self {
+            heads: vec![Head::EMPTY.record_hash],
+            file_hash: Sha256::new(),
+            signers: Vec::new(),
+            users,
+            required: match extent {
+                ExportExtent::Whole { is_timestamped } => RequiredLine::Ending { is_timestamped },
+                ExportExtent::Excerpt => RequiredLine::Record,
+            },
+        }
+    }
+
+    /// Records a verified line of any kind.
+    pub(super) fn add(&mut self, bytes: &[u8], line: &ExportLine) {
+        self.file_hash.update(bytes);
+        self.file_hash.update(b"\n");
+        if let ExportLine::Record(record) = line {
+            self.heads.push(*record.record().hash());
+            if self.required == RequiredLine::Record {
+                self.required = RequiredLine::Timestamp;
+            }
+        }
+    }
+
+    /// Checks that every user listed in the header has a device among the members.
+    pub(super) fn verify_users(&self, membership: &Membership) -> Result<(), ExportProblem> {
+        for user in &self.users {
+            let principal = Some(user.principal_id());
+            if !membership.cards().iter().any(|card| card.user() == principal) {
+                return Err(ExportProblem::ForeignUser);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether a signed head or the timestamp has been read, after which no record or re-anchor may
+    /// follow.
+    pub(super) fn is_closed(&self) -> bool {
+        !self.signers.is_empty() || self.required == RequiredLine::Nothing
+    }
+
+    /// Returns whether the export is still missing a closing line that its header promised: the exporter's
+    /// signed ending or the timestamp.
+    pub(super) fn is_truncated(&self) -> bool {
+        self.required != RequiredLine::Nothing
+    }
+
+    pub(super) fn verify(
+        &mut self,
+        line: &MetadataLine,
+        membership: &Membership,
+        registry: &RegistryKeys,
+    ) -> Result<(), ExportProblem> {
+        match (line, self.required) {
+            (MetadataLine::Head(role, statement), RequiredLine::Ending { is_timestamped })
+                if !self.signers.contains(&statement.member) =>
+            {
+                self.verify_head(*role, statement, membership)?;
+                self.signers.push(statement.member);
+                self.required = match role {
+                    HeadRole::Confirmer => self.required,
+                    HeadRole::Exporter if is_timestamped => RequiredLine::Timestamp,
+                    HeadRole::Exporter => RequiredLine::Nothing,
+                };
+            }
+            (MetadataLine::Timestamp(timestamp, rotations), RequiredLine::Timestamp) => {
+                verify_timestamp(timestamp, rotations, registry)?;
+                if self.file_hash.clone().finalize()[..] != timestamp.hash {
+                    return Err(ExportProblem::ForeignTimestamp);
+                }
+                self.required = RequiredLine::Nothing;
+            }
+            _ => return Err(ExportProblem::OutOfOrder),
+        }
+        Ok(())
+    }
+
+    fn verify_head(
+        &self,
+        role: HeadRole,
+        statement: &HeadStatement,
+        membership: &Membership,
+    ) -> Result<(), ExportProblem> {
+        if !statement.is_valid(role, membership) {
+            return Err(ExportProblem::ForeignEnding);
+        }
+        let signed = statement.head.records;
+        let found = self.heads.len() as u64 - 1;
+        if signed > found {
+            return Err(ExportProblem::RecordsRemoved { signed, found });
+        }
+        if self.heads[signed as usize] != statement.head.record_hash
+            || (role == HeadRole::Exporter && signed < found)
+        {
+            return Err(ExportProblem::ForeignEnding);
+        }
+        Ok(())
+    }
+}
+
+/// Checks that the timestamp was signed by a key in `registry`, or by a key that `rotations` adds to it.
+///
+/// # Errors
+/// [`ExportProblem::Rotation`] or [`ExportProblem::ForeignTimestamp`].
+pub fn verify_timestamp(
+    timestamp: &Timestamp,
+    rotations: &[u8],
+    registry: &RegistryKeys,
+) -> Result<(), ExportProblem> {
+    let mut keys = registry.clone();
+    keys.apply_rotations(rotations)?;
+    timestamp
+        .is_signed_by(&keys)
+        .then_some(())
+        .ok_or(ExportProblem::ForeignTimestamp)
+}

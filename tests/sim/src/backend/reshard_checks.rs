@@ -1,0 +1,73 @@
+//! Checks that a reshard gives each shard exactly its share of the rows. Many a wrong row is one that no
+//! client can notice, so these checks read the disks.
+
+use conclave_sql::Row;
+use conclave_topiclog::{platform::ObjectName, routing::Routing};
+use serde_json::Value;
+
+use super::world::World;
+
+/// Each selects the rows of one table, after the key that decides their shard.
+const SPLIT: [&str; 5] = [
+    "SELECT topic, envelope.* FROM envelope LEFT JOIN topic ON id = topic_id ORDER BY seq",
+    "SELECT topic, id FROM topic ORDER BY id",
+    "SELECT * FROM claim ORDER BY key",
+    "SELECT * FROM association ORDER BY key, inbox",
+    "SELECT * FROM push_topic ORDER BY topic",
+];
+
+/// Each selects rows that every child gets.
+const SHARED: [&str; 4] = [
+    "SELECT id, volume, name, bytes, is_used, first_seq, last_seq FROM segment ORDER BY id",
+    "SELECT * FROM archive",
+    "SELECT * FROM retention",
+    "SELECT * FROM latest_time",
+];
+
+/// Compares every child with its parent, unless shard 0 has switched or given up.
+///
+/// # Panics
+/// A child lacks a row of its share, or has any other.
+pub(super) fn check_before_switch(world: &World, plan: &Value) {
+    let read = |shard, statement| world.object(ObjectName::Shard(shard)).disk.read(statement);
+    let job = read(0, "SELECT job FROM maintenance")[0].blob(0).expect("bytes");
+    let job: Value = serde_json::from_slice(&job).expect("a job");
+    if job["id"] != plan["id"] || job["phase"]["Resharding"]["stage"] != "Sent" {
+        return;
+    }
+    let [from, to] = ["from", "to"].map(|name| plan[name].as_u64().expect("a count") as u32);
+    let routing = Routing::initial(to);
+    for child in from..to {
+        for statement in SPLIT.into_iter().chain(SHARED) {
+            let mut share = read(child % from, statement);
+            share.retain(|row| SHARED.contains(&statement) || shard_for_row(row, &routing) == child);
+            assert!(
+                read(child, statement) == share,
+                "shard {child} of {to} differs from its parent in: {statement}"
+            );
+        }
+    }
+}
+
+/// Describes the rows that a shard has although `shard_count` gives them to another.
+pub(super) fn find_misplaced_rows(world: &World, shard_count: u32) -> Vec<String> {
+    let keys = "SELECT topic FROM topic UNION ALL SELECT key FROM claim UNION ALL SELECT key FROM association \
+         UNION ALL SELECT topic FROM push_topic";
+    let orphans = "SELECT seq FROM envelope WHERE topic_id NOT IN (SELECT id FROM topic)";
+    let routing = Routing::initial(shard_count);
+    let mut flaws = Vec::new();
+    for shard in 0..shard_count {
+        let disk = &world.object(ObjectName::Shard(shard)).disk;
+        let is_foreign = |row: &Row| shard_for_row(row, &routing) != shard;
+        if disk.read(keys).iter().any(is_foreign) || !disk.read(orphans).is_empty() {
+            flaws.push(format!(
+                "shard {shard} of {shard_count} has rows of another shard"
+            ));
+        }
+    }
+    flaws
+}
+
+fn shard_for_row(row: &Row, routing: &Routing) -> u32 {
+    routing.shard_for(&row.blob(0).expect("a key"))
+}

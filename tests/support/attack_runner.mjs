@@ -1,0 +1,28 @@
+// Runs an attack that is built on flood.mjs for as long as a test needs it.
+
+/** @import { Attacker, Counts } from "./flood.mjs" */
+import { until } from "./until.mjs";
+
+export const ATTACKER = "127.0.0.2";
+
+/**
+ * Attacks until the limit `category` refuses a call, runs `beside` while the attack goes on, and returns its counts.
+ * @param {(target: Attacker) => Promise<unknown>} attack @param {string} url @param {string} category
+ * @param {(counts: Counts) => Promise<unknown>} beside
+ */
+export async function whileRateLimited(attack, url, category, beside) {
+  const controller = new AbortController();
+  /** @type {Counts} */
+  const counts = {};
+  const running = attack({ url, address: ATTACKER, signal: controller.signal, counts });
+  try {
+    await until(`a refusal by the ${category} limit`, () => counts[category]).catch((cause) => {
+      throw new Error(`the attack's counts are ${JSON.stringify(counts)}`, { cause });
+    });
+    await beside(counts);
+  } finally {
+    controller.abort();
+    await running;
+  }
+  return counts;
+}

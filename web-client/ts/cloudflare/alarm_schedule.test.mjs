@@ -1,0 +1,125 @@
+// Tests when an `AgentObject` sets its alarm, and when it retries a message. tests/agents/agent_object.test.mjs runs
+// the whole object.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { CrashLoopGuard } from "./crash_loop_guard.ts";
+import { AlarmSchedule } from "./alarm_schedule.ts";
+
+const DAY_SECONDS = 86_400;
+
+/**
+ * Simulates one Durable Object. The returned function runs `work` on a fresh `AlarmSchedule` over the same storage, and
+ * returns the seconds until the next alarm.
+ */
+function object(t) {
+  t.mock.timers.enable({ apis: ["Date"] });
+  const values = new Map();
+  let alarmMs;
+  const kv = Object.assign(values, { put: values.set });
+  return (work) => {
+    work(new AlarmSchedule({ kv, setAlarm: (atMs) => (alarmMs = atMs), deleteAlarm: () => (alarmMs = Infinity) }));
+    return (alarmMs - Date.now()) / 1_000;
+  };
+}
+
+const fail = (schedule) => (schedule.recordOpening(), schedule.recordFailure());
+const closeFor = (seconds) => (schedule) => (
+  schedule.recordOpening(), schedule.recordClose(Date.now() + seconds * 1_000)
+);
+
+test("an agent that always fails is opened ever more rarely, until it has closed well", (t) => {
+  const after = object(t);
+  const delays = Array.from({ length: 16 }, () => after(fail));
+  assert.deepEqual([...delays.slice(0, 3), delays.at(-1)], [10, 20, 40, DAY_SECONDS]);
+  assert.deepEqual([after(closeFor(60)), after(fail)], [60, 10]);
+});
+
+test("a webhook that comes while the agent closes opens it again at once", (t) => {
+  const webhookArrived = (schedule) => (
+    schedule.recordOpening(), schedule.onWebhook(), schedule.recordClose(Date.now() + 60_000)
+  );
+  assert.equal(object(t)(webhookArrived), 0);
+});
+
+test("an agent at rest has no alarm, also after a webhook, a call or a failure, until it is started", (t) => {
+  const after = object(t);
+  assert.equal(after(closeFor(60)), 60);
+  for (const work of [(schedule) => schedule.pause(false), (schedule) => schedule.onWebhook(), closeFor(60), fail])
+    assert.equal(after(work), Infinity);
+  assert.equal(
+    after((schedule) => (schedule.resume(), closeFor(60)(schedule))),
+    60,
+  );
+});
+
+test("an agent comes to rest when it has closed, and maintenance that ends later sets no alarm", (t) => {
+  const seconds = object(t)((schedule) => {
+    schedule.recordOpening();
+    schedule.pause(true);
+    assert.equal(schedule.isFullyPaused, false);
+    schedule.recordClose(Date.now());
+    assert.equal(schedule.isFullyPaused, true);
+    schedule.wakeNow();
+  });
+  assert.equal(seconds, Infinity);
+});
+
+test("resets delay the next opening only while no work is finished between them", (t) => {
+  const after = object(t);
+  const open = (schedule) => schedule.recordOpening();
+  assert.deepEqual([after(open), after(open), after(open)], [2, 4, 8]);
+  assert.deepEqual([after((schedule) => (open(schedule), schedule.resetCrashBackoff())), after(open)], [2, 4]);
+});
+
+test("a message in which the object is reset again and again waits ever longer, and the others do not", async (t) => {
+  t.mock.timers.enable({ apis: ["Date"] });
+  const values = new Map();
+  const kv = Object.assign(values, { put: values.set });
+  const run = (id, handle) => new CrashLoopGuard({ kv }).run(id, handle);
+  const resetIn = (id) => void run(id, () => new Promise(() => undefined));
+  const waits = (count) => assert.rejects(run("heavy", assert.fail), new RegExp(`reset ${count} times`));
+  for (let count = 0; count < 3; count++) resetIn("heavy");
+  await waits(3);
+  assert.equal(await run("light", () => "reply"), "reply");
+  t.mock.timers.tick(600_000);
+  resetIn("heavy");
+  t.mock.timers.tick(600_000);
+  await waits(4);
+  t.mock.timers.tick(600_000);
+  const failing = run("heavy", () => Promise.reject(new Error("the app has failed")));
+  await assert.rejects(failing, /the app has failed/);
+  assert.equal(values.size, 0);
+});
+
+test("a message becomes a suspect at its second interruption, before it has to wait", async () => {
+  const values = new Map();
+  const guard = new CrashLoopGuard({ kv: Object.assign(values, { put: values.set }) });
+  const isSuspectAfterReset = () => {
+    void guard.run("message", () => new Promise(() => undefined));
+    return guard.isSuspect("message");
+  };
+  assert.deepEqual([isSuspectAfterReset(), isSuspectAfterReset()], [false, true]);
+  assert.equal(await guard.run("message", () => "reply"), "reply");
+  assert.equal(guard.isSuspect("message"), false);
+});
+
+test("a timer shortens the wait after a failure, unless it is overdue", (t) => {
+  const after = object(t);
+  const failBefore = (seconds) => (schedule) => (
+    schedule.recordOpening(), schedule.recordFailure(Date.now() + seconds * 1_000)
+  );
+  assert.deepEqual([after(failBefore(3)), after(failBefore(0)), after(failBefore(600))], [3, 20, 40]);
+});
+
+test("a timer never postpones the alarm, and sets none at rest", async (t) => {
+  t.mock.timers.enable({ apis: ["Date"] });
+  const kv = Object.assign(new Map(), { put: (key, value) => kv.set(key, value) });
+  let alarmMs = 500;
+  const setAlarm = (atMs = null) => (alarmMs = atMs);
+  const schedule = new AlarmSchedule({ kv, getAlarm: async () => alarmMs, setAlarm, deleteAlarm: setAlarm });
+  const alarmAfter = (dueAt) => schedule.onTimerSet(dueAt).then(() => alarmMs);
+  assert.deepEqual([await alarmAfter(900), await alarmAfter(300)], [500, 300]);
+  schedule.pause(false);
+  assert.equal(await alarmAfter(100), null);
+});

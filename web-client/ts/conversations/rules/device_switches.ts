@@ -1,0 +1,63 @@
+/**
+ * Decides when a member counts as having *moved* to another device, and who belongs in the replacement conversation. A
+ * post goes to one device of each user, who may never open that device again. However, users also glance at a phone and
+ * then return to their laptop, so using another device is not always a move. Does no I/O.
+ */
+import type { AgentAddress, Party } from "../../rules/types.js";
+import type { Device } from "../../rules/users/device_list.js";
+import { HOUR_MS } from "../../rules/util/time.js";
+import { signersNeeded } from "./membership.js";
+import type { ConversationMember, ConversationSummary } from "./types.js";
+
+/**
+ * Returns whether a post has been waiting long enough for the view to point out that a user it is waiting for has
+ * switched devices. That takes an hour, because following the user to a new conversation would split the history. It is
+ * immediate if there are no certified posts yet (`posts` is 0), or if the start of the wait (`since`) is unknown.
+ */
+export const shouldShowDeviceSwitch = (posts: number, since: number | undefined, now: number): boolean =>
+  posts === 0 || since === undefined || now - since >= HOUR_MS;
+
+/**
+ * Sets `movedTo` on each awaited member whose user has a more recently used device in `later`. Sets none if the
+ * remaining members can end the wait on their own, because in a large group someone has nearly always just used another
+ * device, which is no reason to start a new conversation.
+ */
+export function withDeviceSwitches(
+  members: ConversationMember[],
+  later: ReadonlyMap<AgentAddress, Device>,
+  posts: number,
+): ConversationMember[] {
+  const marked = members.map((member) => {
+    const movedTo = member.isAwaited && later.get(member.agent);
+    return movedTo ? { ...member, movedTo } : member;
+  });
+  const staying = marked.filter(({ movedTo, device }) => movedTo === undefined && device !== "retired");
+  const hasQuorum = staying.length >= signersNeeded(members.length, posts === 0);
+  return hasQuorum && staying.some(({ isAwaited }) => isAwaited) ? members : marked;
+}
+
+/**
+ * Returns the members to pass to `addressWith` for a replacement conversation. A member that has moved or is retired is
+ * replaced by its user, and the rest keep their device. Returns `undefined` if a member to be replaced has no user,
+ * because that user was erased.
+ */
+export function replacementMembers(members: readonly ConversationMember[]): Party[] | undefined {
+  const next = members.map(({ agent, user, device, movedTo }) => (movedTo || device === "retired" ? user : agent));
+  return next.every((party) => party !== undefined) ? next : undefined;
+}
+
+/**
+ * Returns whether an entry in the conversation list should be labelled as involving a device that its user has since
+ * switched from. The label distinguishes it from another active conversation with the same people. An entry without
+ * such a counterpart is never labelled, because even brief use of another device would trigger the label.
+ */
+export function involvesEarlierDevice(
+  summary: ConversationSummary,
+  summaries: readonly ConversationSummary[],
+): boolean {
+  const hasSameMembers = ({ members }: ConversationSummary): boolean =>
+    members.length === summary.members.length && members.every((party) => summary.members.includes(party));
+  return (
+    summary.hasEarlierDevice && summaries.some((other) => other !== summary && !other.isEnded && hasSameMembers(other))
+  );
+}

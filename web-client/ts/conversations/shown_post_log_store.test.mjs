@@ -1,0 +1,170 @@
+// Tests when a recollection (the record of uncertified posts shown to the user) is written, and how tabs that share a
+// store keep it consistent.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as settle } from "node:timers/promises";
+import { ShownPostLogStore } from "./shown_post_log_store.ts";
+
+const BEN = "agent:ben";
+const postOf = (postId, hash = postId) => ({ author: BEN, postId, hash, marks: [] });
+const OFFER = postOf("offer");
+const OTHER_OFFER = postOf("offer", "other");
+const QUESTION = postOf("question");
+
+/** The state that Ann's tabs share: one stored value, and a clock that the test advances. */
+class Profile {
+  entries;
+  writes = 0;
+  failures = [];
+  timers = new Set();
+  listed = new Set([BEN]);
+  connection = {};
+  beforeWrite = async () => undefined;
+
+  async fireTimers() {
+    for (const fire of this.timers) if (this.timers.delete(fire)) fire();
+    await settle();
+  }
+
+  forget() {
+    this.listed.clear();
+    this.entries = undefined;
+  }
+
+  /**
+   * Simulates a tab and returns its `show` function, which resolves with the changed rows. The tab's window contains
+   * only the last certified post.
+   */
+  openTab(closed = new AbortController().signal) {
+    const update = async (_, change) => {
+      await this.beforeWrite();
+      const before = JSON.stringify(this.entries);
+      this.entries = change(this.entries);
+      if (JSON.stringify(this.entries) !== before) this.writes += 1;
+      return this.entries;
+    };
+    const startTimer = (fire) => {
+      this.timers.add(fire);
+      return () => this.timers.delete(fire);
+    };
+    const endpoint = {
+      address: "agent:ann",
+      state: { posts: [], connection: this.connection },
+      clock: { startTimer },
+      log: { failureHandler: () => (error) => this.failures.push(error) },
+    };
+    const catalog = { get: async () => ({ posts: this.listed, invitations: new Map() }) };
+    const store = new ShownPostLogStore(
+      { endpoint, catalog, closed, values: { update }, shownLogChanges: { notify: () => undefined } },
+      BEN,
+    );
+    return async (certified, pending = []) => {
+      const history = certified.map((post, position) => ({ ...post, position }));
+      const entries = history.slice(-1);
+      const source = {
+        loadShownLog: async () => this.entries ?? [],
+        history: async (_, after, limit) => ({ entries: history.slice(after, after + limit) }),
+      };
+      const rows = [...entries.map((entry) => ({ ...entry, entry })), ...pending];
+      await store.recordShown({ source, rows, entries, total: history.length, pending, preview: [], hasNewer: false });
+      return store.current.changedRowKeys;
+    };
+  }
+}
+
+test("a post that is only announced is stored at once, and the certificates above it hurry no write", async () => {
+  const profile = new Profile();
+  const show = profile.openTab();
+  const announced = { ...QUESTION, progress: { stage: "sent" } };
+  await show([], [OFFER, announced]);
+  await settle();
+  await show([OFFER], [announced]);
+  await settle();
+  assert.deepEqual([profile.writes, profile.entries[0].posts.length], [1, 2]);
+});
+
+test("proposed posts that stay uncertified cost one late write, and another when they are certified", async () => {
+  const profile = new Profile();
+  const show = profile.openTab();
+  await show([], [OFFER]);
+  await show([], [OFFER, QUESTION]);
+  assert.deepEqual([profile.writes, profile.timers.size], [0, 1]);
+  await profile.fireTimers();
+  await show([OFFER, QUESTION]);
+  await profile.fireTimers();
+  assert.deepEqual([profile.writes, profile.entries], [2, undefined]);
+});
+
+test("a post that is certified in time costs no write", async () => {
+  const profile = new Profile();
+  const show = profile.openTab();
+  await show([], [OFFER]);
+  await show([OFFER]);
+  assert.deepEqual([profile.writes, profile.timers.size], [0, 0]);
+});
+
+test("a tab finds a change of what another has shown, also above its window", async () => {
+  const profile = new Profile();
+  await profile.openTab()([], [OFFER]);
+  await profile.fireTimers();
+  assert.deepEqual(await profile.openTab()([OTHER_OFFER, QUESTION]), [`${BEN} offer`]);
+});
+
+test("two tabs come to rest without a warning, although one is behind", async () => {
+  const profile = new Profile();
+  const ahead = profile.openTab();
+  const behind = profile.openTab();
+  await behind([], [OFFER]);
+  await ahead([OFFER], [QUESTION]);
+  await profile.fireTimers();
+  assert.deepEqual(await behind([], [OFFER, QUESTION]), []);
+  const showBoth = async () => [...(await ahead([OFFER], [QUESTION])), ...(await behind([OFFER], [QUESTION]))];
+  await showBoth();
+  await profile.fireTimers();
+  assert.deepEqual([await showBoth(), profile.timers.size, profile.entries.length], [[], 0, 1]);
+});
+
+test("a failed write is logged, and only the next read tries it again", async (t) => {
+  const profile = new Profile();
+  const show = profile.openTab();
+  t.mock.method(profile, "beforeWrite", () => Promise.reject(new Error("no room")), { times: 1 });
+  await show([], [OFFER]);
+  await profile.fireTimers();
+  assert.deepEqual([profile.failures.length, profile.timers.size], [1, 0]);
+  await show([], [OFFER]);
+  await profile.fireTimers();
+  assert.equal(profile.writes, 1);
+});
+
+test("a read-only store gets no write, and its tab still warns", async () => {
+  const profile = new Profile();
+  profile.connection.isReadOnly = true;
+  const show = profile.openTab();
+  await show([], [OFFER]);
+  assert.deepEqual([await show([OTHER_OFFER]), profile.timers.size], [[`${BEN} offer`], 0]);
+});
+
+test("a closed endpoint leaves no timer", async () => {
+  const profile = new Profile();
+  const closing = new AbortController();
+  await profile.openTab(closing.signal)([], [OFFER]);
+  closing.abort();
+  assert.equal(profile.timers.size, 0);
+});
+
+test("a conversation that is forgotten before its write gets none", async () => {
+  const profile = new Profile();
+  await profile.openTab()([], [OFFER]);
+  profile.forget();
+  await profile.fireTimers();
+  assert.equal(profile.writes, 0);
+});
+
+test("a conversation that another tab forgets during the write leaves nothing behind", async (t) => {
+  const profile = new Profile();
+  await profile.openTab()([], [OFFER]);
+  t.mock.method(profile, "beforeWrite", () => profile.forget(), { times: 1 });
+  await profile.fireTimers();
+  assert.deepEqual([profile.entries, profile.failures], [undefined, []]);
+});

@@ -1,0 +1,103 @@
+// Tests how much work a stranger's announced posts cause for the conversation list and an open view.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { countSteps } from "../../../tests/support/steps.mjs";
+
+const { SummaryCache } = await import("./summary_cache.ts");
+const { ConversationLoader } = await import("./loader.ts");
+
+const BEN = "agent:ben";
+
+/** Returns Ann's services after Ben has announced `count` posts of the given length. */
+function announced(count, length, clock = { monotonic: () => 0 }) {
+  const posts = Array.from({ length: count }, (_, at) => ({
+    ...{ address: BEN, author: BEN, hash: `pit_${at}`, postId: `${at}`, stage: "sent" },
+    content: [{ type: "text", text: `\u05d0\u05d1\u200f${"1 ".repeat(length / 2)}` }],
+  }));
+  const source = {
+    catalogSnapshot: async () => ({
+      posts: new Map(),
+      invitations: new Map(),
+      fromStrangers: new Set([BEN]),
+      blocked: [],
+    }),
+    canShow: async () => true,
+    historyTail: async () => ({ entries: [], total: 0 }),
+    getReadState: async () => ({ deliveries: [], seen: new Set() }),
+    checkAuthors: async () => new Map(),
+  };
+  const endpoint = {
+    address: "agent:ann",
+    state: { posts, previews: [] },
+    values: { list: async () => [] },
+    receivedAt: async (_, hashes) => hashes.map(() => 1),
+    log: { failureHandler: () => assert.ifError },
+    now: () => 2,
+    clock,
+  };
+  const memberCache = {
+    findNewerDevices: async () => new Map(),
+    isBlocked: async () => false,
+    membersOf: async () => [{ agent: BEN, device: "ok" }],
+  };
+  return { endpoint, memberCache, sources: { current: () => source } };
+}
+
+test("a line costs the rules for text the same for 40 long posts as for a short one", async () => {
+  async function stepsOfLine(count, length) {
+    let line;
+    const read = async () =>
+      ([line] = await new SummaryCache(announced(count, length)).read("strangers", 1, () => undefined));
+    const steps = await countSteps(read, /content\/(?:bidi|direction|disguised_text|hidden|prose)/);
+    assert.deepEqual([line.last.hash, steps > 0], [`pit_${count - 1}`, true]);
+    return steps;
+  }
+  assert.equal(await stepsOfLine(40, 30_000), await stepsOfLine(1, 300));
+});
+
+test("a view lets the page run between slow posts", async (t) => {
+  globalThis.scheduler = { yield: t.mock.fn(async () => undefined) };
+  t.after(() => delete globalThis.scheduler);
+  let now = 0;
+  const services = announced(5, 300, { monotonic: () => (now += 20) });
+  const { rows } = await new ConversationLoader(services, BEN, 50).read(services.sources.current(), "newest");
+  assert.deepEqual([rows.length, scheduler.yield.mock.callCount()], [5, 5]);
+});
+
+const hashOf = (number) => `pit_${String(number).padStart(43, "0")}`;
+const context = (fields) => ({ type: "data", value: { conclave: "context", at: 1, after: null, ...fields } });
+
+test("a view lets the page run between the quotations of posts above its rows", async (t) => {
+  let turn = 0;
+  globalThis.scheduler = { yield: async () => void (turn += 1) };
+  t.after(() => delete globalThis.scheduler);
+  let now = 0;
+  const services = announced(0, 0, { monotonic: () => (now += 20) });
+  const lastReadIn = [];
+  const watched = (position) => ({
+    type: "text",
+    get text() {
+      lastReadIn[position] = turn;
+      return "slow";
+    },
+  });
+  const stored = Array.from({ length: 10 }, (_, position) => ({
+    ...{ author: BEN, hash: hashOf(position), postId: `${position}`, position },
+    content: [position < 5 ? watched(position) : context({ replyTo: hashOf(position - 5) })],
+  }));
+  const history = async (_, after, limit) => ({ entries: stored.slice(after, after + limit), total: stored.length });
+  const source = { ...services.sources.current(), history, historyTail: history };
+  const { rows } = await new ConversationLoader(services, BEN, 5, 8).read(source, "newest");
+  assert.deepEqual([rows[0].quotation.text, new Set(lastReadIn).size], ["slow", 5]);
+});
+
+test("a line costs the same however many posts a stranger's contexts list", async () => {
+  async function stepsOfLine(count) {
+    const services = announced(40, 0);
+    const hashes = Array.from({ length: count }, (_, at) => hashOf(at));
+    for (const post of services.endpoint.state.posts) post.content = [context({ announced: hashes })];
+    return countSteps(() => new SummaryCache(services).read("strangers", 1, () => undefined), /content\/read/);
+  }
+  assert.equal(await stepsOfLine(600), await stepsOfLine(65));
+});

@@ -1,0 +1,44 @@
+/**
+ * Delays the completion of a send until its post is rendered. A post's text leaves the draft when the send resolves,
+ * but its row appears only a moment after it is stored, so the text would otherwise vanish briefly.
+ */
+import { useRef } from "react";
+import { sleep } from "../../../time/timer.js";
+import type { Row } from "../../../conversations/rules/types.js";
+import type { ConversationActions } from "../../../conversations/types.js";
+import { useLayoutEffect } from "../../use_layout_effect.js";
+import { useStableCallback } from "../../use_stable_callback.js";
+
+/** The timeout for a sent post's row to appear. The row never appears if the view fails to read the store. */
+const WAIT_MS_MAX = 10_000;
+
+type Send = ConversationActions["send"];
+
+/**
+ * Wraps `send` so that it resolves only once the post is among the rendered `rows`, the component has unmounted, or the
+ * wait has timed out.
+ */
+export function useSendUntilRendered(send: Send, rows: readonly Row[]): Send {
+  /** The controller that ends each pending wait, by post hash. `undefined` once the component has unmounted. */
+  const waits = useRef<Map<string, AbortController> | undefined>(undefined);
+  const hasRow = useStableCallback((hash: string) => rows.some((row) => row.hash === hash));
+  useLayoutEffect(() => {
+    const all = (waits.current = new Map<string, AbortController>());
+    return () => {
+      waits.current = undefined;
+      for (const wait of all.values()) wait.abort();
+    };
+  }, []);
+  useLayoutEffect(() => {
+    for (const [hash, wait] of waits.current ?? []) if (hasRow(hash)) wait.abort();
+  });
+  return useStableCallback(async (content, options) => {
+    const post = await send(content, options);
+    if (waits.current === undefined || hasRow(post.hash)) return post;
+    const wait = new AbortController();
+    waits.current.set(post.hash, wait);
+    await sleep(WAIT_MS_MAX, wait.signal);
+    waits.current?.delete(post.hash);
+    return post;
+  });
+}

@@ -1,0 +1,25 @@
+/**
+ * Chooses the status label that an item in the conversation list shows instead of its time. There is space for only
+ * one. Does no I/O.
+ */
+import type { ConversationSummary } from "../../../conversations/rules/types.js";
+
+/** The status of an item in the conversation list. Each value is also the key of its label in `ChatLabels`. */
+type SummaryStatus = "statusUnsent" | "statusEnded" | "statusPreviousDevice" | "statusComeBack" | "statusInvitation";
+
+interface SummaryFlags {
+  readonly hasFailed: boolean;
+  readonly isEarlier: boolean;
+  readonly needsYou: boolean;
+}
+
+export function summaryStatus(
+  { isEnded, isInvitation }: ConversationSummary,
+  { hasFailed, isEarlier, needsYou }: SummaryFlags,
+): SummaryStatus | undefined {
+  if (hasFailed) return "statusUnsent";
+  if (isEnded) return "statusEnded";
+  if (isEarlier && !isInvitation) return "statusPreviousDevice";
+  if (needsYou) return "statusComeBack";
+  return isInvitation ? "statusInvitation" : undefined;
+}
