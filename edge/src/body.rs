@@ -141,7 +141,8 @@ impl BodySource {
     }
 }
 
-/// Waits for a frame, and appends other ready frames if `joins_frames`. Also returns the status if the stream ended.
+/// Waits for a frame, and appends other ready frames if `joins_frames`. Also returns the status if the stream
+/// ended.
 async fn next_chunk(
     session: &mut StreamSession<WorkerPlatform>,
     mut frames: FrameJoiner,

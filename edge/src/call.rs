@@ -116,9 +116,9 @@ impl Call {
         Err(self.respond_error(encoding, None, &status))
     }
 
-    /// Builds the plain HTTP error for a client that does not speak gRPC-Web. Reports `rejection` if the caller
-    /// was not admitted. Otherwise the status is `head_status`, which the check of the method and headers
-    /// produced, or 404 if the path is not an RPC path.
+    /// Builds the plain HTTP error for a client that does not speak gRPC-Web. Reports `rejection` if the
+    /// caller was not admitted. Otherwise the status is `head_status`, which the check of the method and
+    /// headers produced, or 404 if the path is not an RPC path.
     fn reject_http(&self, rejection: Option<Status>, head_status: u16) -> WholeResponse {
         match rejection {
             Some(rejection) => {

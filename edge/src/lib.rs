@@ -5,8 +5,8 @@
 //! Object arrives.
 //!
 //! - [`call`] runs one RPC and [`response`] writes its response. [`duplex`] opens bidirectional streams.
-//! - [`head`] exposes a call's headers, which it reads from the [`cached_request`] request, and [`upload`] reads the
-//!   call's body. [`call_socket`] runs calls on a WebSocket.
+//! - [`head`] exposes a call's headers, which it reads from the [`cached_request`] request, and [`upload`]
+//!   reads the call's body. [`call_socket`] runs calls on a WebSocket.
 //! - [`body`] produces the frames that a stream sends. [`request_sink`] decodes the frames that it receives.
 //! - [`caller`] decides whether to admit a caller. [`authentication`] checks its credential, and
 //!   [`app_login`] asks the host app to identify it.

@@ -1,7 +1,7 @@
 //! Writes one log line and updates the metrics for each request, when its response ends.
 //!
-//! This happens when the [`RequestRecorder`] is dropped. If no status was recorded, the client disconnected, and
-//! the request counts as cancelled.
+//! This happens when the [`RequestRecorder`] is dropped. If no status was recorded, the client disconnected,
+//! and the request counts as cancelled.
 
 use std::{
     cell::{Cell, RefCell},

@@ -1,7 +1,7 @@
 // Serves the API that XMTP's released SDKs expect, in front of a deployment. See docs/xmtp.md.
 //
-// A call passes through server.ts, then mls_api.ts or identity_api.ts, then backend.ts and grpc_web_client.ts. The bridge stores
-// nothing.
+// A call passes through server.ts, then mls_api.ts or identity_api.ts, then backend.ts and grpc_web_client.ts. The
+// bridge stores nothing.
 import { once } from "node:events";
 import { type AddressInfo, isIPv6, type Server } from "node:net";
 import { parseArgs } from "node:util";

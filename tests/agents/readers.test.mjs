@@ -30,7 +30,7 @@ const offerOf = (price, sentences = 3) =>
   `${"On the terms that we have discussed. ".repeat(sentences)}I offer ${price}`;
 
 const folder = temporaryFolder();
-let deployment, ann, ben, model, postsView, postItem, warningOf;
+let deployment, ann, ben, model, postsView, renderPost, composerWarning;
 
 /** Imports a page's module, which names the client by its package. */
 async function importBundled(file) {
@@ -66,7 +66,7 @@ before(async (t) => {
   const window = new Window();
   Object.assign(globalThis, { window, document: window.document, innerWidth: 0, innerHeight: 0 });
   ({ postsView } = await importBundled("www/verify/posts.ts"));
-  ({ postItem, warningOf } = await importBundled("apps/cli/init/templates/plain/src/post.js"));
+  ({ renderPost, composerWarning } = await importBundled("apps/cli/init/templates/plain/src/post.js"));
 });
 after(async () => {
   await model?.client.close();
@@ -94,7 +94,7 @@ const PAGES = {
     note: ".conclave-hint",
   },
   "the plain starter": {
-    draw: async (_, position) => postItem((await conversation(ann, ben.address).load()).rows[position]),
+    draw: async (_, position) => renderPost((await conversation(ann, ben.address).load()).rows[position]),
     parts: { text: ".text", data: ".data", file: ".file" },
     quotation: "blockquote",
     marks: ["mark, small:not(.receipt, .wait, [class=''])", "class"],
@@ -423,23 +423,23 @@ test("the chat does not say that a conversation with an unknown agent begins", a
 test("the plain starter points out a changed row, and says at its field why a post would be marked", async () => {
   const view = await conversation(ann, ben.address).load();
   const [row] = view.rows;
-  assert.equal(warningOf(view), "");
-  assert.match(warningOf({ ...view, unregistered: ["agent:bob"] }), /agent:bob could not be found/);
-  assert.match(postItem(row, true).textContent, /A different post was shown here/);
-  assert.match(warningOf({ ...view, changedRows: [row.key] }), /have changed/);
-  assert.match(warningOf({ ...view, gap: "unread" }), /Show older posts/);
-  assert.match(warningOf({ ...view, gap: "loading" }), /Wait/);
+  assert.equal(composerWarning(view), "");
+  assert.match(composerWarning({ ...view, unregistered: ["agent:bob"] }), /agent:bob could not be found/);
+  assert.match(renderPost(row, true).textContent, /A different post was shown here/);
+  assert.match(composerWarning({ ...view, changedRows: [row.key] }), /have changed/);
+  assert.match(composerWarning({ ...view, gap: "unread" }), /Show older posts/);
+  assert.match(composerWarning({ ...view, gap: "loading" }), /Wait/);
 });
 
 test("the plain starter says that a post needs its author online again", async () => {
   const { rows } = await conversation(ann, ben.address).load();
   const row = { ...rows[0], author: ann.address, status: "sent", entry: undefined, needsAuthor: true };
-  assert.match(postItem({ ...row, mine: true }).textContent, /need to be online again/);
-  assert.match(postItem({ ...row, mine: false, receivedAt: 1 }).textContent, /Waiting for ann/);
-  assert.doesNotMatch(postItem({ ...row, mine: false, receivedAt: undefined }).textContent, /Waiting for/);
+  assert.match(renderPost({ ...row, mine: true }).textContent, /need to be online again/);
+  assert.match(renderPost({ ...row, mine: false, receivedAt: 1 }).textContent, /Waiting for ann/);
+  assert.doesNotMatch(renderPost({ ...row, mine: false, receivedAt: undefined }).textContent, /Waiting for/);
   const members = [{ agent: ann.address }, { agent: "agent:bob", isAwaited: true }];
   assert.match(
-    postItem({ ...row, mine: true }, false, members).textContent,
+    renderPost({ ...row, mine: true }, false, members).textContent,
     /Waiting for bob\. You will need to be online again/,
   );
 });

@@ -11,7 +11,7 @@ import { decode, encode } from "../support/wire.mjs";
 const dist = new URL("../../target/client-package/dist/", import.meta.url);
 const { Connection } = await import(new URL("backend/transport/connection.js", dist));
 const { Subscription } = await import(new URL("backend/subscription.js", dist));
-const { Interest } = await import(new URL("backend/subscribed_topics.js", dist));
+const { SubscribedTopics } = await import(new URL("backend/subscribed_topics.js", dist));
 const { topics } = await import(new URL("backend.js", dist));
 const { CredentialSource } = await import(new URL("backend/transport/credential.js", dist));
 
@@ -138,7 +138,7 @@ describe("a connection", () => {
     socket.open();
     socket.say("started");
     assert.equal(Buffer.from((await stream.next()).message).toString(), "started");
-    stream.expect(LONG_MS, Buffer.from("ping"));
+    stream.setIdleTimeout(LONG_MS, Buffer.from("ping"));
     const answeredInTime = stream.next();
     connection.reconnectNow();
     connection.reconnectNow();
@@ -163,7 +163,7 @@ describe("a connection", () => {
     await settle();
     FakeSocket.all[0].say("started");
     await stream.next();
-    stream.expect(1_000);
+    stream.setIdleTimeout(1_000);
     const next = stream.next();
     mock.timers.tick(999);
     FakeSocket.all[0].say("alive");
@@ -503,14 +503,14 @@ describe("a subscription", () => {
   });
 
   test("knows whether it has caught up without a look at every topic", () => {
-    const interest = new Interest();
+    const interest = new SubscribedTopics();
     const names = Array.from({ length: 1_000 }, (_, at) => `00${String(at).padStart(32, "0")}`);
     for (const name of names) interest.add(name, 0n);
     interest.registerAll();
     interest.setTargets(names.map((name) => ({ topic: name, through: 1n })));
     let looks = 0;
     const registrations = names.map((name) => {
-      const registration = interest.take(name, 1n);
+      const registration = interest.advance(name, 1n);
       let { taken } = registration;
       const get = () => ((looks += 1), taken);
       return Object.defineProperty(registration, "taken", {

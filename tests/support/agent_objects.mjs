@@ -21,8 +21,8 @@ const WASM = "conclave_web_client_bg.wasm";
 const BACKEND_CLASSES = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
 
 /**
- * V8 ends workerd when the heap cannot stay within this many MiB. That catches a peak between two samples of `LimitsMonitor`.
- * The flag does not cover buffers and WebAssembly memories, which `LimitsMonitor` counts.
+ * V8 ends workerd when the heap cannot stay within this many MiB. That catches a peak between two samples of
+ * `LimitsMonitor`. The flag does not cover buffers and WebAssembly memories, which `LimitsMonitor` counts.
  */
 const HEAP_LIMIT = `--max-heap-size=${Math.floor(CLOUDFLARE.memoryBytes / 2 ** 20)}`;
 const OUT_OF_HEAP = "JavaScript heap out of memory";

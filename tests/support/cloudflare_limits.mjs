@@ -1,4 +1,5 @@
-// Counts what Cloudflare limits and local workerd does not, and fails the tests that pass a limit. Start at `LimitsMonitor`.
+// Counts what Cloudflare limits and local workerd does not, and fails the tests that pass a limit. Start at
+// `LimitsMonitor`.
 //
 // No test has to ask for it. `AgentObjects` watches its runtime, and `UserMachine` every Worker with our backend that
 // wrangler, Vite or `conclave/testing` runs. Their `stop()` throws. `cloudflare_limits/probe.js` does the counting,

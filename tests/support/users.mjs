@@ -14,7 +14,8 @@ const APP_CLAIMS = { aud: "app", iss: "https://login.example" };
 export const PROGRAM_KEY = "an-api-key-for-the-programs-of-a-test";
 
 /**
- * The variables of a deployment that takes user ids from the tokens of `loginToken`. They are valid in this process only.
+ * The variables of a deployment that takes user ids from the tokens of `loginToken`. They are valid in this process
+ * only.
  */
 export const WITH_USERS = {
   CONCLAVE_AUTH_ENABLED: "true",

@@ -3,8 +3,8 @@
 import fs from "node:fs";
 
 /**
- * Replaces the text between `<!-- startMarker NAME -->` and `<!-- endMarker NAME -->` in `page`. With `--check`, fails instead if
- * that text is stale. `isCurrent` compares the old and new text; by default they must be equal.
+ * Replaces the text between `<!-- startMarker NAME -->` and `<!-- endMarker NAME -->` in `page`. With `--check`, fails
+ * instead if that text is stale. `isCurrent` compares the old and new text; by default they must be equal.
  * @param {string} page @param {string} name @param {string} text
  * @param {(actual: string, wanted: string) => boolean} [isCurrent]
  */

@@ -7,6 +7,9 @@ export const toAgentAddress = (text: string): AgentAddress =>
 
 export const isUser = (text: string): text is UserAddress => text.startsWith("user:");
 
-/** Like {@link toAgentAddress}, but also turns a list of names into a group address: `bob,carol` becomes `group:bob,carol`. */
+/**
+ * Like {@link toAgentAddress}, but also turns a list of names into a group address: `bob,carol` becomes
+ * `group:bob,carol`.
+ */
 export const toAddress = (text: string): Address =>
   text.includes(",") && !text.includes(":") ? `group:${text}` : toAgentAddress(text);

@@ -83,7 +83,7 @@ export class FileFolder {
   /**
    * Reads a file to send. `storeFile` is the path of the agent's own store, which is never sent.
    *
-   * @throws {@link AgentError} `file-fileRejectedError`, or a file system error.
+   * @throws {@link AgentError} `file-refused`, or a file system error.
    */
   async read(given: string, storeFile: string | undefined): Promise<File> {
     const named = path.resolve(this.path, given);
@@ -114,7 +114,7 @@ export class FileFolder {
    * Saves a received file under a name derived from its hash, and returns its path. Never overwrites or modifies an
    * existing file.
    *
-   * @throws {@link AgentError} `file-fileRejectedError`, or a file system error.
+   * @throws {@link AgentError} `file-refused`, or a file system error.
    */
   async save({ name, sha256 }: Pick<FilePart, "name" | "sha256">, blob: Blob): Promise<string> {
     const shown = fileExtension(safeFileName(name));

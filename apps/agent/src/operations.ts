@@ -244,8 +244,8 @@ async function readPostRange(endpoint: Endpoint, address: Address, start: number
 }
 
 /**
- * Returns a {@link readHistoryPage} prepared for display. Posts from retired or suspended devices are flagged, and never
- * count as `known`.
+ * Returns a {@link readHistoryPage} prepared for display. Posts from retired or suspended devices are flagged, and
+ * never count as `known`.
  */
 export async function readHistoryView(
   endpoint: Endpoint,

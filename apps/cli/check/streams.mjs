@@ -5,16 +5,17 @@
 import { on } from "node:events";
 import { unescape } from "node:querystring";
 import { cursorToWire } from "#client/backend/envelopes";
-import { frame } from "#client/backend/transport/frames";
+import { encodeFrame } from "#client/backend/transport/frames";
 import { SubscriptionService } from "#client/backend/transport/protobuf";
-import { encode, pathOf } from "#client/backend/transport/wire";
+import { encode, rpcPath } from "#client/backend/transport/wire";
 import { StepFailure } from "./step.mjs";
 
 /**
  * A stream transport. It subscribes to a topic, yields the raw bytes received, and returns a description of how the
  * stream ended.
  *
- * @typedef {(connection: Connection, topic: string, signal: AbortSignal) => AsyncGenerator<Uint8Array, string>} StreamTransport
+ * @typedef {(connection: Connection, topic: string, signal: AbortSignal) => AsyncGenerator<Uint8Array, string>}
+ *   StreamTransport
  */
 
 const { subscribe, subscribeStatic } = SubscriptionService.method;
@@ -22,8 +23,8 @@ const { subscribe, subscribeStatic } = SubscriptionService.method;
 /** @type {StreamTransport} */
 export async function* streamOverHttp(connection, topic, signal) {
   const headers = { ...connection.headers, "content-type": "application/grpc-web+proto", "x-grpc-web": "1" };
-  const body = frame(encode(subscribeStatic.input, { topics: [cursorToWire({ topic, after: 0n })] }));
-  const response = await connection.fetch(`${connection.url}${pathOf(subscribeStatic)}`, {
+  const body = encodeFrame(encode(subscribeStatic.input, { topics: [cursorToWire({ topic, after: 0n })] }));
+  const response = await connection.fetch(`${connection.url}${rpcPath(subscribeStatic)}`, {
     method: "POST",
     headers,
     body,
@@ -42,10 +43,10 @@ export async function* streamOverHttp(connection, topic, signal) {
 export async function* streamOverWebSocket(connection, topic, signal) {
   // Node's WebSocket accepts custom headers, unlike the browser's.
   const options = /** @type {never} */ ({ headers: connection.headers });
-  const socket = new WebSocket(`${connection.url.replace(/^http/, "ws")}${pathOf(subscribe)}`, options);
+  const socket = new WebSocket(`${connection.url.replace(/^http/, "ws")}${rpcPath(subscribe)}`, options);
   socket.binaryType = "arraybuffer";
   const value = { id: 1n, adds: [cursorToWire({ topic, after: 0n })] };
-  socket.onopen = () => socket.send(frame(encode(subscribe.input, { request: { case: "update", value } })));
+  socket.onopen = () => socket.send(encodeFrame(encode(subscribe.input, { request: { case: "update", value } })));
   let end = "the WebSocket failed";
   socket.onclose = ({ code }) => (end = `the WebSocket closed with code ${code}`);
   signal.addEventListener("abort", () => socket.close());

@@ -134,8 +134,8 @@ async function repeatUntilDone(deployment, request, run, signal) {
 }
 
 /**
- * Returns the deployment's `rejection` of a reshard call, extended with the state in which it leaves the deployment. The
- * status is always queried, because even the first call can be rejected after shard 0 has joined the reshard.
+ * Returns the deployment's `rejection` of a reshard call, extended with the state in which it leaves the deployment.
+ * The status is always queried, because even the first call can be rejected after shard 0 has joined the reshard.
  */
 async function explainRejection(/** @type {Context["deployment"]} */ deployment, /** @type {Rejection} */ rejection) {
   // Expected: the deployment may be unreachable. The original refusal is still the failure to report.

@@ -9,8 +9,8 @@ import { PRIVATE_FOLDER, createPrivateFolder, readJson, writeJson, writePrivatel
 import { VARIABLES_FILE, readVariablesFile } from "./variables.mjs";
 
 /**
- * @typedef {{ origins: string[], secrets: Record<string, string>, owner?: string }} SavedSecrets A deployment's saved secrets.
- *   `owner` combines the Cloudflare account id and the deployment's identifier.
+ * @typedef {{ origins: string[], secrets: Record<string, string>, owner?: string }} SavedSecrets A deployment's saved
+ *   secrets. `owner` combines the Cloudflare account id and the deployment's identifier.
  */
 
 const FOLDER = path.join(PRIVATE_FOLDER, "secrets");

@@ -4,7 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { pipeline } from "node:stream/promises";
-import { checkExport, ConclaveError, EXIT_BY_VERDICT, isKeyText, reportOutput } from "#client/verify";
+import { checkExport, ConclaveError, EXIT_BY_VERDICT, looksLikeKey, formatReportChunks } from "#client/verify";
 import { asksForHelp, defineCommand, EXIT } from "../shared/command_line.mjs";
 import { Failure, errorMessage, UsageFailure } from "../shared/failure.mjs";
 
@@ -27,10 +27,10 @@ const command = defineCommand(
   async (options, file, attached) => {
     // If `--key` looks like a key or fingerprint, never treat it as a file name, because a forger could send a file
     // with that name that contains a different key.
-    const key = options.key === undefined || isKeyText(options.key) ? options.key : readKey(options.key);
+    const key = options.key === undefined || looksLikeKey(options.key) ? options.key : readKey(options.key);
     const [evidence, ...files] = await Promise.all([file, ...attached].map(openFile));
     const report = await checkExport(evidence, { key, files }).catch(asFailure);
-    await pipeline(reportOutput(report, options.json ? "json" : "text"), process.stdout);
+    await pipeline(formatReportChunks(report, options.json ? "json" : "text"), process.stdout);
     return EXIT_BY_VERDICT[report.verdict];
   },
 );

@@ -8,7 +8,8 @@
 //!
 //! - [`settings`]: options and fixed limits;
 //! - [`server`]: accepts HTTP/1.1 and HTTP/2 connections, using [`tls`] and [`protocol`] detection;
-//! - [`calls`]: handles a request (start here); [`request_kind`] classifies it and [`headers`] rewrites its headers;
+//! - [`calls`]: handles a request (start here); [`request_kind`] classifies it and [`headers`] rewrites its
+//!   headers;
 //! - [`request_body`], [`response_body`]: the two directions of a call; [`tunnel`]: WebSockets;
 //! - [`upload`]: buffers a whole request before it is forwarded; [`socket_messages`] does the same for
 //!   WebSocket messages, whose frames [`socket_frames`] parses;

@@ -65,8 +65,8 @@ pub(crate) const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 pub(crate) const MAX_IDLE_CONNECTIONS: usize = 256;
 /// Timeout for the backend to start responding, even if the client's deadline is later.
 pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
-/// Timeout for a file upload to complete and the backend to start responding. It replaces `RESPONSE_TIMEOUT` to
-/// allow for slow links, and is one minute shorter than the lifetime of the backend's upload ticket.
+/// Timeout for a file upload to complete and the backend to start responding. It replaces `RESPONSE_TIMEOUT`
+/// to allow for slow links, and is one minute shorter than the lifetime of the backend's upload ticket.
 pub(crate) const FILE_UPLOAD_TIMEOUT: Duration = Duration::from_secs(840);
 /// Extra time after a client's deadline, so that the backend can report the timeout itself.
 pub(crate) const DEADLINE_GRACE: Duration = Duration::from_millis(500);

@@ -138,8 +138,8 @@ impl Destination {
         group_address(&names)
     }
 
-    /// Builds the membership from the local agent's card and the cards that `lookup_card` returns for the other
-    /// members.
+    /// Builds the membership from the local agent's card and the cards that `lookup_card` returns for the
+    /// other members.
     ///
     /// # Errors
     /// [`AddressError::UnknownAgent`] for the first name without a card (a card for a different name counts

@@ -1,6 +1,7 @@
 //! Authenticates one request (AUTH-001, AUTH-006, AUTH-007), in three steps:
 //!
-//! 1. [`Authenticator::start`] reads the header, and either accepts an API key immediately or parses a signed token.
+//! 1. [`Authenticator::start`] reads the header, and either accepts an API key immediately or parses a signed
+//!    token.
 //! 2. [`SignatureCheck::new`] selects the key, and the calling code verifies the signature.
 //! 3. [`Authenticator::finish`] takes the result and checks the token's claims.
 //!

@@ -129,7 +129,8 @@ fn is_verified(claims: &Object, name: &str) -> bool {
     }
 }
 
-/// Returns whether any of the token's values (`values`) is in `wanted`. An empty `wanted` accepts every token.
+/// Returns whether any of the token's values (`values`) is in `wanted`. An empty `wanted` accepts every
+/// token.
 fn is_one_of(values: &[&str], wanted: &[String]) -> bool {
     wanted.is_empty()
         || values

@@ -1,9 +1,9 @@
 //! A single-flight cache of the key set: decides when to fetch it and how long to keep it (AUTH-017 to
 //! AUTH-019, AUTH-034).
 //!
-//! A request that needs keys asks this state machine for its next [`FetchStep`]. One request at a time holds a
-//! [`FetchLease`] to fetch, and reports the result with [`KeySource::finish_fetch`]. A Worker has no background timers,
-//! so requests do all the fetching:
+//! A request that needs keys asks this state machine for its next [`FetchStep`]. One request at a time holds
+//! a [`FetchLease`] to fetch, and reports the result with [`KeySource::finish_fetch`]. A Worker has no
+//! background timers, so requests do all the fetching:
 //!
 //! - The first request fetches while the others wait, with up to 3 attempts 1 s apart. If all of them fail,
 //!   the source is unavailable and retries every 10 s.

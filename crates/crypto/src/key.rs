@@ -152,8 +152,8 @@ impl PublicKey {
         CompressedEdwardsY(without_sign(self.0)).decompress()
     }
 
-    /// Returns the X25519 shared secret of `secret` and [`PublicKey::to_x25519`], or `None` if the key is not a
-    /// curve point.
+    /// Returns the X25519 shared secret of `secret` and [`PublicKey::to_x25519`], or `None` if the key is not
+    /// a curve point.
     pub fn shared_secret(&self, secret: &[u8; 32]) -> Option<Zeroizing<[u8; 32]>> {
         match recipient_tables::record_use(&self.0, || self.point_without_sign()) {
             Some(table) => table.shared_secret(secret),

@@ -4,7 +4,8 @@
 //! specification (`docs/specifications.md`).
 //!
 //! The crate has no I/O or clock, and the caller supplies [`Randomness`]. Untrusted bytes are parsed into an
-//! unverified `EncodedResponse…` value. Only verification turns it into an [`AgentCard`] or a [`SignedMessage`].
+//! unverified `EncodedResponse…` value. Only verification turns it into an [`AgentCard`] or a
+//! [`SignedMessage`].
 //!
 //! | module | purpose |
 //! | - | - |

@@ -73,8 +73,8 @@ impl RequestHead<'_> {
     /// # Errors
     /// - [`Rejection::Http`] with 405 for a method other than POST, or 415 for a content type other than
     ///   gRPC-Web.
-    /// - [`Rejection::Call`] with UNIMPLEMENTED for a `grpc-encoding` or `content-encoding` other than identity
-    ///   (API-281), or INTERNAL for a malformed `grpc-timeout`, as for any other broken framing.
+    /// - [`Rejection::Call`] with UNIMPLEMENTED for a `grpc-encoding` or `content-encoding` other than
+    ///   identity (API-281), or INTERNAL for a malformed `grpc-timeout`, as for any other broken framing.
     pub fn check(&self) -> Result<CallParameters, Rejection> {
         if self.method != "POST" {
             return Err(Rejection::Http { status: 405 });

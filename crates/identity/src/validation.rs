@@ -3,11 +3,11 @@
 //! The caller reads the inbox's history in one snapshot ([`crate::history`]), then makes two calls with I/O
 //! between them:
 //!
-//! 1. [`CandidateUpdate::start_validation`] checks the log's length, the update's structure, and the signatures that can be
-//!    verified locally. The caller then runs [`CandidateUpdate::wallet_queries`] on their blockchains and looks
-//!    up which inbox owns [`CandidateUpdate::claimed_handle`].
-//! 2. [`CandidateUpdate::validate`] takes those results and checks the wallet signatures, the association state and
-//!    the handle claim.
+//! 1. [`CandidateUpdate::start_validation`] checks the log's length, the update's structure, and the
+//!    signatures that can be verified locally. The caller then runs [`CandidateUpdate::wallet_queries`] on
+//!    their blockchains and looks up which inbox owns [`CandidateUpdate::claimed_handle`].
+//! 2. [`CandidateUpdate::validate`] takes those results and checks the wallet signatures, the association
+//!    state and the handle claim.
 //!
 //! The update may be stored only if the history has not changed since the snapshot (API-232). Its lookup
 //! index changes and its claim must be written in the same transaction.

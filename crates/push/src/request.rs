@@ -1,8 +1,8 @@
 //! The validation of notification RPCs that needs no storage (PUSH-253). It runs in the Worker.
 //!
 //! A request with an unknown recipient or the wrong secret must fail for that reason, whatever else is wrong
-//! with it. Each parser therefore returns the [`RecipientAuth`] separately from the result of validating the rest.
-//! Statuses never quote the request (PUSH-254).
+//! with it. Each parser therefore returns the [`RecipientAuth`] separately from the result of validating the
+//! rest. Statuses never quote the request (PUSH-254).
 
 use std::collections::BTreeSet;
 

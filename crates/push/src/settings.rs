@@ -1,4 +1,5 @@
-//! The operator's push settings, and the validation of URLs against them. Start at `PushSettings::resolve_route`.
+//! The operator's push settings, and the validation of URLs against them. Start at
+//! `PushSettings::resolve_route`.
 
 use conclave_url::{HttpUrl, Origin};
 

@@ -2,8 +2,8 @@
 //! storage, the alarm, the shards and the network. Start at `send_due`.
 //!
 //! Delivery attempts run in the background, and each one that finishes starts the next. Webhook attempts are
-//! started only by the alarm (see [`AlarmPhase`]). The alarm also wakes the object for deliveries that are due
-//! later, for maintenance, and after a crash.
+//! started only by the alarm (see [`AlarmPhase`]). The alarm also wakes the object for deliveries that are
+//! due later, for maintenance, and after a crash.
 
 use std::{
     cell::{Cell, RefCell},

@@ -21,8 +21,8 @@ pub(crate) struct OversizedRead {
 }
 
 impl OversizedRead {
-    /// Moves an `OversizedRead` rejection from a shard call's error into the inner `Result`. Other errors stay in
-    /// the outer one.
+    /// Moves an `OversizedRead` rejection from a shard call's error into the inner `Result`. Other errors
+    /// stay in the outer one.
     pub(crate) fn extract<T>(result: Result<T, Status>) -> Result<Result<T, Self>, Status> {
         result
             .map(Ok)

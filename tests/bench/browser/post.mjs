@@ -1,7 +1,7 @@
 // What a received post costs a user's page with `<Chat>` and a list, and a page that only reads and acknowledges
-// `messages()`. `post` measures the CPU time in a burst of posts, and `measureHumanPace` in a long chat at a human pace. `measureCallCounts`
-// counts the calls of the browser in a run of its own, because counting costs time. `measureTyping` counts the
-// transactions that save a draft.
+// `messages()`. `post` measures the CPU time in a burst of posts, and `measureHumanPace` in a long chat at a human
+// pace. `measureCallCounts` counts the calls of the browser in a run of its own, because counting costs time.
+// `measureTyping` counts the transactions that save a draft.
 
 import assert from "node:assert/strict";
 import { until } from "../../support/until.mjs";

@@ -158,8 +158,8 @@ export function checkCount(what, count, unit, options) {
 }
 
 /**
- * Runs `baseline` and `conclave` (both options for `LoadGenerator.open`) alternately and reports the medians. `conclave.pid` is
- * the process to profile.
+ * Runs `baseline` and `conclave` (both options for `LoadGenerator.open`) alternately and reports the medians.
+ * `conclave.pid` is the process to profile.
  */
 export function compare(what, options) {
   return repeatNearGoal(() => compareOnce(what, options));

@@ -3,8 +3,8 @@
 //!
 //! Each post from another member gets the time of its *arrival* at the backend. A post that is waiting for
 //! members also gets the time of its conversation's last *advance* (a step towards certification). Each row
-//! is written in the same commit as the change that it timestamps. `ts/owner/arrival_times.ts` reads and deletes
-//! the rows.
+//! is written in the same commit as the change that it timestamps. `ts/owner/arrival_times.ts` reads and
+//! deletes the rows.
 
 use std::collections::VecDeque;
 

@@ -60,7 +60,8 @@ impl Handle {
             .map(|members| ConsentChoice::Admit(*members.conversation_id())))
     }
 
-    /// Builds the engine's `ConsentChoice` for `address`, looking up the members' agent cards as a send would.
+    /// Builds the engine's `ConsentChoice` for `address`, looking up the members' agent cards as a send
+    /// would.
     async fn choice_with_cards(&self, kind: ChoiceKind, address: &str) -> Result<ConsentChoice, Failure> {
         let destination =
             Destination::parse(address, self.card.agent_name()).map_err(|error| address_failure(&error))?;

@@ -90,7 +90,8 @@ impl Driver {
     }
 
     /// Checks the Registry's key against the pinned key if `message` reports a new Router instance. A check
-    /// that takes longer than [`CHECK_TIMEOUT`] continues in the background, and ends the endpoint if it fails.
+    /// that takes longer than [`CHECK_TIMEOUT`] continues in the background, and ends the endpoint if it
+    /// fails.
     pub(super) async fn check_deployment(&mut self, message: &Message) -> Result<(), Failure> {
         // Any envelope may be an invitation with new agent cards to verify, because known agents send
         // invitations on the direct conversation's topic.

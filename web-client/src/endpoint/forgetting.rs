@@ -22,8 +22,8 @@ impl Handle {
     /// Permanently deletes the direct conversation with the agent at `address`, and unpins that agent's card.
     /// Resolves once all the conversation's rows are deleted.
     ///
-    /// If `writes_tombstone` is set, a conversation that has not started yet is also barred from ever starting, by
-    /// writing a tombstone for it. This may require a Registry lookup.
+    /// If `writes_tombstone` is set, a conversation that has not started yet is also barred from ever
+    /// starting, by writing a tombstone for it. This may require a Registry lookup.
     pub async fn forget(&self, address: String, writes_tombstone: bool) -> Result<(), Failure> {
         let destination =
             Destination::parse(&address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
@@ -81,8 +81,8 @@ impl Handle {
 }
 
 impl Driver {
-    /// Starts deleting the direct conversation with `name`, and replies on `responder` once its rows are gone.
-    /// The driver must have no uncommitted engine steps, because their effects may still need the
+    /// Starts deleting the direct conversation with `name`, and replies on `responder` once its rows are
+    /// gone. The driver must have no uncommitted engine steps, because their effects may still need the
     /// conversation.
     pub(super) fn forget(
         &mut self,

@@ -1,5 +1,5 @@
-//! Logs why the engine ignored a message, and emits a `RejectionEvent` for messages that no honest member would
-//! send.
+//! Logs why the engine ignored a message, and emits a `RejectionEvent` for messages that no honest member
+//! would send.
 
 use conclave_conversation::engine::{Feed, IgnoreReason, Step};
 

@@ -81,8 +81,9 @@ impl Handle {
             .await
     }
 
-    /// Marks the agent as having moved out of this store, and ends the endpoint with a `transferred_out` failure. `url`
-    /// is the deployment's address, which is saved for use when the agent is imported elsewhere.
+    /// Marks the agent as having moved out of this store, and ends the endpoint with a `transferred_out`
+    /// failure. `url` is the deployment's address, which is saved for use when the agent is imported
+    /// elsewhere.
     ///
     /// The driver may still commit steps after the mark is written. This is safe because the store is not
     /// read into the transfer file until its lock has been released.

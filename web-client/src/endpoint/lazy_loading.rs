@@ -2,9 +2,9 @@
 //! `ts/endpoint/conversation_cache.ts`.
 //!
 //! In a Durable Object, the engine loads lazily and keeps only conversations with pending work in memory, so
-//! every query about a conversation first loads it through `with_conversation_at` or `with_conversation`. JavaScript also
-//! reports new envelopes, runs the scrub (a periodic integrity check), and unloads everything before the
-//! object sleeps.
+//! every query about a conversation first loads it through `with_conversation_at` or `with_conversation`.
+//! JavaScript also reports new envelopes, runs the scrub (a periodic integrity check), and unloads everything
+//! before the object sleeps.
 //!
 //! All other endpoints keep every conversation in memory, and never load or unload one.
 

@@ -97,7 +97,7 @@ pub(super) fn interrupted_failure(failure: Option<&Failure>) -> Failure {
     }
 }
 
-/// Sets `reason` as the cause of `answer`, and also appends it to the message, because most programs display
+/// Sets `reason` as the cause of `failure`, and also appends it to the message, because most programs display
 /// only the message.
 fn with_reason(mut failure: Failure, reason: Option<&Failure>) -> Failure {
     let Some(reason) = reason else { return failure };

@@ -27,8 +27,8 @@ struct TrackedPost {
     stage: PostStage,
     signed_by: Vec<AgentId>,
     stored_by: Vec<AgentId>,
-    /// Whether this post was the [`Engine::post_with_unsent_signature`] (proposed, with its author's signature not yet
-    /// confirmed by the Router) when its last event was built.
+    /// Whether this post was the [`Engine::post_with_unsent_signature`] (proposed, with its author's
+    /// signature not yet confirmed by the Router) when its last event was built.
     is_signing: bool,
 }
 
@@ -158,8 +158,8 @@ impl ProgressTracker {
         add_agent(&mut tracked.stored_by, voter);
     }
 
-    /// Returns the posts that have started or stopped being the [`Engine::post_with_unsent_signature`] since their last
-    /// event. This must be polled, because no effect reports the change.
+    /// Returns the posts that have started or stopped being the [`Engine::post_with_unsent_signature`] since
+    /// their last event. This must be polled, because no effect reports the change.
     pub(crate) fn signing_changes(&self, engine: &Engine) -> Vec<PostKey> {
         self.posts
             .iter()

@@ -153,7 +153,7 @@ impl Registry {
         Ok(())
     }
 
-    /// Fails with `registry-untrusted_failure` unless `jwk` is the canonical JSON of the pinned key.
+    /// Fails with `registry-untrusted` unless `jwk` is the canonical JSON of the pinned key.
     pub(crate) fn require_pinned(&self, jwk: &[u8]) -> Result<(), Failure> {
         if jwk == self.signer.jwk().to_canonical_bytes() {
             return Ok(());

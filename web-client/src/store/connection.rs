@@ -168,7 +168,7 @@ impl Connection {
         self.database.read_now_method().is_function()
     }
 
-    /// Runs `lookups` like [`answers`](Self::answers), but synchronously.
+    /// Runs `lookups` like [`query`](Self::query), but synchronously.
     pub(super) fn query_sync(&self, lookups: &[Lookup]) -> Result<Vec<Rows>, StoreFailure> {
         let results = self
             .database

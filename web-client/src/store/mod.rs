@@ -200,25 +200,25 @@ impl HostStore {
         self.connection.database()
     }
 
-    /// Reads a value from the `get_local` table, which holds data kept outside the engine.
+    /// Reads a value from the `local` table, which holds data kept outside the engine.
     pub(crate) async fn get_local(&self, name: &str) -> Result<Option<Vec<u8>>, StoreFailure> {
         self.connection.read_row(LOCAL_TABLE, Key::new([name])).await
     }
 
-    /// Reads all values in the `get_local` table whose key has `scope` as its first part.
+    /// Reads all values in the `local` table whose key has `scope` as its first part.
     pub(crate) async fn list_local(&self, scope: &str) -> Result<Vec<Vec<u8>>, StoreFailure> {
         let lookup = Lookup::Prefix(LOCAL_TABLE, Key::new([scope]));
         let results = self.connection.query(&[LOCAL_TABLE], vec![lookup]).await?;
         Ok(results.into_iter().flatten().map(|(_, bytes)| bytes).collect())
     }
 
-    /// Writes a value to the `get_local` table, which holds data kept outside the engine.
+    /// Writes a value to the `local` table, which holds data kept outside the engine.
     pub(crate) async fn put_local(&self, key: Key, bytes: Vec<u8>) -> Result<(), StoreFailure> {
         let put = Change::Put(LOCAL_TABLE, key, bytes);
         self.connection.write(&[LOCAL_TABLE], vec![put]).await
     }
 
-    /// Deletes a value from the `get_local` table, if it exists.
+    /// Deletes a value from the `local` table, if it exists.
     pub(crate) async fn delete_local(&self, key: Key) -> Result<(), StoreFailure> {
         let delete = Change::Delete(LOCAL_TABLE, key);
         self.connection.write(&[LOCAL_TABLE], vec![delete]).await

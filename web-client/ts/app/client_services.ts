@@ -1,7 +1,7 @@
 /**
  * Builds an endpoint's *parts*: the objects layered on top of `Endpoint`, such as the inbox reader and the cache of
- * users' devices. A single function, `startClientServices`, constructs, connects and starts them all, so that what runs does not
- * depend on which function an app calls first. Only public functions call `getClientServices`.
+ * users' devices. A single function, `startClientServices`, constructs, connects and starts them all, so that what runs
+ * does not depend on which function an app calls first. Only public functions call `getClientServices`.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";
@@ -53,8 +53,8 @@ function startClientServices(endpoint: Endpoint): ClientServices {
   const directory = new Directory(endpoint, cache, closed);
   const authorChecker = new AuthorChecker(endpoint, directory, cache);
 
-  // The views use a separate cache, so that a long conversation list cannot evict the entries that the `AuthorChecker` needs to
-  // check the devices of posts' authors.
+  // The views use a separate cache, so that a long conversation list cannot evict the entries that the `AuthorChecker`
+  // needs to check the devices of posts' authors.
   const values = new ValueCache(endpoint);
   const shownLogChanges = new ChangeNotifier();
   const changes = new ChangeNotifier();

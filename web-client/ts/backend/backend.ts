@@ -154,7 +154,8 @@ export class Backend {
   /**
    * Reads the envelopes stored on the given topics. Iterate over the returned {@link Query}, or over its `pages()`.
    *
-   * @throws {@link ConclaveError} `invalidArgumentError-argument`; iterating throws {@link ConclaveError} or the signal's reason.
+   * @throws {@link ConclaveError} `invalid-argument`; iterating throws {@link ConclaveError} or the
+   *   signal's reason.
    */
   query(topics: Topics, options: QueryOptions = {}): Query {
     checkBackendOptions.query(options);
@@ -208,7 +209,7 @@ export class Backend {
    * Subscribes to topics, yielding their stored envelopes first and then new ones as they arrive. See
    * {@link Subscription}.
    *
-   * @throws {@link ConclaveError} `invalidArgumentError-argument`
+   * @throws {@link ConclaveError} `invalid-argument`
    */
   subscribe(topics: Topics = [], options: SubscribeOptions = {}): Subscription {
     checkBackendOptions.subscribe(options);

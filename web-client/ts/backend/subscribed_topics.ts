@@ -1,6 +1,7 @@
 /**
- * `SubscribedTopics` tracks a subscription's topics and its position in each, so that every topic can resume where it left off
- * after a lost connection. It also tracks which topics have been registered on the open stream. It does no I/O.
+ * `SubscribedTopics` tracks a subscription's topics and its position in each, so that every topic can resume where it
+ * left off after a lost connection. It also tracks which topics have been registered on the open stream. It does no
+ * I/O.
  */
 import type { Topic } from "./types.js";
 

@@ -70,8 +70,8 @@ interface AttemptProgress {
 }
 
 /**
- * Reads the topics in an {@link SubscribedTopics}, reconnecting as needed, until the signal aborts or the deployment rejects
- * the subscription.
+ * Reads the topics in an {@link SubscribedTopics}, reconnecting as needed, until the signal aborts or the deployment
+ * rejects the subscription.
  */
 export class TopicReader {
   readonly #connection: Connection;

@@ -257,8 +257,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /**
-   * Registers the agent's name and webhook, and returns its address. Also resumes an agent that was paused with `pause`.
-   * Idempotent.
+   * Registers the agent's name and webhook, and returns its address. Also resumes an agent that was paused with
+   * `pause`. Idempotent.
    *
    * @throws the errors of `Endpoint.open` and `Endpoint.enablePush`.
    */
@@ -269,11 +269,11 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   /**
    * Pauses the agent until the next `start`, so that posts, timers and daily maintenance no longer wake it. Its key and
-   * histories are kept, and both incoming posts and its own unsent posts are held. Calling `withEndpoint` still opens the agent,
-   * which then works as usual until it is idle. Idempotent.
+   * histories are kept, and both incoming posts and its own unsent posts are held. Calling `withEndpoint` still opens
+   * the agent, which then works as usual until it is idle. Idempotent.
    *
-   * Resolves once the agent has closed, after which it is safe to call `ctx.storage.deleteAll()`. A `withEndpoint` call in
-   * progress fails with `closed`. The agent closes only after every running `onMessage` and `onTimer` call has
+   * Resolves once the agent has closed, after which it is safe to call `ctx.storage.deleteAll()`. A `withEndpoint` call
+   * in progress fails with `closed`. The agent closes only after every running `onMessage` and `onTimer` call has
    * returned, so do not await this method inside them.
    */
   async pause(): Promise<void> {

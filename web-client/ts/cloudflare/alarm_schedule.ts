@@ -1,6 +1,6 @@
 /**
- * A Durable Object has a single alarm, and can be reset at any time. `AlarmSchedule` keeps that alarm set, so that a reset
- * can never leave the agent asleep permanently. The agent is *open* while its endpoint is running.
+ * A Durable Object has a single alarm, and can be reset at any time. `AlarmSchedule` keeps that alarm set, so that a
+ * reset can never leave the agent asleep permanently. The agent is *open* while its endpoint is running.
  *
  * The next alarm depends on the agent's state:
  *

@@ -185,8 +185,8 @@ export class AwakeAgent {
   }
 
   /**
-   * Runs one time slice of a background job (`maintenance.ts`, `storage_cleanup.ts`), if one is due. Resolves with whether it
-   * did. Never rejects.
+   * Runs one time slice of a background job (`maintenance.ts`, `storage_cleanup.ts`), if one is due. Resolves with
+   * whether it did. Never rejects.
    */
   async runMaintenance(): Promise<boolean> {
     // Expected: opening the agent or reading the store failed, which `#run` reports.
@@ -305,9 +305,9 @@ export class AwakeAgent {
   }
 
   /**
-   * Waits for the agent to become idle, like `#waitForIdle`, but resolves with `false` after `OFFLINE_WAIT_MS_MAX`. Throws if
-   * the agent is closing, or if by that deadline it is only waiting for a deployment that is unreachable or is
-   * throttling it.
+   * Waits for the agent to become idle, like `#waitForIdle`, but resolves with `false` after `OFFLINE_WAIT_MS_MAX`.
+   * Throws if the agent is closing, or if by that deadline it is only waiting for a deployment that is unreachable or
+   * is throttling it.
    */
   async #waitForIdleOrTimeout(opened: AgentComponents): Promise<boolean> {
     const closing = this.#closing.signal;

@@ -32,8 +32,8 @@ export async function requireKeyInRegistry({ address, clock, userRegistry }: End
 }
 
 /**
- * Converts a thrown value to a `HealthProblem`. Only a `ConclaveError`'s message is exposed; any other may come from the app,
- * so it appears only in the log.
+ * Converts a thrown value to a `HealthProblem`. Only a `ConclaveError`'s message is exposed; any other may come from
+ * the app, so it appears only in the log.
  */
 export const toHealthProblem = (thrown: unknown): HealthProblem =>
   thrown instanceof ConclaveError

@@ -36,8 +36,8 @@ export interface Live<T extends LoadState> {
 type Fields = Record<string, unknown>;
 
 /**
- * Maps an object to the equal one that `reuseUnchanged` returned in its place. When a later read yields the same object,
- * such as a cached row, the comparison is skipped.
+ * Maps an object to the equal one that `reuseUnchanged` returned in its place. When a later read yields the same
+ * object, such as a cached row, the comparison is skipped.
  */
 const reusedObjects = /* @__PURE__ */ new WeakMap<object, object>();
 

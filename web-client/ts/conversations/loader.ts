@@ -1,7 +1,7 @@
 /**
  * Loads the state of a conversation: its posts, its members and what is unread. An open conversation and its entry in
- * the conversation list both use this class, so that they follow the same rules. `buildRow` turns the result into *rows*,
- * the posts as a page displays them.
+ * the conversation list both use this class, so that they follow the same rules. `buildRow` turns the result into
+ * *rows*, the posts as a page displays them.
  */
 import type { PostEvent } from "../rules/events.js";
 import type { Address, HistoryEntry } from "../rules/types.js";

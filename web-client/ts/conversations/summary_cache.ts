@@ -1,7 +1,7 @@
 /**
- * Builds the sections of a `LiveConversationList`: one summary, or *line*, per conversation, newest first. To avoid reading every
- * history on each change, a line is cached until an event affects its conversation, and lines beyond the list's limit
- * are sorted without reading their histories. Start at `SummaryCache.read`.
+ * Builds the sections of a `LiveConversationList`: one summary, or *line*, per conversation, newest first. To avoid
+ * reading every history on each change, a line is cached until an event affects its conversation, and lines beyond the
+ * list's limit are sorted without reading their histories. Start at `SummaryCache.read`.
  */
 import { buildExcerpt } from "../rules/display/excerpt.js";
 import type { Address } from "../rules/types.js";
@@ -42,8 +42,8 @@ export class SummaryCache {
   /** The conversations' persisted sort positions by storage key, as of the first read. */
   #storedPositions: ReadonlyMap<string, SortPosition> | undefined;
   /**
-   * The `ViewSource` (the interface to the store) from which the cached list entries were read. It changes once the store
-   * has been verified at startup.
+   * The `ViewSource` (the interface to the store) from which the cached list entries were read. It changes once the
+   * store has been verified at startup.
    */
   #source: ViewSource | undefined;
 

@@ -119,8 +119,8 @@ export async function chooseStore(
 }
 
 /**
- * Fetches and validates the deployment's identifier. Unlike {@link resolveIdentifier}, does not fall back to the last known
- * identifier.
+ * Fetches and validates the deployment's identifier. Unlike {@link resolveIdentifier}, does not fall back to the last
+ * known identifier.
  */
 export async function fetchIdentifier(connection: Connection, options: UnaryOptions = {}): Promise<string> {
   try {

@@ -78,8 +78,8 @@ const DRAIN_MS = 3_000;
 export type OpenOptions = DeploymentOptions & EndpointOptions;
 
 /**
- * The options of `Endpoint.transferIn`. They match those of `Endpoint.open`, except that the agent's name and the default
- * `url` come from the file.
+ * The options of `Endpoint.transferIn`. They match those of `Endpoint.open`, except that the agent's name and the
+ * default `url` come from the file.
  */
 export type TransferInOptions = Partial<DeploymentOptions> & Omit<EndpointOptions, "name" | "user">;
 
@@ -227,8 +227,8 @@ export class Endpoint {
   }
 
   /**
-   * Creates a store from a file produced by {@link Endpoint.transferOut}, and opens the agent with its history and unsent
-   * posts.
+   * Creates a store from a file produced by {@link Endpoint.transferOut}, and opens the agent with its history and
+   * unsent posts.
    *
    * **Use the file once, then delete it. It is not a backup:** a second copy of the agent would not know what the first
    * has signed.
@@ -248,8 +248,8 @@ export class Endpoint {
 
   /**
    * Recreates the transfer file of an agent that has been moved, for example after a failed download, a crash or a
-   * forgotten passphrase. Use it only if the agent has not yet been imported anywhere with `Endpoint.transferIn`. Once it
-   * has, delete the old store with {@link Endpoint.deleteStore}.
+   * forgotten passphrase. Use it only if the agent has not yet been imported anywhere with `Endpoint.transferIn`. Once
+   * it has, delete the old store with {@link Endpoint.deleteStore}.
    *
    * @throws {@link ConclaveError}
    */
@@ -695,8 +695,8 @@ export class Endpoint {
    * Turns off push. Resolves once the deployment has deleted the target and its subscriptions. If the deployment is
    * unreachable, the endpoint keeps retrying, even after it has been reopened.
    *
-   * If you call {@link Endpoint.deleteStore} or {@link Endpoint.transferOut} without disabling push first, the browser shows one
-   * last generic notification.
+   * If you call {@link Endpoint.deleteStore} or {@link Endpoint.transferOut} without disabling push first, the browser
+   * shows one last generic notification.
    *
    * @throws the errors of {@link Endpoint.enablePush}.
    */

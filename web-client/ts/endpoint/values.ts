@@ -17,7 +17,8 @@ const ATTEMPTS_MAX = 1_000;
 
 /**
  * A key-value store for JSON values, kept in the agent's store. All tabs see the same values, and no other agent can
- * see them. A write is on disk by the time it resolves. Values move with the agent, and `Endpoint.deleteStore` deletes them.
+ * see them. A write is on disk by the time it resolves. Values move with the agent, and `Endpoint.deleteStore` deletes
+ * them.
  *
  * Keys are 1 to 1,024 characters long, and a value's JSON is limited to 131,072 characters. The values can total up to
  * 256 MiB or, in an `AgentObject`, grow until the object's storage reaches 9 GB. Keys that start with `conversations/`,

@@ -38,8 +38,8 @@ const CONCERN_TEXTS: Readonly<Record<Exclude<Concern, Note>, string | ((result: 
 const RANKING = /* @__PURE__ */ (Object.keys(CONCERN_TEXTS) as Concern[]).concat(NOTES);
 
 /**
- * The number of messages that a truncated list is filled up to. The list can be longer if `selectListedMessages` must include
- * more.
+ * The number of messages that a truncated list is filled up to. The list can be longer if `selectListedMessages` must
+ * include more.
  */
 const LISTED_MESSAGES = 10;
 

@@ -1,6 +1,6 @@
 /**
- * Converts the posts of an exported history into the messages of its report. `buildPostDisplay` decides what each post shows,
- * and adds a *mark* for each way in which the post could be misread. Start at `buildReportMessages`.
+ * Converts the posts of an exported history into the messages of its report. `buildPostDisplay` decides what each post
+ * shows, and adds a *mark* for each way in which the post could be misread. Start at `buildReportMessages`.
  *
  * What an author was shown is only that author's claim, so a mark never blames one member on the word of another, and
  * never states as fact that an author saw a post.

@@ -129,8 +129,8 @@ interface VerifiedContents {
  * - each re-anchor's votes, and that each item follows the previous one.
  *
  * This proves the history up to `head`, provided that fewer than a third of the members are dishonest. The claim that
- * no later post existed rests only on the word of the members in `completeness`. `checkExport` also looks for ways in which
- * a valid file can mislead.
+ * no later post existed rests only on the word of the members in `completeness`. `checkExport` also looks for ways in
+ * which a valid file can mislead.
  */
 export interface VerifiedExport extends VerifiedContents {
   readonly signaturesValid: true;

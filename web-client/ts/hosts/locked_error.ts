@@ -1,4 +1,4 @@
-/** The `store-storeLockedError` error, shared so that every platform reports a store that is in use in the same way. */
+/** The `store-locked` error, shared so that every platform reports a store that is in use in the same way. */
 import { ConclaveError } from "../rules/errors.js";
 
 /** Creates the error for a store that another page, worker or process has locked. */

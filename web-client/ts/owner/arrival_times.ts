@@ -1,7 +1,7 @@
 /**
- * Reads and deletes the backend timestamps that `src/endpoint/arrival_times.rs` stores: when the backend received each post
- * from another member, and when the conversation of a pending post last advanced. They are needed because a post's own
- * date is only its author's claim.
+ * Reads and deletes the backend timestamps that `src/endpoint/arrival_times.rs` stores: when the backend received each
+ * post from another member, and when the conversation of a pending post last advanced. They are needed because a post's
+ * own date is only its author's claim.
  */
 import type { Database } from "../hosts/host.js";
 import { rowAt, rowsWithPrefix } from "../hosts/lookups.js";

@@ -52,7 +52,7 @@ export const GET_INSTANCE = defineRpc(RouterService.method.getInstance, ({ route
 /** The responses to calls that were started ahead of time, keyed by RPC. A failed call resolves with `undefined`. */
 export type PrefetchedResponses = Map<Rpc<never, unknown>, Promise<unknown>>;
 
-/** An event that a `Feed` reports to its listener. No events follow `onRejected` or `credential-onRejected`. */
+/** An event that a `Feed` reports to its listener. No events follow `onRejected` or `credential-refused`. */
 export type FeedEvent =
   | { readonly kind: "online"; readonly instance: string }
   | { readonly kind: "offline"; readonly detail: string; readonly retryInMs: number }

@@ -181,7 +181,8 @@ export const OPERATIONS = {
   safetyNumber: operation([String, String], ({ handle, events }, own, other) =>
     handle.pin_key(other).then(() => events.keys.safetyNumber(own, other)),
   ),
-  // Marks the store as moved and stops its agent, for `Endpoint.transferOut`. This is unrelated to retiring a user's device.
+  // Marks the store as moved and stops its agent, for `Endpoint.transferOut`. This is unrelated to retiring a user's
+  // device.
   retire: operation([String], ({ handle }, url) => handle.mark_transferred_out(url)),
   clockOffset: operation([], ({ transport }) => transport.clockOffsetMs()),
   statistics: operation([], ({ connection }) => connection.counters.get()),

@@ -1,7 +1,7 @@
 /**
  * Requests the Registry's timestamp for an export. An exporter could put any date in its file, so the Registry signs
- * the file's hash together with the Registry's own time and the state of each signer. `endpoint/history/header_and_timestamp.ts`
- * computes that hash.
+ * the file's hash together with the Registry's own time and the state of each signer.
+ * `endpoint/history/header_and_timestamp.ts` computes that hash.
  */
 import { callOnce, defineRpc } from "../backend/calls.js";
 import type { Connection } from "../backend/transport/connection.js";

@@ -77,8 +77,8 @@ export function findVersionRejection(stored: ValuesVersion | undefined): Version
 }
 
 /**
- * Records the current version in a new store, or runs the pending migrations of an existing one. Check `findVersionRejection`
- * first.
+ * Records the current version in a new store, or runs the pending migrations of an existing one. Check
+ * `findVersionRejection` first.
  *
  * @throws {@link ConclaveError} `migration-failed` or a database error; or the signal's abort reason.
  */

@@ -8,8 +8,8 @@ import { linkedController } from "../rules/util/abort.js";
 import type { EndpointOpener } from "./session.js";
 
 /**
- * Creates an `EndpointOpener` from the provider's props. `latest` returns the props of the most recent render, so that an
- * endpoint never uses a stale `credential`.
+ * Creates an `EndpointOpener` from the provider's props. `latest` returns the props of the most recent render, so that
+ * an endpoint never uses a stale `credential`.
  */
 export function createEndpointOpener(first: OpenOptions, latest: () => OpenOptions): EndpointOpener {
   const credential = async (): Promise<string> => {

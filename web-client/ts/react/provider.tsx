@@ -34,8 +34,8 @@ export interface ConnectionState {
   /** Reopens the endpoint after a failure. */
   retry(): void;
   /**
-   * Deletes this agent and its history, as `Endpoint.deleteStore` does, and opens a new device. The agent's other tabs must
-   * be closed first.
+   * Deletes this agent and its history, as `Endpoint.deleteStore` does, and opens a new device. The agent's other tabs
+   * must be closed first.
    */
   deleteStoreAndReopen(): Promise<void>;
 }

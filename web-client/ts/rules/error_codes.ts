@@ -239,8 +239,8 @@ export type ErrorCode =
    */
   | "key-used-elsewhere"
   /**
-   * The member has been moved out of this store with `transferOut`. Final: open it in the destination store. If the move file
-   * was lost before the member arrived there, recreate it with `Endpoint.recreateTransferFile`.
+   * The member has been moved out of this store with `transferOut`. Final: open it in the destination store. If the
+   * move file was lost before the member arrived there, recreate it with `Endpoint.recreateTransferFile`.
    */
   | "moved"
   /**
@@ -273,13 +273,13 @@ export type ErrorCode =
   | "too-large"
   /**
    * The file is incomplete, modified or of the wrong kind. For example, a download does not match the description in
-   * its post. Final: do not rely on the file, and ask for the original. If it is a transfer file created by `transferOut`,
-   * call `Endpoint.recreateTransferFile` in the old store.
+   * its post. Final: do not rely on the file, and ask for the original. If it is a transfer file created by
+   * `transferOut`, call `Endpoint.recreateTransferFile` in the old store.
    */
   | "invalid-file"
   /**
-   * The passphrase does not decrypt the transfer file created by `transferOut`. Final: enter it again, or create a new file
-   * with `Endpoint.recreateTransferFile` in the old store.
+   * The passphrase does not decrypt the transfer file created by `transferOut`. Final: enter it again, or create a new
+   * file with `Endpoint.recreateTransferFile` in the old store.
    */
   | "wrong-passphrase";
 

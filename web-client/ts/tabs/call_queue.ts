@@ -61,8 +61,8 @@ export class CallQueue {
   }
 
   /**
-   * Rejects all pending and future calls. If `endReason` is only a pause, this lasts until the next {@link connect}. The
-   * `RpcClient` must already be disconnected.
+   * Rejects all pending and future calls. If `endReason` is only a pause, this lasts until the next {@link connect}.
+   * The `RpcClient` must already be disconnected.
    */
   end(endReason: EndReason): void {
     this.#endReason = endReason;

@@ -4,7 +4,8 @@
  * becomes the owner.
  *
  * Every tab queues for the store's lock, so the platform picks the next owner as soon as the current one closes or
- * crashes. `election.ts` tracks the phases and makes the decisions, and this class carries them out. Start at `#joinStore`.
+ * crashes. `election.ts` tracks the phases and makes the decisions, and this class carries them out. Start at
+ * `#joinStore`.
  */
 import { type ConclaveError, hasCode } from "../rules/errors.js";
 import type { Log } from "../rules/log/log.js";
@@ -324,7 +325,8 @@ export class TabClient implements EndpointClient {
    */
   #suspend(): void {
     this.#disconnect();
-    // Expected: closing the endpoint can fail. That is ignored here because `Ownership.waitForClose` reports the same error.
+    // Expected: closing the endpoint can fail. That is ignored here because `Ownership.waitForClose` reports the same
+    // error.
     this.#leave(SUSPENDED).catch(noop);
     // The endpoint may not finish closing until the page has resumed, and by then this tab must no longer announce
     // itself as the store owner.

@@ -1,7 +1,7 @@
 /**
- * Checks who is behind each post, which every reader must do because a retired device can still sign posts. The `AuthorChecker`
- * finds a post's user, and whether its device is retired, suspended or not yet accepted. If it is none of these, the
- * post *counts*. The pure function `checkAuthor` makes the decision from these facts.
+ * Checks who is behind each post, which every reader must do because a retired device can still sign posts. The
+ * `AuthorChecker` finds a post's user, and whether its device is retired, suspended or not yet accepted. If it is none
+ * of these, the post *counts*. The pure function `checkAuthor` makes the decision from these facts.
  *
  * A stored high-water mark per author and conversation keeps posts valid if they were checked before their device was
  * retired.
@@ -34,7 +34,9 @@ export class AuthorChecker {
     this.#cache = cache;
   }
 
-  /** Returns who a post is from, and whether its device is retired, suspended or not yet accepted. See `checkAuthor`. */
+  /**
+   * Returns who a post is from, and whether its device is retired, suspended or not yet accepted. See `checkAuthor`.
+   */
   async check(conversation: Address, post: AuthoredPost, maxAgeMs = LIST_AGE_MS_MAX): Promise<AuthorCheck> {
     return checkAuthor(post, await this.#resolveAuthor(conversation, post, maxAgeMs));
   }

@@ -211,8 +211,8 @@ export class Directory {
   }
 
   /**
-   * Throws `registry-untrustedRegistryError` unless the signed card of an agent from the Registry's list identifies it as a device
-   * of `user`. Caches a successful check.
+   * Throws `registry-untrusted` unless the signed card of an agent from the Registry's list identifies it
+   * as a device of `user`. Caches a successful check.
    */
   async requireDeviceOf(user: UserAddress, agent: AgentAddress): Promise<void> {
     if ((await this.#values.get(deviceUserKey(agent))) === user) return;

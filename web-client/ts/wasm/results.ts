@@ -24,8 +24,8 @@ export type StoreInspection =
 export type RawInvitation = Omit<Invitation, "preview" | "devicesOf">;
 
 /**
- * A `PendingMembers` as the wasm module reports it, without the start time. `posts` contains the hashes of the posts that are
- * next in line.
+ * A `PendingMembers` as the wasm module reports it, without the start time. `posts` contains the hashes of the posts
+ * that are next in line.
  */
 export type RawWait = Omit<PendingMembers, "since"> & { readonly posts: readonly string[] };
 

@@ -35,7 +35,7 @@ interface NodeProcess {
 /**
  * Compiles the wasm module from `wasm`, or from its default location if that is `undefined`.
  *
- * @throws {@link ConclaveError} `module-wasmUnavailableError`, retryable if a download failed.
+ * @throws {@link ConclaveError} `module-unavailable`, retryable if a download failed.
  */
 export async function compileModule(wasm: WasmSource | undefined): Promise<WebAssembly.Module> {
   if (typeof WebAssembly === "undefined") throw wasmUnavailableError("WebAssembly is unavailable or disabled");

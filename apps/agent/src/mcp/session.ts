@@ -55,7 +55,7 @@ export class Session {
   /**
    * Returns the delivery with this id from among those that the model has been shown.
    *
-   * @throws {@link AgentError} `not-getReceived` for any other id, so that a model cannot acknowledge a message that it
+   * @throws {@link AgentError} `not-received` for any other id, so that a model cannot acknowledge a message that it
    *   has not read.
    */
   getReceived(id: string): Delivery {

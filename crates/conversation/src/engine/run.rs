@@ -67,7 +67,8 @@ impl AffectedConversations {
 }
 
 impl Engine {
-    /// Like [`handle_with_unread`](Self::handle_with_unread), for a shell that has no unread envelopes queued.
+    /// Like [`handle_with_unread`](Self::handle_with_unread), for a shell that has no unread envelopes
+    /// queued.
     pub fn handle(&mut self, input: Input, context: Context<'_>) -> Step {
         self.handle_with_unread(input, &NoUnreadEnvelopes, context)
     }
@@ -262,11 +263,11 @@ impl Engine {
             self.feeds.cursors().store(Feed::Conversation(id), builder);
         }
         self.update_read_statuses(builder);
-        // `update_read_statuses` may have ended a preview of a conversation's newest posts. Process the sends that were
-        // waiting for that now, so that a later send cannot overtake them.
+        // `update_read_statuses` may have ended a preview of a conversation's newest posts. Process the sends
+        // that were waiting for that now, so that a later send cannot overtake them.
         self.process_waiting_sends(builder);
-        // `update_read_statuses` may have woken a dormant conversation and started a recovery, which discards its queued
-        // post notices. Process that event now, so that they are resent.
+        // `update_read_statuses` may have woken a dormant conversation and started a recovery, which discards
+        // its queued post notices. Process that event now, so that they are resent.
         self.dispatch_protocol_events(builder);
         // Junk on the invitation feed does not trigger a commit, so the feed's cursor piggybacks on any other
         // change.

@@ -108,8 +108,8 @@ impl MetadataLine {
     ///
     /// # Errors
     /// [`ExportProblem::OlderFormat`] or [`ExportProblem::NewerFormat`] if the version is unsupported, and
-    /// otherwise [`ExportProblem::MalformedMetadata`] unless [`encode`](Self::encode) reproduces exactly these
-    /// bytes.
+    /// otherwise [`ExportProblem::MalformedMetadata`] unless [`encode`](Self::encode) reproduces exactly
+    /// these bytes.
     pub fn parse(bytes: &[u8]) -> Result<Self, ExportProblem> {
         let value: Value = canonical_json::read(bytes).map_err(|_| ExportProblem::MalformedMetadata)?;
         check_version(&value)?;

@@ -6,9 +6,9 @@
 //! key, which must be obtained separately. That key authenticates the agent cards, the members' signatures
 //! authenticate the records, and the hashes prove their order.
 //!
-//! [`MetadataLine`]s before and after the history state where it ends, who attests to that, and when it existed
-//! (decision 0039). A file without them is still valid, but proves none of this. An *excerpt* contains only
-//! some consecutive records, so its cover lines state only when it existed.
+//! [`MetadataLine`]s before and after the history state where it ends, who attests to that, and when it
+//! existed (decision 0039). A file without them is still valid, but proves none of this. An *excerpt*
+//! contains only some consecutive records, so its cover lines state only when it existed.
 //!
 //! [`ExportVerifier`] reads one line at a time. It keeps one membership, one position, a bounded signature
 //! cache, and the id and hash of each verified post.

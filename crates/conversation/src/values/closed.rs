@@ -158,7 +158,8 @@ pub(crate) use kind_literal;
 
 /// Declares a versioned closed value: the struct with its `kind` and `sharnessVersion`, and its exact schema.
 ///
-/// Here and in the macros below, `encode_with_signature` names a function that overrides [`ClosedValue::encode`].
+/// Here and in the macros below, `encode_with_signature` names a function that overrides
+/// [`ClosedValue::encode`].
 macro_rules! closed_value {
     (
         $(#[$meta:meta])*

@@ -178,8 +178,8 @@ fn a_post_is_being_signed_from_its_proposal_until_the_router_has_the_signature()
     world.settle();
     assert_eq!(world.engine(0).post_with_unsent_signature(id), None);
 
-    // A restart resends the signature, but `post_with_unsent_signature` does not report the post again, because the Router
-    // already has that signature.
+    // A restart resends the signature, but `post_with_unsent_signature` does not report the post again,
+    // because the Router already has that signature.
     world.restart(0);
     assert_eq!(world.engine(0).post_with_unsent_signature(id), None);
 }

@@ -63,7 +63,8 @@ pub(crate) fn lone_member_after_restart() -> (World, Membership) {
     lone_member_after_restart_of(4)
 }
 
-/// Sets up `members` members after a Router restart, with only member 0 running. See [`lone_member_after_restart`].
+/// Sets up `members` members after a Router restart, with only member 0 running. See
+/// [`lone_member_after_restart`].
 pub(crate) fn lone_member_after_restart_of(members: usize) -> (World, Membership) {
     let (mut world, everyone) = lone_member_with_genesis(members);
     world.restart_router(1);
@@ -79,8 +80,8 @@ pub(crate) fn lone_member_with_feed_gap(members: usize) -> (World, Membership) {
     (world, everyone)
 }
 
-/// Sets up the scenario of [`lone_member_after_restart`], then lets member 0 finish catching up and vote to re-anchor at its
-/// head.
+/// Sets up the scenario of [`lone_member_after_restart`], then lets member 0 finish catching up and vote to
+/// re-anchor at its head.
 pub(crate) fn lone_member_after_catch_up() -> (World, Membership) {
     let (mut world, everyone) = lone_member_after_restart();
     respond_incomplete(&mut world, &everyone, &[1, 2]);

@@ -45,8 +45,8 @@ pub(crate) fn send_secret(
     while world.deliver_one(receiver) {}
 }
 
-/// Makes `initiator` send the first post while `away` is offline. `away` then comes back online, but skips the
-/// invitations that it missed.
+/// Makes `initiator` send the first post while `away` is offline. `away` then comes back online, but skips
+/// the invitations that it missed.
 fn start_without(world: &mut World, initiator: usize, away: usize) {
     world.members[away].online = false;
     assert!(!world.post(initiator, &world.everyone(), "first"));

@@ -45,7 +45,7 @@ pub struct VerifiedSignature {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CheckedSignature {
     /// The verification result. For a wallet signature, trust it only after the blockchain has confirmed
-    /// `question`.
+    /// `query`.
     pub verified: VerifiedSignature,
     /// The check that must still be run on a blockchain. Set only for wallet signatures.
     pub query: Option<WalletQuery>,

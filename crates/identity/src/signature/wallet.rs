@@ -71,7 +71,7 @@ pub enum WalletVerdict {
 
 /// A source of on-chain verification results for an update's wallet signatures.
 pub trait WalletVerdicts {
-    /// Returns the verdict for `question`, or [`WalletVerdict::Unavailable`] if there is none.
+    /// Returns the verdict for `query`, or [`WalletVerdict::Unavailable`] if there is none.
     fn verdict(&self, query: &WalletQuery) -> WalletVerdict;
 }
 

@@ -89,8 +89,8 @@ impl Lease {
     ///
     /// Stalled ones are evicted first, longest stalled first, and the caller's own before other callers'.
     /// Next come those of the caller that holds the most. Nothing is evicted if all candidates together would
-    /// not free enough. `max_level` limits how much is freed from each victim, and a guest can evict only from
-    /// guests.
+    /// not free enough. `max_level` limits how much is freed from each victim, and a guest can evict only
+    /// from guests.
     #[must_use]
     pub fn try_resize_evicting(
         &mut self,
@@ -228,8 +228,8 @@ impl State {
         }
     }
 
-    /// Builds the `CompetingCaller` for a caller that holds `held` units, keeping only the `victims` that may be
-    /// evicted without having stalled.
+    /// Builds the `CompetingCaller` for a caller that holds `held` units, keeping only the `victims` that may
+    /// be evicted without having stalled.
     ///
     /// An upload or download qualifies once it is `STALLED_NS` old. A stream or response qualifies only if
     /// the caller holds a large share of the pool, because in a pool full of ordinary users, evicting those

@@ -1,8 +1,8 @@
 //! The allowlist of users whose invitations may wake a browser (decision 0062). It is needed because a
 //! browser must show a notification for every push, and anyone can publish an invitation.
 //!
-//! Each entry is stored as a subscription to a topic derived with [`invitation_topic::allowlist_topic`], so entries
-//! are limited, charged and renewed like any other subscription.
+//! Each entry is stored as a subscription to a topic derived with [`invitation_topic::allowlist_topic`], so
+//! entries are limited, charged and renewed like any other subscription.
 
 use bytes::Bytes;
 use conclave_crypto::{PrincipalId, invitation_topic};

@@ -112,8 +112,8 @@ impl Slots {
         self.taken.push((candidate, now_ms));
     }
 
-    /// Releases the candidate's slot, and records whether its push service responded promptly. `has_responded`
-    /// is false if the host failed or throttled the request.
+    /// Releases the candidate's slot, and records whether its push service responded promptly.
+    /// `has_responded` is false if the host failed or throttled the request.
     pub(super) fn release(&mut self, candidate: &Candidate, has_responded: bool, now_ms: u64) {
         let Some(index) = self.taken.iter().position(|(taken, _)| taken == candidate) else {
             return;

@@ -352,8 +352,8 @@ fn step_memory_bytes(step_bytes: u64) -> u64 {
     2 * step_bytes.max(COUNTED_BYTES_MIN)
 }
 
-/// Returns the length of a download's next step, given `remaining` remaining bytes, and resizes the `memory` lease
-/// to match.
+/// Returns the length of a download's next step, given `remaining` remaining bytes, and resizes the `memory`
+/// lease to match.
 fn next_step_bytes(memory: &mut Lease, remaining: u64) -> u64 {
     let large = remaining.min(STEP_BYTES);
     if memory.try_resize(step_memory_bytes(large), LARGE_STEP_HEADROOM_BYTES) {

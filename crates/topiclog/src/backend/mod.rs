@@ -1,8 +1,8 @@
 //! The stateless part of the backend, which validates a request, calls the Durable Objects and responds.
 //! Start at `Backend::unary`.
 //!
-//! - `admission`: checks and charges each request's caller; `publish_cost` and `size_charges` add the request's
-//!   other costs;
+//! - `admission`: checks and charges each request's caller; `publish_cost` and `size_charges` add the
+//!   request's other costs;
 //! - [`publish`]: Publish, whose [`validation`] reads stored state through [`identity_logs`] and [`lookups`];
 //! - `invitations`: limits an invitation's size, and identifies its user for push notifications;
 //! - [`query`]: Query and QueryNewest; `sized_read` acquires their memory;
@@ -13,8 +13,8 @@
 //! - `push`: the RPCs for push notifications;
 //! - `operator`: the operator's commands; `restore` and `reshard` are the two that change the shards;
 //! - [`health`]: the health checking protocol;
-//! - `quotas`: limits each caller's use of memory and chain nodes; `request_body` accounts for a request body as
-//!   it arrives;
+//! - `quotas`: limits each caller's use of memory and chain nodes; `request_body` accounts for a request body
+//!   as it arrives;
 //! - [`streams`]: opens streams;
 //! - `rerouting`: retries an RPC that assumed the wrong shard count;
 //! - [`routes`]: maps paths to RPCs.

@@ -231,8 +231,8 @@ impl<P: Platform> Backend<P> {
         Ok(())
     }
 
-    /// Grows `lease` to `units`, waiting until that leaves `headroom` units free. Returns `None` if the capacity
-    /// does not become available in time.
+    /// Grows `lease` to `units`, waiting until that leaves `headroom` units free. Returns `None` if the
+    /// capacity does not become available in time.
     pub(super) async fn wait_for_capacity(
         &self,
         mut lease: Lease,

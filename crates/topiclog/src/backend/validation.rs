@@ -144,8 +144,8 @@ impl<P: Platform> Backend<P> {
         Ok(())
     }
 
-    /// Validates updates in request order and records rejections in `first_failure`. `Err` means validation could
-    /// not finish.
+    /// Validates updates in request order and records rejections in `first_failure`. `Err` means validation
+    /// could not finish.
     async fn validate_updates(
         &self,
         updates: &[(&Entry<'_>, &IdentityUpdate)],

@@ -4,14 +4,14 @@
 use bytes::Bytes;
 use prost::Message;
 
-/// The method that charges an upload to the caller's budget and authorises it. Takes a [`CreateUpload`] and returns
-/// a [`Ticket`].
+/// The method that charges an upload to the caller's budget and authorises it. Takes a [`CreateUpload`] and
+/// returns a [`Ticket`].
 pub(crate) const CREATE: &str = "create";
-/// The method that redeems a ticket to start an upload. Takes a [`StartUpload`] and returns a [`Length`], or fails
-/// with ALREADY_EXISTS if the file is already stored.
+/// The method that redeems a ticket to start an upload. Takes a [`StartUpload`] and returns a [`Length`], or
+/// fails with ALREADY_EXISTS if the file is already stored.
 pub(crate) const START: &str = "begin";
-/// The method that stores one piece of an upload, which does not belong to a file yet. Takes a [`PutPiece`] and
-/// returns a [`PieceName`].
+/// The method that stores one piece of an upload, which does not belong to a file yet. Takes a [`PutPiece`]
+/// and returns a [`PieceName`].
 pub(crate) const PUT: &str = "put";
 /// The method that commits the uploaded [`Pieces`] as a file. The Worker must already have verified that they
 /// match the digest.

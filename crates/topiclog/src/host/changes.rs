@@ -135,8 +135,8 @@ impl<'a, S: Sql> ChangeLog<'a, S> {
         })
     }
 
-    /// Returns how many of the table's unclaimed log entries fit in `capacity`, and deducts them from it. The old
-    /// row stored in an entry also counts, because claiming the entry rewrites it.
+    /// Returns how many of the table's unclaimed log entries fit in `capacity`, and deducts them from it. The
+    /// old row stored in an entry also counts, because claiming the entry rewrites it.
     fn count_fitting(&self, table: &Table, capacity: &mut PageCapacity) -> Result<u32, SqlError> {
         let statement = format!(
             "SELECT max({old}, {new}) FROM {shadow} AS mark LEFT JOIN {name} AS live ON {same_key} \

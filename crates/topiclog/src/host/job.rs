@@ -46,8 +46,8 @@ pub(super) struct Job {
     /// a restore, the id of the backup being restored.
     pub(super) source: String,
     /// The time at which the object stops waiting for the operator's command, and finishes or aborts the
-    /// backup, restore or reshard itself, in milliseconds since the Unix epoch. `Host::commit_job` renews this
-    /// lease.
+    /// backup, restore or reshard itself, in milliseconds since the Unix epoch. `Host::commit_job` renews
+    /// this lease.
     pub(super) expires_ms: u64,
     /// The number of pages restored so far.
     pub(super) pages: u64,

@@ -6,9 +6,10 @@
 //! - `job`: the persisted progress of those operations; `takeover`: finishes or aborts a job whose operator
 //!   command has died;
 //! - `layout`: the shard count that they work with;
-//! - `segments`: copies a shard's archive; `page_assembler`: reassembles a page that arrives in several requests;
-//! - `reshard_copy`: sends a shard's rows to its children in a reshard; `changes`: the log of rows that must be
-//!   sent again;
+//! - `segments`: copies a shard's archive; `page_assembler`: reassembles a page that arrives in several
+//!   requests;
+//! - `reshard_copy`: sends a shard's rows to its children in a reshard; `changes`: the log of rows that must
+//!   be sent again;
 //! - `gate`: pauses and stops the program;
 //! - `snapshot`, `pages`, `tables`: copy any database page by page while it is in use.
 

@@ -94,8 +94,8 @@ impl PageCapacity {
     }
 }
 
-/// Reads as many snapshot rows after the key `after` as fit in `capacity`. Queries the row sizes first, to avoid
-/// loading large values that would not fit.
+/// Reads as many snapshot rows after the key `after` as fit in `capacity`. Queries the row sizes first, to
+/// avoid loading large values that would not fit.
 fn read_rows(
     sql: &impl Sql,
     table: &Table,

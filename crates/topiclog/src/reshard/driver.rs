@@ -224,8 +224,9 @@ impl<'a, P: Platform> Driver<'a, P> {
         self.run_step(&[FIRST_SHARD], Step::End).await.map(drop)
     }
 
-    /// Sleeps for `factor` times the duration of the step that started at `started_ns`, up to `THROTTLE_MS_MAX`.
-    /// This gives the shards time for their clients, which they cannot serve during a step.
+    /// Sleeps for `factor` times the duration of the step that started at `started_ns`, up to
+    /// `THROTTLE_MS_MAX`. This gives the shards time for their clients, which they cannot serve during a
+    /// step.
     async fn throttle(&self, started_ns: u64, factor: u64) {
         let rest_ms = (factor * self.ms_since(started_ns)).min(THROTTLE_MS_MAX);
         if rest_ms > 0 {

@@ -53,8 +53,8 @@ impl Lag {
         }
     }
 
-    /// Records that an envelope or page of size `rejected_bytes` did not fit in memory, which makes the stream
-    /// lag.
+    /// Records that an envelope or page of size `rejected_bytes` did not fit in memory, which makes the
+    /// stream lag.
     pub(super) fn on_out_of_memory(&mut self, rejected_bytes: usize) {
         match &mut self.phase {
             Phase::CaughtUp => {

@@ -194,7 +194,8 @@ impl Session {
         has_room
     }
 
-    /// Like [`Session::reserve_output`], but for a page of history, which may use the memory reserved for its read.
+    /// Like [`Session::reserve_output`], but for a page of history, which may use the memory reserved for its
+    /// read.
     pub(super) fn reserve_page(&mut self, bytes: usize, now_ns: u64) -> bool {
         self.memory.reserved_bytes = 0;
         self.reserve_output(bytes, now_ns)
@@ -258,8 +259,8 @@ impl Session {
         self.resize_with_eviction(self.memory_bytes(bytes), headroom as u64, now_ns)
     }
 
-    /// Resizes the memory lease to `units` with `headroom` quota left over, and returns whether it succeeded. If
-    /// necessary, evicts other responses: those whose clients stopped reading before this session's client
+    /// Resizes the memory lease to `units` with `headroom` quota left over, and returns whether it succeeded.
+    /// If necessary, evicts other responses: those whose clients stopped reading before this session's client
     /// did, and those of a caller that holds more memory.
     fn resize_with_eviction(&mut self, units: u64, headroom: u64, now_ns: u64) -> bool {
         let read_ns = self.memory.unread_since_ns.unwrap_or(now_ns);

@@ -1,6 +1,6 @@
 //! Reads a page as a single SQL value. Passing a row from SQLite to the object costs several times more than
-//! finding it, so if a page fits in one value, SQLite concatenates its rows and `split_rows` splits them without
-//! copying.
+//! finding it, so if a page fits in one value, SQLite concatenates its rows and `split_rows` splits them
+//! without copying.
 //!
 //! Each row starts with four hexadecimal numbers: the topic's index in the request, the sequence id, the body
 //! length and the commit-or-proposal flag. The two timestamps, the hash and the body follow as stored.

@@ -98,8 +98,8 @@ pub(super) struct EpochScanner {
 impl Default for EpochScanner {
     fn default() -> Self {
         Self {
-            // `check_retention` enforces the limit, because a bounded cache would allocate its whole capacity in
-            // advance.
+            // `check_retention` enforces the limit, because a bounded cache would allocate its whole capacity
+            // in advance.
             scans: LruCache::unbounded(),
             budget_rows: 0,
             now_ns: 0,

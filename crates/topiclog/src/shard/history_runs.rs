@@ -1,7 +1,7 @@
 //! Reads history for a stream: the next envelopes (a *run*) of each of many topics, in two statements.
 //!
-//! The first statement lists ids and lengths without loading a body. [`select_runs`] applies the request's limits
-//! to that list. The second statement loads the chosen envelopes.
+//! The first statement lists ids and lengths without loading a body. [`select_runs`] applies the request's
+//! limits to that list. The second statement loads the chosen envelopes.
 
 use conclave_proto::conclave::internal::v1::{
     StoredEnvelope, TopicPosition, from_shard::Run, to_shard::Read,

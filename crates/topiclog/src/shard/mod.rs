@@ -2,11 +2,11 @@
 //! to streams.
 //!
 //! - [`commit`]: the loop that writes envelopes, using `queue`, `batch` and `rows`. Start here;
-//! - [`coordinator`], [`participant`]: the two sides of a cross-shard publish, using `commit_decision`, `apply_decisions` and
-//!   `prepared`;
+//! - [`coordinator`], [`participant`]: the two sides of a cross-shard publish, using `commit_decision`,
+//!   `apply_decisions` and `prepared`;
 //! - `locks`, `conditions`: locks and precondition checks;
-//! - `recover`: recovery and the alarm; [`retention`]: deletes expired envelopes, except those that `epoch_scanner`
-//!   keeps;
+//! - `recover`: recovery and the alarm; [`retention`]: deletes expired envelopes, except those that
+//!   `epoch_scanner` keeps;
 //! - `operator`: measures and deletes topics for the operator;
 //! - `archiving`: moves old bodies to the archive, and loads them for reads;
 //! - `usage`: callers' storage budgets;
@@ -14,8 +14,8 @@
 //! - `read`, `concatenated_rows`: read pages, newest envelopes and heads;
 //! - `lookup`, `associations`: find duplicates, and look up inboxes by identifier or handle;
 //! - `messages`: handles messages from streams; `history_runs`: reads history for streams;
-//! - `subscribers`, `subscription_index`: the streams and their topics; `filter_index`, `topic_filter`: find them
-//!   again after hibernation;
+//! - `subscribers`, `subscription_index`: the streams and their topics; `filter_index`, `topic_filter`: find
+//!   them again after hibernation;
 //! - `push`: queues envelopes that need a push notification, and hands them over to the Dispatcher;
 //! - `access`, `split`, `prune`: the shard's role in a [reshard](crate::reshard);
 //! - `schema`: the tables.

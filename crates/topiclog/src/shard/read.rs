@@ -178,8 +178,8 @@ pub(super) fn read_whole_page(
     }
 }
 
-/// Like [`read_whole_page`], but ends the page before the first envelope that would exceed `bounds.max_bytes`,
-/// instead of rejecting it.
+/// Like [`read_whole_page`], but ends the page before the first envelope that would exceed
+/// `bounds.max_bytes`, instead of rejecting it.
 pub(super) fn read_page(
     sql: &impl Sql,
     positions: &[TopicPosition],

@@ -34,8 +34,8 @@ use crate::{Epoch, archive::catalog::only_row, platform::ObjectPlatform};
 pub(super) const TABLE: &str =
     "CREATE TABLE retention (id INTEGER PRIMARY KEY CHECK (id = 1), due_ms INTEGER NOT NULL)";
 
-/// The migration that adds the columns for the checkpoint of a [`RetentionPass`]. Their defaults describe a pass that
-/// has not started. `earliest_ns` is 0 if the pass has seen no future expiry.
+/// The migration that adds the columns for the checkpoint of a [`RetentionPass`]. Their defaults describe a
+/// pass that has not started. `earliest_ns` is 0 if the pass has seen no future expiry.
 pub(super) const ADD_CHECKPOINT: &[&str] = &[
     "ALTER TABLE retention ADD COLUMN after_seq INTEGER NOT NULL DEFAULT 0",
     "ALTER TABLE retention ADD COLUMN earliest_ns BLOB NOT NULL DEFAULT x'0000000000000000'",
@@ -247,9 +247,9 @@ impl<S: Sql> SweepStep<'_, S> {
         Ok(window)
     }
 
-    /// Deletes the candidates that no retention rule protects. If `epoch_scanner`, which scans a topic to decide
-    /// what to keep, reaches its row limit for this step, stops early and returns the sequence id of the
-    /// first candidate left for the next step.
+    /// Deletes the candidates that no retention rule protects. If `epoch_scanner`, which scans a topic to
+    /// decide what to keep, reaches its row limit for this step, stops early and returns the sequence id of
+    /// the first candidate left for the next step.
     fn delete_due(
         &self,
         candidates: &[Candidate],

@@ -1,17 +1,17 @@
 //! Simulation of the backend: a whole deployment, its clients, and everything that can go wrong between them,
 //! in one thread under virtual time (docs/decisions/0005-simulation.md).
 //!
-//! - `world`, `object`, `object_run`, `alarm`, `sockets`, `storage`, `object_runtime`, `pipe`: the simulated platform and
-//!   its faults; `edge`: the Workers;
+//! - `world`, `object`, `object_run`, `alarm`, `sockets`, `storage`, `object_runtime`, `pipe`: the simulated
+//!   platform and its faults; `edge`: the Workers;
 //! - `bucket`, `archive`: the simulated bucket, and the settings and checks for moving old bodies;
 //! - `reshard`: an operator who adds shards while the clients work; `reshard_faults`: when faults strike
 //!   then; `reshard_checks`: checks the rows;
 //! - [`receivers`]: the simulated webhooks and push services; `pushes`: the workload and the checks for push;
 //! - [`faults`], [`bugs`], `planted_bugs`, `chaos`: injected faults and planted bugs;
-//! - [`scripted_deployment`], `fault_script`: the same machine, driven by a test; [`recorded`]: checks histories of a real
-//!   deployment;
-//! - `client`, `reader`, `subscriber`, `workload`, `identity_races`, `sweep`, `envelopes`: the clients and their
-//!   requests;
+//! - [`scripted_deployment`], `fault_script`: the same machine, driven by a test; [`recorded`]: checks
+//!   histories of a real deployment;
+//! - `client`, `reader`, `subscriber`, `workload`, `identity_races`, `sweep`, `envelopes`: the clients and
+//!   their requests;
 //!   [`signer`]: signs envelopes of the newest edition;
 //! - `history`, `subscription`: the recorded responses; [`checkers`]: the invariants they must satisfy;
 //! - [`load`], `speeds`: the waiting times of many users, without faults;

@@ -1,8 +1,8 @@
 //! Simulates an object's SQLite storage, where a crash loses the writes that are not durable yet.
 //!
-//! The [`Disk`] is a database with a savepoint at the durable state. A run writes through a [`StorageView`], which
-//! records its statements since the savepoint. A crash rolls back to the savepoint. A replaced run continues
-//! on a copy, and can no longer make writes durable.
+//! The [`Disk`] is a database with a savepoint at the durable state. A run writes through a [`StorageView`],
+//! which records its statements since the savepoint. A crash rolls back to the savepoint. A replaced run
+//! continues on a copy, and can no longer make writes durable.
 
 use std::{
     cell::{Cell, RefCell},

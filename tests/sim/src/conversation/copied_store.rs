@@ -7,8 +7,8 @@ use conclave_conversation::store::MemoryStore;
 use super::{history::CopiedStoreRun, member::Member, world::World};
 
 impl World {
-    /// Runs two endpoints with one key, and moves their events to [`CopiedStoreRun`]. Does nothing if the run already
-    /// failed.
+    /// Runs two endpoints with one key, and moves their events to [`CopiedStoreRun`]. Does nothing if the run
+    /// already failed.
     pub(super) fn copy_store(&mut self) {
         if self.is_broken() || !self.history.end.is_at_rest || !self.history.end.unfinished.is_empty() {
             return;

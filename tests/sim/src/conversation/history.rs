@@ -1,7 +1,7 @@
 //! Records a run's events in order: commits, sent messages, and deliveries to hosts.
 //!
-//! A message is stored as a summary ([`MessageSummary`]). The actions, records and re-anchors that it refers to are in
-//! separate maps.
+//! A message is stored as a summary ([`MessageSummary`]). The actions, records and re-anchors that it refers
+//! to are in separate maps.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

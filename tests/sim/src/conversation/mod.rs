@@ -4,7 +4,8 @@
 //! - `world`: the event queue; `shell`, `timers`: run each engine; `network`: connects the engines to the
 //!   Router;
 //! - `member`, `router`, `agents`: the participants; `crypto_cache`: results that members share, for speed;
-//! - [`faults`], `chaos`: injected faults; [`bugs`], `planted_bugs`: planted bugs; `adversary`: Byzantine members;
+//! - [`faults`], `chaos`: injected faults; [`bugs`], `planted_bugs`: planted bugs; `adversary`: Byzantine
+//!   members;
 //! - `damage`: starts from damaged copies of the stores;
 //! - `strangers`: attackers outside the conversations; `copied_store`: two endpoints with one key;
 //! - `visits`: members that never overlap; `sleepers`: programs that webhooks wake; `false_notices`: a member

@@ -129,8 +129,8 @@ impl World {
             now_ms,
             randomness: &mut this.randomness,
         };
-        // A step for a lie must show what the lie alone costs. A liar's engine gets only what `intercept` has
-        // seen.
+        // A step for a lie must show what the lie alone costs. A liar's engine gets only what
+        // `intercept_incoming` has seen.
         let sees_unread = self.history.honest[member] && this.is_online && !is_junk && !is_forgery;
         let unread = PendingEntries {
             router: &self.router,

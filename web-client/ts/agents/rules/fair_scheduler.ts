@@ -42,8 +42,8 @@ export interface Job {
 
 /**
  * The scheduling state of the first message in a sender's queue. A `failed` or `held` message is waiting for its
- * backoff to expire. `held` means that the message is not allowed to be handled yet, and `releaseHeld` can end that wait
- * early.
+ * backoff to expire. `held` means that the message is not allowed to be handled yet, and `releaseHeld` can end that
+ * wait early.
  */
 type FlowPhase = { readonly kind: "waiting" | "failed" | "held" } | { readonly kind: "running"; readonly slot: string };
 
@@ -101,9 +101,10 @@ function minByKey<T>(items: readonly T[], keyOf: (item: T) => readonly number[])
 /**
  * A round-robin scheduler that picks the next message to process, sharing turns fairly among senders.
  *
- * After `startNext` returns a job, report the outcome with one of `advance`, `complete`, `fail`, `hold` or `holdForDevice`.
- * Times are in milliseconds, and may come from any clock as long as it is always the same one. Scheduling a step
- * examines only its own conversation and the heads of the run queues, however many messages are queued.
+ * After `startNext` returns a job, report the outcome with one of `advance`, `complete`, `fail`, `hold` or
+ * `holdForDevice`. Times are in milliseconds, and may come from any clock as long as it is always the same one.
+ * Scheduling a step examines only its own conversation and the heads of the run queues, however many messages are
+ * queued.
  */
 export class FairScheduler<T extends Job> {
   readonly #concurrency: number;

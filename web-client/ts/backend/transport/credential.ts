@@ -70,8 +70,8 @@ export class CredentialSource {
   }
 
   /**
-   * Returns the bearer token, or `undefined` if there is no credential. Pass a rejected token as `rejected` to renew it,
-   * unless another caller has already done so.
+   * Returns the bearer token, or `undefined` if there is no credential. Pass a rejected token as `rejected` to renew
+   * it, unless another caller has already done so.
    *
    * @throws {@link CallFailure} with a locally generated `unauthenticated` status if the credential function fails or
    *   the token is malformed.

@@ -104,8 +104,8 @@ type Phase =
   | "closed";
 
 /**
- * Opens a stream over a WebSocket at `url`. Calls `onConnectResult` with `true` if the first frame shows that the socket
- * works. On any other outcome, calls it with `false` and ends the stream with a client-side status, never one
+ * Opens a stream over a WebSocket at `url`. Calls `onConnectResult` with `true` if the first frame shows that the
+ * socket works. On any other outcome, calls it with `false` and ends the stream with a client-side status, never one
  * attributed to the deployment. `early` is a socket from {@link connectEarly} to use instead of a new one.
  */
 export function openSocketTransport(

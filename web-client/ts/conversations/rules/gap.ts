@@ -19,8 +19,8 @@ interface LoadedPosts<Delivery extends ReceivedPost = ReceivedPost> {
 }
 
 /**
- * Returns the first post that is unread or from a `unaccepted` (not yet accepted) device, if it is older than the loaded
- * `entries`.
+ * Returns the first post that is unread or from a `unaccepted` (not yet accepted) device, if it is older than the
+ * loaded `entries`.
  */
 export function findUnloadedUnread<Delivery extends ReceivedPost>(
   loaded: LoadedPosts<Delivery>,
@@ -37,7 +37,9 @@ export function findUnloadedUnread<Delivery extends ReceivedPost>(
   return allDeliveries.some(({ hash }) => hashes.has(hash) && unread.has(hash)) ? first : undefined;
 }
 
-/** Returns the cause of the gap in the rows, if they have one. `unloadedUnread` is the result of `findUnloadedUnread`. */
+/**
+ * Returns the cause of the gap in the rows, if they have one. `unloadedUnread` is the result of `findUnloadedUnread`.
+ */
 export function gapReason(
   loaded: LoadedPosts & { readonly unloadedUnread: ReceivedPost | undefined },
 ): ConversationSnapshot["gap"] {

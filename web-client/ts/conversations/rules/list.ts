@@ -1,7 +1,7 @@
 /**
  * The rules for sorting the conversation list and choosing the post shown for each conversation. Each section is sorted
- * newest first, and to avoid reading every history, each conversation has a stored sort position (`SortPosition`). Does no
- * I/O.
+ * newest first, and to avoid reading every history, each conversation has a stored sort position (`SortPosition`). Does
+ * no I/O.
  *
  * A conversation is sorted by the time at which its newest post reached the backend. If that is unknown, the author's
  * timestamp is used, capped at the time when the list first saw the post. An author therefore cannot keep a

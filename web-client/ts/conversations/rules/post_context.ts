@@ -71,9 +71,9 @@ export function lastContiguousCertified(shown: readonly Row[]): PostRef {
 /** Returns a copy of `shown` in which nothing after `limit` counts as having reached the author. */
 function limitShownTo(limit: PostRef, shown: ContextInputs): ContextInputs {
   const reached = shown.reached.filter(({ entry }) => entry !== undefined && entry.position <= limit.position);
-  // Make the context's `after` stop at `limit`. `computeAfterHash` never returns a post beyond `lastRead`, and falls back to
-  // `lastRead` if no rows remain, so use `limit` as `lastRead` in two cases: if it is earlier than `lastRead`, or if
-  // there is no `lastRead` and `limit` is older than the loaded rows.
+  // Make the context's `after` stop at `limit`. `computeAfterHash` never returns a post beyond `lastRead`, and falls
+  // back to `lastRead` if no rows remain, so use `limit` as `lastRead` in two cases: if it is earlier than `lastRead`,
+  // or if there is no `lastRead` and `limit` is older than the loaded rows.
   const isAboveRows = limit.position < (shown.present[0]?.entry?.position ?? -Infinity);
   const namesLimit = shown.lastRead ? limit.position < shown.lastRead.position : isAboveRows;
   return { ...shown, reached, lastRead: namesLimit ? limit : shown.lastRead };

@@ -1,7 +1,7 @@
 /**
  * Caches a view's rows between reads. A view may have thousands of rows, but each stage of a new post changes only the
- * last few, so the cache reuses the rows before the first change and calls `buildRow` for the rest. The result is always
- * the same as with an empty cache. Does no I/O.
+ * last few, so the cache reuses the rows before the first change and calls `buildRow` for the rest. The result is
+ * always the same as with an empty cache. Does no I/O.
  */
 import { dependsOnLaterPosts } from "../../rules/display/order.js";
 import { Transcript } from "../../rules/display/transcript.js";
@@ -13,8 +13,8 @@ import type { Row } from "./types.js";
 const sharedFactsKey = ({ members, endReason, start }: RowFacts): string => JSON.stringify([members, endReason, start]);
 
 /**
- * The arguments and result of one call to `buildRows`. `rows` has one element per post, which is `undefined` if the post
- * has no row.
+ * The arguments and result of one call to `buildRows`. `rows` has one element per post, which is `undefined` if the
+ * post has no row.
  */
 interface CachedRows {
   readonly posts: readonly ShownPost[];

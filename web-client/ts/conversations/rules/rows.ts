@@ -1,7 +1,7 @@
 /**
  * Converts posts into rows. A page must show exactly what an export proves, so each post becomes one row, in certified
- * order, and its visible content comes from `buildPostDisplay`, which the report on an export also uses. Does no I/O. Start at
- * `buildRow`.
+ * order, and its visible content comes from `buildPostDisplay`, which the report on an export also uses. Does no I/O.
+ * Start at `buildRow`.
  *
  * A *row* is a post that is ready to display. An *announced* post is one that members can read before it is certified.
  */

@@ -64,7 +64,9 @@ export interface UncertifiedTail<P = PostIdentity> {
 
 /** The differences between the posts that a view showed earlier and its current rows. */
 export interface Discrepancies {
-  /** The keys of the rows that have taken the place of different posts shown earlier. See `ShownPostLog.changedRowKeys`. */
+  /**
+   * The keys of the rows that have taken the place of different posts shown earlier. See `ShownPostLog.changedRowKeys`.
+   */
   readonly changed: readonly string[];
   /**
    * The hashes of uncertified posts that were shown earlier but currently have no row. These posts may still arrive.
@@ -155,7 +157,10 @@ export class ShownPostLog {
     return [...this.#entries.values()];
   }
 
-  /** The first history position that must still be given to `compareCertified`, or `Infinity` if there is nothing to compare. */
+  /**
+   * The first history position that must still be given to `compareCertified`, or `Infinity` if there is nothing to
+   * compare.
+   */
   get start(): number {
     return Math.min(...this.entries.filter(isSequence).map(({ start }) => start));
   }

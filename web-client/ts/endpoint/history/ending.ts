@@ -157,9 +157,9 @@ function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | re
 }
 
 /**
- * Requests confirmations of the history's end until `unconfirmedMask`, which returns a bitmask of the members that have yet to
- * confirm, returns 0 or `timeoutMs` has elapsed. The calling tab holds this state, so it survives if another tab takes
- * over the engine.
+ * Requests confirmations of the history's end until `unconfirmedMask`, which returns a bitmask of the members that have
+ * yet to confirm, returns 0 or `timeoutMs` has elapsed. The calling tab holds this state, so it survives if another tab
+ * takes over the engine.
  */
 async function collectSignedHeads(
   client: EndpointClient,

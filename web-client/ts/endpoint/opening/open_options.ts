@@ -237,8 +237,8 @@ const OPEN: OptionNames<OpeningOptions> = {
 };
 
 /**
- * Throws if the options contain a name that `Endpoint.open` does not recognise. `transferIn` and the functions that select
- * a store use the same check, so that they accept the options of `open`.
+ * Throws if the options contain a name that `Endpoint.open` does not recognise. `transferIn` and the functions that
+ * select a store use the same check, so that they accept the options of `open`.
  *
  * @internal
  */

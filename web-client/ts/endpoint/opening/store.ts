@@ -105,7 +105,8 @@ export class SelectedStore implements Store {
   async #requireKnownAddress(host: Host, store: string): Promise<void> {
     const { url, confirmAddress } = this.#options as { url: string | URL; confirmAddress?: boolean };
     if (confirmAddress === true || selectHost(this.#options)[1] !== undefined) return;
-    // Read the deployment addresses at which this store has been opened. `src/endpoint/server_addresses.rs` writes this row.
+    // Read the deployment addresses at which this store has been opened. `src/endpoint/server_addresses.rs` writes this
+    // row.
     // Expected: the read fails with `corrupt` if the store is damaged, and such a store must remain deletable.
     const [row] = (await readValues(host, store, "local", [["addresses"]]).catch(() => undefined)) ?? [];
     const known = row && new TextDecoder().decode(row).split("\n");
@@ -118,8 +119,8 @@ export class SelectedStore implements Store {
   }
 
   /**
-   * Returns the store's host and the store's name on that host. `getIdentifier` is called only if the options select the
-   * store by `url`.
+   * Returns the store's host and the store's name on that host. `getIdentifier` is called only if the options select
+   * the store by `url`.
    */
   async #find(getIdentifier: typeof resolveIdentifier): Promise<[Host, string]> {
     const [host, named] = selectHost(this.#options);

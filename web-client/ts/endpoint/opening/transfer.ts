@@ -1,7 +1,7 @@
 /**
- * Implements `Endpoint.transferOut` and `Endpoint.transferIn`. An agent must never run in two places, because the copies could
- * sign different posts for the same position. *Moving* an agent therefore disables it permanently in its old store, and
- * transfers it as an encrypted file. The store itself is copied by `hosts/keys/transfer.ts`.
+ * Implements `Endpoint.transferOut` and `Endpoint.transferIn`. An agent must never run in two places, because the
+ * copies could sign different posts for the same position. *Moving* an agent therefore disables it permanently in its
+ * old store, and transfers it as an encrypted file. The store itself is copied by `hosts/keys/transfer.ts`.
  */
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { Host } from "../../hosts/host.js";

@@ -59,8 +59,8 @@ export class PostReader {
   }
 
   /**
-   * Reads a delivery again, with its sender's current `contactStatus` (known, stranger or blocked). Returns `undefined` if
-   * the delivery has been acknowledged.
+   * Reads a delivery again, with its sender's current `contactStatus` (known, stranger or blocked). Returns `undefined`
+   * if the delivery has been acknowledged.
    */
   async reread({ id, sequence }: Pick<Delivery, "id" | "sequence">): Promise<Delivery | undefined> {
     const { done, value } = await this.#endpoint.inbox({ from: sequence }).next();

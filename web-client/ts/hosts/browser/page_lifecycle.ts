@@ -4,8 +4,8 @@
  *
  * A suspended page keeps its locks, workers and transactions, but runs no tasks: no timers, messages or IndexedDB
  * events. Its dedicated workers stop too. Code that acquires such a resource must therefore release it synchronously,
- * inside the event handler. See `acquireLock` in `web_locks.ts`, `runInWorker` in `tabs/worker_host.ts` and `abortConnections`
- * in `indexed_db.ts`.
+ * inside the event handler. See `acquireLock` in `web_locks.ts`, `runInWorker` in `tabs/worker_host.ts` and
+ * `abortConnections` in `indexed_db.ts`.
  */
 
 const suspending = new Set<() => void>();

@@ -47,11 +47,15 @@ export class MemoryPeers implements Peers {
     return released.resolve;
   }
 
-  /** Acquires the store's lock like `acquireOwnership`, but resolves with `undefined` if the lock is still held after `waitMs`. */
+  /**
+   * Acquires the store's lock like `acquireOwnership`, but resolves with `undefined` if the lock is still held after
+   * `waitMs`.
+   */
   tryAcquireOwnership(waitMs: number): Promise<(() => void) | undefined> {
     const deadline = new AbortController();
     const cancel = startTimer(() => deadline.abort(), waitMs);
-    // Expected: `acquireOwnership` rejects with an AbortError when the deadline passes, which is reported as `undefined`.
+    // Expected: `acquireOwnership` rejects with an AbortError when the deadline passes, which is reported as
+    // `undefined`.
     return this.acquireOwnership(deadline.signal)
       .catch(() => undefined)
       .finally(cancel);

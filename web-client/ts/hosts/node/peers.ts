@@ -129,7 +129,8 @@ export class ProcessPeers implements Peers {
     // Accept more connections than the tab limit, so that excess tabs can be told that the limit has been reached.
     server.maxConnections = 2 * TABS_MAX;
     server.on("error", () => undefined);
-    // A sandbox may forbid sockets. In that case the agent still works, but other processes get `store-storeLockedError`.
+    // A sandbox may forbid sockets. In that case the agent still works, but other processes get
+    // `store-locked`.
     await listen(server, this.#file).catch((error: unknown) =>
       process.emitWarning(`other processes cannot share ${this.#file}: ${describeError(error)}`),
     );

@@ -1,6 +1,6 @@
 /**
- * Defines `SqliteBacking`, which hides from `database.ts` the differences in how in-memory and file-backed SQLite databases
- * are opened, replaced and closed.
+ * Defines `SqliteBacking`, which hides from `database.ts` the differences in how in-memory and file-backed SQLite
+ * databases are opened, replaced and closed.
  */
 import fs from "node:fs";
 import type { DatabaseSync } from "node:sqlite";
@@ -45,8 +45,8 @@ export function fileBacking(file: string): SqliteBacking {
 }
 
 /**
- * The `SqliteBacking` for an in-memory database. Such a database is lost when its connection closes, so all callers share one
- * connection, which only `remove` closes.
+ * The `SqliteBacking` for an in-memory database. Such a database is lost when its connection closes, so all callers
+ * share one connection, which only `remove` closes.
  */
 export class MemoryBacking implements SqliteBacking {
   readonly name = "the in-memory store";

@@ -1,7 +1,7 @@
 /**
  * Computes the visual order of a line with `bidi-js`, which is the only way to tell whether invisible direction
- * controls reorder it. Start at `toVisualOrder`. The character classes are those of the Unicode Bidirectional Algorithm,
- * https://www.unicode.org/reports/tr9/.
+ * controls reorder it. Start at `toVisualOrder`. The character classes are those of the Unicode Bidirectional
+ * Algorithm, https://www.unicode.org/reports/tr9/.
  *
  * The build inlines the library into this module (`tools/bundle_libraries.mjs`), so do not import anything else here.
  */

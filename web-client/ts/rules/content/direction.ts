@@ -307,8 +307,8 @@ const TEXT_COST = 8;
 export class DirectionCheck {
   #budget = BUDGET;
   /**
-   * The line shapes (see `bidiShape`) in which the controls are known to reorder nothing. Further lines with one of these
-   * shapes need no layout.
+   * The line shapes (see `bidiShape`) in which the controls are known to reorder nothing. Further lines with one of
+   * these shapes need no layout.
    */
   readonly #unmoved = new Set<string>();
 

@@ -25,8 +25,8 @@ const EXPONENT_FROM = 1e21;
 /**
  * Serialises a post's content as JSON. The fields of each part are validated later, by the wasm module.
  *
- * @throws {@link client!ConclaveError ConclaveError} `content-invalidContentError`. The message includes the path of the invalid
- *   value, such as `content[0].value.when`.
+ * @throws {@link client!ConclaveError ConclaveError} `content-invalid`. The message includes the path of
+ *   the invalid value, such as `content[0].value.when`.
  */
 export function encodeContent(content: unknown): string {
   const parents = new Set<object>();

@@ -1,7 +1,7 @@
 /**
  * Detects and reveals hidden text, which a person cannot see even though a model reads it and the post's signature
- * covers it. All code that displays a post uses this file's `HiddenTextMarker`, so there is a single rule. The rule lists
- * code points instead of using Unicode properties, on which an old browser and a recent Node version disagree.
+ * covers it. All code that displays a post uses this file's `HiddenTextMarker`, so there is a single rule. The rule
+ * lists code points instead of using Unicode properties, on which an old browser and a recent Node version disagree.
  */
 import { COMBINING } from "./bidi.js";
 import { DIRECTION_CONTROLS, DirectionCheck, PASTED_PHONE } from "./direction.js";

@@ -88,8 +88,8 @@ function findLinks(text: string, limit: number): Span[] {
 }
 
 /**
- * Splits `text` into blocks with `splitIntoBlocks`, and each block into runs of links and plain text. Only the first `limit`
- * URLs can become links, and a URL that crosses a block boundary stays plain text.
+ * Splits `text` into blocks with `splitIntoBlocks`, and each block into runs of links and plain text. Only the first
+ * `limit` URLs can become links, and a URL that crosses a block boundary stays plain text.
  */
 export function splitIntoLinkedBlocks(text: string, limit: number): TextRun[][] {
   const links = findLinks(text, limit);

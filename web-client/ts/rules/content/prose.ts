@@ -1,8 +1,8 @@
 /**
  * Removes harmless invisible characters from *prose*, meaning text that one person writes for another. Text pasted from
  * a web page or a word processor often contains them, such as the soft hyphens in a long German word, and flagging each
- * one would teach readers to ignore warnings. Because `stripHarmlessInvisibles` removes them, a model cannot read anything into them
- * either.
+ * one would teach readers to ignore warnings. Because `stripHarmlessInvisibles` removes them, a model cannot read
+ * anything into them either.
  *
  * Never use it on data, keys or names, where a program distinguishes "alice" from the same letters with a soft hyphen.
  * `docs/evidence.md` describes the rule under "Pasted text", so keep the two in sync.

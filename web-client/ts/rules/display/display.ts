@@ -1,7 +1,7 @@
 /**
- * Computes how a post is displayed. What a person sees must match what an export proves, so `buildPostDisplay` is the single
- * source of truth, and the chat, the report and the terminal only render its result. Lists render `buildExcerpt`, which
- * applies the same rules to the start of a post. Does no I/O.
+ * Computes how a post is displayed. What a person sees must match what an export proves, so `buildPostDisplay` is the
+ * single source of truth, and the chat, the report and the terminal only render its result. Lists render
+ * `buildExcerpt`, which applies the same rules to the start of a post. Does no I/O.
  */
 import { HiddenTextMarker } from "../content/hidden_text.js";
 import { stripHarmlessInvisibles } from "../content/prose.js";
@@ -32,8 +32,8 @@ const contentDisplay = /* @__PURE__ */ memoized((content: Content) => {
   const reading = readContentCached(content);
   const marker = new HiddenTextMarker();
   const parts = toShownParts(reading, marker);
-  // The joined text repeats the characters of the parts, so it gets a new `HiddenTextMarker`, with its own work budget for
-  // checking text direction controls.
+  // The joined text repeats the characters of the parts, so it gets a new `HiddenTextMarker`, with its own work budget
+  // for checking text direction controls.
   const joinMarker = new HiddenTextMarker();
   const whole = joinPartTexts(parts, joinMarker);
   const marks = detectPostSpoofing(reading, parts, whole, marker).map(
@@ -81,8 +81,8 @@ export const displayText = (content: Content): string => contentDisplay(content)
 export const hasStrippedInvisibles = (content: Content): boolean => contentDisplay(content).hasStrippedInvisibles;
 
 /**
- * Precomputes and caches the slow part of `buildPostDisplay` for one post, so that a caller with many posts can yield between
- * them.
+ * Precomputes and caches the slow part of `buildPostDisplay` for one post, so that a caller with many posts can yield
+ * between them.
  */
 export function prepareDisplay(content: Content): void {
   contentDisplay(content);

@@ -110,8 +110,8 @@ function crossedMarks(
 }
 
 /**
- * Returns an `overtakingMarks` mark if a post appears above any of the posts that its author had already been shown, whose
- * indices are `listed`.
+ * Returns an `overtakingMarks` mark if a post appears above any of the posts that its author had already been shown,
+ * whose indices are `listed`.
  */
 function overtakingMarks(transcript: Transcript, index: number, listed: readonly number[]): MarkReason[] {
   const below = listed.filter((one) => one > index);

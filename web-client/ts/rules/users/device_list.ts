@@ -117,7 +117,9 @@ export function withDeviceAccepted(list: DeviceList, agent: AgentAddress): Devic
   return { ...list, devices };
 }
 
-/** Converts a stored list to the public `Device` form. `requiresAcceptance` is whether the app set `newDevices: "ask"`. */
+/**
+ * Converts a stored list to the public `Device` form. `requiresAcceptance` is whether the app set `newDevices: "ask"`.
+ */
 export function toPublicDevices(list: DeviceList, user: UserAddress, requiresAcceptance: boolean): Device[] {
   return list.devices.map(({ standing, ...listed }) => ({
     ...listed,

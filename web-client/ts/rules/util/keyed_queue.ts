@@ -21,8 +21,8 @@ export class KeyedQueue<Name> {
   }
 
   /**
-   * Like `run`, but coalesces identical jobs: if an earlier `runCoalesced` with this name has not started yet, the caller
-   * shares its result instead of queuing `job`.
+   * Like `run`, but coalesces identical jobs: if an earlier `runCoalesced` with this name has not started yet, the
+   * caller shares its result instead of queuing `job`.
    */
   runCoalesced<T>(name: Name, job: () => Promise<T>): Promise<T> {
     const start = (): Promise<T> => {

@@ -45,8 +45,8 @@ export type AuthorInfo =
   /** The author is an agent that is not a device. */
   | { readonly kind: "program" }
   /**
-   * The author's name looks like a device's, but the Registry did not respond. `requiresAcceptance` is whether the app set
-   * `newDevices: "ask"`.
+   * The author's name looks like a device's, but the Registry did not respond. `requiresAcceptance` is whether the app
+   * set `newDevices: "ask"`.
    */
   | { readonly kind: "unknown"; readonly requiresAcceptance: boolean }
   /** The author is a retired device whose user was erased before this store first looked it up. */

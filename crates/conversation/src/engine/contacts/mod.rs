@@ -294,8 +294,8 @@ impl Contacts {
         self.tracker.usage(agent).contact_status
     }
 
-    /// Returns a party's standing. Unlike `contact_status`, this is also correct for a device that is not yet a
-    /// member of any watched conversation.
+    /// Returns a party's standing. Unlike `contact_status`, this is also correct for a device that is not yet
+    /// a member of any watched conversation.
     pub(crate) fn party_status(&self, party: Party) -> ContactStatus {
         self.tracker.party_usage(party).contact_status
     }
@@ -354,8 +354,8 @@ impl Contacts {
     }
 
     /// Returns the invitation to evict from `pool` to make space for a new one from `initiator`, or `None` if
-    /// there is space. In a party's own pool, only that party's invitations can be evicted. `candidates` lists
-    /// the pool's invitations that are not loaded.
+    /// there is space. In a party's own pool, only that party's invitations can be evicted. `candidates`
+    /// lists the pool's invitations that are not loaded.
     pub(crate) fn invitation_to_drop(
         &self,
         pool: Option<Party>,

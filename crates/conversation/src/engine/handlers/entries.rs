@@ -1,5 +1,5 @@
 //! Persists the entries of `topics`, and opens and closes their feeds as `contacts` decides. Start at
-//! `review`.
+//! `reevaluate`.
 //!
 //! An *entry* is the engine's row for one watched conversation, pending invitation or contact.
 

@@ -221,8 +221,8 @@ impl Engine {
     /// Handles an envelope's messages in order, as if each had arrived in its own envelope. Returns whether
     /// the conversation was out of recovery just before the last message, or `None` if it was not stored.
     ///
-    /// Fails only with [`IgnoreReason::NoRoom`]. The envelope is then read again later, and the messages that were
-    /// already handled are ignored as duplicates.
+    /// Fails only with [`IgnoreReason::NoRoom`]. The envelope is then read again later, and the messages that
+    /// were already handled are ignored as duplicates.
     fn handle_messages(
         &mut self,
         id: ConversationId,

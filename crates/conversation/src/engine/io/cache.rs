@@ -50,8 +50,8 @@ pub enum CacheEvent {
 /// The state of the loaded conversations that only the shell knows, and that a lazy engine needs to decide on
 /// evictions.
 pub trait ShellState {
-    /// Returns whether the reader `reader_id` has caught up: the engine has received every envelope that was on
-    /// the topic when the reader started or has arrived since.
+    /// Returns whether the reader `reader_id` has caught up: the engine has received every envelope that was
+    /// on the topic when the reader started or has arrived since.
     fn is_caught_up(&self, reader_id: u64) -> bool;
 
     /// Returns whether a caller is still waiting for this send to finish.

@@ -29,9 +29,9 @@ pub const RESPONSE_RATE_PER_AGENT: ByteRate = ByteRate {
     bytes_per_second: 128,
 };
 
-/// Combined rate limit on the catch-up responses charged to [`RESPONSE_RATE_PER_AGENT`], across all agents. The
-/// per-agent limit is not enough, because a host that replies to everyone turns any number of strangers into
-/// known agents, each with its own budget.
+/// Combined rate limit on the catch-up responses charged to [`RESPONSE_RATE_PER_AGENT`], across all agents.
+/// The per-agent limit is not enough, because a host that replies to everyone turns any number of strangers
+/// into known agents, each with its own budget.
 pub const RESPONSE_RATE_ALL_AGENTS: ByteRate = ByteRate {
     burst_bytes: 16 << 20,
     bytes_per_second: 1_000,

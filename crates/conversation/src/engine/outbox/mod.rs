@@ -231,7 +231,8 @@ impl Outbox {
         }
     }
 
-    /// Discards the messages that `hold_back` held back, because they were meant for a previous Router instance.
+    /// Discards the messages that `hold_back` held back, because they were meant for a previous Router
+    /// instance.
     pub(crate) fn discard_held_back(&mut self, conversation: ConversationId, builder: &mut StepBuilder<'_>) {
         let Some(held_back) = self.held_back.get_mut(&conversation) else {
             return;

@@ -144,8 +144,8 @@ impl SendQueue {
         }
     }
 
-    /// Delays the first message of a new queue by up to [`BATCH_DELAY_MS`], so that it can share a publish with
-    /// the next one.
+    /// Delays the first message of a new queue by up to [`BATCH_DELAY_MS`], so that it can share a publish
+    /// with the next one.
     pub(super) fn delay_for_batching(&mut self, builder: &mut StepBuilder<'_>) {
         self.start_delay(SendState::Batching, BATCH_DELAY_MS, builder);
     }

@@ -40,7 +40,8 @@ pub(super) struct HeadExchange {
     /// The timestamp of our latest request for members to confirm where the history ends, set once we have
     /// read that request back from the topic.
     requested_ms: Option<u64>,
-    /// At most one verified head statement per member, paired with the value of `requested_ms` when it arrived.
+    /// At most one verified head statement per member, paired with the value of `requested_ms` when it
+    /// arrived.
     responses: Vec<(HeadStatement, u64)>,
 }
 

@@ -11,15 +11,17 @@
 //!
 //! - `authoring` (`Proposer`, `Intents`) decides which local post is proposed, and when the proposal is
 //!   resent.
-//! - `proposal_lock` (`ProposalLock`) decides which action is locked at the head, and whether the lock may move.
+//! - `proposal_lock` (`ProposalLock`) decides which action is locked at the head, and whether the lock may
+//!   move.
 //! - `durability` (`ActionProgress`) decides when a record is staged, and when it is certified.
-//! - `answering` (`CatchUpResponder`) decides whether a member's catch-up request is answered now, later or never,
-//!   and with what.
-//! - `recovery` (`Recovery`, `ReanchorCandidates`, `Dormancy`) decides when to catch up, and whether to vote for a
-//!   re-anchor.
+//! - `answering` (`CatchUpResponder`) decides whether a member's catch-up request is answered now, later or
+//!   never, and with what.
+//! - `recovery` (`Recovery`, `ReanchorCandidates`, `Dormancy`) decides when to catch up, and whether to vote
+//!   for a re-anchor.
 //! - `resend_state` (`ResendState`) decides whether messages that are already on the topic are resent.
 //! - `early_records` (`EarlyRecords`) decides which missed records are applied without signing or voting.
-//! - `head_exchange` (`Heads`) decides when to sign, for another member, a statement of where the history ends.
+//! - `head_exchange` (`Heads`) decides when to sign, for another member, a statement of where the history
+//!   ends.
 //! - `stall` (`StatusReporter`) decides when the host application is told what a conversation is waiting for.
 //! - `chain` (`Chain`) decides nothing: it is the certified history, which the other components read.
 //!

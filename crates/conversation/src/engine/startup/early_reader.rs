@@ -154,8 +154,8 @@ impl EarlyReader {
         })
     }
 
-    /// Builds and verifies a page of history from the results of the plan's [reads](EarlyReadPlan::reads). The
-    /// page omits re-anchors, and its cursors do not count them.
+    /// Builds and verifies a page of history from the results of the plan's [reads](EarlyReadPlan::reads).
+    /// The page omits re-anchors, and its cursors do not count them.
     ///
     /// Every signature is verified, each record must extend the previous record on the page, and the
     /// conversation's last record must be its head. The records' positions are not proven until the whole

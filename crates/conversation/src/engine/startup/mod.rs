@@ -260,8 +260,8 @@ impl<'a> Startup<'a> {
         }
     }
 
-    /// Verifies the next `WatchedConversation` entry (a conversation, pending invitation or contact). Returns `true` if
-    /// none is left.
+    /// Verifies the next `WatchedConversation` entry (a conversation, pending invitation or contact). Returns
+    /// `true` if none is left.
     fn load_entry(&mut self) -> Result<bool, OpenError> {
         let Some(row) = self.unloaded_entries.next() else {
             return match self

@@ -40,8 +40,8 @@ fn pending_envelope(row: &OutboundRow) -> Result<EncodedSignedMessage, Corruptio
         .map_err(|error| corrupt(row, error))
 }
 
-/// Loads the outbox and verifies its pending envelopes. `check_outbox_versions` must already have checked their
-/// versions.
+/// Loads the outbox and verifies its pending envelopes. `check_outbox_versions` must already have checked
+/// their versions.
 pub(super) fn load_outbox(
     rows: &Snapshot,
     local: &LocalAgent,

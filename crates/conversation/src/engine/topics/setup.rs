@@ -20,8 +20,8 @@ pub(super) fn needs_topic_signatures(membership: &Membership) -> bool {
     !membership.is_quorum_unanimous()
 }
 
-/// The local agent's view of a conversation's setup, combining its `WatchedConversation` entry and its protocol state.
-/// Decides who still needs the secret, an invitation or topic signatures.
+/// The local agent's view of a conversation's setup, combining its `WatchedConversation` entry and its
+/// protocol state. Decides who still needs the secret, an invitation or topic signatures.
 #[derive(Clone, Copy)]
 pub(crate) struct ConversationSetup<'a> {
     watched: &'a WatchedConversation,

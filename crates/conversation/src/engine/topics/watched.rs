@@ -184,8 +184,8 @@ impl WatchedConversation {
         self.row.is_met && self.row.consent == Consent::Invited && self.row.beginner_agent_id == *local
     }
 
-    /// Turns a direct conversation that [neither side had started](Self::is_contact_only) into an invitation from
-    /// `author`. Modifies the row, which the caller must persist.
+    /// Turns a direct conversation that [neither side had started](Self::is_contact_only) into an invitation
+    /// from `author`. Modifies the row, which the caller must persist.
     pub(crate) fn on_first_proposal(&mut self, author: AgentId) {
         self.row.beginner_agent_id = author;
     }

@@ -1,7 +1,7 @@
 /**
- * Renders a post's content and its marks (notes and warnings on how it could be misread), as computed by `buildPostDisplay`.
- * It does not decide which marks a post gets, so the chat follows the same rules as the verification report for an
- * exported history.
+ * Renders a post's content and its marks (notes and warnings on how it could be misread), as computed by
+ * `buildPostDisplay`. It does not decide which marks a post gets, so the chat follows the same rules as the
+ * verification report for an exported history.
  */
 import { type ReactNode, useContext } from "react";
 import type { PostMark } from "../../../rules/display/types.js";

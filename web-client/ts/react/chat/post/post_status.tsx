@@ -1,4 +1,6 @@
-/** Renders a post's certification status as computed by `rules/post_status.ts`, and tracks when a post becomes overdue. */
+/**
+ * Renders a post's certification status as computed by `rules/post_status.ts`, and tracks when a post becomes overdue.
+ */
 import type { ReactNode } from "react";
 import type { Row, RowHeader } from "../../../conversations/rules/types.js";
 import { useReadableEndpoint } from "../../provider.js";

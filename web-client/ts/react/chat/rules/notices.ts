@@ -125,8 +125,8 @@ function permanentNotice({ view, warnings, connection, isEndedByApp }: ChatState
  * always-online program that is a member) can record when the backend received them. Otherwise a member could stop the
  * user from cancelling a deal by signing out.
  *
- * This uses the member's `isAwaited` flag, which has a grace period. `isStuckOnRetiredAuthor` would trigger too early, because the
- * retired device's signature may still be in flight.
+ * This uses the member's `isAwaited` flag, which has a grace period. `isStuckOnRetiredAuthor` would trigger too early,
+ * because the retired device's signature may still be in flight.
  */
 function stuckNotice({ members }: ConversationSnapshot): Notice | undefined {
   const retired = distinctParties(members.filter(({ isAwaited, device }) => isAwaited && device === "retired"));

@@ -114,7 +114,9 @@ export class ReadProgress {
     return this.initialScrollKey(rows) ?? this.#firstNew;
   }
 
-  /** Records that the chat is on screen with these `rows`, and which of them are visible according to `visibilities`. */
+  /**
+   * Records that the chat is on screen with these `rows`, and which of them are visible according to `visibilities`.
+   */
   recordVisibility(rows: readonly Row[], visibilities: readonly PostVisibility[]): ReadProgress {
     if (visibilities.length === 0) return this.isAway ? this.#withPhase("returning") : this;
     const hashes = new Set(rows.map(({ hash }) => hash));

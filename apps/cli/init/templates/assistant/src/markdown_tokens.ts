@@ -85,7 +85,9 @@ export function parseMarkdown(text: string): Token[] {
   return addDetailTokens(tokens);
 }
 
-/** Adds `detailToken` tokens that show the info string of each code block, and the URL and title of each link and image. */
+/**
+ * Adds `detailToken` tokens that show the info string of each code block, and the URL and title of each link and image.
+ */
 function addDetailTokens(tokens: Token[]): Token[] {
   let opening: Token | undefined;
   return tokens.flatMap((token, index) => {

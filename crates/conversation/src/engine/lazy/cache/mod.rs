@@ -8,8 +8,8 @@
 //! - **On schedule,** when it is due. A periodic *tick* gives the free slots to due conversations, and the
 //!   next tick loads them.
 //!
-//! The [`StoreReader`] shows only committed rows, so a conversation is evicted only at the end of a batch that is
-//! committed immediately.
+//! The [`StoreReader`] shows only committed rows, so a conversation is evicted only at the end of a batch
+//! that is committed immediately.
 //!
 //! | file | purpose |
 //! | - | - |
@@ -164,7 +164,8 @@ impl ConversationCache {
     }
 
     /// Marks a topic's conversation as due, because a webhook or the sweep for lost webhooks reported an
-    /// envelope at `position`. `should_read` returns whether a summary shows that the envelope was already read.
+    /// envelope at `position`. `should_read` returns whether a summary shows that the envelope was already
+    /// read.
     pub(crate) fn on_new_envelope(
         &mut self,
         topic: &str,

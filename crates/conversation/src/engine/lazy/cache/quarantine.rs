@@ -1,9 +1,10 @@
 //! Keeps a conversation that crashes the process, for example by exhausting its memory, from causing a crash
 //! loop.
 //!
-//! Each scheduled load attempt is first counted in the store (`LoadSchedule::tries`), and the count is cleared once
-//! the conversation has run for a while. A conversation with several uncleared attempts is a *suspect*. After
-//! too many, or if its rows are corrupt, it is *quarantined*: it is not scheduled again for a day.
+//! Each scheduled load attempt is first counted in the store (`LoadSchedule::tries`), and the count is
+//! cleared once the conversation has run for a while. A conversation with several uncleared attempts is a
+//! *suspect*. After too many, or if its rows are corrupt, it is *quarantined*: it is not scheduled again for
+//! a day.
 
 use crate::engine::io::timing::DAY_MS;
 use crate::store::rows::LoadSchedule;

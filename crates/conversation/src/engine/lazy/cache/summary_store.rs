@@ -1,7 +1,7 @@
 //! Reads and writes conversation summaries and their indexes without loading the conversations.
 //!
-//! The [`StoreReader`] shows only committed rows, so the summaries that the current batch has changed are read
-//! from memory until the batch ends.
+//! The [`StoreReader`] shows only committed rows, so the summaries that the current batch has changed are
+//! read from memory until the batch ends.
 
 use litemap::LiteMap;
 

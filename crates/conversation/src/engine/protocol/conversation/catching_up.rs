@@ -171,8 +171,8 @@ impl Conversation {
         // A GENESIS cannot be certified without the local signature, so an empty conversation with no locked
         // action has no history to request. A sleeping agent skips the request even if an action is locked,
         // because it is never awake long enough to exhaust its retries; it proceeds immediately as
-        // `RecoveryTask::EndCatchUpEmpty` would. The exception is a GENESIS that is staged, or that every member has
-        // signed and so is about to be staged.
+        // `RecoveryTask::EndCatchUpEmpty` would. The exception is a GENESIS that is staged, or that every
+        // member has signed and so is about to be staged.
         let may_be_certified = self.lock.locked_action().is_some_and(|locked| {
             locked.is_staged()
                 || locked.has_enough_signatures(&self.membership)

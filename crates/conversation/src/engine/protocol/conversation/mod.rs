@@ -91,7 +91,7 @@ pub(crate) struct Conversation {
     mac: ChainMac,
     early: EarlyRecords,
 
-    // The progress of the next post. The locked action moves from `voting` to `recent` once it is certified.
+    // The progress of the next post. The locked action moves from `lock` to `recent` once it is certified.
     intents: Intents,
     proposer: Proposer,
     lock: ProposalLock,

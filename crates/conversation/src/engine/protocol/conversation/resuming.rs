@@ -13,8 +13,8 @@ impl Conversation {
     /// A sleeping agent (one that starts afresh for each piece of work) that needs to recover is handled
     /// differently. If the conversation has no unfinished work, it stays dormant. Otherwise the agent sends
     /// one catch-up request per Router instance, and then pauses the recovery until a member or the host
-    /// becomes active. `has_requested_catch_up` indicates whether that request was already sent. Returns whether this call
-    /// sent it.
+    /// becomes active. `has_requested_catch_up` indicates whether that request was already sent. Returns
+    /// whether this call sent it.
     pub(crate) fn wake_unprompted(
         &mut self,
         has_requested_catch_up: bool,

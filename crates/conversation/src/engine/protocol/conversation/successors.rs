@@ -125,8 +125,8 @@ impl Conversation {
         let Ok(()) = self.lock_certified(record.record(), record.signatures(), builder) else {
             return;
         };
-        // Votes count only once the record is staged, so call `try_stage_and_certify` twice: first to stage the record,
-        // and again after adding the buffered votes, which may certify it.
+        // Votes count only once the record is staged, so call `try_stage_and_certify` twice: first to stage
+        // the record, and again after adding the buffered votes, which may certify it.
         self.try_stage_and_certify(shared, builder);
         if let Some(locked) = self.lock.locked_action_mut() {
             for vote in &votes {

@@ -1,6 +1,6 @@
 //! Decides when a record is staged, and when it is certified ("Action validity and storage durability" in the
-//! conversation specification). Start at [`ActionProgress::next_action`]. `conversation/certifying.rs` acts on its
-//! answer, and `tests/engine/certification.rs` tests the rule.
+//! conversation specification). Start at [`ActionProgress::next_action`]. `conversation/certifying.rs` acts
+//! on its answer, and `tests/engine/certification.rs` tests the rule.
 //!
 //! ```text
 //!     Signing ── enough signatures ──▶ Staged ── a quorum of votes ──▶ Certified

@@ -51,8 +51,8 @@ pub(crate) struct Dormancy {
 }
 
 impl Dormancy {
-    /// Creates the state for a conversation loaded from the store. `unsent_copies` lists the staged records whose
-    /// action-certified copy has not been queued yet.
+    /// Creates the state for a conversation loaded from the store. `unsent_copies` lists the staged records
+    /// whose action-certified copy has not been queued yet.
     pub(crate) fn after_restart(unsent_copies: Vec<RecordHash>) -> Self {
         let pending = BTreeSet::new();
         Dormancy {

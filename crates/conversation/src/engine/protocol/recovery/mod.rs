@@ -50,7 +50,8 @@ enum Phase {
     Running(Box<RecoveryRun>),
 }
 
-/// One conversation's recovery state. Unless a run is in progress, timers and messages produce no [`RecoveryTask`].
+/// One conversation's recovery state. Unless a run is in progress, timers and messages produce no
+/// [`RecoveryTask`].
 #[derive(Clone, Debug, Default)]
 pub(super) struct Recovery {
     phase: Phase,

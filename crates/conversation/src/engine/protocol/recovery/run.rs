@@ -1,5 +1,5 @@
-//! The phases of one recovery run. A [`RecoveryRun`] takes responses, timers and activity as input, and returns the
-//! next [`RecoveryTask`].
+//! The phases of one recovery run. A [`RecoveryRun`] takes responses, timers and activity as input, and
+//! returns the next [`RecoveryTask`].
 //!
 //! ```text
 //!     ask ──▶ Asking ─── enough answers ──▶ Settled
