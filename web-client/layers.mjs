@@ -7,7 +7,7 @@ import fs from "node:fs";
 const TS = "^web-client/ts/";
 
 /** Patterns for the wasm module, its glue code, and the two scripts that must sit next to it. */
-const BESIDE_THE_MODULE = [`${TS}(module_address|worker_starters)\\.ts$`, "/conclave_web_client(\\.js|_bg\\.wasm)$"];
+const BESIDE_THE_MODULE = [`${TS}(wasm_url|worker_starters)\\.ts$`, "/conclave_web_client(\\.js|_bg\\.wasm)$"];
 
 /**
  * Patterns for the files whose types the wasm module's declarations import. dependency-cruiser does not read those
@@ -26,7 +26,7 @@ const RULES_LIBRARIES = {
   "node_modules/bidi-js/": "rules/content/bidi.ts",
   "node_modules/image-dimensions/": "rules/content/picture.ts",
   "node_modules/linkify-it/": "rules/content/linkify.ts",
-  "node_modules/@noble/hashes/": "conversations/rules/value_key.ts",
+  "node_modules/@noble/hashes/": "conversations/rules/conversation_key.ts",
 };
 
 /** The folders that every app downloads with `Endpoint`. */
@@ -60,7 +60,7 @@ const LAYERS = [...CORE, ...FEATURES];
 const CORE_ENTRY_POINTS = `${TS}(index|node|worker|conclave_worker|backend)\\.ts$`;
 const FEATURE_ENTRY_POINTS = `${TS}(app|react|cloudflare|service_worker|verify)\\.ts$`;
 
-const anyOf = (/** @type {string[]} */ layers) => `${TS}(${layers.join("|")})/`;
+const layersPathPattern = (/** @type {string[]} */ layers) => `${TS}(${layers.join("|")})/`;
 
 /** @type {import("dependency-cruiser").IConfiguration} */
 export default {
@@ -91,8 +91,8 @@ export default {
       name: "only-from-lower-layers",
       comment: "Move what both folders need into the lower one.",
       severity: /** @type {const} */ ("error"),
-      from: { path: anyOf([layer]) },
-      to: { path: TS, pathNot: [anyOf(LAYERS.slice(0, index + 1)), ...BESIDE_THE_MODULE] },
+      from: { path: layersPathPattern([layer]) },
+      to: { path: TS, pathNot: [layersPathPattern(LAYERS.slice(0, index + 1)), ...BESIDE_THE_MODULE] },
     })),
     {
       name: "no-cycle",
@@ -113,7 +113,7 @@ export default {
       comment: "Every app would download it. Export it from another entry point.",
       severity: "error",
       from: { path: [CORE_ENTRY_POINTS, ...BESIDE_THE_MODULE] },
-      to: { path: [anyOf(FEATURES), FEATURE_ENTRY_POINTS] },
+      to: { path: [layersPathPattern(FEATURES), FEATURE_ENTRY_POINTS] },
     },
     {
       name: "every-file-has-a-layer",
@@ -122,7 +122,7 @@ export default {
       from: {},
       module: {
         path: TS,
-        pathNot: [anyOf(LAYERS), CORE_ENTRY_POINTS, FEATURE_ENTRY_POINTS, ...BESIDE_THE_MODULE],
+        pathNot: [layersPathPattern(LAYERS), CORE_ENTRY_POINTS, FEATURE_ENTRY_POINTS, ...BESIDE_THE_MODULE],
         // dependency-cruiser requires this condition in a `module` rule, and 100 is the highest it allows.
         numberOfDependentsLessThan: 100,
       },

@@ -50,7 +50,7 @@ async function run(/** @type {string[]} */ [name, ...args]) {
     return (await import("./tools/run_in_checkout.mjs")).runInCheckout(name, subcommand.module, args, failureStatus);
   }
   if (["--version", "-v", "-V"].includes(name)) {
-    console.log((await import("./shared/package.mjs")).manifest.version);
+    console.log((await import("./shared/package_contents.mjs")).manifest.version);
     return 0;
   }
   if (["--help", "-h", "help"].includes(name)) {

@@ -5,7 +5,7 @@
 /** @import { BodySource, RequestSink, SocketCalls } from "./index.js" */
 import { waitUntil } from "cloudflare:workers";
 import { SOCKET_BUFFER_BYTES_MAX, toCloseCode, openSocket, runStream, sendAndClose } from "./http.js";
-import { InstanceWatch } from "./instance.js";
+import { InstanceWatch } from "./wasm_instance.js";
 
 /** How long a socket may stay open before its caller is admitted. */
 const ADMISSION_MS = 20_000;

@@ -5,26 +5,26 @@
 import wasmModule from "./index_bg.wasm";
 import { __wbg_reset_state, handleFetch, handleSuspension, initSync, logPanics } from "./index.js";
 import { instanceLostResponse } from "./http.js";
-import { callInstance, replaceInstanceWith } from "./instance.js";
-import { objectClass } from "./object.js";
+import { callInstance, setInstanceReplacer } from "./wasm_instance.js";
+import { createDurableObjectClass } from "./durable_object.js";
 
 /**
  * Creates a WebAssembly instance and undoes the start-up side effects of the `worker` crate: its panic hook, and its
  * change to the global `Error.stackTraceLimit`, which the app may share.
  */
-function start(/** @type {() => void} */ instantiate) {
+function startWasmInstance(/** @type {() => void} */ instantiate) {
   const limit = Reflect.get(Error, "stackTraceLimit");
   instantiate();
   Reflect.set(Error, "stackTraceLimit", limit);
   logPanics();
 }
 
-replaceInstanceWith(() => start(__wbg_reset_state));
-start(() => initSync({ module: wasmModule }));
+setInstanceReplacer(() => startWasmInstance(__wbg_reset_state));
+startWasmInstance(() => initSync({ module: wasmModule }));
 
-export const ConclaveSequencer = objectClass("sequencer", "ConclaveSequencer");
-export const ConclaveShard = objectClass("shard", "ConclaveShard");
-export const ConclaveRegistry = objectClass("registry", "ConclaveRegistry");
+export const ConclaveSequencer = createDurableObjectClass("sequencer", "ConclaveSequencer");
+export const ConclaveShard = createDurableObjectClass("shard", "ConclaveShard");
+export const ConclaveRegistry = createDurableObjectClass("registry", "ConclaveRegistry");
 
 /**
  * Suspends a user or lifts the suspension. Only `conclave/worker` calls this. It is not a method of the default export,

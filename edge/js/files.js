@@ -3,8 +3,8 @@
 
 /** @import { FileSource } from "./index.js" */
 import { waitUntil } from "cloudflare:workers";
-import { InstanceWatch } from "./instance.js";
-import { withTimeout } from "./platform.js";
+import { InstanceWatch } from "./wasm_instance.js";
+import { withTimeout } from "./outgoing_connections.js";
 
 /** How long a client may take to read one chunk of a download, which is at most 1 MiB. */
 const CHUNK_TIMEOUT_MS = 60_000;

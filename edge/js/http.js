@@ -6,8 +6,8 @@
 // WebAssembly and back.
 
 /** @import { BodySource, RequestSink } from "./index.js" */
-import { InstanceWatch } from "./instance.js";
-import { withTimeout } from "./platform.js";
+import { InstanceWatch } from "./wasm_instance.js";
+import { withTimeout } from "./outgoing_connections.js";
 
 /**
  * Creates a response whose body, if any, is sent one part at a time and without a `content-length`.
@@ -70,7 +70,7 @@ export function instanceLostResponse(/** @type {Request} */ request, /** @type {
   headers.set("x-request-id", requestId);
   headers.set("access-control-expose-headers", "grpc-status, grpc-message, x-request-id");
   // Cloudflare may have translated the call from native gRPC, in which case the status must be in a trailer frame. Keep
-  // this in sync with `may_be_translated` in edge/src/response.rs.
+  // this in sync with `may_be_from_native_grpc` in edge/src/response.rs.
   const mayBeTranslated = request.headers.has("cf-ray") && !request.headers.has("x-grpc-web");
   if (mayBeTranslated) return wholeResponse(200, headers, [instanceLostTrailers(contentType)]);
   headers.set("grpc-status", String(UNAVAILABLE));
@@ -83,8 +83,8 @@ function notifyDisconnected(/** @type {Pick<RequestSink, "lost">} */ requests) {
   try {
     requests.lost();
   } catch {
-    // Expected: the call throws if the WebAssembly instance has crashed, which `instance.js` logs. The response body's
-    // own `InstanceWatch` ends the response.
+    // Expected: the call throws if the WebAssembly instance has crashed, which `wasm_instance.js` logs. The response
+    // body's own `InstanceWatch` ends the response.
   }
 }
 
@@ -223,8 +223,8 @@ export function runStream(ours, source, requests) {
     ours.close(toCloseCode(status));
   };
   deliver().catch(() => {
-    // Expected: the socket has closed, or the WebAssembly instance has crashed. After a crash, `instance.js` logs it
-    // and `watch` sends the status.
+    // Expected: the socket has closed, or the WebAssembly instance has crashed. After a crash, `wasm_instance.js` logs
+    // it and `watch` sends the status.
     if (!watch.isLost) onDisconnect();
   });
 }

@@ -4,7 +4,7 @@
 use std::{cell::RefCell, rc::Rc};
 
 use conclave_credentials::{
-    AuthStep, Authenticator, Caller, Credentials, FetchLease, FetchStep, KeySource, Rejection,
+    AuthStep, Authenticator, Caller, Credentials, FetchLease, FetchStep, KeySetCache, Rejection,
     SignatureCheck, bearer,
     configuration::{JwksUrl, SigningKeys},
     key_set::{KEY_COUNT_MAX, KEY_SET_BYTES_MAX, KeyMaterial, KeySet},
@@ -21,8 +21,8 @@ use worker::{console_error, console_warn};
 
 use crate::{
     bindings,
-    head::{Head, SUBPROTOCOL_HEADER},
-    outbound, recorder,
+    call_metadata::{CallMetadata, SUBPROTOCOL_HEADER},
+    outbound, request_recorder,
     time::{self, now_ms},
 };
 
@@ -63,7 +63,7 @@ impl AuthError {
 
 /// Returns a request's credential in the form of an `authorization` header. Browsers cannot set headers on a
 /// WebSocket, so there the credential may be sent as a subprotocol.
-pub(crate) fn authorization_header(head: &Head) -> Option<String> {
+pub(crate) fn authorization_header(head: &CallMetadata) -> Option<String> {
     head.header("authorization").or_else(|| {
         head.header("upgrade")?;
         bearer::header_from_subprotocols(&head.header(SUBPROTOCOL_HEADER)?)
@@ -73,7 +73,7 @@ pub(crate) fn authorization_header(head: &Head) -> Option<String> {
 /// Checks the credential of a request.
 pub(crate) async fn authenticate(
     credentials: &Credentials,
-    head: &Head,
+    head: &CallMetadata,
     platform: &impl Platform,
 ) -> Result<Caller, AuthError> {
     let credential = authorization_header(head);
@@ -115,7 +115,7 @@ pub(crate) async fn published_keys(
 ) -> Option<Vec<SigningKey>> {
     match &credentials.signing_keys {
         SigningKeys::Fetched { timing, .. } => {
-            let first = || with_key_source(*timing, |source| source.first_keys().cloned());
+            let first = || with_key_source(*timing, |source| source.first_fetched_keys().cloned());
             // The published keys never change (CONF-012), so once they are known, do not wait for the issuer.
             if first().is_none() {
                 wait_for_keys(credentials, None, platform, WAIT_FOR_KEYS_MS).await;
@@ -150,11 +150,11 @@ async fn has_valid_signature(check: SignatureCheck<'_>) -> bool {
 
 thread_local! {
     /// This process's cache of signing keys, if they are fetched from a URL.
-    static SOURCE: RefCell<Option<KeySource>> = const { RefCell::new(None) };
+    static SOURCE: RefCell<Option<KeySetCache>> = const { RefCell::new(None) };
 }
 
-fn with_key_source<T>(timing: RefreshTiming, ask: impl FnOnce(&mut KeySource) -> T) -> T {
-    SOURCE.with_borrow_mut(|source| ask(source.get_or_insert_with(|| KeySource::new(timing))))
+fn with_key_source<T>(timing: RefreshTiming, ask: impl FnOnce(&mut KeySetCache) -> T) -> T {
+    SOURCE.with_borrow_mut(|source| ask(source.get_or_insert_with(|| KeySetCache::new(timing))))
 }
 
 /// Returns the signing keys, waiting for a new set if the cached set does not contain `kid`. Returns `None`
@@ -198,7 +198,7 @@ fn spawn_key_fetch(url: JwksUrl, timing: RefreshTiming, lease: FetchLease, platf
         if let Err(reason) = &fetched {
             console_error!("cannot load the key set at {}: {reason}", url.host());
         }
-        recorder::count_key_set_fetch(fetched.is_ok());
+        request_recorder::count_key_set_fetch(fetched.is_ok());
         let mut random = [0; 4];
         bindings::fill_random(&mut random);
         let random = u32::from_le_bytes(random);
@@ -214,7 +214,7 @@ async fn fetch_once(url: &JwksUrl) -> Result<KeySet, String> {
             console_warn!("skipping key {index} of the key set at {}: it {why}", url.host());
         }
     };
-    match outbound::fetch_json(url.expose(), None, KEY_SET_BYTES_MAX, FETCH_DEADLINE_MS).await {
+    match outbound::fetch_json(url.expose_secret(), None, KEY_SET_BYTES_MAX, FETCH_DEADLINE_MS).await {
         Ok(bytes) => KeySet::parse(&bytes, report).map_err(|error| error.to_string()),
         Err(TransportError::Failed) => Err("no connection".to_owned()),
         Err(TransportError::HttpStatus(status)) => Err(format!("HTTP status {status}")),

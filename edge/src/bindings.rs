@@ -10,7 +10,7 @@ use wasm_bindgen::prelude::*;
 use worker::web_sys::{Headers, Request, Response};
 
 use crate::{
-    body::BodySource, call_socket::SocketCalls, files::FileSource, request_sink::RequestSink,
+    body_source::BodySource, call_socket::SocketCalls, files::FileSource, request_sink::RequestSink,
     response::ResponseMemory,
 };
 
@@ -37,7 +37,7 @@ extern "C" {
     #[wasm_bindgen(method, catch, js_name = deserializeAttachment)]
     pub(crate) fn attachment(this: &AcceptedSocket) -> Result<Option<Vec<u8>>, JsValue>;
 
-    /// A stub for a Durable Object of the class defined in `edge/js/object.js`.
+    /// A stub for a Durable Object of the class defined in `edge/js/durable_object.js`.
     pub(crate) type ObjectStub;
 
     #[wasm_bindgen(method, getter)]
@@ -105,33 +105,33 @@ extern "C" {
     );
 }
 
-#[wasm_bindgen(raw_module = "./transfer.js")]
+#[wasm_bindgen(raw_module = "./body_transfer.js")]
 extern "C" {
-    pub(crate) type Upload;
+    pub(crate) type RequestBodyReader;
 
     #[wasm_bindgen(constructor)]
-    pub(crate) fn new(request: &Request) -> Upload;
+    pub(crate) fn new(request: &Request) -> RequestBodyReader;
 
     #[wasm_bindgen(method, getter)]
-    pub(crate) fn length(this: &Upload) -> Option<f64>;
+    pub(crate) fn length(this: &RequestBodyReader) -> Option<f64>;
 
     #[wasm_bindgen(method, catch, js_name = frameLength)]
-    pub(crate) async fn frame_length(this: &Upload) -> Result<JsValue, JsValue>;
+    pub(crate) async fn frame_length(this: &RequestBodyReader) -> Result<JsValue, JsValue>;
 
     #[wasm_bindgen(method, catch)]
-    pub(crate) async fn read(this: &Upload, bytes: usize) -> Result<JsValue, JsValue>;
+    pub(crate) async fn read(this: &RequestBodyReader, bytes: usize) -> Result<JsValue, JsValue>;
 
     #[wasm_bindgen(method, catch)]
-    pub(crate) async fn next(this: &Upload, bytes_max: usize) -> Result<JsValue, JsValue>;
+    pub(crate) async fn next(this: &RequestBodyReader, bytes_max: usize) -> Result<JsValue, JsValue>;
 
     #[wasm_bindgen(method)]
-    pub(crate) async fn discard(this: &Upload, bytes: usize);
+    pub(crate) async fn discard(this: &RequestBodyReader, bytes: usize);
 
     #[wasm_bindgen(method, catch, js_name = firstFrame)]
-    pub(crate) async fn first_frame(this: &Upload, bytes_max: usize) -> Result<JsValue, JsValue>;
+    pub(crate) async fn first_frame(this: &RequestBodyReader, bytes_max: usize) -> Result<JsValue, JsValue>;
 
     #[wasm_bindgen(method, js_name = dropFirst)]
-    pub(crate) fn drop_first(this: &Upload, bytes: usize);
+    pub(crate) fn drop_first(this: &RequestBodyReader, bytes: usize);
 
     #[wasm_bindgen(js_name = largeResponse)]
     pub(crate) fn large_response(headers: Headers, parts: &Array, memory: ResponseMemory) -> Response;
@@ -164,7 +164,7 @@ extern "C" {
     ) -> JsValue;
 }
 
-#[wasm_bindgen(raw_module = "./platform.js")]
+#[wasm_bindgen(raw_module = "./outgoing_connections.js")]
 extern "C" {
     #[wasm_bindgen(catch, js_name = fetchJson)]
     pub(crate) async fn fetch_json(
@@ -184,30 +184,30 @@ extern "C" {
         deadline_ms: u32,
     ) -> Result<JsValue, JsValue>;
 
-    pub(crate) type Connecting;
+    pub(crate) type PendingConnection;
 
     #[wasm_bindgen(constructor)]
-    pub(crate) fn new(namespace: &JsValue, name: &str, deadline_ms: u32) -> Connecting;
+    pub(crate) fn new(namespace: &JsValue, name: &str, deadline_ms: u32) -> PendingConnection;
 
     #[wasm_bindgen(method, getter)]
-    pub(crate) fn opened(this: &Connecting) -> Promise;
+    pub(crate) fn opened(this: &PendingConnection) -> Promise;
 
     #[wasm_bindgen(method, js_name = giveUp)]
-    pub(crate) fn give_up(this: &Connecting);
+    pub(crate) fn give_up(this: &PendingConnection);
 
-    pub(crate) type Upstream;
+    pub(crate) type ObjectMessageStream;
 
     #[wasm_bindgen(method, setter)]
-    pub(crate) fn set_wake(this: &Upstream, wake: &Closure<dyn FnMut()>);
+    pub(crate) fn set_wake(this: &ObjectMessageStream, wake: &Closure<dyn FnMut()>);
 
     #[wasm_bindgen(method)]
-    pub(crate) fn send(this: &Upstream, message: Vec<u8>);
+    pub(crate) fn send(this: &ObjectMessageStream, message: Vec<u8>);
 
     #[wasm_bindgen(method)]
-    pub(crate) fn take(this: &Upstream) -> Option<Vec<u8>>;
+    pub(crate) fn take(this: &ObjectMessageStream) -> Option<Vec<u8>>;
 
     #[wasm_bindgen(method, getter)]
-    pub(crate) fn ended(this: &Upstream) -> bool;
+    pub(crate) fn ended(this: &ObjectMessageStream) -> bool;
 }
 
 /// Returns an error's message, without the name of its JavaScript class.

@@ -21,19 +21,19 @@ use worker::web_sys::Response;
 use crate::{
     authentication::{self, AuthError as CredentialRefusal},
     bindings,
-    body::BodySource,
+    body_source::BodySource,
+    call_metadata::CallMetadata,
     caller, environment,
-    head::Head,
     platform::WorkerPlatform,
-    recorder::RequestRecorder,
+    request_body::RequestBody,
+    request_recorder::RequestRecorder,
     response::WholeResponse,
     time,
-    upload::RequestBody,
 };
 
 /// A request that is handled as an RPC, even if its path is unknown.
 pub(crate) struct Call {
-    pub(crate) head: Head,
+    pub(crate) head: CallMetadata,
     pub(crate) path: String,
     pub(crate) platform: WorkerPlatform,
     pub(crate) recorder: RequestRecorder,
@@ -46,12 +46,12 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    pub(crate) fn new(head: Head, path: String, platform: WorkerPlatform) -> Self {
+    pub(crate) fn new(head: CallMetadata, path: String, platform: WorkerPlatform) -> Self {
         let route = Route::from_path(Backend::<WorkerPlatform>::served_path(&path));
         Self {
             recorder: RequestRecorder::start(route, &head, environment::settings(&platform.env).ok()),
             kind: Backend::<WorkerPlatform>::rpc_kind(&path),
-            caller: caller::anonymous(&head),
+            caller: caller::guest_caller(&head),
             links: None,
             head,
             path,
@@ -173,7 +173,11 @@ impl Call {
             .read_message(body, accepted.encoding, &backend, &context)
             .await?;
         let length = message.len();
-        let reply = with_deadline(&context, backend.unary(&self.path, message, length, &context)).await?;
+        let reply = with_deadline(
+            &context,
+            backend.handle_unary(&self.path, message, length, &context),
+        )
+        .await?;
         Ok(self.respond_unary(accepted.encoding, reply, memory))
     }
 
@@ -188,7 +192,11 @@ impl Call {
             let context = self.context(timeout);
             let (message, _memory) = self.read_message(body, encoding, &backend, &context).await?;
             let length = message.len();
-            with_deadline(&context, backend.stream(&self.path, message, length, &context)).await?
+            with_deadline(
+                &context,
+                backend.open_server_stream(&self.path, message, length, &context),
+            )
+            .await?
         };
         let session = match opened.await {
             Ok(session) => session,

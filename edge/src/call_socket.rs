@@ -27,12 +27,12 @@ use worker::web_sys::Response;
 
 use crate::{
     bindings::CallSocket,
-    body::BodySource,
+    body_source::BodySource,
     call::{Call, bytes_limit},
+    call_metadata::{CallMetadata, SUBPROTOCOL_HEADER},
     caller, environment,
-    head::{Head, SUBPROTOCOL_HEADER},
     platform::WorkerPlatform,
-    upload::RequestBody,
+    request_body::RequestBody,
 };
 
 /// The unary RPCs allowed on the WebSocket, which are those on a post's critical path. Both are safe to retry
@@ -44,7 +44,7 @@ const EARLY_BYTES_MAX: usize = 2 * HEAD_BYTES_MAX;
 
 /// Accepts a Subscribe WebSocket that offers [`SUBPROTOCOL`]. If this returns `None`, the request is handled
 /// as if it had not offered the subprotocol.
-pub(crate) fn accept(upgrade: &Head, path: &str, platform: &WorkerPlatform) -> Option<Response> {
+pub(crate) fn accept(upgrade: &CallMetadata, path: &str, platform: &WorkerPlatform) -> Option<Response> {
     if path != Subscribe::PATH || !upgrade.is_websocket_upgrade() {
         return None;
     }
@@ -65,7 +65,7 @@ pub(crate) fn accept(upgrade: &Head, path: &str, platform: &WorkerPlatform) -> O
     let calls = SocketCalls {
         upgrade: upgrade.clone(),
         platform: platform.clone(),
-        caller: caller::anonymous(upgrade),
+        caller: caller::guest_caller(upgrade),
         links: None,
         budget: Rc::new(RefCell::new(CallBudget::new(calls_max))),
     };
@@ -90,7 +90,8 @@ async fn open_stream(socket: &CallSocket, mut calls: SocketCalls) -> Result<(), 
         return Ok(());
     };
     let settings = environment::settings(&calls.platform.env)?;
-    let (frame, _) = CallHead::split(&first.to_vec()).map_err(|error| Status::internal(error.to_string()))?;
+    let (frame, _) =
+        CallHead::parse_head_frame(&first.to_vec()).map_err(|error| Status::internal(error.to_string()))?;
     let mut call = calls.new_call(Subscribe::PATH, frame);
     let opened = async {
         call.admit(&settings).await?;
@@ -111,14 +112,14 @@ async fn open_stream(socket: &CallSocket, mut calls: SocketCalls) -> Result<(), 
     let source = BodySource::new(session, Encoding::Binary, max_bytes, call.recorder);
     calls.caller = call.caller;
     calls.links = Some(requests.shard_links());
-    socket.run(greeting, source.frame_by_frame(), requests, calls);
+    socket.run(greeting, source.with_one_frame_per_chunk(), requests, calls);
     Ok(())
 }
 
 /// Runs the unary calls of one socket.
 #[wasm_bindgen]
 pub struct SocketCalls {
-    upgrade: Head,
+    upgrade: CallMetadata,
     platform: WorkerPlatform,
     /// The caller of the socket's stream, once it is admitted.
     caller: Caller,
@@ -138,9 +139,9 @@ impl SocketCalls {
             .start_call(bytes.length() as usize)
             .map_err(|error| error.to_string())?;
         let bytes = Bytes::from(bytes.to_vec());
-        let (frame, frame_bytes) = CallHead::split(&bytes).map_err(|error| error.to_string())?;
+        let (frame, frame_bytes) = CallHead::parse_head_frame(&bytes).map_err(|error| error.to_string())?;
         let (id, path) = frame
-            .socket_call()
+            .socket_call_id_and_path()
             .and_then(|(id, path)| Some((id, SOCKET_RPCS.into_iter().find(|carried| *carried == path)?)))
             .ok_or("a call on a WebSocket needs an id, and the path of Publish or Lookup")?;
         let memory = self.acquire_memory().filter(|_| !is_congested);
@@ -172,14 +173,14 @@ impl SocketCalls {
     fn acquire_memory(&self) -> Option<Lease> {
         let settings = environment::settings(&self.platform.env).ok()?;
         let backend = self.platform.backend(&settings.backend);
-        backend.acquire_for_socket_call(
+        backend.acquire_socket_call_memory(
             CALL_BYTES_MAX as u64,
             &CallContext::for_caller(self.caller.clone()),
         )
     }
 
     fn new_call(&self, path: &str, frame: CallHead) -> Call {
-        let head = self.upgrade.with_frame(frame);
+        let head = self.upgrade.with_head_frame(frame);
         let mut call = Call::new(head, path.to_owned(), self.platform.clone());
         call.links.clone_from(&self.links);
         call

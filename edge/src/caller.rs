@@ -15,8 +15,8 @@ use crate::{
     authentication::{self, AuthError},
     bindings::error_message,
     call::Call,
+    call_metadata::{CallMetadata, SUBPROTOCOL_HEADER},
     environment,
-    head::{Head, SUBPROTOCOL_HEADER},
     platform::WorkerPlatform,
 };
 
@@ -44,7 +44,7 @@ impl Call {
         // be ignored.
         let proof = agent_proof(&self.head)
             .filter(|_| self.is_known_rpc() && !public_path::is_open_to_inactive_agents(&self.path));
-        self.caller = self.find_caller(settings, proof.is_some()).await?;
+        self.caller = self.identify_caller(settings, proof.is_some()).await?;
         if !self.is_known_rpc() {
             return Ok(());
         }
@@ -75,7 +75,7 @@ impl Call {
 
     /// Identifies the caller from the host app's login, or failing that from the credential. The credential
     /// is ignored if the app recognises the caller, so a user is never the operator.
-    async fn find_caller(&self, settings: &Settings, has_proof: bool) -> Result<Caller, Status> {
+    async fn identify_caller(&self, settings: &Settings, has_proof: bool) -> Result<Caller, Status> {
         let of_app = match self.head.app_login() {
             Some(app) => {
                 app.authenticate(authentication::authorization_header(&self.head))
@@ -92,12 +92,12 @@ impl Call {
                 settings
                     .check_anonymous_caller()
                     .inspect_err(|_| self.recorder.record_rejection(Rejection::Missing.reason()))?;
-                anonymous(&self.head)
+                guest_caller(&self.head)
             }
             // This deployment has no logins or credentials, so all callers are equal and none is treated as a
             // guest.
             None if settings.credentials.is_none() => caller_from_address(&self.head),
-            None => anonymous(&self.head),
+            None => guest_caller(&self.head),
         };
         Ok(
             match settings.registry.policy.login_from_claims(caller.claims()) {
@@ -153,7 +153,7 @@ pub(crate) async fn check_location_limit(
 }
 
 /// Checks that the deployment accepts requests from the client's address and from the page's origin.
-pub(crate) fn check_access(head: &Head, settings: &Settings) -> Result<(), Status> {
+pub(crate) fn check_access(head: &CallMetadata, settings: &Settings) -> Result<(), Status> {
     let has_app_login = head.app_login().is_some();
     let request = AccessRequest::new(
         &head.url(),
@@ -161,21 +161,21 @@ pub(crate) fn check_access(head: &Head, settings: &Settings) -> Result<(), Statu
         |name| head.header(name),
         has_app_login,
     );
-    environment::warn_if_exposed(settings.machine_access(&request));
+    environment::warn_if_exposed(settings.decide_remote_access(&request));
     settings.check_access(&request)
 }
 
 /// Returns a guest caller, identified only by IP address, for a request whose credential is absent or not yet
 /// checked.
-pub(crate) fn anonymous(head: &Head) -> Caller {
+pub(crate) fn guest_caller(head: &CallMetadata) -> Caller {
     caller_from_address(head).into_guest()
 }
 
-fn caller_from_address(head: &Head) -> Caller {
+fn caller_from_address(head: &CallMetadata) -> Caller {
     Caller::anonymous(address_id(head.address()))
 }
 
-fn agent_proof(head: &Head) -> Option<String> {
+fn agent_proof(head: &CallMetadata) -> Option<String> {
     head.header(AGENT_HEADER)
         .or_else(|| bearer::proof_from_subprotocols(&head.header(SUBPROTOCOL_HEADER)?).map(str::to_owned))
 }

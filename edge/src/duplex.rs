@@ -14,10 +14,10 @@ use worker::web_sys::{Headers, Response};
 
 use crate::{
     bindings,
-    body::BodySource,
+    body_source::BodySource,
     call::{Call, bytes_limit, with_deadline},
+    call_metadata::SUBPROTOCOL_HEADER,
     environment,
-    head::SUBPROTOCOL_HEADER,
     platform::WorkerPlatform,
     request_sink::RequestSink,
 };
@@ -68,7 +68,7 @@ impl Call {
         let headers = self.socket_headers(session.router_instance(), None);
         let max_bytes = bytes_limit(settings.backend.limits.max_response_bytes);
         let source = BodySource::new(session, Encoding::Binary, max_bytes, self.recorder);
-        bindings::stream_socket(headers, source.frame_by_frame(), requests)
+        bindings::stream_socket(headers, source.with_one_frame_per_chunk(), requests)
     }
 
     /// Rejects a stream by accepting the WebSocket, sending `status` and closing it, because browsers hide
@@ -109,7 +109,8 @@ impl Call {
     ) -> Result<(StreamSession<WorkerPlatform>, RequestSink), Status> {
         let backend = self.platform.backend(configuration);
         let context = self.context(timeout);
-        let (session, requests) = with_deadline(&context, backend.duplex(&self.path, &context)).await??;
+        let (session, requests) =
+            with_deadline(&context, backend.open_bidi_stream(&self.path, &context)).await??;
         let max_bytes = bytes_limit(configuration.limits.max_request_bytes);
         let received = self.recorder.request_bytes.clone();
         let sink = RequestSink::new(

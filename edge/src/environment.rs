@@ -6,7 +6,7 @@ use std::{
 };
 
 use conclave_grpc_web::Status;
-use conclave_operations::configuration::{MachineAccess, Placement, Settings, Value};
+use conclave_operations::configuration::{ObjectPlacement, RemoteAccessDecision, Settings, VariableValue};
 use conclave_topiclog::platform::{CallError, ObjectName};
 use js_sys::{Array, JSON, Object, Reflect};
 use wasm_bindgen::{JsCast, JsValue};
@@ -47,17 +47,17 @@ fn read_settings(env: &Env) -> Result<Rc<Settings>, Status> {
 
 /// Converts a Worker variable to text. This includes numbers and booleans, which wrangler passes as such if
 /// they are unquoted.
-fn to_value(value: &JsValue) -> Value {
+fn to_value(value: &JsValue) -> VariableValue {
     let text = match (value.as_f64(), value.as_bool()) {
         (None, None) => value.as_string(),
         _ => JSON::stringify(value).ok().map(String::from),
     };
-    text.map_or(Value::Other, Value::Text)
+    text.map_or(VariableValue::Other, VariableValue::Text)
 }
 
 /// Logs a warning if the deployment is publicly reachable with credentials off. Logs only once per isolate,
 /// so that callers cannot flood the log.
-pub(crate) fn warn_if_exposed(access: MachineAccess) {
+pub(crate) fn warn_if_exposed(access: RemoteAccessDecision) {
     if !WARNED_OF_EXPOSURE.get()
         && let Some(warning) = access.warning()
     {
@@ -95,7 +95,7 @@ pub(crate) fn namespace(env: &Env, object: ObjectName) -> Result<ObjectNamespace
             reason: status.message,
         })?
         .placement;
-    if placement == Placement::default() {
+    if placement == ObjectPlacement::default() {
         return Ok(namespace);
     }
     Ok(bindings::with_placement(

@@ -16,7 +16,7 @@ use conclave_sql::{Sql, SqlError, Value};
 use conclave_topiclog::platform::{CallError, ObjectName, ObjectPlatform as _, Platform as _};
 use worker::web_sys::Response;
 
-use crate::{object_platform::DurableObject, platform::WorkerPlatform, response::plain, time};
+use crate::{object_platform::DurableObject, platform::WorkerPlatform, response::plain_response, time};
 
 /// The interval for checking whether a hold has been released.
 const HOLD_POLL_MS: u32 = 10;
@@ -29,7 +29,7 @@ thread_local! {
 }
 
 /// Waits until a `/fail/shard/hold` is released.
-pub(crate) async fn wait_while_held() {
+pub(crate) async fn wait_for_hold_release() {
     WAITING.set(WAITING.get() + 1);
     while IS_HELD.get() {
         time::delay(HOLD_POLL_MS).await;
@@ -49,18 +49,18 @@ pub(crate) async fn inject_in_worker(platform: &WorkerPlatform, path: &str) -> O
     if how == "memory" {
         const PAGE_BYTES: usize = 65_536;
         let bytes = core::arch::wasm32::memory_size(0) * PAGE_BYTES;
-        return Some(plain(200, &[], bytes.to_string().as_bytes()));
+        return Some(plain_response(200, &[], bytes.to_string().as_bytes()));
     }
     if place == "worker" {
         fail(how);
-        return Some(plain(400, &[], &[]));
+        return Some(plain_response(400, &[], &[]));
     }
     let method = format!("{METHOD_PREFIX}{how}");
     let call = platform.call(ObjectName::Shard(0), &method, Vec::new(), CALL_DEADLINE_MS);
     Some(match call.await {
-        Ok(body) => plain(200, &[], &body),
-        Err(CallError::DeadlineExceeded { .. }) => plain(504, &[], &[]),
-        Err(CallError::OutcomeUnknown { .. }) => plain(503, &[], &[]),
+        Ok(body) => plain_response(200, &[], &body),
+        Err(CallError::DeadlineExceeded { .. }) => plain_response(504, &[], &[]),
+        Err(CallError::OutcomeUnknown { .. }) => plain_response(503, &[], &[]),
     })
 }
 
@@ -91,7 +91,7 @@ pub(crate) async fn inject_in_object(platform: &DurableObject, method: &str) -> 
             }
         }
         "write" => write().ok()?,
-        "wait" => wait_while_held().await,
+        "wait" => wait_for_hold_release().await,
         "rollback" => {
             let undone: Result<(), SqlError> = sql.transaction(|| {
                 write()?;

@@ -8,7 +8,7 @@ use conclave_limits::retry_delay_ms;
 use conclave_operations::telemetry::Route;
 use conclave_topiclog::{
     Backend, CallContext,
-    backend::{Download, PutFile},
+    backend::{Download, PutFileHead},
     files::{self, DOWNLOAD_HEADERS, Digest, FILE_BYTES_MAX, TICKET_HEADER},
 };
 use js_sys::Uint8Array;
@@ -16,13 +16,13 @@ use wasm_bindgen::prelude::wasm_bindgen;
 use worker::web_sys::Response;
 
 use crate::{
-    bindings::{Upload, file_response},
+    bindings::{RequestBodyReader, file_response},
+    call_metadata::CallMetadata,
     caller, environment,
-    head::Head,
     platform::{ResponseBytes, WorkerPlatform},
-    recorder::RequestRecorder,
-    response::{plain, to_headers},
-    upload::next_piece,
+    request_body::next_piece,
+    request_recorder::RequestRecorder,
+    response::{plain_response, to_headers},
 };
 
 /// The HTTP methods allowed on a file's path.
@@ -30,7 +30,7 @@ pub(crate) const METHODS: &str = "GET, HEAD, PUT, OPTIONS";
 
 /// A request for one file.
 pub(crate) struct FileRequest {
-    head: Head,
+    head: CallMetadata,
     digest: Digest,
     platform: WorkerPlatform,
     context: CallContext,
@@ -40,7 +40,7 @@ pub(crate) struct FileRequest {
 impl FileRequest {
     pub(crate) async fn handle(
         method: &str,
-        head: Head,
+        head: CallMetadata,
         digest: Digest,
         platform: WorkerPlatform,
     ) -> Response {
@@ -48,12 +48,12 @@ impl FileRequest {
         let route = match method {
             "PUT" => "/files/Upload",
             "GET" | "HEAD" => "/files/Download",
-            _ => return plain(405, &[("allow", METHODS)], &[]),
+            _ => return plain_response(405, &[("allow", METHODS)], &[]),
         };
         let settings = environment::settings(&platform.env).ok();
         let request = Self {
             recorder: RequestRecorder::start(Route::from_path(Some(route)), &head, settings),
-            context: CallContext::for_caller(caller::anonymous(&head)),
+            context: CallContext::for_caller(caller::guest_caller(&head)),
             head,
             digest,
             platform,
@@ -77,8 +77,8 @@ impl FileRequest {
     }
 
     async fn upload(self) -> Response {
-        let body = Upload::new(self.head.request());
-        let head = PutFile {
+        let body = RequestBodyReader::new(self.head.request());
+        let head = PutFileHead {
             digest: self.digest,
             ticket: self.head.header(TICKET_HEADER).unwrap_or_default(),
             length: (self.head.header("content-length")).and_then(|length| length.parse().ok()),
@@ -145,7 +145,7 @@ impl FileRequest {
 
     fn respond(&self, code: Code, status: u16, fields: &[(&str, &str)], body: &[u8]) -> Response {
         self.recorder.record_status(code);
-        plain(status, &self.response_headers(fields), body)
+        plain_response(status, &self.response_headers(fields), body)
     }
 
     fn response_headers<'a>(&'a self, own: &[(&'a str, &'a str)]) -> Vec<(&'a str, &'a str)> {

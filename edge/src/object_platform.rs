@@ -6,7 +6,7 @@ use std::{
     rc::Rc,
 };
 
-use conclave_limits::Pool;
+use conclave_limits::LeasePool;
 use conclave_topiclog::platform::{CallError, ObjectName, ObjectPlatform, PushRequest, SocketId};
 use js_sys::{Date, Uint8Array};
 use wasm_bindgen::JsCast as _;
@@ -14,10 +14,10 @@ use wasm_bindgen_futures::spawn_local;
 use worker::{ScheduledTime, State, WebSocket, console_error};
 
 use crate::{
+    archive_folder::ArchiveFolder,
     bindings::AcceptedSocket,
-    bucket::ArchiveFolder,
     outbound,
-    platform::{Runtime, Scope, outcome_unknown, stub},
+    platform::{ExecutionScope, Runtime, outcome_unknown_error, stub},
     sql::Database,
 };
 
@@ -25,7 +25,7 @@ const NORMAL_CLOSE_CODE: u16 = 1000;
 
 thread_local! {
     /// The memory pool shared by all objects in this isolate. Cloudflare may run many shards in one isolate.
-    static MEMORY: OnceCell<Pool> = const { OnceCell::new() };
+    static MEMORY: OnceCell<LeasePool> = const { OnceCell::new() };
 }
 
 /// The platform of one Durable Object.
@@ -87,7 +87,7 @@ impl ObjectScope {
     }
 }
 
-impl Scope for Rc<ObjectScope> {
+impl ExecutionScope for Rc<ObjectScope> {
     fn spawn(&self, task: impl Future<Output = ()> + 'static) {
         spawn_local(task);
     }
@@ -115,14 +115,19 @@ impl ObjectPlatform for DurableObject {
         &self.scope.database
     }
 
-    fn shared_memory(&self, own: Pool) -> Pool {
+    fn shared_memory(&self, own: LeasePool) -> LeasePool {
         MEMORY.with(|memory| memory.get_or_init(|| own).clone())
     }
 
     async fn sync(&self) -> Result<(), CallError> {
         #[cfg(feature = "test-panics")]
-        crate::fault_injection::wait_while_held().await;
-        self.scope.state.storage().sync().await.map_err(outcome_unknown)
+        crate::fault_injection::wait_for_hold_release().await;
+        self.scope
+            .state
+            .storage()
+            .sync()
+            .await
+            .map_err(outcome_unknown_error)
     }
 
     fn set_alarm(&self, at_ms: u64) {
@@ -140,7 +145,7 @@ impl ObjectPlatform for DurableObject {
     }
 
     async fn post(&self, post: PushRequest, deadline_ms: u32) -> Option<u16> {
-        outbound::post(&self.env, post, deadline_ms).await
+        outbound::send_push(&self.env, post, deadline_ms).await
     }
 
     fn send(&self, socket: SocketId, message: Vec<u8>) {

@@ -15,11 +15,11 @@ use wasm_bindgen::{JsError, prelude::wasm_bindgen};
 use worker::{Context, Env, Request, console_log, web_sys::Response, worker_sys};
 
 use crate::{
-    bindings::{Upload, header},
+    bindings::{RequestBodyReader, header},
     environment,
     platform::WorkerPlatform,
-    response::plain,
-    upload::RequestBody,
+    request_body::RequestBody,
+    response::plain_response,
 };
 
 pub(crate) const PATH_PREFIX: &str = "/operator/";
@@ -32,16 +32,16 @@ pub(crate) fn admit(
     method: &str,
     platform: &WorkerPlatform,
 ) -> Result<Rc<Settings>, Response> {
-    let settings = environment::settings(&platform.env).map_err(|_| plain(503, &[], &[]))?;
+    let settings = environment::settings(&platform.env).map_err(|_| plain_response(503, &[], &[]))?;
     let tokens = &settings.operations.tokens;
     if !tokens.has_token_for(privilege) {
-        return Err(plain(404, &[], &[]));
+        return Err(plain_response(404, &[], &[]));
     }
     if !tokens.is_authorized(privilege, header(request, "authorization").as_deref()) {
-        return Err(plain(401, &[("www-authenticate", "Bearer")], &[]));
+        return Err(plain_response(401, &[("www-authenticate", "Bearer")], &[]));
     }
     if request.inner().method() != method {
-        return Err(plain(405, &[("allow", method)], &[]));
+        return Err(plain_response(405, &[("allow", method)], &[]));
     }
     Ok(settings)
 }
@@ -67,7 +67,7 @@ async fn respond(name: &str, request: &Request, platform: &WorkerPlatform, has_a
         Ok(settings) => settings,
         Err(rejection) => return rejection,
     };
-    let (status, body) = match run(name, request, platform, &settings, has_app_login).await {
+    let (status, body) = match run_command(name, request, platform, &settings, has_app_login).await {
         Ok(body) => (200, body),
         Err(failure) if matches!(failure.code, Code::Unavailable | Code::DeadlineExceeded) => {
             (503, failure.into())
@@ -78,17 +78,17 @@ async fn respond(name: &str, request: &Request, platform: &WorkerPlatform, has_a
         ("content-type", "application/octet-stream"),
         ("cache-control", "no-store"),
     ];
-    plain(status, &headers, &body.encode())
+    plain_response(status, &headers, &body.encode())
 }
 
-async fn run(
+async fn run_command(
     name: &str,
     request: &Request,
     platform: &WorkerPlatform,
     settings: &Settings,
     has_app_login: bool,
 ) -> Result<Body, Status> {
-    let upload = RequestBody::Upload(Upload::new(request.inner()));
+    let upload = RequestBody::Upload(RequestBodyReader::new(request.inner()));
     let bytes = upload
         .read(REQUEST_BYTES_MAX + 1)
         .await

@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
-use conclave_topiclog::evm::{EvmChains, Transport, TransportError};
+use conclave_topiclog::evm::{EvmChainVerifier, Transport, TransportError};
 use conclave_topiclog::{
     Configuration,
-    chains::{Chains, NoChains},
+    chain_verifier::{ChainVerifier, NoChainVerifier},
     platform::PushRequest,
 };
 use conclave_url::HttpUrl;
@@ -36,7 +36,7 @@ pub(crate) async fn fetch_json(
 }
 
 /// Sends a push notification. Returns the HTTP status of the response, or `None` on failure or timeout.
-pub(crate) async fn post(env: &Env, post: PushRequest, deadline_ms: u32) -> Option<u16> {
+pub(crate) async fn send_push(env: &Env, post: PushRequest, deadline_ms: u32) -> Option<u16> {
     let pairs = post
         .headers
         .into_iter()
@@ -49,11 +49,14 @@ pub(crate) async fn post(env: &Env, post: PushRequest, deadline_ms: u32) -> Opti
 }
 
 /// Returns the client for the deployment's configured EVM chains.
-pub(crate) fn chains(configuration: &Configuration) -> Rc<dyn Chains> {
+pub(crate) fn evm_chain_client(configuration: &Configuration) -> Rc<dyn ChainVerifier> {
     if configuration.chains.is_empty() {
-        Rc::new(NoChains)
+        Rc::new(NoChainVerifier)
     } else {
-        Rc::new(EvmChains::new(configuration.chains.clone(), ChainNodeTransport))
+        Rc::new(EvmChainVerifier::new(
+            configuration.chains.clone(),
+            ChainNodeTransport,
+        ))
     }
 }
 

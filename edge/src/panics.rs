@@ -1,8 +1,8 @@
 //! Prevents a panic from terminating the isolate.
 //!
 //! The `worker` crate installs a panic hook that calls the runtime's `abortIsolate`. That terminates the app
-//! that shares the isolate, and in a self-hosted workerd the whole process. `edge/js/instance.js` replaces
-//! only the WebAssembly instance instead (decision 0001).
+//! that shares the isolate, and in a self-hosted workerd the whole process. `edge/js/wasm_instance.js`
+//! replaces only the WebAssembly instance instead (decision 0001).
 //!
 //! `worker` also registers `abortIsolate` as wasm-bindgen's abort handler. That handler runs only in builds
 //! whose panics unwind, and ours do not.

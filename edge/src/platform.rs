@@ -5,7 +5,7 @@ use std::{cell::OnceCell, rc::Rc};
 
 use bytes::Bytes;
 use conclave_topiclog::{
-    Backend, Configuration, Isolate,
+    Backend, Configuration, IsolateState,
     call_result::{self, CallResult},
     platform::{CallError, EncodedBody, ObjectName, Platform},
 };
@@ -23,7 +23,7 @@ use crate::{
 
 thread_local! {
     /// The caches that all requests of this isolate share.
-    static ISOLATE: OnceCell<Rc<Isolate>> = const { OnceCell::new() };
+    static ISOLATE: OnceCell<Rc<IsolateState>> = const { OnceCell::new() };
 }
 
 /// A handle to Cloudflare's runtime for code running in the scope `S`: a Worker request or a Durable Object.
@@ -34,12 +34,12 @@ pub(crate) struct Runtime<S> {
 }
 
 /// Where code runs: in one request to the Worker, or in a Durable Object.
-pub(crate) trait Scope: Clone + 'static {
+pub(crate) trait ExecutionScope: Clone + 'static {
     /// Runs `task` in the background, even after the response is sent.
     fn spawn(&self, task: impl Future<Output = ()> + 'static);
 }
 
-impl Scope for Rc<Context> {
+impl ExecutionScope for Rc<Context> {
     fn spawn(&self, task: impl Future<Output = ()> + 'static) {
         self.wait_until(task);
     }
@@ -51,13 +51,13 @@ pub(crate) type WorkerPlatform = Runtime<Rc<Context>>;
 impl WorkerPlatform {
     /// Returns the backend that serves this request.
     pub(crate) fn backend(&self, configuration: &Rc<Configuration>) -> Backend<Self> {
-        let new_isolate = || Rc::new(Isolate::new(outbound::chains(configuration)));
+        let new_isolate = || Rc::new(IsolateState::new(outbound::evm_chain_client(configuration)));
         let isolate = ISOLATE.with(|isolate| Rc::clone(isolate.get_or_init(new_isolate)));
         Backend::in_isolate(self.clone(), Rc::clone(configuration), isolate)
     }
 }
 
-impl<S: Scope> Platform for Runtime<S> {
+impl<S: ExecutionScope> Platform for Runtime<S> {
     type EncodedBody = ResponseBytes;
     type Upstream = Upstream;
 
@@ -86,7 +86,7 @@ impl<S: Scope> Platform for Runtime<S> {
         request: Vec<u8>,
         deadline_ms: u32,
     ) -> Result<Vec<u8>, CallError> {
-        let encoded = call(&self.env, to, method, request, deadline_ms).await?;
+        let encoded = call_object(&self.env, to, method, request, deadline_ms).await?;
         Ok(encoded.to_vec())
     }
 
@@ -97,7 +97,7 @@ impl<S: Scope> Platform for Runtime<S> {
         request: Vec<u8>,
         deadline_ms: u32,
     ) -> Result<CallResult<ResponseBytes>, CallError> {
-        let encoded = call(&self.env, to, method, request, deadline_ms).await?;
+        let encoded = call_object(&self.env, to, method, request, deadline_ms).await?;
         Ok(decode_call_result(&encoded))
     }
 
@@ -115,7 +115,7 @@ impl<S: Scope> Platform for Runtime<S> {
 }
 
 /// Calls an object by RPC, which costs about a sixth less than an HTTP request.
-async fn call(
+async fn call_object(
     env: &Env,
     to: ObjectName,
     method: &str,
@@ -124,11 +124,11 @@ async fn call(
 ) -> Result<Uint8Array, CallError> {
     let promise = stub(env, to)?
         .call(method, request[..].into())
-        .map_err(outcome_unknown)?;
+        .map_err(outcome_unknown_error)?;
     // Free the request before waiting, because JavaScript now has its own copy.
     drop(request);
     match time::timeout(deadline_ms, JsFuture::from(promise)).await {
-        Some(result) => Ok(result.map_err(outcome_unknown)?.unchecked_into()),
+        Some(result) => Ok(result.map_err(outcome_unknown_error)?.unchecked_into()),
         None => Err(CallError::DeadlineExceeded { deadline_ms }),
     }
 }
@@ -137,12 +137,12 @@ async fn call(
 /// its object is reset.
 pub(crate) fn stub(env: &Env, name: ObjectName) -> Result<ObjectStub, CallError> {
     let stub = environment::namespace(env, name)?.get_by_name(&name.to_string());
-    Ok(stub.map_err(outcome_unknown)?.into_rpc())
+    Ok(stub.map_err(outcome_unknown_error)?.into_rpc())
 }
 
 /// Converts a runtime error to `CallError::OutcomeUnknown`, because the failed operation may still have taken
 /// effect.
-pub(crate) fn outcome_unknown(error: impl Into<worker::Error>) -> CallError {
+pub(crate) fn outcome_unknown_error(error: impl Into<worker::Error>) -> CallError {
     CallError::OutcomeUnknown {
         reason: error_message(error),
     }

@@ -5,16 +5,16 @@
 
 use conclave_grpc_web::{Encoding, Frame, FrameDecoder, FrameError, Status, frame};
 use conclave_limits::{EvictionLevel, Lease, Transfer};
-use conclave_topiclog::{Requests, ShardLinks, busy_error};
+use conclave_topiclog::{RequestSender, ShardLinks, busy_error};
 use js_sys::Uint8Array;
 use wasm_bindgen::prelude::wasm_bindgen;
 
-use crate::{platform::WorkerPlatform, recorder::ReceivedBytes, time};
+use crate::{platform::WorkerPlatform, request_recorder::ReceivedBytes, time};
 
 /// Passes a client's frames to its stream session.
 #[wasm_bindgen]
 pub struct RequestSink {
-    requests: Requests<WorkerPlatform>,
+    requests: RequestSender<WorkerPlatform>,
     /// Holds the incomplete frame of a request body.
     decoder: Transfer<FrameDecoder>,
     max_request_bytes: usize,
@@ -25,7 +25,7 @@ impl RequestSink {
     /// Creates a sink that rejects frames longer than `max_request_bytes` and counts incoming bytes in
     /// `received`. `memory` is an initially empty lease that accounts for a partially received frame.
     pub(crate) fn new(
-        requests: Requests<WorkerPlatform>,
+        requests: RequestSender<WorkerPlatform>,
         memory: Lease,
         encoding: Encoding,
         max_request_bytes: usize,
@@ -33,7 +33,7 @@ impl RequestSink {
     ) -> Self {
         Self {
             requests,
-            decoder: Transfer::upload(
+            decoder: Transfer::start_upload(
                 memory,
                 FrameDecoder::new(encoding, max_request_bytes),
                 time::now_ns(),

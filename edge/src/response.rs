@@ -120,7 +120,7 @@ impl WholeResponse {
 }
 
 /// Builds a plain HTTP response for a request that is not an RPC.
-pub(crate) fn plain(status: u16, headers: &[(&str, &str)], body: &[u8]) -> Response {
+pub(crate) fn plain_response(status: u16, headers: &[(&str, &str)], body: &[u8]) -> Response {
     let parts = Vec::from_iter((!body.is_empty()).then(|| body.into()));
     whole_response(status, to_headers(headers), parts)
 }
@@ -200,7 +200,7 @@ impl Call {
         instance: Option<&str>,
         status: &Status,
     ) -> WholeResponse {
-        let trailers = server::trailers_only(status).filter(|_| !self.may_be_translated());
+        let trailers = server::trailers_only(status).filter(|_| !self.may_be_from_native_grpc());
         let mut fields = server::response_headers(encoding).to_vec();
         let retry_after = self.record_rate_limit(status);
         fields.extend(retry_after.as_deref().map(|seconds| ("retry-after", seconds)));
@@ -223,7 +223,7 @@ impl Call {
 
     /// Returns whether Cloudflare may have translated this call from native gRPC. That translation requires
     /// the status to be in a trailer frame.
-    fn may_be_translated(&self) -> bool {
+    fn may_be_from_native_grpc(&self) -> bool {
         self.head.header("cf-ray").is_some() && self.head.header("x-grpc-web").is_none()
     }
 

@@ -15,15 +15,15 @@ use worker::{
 
 use crate::{
     app_login::AppLogin,
-    bindings::{Upload, header},
+    bindings::{RequestBodyReader, header},
     call::{Call, is_rpc_path},
+    call_metadata::CallMetadata,
     call_socket, environment,
     files::{self, FileRequest},
-    head::Head,
     metrics, operator,
     platform::WorkerPlatform,
-    response::plain,
-    upload::RequestBody,
+    request_body::RequestBody,
+    response::plain_response,
 };
 
 /// Handles an HTTP request. `login` is the host app's callback for identifying the caller; see [`AppLogin`].
@@ -47,50 +47,64 @@ pub async fn handle_fetch(
         return response;
     }
     match method.as_str() {
-        "OPTIONS" => preflight(&request, &path),
+        "OPTIONS" => preflight_response(&request, &path),
         _ if let Some(digest) = Digest::from_path(&path) => {
-            FileRequest::handle(&method, Head::from_request(request, login), digest, platform).await
+            FileRequest::handle(
+                &method,
+                CallMetadata::from_request(request, login),
+                digest,
+                platform,
+            )
+            .await
         }
         _ if path == metrics::PATH => metrics::handle(&request, &platform).await,
         _ if let Some(command) = path.strip_prefix(operator::PATH_PREFIX) => {
             operator::handle(command, &request, &platform, login.is_some()).await
         }
         "GET" | "HEAD" if !is_rpc_path(&path) => serve_file(request, &platform.env).await,
-        _ => handle_call(&method, Head::from_request(request, login), path, platform).await,
+        _ => {
+            handle_call(
+                &method,
+                CallMetadata::from_request(request, login),
+                path,
+                platform,
+            )
+            .await
+        }
     }
 }
 
-async fn handle_call(method: &str, head: Head, path: String, platform: WorkerPlatform) -> Response {
+async fn handle_call(method: &str, head: CallMetadata, path: String, platform: WorkerPlatform) -> Response {
     let (head, body) = match method {
         "GET" if let Some(response) = call_socket::accept(&head, &path, &platform) => return response,
         "POST" => head.extract_head_frame(&path, &platform).await,
         _ => {
-            let upload = Upload::new(head.request());
+            let upload = RequestBodyReader::new(head.request());
             (head, RequestBody::Upload(upload))
         }
     };
     Call::new(head, path, platform).handle(body).await
 }
 
-fn preflight(request: &Request, path: &str) -> Response {
+fn preflight_response(request: &Request, path: &str) -> Response {
     let headers = cors::preflight_headers(header(request, "access-control-request-headers").as_deref());
     let headers = headers.each_ref().map(|(name, value)| match *name {
         "access-control-allow-methods" if Digest::from_path(path).is_some() => (*name, files::METHODS),
         _ => (*name, value.as_ref()),
     });
-    plain(cors::PREFLIGHT_HTTP_STATUS, &headers, &[])
+    plain_response(cors::PREFLIGHT_HTTP_STATUS, &headers, &[])
 }
 
 /// Serves a static file, if the deployment includes a site. Needs no credential.
 async fn serve_file(request: Request, env: &Env) -> Response {
     let Some(assets) = environment::binding::<Fetcher>(env, "ASSETS") else {
-        return plain(404, &[], &[]);
+        return plain_response(404, &[], &[]);
     };
     match assets.fetch_request(request).await {
         Ok(response) => response.into(),
         Err(error) => {
             console_error!("the static files cannot be read: {error}");
-            plain(502, &[], &[])
+            plain_response(502, &[], &[])
         }
     }
 }

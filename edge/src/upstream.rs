@@ -12,17 +12,17 @@ use wasm_bindgen_futures::JsFuture;
 use worker::Env;
 
 use crate::{
-    bindings::{self, Connecting},
+    bindings::{self, PendingConnection},
     environment::namespace,
-    platform::outcome_unknown,
+    platform::outcome_unknown_error,
 };
 
 const CONNECT_DEADLINE_MS: u32 = 10_000;
 
 /// Closes the WebSocket when dropped, even if it is still opening.
-struct Connection(Connecting);
+struct ConnectionGuard(PendingConnection);
 
-impl Drop for Connection {
+impl Drop for ConnectionGuard {
     fn drop(&mut self) {
         self.0.give_up();
     }
@@ -30,8 +30,8 @@ impl Drop for Connection {
 
 /// An open message stream. Dropping it closes the WebSocket.
 pub(crate) struct Upstream {
-    _connection: Connection,
-    socket: bindings::Upstream,
+    _connection: ConnectionGuard,
+    socket: bindings::ObjectMessageStream,
     waker: Rc<AtomicWaker>,
     /// The wake callback, which JavaScript may call until the connection is dropped.
     _wake: Closure<dyn FnMut()>,
@@ -42,9 +42,13 @@ impl Upstream {
         let to = ObjectName::Shard(shard);
         let deadline_ms = CONNECT_DEADLINE_MS;
         let namespace = namespace(env, to)?;
-        let connection = Connection(Connecting::new(namespace.as_ref(), &to.to_string(), deadline_ms));
+        let connection = ConnectionGuard(PendingConnection::new(
+            namespace.as_ref(),
+            &to.to_string(),
+            deadline_ms,
+        ));
         let opened = JsFuture::from(connection.0.opened()).await;
-        let socket: bindings::Upstream = opened.map_err(outcome_unknown)?.unchecked_into();
+        let socket: bindings::ObjectMessageStream = opened.map_err(outcome_unknown_error)?.unchecked_into();
         if socket.is_undefined() {
             return Err(CallError::DeadlineExceeded { deadline_ms });
         }

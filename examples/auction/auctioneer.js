@@ -16,7 +16,7 @@ function bidAmount({ content }) {
   return body.length === 1 ? Number(/^Bid (\d{1,9})$/.exec(text)?.[1] ?? 0) : 0;
 }
 
-const formatBids = (bids) => [...new Set(bids.map(({ from }) => from))].join(", ");
+const formatBidders = (bids) => [...new Set(bids.map(({ from }) => from))].join(", ");
 
 /** Returns the bids among `posts`, excluding late bids and bids from retired devices. A bid's `time` may be missing. */
 async function collectValidBids(endpoint, { address, closesAt }, posts) {
@@ -40,9 +40,9 @@ function formatResult(certified, awaited) {
   const { dated = [], undated = [] } = Object.groupBy(certified, ({ time }) => (time ? "dated" : "undated"));
   const [best] = dated.sort((one, other) => other.amount - one.amount || one.time - other.time);
   const sentences = [best ? `Sold to ${best.from} for ${best.amount}.` : "Not sold."];
-  if (awaited.length > 0) sentences.push(`Not certified in time: a bid from ${formatBids(awaited)}.`);
+  if (awaited.length > 0) sentences.push(`Not certified in time: a bid from ${formatBidders(awaited)}.`);
   if (undated.length > 0)
-    sentences.push(`Not counted, because its time is unknown: a bid from ${formatBids(undated)}.`);
+    sentences.push(`Not counted, because its time is unknown: a bid from ${formatBidders(undated)}.`);
   return sentences.join(" ");
 }
 
@@ -77,7 +77,7 @@ export class Auctioneer extends AgentObject {
       return postOnce(endpoint, address, "result", formatResult(certified, awaited));
 
     const end = new Date(graceEndsAt).toUTCString();
-    const call = `Closed. A bid from ${formatBids(awaited)} is not certified. Everyone, please come online by ${end}.`;
+    const call = `Closed. A bid from ${formatBidders(awaited)} is not certified. Everyone, please come online by ${end}.`;
     await postOnce(endpoint, address, "grace", call);
     await this.setTimer(name, graceEndsAt);
   }

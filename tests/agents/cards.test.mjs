@@ -158,7 +158,7 @@ test("hostile data is shown as JSON, and no callback that throws removes the app
   const warned = () => warnings.flatMap((line) => props.filter((prop) => line.includes(prop)));
   await until("the warnings", () => warned().length >= props.length);
   await eve.send(ann.address, [data({ price: "\u200b5" })]);
-  await page.find("[data-mark=disguise]");
+  await page.find("[data-mark=spoofing]");
   await page.find(".conclave-preview", "⟨U+200B⟩5 francs");
   assert.deepEqual(page.texts(".conclave-bubble > *"), ["null", '{"price":{"secret":1}}', '{"price":"⟨U+200B⟩5"}']);
   assert.deepEqual(warned().sort(), props);

@@ -13,7 +13,10 @@ import { createRoot } from "react-dom/client";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { conversation, listDevices, retireDevice } from "../../target/client-package/dist/app.js";
 import { Chat, ConclaveProvider, ConversationList } from "../../target/client-package/dist/react.js";
-import { AutoDownloads, useIsAutoDownload } from "../../target/client-package/dist/react/chat/post/auto_downloads.js";
+import {
+  AutoDownloadsProvider,
+  useIsAutoDownload,
+} from "../../target/client-package/dist/react/chat/post/auto_downloads.js";
 import { useDebouncedGap } from "../../target/client-package/dist/react/chat/use_chat_state.js";
 import { checkExport, formatReport, severityOf } from "../../target/client-package/dist/verify.js";
 import { DELAYED_LINK, Deployment, temporaryFolder } from "../support/deployment.mjs";
@@ -262,7 +265,7 @@ test("a new post renders no picture again", (t) => {
   const app = createRoot(page);
   t.after(() => app.unmount());
   function draw(...rows) {
-    const chat = createElement(AutoDownloads, { view: { rows } }, child);
+    const chat = createElement(AutoDownloadsProvider, { view: { rows } }, child);
     flushSync(() => app.render(createElement(ConclaveProvider, { endpoint: ann }, chat)));
     return [page.textContent, Picture.mock.callCount()];
   }
@@ -283,7 +286,7 @@ test("a new picture makes the chat read the contacts again only if its author is
   async function add(author) {
     const file = { name: `${rows.length}.png`, type: "image/png", size: 1 };
     rows.push({ key: file.name, author, parts: [{ kind: "file", file }] });
-    const chat = createElement(AutoDownloads, { view: { rows: [...rows] } }, createElement(Picture, { file }));
+    const chat = createElement(AutoDownloadsProvider, { view: { rows: [...rows] } }, createElement(Picture, { file }));
     flushSync(() => app.render(createElement(ConclaveProvider, { endpoint: ann }, chat)));
     await until(file.name, () => page.textContent === file.name);
   }

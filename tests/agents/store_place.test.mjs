@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { after, afterEach, before, test } from "node:test";
-import { readAddress } from "../../target/client-package/dist/hosts/node/address.js";
+import { readAddress } from "../../target/client-package/dist/hosts/node/owner_socket_address.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AGENT, Machine, Member, RUNTIMES, send, takeMessage } from "../support/machine.mjs";
 

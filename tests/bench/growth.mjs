@@ -81,7 +81,7 @@ function fill(database, count, isArchived) {
     database.exec(`
       INSERT INTO segment SELECT segment, 0, segment, sum(archived_bytes), 1, min(seq), max(seq), NULL
         FROM envelope GROUP BY segment;
-      UPDATE archive SET archived_through = ${count}, oldest_ms = NULL, bytes = (SELECT sum(bytes) FROM segment)`);
+      UPDATE archive SET moved_through = ${count}, oldest_ms = NULL, bytes = (SELECT sum(bytes) FROM segment)`);
   database.exec("PRAGMA journal_mode = WAL");
 }
 

@@ -247,7 +247,7 @@ describe("a connection", () => {
     assert.equal((await socket.next()).end.code, "unavailable");
     assert.equal(connection.canUseDuplex, false);
     door.inPlace = () => messageResponse("xmtp.backend.v1.Ping", { nonce: 1n });
-    const body = connection.open("/x/Static", new Uint8Array());
+    const body = connection.openServerStream("/x/Static", new Uint8Array());
     assert.deepEqual(
       Buffer.from((await body.next()).message),
       Buffer.from(encode("xmtp.backend.v1.Ping", { nonce: 1n })),
@@ -310,7 +310,7 @@ describe("a connection", () => {
       door.inPlace = () => {
         throw new TypeError("offline");
       };
-      assert.equal((await connection.open("/x/Static", new Uint8Array()).next()).end.code, "unavailable");
+      assert.equal((await connection.openServerStream("/x/Static", new Uint8Array()).next()).end.code, "unavailable");
       assert.equal(connection.canUseDuplex, true);
     } finally {
       door.close();
@@ -507,16 +507,16 @@ describe("a subscription", () => {
     const names = Array.from({ length: 1_000 }, (_, at) => `00${String(at).padStart(32, "0")}`);
     for (const name of names) interest.add(name, 0n);
     interest.registerAll();
-    interest.setTargets(names.map((name) => ({ topic: name, through: 1n })));
+    interest.setCatchUpTargets(names.map((name) => ({ topic: name, through: 1n })));
     let looks = 0;
     const registrations = names.map((name) => {
       const registration = interest.advance(name, 1n);
-      let { taken } = registration;
-      const get = () => ((looks += 1), taken);
-      return Object.defineProperty(registration, "taken", {
+      let { consumed } = registration;
+      const get = () => ((looks += 1), consumed);
+      return Object.defineProperty(registration, "consumed", {
         get,
         set: (value) => {
-          taken = value;
+          consumed = value;
         },
       });
     });

@@ -11,7 +11,7 @@ import { decode, encode } from "../support/wire.mjs";
 
 const dist = new URL("../../target/client-package/dist/", import.meta.url);
 const { Connection } = await import(new URL("backend/transport/connection.js", dist));
-const { Backlog } = await import(new URL("owner/backlog.js", dist));
+const { EnvelopeBacklog } = await import(new URL("owner/envelope_backlog.js", dist));
 const { Feed } = await import(new URL("owner/feed.js", dist));
 
 const topic = groupTopic(groupId());
@@ -163,7 +163,7 @@ test("the queued envelopes of a topic are dropped when it is no longer read", as
 });
 
 test("topics take turns, and many flooded topics together fill a limited queue", () => {
-  const backlog = new Backlog();
+  const backlog = new EnvelopeBacklog();
   const payload = new Uint8Array(1024 * 1024);
   for (const reading of [1n, 1n, 1n, 2n, 3n, 2n]) backlog.push({ reading, payload });
   assert.deepEqual(
@@ -176,7 +176,7 @@ test("topics take turns, and many flooded topics together fill a limited queue",
 });
 
 test("a smaller backlog has smaller limits for one topic and for all", () => {
-  const backlog = new Backlog(4 * 1024 * 1024);
+  const backlog = new EnvelopeBacklog(4 * 1024 * 1024);
   const payload = new Uint8Array(512 * 1024);
   const push = (reading) => backlog.push({ reading, payload });
   assert.deepEqual([push(0n), push(0n)], [true, false]);
@@ -185,7 +185,7 @@ test("a smaller backlog has smaller limits for one topic and for all", () => {
 });
 
 test("a look at the envelope after a position takes nothing, and stays within its topic", () => {
-  const backlog = new Backlog();
+  const backlog = new EnvelopeBacklog();
   const payload = new Uint8Array();
   for (const sequenceId of [2n, 4n, 5n, 9n]) backlog.push({ reading: 1n, sequenceId, payload });
   backlog.push({ reading: 2n, sequenceId: 10n, payload });
@@ -212,7 +212,7 @@ for (const [way, notice] of Object.entries(NOTICED_BY)) {
 }
 
 test("a backlog serves the other topics while one is skipped, and keeps that one's envelopes", () => {
-  const backlog = new Backlog();
+  const backlog = new EnvelopeBacklog();
   for (const reading of [1n, 2n]) backlog.push({ reading, sequenceId: reading, payload: new Uint8Array() });
   const taken = [backlog.take(1n), backlog.take(1n), backlog.take()];
   assert.deepEqual(

@@ -39,7 +39,7 @@ test("a stream may be silent for longer than one timer can wait", async (t) => {
   const connection = await connectTo(t, (_, response) => {
     setTimeout(() => response.writeHead(200, GRPC_WEB).end(Buffer.concat([MESSAGE, OK])), 2);
   });
-  const stream = connection.open("/quiet.Stream/Call", Uint8Array.of());
+  const stream = connection.openServerStream("/quiet.Stream/Call", Uint8Array.of());
   t.after(() => stream.close());
   // An overflowing timer fires after 1 ms, and so before the server's.
   stream.setIdleTimeout(3 * TIMER_MS_MAX);

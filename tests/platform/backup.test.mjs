@@ -168,7 +168,7 @@ describe("backup and restore", () => {
       deployment: {
         url: "https://example.org",
         call: remote.call.bind(remote),
-        transfer: remote.transfer.bind(remote),
+        callWithData: remote.callWithData.bind(remote),
       },
       argument: place,
       backendOnly: true,

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { streamResponse } from "../../edge/js/http.js";
-import { guardExports } from "../../edge/js/instance.js";
+import { guardExports } from "../../edge/js/wasm_instance.js";
 
 const PIECE_BYTES = 64 << 10;
 

@@ -9,8 +9,8 @@ import { afterEach, beforeEach, describe, test } from "node:test";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { isServing, waitUntilServing } from "../../apps/cli/dev/health.mjs";
-import { backoffMs } from "../../apps/cli/dev/runtime.mjs";
-import { writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
+import { backoffMs } from "../../apps/cli/dev/workerd_supervisor.mjs";
+import { writeWorkerdFiles } from "../../apps/cli/shared/runtime_config.mjs";
 import { readWranglerFile } from "../../apps/cli/tools/wrangler_file.mjs";
 import { connect } from "../support/clients.mjs";
 import { Deployment, childProcesses, temporaryFolder } from "../support/deployment.mjs";
@@ -165,7 +165,7 @@ describe("workerd's configuration", () => {
     for (const name of ["a.wasm", "entry.js", "notes.txt"]) fs.writeFileSync(file(`built/${name}`), name);
     const config = read(WRANGLER_FILE);
     const options = { variables: config.vars, secrets: ["SECRET"], site: "/a/site", state: "/b/state" };
-    const text = fs.readFileSync(writeRuntime(file("runtime"), config, options), "utf8");
+    const text = fs.readFileSync(writeWorkerdFiles(file("runtime"), config, options), "utf8");
     for (const part of [
       '[\n    (name = "entry.js", esModule = embed "worker/entry.js"),\n    (name = "a.wasm", wasm = embed "worker/a.wasm"),\n  ]',
       '(className = "Shard", uniqueKey = "conclave-Shard", enableSql = true)',

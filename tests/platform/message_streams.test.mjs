@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Connecting } from "../../edge/js/platform.js";
+import { PendingConnection } from "../../edge/js/outgoing_connections.js";
 
 const LONG_MS = 3_600_000;
 
@@ -30,7 +30,7 @@ class Opened extends EventTarget {
 
 test("a stream that opens after it was given up is closed", async () => {
   const object = new Opened();
-  const connecting = new Connecting(object, "shard-0", LONG_MS);
+  const connecting = new PendingConnection(object, "shard-0", LONG_MS);
   connecting.giveUp();
   await object.open();
   assert.deepEqual(object.closedWith, [1000]);
@@ -38,7 +38,7 @@ test("a stream that opens after it was given up is closed", async () => {
 
 test("a stream that opened and was not taken is closed", async () => {
   const object = new Opened();
-  const connecting = new Connecting(object, "shard-0", LONG_MS);
+  const connecting = new PendingConnection(object, "shard-0", LONG_MS);
   await object.open();
   connecting.giveUp();
   assert.deepEqual(object.closedWith, [1000]);
@@ -46,7 +46,7 @@ test("a stream that opened and was not taken is closed", async () => {
 
 test("a stream that opens after its deadline is closed once nobody waits for it", async () => {
   const object = new Opened();
-  const connecting = new Connecting(object, "shard-0", 1);
+  const connecting = new PendingConnection(object, "shard-0", 1);
   assert.equal(await connecting.opened, undefined);
   connecting.giveUp();
   await object.open();
@@ -55,7 +55,7 @@ test("a stream that opens after its deadline is closed once nobody waits for it"
 
 test("a stream that is taken stays open", async () => {
   const object = new Opened();
-  const connecting = new Connecting(object, "shard-0", LONG_MS);
+  const connecting = new PendingConnection(object, "shard-0", LONG_MS);
   await object.open();
   await (await connecting.opened).take();
   assert.deepEqual(object.closedWith, []);

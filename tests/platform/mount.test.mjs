@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Mount } from "../../apps/cli/worker/mount.js";
+import { BackendMount } from "../../apps/cli/worker/mount.js";
 import * as wire from "../support/wire.mjs";
 
 const ORIGIN = "https://app.example";
@@ -17,7 +17,7 @@ test("every path of the backend is routed without its prefix, and no other path"
     ["/api/v1.2/", "/api/v1.2"],
     ["", ""],
   ]) {
-    const route = (path) => new Mount({ prefix }).route(ORIGIN + start + path);
+    const route = (path) => new BackendMount({ prefix }).route(ORIGIN + start + path);
     for (const path of [...rpcs, `/files/${"a".repeat(64)}`, "/operator/backup-page", "/metrics?x=1"])
       assert.deepEqual(route(path), { to: "backend", url: ORIGIN + path });
     assert.deepEqual([route("/verify"), route("/verify/")], [{ to: "verify" }, { to: "verify" }]);
@@ -25,16 +25,17 @@ test("every path of the backend is routed without its prefix, and no other path"
       assert.equal(route(path), undefined, path);
   }
   for (const path of ["/metrics", "/conclaves/metrics", "/conclave/../metrics"])
-    assert.equal(new Mount({}).route(ORIGIN + path), undefined, path);
+    assert.equal(new BackendMount({}).route(ORIGIN + path), undefined, path);
 });
 
 test("a wrong or misspelt option is an error", () => {
   for (const options of [{ prefix: "conclave" }, { prefix: "/a b" }, { authenticate: {} }, { authenticat() {} }])
-    assert.throws(() => new Mount(options), { name: "TypeError", message: new RegExp(Object.keys(options)[0]) });
+    assert.throws(() => new BackendMount(options), { name: "TypeError", message: new RegExp(Object.keys(options)[0]) });
 });
 
 test("a user id with a lone surrogate is refused, and any other id passes unchanged", async () => {
-  const loginAs = (user) => new Mount({ authenticate: () => ({ user }) }).authenticatorFor(new Request(ORIGIN))();
+  const loginAs = (user) =>
+    new BackendMount({ authenticate: () => ({ user }) }).authenticatorFor(new Request(ORIGIN))();
   for (const user of ["dana\ud800", "dana\ud801", "\udc00dana"]) await assert.rejects(loginAs(user), /lone surrogate/);
   for (const user of ["dana\ufffd", "dana\u{10000}"]) assert.equal((await loginAs(user)).user, user);
 });
@@ -45,11 +46,11 @@ test("authenticate sees the address, the cookie and each call's own credential, 
     void seen.push([url, headers.get("cookie"), headers.get("authorization"), body]);
   const url = `${ORIGIN}/conclave/metrics`;
   const request = new Request(url, { method: "POST", headers: { cookie: "a=b" }, body: "call" });
-  const login = new Mount({ authenticate }).authenticatorFor(request);
+  const login = new BackendMount({ authenticate }).authenticatorFor(request);
   assert.deepEqual([await login("Bearer first"), await login(undefined)], [null, null]);
   assert.deepEqual(seen, [
     [url, "a=b", "Bearer first", null],
     [url, "a=b", null, null],
   ]);
-  assert.equal(new Mount({}).authenticatorFor(request), undefined);
+  assert.equal(new BackendMount({}).authenticatorFor(request), undefined);
 });

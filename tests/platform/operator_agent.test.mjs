@@ -6,10 +6,10 @@ import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
 import { after, before, beforeEach, describe, test } from "node:test";
-import { agentWarnings, checkAgent } from "../../apps/cli/operate/agent.mjs";
+import { agentWarnings, checkAgent } from "../../apps/cli/operate/agent_health.mjs";
 import { Archive } from "../../apps/cli/operate/archive.mjs";
 import { COMMANDS } from "../../apps/cli/operate/commands.mjs";
-import { AgentRoute } from "../../apps/cli/shared/agent_route.mjs";
+import { AgentRouteClient } from "../../apps/cli/shared/agent_route.mjs";
 import { Failure } from "../../apps/cli/shared/failure.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { listen } from "../support/listen.mjs";
@@ -99,7 +99,7 @@ describe("the commands that call the agent", () => {
 
     // The command would retry an outage for 15 seconds, so this uses a route that does not retry.
     onRoute = () => [503];
-    const health = await checkAgent(new AgentRoute(url, "a-token"));
+    const health = await checkAgent(new AgentRouteClient(url, "a-token"));
     assert.match(agentWarnings(health).join(), /^your agent could not be reached: .*HTTP 503/);
   });
 

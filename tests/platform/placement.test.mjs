@@ -7,7 +7,7 @@ import { connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { groupId, groupMessage } from "../support/envelopes.mjs";
 
-/** Returns a function that starts one object name under a jurisdiction, as `object.js` does. */
+/** Returns a function that starts one object name under a jurisdiction, as `durable_object.js` does. */
 function objectName() {
   const storages = {};
   const storageIn = (jurisdiction) => {

@@ -9,8 +9,8 @@ import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { promisify } from "node:util";
 import { importJWK, jwtVerify } from "jose";
-import { findWorkerd } from "../../apps/cli/shared/programs.mjs";
-import { writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
+import { findWorkerd } from "../../apps/cli/shared/native_binaries.mjs";
+import { writeWorkerdFiles } from "../../apps/cli/shared/runtime_config.mjs";
 import { readWranglerFile } from "../../apps/cli/tools/wrangler_file.mjs";
 import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
@@ -139,10 +139,10 @@ test("under our configuration of workerd, a push reaches no local address unless
   const hosts = ["127.0.0.1", "localhost", "[::ffff:127.0.0.1]", "2130706433", "0.0.0.0"];
   const posts = [...hosts.map((host) => [other.url.replace("127.0.0.1", host), false]), [listed.url, true]];
   const file = (name) => path.join(folder.path, name);
-  fs.copyFileSync(path.join(root, "edge/js/platform.js"), file("platform.js"));
+  fs.copyFileSync(path.join(root, "edge/js/outgoing_connections.js"), file("outgoing_connections.js"));
   fs.writeFileSync(
     file("entry.js"),
-    `import { postPush } from "./platform.js";
+    `import { postPush } from "./outgoing_connections.js";
     export default {
       async test(_, env) {
         for (const [url, isLocal] of ${JSON.stringify(posts)})
@@ -152,7 +152,7 @@ test("under our configuration of workerd, a push reaches no local address unless
   );
   const { name, compatibility_date, compatibility_flags } = readWranglerFile(path.join(root, "wrangler.toml"));
   const config = { name, compatibility_date, compatibility_flags, main: file("entry.js") };
-  const runtime = writeRuntime(file("runtime"), config, { site: folder.path, state: folder.path });
+  const runtime = writeWorkerdFiles(file("runtime"), config, { site: folder.path, state: folder.path });
   // `workerd test` runs the handler above, and needs no port.
   fs.writeFileSync(runtime, fs.readFileSync(runtime, "utf8").replace(/^ *sockets = .*$/m, ""));
   await promisify(execFile)(findWorkerd(), ["test", runtime]);

@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Rejection } from "../../apps/cli/operate/deployment.mjs";
+import { CommandRejection } from "../../apps/cli/operate/deployment.mjs";
 import { reshard } from "../../apps/cli/operate/reshard.mjs";
-import { reportStatus } from "../../apps/cli/operate/storage.mjs";
+import { reportStatus } from "../../apps/cli/operate/storage_commands.mjs";
 import { TemporaryFailure } from "../../apps/cli/shared/failure.mjs";
 
 /**
@@ -154,7 +154,7 @@ test("an outage of an hour ends the command", async (context) => {
 });
 
 test("a refusal keeps the copy, and says so", async (context) => {
-  const rejected = runScript(context, [copied(0), new Rejection("changes come too fast")]);
+  const rejected = runScript(context, [copied(0), new CommandRejection("changes come too fast")]);
   await assert.rejects(rejected, /too fast\nPublishes are being served. The deployment keeps the copy for an hour/);
 });
 

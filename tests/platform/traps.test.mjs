@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { registerHooks } from "node:module";
 import { beforeEach, test } from "node:test";
 import { streamResponse, streamSocket } from "../../edge/js/http.js";
-import { guardExports } from "../../edge/js/instance.js";
+import { guardExports } from "../../edge/js/wasm_instance.js";
 
 /** The modules that only a build or workerd provides. Each entry into the fake WebAssembly module calls `env.enter`. */
 const FAKE_MODULES = {

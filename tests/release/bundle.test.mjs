@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { isServing } from "../../apps/cli/dev/health.mjs";
-import { GATEWAY_PACKAGE } from "../../apps/cli/shared/programs.mjs";
+import { GATEWAY_PACKAGE } from "../../apps/cli/shared/native_binaries.mjs";
 import { connect } from "../support/clients.mjs";
 import { OLDEST_NODE } from "../support/project.mjs";
 import { UserMachine, waitForExit, waitUntilReady } from "../support/release.mjs";

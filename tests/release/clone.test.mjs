@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, describe, test } from "node:test";
-import { GATEWAY_PROGRAM } from "../../apps/cli/shared/package.mjs";
+import { GATEWAY_PROGRAM } from "../../apps/cli/shared/package_contents.mjs";
 import { root } from "../support/project.mjs";
 import { RELEASE, UserMachine, waitForExit, pressCtrlC, waitUntilReady } from "../support/release.mjs";
 

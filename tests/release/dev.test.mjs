@@ -8,7 +8,7 @@ import { text as readText } from "node:stream/consumers";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
-import { GATEWAY_PACKAGE } from "../../apps/cli/shared/programs.mjs";
+import { GATEWAY_PACKAGE } from "../../apps/cli/shared/native_binaries.mjs";
 import { connect } from "../support/clients.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { KeySetServer, keyPair } from "../support/issuer.mjs";

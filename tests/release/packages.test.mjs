@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { after, describe, test } from "node:test";
-import { GATEWAY_PACKAGE } from "../../apps/cli/shared/programs.mjs";
+import { GATEWAY_PACKAGE } from "../../apps/cli/shared/native_binaries.mjs";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
 import { OLDEST_NODE, root } from "../support/project.mjs";
 import { RELEASE, UserMachine, waitForExit } from "../support/release.mjs";

@@ -124,7 +124,7 @@ test("`close` also waits for a send that starts while it is waiting", async () =
     await world.time.sleep(1_000);
     return endpoint.send(view.address, "second", { until: "stored" });
   };
-  const second = outcomeOf(endpoint.pendingSends.prepare(slowSend));
+  const second = outcomeOf(endpoint.pendingSends.runWithPreparation(slowSend));
   await world.pass(SOON_MS);
   assert.deepEqual([await first, await second, storedPosts(), process.phase], ["stored", "stored", 3, "closed"]);
 });

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LIMITS } from "../../web-client/ts/rules/limits.ts";
+import { LIMITS } from "../../web-client/ts/rules/view_limits.ts";
 import { SMALL_LIMITS } from "../support/year/limits.mjs";
 import { MISTAKES, sourceWithMistake } from "../support/year/mistakes.mjs";
 import { simulateYears, QUICK_YEARS } from "../support/year/run.mjs";

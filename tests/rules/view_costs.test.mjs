@@ -9,7 +9,7 @@ import { getClientServices } from "../../web-client/ts/app/client_services.ts";
 import { serve } from "../../web-client/ts/app/serve.ts";
 import { ConversationLoader } from "../../web-client/ts/conversations/loader.ts";
 import { SHOWN_LOG_PREFIX, SEEN_PREFIX } from "../../web-client/ts/rules/conversation_keys.ts";
-import { userOfKey } from "../../web-client/ts/users/directory.ts";
+import { userOfDeviceListKey } from "../../web-client/ts/users/device_directory.ts";
 import { SOON_MS } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
 import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
@@ -128,7 +128,7 @@ test("a post reads no list of devices for its line, however many members other g
   void endpoint.send(authors[0].endpoint.address, "news", { until: "stored" });
   await world.pass(SOON_MS);
   assert.equal(list.get().conversations[0].last.text, "news");
-  assert.deepEqual(reads.calls.map((call) => call.arguments[0]).filter(userOfKey), []);
+  assert.deepEqual(reads.calls.map((call) => call.arguments[0]).filter(userOfDeviceListKey), []);
 });
 
 test("a tab that has missed a post is right after the next one, and after a change of the owner", async () => {

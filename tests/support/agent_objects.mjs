@@ -10,7 +10,7 @@ import path from "node:path";
 import { createInterface } from "node:readline";
 import { pipeline } from "node:stream";
 import { build } from "esbuild";
-import { v8FlagsFromEnv, writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
+import { v8FlagsFromEnv, writeWorkerdFiles } from "../../apps/cli/shared/runtime_config.mjs";
 import { ENTRY_POINTS } from "../../www/build/entry_points.mjs";
 import { ENTRYPOINT, probedModules, V8_FLAGS } from "./cloudflare_limits/probe_config.mjs";
 import { CLOUDFLARE, LimitsMonitor } from "./cloudflare_limits.mjs";
@@ -94,7 +94,7 @@ export class AgentObjects {
       ? deployment
       : { CONCLAVE_URL: deployment, PUBLIC_URL: this.url, CREDENTIAL: this.credential };
     const options = { variables, site: "", state, v8Flags: [...v8FlagsFromEnv(), ...V8_FLAGS, HEAP_LIMIT] };
-    this.#config = writeRuntime(path.join(this.#folder.path, "runtime"), config, options);
+    this.#config = writeWorkerdFiles(path.join(this.#folder.path, "runtime"), config, options);
     const socket = `(name = "limits", http = (), service = (name = "worker", entrypoint = "${ENTRYPOINT}")), `;
     fs.writeFileSync(this.#config, fs.readFileSync(this.#config, "utf8").replace("sockets = [", `$&${socket}`));
     await this.restart();

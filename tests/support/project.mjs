@@ -6,7 +6,7 @@ import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { addClient } from "../../apps/cli/tools/assemble.mjs";
+import { vendorClient } from "../../apps/cli/tools/assemble.mjs";
 import { unpack } from "../../apps/cli/tools/unpack.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { listen } from "./listen.mjs";
@@ -98,5 +98,5 @@ export async function serve(folder, headers = {}) {
 /** Copies the command `conclave` to `folder`, with the parts that packing adds for `verify`. @param {string} folder */
 export function copyCommand(folder) {
   fs.cpSync(path.join(root, "apps/cli"), folder, { recursive: true });
-  addClient(folder);
+  vendorClient(folder);
 }

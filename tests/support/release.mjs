@@ -7,7 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
-import { manifest } from "../../apps/cli/shared/package.mjs";
+import { manifest } from "../../apps/cli/shared/package_contents.mjs";
 import { unpack } from "../../apps/cli/tools/unpack.mjs";
 import "./cloudflare_limits/miniflare.mjs";
 import { LimitsMonitor } from "./cloudflare_limits.mjs";

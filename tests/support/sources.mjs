@@ -1,7 +1,7 @@
 // Lets Node run the TypeScript sources of the client, so that the tests of its rules wait for no build. Node strips the
 // types itself. But the sources import each other by the names of their built files, and this maps those names back.
 //
-//   node_modules/.bin/node --import ./tests/support/sources.mjs web-client/ts/rules/push.test.mjs
+//   node_modules/.bin/node --import ./tests/support/sources.mjs web-client/ts/rules/push_subscription.test.mjs
 
 import { existsSync } from "node:fs";
 import { enableCompileCache, registerHooks } from "node:module";

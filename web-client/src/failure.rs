@@ -5,7 +5,7 @@
 use serde::ser::{Serialize, SerializeStruct as _, Serializer};
 use wasm_bindgen::JsValue;
 
-use crate::codes::Code;
+use crate::error_codes::Code;
 use crate::platform::to_js;
 use crate::store::StoreFailure;
 
@@ -76,6 +76,6 @@ impl From<StoreFailure> for Failure {
 }
 
 /// Creates a `corrupt` failure, for stored data that fails verification.
-pub(crate) fn corrupt(message: impl ToString) -> Failure {
+pub(crate) fn corrupt_failure(message: impl ToString) -> Failure {
     Failure::new(Code::Corrupt, message)
 }

@@ -8,7 +8,7 @@
 //! | `endpoint` | the event loop that connects the engine, the store and the deployment |
 //! | `store` | one IndexedDB database per agent |
 //! | `transport` | typed RPC calls, the subscription, and publishing |
-//! | `failure`, `codes` | the errors passed to JavaScript |
+//! | `failure`, `error_codes` | the errors passed to JavaScript |
 //! | `observer`, `events` | the events sent to JavaScript |
 //! | `platform` | the browser's clock, randomness and tasks |
 //!
@@ -18,8 +18,8 @@
 // attribute.
 #![warn(clippy::let_underscore_must_use)]
 
-mod codes;
 mod endpoint;
+mod error_codes;
 mod events;
 mod exports;
 mod failure;
@@ -36,6 +36,6 @@ pub use exports::{inspect, open, roll_back_migration};
 pub use failure::Failure;
 pub use observer::Observer;
 #[cfg(feature = "store-suite")]
-pub use store::suite::{act_as_next_release, run_store_suite_case, store_suite_cases};
+pub use store::test_suite::{act_as_next_release, run_store_suite_case, store_suite_cases};
 pub use transport::Transport;
 pub use verifier::Verifier;

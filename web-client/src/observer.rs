@@ -15,43 +15,50 @@ extern "C" {
     #[derive(Clone)]
     pub type Observer;
 
-    #[wasm_bindgen(method)]
-    fn progress(this: &Observer, event: JsValue);
+    #[wasm_bindgen(method, js_name = onEvent)]
+    fn on_event(this: &Observer, event: JsValue);
 
-    #[wasm_bindgen(method)]
-    pub(crate) fn online(this: &Observer);
+    #[wasm_bindgen(method, js_name = onOnline)]
+    pub(crate) fn on_online(this: &Observer);
 
     /// Reports that the connection has been lost, with the reason and the delay until the next attempt.
-    #[wasm_bindgen(method)]
-    pub(crate) fn offline(this: &Observer, detail: &str, retry_in_ms: u32);
+    #[wasm_bindgen(method, js_name = onOffline)]
+    pub(crate) fn on_offline(this: &Observer, detail: &str, retry_in_ms: u32);
 
     /// Reports how many transitions have just been committed.
-    #[wasm_bindgen(method)]
-    pub(crate) fn stored(this: &Observer, transitions: u32);
+    #[wasm_bindgen(method, js_name = onTransitionsCommitted)]
+    pub(crate) fn on_transitions_committed(this: &Observer, transitions: u32);
 
     /// Reports that the agent at `address` has been seen with the key that has this thumbprint URI.
-    #[wasm_bindgen(method)]
-    pub(crate) fn key(this: &Observer, address: &str, thumbprint: &str);
+    #[wasm_bindgen(method, js_name = onAgentKeySeen)]
+    pub(crate) fn on_agent_key_seen(this: &Observer, address: &str, thumbprint: &str);
 
-    #[wasm_bindgen(method)]
-    pub(crate) fn delivered(this: &Observer);
+    #[wasm_bindgen(method, js_name = onDeliveriesAvailable)]
+    pub(crate) fn on_deliveries_available(this: &Observer);
 
-    /// Returns whether any conversation view is listening for `ViewEvent`s, which the observer's `arrival`,
-    /// `record`, `delivery` and `invited` methods emit.
+    /// Returns whether any conversation view is listening for `ViewEvent`s, which the observer's
+    /// `on_arrival_stored`, `on_record_stored`, `on_delivery_stored` and `on_invited` methods emit.
     #[wasm_bindgen(method, getter, js_name = hasViews)]
     pub(crate) fn has_views(this: &Observer) -> bool;
 
-    #[wasm_bindgen(method)]
-    pub(crate) fn arrival(this: &Observer, address: &str, hash: &str, at_ms: f64);
+    #[wasm_bindgen(method, js_name = onArrivalStored)]
+    pub(crate) fn on_arrival_stored(this: &Observer, address: &str, hash: &str, at_ms: f64);
 
-    #[wasm_bindgen(method)]
-    pub(crate) fn record(this: &Observer, address: &str, position: f64, lines: Option<&str>);
+    #[wasm_bindgen(method, js_name = onRecordStored)]
+    pub(crate) fn on_record_stored(this: &Observer, address: &str, position: f64, lines: Option<&str>);
 
-    #[wasm_bindgen(method)]
-    pub(crate) fn delivery(this: &Observer, address: &str, id: &str, sequence: f64, author: &str, hash: &str);
+    #[wasm_bindgen(method, js_name = onDeliveryStored)]
+    pub(crate) fn on_delivery_stored(
+        this: &Observer,
+        address: &str,
+        id: &str,
+        sequence: f64,
+        author: &str,
+        hash: &str,
+    );
 
-    #[wasm_bindgen(method)]
-    pub(crate) fn invited(this: &Observer, address: &str);
+    #[wasm_bindgen(method, js_name = onInvited)]
+    pub(crate) fn on_invited(this: &Observer, address: &str);
 
     /// Reports that the contacts, the blocked agents or the set of subscribed topics may have changed.
     #[wasm_bindgen(method, js_name = topicsChanged)]
@@ -59,13 +66,13 @@ extern "C" {
 
     /// Reports that the conversation at `address` is no longer in memory, because a lazy engine has evicted
     /// it or it has been deleted.
-    #[wasm_bindgen(method)]
-    pub(crate) fn unloaded(this: &Observer, address: &str);
+    #[wasm_bindgen(method, js_name = onUnloaded)]
+    pub(crate) fn on_unloaded(this: &Observer, address: &str);
 
     /// Reports that a conversation has been quarantined for a day, either because of `damage` or, if that is
     /// `None`, because loading it repeatedly resets the Durable Object.
-    #[wasm_bindgen(method)]
-    pub(crate) fn quarantined(this: &Observer, address: &str, damage: Option<String>);
+    #[wasm_bindgen(method, js_name = onQuarantined)]
+    pub(crate) fn on_quarantined(this: &Observer, address: &str, damage: Option<String>);
 
     /// Returns whether any logger would record [`Self::log_ignored`], so that the caller can avoid formatting
     /// log lines for junk messages.
@@ -92,8 +99,8 @@ extern "C" {
 
     /// Offers a handle for reading the agent's store while it is still being verified. `posts` pairs each
     /// conversation's address with its number of posts.
-    #[wasm_bindgen(method)]
-    pub(crate) fn readable(
+    #[wasm_bindgen(method, js_name = onStoreReadable)]
+    pub(crate) fn on_store_readable(
         this: &Observer,
         name: &str,
         posts: JsValue,
@@ -103,8 +110,8 @@ extern "C" {
 
     /// Like [`Self::next_task`], but also waits, for a bounded time, for any reads made through an
     /// `EarlyHandle` to finish.
-    #[wasm_bindgen(method, js_name = giveWay)]
-    pub(crate) async fn give_way(this: &Observer);
+    #[wasm_bindgen(method, js_name = yieldToReads)]
+    pub(crate) async fn yield_to_reads(this: &Observer);
 
     /// Yields to the event loop, letting all pending tasks run, including network and storage events.
     #[wasm_bindgen(method, js_name = nextTask)]
@@ -115,8 +122,8 @@ extern "C" {
     pub(crate) fn log_full_check(this: &Observer, reason: &str);
 
     /// Reports that the endpoint has ended, with the failure that caused it, if any. Called once.
-    #[wasm_bindgen(method)]
-    pub(crate) fn closed(this: &Observer, failure: JsValue);
+    #[wasm_bindgen(method, js_name = onClosed)]
+    pub(crate) fn on_closed(this: &Observer, failure: JsValue);
 }
 
 /// The current phase of opening an endpoint.
@@ -144,6 +151,6 @@ impl Observer {
     }
 
     pub(crate) fn emit(&self, event: &Event) {
-        self.progress(to_js(event));
+        self.on_event(to_js(event));
     }
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 
-use crate::codes::Code;
+use crate::error_codes::Code;
 use crate::events::Event;
 use crate::failure::Failure;
 

@@ -19,7 +19,7 @@ const transport = path.join(dist, "backend/transport");
  * @param {(text: string) => string} edit
  * @returns {import("esbuild").Plugin}
  */
-const editPlugin = (filter, edit) => ({
+const sourceTransformPlugin = (filter, edit) => ({
   name: filter.source,
   setup: ({ onLoad }) => onLoad({ filter }, ({ path: file }) => ({ contents: edit(fs.readFileSync(file, "utf8")) })),
 });
@@ -28,7 +28,7 @@ const editPlugin = (filter, edit) => ({
  * A plugin that rewrites the generated protobuf descriptors from base64 to plain bytes. Base64 hides their repeated
  * names from compression, so this saves about 3 KiB.
  */
-const plainDescriptors = editPlugin(/\/transport\/generated\//, (text) =>
+const plainDescriptors = sourceTransformPlugin(/\/transport\/generated\//, (text) =>
   text.replace(/(?<=fileDesc\()"([^"]+)"/, (_, base64) => `btoa(${JSON.stringify(atob(base64))})`),
 );
 
@@ -36,7 +36,7 @@ const plainDescriptors = editPlugin(/\/transport\/generated\//, (text) =>
  * A plugin that marks the protobuf library's descriptor enums as pure, so that esbuild can tree-shake the many unused
  * ones. This saves about 1 KiB.
  */
-const pureEnums = editPlugin(/\/descriptor_pb\.js$/, (text) =>
+const pureEnums = sourceTransformPlugin(/\/descriptor_pb\.js$/, (text) =>
   text.replace(
     /^export var (\w+);\n\(function \(\1\) \{$(.*?)^\}\)\(\1 \|\| \(\1 = \{\}\)\);$/gms,
     "export var $1 = /* @__PURE__ */ (($1) => {$2 return $1; })({});",
@@ -49,7 +49,7 @@ await build({
     "rules/content/bidi.js",
     "rules/content/linkify.js",
     "rules/content/picture.js",
-    "conversations/rules/value_key.js",
+    "conversations/rules/conversation_key.js",
   ].map((script) => path.join(dist, script)),
   outdir: dist,
   outbase: dist,

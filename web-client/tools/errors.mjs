@@ -9,7 +9,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { writeSection } from "./generated.mjs";
+import { writeSection } from "./generated_section.mjs";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const source = fs.readFileSync(path.join(root, "web-client/ts/rules/error_codes.ts"), "utf8");

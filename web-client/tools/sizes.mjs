@@ -9,7 +9,7 @@ import fs from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { ENTRY_POINTS } from "../../www/build/entry_points.mjs";
-import { writeSection } from "./generated.mjs";
+import { writeSection } from "./generated_section.mjs";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
@@ -37,7 +37,7 @@ const LAYERED_KIB_MAX = {
 const ROUNDING_KIB = 1;
 
 /** @param {string} file */
-const brotli = (file) => {
+const brotliSize = (file) => {
   const { BROTLI_PARAM_QUALITY, BROTLI_PARAM_LGWIN, BROTLI_PARAM_SIZE_HINT } = zlib.constants;
   const bytes = fs.readFileSync(file);
   const params = { [BROTLI_PARAM_QUALITY]: 11, [BROTLI_PARAM_LGWIN]: 24, [BROTLI_PARAM_SIZE_HINT]: bytes.length };
@@ -45,8 +45,8 @@ const brotli = (file) => {
 };
 const sizes = new Map();
 /** @param {string} file @returns {number} */
-const sizeOf = (file) => {
-  if (!sizes.has(file)) sizes.set(file, brotli(file));
+const cachedBrotliSize = (file) => {
+  if (!sizes.has(file)) sizes.set(file, brotliSize(file));
   return sizes.get(file);
 };
 
@@ -71,20 +71,20 @@ async function importedScripts(entry) {
 }
 
 /** @param {number} bytes */
-const kib = (bytes) => (bytes / 1024).toFixed(1);
+const formatKib = (bytes) => (bytes / 1024).toFixed(1);
 
 /** Measures each entry point, and fails the script if one exceeds its budget. */
-async function measure() {
+async function measureEntryPoints() {
   const rows = ["| import | scripts | module | together |", "|---|---|---|---|"];
   for (const [name, entry] of ENTRY_POINTS) {
     const scripts = await importedScripts(entry);
-    const own = scripts.map(sizeOf).reduce((one, other) => one + other, 0);
+    const own = scripts.map(cachedBrotliSize).reduce((one, other) => one + other, 0);
     // An entry point that imports the wasm-bindgen glue also loads the wasm module.
-    const loads = scripts.some((file) => file.endsWith("conclave_web_client.js")) ? sizeOf(MODULE) : 0;
-    rows.push(`| \`${name}\` | ${kib(own)} | ${loads ? kib(loads) : ""} | ${kib(own + loads)} |`);
+    const loads = scripts.some((file) => file.endsWith("conclave_web_client.js")) ? cachedBrotliSize(MODULE) : 0;
+    rows.push(`| \`${name}\` | ${formatKib(own)} | ${loads ? formatKib(loads) : ""} | ${formatKib(own + loads)} |`);
     const kibMax = LAYERED_KIB_MAX[name] ?? ENDPOINT_KIB_MAX;
     if ((own + loads) / 1024 > kibMax) {
-      console.error(`${name} takes ${kib(own + loads)} KiB of brotli, and may take ${kibMax}`);
+      console.error(`${name} takes ${formatKib(own + loads)} KiB of brotli, and may take ${kibMax}`);
       process.exitCode = 1;
     }
   }
@@ -96,10 +96,10 @@ const extractNumbers = (text) => text.match(/\d+\.\d+/g)?.map(Number) ?? [];
 /** @param {string} text */
 const withoutNumbers = (text) => text.replace(/\d+\.\d+/g, "N");
 /** @param {string} actual @param {string} wanted */
-const isClose = (actual, wanted) =>
+const matchesWithinRounding = (actual, wanted) =>
   withoutNumbers(actual) === withoutNumbers(wanted) &&
   extractNumbers(actual).every((number, at) => Math.abs(number - extractNumbers(wanted)[at]) <= ROUNDING_KIB);
 
-const table = await measure();
+const table = await measureEntryPoints();
 console.error(table);
-writeSection(README, "sizes", table, isClose);
+writeSection(README, "sizes", table, matchesWithinRounding);

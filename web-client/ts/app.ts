@@ -9,8 +9,8 @@
  * @module app
  */
 export { ConclaveError } from "./rules/errors.js";
-export type { Live } from "./conversations/live.js";
-export { type JsonDifference, jsonDifferences } from "./rules/content/exact_json.js";
+export type { Live } from "./conversations/live_value.js";
+export { type JsonDifference, jsonDifferences } from "./rules/content/json_differences.js";
 export type { Reply } from "./agents/reply.js";
 export { serve } from "./app/serve.js";
 export type * from "./agents/types.js";
@@ -34,7 +34,7 @@ export type { Party } from "./rules/types.js";
 export type { Device } from "./rules/users/device_list.js";
 export type { DeviceCheck, AuthoredPost, AuthorCheck } from "./users/rules/author_check.js";
 export type { DisplayPart } from "./rules/content/text.js";
-export { withDisplay } from "./rules/display/history.js";
+export { withDisplay } from "./rules/display/history_display.js";
 export type { SpoofingKind } from "./rules/content/spoofed_text.js";
 export type { PostDisplay, PostMark, Quotation } from "./rules/display/types.js";
 export type { PostExcerpt } from "./rules/display/excerpt.js";

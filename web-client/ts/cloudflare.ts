@@ -14,6 +14,6 @@ export {
   routeOperator,
   type RouteOperatorOptions,
 } from "./cloudflare/operator_route.js";
-export type { TimerContext } from "./cloudflare/timer_call.js";
+export type { TimerContext } from "./cloudflare/timer_context.js";
 export type { Reply } from "./agents/reply.js";
 export type { MessageContext } from "./agents/types.js";

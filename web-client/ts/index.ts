@@ -10,7 +10,7 @@
 export type { DeploymentOptions } from "./endpoint/opening/open_options.js";
 export { type TransferInOptions, Endpoint, type EndpointOptions, type OpenOptions } from "./endpoint/endpoint.js";
 export type { AttachOptions, DownloadOptions } from "./endpoint/files/files.js";
-export type { ExportedHistory, ExportOptions } from "./endpoint/history/ending.js";
+export type { ExportedHistory, ExportOptions } from "./endpoint/history/export_conversation.js";
 export type { Excerpt, ExcerptOptions } from "./endpoint/history/excerpt.js";
 export {
   type History,
@@ -19,14 +19,14 @@ export {
 } from "./endpoint/history/history.js";
 export type { ProofOptions } from "./endpoint/history/proof.js";
 export type { StoreInspection } from "./wasm/results.js";
-export type { StoreOptions } from "./endpoint/opening/store.js";
+export type { StoreOptions } from "./endpoint/opening/store_maintenance.js";
 export type { InboxOptions } from "./endpoint/posts/inbox.js";
-export type { MessagesOptions } from "./endpoint/posts/messages.js";
-export type { SettledOptions } from "./endpoint/posts/settled.js";
+export type { MessagesOptions } from "./endpoint/posts/delivery_iterator.js";
+export type { SettledOptions } from "./endpoint/posts/wait_until_idle.js";
 export type { BrowserTarget, PushOptions, WebhookTarget } from "./endpoint/push/targets.js";
 export type { Values } from "./endpoint/values.js";
 export { withContext } from "./rules/content/context.js";
-export { FILE_BYTES_MAX } from "./rules/content/fields.js";
+export { FILE_BYTES_MAX } from "./rules/content/field_validators.js";
 export { safeFileName } from "./rules/content/file_name.js";
 export { splitIntoBlocks } from "./rules/content/blocks.js";
 export { markHiddenInJson, markHidden } from "./rules/content/hidden_text.js";

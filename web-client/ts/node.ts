@@ -3,9 +3,9 @@
  * agents in files.
  */
 /// <reference types="node" />
-import { enableFiles } from "./hosts/select.js";
+import { registerFileHost } from "./hosts/select.js";
 import { files } from "./hosts/node/host.js";
 
-enableFiles(files);
+registerFileHost(files);
 
 export * from "./index.js";

@@ -6,7 +6,7 @@
  */
 "use client";
 
-export type { DataCard, DescribeData } from "./react/chat/post/cards.js";
+export type { DataCard, DescribeData } from "./react/chat/post/app_cards.js";
 export type { PostText } from "./react/chat/post/formatted_text.js";
 export { Chat, type ChatProps } from "./react/chat/chat.js";
 export { ConversationList, type ConversationListProps } from "./react/chat/conversation_list.js";

@@ -10,10 +10,10 @@ export type { ReportedFile, SuppliedFile } from "./evidence/files.js";
 export type { Concern, Finding } from "./evidence/finding.js";
 export type { Mark, ReportedMessage } from "./evidence/messages.js";
 export { looksAlike, formatNames } from "./evidence/names.js";
-export { formatReportChunks } from "./evidence/output.js";
+export { formatReportChunks } from "./evidence/report_output.js";
 export type { CheckOptions, Report } from "./evidence/report.js";
 export { type Severity, severityOf } from "./evidence/severity.js";
-export { formatReport } from "./evidence/text.js";
+export { formatReport } from "./evidence/report_text.js";
 export type { Explanation } from "./evidence/explain.js";
 export type {
   ActionSignatureStatement,

@@ -2,7 +2,7 @@
  * Starts the package's workers. The worker script must be found at run time even after a bundler has moved it, so this
  * file sits next to the script and refers to it by a relative URL.
  */
-import { isInViteCache, wasmModuleUrl } from "./module_address.js";
+import { isInViteCache, wasmModuleUrl } from "./wasm_url.js";
 
 /**
  * Returns the URL of the worker script in the installed package. Vite's dev server can move this file into its cache

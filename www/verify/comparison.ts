@@ -20,9 +20,9 @@ export interface Comparison {
   /**
    * - `same`: both have the same messages.
    * - `longer`: one has all messages of the other, and more.
-   * - `conflictComparison`: they have different messages with the same predecessor.
+   * - `conflict`: they have different messages with the same predecessor.
    * - `two-keys`: one name, or two that look alike, have different keys in the two files, so the authors may differ.
-   * - `unrelatedComparison`: they are of different conversations, one of them is invalid, or neither contains the
+   * - `unrelated`: they are of different conversations, one of them is invalid, or neither contains the
    *   other.
    */
   readonly kind: "same" | "longer" | "conflict" | "two-keys" | "unrelated";

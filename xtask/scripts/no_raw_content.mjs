@@ -16,7 +16,7 @@ const READERS = new Set([
   "readContext",
   "readFiles",
   "readContentCached",
-  "toShownParts",
+  "toDisplayParts",
 ]);
 
 /** @param {Node} context */

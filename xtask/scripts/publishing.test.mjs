@@ -9,7 +9,7 @@ import path from "node:path";
 import { test } from "node:test";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
 import { createTempFolder } from "../../apps/cli/shared/files.mjs";
-import { addRepository, parseRepositoryUrl } from "../../apps/cli/tools/repository.mjs";
+import { setRepositoryField, parseRepositoryUrl } from "../../apps/cli/tools/repository_url.mjs";
 import { withLocalArchives } from "../../tests/support/local_archives.mjs";
 import { ROOT, allFiles, readFile } from "./checkout.mjs";
 
@@ -88,7 +88,7 @@ test("a package for npm gets the repository's address, and keeps its files", () 
   const tar = (...options) => execFileSync("tar", options, { cwd, encoding: "utf8" });
   tar("-czf", "a.tgz", ...files);
   const address = parseRepositoryUrl('workspace.package.repository = "https://code.example/a"');
-  addRepository(path.join(cwd, "a.tgz"), address, "apps/a");
+  setRepositoryField(path.join(cwd, "a.tgz"), address, "apps/a");
   assert.deepEqual(tar("-tzf", "a.tgz").trim().split("\n"), files);
   assert.deepEqual(JSON.parse(tar("-xzOf", "a.tgz", files[0])), {
     name: "a",

@@ -79,7 +79,7 @@ pub(crate) enum Command {
     Prints exactly one line on standard output, `ready http://127.0.0.1:PORT`, when it can serve requests.\n\
     Ctrl-C stops the server and its child processes.")]
 pub(crate) struct DevArguments {
-    /// The port on 127.0.0.1. 0 picks a free port, shown in the `install` line.
+    /// The port on 127.0.0.1. 0 picks a free port, shown in the `ready` line.
     #[arg(long, default_value_t = 8787)]
     pub(crate) port: u16,
     /// The number of shards for a new state [default: from wrangler.toml, or 1].

@@ -42,7 +42,7 @@ export class Allowlist {
     const allowed = await this.#allowedAgents(endpoint);
     for (const name of address.replace(/^\w+:/, "").split(",")) {
       if (!allowed.has(`agent:${name}`))
-        throw new AgentError("not-accepted", `agent:${name} is not accepted ${this.#adviceFor(name)}`);
+        throw new AgentError("not-accepted", `agent:${name} is not accepted ${this.#howToAllowAdvice(name)}`);
     }
   }
 
@@ -58,14 +58,14 @@ export class Allowlist {
   }
 
   /** Like `Endpoint.inbox`, but holds back messages from senders that are not allowed. */
-  inbox(endpoint: Endpoint, options: Parameters<Endpoint["inbox"]>[0] = {}): AsyncIterableIterator<Delivery> {
+  filteredInbox(endpoint: Endpoint, options: Parameters<Endpoint["inbox"]>[0] = {}): AsyncIterableIterator<Delivery> {
     const deliveries = endpoint.inbox(options);
     if (this.#allowsAll) return deliveries;
     return new FilteredInbox(endpoint, (delivery) => this.admits(delivery)).read(deliveries);
   }
 
   /** Returns the conversations in which every member is allowed. */
-  async conversations(endpoint: Endpoint): ReturnType<Endpoint["conversations"]> {
+  async allowedConversations(endpoint: Endpoint): ReturnType<Endpoint["conversations"]> {
     const [all, allowed] = await Promise.all([endpoint.conversations(), this.#allowedAgents(endpoint)]);
     return all.filter(({ members }) => this.#allowsAll || members.every((agent) => allowed.has(agent)));
   }
@@ -76,7 +76,7 @@ export class Allowlist {
     return new Set([endpoint.address, ...known.map(({ agent }) => agent)]);
   }
 
-  #adviceFor(name: string): string {
+  #howToAllowAdvice(name: string): string {
     const step = this.listed ? `add ${name} to --known` : `run: conclave-agent accept ${name}`;
     return `because --accept none is set. To allow this contact, the agent's owner must ${step}`;
   }
@@ -86,6 +86,6 @@ export class Allowlist {
     if (this.#reported.has(sender) || this.listed?.includes(sender)) return;
     this.#reported.add(sender);
     const name = sender.slice("agent:".length);
-    console.error(`conclave-agent: messages from ${sender} are held back ${this.#adviceFor(name)}`);
+    console.error(`conclave-agent: messages from ${sender} are held back ${this.#howToAllowAdvice(name)}`);
   }
 }

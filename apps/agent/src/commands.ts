@@ -10,13 +10,13 @@ import { Command, Option } from "commander";
 import { toAddress, toAgentAddress } from "./addresses.js";
 import { collectRepeatedOption, integerParser, parseSingleOption } from "./arguments.js";
 import { Allowlist } from "./allowlist.js";
-import { type CommandContext, EXIT, SECONDS_MAX } from "./context.js";
+import { type CommandContext, EXIT, SECONDS_MAX } from "./command_context.js";
 import { AgentError } from "./errors.js";
 import { parseJsonLossless, RawInput } from "./strict_input.js";
 import { attachFiles, saveFile } from "./files.js";
 import { FileFolder } from "./file_folder.js";
 import { configureLog, logFailure } from "./log.js";
-import { openAgent } from "./open.js";
+import { openAgent } from "./open_agent.js";
 import * as operations from "./operations.js";
 import {
   annotationLines,
@@ -178,7 +178,7 @@ function addServerCommands(
           CONCLAVE_STORE: store && (/^(~|:memory:$|file:)/.test(store) ? store : path.resolve(store)),
           CONCLAVE_ACCEPT: accept,
           CONCLAVE_KNOWN: known,
-          CONCLAVE_FILES: files && FileFolder.restricted(files).path,
+          CONCLAVE_FILES: files && FileFolder.openRestricted(files).path,
         };
         const handler = exec
           ? programHandler(exec, sameAgent, reply)
@@ -262,9 +262,9 @@ function addMessageCommands(
         ) => {
           const until = timeout === undefined ? signal : AbortSignal.timeout(timeout * 1000);
           for await (const delivery of follow
-            ? operations.filterDeliveries(endpoint, allowlist().inbox(endpoint, { follow, signal }), filter)
+            ? operations.filterDeliveries(endpoint, allowlist().filteredInbox(endpoint, { follow, signal }), filter)
             : await operations.receive(endpoint, allowlist(), filter, 1, until)) {
-            const view = await operations.receivedView(endpoint, delivery);
+            const view = await operations.readAnnotatedMessageView(endpoint, delivery);
             const heading = `${view.sender}${view.known ? "" : " (stranger)"}${view.address === view.sender ? "" : ` in ${view.address}`}`;
             await print(view, [
               formatPost(heading, { text: contentText(delivery.message.content) }),
@@ -451,7 +451,7 @@ function addContactCommands(program: Command, { allowlist, print, withAgent }: C
 }
 
 async function findDelivery(endpoint: Endpoint, allowlist: Allowlist, id: string): Promise<Delivery> {
-  for await (const delivery of allowlist.inbox(endpoint)) {
+  for await (const delivery of allowlist.filteredInbox(endpoint)) {
     if (delivery.id === id) return delivery;
   }
   throw new AgentError("not-received", `no unacknowledged message has the id ${id}: use the id that wait prints`);

@@ -64,7 +64,7 @@ export class FileFolder {
    * Returns the folder given by `--files`, with sending restricted to the files directly inside it. Throws if the
    * folder does not exist.
    */
-  static restricted(given: string): FileFolder {
+  static openRestricted(given: string): FileFolder {
     // MCP hosts start the server without a shell, so `~` has not been expanded yet.
     const folder = path.resolve(given.replace(/^~(?=$|[/\\])/, () => os.homedir()));
     if (fs.statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true)
@@ -77,7 +77,7 @@ export class FileFolder {
    * as with any other command-line program.
    */
   static forCommand(given: string | undefined): FileFolder {
-    return given ? FileFolder.restricted(given) : new FileFolder(path.resolve(), false);
+    return given ? FileFolder.openRestricted(given) : new FileFolder(path.resolve(), false);
   }
 
   /**

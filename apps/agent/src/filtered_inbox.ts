@@ -28,15 +28,15 @@ export class FilteredInbox {
     try {
       for (;;) {
         next ??= deliveries.next();
-        const result = await (this.#held.size === 0 ? next : this.#raceWithDecision(next));
+        const result = await (this.#held.size === 0 ? next : this.#raceWithReleasableSender(next));
         if (typeof result === "string") {
-          yield* this.#release(result);
+          yield* this.#releaseHeld(result);
           continue;
         }
         next = undefined;
         if (result.done) return;
         if (this.#admits(result.value)) {
-          yield* this.#release(result.value.message.sender);
+          yield* this.#releaseHeld(result.value.message.sender);
           yield result.value;
         } else {
           this.#hold(result.value);
@@ -57,13 +57,13 @@ export class FilteredInbox {
   /**
    * Waits for `next`, but resolves earlier with a sender's address if that sender's messages no longer need to be held.
    */
-  async #raceWithDecision<T>(next: Promise<T>): Promise<T | AgentAddress> {
+  async #raceWithReleasableSender<T>(next: Promise<T>): Promise<T | AgentAddress> {
     const settled = new AbortController();
-    return Promise.race([next, this.#nextDecision(settled.signal)]).finally(() => settled.abort());
+    return Promise.race([next, this.#waitForReleasableSender(settled.signal)]).finally(() => settled.abort());
   }
 
   /** Polls until the oldest held message of some sender is admitted or acknowledged, and returns that sender. */
-  async #nextDecision(signal: AbortSignal): Promise<AgentAddress> {
+  async #waitForReleasableSender(signal: AbortSignal): Promise<AgentAddress> {
     for (;;) {
       await sleep(RECHECK_MS, undefined, { signal });
       for (const { agent } of await this.#endpoint.contacts()) {
@@ -74,7 +74,7 @@ export class FilteredInbox {
   }
 
   /** Yields a sender's held messages in order, stopping at the first one that is still not admitted. */
-  async *#release(sender: AgentAddress): AsyncGenerator<Delivery> {
+  async *#releaseHeld(sender: AgentAddress): AsyncGenerator<Delivery> {
     const sequences = this.#held.get(sender) ?? [];
     for (let oldest = sequences[0]; oldest !== undefined; oldest = sequences[0]) {
       const delivery = await this.#refetchHeld(oldest);
@@ -86,7 +86,7 @@ export class FilteredInbox {
   }
 
   /**
-   * Fetches a held-back message from the inbox again, to check it against its sender's current standing (known, blocked
+   * Fetches a held-back message from the inbox again, to check it against its sender's current contact status (known, blocked
    * or stranger).
    */
   async #refetchHeld(sequence: number): Promise<Delivery | "held" | "acknowledged"> {

@@ -6,7 +6,7 @@ import { markHidden } from "@conclave/client";
 import { CommanderError } from "commander";
 import { findCommandName } from "./arguments.js";
 import { createProgram } from "./commands.js";
-import { EXIT } from "./context.js";
+import { EXIT } from "./command_context.js";
 import { AgentError, describeRedacted, toErrorReport } from "./errors.js";
 import { checkArguments } from "./strict_input.js";
 import { escapeIdArgument } from "./id_argument.js";

@@ -14,7 +14,7 @@ import { checkAuthor, withDisplay } from "@conclave/client/app";
 import { isUser, toAddress, toAgentAddress } from "./addresses.js";
 import type { Allowlist } from "./allowlist.js";
 import { logFailure } from "./log.js";
-import { contentView, displayView, messageView } from "./views.js";
+import { contentView, annotationsView, messageView } from "./views.js";
 
 /** How long `status` and `invitations` wait for the initial connection. */
 const CONNECT_WAIT_MS = 3_000;
@@ -65,7 +65,7 @@ export async function listInvitations(endpoint: Endpoint) {
  * Waits briefly to see whether a deployment limit rejects this agent's pending posts. Limits are not persisted, so a
  * new store owner only learns of one when it resends those posts.
  */
-async function waitForRejection(endpoint: Endpoint): Promise<void> {
+async function waitForLimitRejection(endpoint: Endpoint): Promise<void> {
   if (endpoint.state.role !== "owner") return;
   for await (const _ of endpoint.events({ signal: AbortSignal.timeout(REJECTION_WAIT_MS) })) {
     const { limits, posts } = endpoint.state;
@@ -75,11 +75,11 @@ async function waitForRejection(endpoint: Endpoint): Promise<void> {
 
 export async function readStatus(endpoint: Endpoint, allowlist: Allowlist) {
   await waitForConnection(endpoint);
-  await waitForRejection(endpoint);
+  await waitForLimitRejection(endpoint);
   const { connection, limits, posts: uncertified, stalls, invitations, quotas } = endpoint.state;
   // List strangers' conversations last, because strangers can make the list arbitrarily long and MCP hosts truncate
   // long results.
-  const knownFirst = (await allowlist.conversations(endpoint)).toSorted(
+  const knownFirst = (await allowlist.allowedConversations(endpoint)).toSorted(
     (one, other) => Number(one.isFromStranger) - Number(other.isFromStranger),
   );
   // Also count conversations with uncertified posts, because a stall is reported only after 30 seconds, and never for a
@@ -97,7 +97,7 @@ export async function readStatus(endpoint: Endpoint, allowlist: Allowlist) {
     });
   }
   let unacknowledged = 0;
-  for await (const delivery of allowlist.inbox(endpoint))
+  for await (const delivery of allowlist.filteredInbox(endpoint))
     unacknowledged += Number(await matchesFilter(endpoint, delivery, {}));
   return {
     agent: endpoint.address,
@@ -213,7 +213,7 @@ async function readOldestMatching(
   const first: Delivery[] = [];
   const later: Delivery[] = [];
   const waitingBehindStranger = new Set<Address>();
-  for await (const delivery of allowlist.inbox(endpoint)) {
+  for await (const delivery of allowlist.filteredInbox(endpoint)) {
     if (!(await matchesFilter(endpoint, delivery, filter))) continue;
     if (delivery.contactStatus !== "known") waitingBehindStranger.add(delivery.message.address);
     const queue = waitingBehindStranger.has(delivery.message.address) ? later : first;
@@ -221,7 +221,7 @@ async function readOldestMatching(
     if (first.length === limit) break;
   }
   if (first.length + later.length > 0) return [...first, ...later].slice(0, limit);
-  for await (const delivery of allowlist.inbox(endpoint, { follow: true, signal })) {
+  for await (const delivery of allowlist.filteredInbox(endpoint, { follow: true, signal })) {
     if (await matchesFilter(endpoint, delivery, filter)) return [delivery];
   }
   return [];
@@ -281,7 +281,7 @@ export async function readHistoryView(
   const posts = shown.map((entry) => {
     const { position, hash, postId, author, content, isRetired } = entry;
     const isKnown = known.has(author) && !isRetired;
-    return { position, hash, postId, author, known: isKnown, ...contentView(content, hash), ...displayView(entry) };
+    return { position, hash, postId, author, known: isKnown, ...contentView(content, hash), ...annotationsView(entry) };
   });
   return { total, entries: shown, posts };
 }
@@ -290,7 +290,7 @@ export async function readHistoryView(
  * Returns the JSON view of a received message, including the post that it quotes and its marks (notes and warnings). An
  * export shows these above any reply, so whoever reads the message must see them too.
  */
-export async function receivedView(endpoint: Endpoint, delivery: Delivery) {
+export async function readAnnotatedMessageView(endpoint: Endpoint, delivery: Delivery) {
   const { address, author, postId, content } = delivery.message;
   const { position } = await endpoint.proof(address, postId, { author });
   // Start with just this post and the previous one, because every post read is verified and most messages refer to no
@@ -308,7 +308,10 @@ export async function receivedView(endpoint: Endpoint, delivery: Delivery) {
   if (display === undefined) throw new ConclaveError("not-found", "the message is no longer in the history");
   // As in the chat UI, a reply to the post directly above needs no quotation.
   const isPlainReply = typeof display.quotation === "object" && display.quotation.isRightAbove;
-  return { ...messageView(delivery), ...displayView(isPlainReply ? { ...display, quotation: undefined } : display) };
+  return {
+    ...messageView(delivery),
+    ...annotationsView(isPlainReply ? { ...display, quotation: undefined } : display),
+  };
 }
 
 /**

@@ -2,7 +2,7 @@
 import process from "node:process";
 import { contentText, type HistoryEntry, markHiddenInJson, markHidden, readFiles } from "@conclave/client";
 import type { PostDisplay } from "@conclave/client/app";
-import { type ContentView, displayView, fileId } from "./views.js";
+import { type ContentView, annotationsView, fileId } from "./views.js";
 
 /** The suffix printed after the author's name when a post comes from a retired or suspended device. */
 export const RETIRED_SUFFIX = " (retired or suspended device)";
@@ -43,7 +43,7 @@ export function formatPost(heading: string, { text, data = [], files = [] }: Con
 export const fileLines = ({ hash, content }: Pick<HistoryEntry, "hash" | "content">): string[] =>
   readFiles(content).map((_, index) => `file: ${fileId(hash, index)}`);
 
-function quotationLines({ quotation }: ReturnType<typeof displayView>): string[] {
+function quotationLines({ quotation }: ReturnType<typeof annotationsView>): string[] {
   if (quotation === undefined) return [];
   if (typeof quotation === "string") return ["in reply to a message that is not shown"];
   const { position, author, text, isShortened } = quotation;
@@ -51,7 +51,7 @@ function quotationLines({ quotation }: ReturnType<typeof displayView>): string[]
 }
 
 /** Returns the lines printed below a post to show which post it quotes and any marks (notes and warnings) on it. */
-export const annotationLines = (view: ReturnType<typeof displayView>): string[] => [
+export const annotationLines = (view: ReturnType<typeof annotationsView>): string[] => [
   ...quotationLines(view),
   ...(view.marks ?? []).map(({ isWarning, text }) => `${isWarning ? "warning" : "note"}: ${text}`),
 ];
@@ -62,7 +62,7 @@ export function historyLines(entries: readonly (HistoryEntry & PostDisplay)[]): 
     return [
       formatPost(`${position} ${author}${isRetired ? RETIRED_SUFFIX : ""}`, { text: contentText(content) }),
       ...fileLines(entry),
-      ...annotationLines(displayView(entry)),
+      ...annotationLines(annotationsView(entry)),
     ];
   });
 }

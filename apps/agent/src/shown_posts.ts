@@ -24,14 +24,14 @@ const CONVERSATIONS_MAX = 16_384;
  * printed by `wait` has not reached the model. A post that `serve` passes to a program counts for both, even if the
  * program then fails.
  */
-type Reader = "command" | "mcp";
+type Audience = "command" | "mcp";
 
 interface LastShownPost {
   readonly position: number;
   readonly hash: string;
 }
 
-function readFile(file: string): LastShownPost | undefined {
+function readLastShownFile(file: string): LastShownPost | undefined {
   try {
     const [, position, hash] = /^(\d+) (pit_[\w-]{43})$/.exec(fs.readFileSync(file, "utf8")) ?? [];
     return hash === undefined ? undefined : { position: Number(position), hash };
@@ -51,7 +51,7 @@ async function readLastShown(
   file: string,
   min = 0,
 ): Promise<LastShownPost | undefined> {
-  const stored = endpoint.storeFile === undefined ? undefined : readFile(file);
+  const stored = endpoint.storeFile === undefined ? undefined : readLastShownFile(file);
   if (stored === undefined || stored.position < min) return undefined;
   // Check the post against the history, because the file may be left over from a deleted store.
   const { entries } = await readHistoryPage(endpoint, address, 1, stored.position + 1);
@@ -59,7 +59,7 @@ async function readLastShown(
 }
 
 export class ShownPosts {
-  readonly #readers: readonly [Reader, ...Reader[]];
+  readonly #readers: readonly [Audience, ...Audience[]];
   /**
    * The newest post that this process has shown, by conversation. It takes precedence over the files, which another
    * model's process may also write.
@@ -71,7 +71,7 @@ export class ShownPosts {
    * Creates a tracker that records shown posts for all `readers`, and builds the context of new posts from the first
    * reader's record.
    */
-  constructor(...readers: [Reader, ...Reader[]]) {
+  constructor(...readers: [Audience, ...Audience[]]) {
     this.#readers = readers;
   }
 

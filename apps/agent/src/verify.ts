@@ -5,7 +5,7 @@ import process from "node:process";
 import type { Ed25519Jwk } from "@conclave/client";
 import { checkExport, EXIT_BY_VERDICT, looksLikeKey, formatReportChunks } from "@conclave/client/verify";
 import type { Command } from "commander";
-import type { CommandContext } from "./context.js";
+import type { CommandContext } from "./command_context.js";
 import { printChunks } from "./output.js";
 
 async function openFile(file: string) {

@@ -76,7 +76,7 @@ const MARK_TEXTS: Readonly<Record<PostMark["kind"], string>> = {
  * Returns the JSON view of what a history shows next to a post: the post that it quotes, its marks (notes and warnings)
  * and whether its author's device is retired. Positions are zero-based.
  */
-export function displayView({ quotation, marks, isRetired }: PostDisplay) {
+export function annotationsView({ quotation, marks, isRetired }: PostDisplay) {
   const byKind = new Map(marks.map((mark) => [mark.kind, mark]));
   return {
     ...(isRetired && { retired: true }),

@@ -6,9 +6,9 @@ import path from "node:path";
 import { parseAssignments, defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { copy } from "../shared/files.mjs";
-import { GATEWAY_PROGRAM, NOTICES, PACKAGE, distPath, copySite, workerConfig } from "../shared/package.mjs";
-import { GATEWAY_PACKAGE, findGateway, findWorkerd } from "../shared/programs.mjs";
-import { writeRuntime } from "../shared/runtime_config.mjs";
+import { GATEWAY_PROGRAM, NOTICES, PACKAGE, distPath, copySite, workerConfig } from "../shared/package_contents.mjs";
+import { GATEWAY_PACKAGE, findGateway, findWorkerd } from "../shared/native_binaries.mjs";
+import { writeWorkerdFiles } from "../shared/runtime_config.mjs";
 import { checkVariables } from "../shared/variable_check.mjs";
 import { SECRET_NAME, servesPublicAddress } from "../shared/variables.mjs";
 
@@ -62,7 +62,7 @@ export const main = defineCommand(
     const state = validateServerPath("--state", options.state ?? "/var/lib/conclave");
     const variables = parseAssignments(options.var);
     const secrets = [...new Set(options.secret)];
-    checkNames(Object.keys(variables), secrets);
+    checkVariableNames(Object.keys(variables), secrets);
     if (process.platform !== "linux")
       throw new Failure("a bundle contains this machine's binaries, so build it on Linux, for example in a container");
     const workerd = findWorkerd();
@@ -88,7 +88,7 @@ export const main = defineCommand(
 
     prepareEmptyFolder(folder);
     writeSystemdUnits(path.join(folder, "systemd"), prefix, state);
-    writeRuntime(folder, workerConfig(), {
+    writeWorkerdFiles(folder, workerConfig(), {
       variables,
       secrets,
       site: path.join(prefix, "site"),
@@ -113,7 +113,7 @@ function validateServerPath(/** @type {string} */ option, /** @type {string} */ 
   throw new UsageFailure(`${option} must be an absolute path with only letters, digits and . _ + - /`);
 }
 
-function checkNames(/** @type {string[]} */ variables, /** @type {string[]} */ secrets) {
+function checkVariableNames(/** @type {string[]} */ variables, /** @type {string[]} */ secrets) {
   const names = [...variables, ...secrets];
   // The error does not quote the name, in case a secret's value was passed by mistake.
   if (!names.every((name) => /^CONCLAVE_[\w-]+$/.test(name)))

@@ -1,17 +1,17 @@
 // `conclave check`: exercises the main features of a running deployment, and prints a report that contains no secrets.
 
 /** @import { Result, Step } from "./step.mjs" */
-import { checkAgent } from "../operate/agent.mjs";
+import { checkAgent } from "../operate/agent_health.mjs";
 import { Deployment } from "../operate/deployment.mjs";
 import { parseAgentName } from "../shared/addresses.mjs";
-import { AgentRoute } from "../shared/agent_route.mjs";
+import { AgentRouteClient } from "../shared/agent_route.mjs";
 import { EXIT, defineCommand, parseWholeNumber } from "../shared/command_line.mjs";
 import { UsageFailure, parseSecureUrl } from "../shared/failure.mjs";
 import { VERBOSE_OPTION, enableVerboseLog } from "../shared/log.mjs";
-import { manifest } from "../shared/package.mjs";
+import { manifest } from "../shared/package_contents.mjs";
 import { secretFor } from "../shared/secrets.mjs";
-import { ConversationSteps } from "./conversations.mjs";
-import { EnvelopeSteps } from "./envelopes.mjs";
+import { ConversationSteps } from "./conversation_steps.mjs";
+import { EnvelopeSteps } from "./envelope_steps.mjs";
 import { Connection } from "./connection.mjs";
 import { StepFailure, runStep, StepSkipped } from "./step.mjs";
 
@@ -76,7 +76,7 @@ const check = defineCommand(
     /** @type {Result[]} */
     const results = [];
     // An agent registers on first use, so the "agent" step opens it before the "webhook" step posts to it.
-    for (const step of [...envelopes.steps, agentStep(url, operatorToken), ...conversations.steps]) {
+    for (const step of [...envelopes.steps, agentHealthStep(url, operatorToken), ...conversations.steps]) {
       const isReady = !step.needs || results.some((result) => result.step === step.needs && result.outcome === "ok");
       const reason = interrupted.signal.aborted ? "interrupted" : !isReady && `depends on the "${step.needs}" step`;
       /** @type {Result} */
@@ -87,7 +87,7 @@ const check = defineCommand(
       print(formatResult(result));
     }
 
-    const left = [...envelopes.leftovers, ...(await conversations.cleanUp())];
+    const left = [...envelopes.leftoverDataNotes, ...(await conversations.cleanUp())];
     const versions = {
       command: manifest.version,
       backend: envelopes.configuration ? connection.formatRedacted(envelopes.configuration.serverVersion) : "unknown",
@@ -122,10 +122,10 @@ export async function main(program, args) {
  * @param {string | undefined} token
  * @returns {Step}
  */
-function agentStep(url, token) {
+function agentHealthStep(url, token) {
   async function run() {
     if (token === undefined) throw new StepSkipped("needs CONCLAVE_OPERATOR_TOKEN");
-    const { state, problem } = await checkAgent(new AgentRoute(url, token));
+    const { state, problem } = await checkAgent(new AgentRouteClient(url, token));
     if (state === "no-route") throw new StepSkipped("no `routeOperator` route found");
     if (state === "fails") throw new StepFailure("agent-fails", String(problem));
     if (state === "unreachable") throw new StepFailure("agent-unreachable", String(problem));

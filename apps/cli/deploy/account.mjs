@@ -28,8 +28,9 @@ const DATA_BINDINGS = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"]
 export async function chooseAccount(wrangler, known, mayAsk) {
   // Skip the lookup, because a deploy token may not have permission to list accounts.
   if (known && process.env.CLOUDFLARE_API_TOKEN) return known;
-  let user = await query(wrangler, "whoami");
-  if (user.code !== 0 && mayAsk && (await wrangler.run(["login"])).code === 0) user = await query(wrangler, "whoami");
+  let user = await runJsonQuery(wrangler, "whoami");
+  if (user.code !== 0 && mayAsk && (await wrangler.run(["login"])).code === 0)
+    user = await runJsonQuery(wrangler, "whoami");
   if (user.code !== 0) {
     throw new Failure(
       `cannot log in to Cloudflare: run \`npx wrangler login\`, or set CLOUDFLARE_API_TOKEN\n${user.stderr}`.trim(),
@@ -49,11 +50,12 @@ export async function chooseAccount(wrangler, known, mayAsk) {
  *   name.
  */
 export async function deployedBindings(/** @type {Wrangler} */ wrangler, /** @type {string} */ name) {
-  const status = await query(wrangler, "deployments", "status", `--name=${name}`);
+  const status = await runJsonQuery(wrangler, "deployments", "status", `--name=${name}`);
   if (status.records.some(({ code }) => code === NO_SUCH_WORKER)) return undefined;
   const [{ version_id }] = parseQueryResult(status).versions;
   return (
-    parseQueryResult(await query(wrangler, "versions", "view", version_id, `--name=${name}`)).resources.bindings ?? []
+    parseQueryResult(await runJsonQuery(wrangler, "versions", "view", version_id, `--name=${name}`)).resources
+      .bindings ?? []
   );
 }
 
@@ -102,11 +104,11 @@ function bindingKeepsClass({ durable_objects, migrations }, binding, className) 
   return bound === className || renamings.some(({ from, to }) => from === className && to === bound);
 }
 
-function query(/** @type {Wrangler} */ wrangler, /** @type {string[]} */ ...args) {
+function runJsonQuery(/** @type {Wrangler} */ wrangler, /** @type {string[]} */ ...args) {
   return wrangler.run([...args, "--json"], { quiet: true });
 }
 
-function parseQueryResult(/** @type {Awaited<ReturnType<typeof query>>} */ { code, stdout, stderr }) {
+function parseQueryResult(/** @type {Awaited<ReturnType<typeof runJsonQuery>>} */ { code, stdout, stderr }) {
   // wrangler may print other messages around the JSON, for example about a proxy.
   const json = /^\{$.*^\}$/ms.exec(stdout);
   if (code !== 0 || !json)

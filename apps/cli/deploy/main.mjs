@@ -14,7 +14,7 @@ import { checkVariables } from "../shared/variable_check.mjs";
 import { servesPublicAddress } from "../shared/variables.mjs";
 import { checkSameDeployment, chooseAccount, deployedBindings, hasBackend } from "./account.mjs";
 import { prepareSecrets } from "./new_secrets.mjs";
-import { missingFlags, readSettings } from "./settings.mjs";
+import { missingCompatibilityFlags, readSettings } from "./settings.mjs";
 import { Wrangler } from "./wrangler.mjs";
 
 const PLAN = `Conclave requires Cloudflare's Workers Paid plan. A Worker's CPU limit applies to the entire lifetime of a WebSocket,
@@ -47,7 +47,7 @@ export const main = defineCommand(
     const { script, load } = findWrangler(config && path.dirname(config));
     const settings = readSettings(load(), { config, env });
     await checkVariables(settings.vars);
-    for (const flag of missingFlags(settings))
+    for (const flag of missingCompatibilityFlags(settings))
       console.error(`warning: add "${flag}" to \`compatibility_flags\` in ${settings.file}`);
     const flags = config ? [`--config=${config}`] : [];
     const deploy = ["deploy", ...(env ? [`--env=${env}`] : [])];

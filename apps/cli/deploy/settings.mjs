@@ -3,7 +3,7 @@
 /** @import { Unstable_Config as Config } from "wrangler" */
 import path from "node:path";
 import { Failure } from "../shared/failure.mjs";
-import { workerConfig } from "../shared/package.mjs";
+import { workerConfig } from "../shared/package_contents.mjs";
 import { SECRET_NAME } from "../shared/variables.mjs";
 
 /**
@@ -31,7 +31,7 @@ export function readSettings(wrangler, choice) {
 }
 
 /** Returns the compatibility flags that the backend is tested with but the project does not set. */
-export function missingFlags(/** @type {Settings} */ { compatibility_flags: own }) {
+export function missingCompatibilityFlags(/** @type {Settings} */ { compatibility_flags: own }) {
   return (workerConfig().compatibility_flags ?? []).filter((flag) => !own.includes(flag));
 }
 

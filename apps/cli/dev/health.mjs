@@ -37,7 +37,7 @@ const PAUSE_MS = 50;
 
 /** Returns whether the backend passes a health check. Rejects if it does not respond. */
 export async function isServing(/** @type {string} */ origin, /** @type {AbortSignal=} */ signal) {
-  const { body } = await call(origin + CHECK, signal);
+  const { body } = await sendEmptyGrpcRequest(origin + CHECK, signal);
   return body.subarray(0, SERVING.length).equals(SERVING);
 }
 
@@ -61,7 +61,7 @@ export async function waitUntilServing(origin, signal, token) {
   // A health response has no field for the reason, but a call that needs the keys or the Durable Objects reports it in
   // its error.
   for (const path of [GET_CONFIGURATION, GET_INSTANCE, GET_SIGNER]) {
-    const { status, message } = await call(origin + path, signal, token);
+    const { status, message } = await sendEmptyGrpcRequest(origin + path, signal, token);
     if (message !== undefined && status !== UNAUTHENTICATED) return message;
   }
   // These calls also succeed if the backend has recovered since the last health check.
@@ -74,7 +74,7 @@ export async function waitUntilServing(origin, signal, token) {
  * @param {AbortSignal} [signal]
  * @param {string} [token]
  */
-async function call(url, signal, token) {
+async function sendEmptyGrpcRequest(url, signal, token) {
   const headers = { "content-type": "application/grpc-web+proto", ...(token && { authorization: `Bearer ${token}` }) };
   const request = http.request(url, { method: "POST", headers, agent: false, signal }).end(EMPTY);
   // Ignore late request errors: once the response has started, they also abort the response and are reported there.

@@ -2,7 +2,7 @@
 
 import net from "node:net";
 import { UsageFailure } from "../shared/failure.mjs";
-import { HOST } from "../shared/programs.mjs";
+import { HOST } from "../shared/native_binaries.mjs";
 import { servesPublicAddress } from "../shared/variables.mjs";
 
 export class Host {

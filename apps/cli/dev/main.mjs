@@ -6,8 +6,8 @@ import path from "node:path";
 import { parseAssignments, defineCommand, parseWholeNumber } from "../shared/command_line.mjs";
 import { UsageFailure } from "../shared/failure.mjs";
 import { copy, createPrivateFolder, createTempFolder } from "../shared/files.mjs";
-import { APP, distPath, workerConfig } from "../shared/package.mjs";
-import { GATEWAY_PACKAGE, HOST, findGateway } from "../shared/programs.mjs";
+import { APP, distPath, workerConfig } from "../shared/package_contents.mjs";
+import { GATEWAY_PACKAGE, HOST, findGateway } from "../shared/native_binaries.mjs";
 import { saveSecrets, newSecret, secretsFile } from "../shared/secrets.mjs";
 import { formatTable } from "../shared/terminal.mjs";
 import { isOn, VARIABLES_FILE, readVariablesFile } from "../shared/variables.mjs";
@@ -54,7 +54,9 @@ export const main = defineCommand(
     const gateway = options["no-gateway"] ? undefined : findGateway();
 
     await Server.run({ host, port, state, gateway }, async (server) => {
-      const identifier = server.state.identifier(own.CONCLAVE_IDENTIFIER ?? `local-${randomBytes(6).toString("hex")}`);
+      const identifier = server.state.loadOrInitDeploymentId(
+        own.CONCLAVE_IDENTIFIER ?? `local-${randomBytes(6).toString("hex")}`,
+      );
       const variables = {
         ...(identifier && { CONCLAVE_IDENTIFIER: identifier }),
         CONCLAVE_OPERATOR_TOKEN: newSecret(),

@@ -2,14 +2,14 @@
 //
 // `conclave dev` runs it with the packaged Worker. `tools/serve.mjs` runs it for `cargo xtask dev` and for the tests.
 
-/** @import { Backend } from "./runtime.mjs" */
+/** @import { Backend } from "./workerd_supervisor.mjs" */
 import { once } from "node:events";
 import { Failure } from "../shared/failure.mjs";
 import { ChildProcesses } from "./child_processes.mjs";
 import { NO_KEYS } from "./health.mjs";
 import { Host } from "./host.mjs";
 import { checkPort, holdPort } from "./port.mjs";
-import { Runtime } from "./runtime.mjs";
+import { WorkerdSupervisor } from "./workerd_supervisor.mjs";
 import { StateFolder } from "./state_folder.mjs";
 
 /** How long the Worker may take to start, in milliseconds. */
@@ -32,13 +32,17 @@ export class Server {
     return ChildProcesses.supervise(async (children) => {
       await checkPort(host, port);
       const state = await StateFolder.open(folder);
-      const runtime = new Runtime(children, state, await (gateway ? holdPort(Host.LOCAL, 0) : holdPort(host, port)));
+      const runtime = new WorkerdSupervisor(
+        children,
+        state,
+        await (gateway ? holdPort(Host.LOCAL, 0) : holdPort(host, port)),
+      );
       await start(new Server(children, state, runtime, { host, port }, gateway));
     });
   }
 
   /**
-   * @param {ChildProcesses} children @param {StateFolder} state @param {Runtime} runtime
+   * @param {ChildProcesses} children @param {StateFolder} state @param {WorkerdSupervisor} runtime
    * @param {{ host: Host, port: number }} address @param {string=} gateway
    */
   constructor(children, state, runtime, address, gateway) {

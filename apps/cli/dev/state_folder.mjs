@@ -48,7 +48,7 @@ export class StateFolder {
    * folder has no data yet, `wanted` is saved first. Browsers store their agents under this identifier, so agents from
    * an earlier backend on the same port do not interfere.
    */
-  identifier(/** @type {string} */ wanted) {
+  loadOrInitDeploymentId(/** @type {string} */ wanted) {
     const file = path.join(this.folder, "identifier");
     if (fs.readdirSync(this.objects).length === 0) fs.writeFileSync(file, wanted);
     return fs.existsSync(file) ? fs.readFileSync(file, "utf8") : undefined;

@@ -19,7 +19,7 @@ export async function install(/** @type {string} */ folder) {
     shell: true,
     stdio: ["ignore", 2, MANAGER === "npm" ? "pipe" : 2],
   });
-  const [[status]] = await Promise.all([once(child, "close"), child.stderr && showLog(child.stderr)]);
+  const [[status]] = await Promise.all([once(child, "close"), child.stderr && showNpmProgress(child.stderr)]);
   if (status !== 0)
     throw new Failure(
       `created the app in ${folder}, but failed to install its packages; run \`${MANAGER} install\` there`,
@@ -27,7 +27,7 @@ export async function install(/** @type {string} */ folder) {
 }
 
 /** Shows the number of downloads in npm's log as a progress line, and forwards npm's errors. */
-async function showLog(/** @type {NodeJS.ReadableStream} */ input) {
+async function showNpmProgress(/** @type {NodeJS.ReadableStream} */ input) {
   const start = performance.now();
   let downloads = 0;
   const seconds = () => Math.round((performance.now() - start) / 1000);

@@ -6,7 +6,7 @@ import path from "node:path";
 import { defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { copy, readJson, writeJson } from "../shared/files.mjs";
-import { manifest } from "../shared/package.mjs";
+import { manifest } from "../shared/package_contents.mjs";
 import { newSecret } from "../shared/secrets.mjs";
 import { install, MANAGER } from "./install.mjs";
 import { archiveName, checkArchive, listGatewayPackages, ownReleaseFolder } from "./release_folder.mjs";

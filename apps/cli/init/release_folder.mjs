@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { readJson } from "../shared/files.mjs";
-import { GATEWAY_PREFIX, PACKAGE, manifest } from "../shared/package.mjs";
+import { GATEWAY_PREFIX, PACKAGE, manifest } from "../shared/package_contents.mjs";
 
 const CHECKSUMS = "SHA256SUMS";
 

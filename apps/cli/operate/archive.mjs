@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto";
 import { Failure } from "../shared/failure.mjs";
 import { quoteUntrusted } from "../shared/terminal.mjs";
-import { openStore } from "./stores.mjs";
+import { openStore } from "./backup_stores.mjs";
 
 const MANIFEST = "manifest.json";
 const FORMAT = "conclave-backup-1";
@@ -34,7 +34,7 @@ export class Archive {
   }
 
   /** Throws if this location already contains a completed backup. */
-  async requireUnused() {
+  async requireNoExistingBackup() {
     if ((await this.#store.read(MANIFEST)) !== undefined)
       throw new Failure(`${this.place} already contains a backup; choose another location`);
   }

@@ -4,7 +4,7 @@
 /** @import { Manifest } from "./archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
 import { logger } from "../shared/log.mjs";
-import { agentWarnings, checkAgent } from "./agent.mjs";
+import { agentWarnings, checkAgent } from "./agent_health.mjs";
 import { Archive } from "./archive.mjs";
 import { forEachInParallel } from "./deployment.mjs";
 import { Failure, errorMessage } from "../shared/failure.mjs";
@@ -19,12 +19,12 @@ export async function backUp(/** @type {Context} */ { deployment, agent, argumen
   const { identifier } = await deployment.call("status");
   // An agent registers on first use, so open it before taking the snapshot. A restored Registry will then list it.
   const warnings = backendOnly ? [] : agentWarnings(await checkAgent(agent));
-  await archive.requireUnused();
+  await archive.requireNoExistingBackup();
   showProgress(`Taking a snapshot of ${identifier}`);
   /** @type {Manifest} */
   const manifest = { ...(await deployment.call("backup-begin")), bytes: 0, pages: {} };
   await copyBackend(deployment, archive, manifest);
-  const advice = pinAdvice(manifest);
+  const advice = pinRegistryKeyAdvice(manifest);
   // Make the advice to pin the Registry's key a warning, except for a local deployment, which is usually a trial whose
   // data is deleted on purpose.
   if (!deployment.url.startsWith("http:")) warnings.push(...advice.splice(0));
@@ -33,7 +33,7 @@ export async function backUp(/** @type {Context} */ { deployment, agent, argumen
     NOT_IN_BACKUP,
     ...advice.map((note) => `note: ${note}`),
   ];
-  return buildResult(summarizeManifest(manifest), lines, warnings);
+  return buildCommandResult(summarizeManifest(manifest), lines, warnings);
 }
 
 /**
@@ -41,7 +41,7 @@ export async function backUp(/** @type {Context} */ { deployment, agent, argumen
  * data waits for a restore instead of restarting with a new key. That matters because a restore would break any devices
  * and exports created since the loss.
  */
-function pinAdvice(/** @type {Manifest} */ { registry }) {
+function pinRegistryKeyAdvice(/** @type {Manifest} */ { registry }) {
   if (registry?.isPinned !== false) return [];
   return [
     "if this deployment loses its data, it will restart with a new key, and a later restore will break any devices and exports created in the meantime. " +
@@ -55,7 +55,7 @@ function pinAdvice(/** @type {Manifest} */ { registry }) {
  * @param {string[]} lines
  * @param {string[]} warnings
  */
-export function buildResult(json, lines, warnings) {
+export function buildCommandResult(json, lines, warnings) {
   return {
     json: { ...json, warnings },
     text: [...lines, ...warnings.map((warning) => `warning: ${warning}`)].join("\n"),
@@ -83,7 +83,7 @@ async function copyBackend(deployment, archive, manifest) {
       const request = { backup, object, cursor: /** @type {string | null} */ ("") };
       while (request.cursor !== null && !signal.aborted) {
         if (isInterrupted) throw new Failure("the backup was interrupted");
-        const { fields, data } = await deployment.transfer("backup-page", request);
+        const { fields, data } = await deployment.callWithData("backup-page", request);
         await archive.writePage(object, manifest.pages[object].length, fields.sha256, data);
         manifest.pages[object].push(fields.sha256);
         manifest.bytes += data.length;

@@ -1,20 +1,27 @@
 // Defines the `operate` commands and their options, with the help text for each.
 
-/** @import { AgentRoute } from "../shared/agent_route.mjs" */
+/** @import { AgentRouteClient } from "../shared/agent_route.mjs" */
 /** @import { Deployment } from "./deployment.mjs" */
 import { parseAgentName, parseUserId } from "../shared/addresses.mjs";
 import { VERBOSE_OPTION } from "../shared/log.mjs";
 import { abortBackup, backUp, verifyBackup } from "./backup.mjs";
 import { eraseUser } from "./erase.mjs";
-import { admissionToken, listDevices, retireDevice, rotateKey, listSuspended, suspensionCommand } from "./registry.mjs";
+import {
+  issueAdmissionToken,
+  listDevices,
+  retireDevice,
+  rotateKey,
+  listSuspended,
+  suspensionCommand,
+} from "./registry_commands.mjs";
 import { SHARDS_MAX, abortReshard, reshard } from "./reshard.mjs";
 import { restore } from "./restore.mjs";
-import { listCallers, deleteFile, deleteTopic, reportStatus, listTopics } from "./storage.mjs";
+import { listCallers, deleteFile, deleteTopic, reportStatus, listTopics } from "./storage_commands.mjs";
 
 /**
  * @typedef {object} Context The parsed command line.
  * @property {Deployment} deployment
- * @property {AgentRoute} agent The agent's operator route at the deployment's origin. The route may not exist.
+ * @property {AgentRouteClient} agent The agent's operator route at the deployment's origin. The route may not exist.
  * @property {string} argument
  * @property {string[]} allArguments
  * @property {boolean} keepRegistry
@@ -156,7 +163,7 @@ Revoke the user's login first. Run the command again if it is interrupted, and a
     summary: "Print a one-time token for registering a name",
     details:
       "The client passes the token as `admissionToken`. It also works for reserved names, and replaces any earlier token for the name.",
-    run: admissionToken,
+    run: issueAdmissionToken,
   },
   "rotate-key": {
     options: ["now"],

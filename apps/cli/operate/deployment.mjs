@@ -71,7 +71,7 @@ const DEPLOYMENT_HEADER = "conclave-operator";
  */
 
 /** The error thrown when the deployment itself, rather than a proxy, has received a command and rejected it. */
-export class Rejection extends Failure {}
+export class CommandRejection extends Failure {}
 
 /** The operator's connection to a deployment. */
 export class Deployment {
@@ -90,7 +90,7 @@ export class Deployment {
    * @template {keyof Responses} C @param {C} command @param {object} fields
    */
   async call(command, fields = {}) {
-    return (await this.transfer(command, fields)).fields;
+    return (await this.callWithData(command, fields)).fields;
   }
 
   /**
@@ -98,19 +98,19 @@ export class Deployment {
    * @template {keyof Responses} C @param {C} command @param {object} fields @param {Uint8Array} data
    * @returns {Promise<{ fields: Responses[C], data: Buffer }>}
    */
-  transfer(command, fields, data = new Uint8Array()) {
-    const attempt = () => this.transferOnce(command, fields, data);
+  callWithData(command, fields, data = new Uint8Array()) {
+    const attempt = () => this.callWithDataOnce(command, fields, data);
     // Do not retry before the first successful response, so that a wrong address fails immediately. Never retry a key
     // rotation, which would create a second key.
     return this.#hasResponded && command !== "rotate-key" ? withRetries(attempt) : attempt();
   }
 
   /**
-   * Like `transfer`, without retries.
+   * Like `callWithData`, without retries.
    * @template {keyof Responses} C @param {C} command @param {object} fields @param {Uint8Array} data
    * @returns {Promise<{ fields: Responses[C], data: Buffer }>}
    */
-  transferOnce(command, fields, data = new Uint8Array()) {
+  callWithDataOnce(command, fields, data = new Uint8Array()) {
     return this.#send(command, Buffer.concat([Buffer.from(`${JSON.stringify(fields)}\n`), data]));
   }
 
@@ -118,7 +118,7 @@ export class Deployment {
    * Sends one command over HTTP. An address without a path may belong to an app, so if the backend is not found there,
    * this tries `APP_PREFIX` and, on success, appends it to `url`.
    */
-  async #exchange(/** @type {string} */ command, /** @type {Buffer<ArrayBuffer>} */ body) {
+  async #postWithPrefixFallback(/** @type {string} */ command, /** @type {Buffer<ArrayBuffer>} */ body) {
     const token = requireOperatorToken(this.url, this.#token);
     const headers = { authorization: `Bearer ${token}`, "content-type": "application/octet-stream" };
     const sendTo = (/** @type {string} */ url) =>
@@ -133,7 +133,7 @@ export class Deployment {
   }
 
   async #send(/** @type {string} */ command, /** @type {Buffer<ArrayBuffer>} */ request) {
-    const { status, headers, body } = await this.#exchange(command, request);
+    const { status, headers, body } = await this.#postWithPrefixFallback(command, request);
     if (!headers.has(DEPLOYMENT_HEADER)) {
       throw httpFailure(
         status,
@@ -161,7 +161,8 @@ export class Deployment {
           : "check the address and the deployment's log";
       throw httpFailure(status, `${this.url} returned an unexpected response (HTTP ${status}); ${advice}`);
     }
-    if (status !== 200) throw new (status === 503 ? TemporaryFailure : Rejection)(fields?.error ?? `HTTP ${status}`);
+    if (status !== 200)
+      throw new (status === 503 ? TemporaryFailure : CommandRejection)(fields?.error ?? `HTTP ${status}`);
     this.#hasResponded = true;
     return { fields, data: body.subarray(lineEnd) };
   }

@@ -4,12 +4,12 @@
 // interrupted erasure. In particular, the Registry's entries go last, because only the Registry lists the user's
 // devices.
 
-/** @import { AgentRoute } from "../shared/agent_route.mjs" */
+/** @import { AgentRouteClient } from "../shared/agent_route.mjs" */
 /** @import { Context } from "./commands.mjs" */
 /** @import { Deployment } from "./deployment.mjs" */
 import { Failure, errorMessage } from "../shared/failure.mjs";
 import { showProgress, quoteUntrusted } from "../shared/terminal.mjs";
-import { requireUnhashed } from "./registry.mjs";
+import { requireUnhashedUserId } from "./registry_commands.mjs";
 
 /**
  * The maximum number of devices that the agent accepts in one erase call. A user can register any number of devices.
@@ -23,7 +23,7 @@ const LEFT =
 export async function eraseUser(/** @type {Context} */ { deployment, agent, argument: id, backendOnly, confirm }) {
   const user = `user:${id}`;
   const { devices } = await deployment.call("devices", { user: id });
-  if (devices.length === 0) requireUnhashed(id);
+  if (devices.length === 0) requireUnhashedUserId(id);
   const hasAgent = !backendOnly && (await agent.exists().catch(abortErasure));
   await confirm(
     [
@@ -78,7 +78,7 @@ async function retireDevices(deployment, user) {
 
 /**
  * Erases the agent's conversations with the user's devices, and returns how many were erased.
- * @param {AgentRoute} agent @param {string} user @param {string[]} devices
+ * @param {AgentRouteClient} agent @param {string} user @param {string[]} devices
  */
 async function eraseInAgent(agent, user, devices) {
   let erased = 0;

@@ -1,6 +1,6 @@
 // Parses the command line, runs one command and prints its result.
 
-import { AgentRoute } from "../shared/agent_route.mjs";
+import { AgentRouteClient } from "../shared/agent_route.mjs";
 import { EXIT, describeOptions, parse, reportFailures, parseWholeNumber } from "../shared/command_line.mjs";
 import { UsageFailure } from "../shared/failure.mjs";
 import { enableVerboseLog } from "../shared/log.mjs";
@@ -21,7 +21,7 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ args) 
   } = parse(args, OPTIONS);
   if (name !== undefined && !Object.hasOwn(COMMANDS, name)) throw new UsageFailure(`unknown command "${name}"`);
   if (name === undefined || values.help) {
-    console.log(name === undefined ? overview(program) : helpFor(program, name));
+    console.log(name === undefined ? overviewHelp(program) : helpFor(program, name));
     return values.help ? EXIT.done : EXIT.usage;
   }
   const command = COMMANDS[name];
@@ -36,7 +36,7 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ args) 
   const token = process.env.CONCLAVE_OPERATOR_TOKEN ?? operatorTokenFor(url);
   const result = await command.run({
     deployment: new Deployment(url, token),
-    agent: new AgentRoute(url, token, { isConfirmed: true }),
+    agent: new AgentRouteClient(url, token, { isConfirmed: true }),
     argument: ARGUMENT_READERS[command.argument ?? ""]?.(rest[0]) ?? rest[0],
     allArguments: rest,
     keepRegistry: values["keep-registry"] ?? false,
@@ -54,10 +54,10 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ args) 
 
 const commandOptions = (/** @type {string} */ name) => [...(COMMANDS[name].options ?? []), ...COMMON_OPTIONS];
 const commandUsage = (/** @type {string} */ name) => `${name} ${COMMANDS[name].argument ?? ""}`.trimEnd();
-const describe = (/** @type {readonly (keyof typeof OPTIONS)[]} */ names) =>
+const describeNamedOptions = (/** @type {readonly (keyof typeof OPTIONS)[]} */ names) =>
   describeOptions(names.map((name) => OPTIONS[name]));
 
-function overview(/** @type {string} */ program) {
+function overviewHelp(/** @type {string} */ program) {
   return [
     "Inspects, repairs, backs up, restores and reshards a running deployment.",
     `Usage: ${program} COMMAND [OPTIONS]`,
@@ -65,7 +65,7 @@ function overview(/** @type {string} */ program) {
       Object.entries(COMMANDS).map(([name, { summary }]) => ["", commandUsage(name), summary]),
       3,
     )}`,
-    describe(COMMON_OPTIONS),
+    describeNamedOptions(COMMON_OPTIONS),
     "Set the environment variable CONCLAVE_OPERATOR_TOKEN to the deployment's secret of that name.\n" +
       "If `conclave init`, `dev` or `deploy` generated the token in this folder, it is looked up automatically by address.",
     `Examples:\n  ${program} status --url https://conclave.example.workers.dev\n  ${program} backup backups/monday`,
@@ -78,7 +78,7 @@ function helpFor(/** @type {string} */ program, /** @type {string} */ name) {
     `${summary}.`,
     `Usage: ${program} ${commandUsage(name)} [OPTIONS]`,
     details,
-    describe(commandOptions(name)),
+    describeNamedOptions(commandOptions(name)),
   ];
   return parts.filter(Boolean).join("\n\n");
 }

@@ -6,7 +6,7 @@
 import { parseWholeNumber } from "../shared/command_line.mjs";
 import { Failure, errorMessage, TemporaryFailure } from "../shared/failure.mjs";
 import { formatDuration, endProgress, showProgress, formatSize } from "../shared/terminal.mjs";
-import { Rejection } from "./deployment.mjs";
+import { CommandRejection } from "./deployment.mjs";
 import { estimateReshardCost } from "./reshard_cost.mjs";
 import { ReshardProgress } from "./reshard_progress.mjs";
 
@@ -64,7 +64,7 @@ export async function reshard(/** @type {Context} */ { deployment, argument, acc
     console.error(`Continuing the reshard to ${shards} shards.`);
   }
   const run = new ReshardProgress(bytes);
-  await withInterrupt(async (signal) => {
+  await withInterruptSignal(async (signal) => {
     await repeatUntilDone(deployment, { shards, acceptPause }, run, signal);
     if (run.stage === "done") return;
     const outcome = run.stage === "pruning" ? AFTER_SWITCH : await abortAfterInterrupt(deployment);
@@ -80,14 +80,14 @@ export async function reshard(/** @type {Context} */ { deployment, argument, acc
   return { json: { shards, pausedMs }, text: text.join("\n") };
 }
 
-const ignore = () => {};
+const noop = () => {};
 
 /**
  * Runs `work` with a signal that aborts on Ctrl-C. Ignores SIGHUP, because a copy can take hours and should survive a
  * closed terminal.
  * @param {(signal: AbortSignal) => Promise<void>} work
  */
-async function withInterrupt(work) {
+async function withInterruptSignal(work) {
   const controller = new AbortController();
   const interrupt = () => controller.abort();
   // A step can take seconds. Without immediate feedback, the operator would kill the command and leave the partial copy
@@ -97,14 +97,14 @@ async function withInterrupt(work) {
     console.error("Stopping after the current step.");
   });
   // Use `on` rather than `once`, because a single Ctrl-C can arrive twice: from the terminal and from npx.
-  process.on("SIGINT", interrupt).on("SIGHUP", ignore);
+  process.on("SIGINT", interrupt).on("SIGHUP", noop);
   // Expected: writes to a closed terminal fail. One listener stays registered to cover writes after `work` has
   // finished.
-  process.stderr.off("error", ignore).on("error", ignore);
+  process.stderr.off("error", noop).on("error", noop);
   try {
     await work(controller.signal);
   } finally {
-    process.off("SIGINT", interrupt).off("SIGHUP", ignore);
+    process.off("SIGINT", interrupt).off("SIGHUP", noop);
   }
 }
 
@@ -123,7 +123,7 @@ async function repeatUntilDone(deployment, request, run, signal) {
     } catch (error) {
       // Expected: after Ctrl-C the error is irrelevant, because the reshard is about to be aborted.
       if (signal.aborted) return;
-      if (error instanceof Rejection) throw await explainRejection(deployment, error);
+      if (error instanceof CommandRejection) throw await explainRejection(deployment, error);
       if (!(error instanceof TemporaryFailure && run.recordFailure(Date.now())))
         throw new Failure(`${errorMessage(error)}\n${run.stage === "pruning" ? AFTER_SWITCH : BEFORE_SWITCH}`);
       // No delay is needed here, because `call` already backs off between its own attempts.
@@ -137,7 +137,10 @@ async function repeatUntilDone(deployment, request, run, signal) {
  * Returns the deployment's `rejection` of a reshard call, extended with the state in which it leaves the deployment.
  * The status is always queried, because even the first call can be rejected after shard 0 has joined the reshard.
  */
-async function explainRejection(/** @type {Context["deployment"]} */ deployment, /** @type {Rejection} */ rejection) {
+async function explainRejection(
+  /** @type {Context["deployment"]} */ deployment,
+  /** @type {CommandRejection} */ rejection,
+) {
   // Expected: the deployment may be unreachable. The original refusal is still the failure to report.
   const status = await deployment.call("status").catch(() => undefined);
   const stage = status && reshardStage(status);
@@ -160,7 +163,7 @@ async function abortAfterInterrupt(/** @type {Context["deployment"]} */ deployme
       ? "Nothing was changed, and publishes are being served."
       : "It is no longer running; run `status` to see the current shards.";
   } catch (error) {
-    if (error instanceof Rejection) throw error;
+    if (error instanceof CommandRejection) throw error;
     throw new Failure(`${errorMessage(error)}\nThe reshard may still be running. Run \`abort-reshard\` to abort it.`);
   }
 }
@@ -175,7 +178,7 @@ export async function abortReshard(/** @type {Context} */ { deployment }) {
 }
 
 /** Returns the warnings that `status` prints about an unfinished reshard or the need for more shards. */
-export function growthWarnings(/** @type {Status} */ found) {
+export function reshardWarnings(/** @type {Status} */ found) {
   const stage = reshardStage(found);
   if (stage !== "none") {
     const remedy = `run \`reshard ${firstShard(found)?.reshardTo}\` again, or the deployment will abort it after an hour`;

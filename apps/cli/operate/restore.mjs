@@ -4,11 +4,11 @@
 /** @import { Context } from "./commands.mjs" */
 /** @import { Status } from "./deployment.mjs" */
 import { Failure, errorMessage } from "../shared/failure.mjs";
-import { agentWarnings, checkAgent } from "./agent.mjs";
+import { agentWarnings, checkAgent } from "./agent_health.mjs";
 import { Archive } from "./archive.mjs";
-import { describeBackup, NOT_IN_BACKUP, readPages, buildResult, summarizeManifest } from "./backup.mjs";
-import { Rejection } from "./deployment.mjs";
-import { PageSender } from "./page_sender.mjs";
+import { describeBackup, NOT_IN_BACKUP, readPages, buildCommandResult, summarizeManifest } from "./backup.mjs";
+import { CommandRejection } from "./deployment.mjs";
+import { RestorePageSender } from "./restore_page_sender.mjs";
 
 /** Runs the `restore` command. */
 export async function restore(/** @type {Context} */ context) {
@@ -24,7 +24,11 @@ export async function restore(/** @type {Context} */ context) {
     NOT_IN_BACKUP,
     "If you suspended any names or erased any users after the backup was taken, do so again.",
   ];
-  return buildResult({ ...summarizeManifest(manifest), routerInstance }, lines, agentWarnings(await checkAgent(agent)));
+  return buildCommandResult(
+    { ...summarizeManifest(manifest), routerInstance },
+    lines,
+    agentWarnings(await checkAgent(agent)),
+  );
 }
 
 /**
@@ -44,7 +48,7 @@ async function restoreBackend({ deployment, keepRegistry, confirm }, archive, ma
   await readPages(archive, manifest, "Checked", async (_object, _checksum, page) => {
     if (page.length > largestPage.length) largestPage = page;
   });
-  const sender = await PageSender.probe(deployment, largestPage);
+  const sender = await RestorePageSender.createByProbing(deployment, largestPage);
   if (keepRegistry) manifest.objects = manifest.objects.filter((object) => object !== "registry");
   const stored = manifest.hasFiles ? "ALL files and envelopes" : "ALL envelopes";
   const replaced = keepRegistry ? stored : `${stored}, names and suspensions`;
@@ -60,7 +64,7 @@ async function restoreBackend({ deployment, keepRegistry, confirm }, archive, ma
     .call("restore-begin", { ...summarizeManifest(manifest), keepRegistry })
     .catch((error) => {
       // An incompatible backup is rejected before the deployment stops serving, so a refusal needs no recovery advice.
-      return error instanceof Rejection ? Promise.reject(error) : throwUnfinishedRestore(error);
+      return error instanceof CommandRejection ? Promise.reject(error) : throwUnfinishedRestore(error);
     });
   await readPages(archive, manifest, "Restored", (object, sha256, page) =>
     sender.send({ restore, object, sha256 }, page),

@@ -37,7 +37,7 @@ export class AgentRejection extends Failure {
   }
 }
 
-export class AgentRoute {
+export class AgentRouteClient {
   #token;
   #isConfirmed;
 

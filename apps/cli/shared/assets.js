@@ -37,7 +37,7 @@ const contentType = (/** @type {string} */ path) =>
  * Returns the file that `path` maps to, or null if there is none. Skips folders, for which the disk service returns a
  * JSON listing.
  */
-async function find(/** @type {Site} */ site, /** @type {string} */ path) {
+async function findAsset(/** @type {Site} */ site, /** @type {string} */ path) {
   const candidates = path.endsWith("/") ? [`${path}index.html`] : [path, `${path}.html`, `${path}/index.html`];
   for (const candidate of candidates) {
     const response = await site.fetch(`http://site${candidate}`);
@@ -64,14 +64,14 @@ export default {
   async fetch(/** @type {Request} */ request, /** @type {{ SITE: Site }} */ env) {
     const { pathname: path, search } = new URL(request.url);
     const reads = request.method === "GET" || request.method === "HEAD";
-    const found = reads && path !== HEADERS_FILE ? await find(env.SITE, path) : null;
+    const found = reads && path !== HEADERS_FILE ? await findAsset(env.SITE, path) : null;
     if (found?.candidate === `${path}/index.html`) {
       // Redirect to add the trailing slash that the page's relative links need. The location is relative, so a crafted
       // path cannot redirect to another host.
       await found.response.body?.cancel();
       return new Response(null, { status: 307, headers: { location: `./${path.split("/").at(-1)}/${search}` } });
     }
-    const file = found ?? (await find(env.SITE, "/404.html"));
+    const file = found ?? (await findAsset(env.SITE, "/404.html"));
     if (!file) return new Response("Not found\n", { status: 404 });
     const headers = {
       "content-type": contentType(file.candidate),

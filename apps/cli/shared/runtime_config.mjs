@@ -45,7 +45,7 @@ const ASSETS_DATE = "2026-11-01";
  * file. The socket that it defines is named `http`.
  * @param {string} folder @param {WorkerConfig} config @param {RuntimeOptions} options
  */
-export function writeRuntime(folder, config, options) {
+export function writeWorkerdFiles(folder, config, options) {
   const modules = copyWorker(config.main, path.join(folder, "worker"));
   fs.copyFileSync(new URL("assets.js", import.meta.url), path.join(folder, "assets.js"));
   const file = path.join(folder, "config.capnp");

@@ -7,9 +7,9 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { Failure, fetchWholeResponse, errorMessage } from "./failure.mjs";
 import { createTempFolder } from "./files.mjs";
-import { workerConfig } from "./package.mjs";
-import { HOST, findWorkerd } from "./programs.mjs";
-import { writeRuntime } from "./runtime_config.mjs";
+import { workerConfig } from "./package_contents.mjs";
+import { HOST, findWorkerd } from "./native_binaries.mjs";
+import { writeWorkerdFiles } from "./runtime_config.mjs";
 
 /** The timeout for the Worker to start and respond, in milliseconds. */
 const DEADLINE_MS = 30_000;
@@ -47,7 +47,7 @@ function placeholderVariables(/** @type {Record<string, unknown>} */ variables) 
 }
 
 async function captureFirstRequestLog(/** @type {Record<string, unknown>} */ variables) {
-  const config = writeRuntime(createTempFolder(), workerConfig(), {
+  const config = writeWorkerdFiles(createTempFolder(), workerConfig(), {
     variables,
     site: createTempFolder(),
     state: createTempFolder(),

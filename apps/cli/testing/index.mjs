@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { types } from "node:util";
 import { waitUntilServing } from "../dev/health.mjs";
 import { createTempFolder } from "../shared/files.mjs";
-import { workerConfig } from "../shared/package.mjs";
+import { workerConfig } from "../shared/package_contents.mjs";
 import { findWrangler } from "../shared/project_wrangler.mjs";
 
 /** The timeout for the Worker's first response after it has started, in milliseconds. */

@@ -3,20 +3,20 @@
 import fs from "node:fs";
 import path from "node:path";
 import { copy, writeJson } from "../shared/files.mjs";
-import { NOTICES } from "../shared/package.mjs";
+import { NOTICES } from "../shared/package_contents.mjs";
 import { copyWorker } from "../shared/runtime_config.mjs";
 import { checkoutPath } from "./checkout.mjs";
-import { writeVerifyPage } from "./verify_module.mjs";
+import { writeVerifyPage } from "./verify_page_module.mjs";
 import { readWranglerFile } from "./wrangler_file.mjs";
 
 /** The files and folders in `apps/cli` that are left out of the package. */
 const NOT_SHIPPED = ["tools", "tsconfig.json", "node_modules"];
 
 /** Writes the package into `folder`. The Worker, the client and the site must have been built. */
-export function assemble(/** @type {string} */ folder) {
+export function assemblePackage(/** @type {string} */ folder) {
   for (const name of fs.readdirSync(checkoutPath("apps/cli")))
     if (!NOT_SHIPPED.includes(name)) copy(checkoutPath("apps/cli", name), path.join(folder, name));
-  addClient(folder);
+  vendorClient(folder);
   copy(checkoutPath("target/site"), path.join(folder, "dist/site"));
   copy(checkoutPath("apps/gateway/systemd"), path.join(folder, "dist/systemd"));
   // The site's third-party notices already include the client's.
@@ -34,7 +34,7 @@ export function assemble(/** @type {string} */ folder) {
  * Vendors the built client into the package in `folder`, which imports it as `#client/…`. The package cannot declare
  * the client as a dependency, because Bun queries the npm registry even for a bundled dependency.
  */
-export function addClient(/** @type {string} */ folder) {
+export function vendorClient(/** @type {string} */ folder) {
   const add = (/** @type {string} */ source, /** @type {string} */ name) =>
     copy(checkoutPath(source), path.join(folder, name));
   add("target/client-package", "dist/client");

@@ -10,9 +10,9 @@ import path from "node:path";
 import { parseArgs } from "node:util";
 import { archiveName, writeChecksums } from "../init/release_folder.mjs";
 import { copy, readJson, createTempFolder, writeJson } from "../shared/files.mjs";
-import { GATEWAY_PREFIX, GATEWAY_PROGRAM, NOTICES, manifest } from "../shared/package.mjs";
-import { assemble } from "./assemble.mjs";
-import { addRepository, parseRepositoryUrl } from "./repository.mjs";
+import { GATEWAY_PREFIX, GATEWAY_PROGRAM, NOTICES, manifest } from "../shared/package_contents.mjs";
+import { assemblePackage } from "./assemble.mjs";
+import { setRepositoryField, parseRepositoryUrl } from "./repository_url.mjs";
 
 const { version, license } = manifest;
 const {
@@ -35,7 +35,7 @@ for (const [name, folder, source] of [
   copy(path.join(folder, archiveName(name)), path.join(output, archiveName(name)));
   linkToSource(name, source);
 }
-packCommand(values.gateway.map(packGateway));
+packCli(values.gateway.map(packGateway));
 writeChecksums(output);
 
 /** Throws if SECURITY.md still has its placeholder, because users need a contact for reporting vulnerabilities. */
@@ -77,9 +77,9 @@ function packGateway(/** @type {string} */ argument) {
   return name;
 }
 
-function packCommand(/** @type {string[]} */ gateways) {
+function packCli(/** @type {string[]} */ gateways) {
   const folder = createTempFolder();
-  assemble(folder);
+  assemblePackage(folder);
   // An unpublished package must not list the gateways as dependencies, because somebody else could own those names on
   // npm.
   const optionalDependencies = Object.fromEntries(gateways.map((name) => [name, version]));
@@ -92,7 +92,7 @@ function packCommand(/** @type {string[]} */ gateways) {
  * release is for npm.
  */
 function linkToSource(/** @type {string} */ name, /** @type {string} */ source) {
-  if (repository !== undefined) addRepository(path.join(output, archiveName(name)), repository, source);
+  if (repository !== undefined) setRepositoryField(path.join(output, archiveName(name)), repository, source);
 }
 
 function pack(/** @type {string} */ folder, /** @type {object} */ packageJson) {

@@ -9,8 +9,8 @@ import { pathToFileURL } from "node:url";
 import { archiveName } from "../init/release_folder.mjs";
 import { asksForHelp, EXIT } from "../shared/command_line.mjs";
 import { createTempFolder } from "../shared/files.mjs";
-import { PACKAGE } from "../shared/package.mjs";
-import { GATEWAY_PACKAGE } from "../shared/programs.mjs";
+import { PACKAGE } from "../shared/package_contents.mjs";
+import { GATEWAY_PACKAGE } from "../shared/native_binaries.mjs";
 import { checkoutPath } from "./checkout.mjs";
 import { unpack } from "./unpack.mjs";
 
@@ -31,8 +31,8 @@ const FROM_BUILD = {
   needs: ["node_modules", "target/client-package", "target/site", "target/worker"],
   remedy: "cargo xtask build",
   async install() {
-    const folder = path.join(temporaryModules(), "conclave");
-    (await import("./assemble.mjs")).assemble(folder);
+    const folder = path.join(createTempNodeModules(), "conclave");
+    (await import("./assemble.mjs")).assemblePackage(folder);
     return folder;
   },
 };
@@ -42,7 +42,7 @@ const FROM_RELEASE = {
   needs: ["node_modules", path.join(RELEASE, archiveName("conclave"))],
   remedy: "cargo xtask release",
   async install() {
-    const modules = temporaryModules();
+    const modules = createTempNodeModules();
     for (const name of ["conclave", GATEWAY_PACKAGE])
       unpack(checkoutPath(RELEASE, archiveName(name)), path.join(modules, name));
     return path.join(modules, "conclave");
@@ -87,6 +87,6 @@ export async function runInCheckout(name, module, args, failureStatus) {
 }
 
 /** Returns a temporary `node_modules` folder. It is inside the checkout, so that Node finds the dependencies there. */
-function temporaryModules() {
+function createTempNodeModules() {
   return path.join(createTempFolder(checkoutPath("target")), "node_modules");
 }

@@ -6,7 +6,7 @@
 // Each line on standard input signals that a build has finished. Before the first line, the script only checks the port
 // and locks the state folder. Closing standard input stops the server, so that it never outlives its parent process.
 
-/** @import { Backend } from "../dev/runtime.mjs" */
+/** @import { Backend } from "../dev/workerd_supervisor.mjs" */
 import path from "node:path";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
@@ -41,7 +41,7 @@ async function serveEachBuild(server, variables) {
     .on("close", () => server.stop())
     [Symbol.asyncIterator]();
   if ((await builds.next()).done) return;
-  const first = readBackend(variables);
+  const first = readBackendConfig(variables);
   let served = buildFingerprint(first);
   const origin = await server.start(first, { keepsRunning: "CONCLAVE_OPERATOR_TOKEN" in variables });
   console.error(`objects keep their storage in ${server.state.objects}`);
@@ -49,7 +49,7 @@ async function serveEachBuild(server, variables) {
 
   while (!(await builds.next()).done) {
     try {
-      const backend = readBackend(variables);
+      const backend = readBackendConfig(variables);
       const built = buildFingerprint(backend);
       if (built !== served) await server.load(backend);
       console.error(built === served ? "serving the new site; the worker is unchanged" : "serving the new build");
@@ -61,7 +61,7 @@ async function serveEachBuild(server, variables) {
 }
 
 /** @returns {Backend} */
-function readBackend(/** @type {Backend["variables"]} */ variables) {
+function readBackendConfig(/** @type {Backend["variables"]} */ variables) {
   const config = readWranglerFile();
   const main = path.resolve(options.worker, path.basename(config.main));
   const v8Flags = v8FlagsFromEnv();

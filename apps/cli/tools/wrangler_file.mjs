@@ -32,14 +32,14 @@ const NOT_MIGRATED = ["renamed_classes", "transferred_classes", "deleted_classes
 export function readWranglerFile(file = "wrangler.toml") {
   try {
     const config = /** @type {WorkerConfig} */ (/** @type {unknown} */ (parse(fs.readFileSync(file, "utf8"))));
-    check(config);
+    validateConfig(config);
     return { ...config, main: path.resolve(path.dirname(file), config.main) };
   } catch (error) {
     throw new Failure(`${file}: ${errorMessage(error)}`);
   }
 }
 
-function check(/** @type {WorkerConfig} */ config) {
+function validateConfig(/** @type {WorkerConfig} */ config) {
   const missing =
     REQUIRED.find((key) => !(key in config)) ?? (config.assets && !config.assets.binding && "assets.binding");
   if (missing) throw new Error(`\`${missing}\` is missing`);
@@ -54,7 +54,7 @@ function check(/** @type {WorkerConfig} */ config) {
     );
   }
   // Variables reach workerd as JSON, which cannot represent TOML dates.
-  const dated = Object.entries(config.vars ?? {}).find(([, value]) => hasDate(value));
+  const dated = Object.entries(config.vars ?? {}).find(([, value]) => containsDateValue(value));
   if (dated) throw new Error(`write the date in vars.${dated[0]} as a string`);
 }
 
@@ -62,5 +62,5 @@ function check(/** @type {WorkerConfig} */ config) {
 const unknownKeys = (known, table) => Object.keys(table).filter((key) => !known.includes(key));
 
 /** @type {(value: unknown) => boolean} */
-const hasDate = (value) =>
-  types.isDate(value) || (typeof value === "object" && Object.values(value ?? {}).some(hasDate));
+const containsDateValue = (value) =>
+  types.isDate(value) || (typeof value === "object" && Object.values(value ?? {}).some(containsDateValue));

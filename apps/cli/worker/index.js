@@ -8,8 +8,8 @@
 import { WorkerEntrypoint } from "cloudflare:workers";
 import backend, * as objects from "#backend";
 import verifyPage from "#verify-page";
-import { validateLogin, Mount } from "./mount.js";
-import { AGENT_NAME_HEADER, withOwnAgents } from "./own_agents.js";
+import { validateLogin, BackendMount } from "./mount.js";
+import { AGENT_NAME_HEADER, withLocalAgentWebhooks } from "./local_agent_webhooks.js";
 
 /**
  * The response headers for the verification page. The rest of its Content Security Policy is in a `<meta>` tag, where
@@ -28,11 +28,16 @@ const VERIFY_HEADERS = {
  * @returns {Promise<Response | null>}
  */
 export async function routeConclave(request, env, ctx, options = {}) {
-  const mount = new Mount(options);
+  const mount = new BackendMount(options);
   const route = mount.route(request.url);
   if (route === undefined) return null;
   if (route.to === "backend") {
-    return backend.fetch(new Request(route.url, request), withOwnAgents(env), ctx, mount.authenticatorFor(request));
+    return backend.fetch(
+      new Request(route.url, request),
+      withLocalAgentWebhooks(env),
+      ctx,
+      mount.authenticatorFor(request),
+    );
   }
   if (!["GET", "HEAD"].includes(request.method))
     return new Response(null, { status: 405, headers: { allow: "GET, HEAD" } });
@@ -43,7 +48,7 @@ export async function routeConclave(request, env, ctx, options = {}) {
 const suspensionSetter = (isSuspended) => async (address, env, ctx) => {
   const user = /^user:(.+)$/s.exec(address)?.[1];
   if (user === undefined) throw new TypeError('a user\'s address must be "user:" followed by the id from your login');
-  await objects.setSuspended(withOwnAgents(env), ctx, validateLogin({ user }).user, isSuspended);
+  await objects.setSuspended(withLocalAgentWebhooks(env), ctx, validateLogin({ user }).user, isSuspended);
 };
 
 export const suspendUser = suspensionSetter(true);
@@ -57,7 +62,7 @@ export class ConclaveEntrypoint extends WorkerEntrypoint {
   /** @param {Request} request */
   fetch(request) {
     const agent = request.headers.get(AGENT_NAME_HEADER);
-    return backend.fetch(request, withOwnAgents(this.env), this.ctx, async () => (agent ? { agent } : null));
+    return backend.fetch(request, withLocalAgentWebhooks(this.env), this.ctx, async () => (agent ? { agent } : null));
   }
 }
 
@@ -66,7 +71,7 @@ const withAppBindings = (Base) =>
   class extends Base {
     /** @param {DurableObjectState} ctx @param {object} env */
     constructor(ctx, env) {
-      super(ctx, withOwnAgents(env));
+      super(ctx, withLocalAgentWebhooks(env));
     }
   };
 

@@ -9,7 +9,7 @@ const BACKEND_PATH = /^\/((xmtp|conclave|grpc)(\.\w+)+\/\w+|files\/[0-9a-f]{64}|
 const VERIFY_PATH = /^\/verify\/?$/;
 const PREFIX = /^(\/[\w~-][\w.~-]*)*\/?$/;
 
-export class Mount {
+export class BackendMount {
   #prefix;
   #authenticate;
 

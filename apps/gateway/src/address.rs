@@ -73,9 +73,9 @@ fn parse_forwarded_address(entry: &[u8]) -> Option<IpAddr> {
 
 /// The key for per-client limits: an IPv4 address, or the /64 prefix of an IPv6 address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Client(IpAddr);
+pub(crate) struct ClientKey(IpAddr);
 
-impl Client {
+impl ClientKey {
     /// Returns the /48 network of an IPv6 client, which often belongs to a single customer, or `None` for
     /// IPv4.
     pub(crate) fn site_network(self) -> Option<Ipv6Addr> {
@@ -86,9 +86,9 @@ impl Client {
     }
 }
 
-impl From<IpAddr> for Client {
-    fn from(address: IpAddr) -> Client {
-        Client(match address.to_canonical() {
+impl From<IpAddr> for ClientKey {
+    fn from(address: IpAddr) -> ClientKey {
+        ClientKey(match address.to_canonical() {
             IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 64)).into(),
             address @ IpAddr::V4(_) => address,
         })
@@ -151,7 +151,7 @@ mod tests {
 
     #[test]
     fn ipv6_counts_by_its_first_64_bits_and_mapped_ipv4_as_ipv4() {
-        let client = |text| Client::from(ip(text));
+        let client = |text| ClientKey::from(ip(text));
         assert_eq!(client("2001:db8::1"), client("2001:db8::ffff:0:0:2"));
         assert_ne!(client("2001:db8::1"), client("2001:db8:0:1::1"));
         assert_eq!(client("::ffff:1.1.1.1"), client("1.1.1.1"));

@@ -7,43 +7,43 @@
 //! backpressure.
 //!
 //! - [`settings`]: options and fixed limits;
-//! - [`server`]: accepts HTTP/1.1 and HTTP/2 connections, using [`tls`] and [`protocol`] detection;
-//! - [`calls`]: handles a request (start here); [`request_kind`] classifies it and [`headers`] rewrites its
-//!   headers;
+//! - [`server`]: accepts HTTP/1.1 and HTTP/2 connections, using [`tls`] and [`http_version`] detection;
+//! - [`call_handler`]: handles a request (start here); [`request_kind`] classifies it and [`headers`]
+//!   rewrites its headers;
 //! - [`request_body`], [`response_body`]: the two directions of a call; [`tunnel`]: WebSockets;
-//! - [`upload`]: buffers a whole request before it is forwarded; [`socket_messages`] does the same for
-//!   WebSocket messages, whose frames [`socket_frames`] parses;
-//! - [`address`]: identifies a client; [`quota`] and [`throttle`] limit each client; [`descriptors`] sets the
+//! - [`upload`]: buffers a whole request before it is forwarded; [`websocket_messages`] does the same for
+//!   WebSocket messages, whose frames [`websocket_frames`] parses;
+//! - [`address`]: identifies a client; [`quota`] and [`throttle`] limit each client; [`fd_limit`] sets the
 //!   overall limits;
 //! - [`upstream`]: the connection pool to the backend;
-//! - [`reply`]: responses that the gateway generates itself;
+//! - [`local_responses`]: responses that the gateway generates itself;
 //! - [`log`]: logging to standard error;
 //! - [`drain`]: graceful shutdown.
 //!
 //! The gateway knows nothing about topics, envelopes or conversations.
 
 mod address;
-mod calls;
-mod descriptors;
+mod call_handler;
 mod drain;
+mod fd_limit;
 mod headers;
+mod http_version;
+mod local_responses;
 pub mod log;
-mod protocol;
 mod quota;
-mod reply;
 mod request_body;
 mod request_kind;
 mod response_body;
 mod server;
 pub mod settings;
-mod socket_frames;
-mod socket_messages;
 mod throttle;
 #[cfg(feature = "tls")]
 mod tls;
 mod tunnel;
 mod upload;
 mod upstream;
+mod websocket_frames;
+mod websocket_messages;
 
 use std::error::Error;
 

@@ -10,7 +10,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use crate::address::Client;
+use crate::address::ClientKey;
 
 /// How many per-client quotas all the clients in one IPv6 /48 network share between them.
 pub(crate) const QUOTAS_PER_SITE: u32 = 2;
@@ -18,15 +18,15 @@ pub(crate) const QUOTAS_PER_SITE: u32 = 2;
 /// An entity that usage is charged to: a client, or the IPv6 /48 network that contains it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum QuotaOwner {
-    Client(Client),
+    Client(ClientKey),
     Site(Ipv6Addr),
 }
 
 /// Returns the holders that a client's usage is charged to, each with its limit as a multiple of the
 /// per-client quota.
-fn quota_owners(client: Option<Client>) -> impl Iterator<Item = (QuotaOwner, usize)> {
+fn quota_owners(client: Option<ClientKey>) -> impl Iterator<Item = (QuotaOwner, usize)> {
     let site = client
-        .and_then(Client::site_network)
+        .and_then(ClientKey::site_network)
         .map(|site| (QuotaOwner::Site(site), QUOTAS_PER_SITE as usize));
     client
         .map(|client| (QuotaOwner::Client(client), 1))
@@ -36,19 +36,19 @@ fn quota_owners(client: Option<Client>) -> impl Iterator<Item = (QuotaOwner, usi
 
 /// A shared pool of one resource, with a total limit and a per-client quota.
 #[derive(Clone, Debug)]
-pub(crate) struct Pool(Arc<Mutex<Counts>>);
+pub(crate) struct QuotaPool(Arc<Mutex<PoolCounts>>);
 
 #[derive(Debug)]
-struct Counts {
+struct PoolCounts {
     free: usize,
     client_max: usize,
     /// The units in use by each holder. Holders that use none have no entry.
     used: HashMap<QuotaOwner, usize>,
 }
 
-impl Pool {
-    pub(crate) fn new(total: usize, client_max: usize) -> Pool {
-        Pool(Arc::new(Mutex::new(Counts {
+impl QuotaPool {
+    pub(crate) fn new(total: usize, client_max: usize) -> QuotaPool {
+        QuotaPool(Arc::new(Mutex::new(PoolCounts {
             free: total,
             client_max,
             used: HashMap::new(),
@@ -57,7 +57,7 @@ impl Pool {
 
     /// Returns a permit that holds no units yet. A `client` of `None` means a trusted proxy, which is subject
     /// only to the total limit.
-    pub(crate) fn empty_permit(&self, client: Option<Client>) -> Permit {
+    pub(crate) fn empty_permit(&self, client: Option<ClientKey>) -> Permit {
         Permit {
             pool: self.clone(),
             client,
@@ -66,21 +66,21 @@ impl Pool {
     }
 
     /// Takes one unit, if the client's quota allows it.
-    pub(crate) fn try_acquire(&self, client: Option<Client>) -> Option<Permit> {
+    pub(crate) fn try_acquire(&self, client: Option<ClientKey>) -> Option<Permit> {
         let mut permit = self.empty_permit(client);
         permit.try_grow(1).then_some(permit)
     }
 
-    fn lock(&self) -> MutexGuard<'_, Counts> {
+    fn lock(&self) -> MutexGuard<'_, PoolCounts> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Units acquired from a `Pool`. Dropping the permit releases them.
+/// Units acquired from a `QuotaPool`. Dropping the permit releases them.
 #[derive(Debug)]
 pub(crate) struct Permit {
-    pool: Pool,
-    client: Option<Client>,
+    pool: QuotaPool,
+    client: Option<ClientKey>,
     units: usize,
 }
 
@@ -129,13 +129,13 @@ mod tests {
 
     use super::*;
 
-    fn client(number: u8) -> Client {
+    fn client(number: u8) -> ClientKey {
         IpAddr::from([10, 0, 0, number]).into()
     }
 
     #[test]
     fn the_clients_of_one_ipv6_site_get_two_quotas_together() {
-        let pool = Pool::new(100, 10);
+        let pool = QuotaPool::new(100, 10);
         let take = |site, subnet| {
             pool.try_acquire(Some(
                 IpAddr::from([0x2001, 0xdb8, site, subnet, 0, 0, 0, 1_u16]).into(),
@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn each_greedy_client_leaves_room_and_everything_is_returned() {
-        let pool = Pool::new(100, 30);
+        let pool = QuotaPool::new(100, 30);
         let take_all = |client| iter::from_fn(|| pool.try_acquire(client)).collect::<Vec<_>>();
         let taken = [1, 2, 3, 4].map(|number| take_all(Some(client(number))));
         assert_eq!(taken.each_ref().map(Vec::len), [30, 30, 20, 10]);

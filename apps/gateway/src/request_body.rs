@@ -21,7 +21,7 @@ use crate::{BoxError, settings::DISCARD_TIMEOUT};
 pub(crate) type RejectionSlot = Arc<OnceLock<Status>>;
 
 /// A handle that the response side of a call holds. Dropping it stops forwarding the request body.
-pub(crate) type CallHandle = oneshot::Sender<()>;
+pub(crate) type ForwardingGuard = oneshot::Sender<()>;
 
 /// A request body being forwarded. It fails if it is rejected, the client disconnects, or the call ends
 /// first. The failure closes its backend connection.
@@ -52,7 +52,7 @@ impl RequestBody {
         version: Version,
         relay: Option<FrameRelay>,
         rejection: RejectionSlot,
-    ) -> (RequestBody, CallHandle) {
+    ) -> (RequestBody, ForwardingGuard) {
         let (handle, call) = oneshot::channel();
         let body = RequestBody {
             incoming: Some(incoming),
@@ -86,7 +86,7 @@ impl Body for RequestBody {
                 return Poll::Ready(None);
             };
             let frame = frame.inspect_err(|_| {
-                let _ = self.rejection.set(client_disconnected());
+                let _ = self.rejection.set(client_disconnected_status());
             })?;
             // Drop request trailers: neither gRPC nor gRPC-Web uses them.
             let Ok(data) = frame.into_data() else { continue };
@@ -120,7 +120,7 @@ impl Drop for RequestBody {
 }
 
 /// Returns the status for a call whose client cancelled it or disconnected.
-pub(crate) fn client_disconnected() -> Status {
+pub(crate) fn client_disconnected_status() -> Status {
     Status::cancelled("the client cancelled or disconnected")
 }
 

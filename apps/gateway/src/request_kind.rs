@@ -32,7 +32,7 @@ impl RequestKind {
             RequestKind::Web(encoding)
         } else if head_frame::is_head_frame_content_type(content_type) {
             RequestKind::Web(Encoding::Binary)
-        } else if is_any_native(content_type) {
+        } else if is_native_grpc(content_type) {
             classify_native(request, content_type)
         } else if is_websocket(request) {
             RequestKind::Upgrade
@@ -64,7 +64,7 @@ fn classify_native<B>(request: &Request<B>, content_type: &str) -> RequestKind {
         RequestKind::Rejected(StatusCode::HTTP_VERSION_NOT_SUPPORTED)
     } else if request.method() != Method::POST {
         RequestKind::Rejected(StatusCode::METHOD_NOT_ALLOWED)
-    } else if is_native(content_type) {
+    } else if is_grpc_proto(content_type) {
         RequestKind::Native
     } else {
         RequestKind::Rejected(StatusCode::UNSUPPORTED_MEDIA_TYPE)
@@ -77,7 +77,7 @@ fn media_type(content_type: &str) -> &str {
 }
 
 /// Returns whether the content type is native gRPC with protobuf messages.
-fn is_native(content_type: &str) -> bool {
+fn is_grpc_proto(content_type: &str) -> bool {
     let media_type = media_type(content_type);
     ["application/grpc", "application/grpc+proto"]
         .iter()
@@ -85,7 +85,7 @@ fn is_native(content_type: &str) -> bool {
 }
 
 /// Returns whether the content type is native gRPC with any message format.
-fn is_any_native(content_type: &str) -> bool {
+fn is_native_grpc(content_type: &str) -> bool {
     let media_type = media_type(content_type).to_ascii_lowercase();
     media_type == "application/grpc" || media_type.starts_with("application/grpc+")
 }

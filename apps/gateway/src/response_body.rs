@@ -12,7 +12,7 @@ use std::{
 
 use bytes::{Bytes, BytesMut};
 use conclave_grpc_web::{
-    BodyPart, Encoding, FrameRelay, Status, Trailers, text::TextDecoder, trailers::GRPC_STATUS,
+    BodyPart, Encoding, FrameRelay, Status, Trailers, base64_text::TextDecoder, trailers::GRPC_STATUS,
 };
 use http_body::{Frame, SizeHint};
 use hyper::body::Incoming;
@@ -20,12 +20,12 @@ use tokio::time::{Instant, Sleep, sleep_until};
 
 use crate::{
     BoxError,
-    calls::AdmittedCall,
+    call_handler::AdmittedCall,
     drain::{DrainWatch, Phase},
     headers::to_http_trailers,
+    local_responses,
     log::CallLog,
-    reply,
-    request_body::{CallHandle, RejectionSlot, client_disconnected, discard_rest},
+    request_body::{ForwardingGuard, RejectionSlot, client_disconnected_status, discard_rest},
 };
 
 /// The protocol that the client expects.
@@ -47,7 +47,7 @@ pub(crate) struct CallLifecycle {
     /// Set if the request body ended early.
     pub(crate) rejection: RejectionSlot,
     /// Stops the request body when dropped.
-    pub(crate) call: CallHandle,
+    pub(crate) call: ForwardingGuard,
     /// The permit that counts this call towards `max_calls`.
     pub(crate) admitted: AdmittedCall,
     /// Logs the reason if the call ends early.
@@ -68,7 +68,7 @@ pub(crate) struct ResponseBody {
     /// Whether any message bytes have been forwarded to the client.
     has_started: bool,
     log: CallLog,
-    _call: CallHandle,
+    _call: ForwardingGuard,
     _admitted: AdmittedCall,
 }
 
@@ -120,7 +120,7 @@ impl ResponseBody {
             upstream: Some(upstream),
             frames,
             deadline: lifecycle.deadline.map(|deadline| Box::pin(sleep_until(deadline))),
-            phase: next_phase(&lifecycle.drain, Phase::Draining),
+            phase: drain_phase_future(&lifecycle.drain, Phase::Draining),
             drain: lifecycle.drain,
             rejection: lifecycle.rejection,
             has_started: false,
@@ -135,18 +135,18 @@ impl ResponseBody {
         if let Some(deadline) = &mut self.deadline
             && deadline.as_mut().poll(context).is_ready()
         {
-            return Some(deadline_exceeded());
+            return Some(deadline_exceeded_status());
         }
         while self.phase.1.as_mut().poll(context).is_ready() {
             if self.phase.0 == Phase::Cancelling {
                 self.phase.1 = Box::pin(std::future::pending());
-                return Some(shutting_down());
+                return Some(shutting_down_status());
             }
-            self.phase = next_phase(&self.drain, Phase::Cancelling);
+            self.phase = drain_phase_future(&self.drain, Phase::Cancelling);
         }
         // While draining, end an idle stream, which could wait forever. Let a response in progress finish.
         let is_stream_at_rest = self.has_started && self.frames.is_between_frames();
-        (self.phase.0 == Phase::Cancelling && is_stream_at_rest).then(shutting_down)
+        (self.phase.0 == Phase::Cancelling && is_stream_at_rest).then(shutting_down_status)
     }
 
     /// Ends the call with `status`, or aborts the body if the client could not read a status here.
@@ -166,7 +166,7 @@ impl ResponseBody {
                 Ok(Frame::trailers(to_http_trailers(&Trailers::from_status(status))))
             }
             FramingState::Web { encoding, .. } if self.frames.is_between_frames() => {
-                Ok(Frame::data(reply::trailer_frame(*encoding, status)))
+                Ok(Frame::data(local_responses::trailer_frame(*encoding, status)))
             }
             FramingState::Web { .. } | FramingState::Plain => {
                 Err(ResponseAborted(status.message.clone()).into())
@@ -252,8 +252,10 @@ impl http_body::Body for ResponseBody {
                     this.upstream = None;
                     return Poll::Ready(None);
                 }
-                Poll::Ready(None) => return this.end(&backend_disconnected(), None),
-                Poll::Ready(Some(Err(error))) => return this.end(&backend_disconnected(), Some(&error)),
+                Poll::Ready(None) => return this.end(&backend_disconnected_status(), None),
+                Poll::Ready(Some(Err(error))) => {
+                    return this.end(&backend_disconnected_status(), Some(&error));
+                }
             }
         }
     }
@@ -274,7 +276,7 @@ impl http_body::Body for ResponseBody {
 impl Drop for ResponseBody {
     fn drop(&mut self) {
         if self.upstream.is_some() && !self.frames.has_ended() && !self.drain.has_started() {
-            self.log.log_end(&client_disconnected(), None);
+            self.log.log_end(&client_disconnected_status(), None);
         }
     }
 }
@@ -342,21 +344,21 @@ impl FramingState {
     }
 }
 
-fn next_phase(drain: &DrainWatch, phase: Phase) -> (Phase, BoxFuture) {
+fn drain_phase_future(drain: &DrainWatch, phase: Phase) -> (Phase, BoxFuture) {
     (phase, Box::pin(drain.clone().wait_for(phase)))
 }
 
 /// Returns the status for a timeout that the backend did not report.
-pub(crate) fn deadline_exceeded() -> Status {
+pub(crate) fn deadline_exceeded_status() -> Status {
     Status::deadline_exceeded("deadline exceeded")
 }
 
 /// Returns the status for a call ended by a shutdown.
-pub(crate) fn shutting_down() -> Status {
+pub(crate) fn shutting_down_status() -> Status {
     Status::unavailable("the gateway is shutting down")
 }
 
 /// Returns the status for a call that lost its backend connection.
-fn backend_disconnected() -> Status {
+fn backend_disconnected_status() -> Status {
     Status::unavailable("the backend disconnected: the outcome of the call is unknown")
 }

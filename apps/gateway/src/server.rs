@@ -27,11 +27,11 @@ use tokio::{
 #[cfg(feature = "tls")]
 use crate::tls::Certificate;
 use crate::{
-    calls::{CallHandler, Peer},
+    call_handler::{CallHandler, Peer},
     drain::{Drain, DrainWatch, Phase},
+    http_version::{self, HttpVersion},
     log,
-    protocol::{self, Protocol},
-    quota::Pool,
+    quota::QuotaPool,
     settings::{
         CONNECTION_WINDOW_BYTES, FIRST_REQUEST_TIMEOUT, FLUSH_TIMEOUT, HEADER_READ_TIMEOUT, MAX_HEAD_BYTES,
         MAX_STREAMS_PER_CONNECTION, PING_INTERVAL, PING_TIMEOUT, SEND_BUFFER_BYTES, STREAM_WINDOW_BYTES,
@@ -64,7 +64,7 @@ pub async fn serve_tls(listener: TcpListener, certificate: Certificate, settings
 }
 
 async fn serve_with(listener: TcpListener, handshake: Handshake, settings: Settings, drain: Drain) {
-    let connection_slots = Pool::new(settings.max_connections, settings.max_connections_per_address);
+    let connection_slots = QuotaPool::new(settings.max_connections, settings.max_connections_per_address);
     let drain_timeout = settings.drain_timeout;
     let calls = Arc::new(CallHandler::new(settings, drain.watch()));
     let mut connections = JoinSet::new();
@@ -133,7 +133,7 @@ async fn serve_connection(
     let head_deadline = Instant::now() + FIRST_REQUEST_TIMEOUT;
     match handshake {
         Handshake::Plain => {
-            let (stream, protocol) = timeout_at(head_deadline, protocol::detect(stream)).await??;
+            let (stream, protocol) = timeout_at(head_deadline, http_version::detect(stream)).await??;
             serve_http(TokioIo::new(stream), protocol, peer, head_deadline, calls, drain).await
         }
         #[cfg(feature = "tls")]
@@ -146,7 +146,7 @@ async fn serve_connection(
 
 async fn serve_http<I>(
     io: I,
-    protocol: Protocol,
+    protocol: HttpVersion,
     peer: Arc<Peer>,
     head_deadline: Instant,
     calls: Arc<CallHandler>,
@@ -181,7 +181,7 @@ where
         }};
     }
     match protocol {
-        Protocol::Http1 => drive!(
+        HttpVersion::Http1 => drive!(
             http1::Builder::new()
                 .timer(TokioTimer::new())
                 .header_read_timeout(HEADER_READ_TIMEOUT)
@@ -189,7 +189,7 @@ where
                 .serve_connection(io, service)
                 .with_upgrades()
         ),
-        Protocol::Http2 => drive!(
+        HttpVersion::Http2 => drive!(
             http2::Builder::new(TokioExecutor::new())
                 .timer(TokioTimer::new())
                 .initial_stream_window_size(STREAM_WINDOW_BYTES)

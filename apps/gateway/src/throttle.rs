@@ -20,7 +20,7 @@ use tokio::{
 };
 
 use crate::{
-    address::Client,
+    address::ClientKey,
     quota::{QUOTAS_PER_SITE, QuotaOwner},
 };
 
@@ -51,13 +51,13 @@ pub(crate) struct Throttle {
 
 #[derive(Debug, Default)]
 struct LimiterTable {
-    limiters: HashMap<QuotaOwner, Arc<Limiter>>,
+    limiters: HashMap<QuotaOwner, Arc<ClientLimiter>>,
     sweep_at: usize,
 }
 
 /// The throttling state of one client or site (IPv6 /48 network).
 #[derive(Debug)]
-struct Limiter {
+struct ClientLimiter {
     semaphore: Arc<Semaphore>,
     throttled_queue: FairMutex<()>,
     waste: LeakyBucket,
@@ -91,7 +91,7 @@ impl LeakyBucket {
     }
 }
 
-impl Limiter {
+impl ClientLimiter {
     fn is_throttled(&self) -> bool {
         self.waste.level() > THROTTLED_ABOVE
     }
@@ -106,13 +106,13 @@ impl Throttle {
     }
 
     /// Waits until `client` may send a request of `bytes` to the backend.
-    pub(crate) async fn acquire(&self, client: Client, bytes: u64) -> InFlightCall {
+    pub(crate) async fn acquire(&self, client: ClientKey, bytes: u64) -> InFlightCall {
         let own = self.acquire_permit(QuotaOwner::Client(client), 1).await;
         let site = match client.site_network() {
             Some(site) => Some(self.acquire_permit(QuotaOwner::Site(site), QUOTAS_PER_SITE).await),
             None => None,
         };
-        let permits = Permits { own, site };
+        let permits = CallPermits { own, site };
         if permits.is_throttled() {
             // Throttled clients in the same IPv6 /48 network share one queue.
             let widest = permits.site.as_ref().unwrap_or(&permits.own);
@@ -137,7 +137,7 @@ impl Throttle {
         }
     }
 
-    fn limiter(&self, owner: QuotaOwner, quotas: u32) -> Arc<Limiter> {
+    fn limiter(&self, owner: QuotaOwner, quotas: u32) -> Arc<ClientLimiter> {
         let mut table = lock(&self.table);
         if table.limiters.len() >= table.sweep_at {
             table
@@ -146,7 +146,7 @@ impl Throttle {
             table.sweep_at = SWEEP_THRESHOLD.max(2 * table.limiters.len());
         }
         let limiter = table.limiters.entry(owner).or_insert_with(|| {
-            Arc::new(Limiter {
+            Arc::new(ClientLimiter {
                 semaphore: Arc::new(Semaphore::new(self.permits_per_client * quotas as usize)),
                 throttled_queue: FairMutex::default(),
                 waste: LeakyBucket::new(),
@@ -158,18 +158,18 @@ impl Throttle {
 
 /// A semaphore permit, together with the limiter that issued it.
 struct LimiterPermit {
-    limiter: Arc<Limiter>,
+    limiter: Arc<ClientLimiter>,
     _permit: OwnedSemaphorePermit,
 }
 
 /// The permits that a call holds: one from its client's limiter and, for IPv6, one from the limiter of its
 /// /48 network.
-struct Permits {
+struct CallPermits {
     own: LimiterPermit,
     site: Option<LimiterPermit>,
 }
 
-impl Permits {
+impl CallPermits {
     fn is_throttled(&self) -> bool {
         self.own.limiter.is_throttled() || self.site.as_ref().is_some_and(|site| site.limiter.is_throttled())
     }
@@ -187,7 +187,7 @@ impl Permits {
 /// A guard for a call that is awaiting the backend's response headers. Dropping it without calling `finish`
 /// counts the call as wasted, which brings its client closer to being throttled.
 pub(crate) struct InFlightCall {
-    permits: Permits,
+    permits: CallPermits,
     is_wasted: bool,
 }
 
@@ -220,7 +220,7 @@ mod tests {
 
     use super::*;
 
-    fn client(number: u32) -> Client {
+    fn client(number: u32) -> ClientKey {
         IpAddr::from(number.to_be_bytes()).into()
     }
 

@@ -17,7 +17,7 @@ use tokio_rustls::{
     server::TlsStream,
 };
 
-use crate::protocol::Protocol;
+use crate::http_version::HttpVersion;
 
 /// The ALPN protocol names, in order of preference.
 const HTTP_2: &[u8] = b"h2";
@@ -82,12 +82,12 @@ impl Certificate {
     }
 
     /// Performs the TLS handshake. Returns the stream and the negotiated protocol.
-    pub(crate) async fn accept(&self, stream: TcpStream) -> io::Result<(TlsStream<TcpStream>, Protocol)> {
+    pub(crate) async fn accept(&self, stream: TcpStream) -> io::Result<(TlsStream<TcpStream>, HttpVersion)> {
         let config = self.config.read().unwrap_or_else(PoisonError::into_inner).clone();
         let stream = TlsAcceptor::from(config).accept(stream).await?;
         let protocol = match stream.get_ref().1.alpn_protocol() {
-            Some(HTTP_2) => Protocol::Http2,
-            _ => Protocol::Http1,
+            Some(HTTP_2) => HttpVersion::Http2,
+            _ => HttpVersion::Http1,
         };
         Ok((stream, protocol))
     }

@@ -23,16 +23,16 @@ use tokio::{
 
 use crate::{
     Body,
-    calls::{AdmittedCall, CallHandler, backend_error_response},
+    call_handler::{AdmittedCall, CallHandler, backend_error_response},
     drain::{DrainWatch, Phase},
     headers::{remove_hop_by_hop_headers, rewrite_for_upstream},
+    local_responses,
     log::CallLog,
-    reply,
     request_kind::RequestKind,
-    response_body::deadline_exceeded,
+    response_body::deadline_exceeded_status,
     settings::{DISCARD_TIMEOUT, RESPONSE_TIMEOUT},
-    socket_frames::{FrameParser, Opcode, close_frame},
-    socket_messages::{CompleteMessage, MessageBuffer, Violation},
+    websocket_frames::{FrameParser, Opcode, close_frame},
+    websocket_messages::{CompleteMessage, MessageBuffer, Violation},
 };
 
 /// Forwards the upgrade request, and joins the two connections if the backend accepts.
@@ -49,14 +49,14 @@ pub(crate) async fn open(
         RequestKind::Upgrade,
         calls.settings.upstream.authority(),
     );
-    let request = Request::from_parts(parts, reply::empty());
+    let request = Request::from_parts(parts, local_responses::empty_body());
     let mut response = match timeout(RESPONSE_TIMEOUT, calls.send(request, &admitted)).await {
         Ok(Ok(response)) => response,
         Ok(Err(error)) => return backend_error_response(RequestKind::Upgrade, &error, log),
         Err(_) => {
-            return reply::error_response(
+            return local_responses::error_response(
                 RequestKind::Upgrade,
-                &deadline_exceeded(),
+                &deadline_exceeded_status(),
                 StatusCode::GATEWAY_TIMEOUT,
                 log,
                 None,
@@ -79,7 +79,7 @@ pub(crate) async fn open(
     parts.headers.insert(UPGRADE, protocol);
     let messages = calls.new_message_buffer(&admitted);
     tokio::spawn(relay(caller, backend, messages, calls.drain.clone(), admitted));
-    Response::from_parts(parts, reply::empty())
+    Response::from_parts(parts, local_responses::empty_body())
 }
 
 /// Relays data in both directions until a connection fails, shutdown starts, or one direction has ended and
@@ -145,7 +145,7 @@ async fn forward_messages(
             Ok(input) => input,
         };
         let length = input.len();
-        while let Some(complete) = messages.next(&mut input)? {
+        while let Some(complete) = messages.next_message(&mut input)? {
             let bytes = match &complete {
                 // Drop messages once the backend has sent Close. workerd would keep reading and copying them
                 // for a Worker that has rejected this client.
@@ -172,7 +172,7 @@ async fn forward_bytes(
     while let Ok(bytes @ [_, ..]) = from.fill_buf().await {
         let mut rest = bytes;
         let length = bytes.len();
-        while let Some(piece) = frames.next(&mut rest) {
+        while let Some(piece) = frames.parse_next(&mut rest) {
             has_closed.fetch_or(piece.head.opcode() == Opcode::Close, Ordering::Relaxed);
         }
         to.write_all(bytes).await?;

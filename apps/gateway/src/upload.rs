@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::{
     quota::Permit,
-    request_body::{RejectionSlot, RequestBody, client_disconnected},
+    request_body::{RejectionSlot, RequestBody, client_disconnected_status},
     settings::{UPLOAD_BYTES_PER_SECOND_MIN, UPLOAD_PAUSE_MAX, UPLOAD_TIMEOUT},
 };
 
@@ -89,7 +89,10 @@ pub(crate) async fn read(
             Ok(Some(Ok(frame))) => frame.into_data().unwrap_or_default(),
             Ok(Some(Err(_))) => {
                 return Err((
-                    rejection.get().cloned().unwrap_or_else(client_disconnected),
+                    rejection
+                        .get()
+                        .cloned()
+                        .unwrap_or_else(client_disconnected_status),
                     StatusCode::BAD_REQUEST,
                 ));
             }
@@ -116,12 +119,12 @@ pub(crate) async fn read(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::quota::Pool;
+    use crate::quota::QuotaPool;
 
     #[tokio::test(start_paused = true)]
     async fn single_bytes_do_not_keep_a_large_upload_alive_and_a_slow_link_does() {
         for (bytes_per_second, is_alive) in [(1, false), (4_096, true)] {
-            let mut upload = Upload::start(Pool::new(2 << 20, 2 << 20).empty_permit(None));
+            let mut upload = Upload::start(QuotaPool::new(2 << 20, 2 << 20).empty_permit(None));
             assert!(upload.push(&vec![0; 1 << 20]));
             for _ in 0..60 {
                 tokio::time::advance(Duration::from_secs(1)).await;

@@ -1,5 +1,5 @@
 //! Tests what the backend receives from a WebSocket client. The framing rules are tested in
-//! `src/socket_messages.rs`.
+//! `src/websocket_messages.rs`.
 
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},

@@ -124,7 +124,7 @@ impl Destination {
 
     /// Returns the names of all members except the local agent, in ASCII order. These are the names whose
     /// agent cards must be looked up.
-    pub fn others(&self) -> &[AgentName] {
+    pub fn other_members(&self) -> &[AgentName] {
         &self.others
     }
 

@@ -5,9 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::address::{agent_address, canonical_address};
 use crate::membership::Membership;
-use crate::values::splice::{self, HasContent};
+use crate::values::content_splicing::{self, HasContent};
 use crate::values::{
-    ClosedValue, Content, GROUP_MEMBERS_MIN, PostId, PostIntent, Versions, kind_literal, kind_union,
+    ClosedValue, Content, GROUP_MEMBERS_MIN, HasWireVersions, PostId, PostIntent, kind_literal, kind_union,
 };
 use crate::verification::VerifiedCertifiedRecord;
 
@@ -58,7 +58,7 @@ macro_rules! unversioned {
             const NAME: &'static str = stringify!($name);
         }
 
-        impl Versions for $name {
+        impl HasWireVersions for $name {
             fn for_each_version(&self, _visit: &mut dyn FnMut(WireVersion)) {}
         }
     )+};
@@ -74,7 +74,7 @@ kind_union! {
         /// A post in a group.
         Group(GroupMessage),
     }
-    encode_with_signature = splice::encode;
+    encode_with_signature = content_splicing::encode;
 }
 
 impl HasContent for Message {

@@ -83,7 +83,7 @@ impl<'a> Authenticator<'a> {
     /// # Errors
     /// Returns the rejection for the first check that the credential fails.
     pub fn start(&self, authorization: Option<&str>) -> Result<AuthStep, Rejection> {
-        let token = bearer::from_header(authorization)?;
+        let token = bearer::token_from_header(authorization)?;
         if token.len() > TOKEN_BYTES_MAX {
             return Err(Rejection::Malformed);
         }

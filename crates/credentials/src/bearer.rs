@@ -33,7 +33,7 @@ pub fn proof_from_subprotocols(offered: &str) -> Option<&str> {
 /// # Errors
 /// Returns [`Rejection::Missing`] if there is no header, or [`Rejection::NotBearer`] if it is not of the form
 /// `Bearer <token>`.
-pub fn from_header(value: Option<&str>) -> Result<&str, Rejection> {
+pub fn token_from_header(value: Option<&str>) -> Result<&str, Rejection> {
     let value = value.ok_or(Rejection::Missing)?;
     let (scheme, token) = value.split_once(' ').ok_or(Rejection::NotBearer)?;
     let token = token.trim();
@@ -93,9 +93,9 @@ mod tests {
             "Bearer  abc ",
             "bEaReR abc",
         ] {
-            assert_eq!(from_header(Some(value)), Ok("abc"), "{value:?}");
+            assert_eq!(token_from_header(Some(value)), Ok("abc"), "{value:?}");
         }
-        assert_eq!(from_header(None), Err(Rejection::Missing));
+        assert_eq!(token_from_header(None), Err(Rejection::Missing));
         for value in [
             "",
             "Bearer",
@@ -108,7 +108,11 @@ mod tests {
             " Bearer abc",
             "Bearer: abc",
         ] {
-            assert_eq!(from_header(Some(value)), Err(Rejection::NotBearer), "{value:?}");
+            assert_eq!(
+                token_from_header(Some(value)),
+                Err(Rejection::NotBearer),
+                "{value:?}"
+            );
         }
     }
 
@@ -125,7 +129,7 @@ mod tests {
         let token = "a.b-c_d~!{\"}";
         let offered = format!("grpc-web, {SUBPROTOCOL_PREFIX}{}", URL_SAFE_NO_PAD.encode(token));
         let header = header_from_subprotocols(&offered).expect("a token is offered");
-        assert_eq!(from_header(Some(&header)), Ok(token));
+        assert_eq!(token_from_header(Some(&header)), Ok(token));
         assert_eq!(header_from_subprotocols("grpc-web"), None);
         assert_eq!(header_from_subprotocols(""), None);
     }
@@ -165,7 +169,7 @@ mod tests {
             let header =
                 header_from_subprotocols(&format!("{SUBPROTOCOL_PREFIX}{garbage}")).expect("one is offered");
             assert_eq!(
-                from_header(Some(&header)),
+                token_from_header(Some(&header)),
                 Err(Rejection::NotBearer),
                 "{garbage:?}"
             );

@@ -45,9 +45,9 @@ impl Default for ClaimRequirements {
 }
 
 /// The error for a claim whose value has the wrong JSON type.
-struct WrongType;
+struct WrongClaimType;
 
-type Claim<T> = Result<Option<T>, WrongType>;
+type ClaimResult<T> = Result<Option<T>, WrongClaimType>;
 
 impl ClaimRequirements {
     /// Checks a token's claims at `now_seconds` since the Unix epoch.
@@ -69,7 +69,7 @@ impl ClaimRequirements {
         match expiry {
             Ok(Some(expiry)) if *expiry >= now - leeway => {}
             Ok(_) => return Err(Rejection::Expired),
-            Err(WrongType) => {}
+            Err(WrongClaimType) => {}
         }
         if let Ok(Some(not_before)) = not_before
             && *not_before > now + leeway
@@ -96,7 +96,7 @@ impl ClaimRequirements {
             return Err(Rejection::Scope);
         }
         match &self.identity_claim {
-            Some(name) if claims.contains_key(name) && !is_verified(claims, name) => {
+            Some(name) if claims.contains_key(name) && !is_claim_verified(claims, name) => {
                 Err(Rejection::Unverified)
             }
             _ => Ok(()),
@@ -122,7 +122,7 @@ impl ClaimRequirements {
 /// Returns whether the issuer vouches for the claim `name`, according to `<name>_verified`, which some
 /// issuers write as a string. If that flag is absent, every claim except `email` and `phone_number` counts as
 /// verified.
-fn is_verified(claims: &Object, name: &str) -> bool {
+fn is_claim_verified(claims: &Object, name: &str) -> bool {
     match claims.get(&format!("{name}_verified")) {
         None => !USER_ENTERED_CLAIMS.contains(&name),
         Some(values) => *values == Json::Bool(true) || values.as_text() == Some("true"),
@@ -139,24 +139,24 @@ fn is_one_of(values: &[&str], wanted: &[String]) -> bool {
 }
 
 /// Reads a time claim, rounded to whole seconds.
-fn read_time_claim(claims: &Object, name: &str) -> Claim<f64> {
+fn read_time_claim(claims: &Object, name: &str) -> ClaimResult<f64> {
     match claims.get(name) {
         None => Ok(None),
         Some(Json::Number(seconds)) if *seconds >= 0.0 => Ok(Some(seconds.round())),
-        Some(_) => Err(WrongType),
+        Some(_) => Err(WrongClaimType),
     }
 }
 
-fn read_text_claim<'a>(claims: &'a Object, name: &str) -> Claim<&'a str> {
+fn read_text_claim<'a>(claims: &'a Object, name: &str) -> ClaimResult<&'a str> {
     match claims.get(name) {
         None => Ok(None),
-        Some(value) => value.as_text().map(Some).ok_or(WrongType),
+        Some(value) => value.as_text().map(Some).ok_or(WrongClaimType),
     }
 }
 
 /// Reads the `scope` claim, which is a space-separated string or a list with one scope per entry. Falls back
 /// to `scp`, the name that Microsoft Entra and Okta use.
-fn read_scopes(claims: &Object) -> Result<Vec<&str>, WrongType> {
+fn read_scopes(claims: &Object) -> Result<Vec<&str>, WrongClaimType> {
     let name = if claims.contains_key("scope") {
         "scope"
     } else {
@@ -170,14 +170,14 @@ fn read_scopes(claims: &Object) -> Result<Vec<&str>, WrongType> {
 }
 
 /// Reads a claim that is a string or a list of strings.
-fn read_list_claim<'a>(claims: &'a Object, name: &str) -> Claim<Vec<&'a str>> {
+fn read_list_claim<'a>(claims: &'a Object, name: &str) -> ClaimResult<Vec<&'a str>> {
     match claims.get(name) {
         None => Ok(None),
         Some(Json::Text(text)) => Ok(Some(vec![text])),
         Some(Json::List(list)) => {
             let texts: Option<Vec<_>> = list.iter().map(Json::as_text).collect();
-            texts.map(Some).ok_or(WrongType)
+            texts.map(Some).ok_or(WrongClaimType)
         }
-        Some(_) => Err(WrongType),
+        Some(_) => Err(WrongClaimType),
     }
 }

@@ -63,7 +63,7 @@ pub struct ConfigurationError {
     pub reason: String,
 }
 
-fn error(key: &str, reason: impl fmt::Display) -> ConfigurationError {
+fn configuration_error(key: &str, reason: impl fmt::Display) -> ConfigurationError {
     ConfigurationError {
         key: key.to_owned(),
         reason: reason.to_string(),
@@ -89,7 +89,7 @@ impl JwksUrl {
 
     /// Returns the full URL for fetching the key set. Never log it, because it may contain a secret.
     #[must_use]
-    pub fn expose(&self) -> &str {
+    pub fn expose_secret(&self) -> &str {
         self.0.expose()
     }
 
@@ -149,14 +149,14 @@ impl Credentials {
     /// Fails unless at least one audience and exactly one issuer are configured.
     pub fn set_identity_claim(&mut self, claim: &str) -> Result<(), ConfigurationError> {
         if self.requirements.audiences.is_empty() {
-            return Err(error(
+            return Err(configuration_error(
                 AUDIENCES,
                 "is required when a claim identifies the caller; otherwise tokens issued for other sites \
                  would be accepted",
             ));
         }
         if self.requirements.issuers.len() != 1 {
-            return Err(error(
+            return Err(configuration_error(
                 ISSUERS,
                 "must be exactly one issuer when a claim identifies the caller, because two issuers could \
                  assign the same id",
@@ -198,9 +198,9 @@ impl Credentials {
         match enabled.map(|(_, value)| value.as_ref()) {
             Some("true") => {}
             Some("false") => return Ok(None),
-            Some(_) => return Err(error(ENABLED, "must be true or false")),
+            Some(_) => return Err(configuration_error(ENABLED, "must be true or false")),
             None => {
-                return Err(error(
+                return Err(configuration_error(
                     ENABLED,
                     "is required when any other CONCLAVE_AUTH_ variable is set",
                 ));
@@ -228,7 +228,7 @@ struct CredentialsBuilder {
 
 impl CredentialsBuilder {
     fn set(&mut self, key: &str, value: &str) -> Result<(), ConfigurationError> {
-        let reject = |reason: &dyn fmt::Display| error(key, reason);
+        let reject = |reason: &dyn fmt::Display| configuration_error(key, reason);
         match key {
             ENABLED => {}
             AGENTS => self.accepts_agents = value.parse().map_err(|_| reject(&"must be true or false"))?,
@@ -254,7 +254,7 @@ impl CredentialsBuilder {
             STALE_SECONDS_MAX => self.stale_seconds_max = Some(parse_number(key, value, u32::MAX)?),
             _ => match key.strip_prefix(API_KEY_PREFIX) {
                 Some(name) => self.api_keys.add(name, value).map_err(|reason| reject(&reason))?,
-                None => return Err(error(key, "is not a recognised variable")),
+                None => return Err(configuration_error(key, "is not a recognised variable")),
             },
         }
         Ok(())
@@ -266,12 +266,12 @@ impl CredentialsBuilder {
             self.stale_seconds_max.unwrap_or(DEFAULT_STALE_SECONDS_MAX),
         );
         let timing = timing.map_err(|problem| match problem {
-            RefreshTimingError::Refresh => error(REFRESH_SECONDS, problem),
-            RefreshTimingError::Stale { .. } => error(STALE_SECONDS_MAX, problem),
+            RefreshTimingError::Refresh => configuration_error(REFRESH_SECONDS, problem),
+            RefreshTimingError::Stale { .. } => configuration_error(STALE_SECONDS_MAX, problem),
         })?;
         let signing_keys = match (self.url, self.inline) {
             (Some(_), Some(_)) => {
-                return Err(error(
+                return Err(configuration_error(
                     KEYS,
                     "cannot be combined with CONCLAVE_AUTH_JWKS_URL; set only one of them",
                 ));
@@ -279,7 +279,7 @@ impl CredentialsBuilder {
             (Some(url), None) => SigningKeys::Fetched { url, timing },
             (None, Some(keys)) => SigningKeys::Inline(Rc::new(keys)),
             (None, None) if self.api_keys.is_empty() && !self.accepts_agents => {
-                return Err(error(
+                return Err(configuration_error(
                     ENABLED,
                     "is true, but no API key, key set URL or signing key is configured, so every caller \
                      would be rejected",
@@ -301,7 +301,7 @@ fn parse_number(key: &str, value: &str, max: u32) -> Result<u32, ConfigurationEr
     let number = is_number.then(|| value.parse().ok()).flatten();
     number
         .filter(|number| *number <= max)
-        .ok_or_else(|| error(key, format_args!("{value:?} is not a number from 0 to {max}")))
+        .ok_or_else(|| configuration_error(key, format_args!("{value:?} is not a number from 0 to {max}")))
 }
 
 /// Parses a non-empty, comma-separated list.
@@ -309,7 +309,7 @@ fn parse_list(key: &str, value: &str) -> Result<Vec<String>, ConfigurationError>
     let entries: Vec<String> = value.split(',').map(|entry| entry.trim().to_owned()).collect();
     let fits = |entry: &String| (1..=LIST_ENTRY_BYTES_MAX).contains(&entry.len());
     if entries.len() > LIST_ENTRIES_MAX || !entries.iter().all(fits) {
-        return Err(error(
+        return Err(configuration_error(
             key,
             format_args!(
                 "must be a comma-separated list of 1 to {LIST_ENTRIES_MAX} entries, each 1 to \
@@ -400,7 +400,7 @@ mod tests {
         let SigningKeys::Fetched { url, timing } = &credentials.signing_keys else {
             panic!("a key set is fetched");
         };
-        assert_eq!((url.expose(), &*url.host()), (URL.1, "issuer.example"));
+        assert_eq!((url.expose_secret(), &*url.host()), (URL.1, "issuer.example"));
         assert_eq!(*timing, RefreshTiming::new(60, 76).expect("times"));
         let shown = format!("{credentials:?}");
         assert!(!shown.contains("secret") && !shown.contains(KEY.1), "{shown}");

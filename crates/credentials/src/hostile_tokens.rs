@@ -22,7 +22,7 @@ const API_KEY: &str = "an-api-key-of-more-than-32-bytes-in-length";
 const GOOD_HEADER: &str = r#"{"alg":"EdDSA","kid":"one"}"#;
 const GOOD_CLAIMS: &str = r#"{"exp":1800000300,"aud":"backend","iss":"issuer","scope":"chat read"}"#;
 
-fn key(kid: Option<&str>, algorithm: Algorithm, secret: &[u8]) -> SigningKey {
+fn signing_key(kid: Option<&str>, algorithm: Algorithm, secret: &[u8]) -> SigningKey {
     SigningKey {
         kid: kid.map(str::to_owned),
         algorithm,
@@ -30,22 +30,22 @@ fn key(kid: Option<&str>, algorithm: Algorithm, secret: &[u8]) -> SigningKey {
     }
 }
 
-fn keys() -> KeySet {
+fn test_key_set() -> KeySet {
     KeySet::new(vec![
-        key(Some("one"), Algorithm::EdDsa, b"one's"),
-        key(Some("two"), Algorithm::Rs256, b"two's"),
-        key(None, Algorithm::Es256, b"three's"),
+        signing_key(Some("one"), Algorithm::EdDsa, b"one's"),
+        signing_key(Some("two"), Algorithm::Rs256, b"two's"),
+        signing_key(None, Algorithm::Es256, b"three's"),
     ])
     .expect("keys")
 }
 
-fn credentials() -> Credentials {
+fn test_credentials() -> Credentials {
     let mut api_keys = ApiKeys::default();
     api_keys.add("ops", API_KEY).expect("a key");
     Credentials {
         accepts_agents: false,
         api_keys,
-        signing_keys: SigningKeys::Inline(Rc::new(keys())),
+        signing_keys: SigningKeys::Inline(Rc::new(test_key_set())),
         requirements: ClaimRequirements {
             audiences: vec!["other".to_owned(), "backend".to_owned()],
             issuers: vec!["issuer".to_owned()],
@@ -76,7 +76,7 @@ fn signed_token(secret: &str, header: impl AsRef<[u8]>, claims: &str) -> String 
 }
 
 /// Builds a token signed with the first key.
-fn token(header: &str, claims: &str) -> String {
+fn default_key_token(header: &str, claims: &str) -> String {
     signed_token("one's", header, claims)
 }
 
@@ -87,7 +87,7 @@ fn authenticate(credentials: &Credentials, authorization: Option<&str>) -> Resul
         AuthStep::Authenticated(caller) => return Ok(caller),
         AuthStep::Verify(token) => token,
     };
-    let keys = keys();
+    let keys = test_key_set();
     let check = SignatureCheck::new(&token, &keys).map_err(|_| Rejection::Untrusted)?;
     let KeyMaterial::Spki(secret) = check.key else {
         return Err(Rejection::Untrusted);
@@ -97,29 +97,29 @@ fn authenticate(credentials: &Credentials, authorization: Option<&str>) -> Resul
 }
 
 fn authenticate_token(token: &str) -> Result<Caller, Rejection> {
-    authenticate(&credentials(), Some(&format!("Bearer {token}")))
+    authenticate(&test_credentials(), Some(&format!("Bearer {token}")))
 }
 
 fn authenticate_claims(claims: &str) -> Result<Caller, Rejection> {
-    authenticate_token(&token(GOOD_HEADER, claims))
+    authenticate_token(&default_key_token(GOOD_HEADER, claims))
 }
 
 // AUTH-006, AUTH-007
 #[test]
 fn a_good_token_and_an_api_key_are_admitted() {
     assert!(matches!(
-        authenticate_token(&token(GOOD_HEADER, GOOD_CLAIMS)),
+        authenticate_token(&default_key_token(GOOD_HEADER, GOOD_CLAIMS)),
         Ok(Caller::Token(_))
     ));
     assert_eq!(authenticate_token(API_KEY), Ok(Caller::ApiKey("ops".to_owned())));
     let only_api_keys = Credentials {
         signing_keys: SigningKeys::None,
-        ..credentials()
+        ..test_credentials()
     };
     let bearer = |token: &str| authenticate(&only_api_keys, Some(&format!("bearer {token}")));
     assert_eq!(bearer(API_KEY), Ok(Caller::ApiKey("ops".to_owned())));
     assert_eq!(
-        bearer(&token(GOOD_HEADER, GOOD_CLAIMS)),
+        bearer(&default_key_token(GOOD_HEADER, GOOD_CLAIMS)),
         Err(Rejection::Untrusted)
     );
     assert_eq!(bearer("junk"), Err(Rejection::Untrusted));
@@ -132,11 +132,11 @@ fn a_good_token_and_an_api_key_are_admitted() {
 /// Authenticates a valid token with the extra claims `more`, using `claim` to identify the caller. Returns
 /// the caller's identity, if any.
 fn authenticate_identity(claim: &str, more: &str) -> Result<Option<String>, Rejection> {
-    let mut credentials = credentials();
+    let mut credentials = test_credentials();
     credentials
         .set_identity_claim(claim)
         .expect("an audience and one issuer");
-    let token = token(GOOD_HEADER, &GOOD_CLAIMS.replace('}', &format!(",{more}}}")));
+    let token = default_key_token(GOOD_HEADER, &GOOD_CLAIMS.replace('}', &format!(",{more}}}")));
     let Caller::Token(claims) = authenticate(&credentials, Some(&format!("Bearer {token}")))? else {
         unreachable!("a token is no API key")
     };
@@ -197,7 +197,7 @@ fn scopes_may_be_called_scp() {
 // AUTH-005, AUTH-014
 #[test]
 fn a_header_without_a_token_is_rejected_before_anything_else() {
-    let credentials = credentials();
+    let credentials = test_credentials();
     assert_eq!(authenticate(&credentials, None), Err(Rejection::Missing));
     for header in ["", "Bearer", "Bearer ", "Basic eA==", API_KEY] {
         assert_eq!(
@@ -211,7 +211,7 @@ fn a_header_without_a_token_is_rejected_before_anything_else() {
 // AUTH-005, AUTH-008
 #[test]
 fn what_is_no_token_is_malformed() {
-    let good = token(GOOD_HEADER, GOOD_CLAIMS);
+    let good = default_key_token(GOOD_HEADER, GOOD_CLAIMS);
     let (signed, signature) = good.rsplit_once('.').expect("three segments");
     let (header, claims) = signed.split_once('.').expect("two segments");
     let huge = format!("{good}{}", "A".repeat(TOKEN_BYTES_MAX));
@@ -238,7 +238,7 @@ fn what_is_no_token_is_malformed() {
     }
     // The header's last base64 character has unused bits, which must be zero so that a header has only one
     // encoding.
-    let loose = token(r#"{"alg":"EdDSA","kid":"one" }"#, GOOD_CLAIMS);
+    let loose = default_key_token(r#"{"alg":"EdDSA","kid":"one" }"#, GOOD_CLAIMS);
     assert!(matches!(authenticate_token(&loose), Ok(Caller::Token(_))));
     let (loose_header, rest) = loose.split_once('.').expect("three segments");
     assert_ne!(loose_header.len() % 4, 0, "there are loose bits");
@@ -272,7 +272,7 @@ fn a_header_that_is_not_an_object_with_a_text_alg_is_malformed() {
         "\u{feff}{\"alg\":\"EdDSA\"}",
     ] {
         assert_eq!(
-            authenticate_token(&token(header, GOOD_CLAIMS)),
+            authenticate_token(&default_key_token(header, GOOD_CLAIMS)),
             Err(Rejection::Malformed),
             "{header}"
         );
@@ -346,7 +346,7 @@ fn a_kid_that_is_long_or_no_text_and_any_critical_extension_are_malformed() {
     ] {
         let header = format!(r#"{{"alg":"EdDSA",{more}}}"#);
         assert_eq!(
-            authenticate_token(&token(&header, GOOD_CLAIMS)),
+            authenticate_token(&default_key_token(&header, GOOD_CLAIMS)),
             Err(Rejection::Malformed),
             "{more}"
         );
@@ -411,7 +411,7 @@ fn only_the_key_a_header_selects_can_verify_it() {
             "{header} {secret}"
         );
     }
-    let good = token(GOOD_HEADER, GOOD_CLAIMS);
+    let good = default_key_token(GOOD_HEADER, GOOD_CLAIMS);
     for signature in ["=", "AAA=", "!", "AAAAA", "a b"] {
         let (signed, _) = good.rsplit_once('.').expect("three segments");
         assert_eq!(
@@ -523,9 +523,12 @@ fn audience_issuer_and_scopes_are_those_that_are_asked_for() {
     }
     let anything = Credentials {
         requirements: ClaimRequirements::default(),
-        ..credentials()
+        ..test_credentials()
     };
-    let bare = format!("Bearer {}", token(GOOD_HEADER, r#"{"exp":1800000300}"#));
+    let bare = format!(
+        "Bearer {}",
+        default_key_token(GOOD_HEADER, r#"{"exp":1800000300}"#)
+    );
     assert!(matches!(
         authenticate(&anything, Some(&bare)),
         Ok(Caller::Token(_))
@@ -575,8 +578,8 @@ fn a_claim_of_the_wrong_type_is_malformed_after_the_claims_that_can_be_read() {
 // AUTH-027
 #[test]
 fn nothing_of_a_token_shows() {
-    let credentials = credentials();
-    let header = format!("Bearer {}", token(GOOD_HEADER, GOOD_CLAIMS));
+    let credentials = test_credentials();
+    let header = format!("Bearer {}", default_key_token(GOOD_HEADER, GOOD_CLAIMS));
     let check = Authenticator::new(&credentials)
         .start(Some(&header))
         .expect("a token");
@@ -597,12 +600,12 @@ fn nothing_of_a_token_shows() {
 proptest! {
     #[test]
     fn no_header_is_admitted_by_accident(header in any::<String>()) {
-        prop_assert!(authenticate(&credentials(), Some(&header)).is_err());
+        prop_assert!(authenticate(&test_credentials(), Some(&header)).is_err());
     }
 
     #[test]
     fn a_good_token_with_one_letter_changed_is_rejected(at in 0_usize..200, letter in "[A-Za-z0-9._-]") {
-        let good = token(GOOD_HEADER, GOOD_CLAIMS);
+        let good = default_key_token(GOOD_HEADER, GOOD_CLAIMS);
         let at = at % good.len();
         prop_assume!(good[at..=at] != letter);
         let mut changed = good;

@@ -40,7 +40,7 @@ pub(crate) fn parse_object(bytes: &[u8]) -> Option<Object> {
     }
 }
 
-/// Parses a JSON list, with the same rules as [`object`].
+/// Parses a JSON list, with the same rules as [`parse_object`].
 pub(crate) fn parse_list(bytes: &[u8]) -> Option<Vec<Json>> {
     match serde_json::from_slice(bytes) {
         Ok(Json::List(list)) => Some(list),
@@ -50,13 +50,13 @@ pub(crate) fn parse_list(bytes: &[u8]) -> Option<Vec<Json>> {
 
 impl<'de> Deserialize<'de> for Json {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(AnyValue)
+        deserializer.deserialize_any(JsonVisitor)
     }
 }
 
-struct AnyValue;
+struct JsonVisitor;
 
-impl<'de> Visitor<'de> for AnyValue {
+impl<'de> Visitor<'de> for JsonVisitor {
     type Value = Json;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -2,7 +2,7 @@
 //! AUTH-019, AUTH-034).
 //!
 //! A request that needs keys asks this state machine for its next [`FetchStep`]. One request at a time holds
-//! a [`FetchLease`] to fetch, and reports the result with [`KeySource::finish_fetch`]. A Worker has no
+//! a [`FetchLease`] to fetch, and reports the result with [`KeySetCache::finish_fetch`]. A Worker has no
 //! background timers, so requests do all the fetching:
 //!
 //! - The first request fetches while the others wait, with up to 3 attempts 1 s apart. If all of them fail,
@@ -136,7 +136,7 @@ pub enum FetchStep {
 
 /// The cached key set and the state of its fetches.
 #[derive(Clone, Debug)]
-pub struct KeySource {
+pub struct KeySetCache {
     timing: RefreshTiming,
     keys: Option<FetchedKeys>,
     /// The first key set that this process fetched, which is published in the public configuration
@@ -169,7 +169,7 @@ struct PendingFetch {
     since_ms: u64,
 }
 
-impl KeySource {
+impl KeySetCache {
     /// Creates a source that has not fetched any keys yet.
     #[must_use]
     pub fn new(timing: RefreshTiming) -> Self {
@@ -188,7 +188,7 @@ impl KeySource {
 
     /// Returns the keys from the first successful fetch, or `None` if no fetch has succeeded yet.
     #[must_use]
-    pub fn first_keys(&self) -> Option<&Rc<KeySet>> {
+    pub fn first_fetched_keys(&self) -> Option<&Rc<KeySet>> {
         self.first.as_ref()
     }
 
@@ -203,7 +203,7 @@ impl KeySource {
     pub fn next_step(&mut self, now_ms: u64) -> FetchStep {
         self.drop_stale_keys(now_ms);
         let Some(fetched) = self.keys.clone() else {
-            return match self.try_lease(now_ms) {
+            return match self.try_grant_lease(now_ms) {
                 Some(lease) => FetchStep::Fetch(lease),
                 None if self.pending_fetch.is_some() || self.failures < FIRST_ATTEMPTS => FetchStep::Wait,
                 None => FetchStep::Unavailable,
@@ -217,7 +217,7 @@ impl KeySource {
             + self.timing.jitter_max_ms()
             + u64::from(FETCH_DEADLINE_MS);
         let has_overslept = now_ms >= overslept_at_ms;
-        match self.try_lease(now_ms) {
+        match self.try_grant_lease(now_ms) {
             Some(lease) if has_overslept => FetchStep::Fetch(lease),
             Some(lease) => FetchStep::UseAndFetch(fetched.keys, lease),
             None if has_overslept => FetchStep::Wait,
@@ -225,7 +225,7 @@ impl KeySource {
         }
     }
 
-    /// Returns a marker for a request that arrives now, to pass to [`KeySource::next_step_for_key`].
+    /// Returns a marker for a request that arrives now, to pass to [`KeySetCache::next_step_for_key`].
     #[must_use]
     pub fn mark_arrival(&self) -> ArrivalMarker {
         ArrivalMarker {
@@ -233,7 +233,7 @@ impl KeySource {
         }
     }
 
-    /// Returns the next step like [`KeySource::next_step`], for a token that needs the key `kid`.
+    /// Returns the next step like [`KeySetCache::next_step`], for a token that needs the key `kid`.
     ///
     /// A set that lacks that key is returned only if its fetch started after `arrival`, because the issuer
     /// may have added the key since an older set was fetched. While fetches are failing, the step for an
@@ -262,7 +262,7 @@ impl KeySource {
         if now_ms < self.next_unknown_key_ms {
             return FetchStep::Wait;
         }
-        let Some(lease) = self.try_lease(now_ms) else {
+        let Some(lease) = self.try_grant_lease(now_ms) else {
             return FetchStep::Wait;
         };
         self.next_unknown_key_ms = now_ms + UNKNOWN_KEY_REFRESH_MS;
@@ -322,7 +322,7 @@ impl KeySource {
 
     /// Grants a lease (exclusive permission to fetch the key set) if no fetch is in flight and an attempt is
     /// due.
-    fn try_lease(&mut self, now_ms: u64) -> Option<FetchLease> {
+    fn try_grant_lease(&mut self, now_ms: u64) -> Option<FetchLease> {
         if let Some(pending_fetch) = self.pending_fetch {
             let lost_at_ms = pending_fetch.since_ms + LEASE_MS;
             if now_ms < lost_at_ms {

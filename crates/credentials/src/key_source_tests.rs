@@ -28,8 +28,8 @@ fn expect_fetch(step: FetchStep) -> FetchLease {
     }
 }
 
-fn source_with(kid: &str) -> KeySource {
-    let mut source = KeySource::new(RefreshTiming::default());
+fn source_with(kid: &str) -> KeySetCache {
+    let mut source = KeySetCache::new(RefreshTiming::default());
     let lease = expect_fetch(source.next_step(START));
     source.finish_fetch(lease, Some(key_set_with(kid)), START, 0);
     source
@@ -58,7 +58,7 @@ fn times_that_contradict_each_other_are_rejected() {
 
 #[test]
 fn one_request_fetches_and_the_others_wait_for_it() {
-    let mut source = KeySource::new(RefreshTiming::default());
+    let mut source = KeySetCache::new(RefreshTiming::default());
     let lease = expect_fetch(source.next_step(START));
     assert_eq!(source.next_step(START), FetchStep::Wait);
     assert_eq!(source.next_step(START + 9_999), FetchStep::Wait);
@@ -71,7 +71,7 @@ fn one_request_fetches_and_the_others_wait_for_it() {
 // AUTH-017
 #[test]
 fn a_source_that_cannot_be_fetched_is_unavailable_after_three_attempts_a_second_apart() {
-    let mut source = KeySource::new(RefreshTiming::default());
+    let mut source = KeySetCache::new(RefreshTiming::default());
     let mut now = START;
     for attempt in 1..=FIRST_ATTEMPTS {
         let lease = expect_fetch(source.next_step(now));
@@ -94,7 +94,7 @@ fn a_source_that_cannot_be_fetched_is_unavailable_after_three_attempts_a_second_
 #[test]
 fn a_refresh_is_due_after_its_time_and_a_random_tenth_and_replaces_the_whole_set() {
     for (random, due) in [(0, 300_000), (u32::MAX, 329_999), (1 << 31, 315_000)] {
-        let mut source = KeySource::new(RefreshTiming::default());
+        let mut source = KeySetCache::new(RefreshTiming::default());
         let lease = expect_fetch(source.next_step(START));
         source.finish_fetch(lease, Some(key_set_with("a")), START, random);
         assert_eq!(source.next_step(START + due - 1), use_step("a"));
@@ -110,7 +110,7 @@ fn a_refresh_is_due_after_its_time_and_a_random_tenth_and_replaces_the_whole_set
         source.finish_fetch(lease, Some(key_set_with("b")), START + due, 0);
         assert_eq!(source.next_step(START + due), use_step("b"));
         assert_eq!(
-            source.first_keys().map(|keys| (**keys).clone()),
+            source.first_fetched_keys().map(|keys| (**keys).clone()),
             Some(key_set_with("a"))
         );
     }
@@ -232,7 +232,7 @@ fn an_unknown_key_is_unavailable_from_a_failed_fetch_until_the_retry() {
 
 #[test]
 fn a_fetch_that_is_never_settled_is_made_by_another() {
-    let mut source = KeySource::new(RefreshTiming::default());
+    let mut source = KeySetCache::new(RefreshTiming::default());
     let lost = expect_fetch(source.next_step(START));
     assert_eq!(source.next_step(START + LEASE_MS - 1), FetchStep::Wait);
     assert_eq!(
@@ -311,7 +311,7 @@ fn an_unknown_key_does_not_put_off_the_attempts_that_are_due() {
 #[test]
 fn the_longest_time_between_refreshes_has_a_delay_too() {
     let refresh_seconds = 3_900_000_000;
-    let mut source = KeySource::new(RefreshTiming::new(refresh_seconds, u32::MAX).expect("times"));
+    let mut source = KeySetCache::new(RefreshTiming::new(refresh_seconds, u32::MAX).expect("times"));
     let lease = expect_fetch(source.next_step(START));
     source.finish_fetch(lease, Some(key_set_with("a")), START, u32::MAX);
     let due = START + u64::from(refresh_seconds) * 1_100;

@@ -37,5 +37,5 @@ pub mod token;
 
 pub use authenticator::{AuthStep, Authenticator, Caller, SignatureCheck};
 pub use configuration::{ConfigurationError, CredentialConfiguration, Credentials};
-pub use key_source::{FetchLease, FetchStep, KeySource};
+pub use key_source::{FetchLease, FetchStep, KeySetCache};
 pub use rejection::Rejection;

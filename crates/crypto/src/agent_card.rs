@@ -12,9 +12,9 @@ use crate::{
     issued_at::IssuedAt,
     jws::{EncodedJws, RawJws},
     key::{AgentKey, PublicKey},
-    literals::{AGENT_CARD_KIND, AGENT_CARD_TYP},
     registry_keys::TrustedKeys,
     schema_error::{SchemaError, member_error},
+    wire_constants::{AGENT_CARD_KIND, AGENT_CARD_TYP},
     wire_version::{WireVersion, WireVersions},
 };
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};

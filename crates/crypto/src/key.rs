@@ -2,9 +2,9 @@
 //! and X25519 keys derived from them. Start at `PublicKey::verify`.
 
 use crate::{
-    base64url, canonical_json,
-    hook::{self, Operation},
-    recipient_tables, x25519,
+    base64url, canonical_json, precomputed_tables,
+    test_hook::{self, Operation},
+    x25519,
 };
 use curve25519_dalek::{EdwardsPoint, edwards::CompressedEdwardsY, scalar::Scalar};
 use ed25519_dalek::{Signer, SigningKey, Verifier, VerifyingKey};
@@ -58,7 +58,7 @@ fn has_canonical_y(bytes: &[u8; 32]) -> bool {
     !(greatest && bytes[0] >= 0xed)
 }
 
-fn without_sign(mut bytes: [u8; 32]) -> [u8; 32] {
+fn clear_sign_bit(mut bytes: [u8; 32]) -> [u8; 32] {
     bytes[31] &= 0x7f;
     bytes
 }
@@ -89,7 +89,7 @@ impl PublicKey {
     ///
     /// Fails if `y` is not reduced or the point has small order.
     pub fn from_bytes(bytes: [u8; 32]) -> Result<Self, PublicKeyError> {
-        if SMALL_ORDER.contains(&without_sign(bytes)) {
+        if SMALL_ORDER.contains(&clear_sign_bit(bytes)) {
             return Err(PublicKeyError::SmallOrder);
         }
         if !has_canonical_y(&bytes) {
@@ -128,7 +128,7 @@ impl PublicKey {
     ///
     /// Fails if the signature is invalid or the key is not a curve point.
     pub fn verify(&self, message: &[u8], signature: &Signature) -> Result<(), SignatureVerificationError> {
-        hook::run(Operation::Verify(&self.0, message, &signature.0), || {
+        test_hook::run(Operation::Verify(&self.0, message, &signature.0), || {
             let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
             // `verify_strict` is unsuitable because it rejects a small-order `R`, which the specification
             // allows.
@@ -143,19 +143,19 @@ impl PublicKey {
     ///
     /// A key and its negation map to the same X25519 key.
     pub fn to_x25519(&self) -> Option<[u8; 32]> {
-        hook::run(Operation::Decode("X25519 key", &[&self.0]), || {
+        test_hook::run(Operation::Decode("X25519 key", &[&self.0]), || {
             Some(self.point_without_sign()?.to_montgomery().to_bytes())
         })
     }
 
     fn point_without_sign(&self) -> Option<EdwardsPoint> {
-        CompressedEdwardsY(without_sign(self.0)).decompress()
+        CompressedEdwardsY(clear_sign_bit(self.0)).decompress()
     }
 
     /// Returns the X25519 shared secret of `secret` and [`PublicKey::to_x25519`], or `None` if the key is not
     /// a curve point.
     pub fn shared_secret(&self, secret: &[u8; 32]) -> Option<Zeroizing<[u8; 32]>> {
-        match recipient_tables::record_use(&self.0, || self.point_without_sign()) {
+        match precomputed_tables::record_key_use(&self.0, || self.point_without_sign()) {
             Some(table) => table.shared_secret(secret),
             None => x25519::shared_secret(secret, &self.to_x25519()?),
         }
@@ -322,7 +322,7 @@ impl AgentKey {
 
     /// Signs `message`. Signatures are deterministic.
     pub fn sign(&self, message: &[u8]) -> Signature {
-        hook::run(Operation::Sign(self.public.as_bytes(), message), || {
+        test_hook::run(Operation::Sign(self.public.as_bytes(), message), || {
             Signature(self.signing.sign(message).to_bytes())
         })
     }

@@ -9,14 +9,14 @@
 //!
 //! | module | purpose |
 //! | - | - |
-//! | [`literals`] | the wire strings that may change between versions |
+//! | [`wire_constants`] | the wire strings that may change between versions |
 //! | [`canonical_json`] | encodes RFC 8785 JSON, and rejects any other encoding |
 //! | [`base64url`] | strict base64url encoding and decoding |
 //! | [`identifiers`] | nominal identifiers (`agt_…`), and the macro that declares more of them |
 //! | [`agent_name`], [`issued_at`], [`wire_version`] | the other scalar values |
 //! | [`key`] | strict Ed25519 keys, JWKs, thumbprints and derived X25519 keys |
 //! | [`agent_card`], [`signed_message`] | the two signed artifacts, which share the `jws` format |
-//! | [`x25519`] | key agreement; `recipient_tables` speeds it up for frequent recipients |
+//! | [`x25519`] | key agreement; `precomputed_tables` speeds it up for frequent recipients |
 //! | [`chacha`] | the cipher for private topics and invitations |
 //! | [`sealed_body`] | a body encrypted to the recipients of one message |
 //! | [`registration`] | the request that an agent signs to register |
@@ -27,7 +27,7 @@
 //! | [`timestamp`] | the Registry's signature over a hash and the current time |
 //! | [`randomness`] | the source of random bytes |
 //! | [`sort`] | sorting that adds little to the client's download size |
-//! | [`hook`] | lets tests count or cache expensive computations |
+//! | [`test_hook`] | lets tests count or cache expensive computations |
 
 pub mod agent_card;
 pub mod agent_name;
@@ -35,23 +35,23 @@ pub mod agent_proof;
 pub mod base64url;
 pub mod canonical_json;
 pub mod chacha;
-pub mod hook;
 pub mod identifiers;
 pub mod invitation_topic;
 pub mod issued_at;
 mod jws;
 pub mod key;
-pub mod literals;
+mod precomputed_tables;
 pub mod randomness;
-mod recipient_tables;
 pub mod registration;
 pub mod registry_keys;
 mod schema_error;
 pub mod sealed_body;
 pub mod signed_message;
 pub mod sort;
+pub mod test_hook;
 pub mod timestamp;
 pub mod user;
+pub mod wire_constants;
 pub mod wire_version;
 pub mod x25519;
 

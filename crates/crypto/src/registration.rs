@@ -5,7 +5,7 @@ use crate::{
     canonical_json,
     identifiers::{OperationId, PrincipalId},
     key::{AgentKey, PublicKey, Signature},
-    literals::REGISTRATION_DOMAIN,
+    wire_constants::REGISTRATION_DOMAIN,
 };
 use serde_json::json;
 

@@ -26,7 +26,7 @@ use sha2::{Digest as _, Sha256};
 use crate::{
     edition::{DecodedEnvelope, Editions},
     key_package::{MalformedKeyPackage, ParsedKeyPackage},
-    mls::{ContentType, Framing, MalformedMls},
+    mls::{ContentType, MalformedMls, MessageFraming},
     signature::{PublishSignature, WrongLength},
     topic::{Topic, TopicError, TopicKind},
 };
@@ -107,7 +107,7 @@ struct DerivedMetadata {
 
 impl AdmittedEnvelope {
     /// Parses an envelope according to its kind, and derives its topic, stored bytes and hash. The
-    /// [`pending_validation`](Admitted::pending_validation) payload, if any, must be validated later.
+    /// [`pending_validation`](AdmittedEnvelope::pending_validation) payload, if any, must be validated later.
     ///
     /// # Errors
     ///
@@ -115,12 +115,12 @@ impl AdmittedEnvelope {
     pub fn from_decoded(decoded: &DecodedEnvelope) -> Result<AdmittedEnvelope, AdmissionError> {
         let envelope = decoded.envelope();
         let derived = match envelope.payload.as_ref().ok_or(AdmissionError::NoPayload)? {
-            Payload::GroupMessage(message) => derive_group_message(message, decoded.editions())?,
-            Payload::WelcomeMessage(welcome) => derive_welcome(welcome)?,
-            Payload::CommitLogEntry(entry) => derive_commit_log_entry(entry)?,
-            Payload::SealedCommitLogEntry(entry) => derive_sealed_entry(entry)?,
-            Payload::IdentityUpdate(update) => derive_identity_update(update)?,
-            Payload::KeyPackage(package) => derive_key_package(&package.key_package_tls_serialized)?,
+            Payload::GroupMessage(message) => group_message_metadata(message, decoded.editions())?,
+            Payload::WelcomeMessage(welcome) => welcome_metadata(welcome)?,
+            Payload::CommitLogEntry(entry) => commit_log_entry_metadata(entry)?,
+            Payload::SealedCommitLogEntry(entry) => sealed_entry_metadata(entry)?,
+            Payload::IdentityUpdate(update) => identity_update_metadata(update)?,
+            Payload::KeyPackage(package) => key_package_metadata(&package.key_package_tls_serialized)?,
         };
         assert_eq!(
             derived.topic.signing_key().is_some(),
@@ -182,11 +182,11 @@ impl AdmittedEnvelope {
     }
 }
 
-fn derive_group_message(
+fn group_message_metadata(
     message: &GroupMessage,
     editions: Editions,
 ) -> Result<DerivedMetadata, AdmissionError> {
-    let framing = Framing::parse(&message.data)?;
+    let framing = MessageFraming::parse(&message.data)?;
     let is_commit_or_proposal = match framing.content_type {
         ContentType::Application => false,
         ContentType::Proposal | ContentType::Commit => true,
@@ -213,7 +213,7 @@ fn derive_group_message(
     })
 }
 
-fn derive_welcome(welcome: &WelcomeMessage) -> Result<DerivedMetadata, AdmissionError> {
+fn welcome_metadata(welcome: &WelcomeMessage) -> Result<DerivedMetadata, AdmissionError> {
     let installation_key = match welcome.version.as_ref().ok_or(AdmissionError::NoWelcomeVersion)? {
         Version::V1(welcome) => &welcome.installation_key,
         Version::WelcomePointer(pointer) => &pointer.installation_key,
@@ -226,7 +226,7 @@ fn derive_welcome(welcome: &WelcomeMessage) -> Result<DerivedMetadata, Admission
     })
 }
 
-fn derive_commit_log_entry(entry: &CommitLogEntry) -> Result<DerivedMetadata, AdmissionError> {
+fn commit_log_entry_metadata(entry: &CommitLogEntry) -> Result<DerivedMetadata, AdmissionError> {
     let plaintext = PlaintextCommitLogEntry::decode(entry.serialized_commit_log_entry.clone())
         .map_err(|_| AdmissionError::CommitLogEntry)?;
     let topic = Topic::from_identifier(TopicKind::CommitLog, &plaintext.group_id)?;
@@ -241,7 +241,7 @@ fn derive_commit_log_entry(entry: &CommitLogEntry) -> Result<DerivedMetadata, Ad
     })
 }
 
-fn derive_sealed_entry(entry: &SealedCommitLogEntry) -> Result<DerivedMetadata, AdmissionError> {
+fn sealed_entry_metadata(entry: &SealedCommitLogEntry) -> Result<DerivedMetadata, AdmissionError> {
     let topic = Topic::from_identifier(TopicKind::CommitLog, &entry.commit_log_id)?;
     let signature = PublishSignature::from_entry(topic, entry)?;
     Ok(DerivedMetadata {
@@ -252,7 +252,7 @@ fn derive_sealed_entry(entry: &SealedCommitLogEntry) -> Result<DerivedMetadata, 
     })
 }
 
-fn derive_key_package(serialized: &Bytes) -> Result<DerivedMetadata, AdmissionError> {
+fn key_package_metadata(serialized: &Bytes) -> Result<DerivedMetadata, AdmissionError> {
     Ok(DerivedMetadata {
         topic: *ParsedKeyPackage::parse(serialized)?.topic(),
         is_commit_or_proposal: false,
@@ -261,7 +261,7 @@ fn derive_key_package(serialized: &Bytes) -> Result<DerivedMetadata, AdmissionEr
     })
 }
 
-fn derive_identity_update(update: &IdentityUpdate) -> Result<DerivedMetadata, AdmissionError> {
+fn identity_update_metadata(update: &IdentityUpdate) -> Result<DerivedMetadata, AdmissionError> {
     Ok(DerivedMetadata {
         topic: Topic::from_inbox_id(&update.inbox_id)?,
         is_commit_or_proposal: false,

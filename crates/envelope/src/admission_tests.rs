@@ -8,7 +8,7 @@ use conclave_proto::xmtp::{
 use proptest::prelude::*;
 
 use super::*;
-use crate::key_package::builder::{Package, encode_lifetime};
+use crate::key_package::builder::{TestKeyPackage, encode_lifetime};
 
 const GROUP_ID: [u8; 16] = [0x11; 16];
 
@@ -230,7 +230,7 @@ fn an_envelope_without_a_payload_is_malformed() {
 // API-212, API-230
 #[test]
 fn a_key_package_is_stored_on_its_installation_and_left_to_be_judged() {
-    let serialized = Bytes::from(Package::valid().write());
+    let serialized = Bytes::from(TestKeyPackage::valid().sign_and_encode());
     let envelope = key_package(serialized.clone());
     let admitted = admit(&envelope).expect("admitted");
     let topic = *ParsedKeyPackage::parse(&serialized).expect("parses").topic();
@@ -253,26 +253,26 @@ fn a_key_package_is_stored_on_its_installation_and_left_to_be_judged() {
 // API-222, API-230
 #[test]
 fn a_key_package_that_parses_is_admitted_whatever_else_is_wrong_with_it() {
-    let invalid = Package {
+    let invalid = TestKeyPackage {
         wrong_package_signature: true,
         source: encode_lifetime(0, 1),
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     };
-    assert!(admit(&key_package(invalid.write().into())).is_ok());
+    assert!(admit(&key_package(invalid.sign_and_encode().into())).is_ok());
 }
 
 // API-230
 #[test]
 fn a_key_package_that_does_not_parse_or_has_no_topic_is_malformed() {
-    let sound = Package::valid().write();
+    let sound = TestKeyPackage::valid().sign_and_encode();
     assert_malformed(&key_package(Bytes::new()));
     assert_malformed(&key_package([&sound[..], &[0]].concat().into()));
     assert_malformed(&key_package(Bytes::copy_from_slice(&sound[..sound.len() - 1])));
-    let long_key = Package {
+    let long_key = TestKeyPackage {
         signature_key: Some(vec![4; 65]),
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     };
-    assert_malformed(&key_package(long_key.write().into()));
+    assert_malformed(&key_package(long_key.sign_and_encode().into()));
 }
 
 // API-212, API-230

@@ -14,7 +14,7 @@ use conclave_proto::xmtp::{
 };
 use prost::{DecodeError, Message as _};
 
-use crate::{mls::Framing, topic::KEY_BYTES};
+use crate::{mls::MessageFraming, topic::KEY_BYTES};
 
 /// The editions of XMTP's wire format that a deployment supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,7 +68,7 @@ fn may_be_newest_edition(payload: Option<&Payload>) -> bool {
     match payload {
         None => true,
         Some(Payload::GroupMessage(message)) => {
-            Framing::parse(&message.data).is_ok_and(|framing| framing.group_id.len() == KEY_BYTES)
+            MessageFraming::parse(&message.data).is_ok_and(|framing| framing.group_id.len() == KEY_BYTES)
         }
         Some(_) => false,
     }
@@ -84,7 +84,7 @@ struct ContractEnvelope {
 #[derive(prost::Oneof)]
 enum ContractPayload {
     #[prost(message, tag = "1")]
-    GroupMessage(UnsignedMessage),
+    GroupMessage(ContractGroupMessage),
     #[prost(message, tag = "2")]
     WelcomeMessage(WelcomeMessage),
     #[prost(message, tag = "3")]
@@ -97,7 +97,7 @@ enum ContractPayload {
 
 /// `GroupMessage` as the contract defines it.
 #[derive(prost::Message)]
-struct UnsignedMessage {
+struct ContractGroupMessage {
     #[prost(bytes = "bytes", tag = "1")]
     data: Bytes,
     #[prost(bytes = "bytes", tag = "2")]

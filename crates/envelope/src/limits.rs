@@ -204,8 +204,8 @@ impl Limits {
             SCW_SIGNATURES_MAX,
             "the highest allowed value",
         )?;
-        self.check_targets_fit("max_update_adds", self.max_update_adds, APPLIED_ID_BYTES_MAX)?;
-        self.check_targets_fit(
+        self.check_topic_list_fits("max_update_adds", self.max_update_adds, APPLIED_ID_BYTES_MAX)?;
+        self.check_topic_list_fits(
             "max_static_topics",
             self.max_static_topics,
             STARTED_INTERVAL_BYTES_MAX,
@@ -217,7 +217,7 @@ impl Limits {
     /// Applied frames and the Started frames of static streams list every new topic and cannot be split. If
     /// the largest such frame did not fit, a client could respect every published limit and still lose its
     /// stream (CONF-096).
-    fn check_targets_fit(
+    fn check_topic_list_fits(
         &self,
         count_key: &str,
         count: u32,

@@ -45,12 +45,12 @@ pub enum InvalidSignature {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PublishSignature {
     topic: Topic,
-    content: Content,
+    content: SignedContent,
     signature: Signature,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Content {
+enum SignedContent {
     Message {
         data: Bytes,
         sender_hmac: Bytes,
@@ -65,7 +65,7 @@ enum Content {
 impl PublishSignature {
     /// Extracts the signature from a group message on the signed `topic`.
     pub(crate) fn from_message(topic: Topic, message: &GroupMessage) -> Result<Self, WrongLength> {
-        let content = Content::Message {
+        let content = SignedContent::Message {
             data: message.data.clone(),
             sender_hmac: message.sender_hmac.clone(),
             should_push: message.should_push,
@@ -87,10 +87,14 @@ impl PublishSignature {
         if ciphertext.len() < CIPHERTEXT_BYTES_MIN {
             return Err(wrong_length("ciphertext", &ciphertext, "at least 16"));
         }
-        Self::new(topic, Content::Entry { nonce, ciphertext }, &entry.signature)
+        Self::new(
+            topic,
+            SignedContent::Entry { nonce, ciphertext },
+            &entry.signature,
+        )
     }
 
-    fn new(topic: Topic, content: Content, signature: &[u8]) -> Result<Self, WrongLength> {
+    fn new(topic: Topic, content: SignedContent, signature: &[u8]) -> Result<Self, WrongLength> {
         let signature =
             Signature::from_slice(signature).map_err(|_| wrong_length("signature", signature, "64"))?;
         Ok(Self {
@@ -119,7 +123,7 @@ impl PublishSignature {
     fn signed_bytes(&self) -> Vec<u8> {
         let topic = self.topic.as_bytes();
         match &self.content {
-            Content::Message {
+            SignedContent::Message {
                 data,
                 sender_hmac,
                 should_push,
@@ -127,7 +131,7 @@ impl PublishSignature {
                 &[b"xmtp group message", topic, data, sender_hmac],
                 &[u8::from(*should_push)],
             ),
-            Content::Entry { nonce, ciphertext } => {
+            SignedContent::Entry { nonce, ciphertext } => {
                 encode_vectors(&[b"xmtp commit log entry", topic, nonce, ciphertext], &[])
             }
         }

@@ -8,7 +8,7 @@ use prost::Message;
 
 use crate::{
     Encoding, Status, Trailers,
-    text::{self, TextDecoder},
+    base64_text::{self, TextDecoder},
 };
 
 /// Size of a frame header (flag and length), in bytes.
@@ -102,7 +102,7 @@ pub fn put_message(out: &mut BytesMut, message: &impl Message) {
 ///
 /// # Panics
 /// If the message is longer than 2^32 - 1 bytes.
-pub fn put_encoded(out: &mut BytesMut, encoded: &[u8]) {
+pub fn put_encoded_message(out: &mut BytesMut, encoded: &[u8]) {
     out.reserve(HEADER_BYTES + encoded.len());
     put_header(out, 0, encoded.len());
     out.put_slice(encoded);
@@ -175,7 +175,7 @@ pub(crate) fn put_header(out: &mut BytesMut, flags: u8, length: usize) {
 pub fn encode_body(frames: BytesMut, encoding: Encoding) -> Bytes {
     match encoding {
         Encoding::Binary => frames.freeze(),
-        Encoding::Text => text::encode(&frames).into(),
+        Encoding::Text => base64_text::encode(&frames).into(),
     }
 }
 

@@ -25,7 +25,7 @@ fn decode(body: &[u8], piece: usize, encoding: Encoding, max: usize) -> (Vec<Fra
 fn build_frames(messages: &[Vec<u8>], status: &Status) -> BytesMut {
     let mut body = BytesMut::new();
     for message in messages {
-        put_encoded(&mut body, message);
+        put_encoded_message(&mut body, message);
     }
     put_trailers(&mut body, &Trailers::from_status(status));
     body
@@ -145,7 +145,7 @@ proptest! {
         damage in 0u8..,
         piece in 1usize..9,
     ) {
-        let mut body = text::encode(&build_frames(&messages, &Status::ok())).into_bytes();
+        let mut body = base64_text::encode(&build_frames(&messages, &Status::ok())).into_bytes();
         if let Some(byte) = body.get_mut(at) {
             *byte = damage;
         }

@@ -2,7 +2,7 @@
 //!
 //! A web page sends a head frame where HTTP headers would trigger a CORS preflight, and on a WebSocket, whose
 //! messages have no headers. The frame has the flag `0x40` and contains `name:value` lines, like a trailer
-//! frame. Start at [`CallHead::split`].
+//! frame. Start at [`CallHead::parse_head_frame`].
 
 use bytes::{BufMut as _, BytesMut};
 
@@ -63,7 +63,7 @@ impl CallHead {
     ///
     /// # Errors
     /// [`HeadError`] if `bytes` does not start with a valid head frame.
-    pub fn split(bytes: &[u8]) -> Result<(Self, usize), HeadError> {
+    pub fn parse_head_frame(bytes: &[u8]) -> Result<(Self, usize), HeadError> {
         let (&[flags, length @ ..], rest) = bytes
             .split_first_chunk::<HEADER_BYTES>()
             .ok_or(HeadError::Truncated)?;
@@ -96,7 +96,7 @@ impl CallHead {
     /// Returns the id and method path of a call made over a WebSocket, or `None` if either is missing or the
     /// id is not a number.
     #[must_use]
-    pub fn socket_call(&self) -> Option<(u32, &str)> {
+    pub fn socket_call_id_and_path(&self) -> Option<(u32, &str)> {
         self.0.get("id")?.parse().ok().zip(self.0.get("path"))
     }
 }
@@ -131,7 +131,7 @@ mod tests {
         let head = frame(
             "Origin:a\ncf-connecting-ip:b\nhost:c\ncf-ray:d\ncontent-length:0\nAuthorization: Bearer e",
         );
-        let (read, length) = CallHead::split(&[&head[..], b"rest"].concat()).expect("valid");
+        let (read, length) = CallHead::parse_head_frame(&[&head[..], b"rest"].concat()).expect("valid");
         assert_eq!(Vec::from_iter(read.headers()), [("authorization", "Bearer e")]);
         assert_eq!(length, head.len());
     }
@@ -140,16 +140,19 @@ mod tests {
     fn an_incomplete_foreign_or_oversized_frame_is_rejected() {
         let head = frame("id:1");
         for end in 0..head.len() {
-            assert_eq!(CallHead::split(&head[..end]), Err(HeadError::Truncated));
+            assert_eq!(
+                CallHead::parse_head_frame(&head[..end]),
+                Err(HeadError::Truncated)
+            );
         }
-        assert_eq!(CallHead::split(&[0; 5]), Err(HeadError::OtherFrame(0)));
+        assert_eq!(CallHead::parse_head_frame(&[0; 5]), Err(HeadError::OtherFrame(0)));
         assert_eq!(
-            CallHead::split(&[FLAG, 255, 255, 255, 255]),
+            CallHead::parse_head_frame(&[FLAG, 255, 255, 255, 255]),
             Err(HeadError::TooLong)
         );
-        assert!(CallHead::split(&frame(&"a:b\n".repeat(LINES_MAX))).is_ok());
+        assert!(CallHead::parse_head_frame(&frame(&"a:b\n".repeat(LINES_MAX))).is_ok());
         assert_eq!(
-            CallHead::split(&frame(&"a:b\n".repeat(LINES_MAX + 1))),
+            CallHead::parse_head_frame(&frame(&"a:b\n".repeat(LINES_MAX + 1))),
             Err(HeadError::TooLong)
         );
     }

@@ -6,7 +6,7 @@
 //!
 //! - [`code`], [`status`]: the result of an RPC, with its error details;
 //! - [`content_type`]: detects a peer's gRPC-Web encoding;
-//! - [`frame`], [`text`], [`trailers`]: encode and decode the body;
+//! - [`frame`], [`base64_text`], [`trailers`]: encode and decode the body;
 //! - [`relay`]: parses the body for a proxy that forwards it;
 //! - [`deadline`]: the `grpc-timeout` header;
 //! - [`cors`]: the headers for cross-origin requests;
@@ -14,19 +14,19 @@
 //!   WebSocket;
 //! - [`server`]: the server side of a call. Start here.
 
+pub mod base64_text;
 pub mod code;
 pub mod content_type;
 pub mod cors;
 pub mod deadline;
 pub mod frame;
-mod head;
 pub mod head_frame;
 mod percent;
 pub mod relay;
+mod response_head;
 pub mod server;
 pub mod socket_calls;
 pub mod status;
-pub mod text;
 pub mod trailers;
 
 pub use code::Code;

@@ -21,7 +21,7 @@ pub enum BodyPart {
 
 /// Where the next input byte falls in the body's framing.
 #[derive(Debug)]
-enum State {
+enum FramePosition {
     /// In a frame header, with the number of bytes received. 0 means between two frames.
     Header([u8; HEADER_BYTES], usize),
     /// In a message, with the number of bytes remaining.
@@ -39,7 +39,7 @@ enum State {
 #[derive(Debug)]
 pub struct FrameRelay {
     max_message_bytes: usize,
-    state: State,
+    state: FramePosition,
 }
 
 impl FrameRelay {
@@ -49,20 +49,20 @@ impl FrameRelay {
     pub fn new(max_message_bytes: usize) -> FrameRelay {
         FrameRelay {
             max_message_bytes,
-            state: State::Header([0; HEADER_BYTES], 0),
+            state: FramePosition::Header([0; HEADER_BYTES], 0),
         }
     }
 
     /// Returns whether every frame so far is complete, so that the body may end here.
     #[must_use]
     pub fn is_between_frames(&self) -> bool {
-        matches!(self.state, State::Header(_, 0) | State::End)
+        matches!(self.state, FramePosition::Header(_, 0) | FramePosition::End)
     }
 
     /// Returns whether the trailers have been received.
     #[must_use]
     pub fn has_ended(&self) -> bool {
-        matches!(self.state, State::End)
+        matches!(self.state, FramePosition::End)
     }
 
     /// Takes the next piece from the front of `input`, or returns `None` once `input` is exhausted.
@@ -83,11 +83,11 @@ impl FrameRelay {
         let mut passed = 0;
         while let Some(next) = input.get(passed) {
             match &mut self.state {
-                State::Header(header, have) => {
+                FramePosition::Header(header, have) => {
                     header[*have] = *next;
                     if *have == 0 && Kind::from_flags(*next)? == Kind::Trailers {
                         header[0] = 0;
-                        self.state = State::Trailers(BytesMut::new(), HEADER_BYTES);
+                        self.state = FramePosition::Trailers(BytesMut::new(), HEADER_BYTES);
                         break;
                     }
                     passed += 1;
@@ -95,22 +95,22 @@ impl FrameRelay {
                     if *have == HEADER_BYTES {
                         let (_, length) = parse_header(*header, self.max_message_bytes)?;
                         self.state = if length == 0 {
-                            State::Header([0; HEADER_BYTES], 0)
+                            FramePosition::Header([0; HEADER_BYTES], 0)
                         } else {
-                            State::Message(length)
+                            FramePosition::Message(length)
                         };
                     }
                 }
-                State::Message(rest) => {
+                FramePosition::Message(rest) => {
                     let part = (*rest).min(input.len() - passed);
                     passed += part;
                     *rest -= part;
                     if *rest == 0 {
-                        self.state = State::Header([0; HEADER_BYTES], 0);
+                        self.state = FramePosition::Header([0; HEADER_BYTES], 0);
                     }
                 }
-                State::Trailers(..) => break,
-                State::End => return Err(FrameError::AfterTrailers),
+                FramePosition::Trailers(..) => break,
+                FramePosition::End => return Err(FrameError::AfterTrailers),
             }
         }
         Ok(passed)
@@ -118,7 +118,7 @@ impl FrameRelay {
 
     /// Buffers the trailer frame, and returns the trailers when it is complete.
     fn read_trailers(&mut self, input: &mut Bytes) -> Result<Option<BodyPart>, FrameError> {
-        let State::Trailers(held, rest) = &mut self.state else {
+        let FramePosition::Trailers(held, rest) = &mut self.state else {
             return Ok(None);
         };
         loop {
@@ -135,7 +135,7 @@ impl FrameRelay {
             let (_, length) = parse_header(header, MAX_TRAILER_BYTES)?;
             if held.len() == HEADER_BYTES + length {
                 let trailers = Trailers::decode(&held[HEADER_BYTES..]);
-                self.state = State::End;
+                self.state = FramePosition::End;
                 return Ok(Some(BodyPart::Trailers(trailers)));
             }
             *rest = length;
@@ -175,7 +175,7 @@ mod tests {
     fn body(messages: &[Vec<u8>], status: &Status) -> (Vec<u8>, Vec<u8>) {
         let mut out = BytesMut::new();
         for message in messages {
-            frame::put_encoded(&mut out, message);
+            frame::put_encoded_message(&mut out, message);
         }
         let before = out.to_vec();
         frame::put_trailers(&mut out, &Trailers::from_status(status));

@@ -326,7 +326,7 @@ impl FrameJoiner {
                 max_message_bytes: self.max_message_bytes,
             });
         }
-        frame::put_encoded(&mut self.frames, encoded);
+        frame::put_encoded_message(&mut self.frames, encoded);
         Ok(())
     }
 

@@ -224,8 +224,8 @@ fn a_second_message_is_rejected_by_its_header() {
 
 #[test]
 fn padded_text_in_several_parts_is_one_message() {
-    let start = crate::text::encode(&[0, 0, 0, 0]);
-    let end = crate::text::encode(&[2, 8, 9]);
+    let start = crate::base64_text::encode(&[0, 0, 0, 0]);
+    let end = crate::base64_text::encode(&[2, 8, 9]);
     for piece in 1..12 {
         let body = format!("{start}{end}");
         assert_eq!(

@@ -166,14 +166,14 @@ pub enum ActionSpec<'a> {
 pub fn build_update(inbox_id: &str, seconds: u64, steps: &[ActionSpec<'_>]) -> wire::IdentityUpdate {
     let client_timestamp_ns = seconds * 1_000_000_000;
     let placeholder = |_: &dyn Signer| Signature::Erc191(wire::RecoverableEcdsaSignature::default());
-    let unsigned = build_update_with(inbox_id, client_timestamp_ns, steps, &placeholder);
+    let unsigned = build_update_with_signing(inbox_id, client_timestamp_ns, steps, &placeholder);
     let text = Update::parse(&unsigned)
         .expect("a sound structure")
         .signature_text();
-    build_update_with(inbox_id, client_timestamp_ns, steps, &|signer| signer.sign(&text))
+    build_update_with_signing(inbox_id, client_timestamp_ns, steps, &|signer| signer.sign(&text))
 }
 
-fn build_update_with(
+fn build_update_with_signing(
     inbox_id: &str,
     client_timestamp_ns: u64,
     steps: &[ActionSpec<'_>],

@@ -15,11 +15,11 @@
 //! - [`handle`]: parses handles and checks claims;
 //! - [`history`]: replays an inbox's log; [`state_cache`] caches the results;
 //! - [`validation`]: runs all steps for one update. Start here;
-//! - [`request`]: checks the updates of one request against each other;
+//! - [`update_conflicts`]: checks the updates of one request against each other;
 //! - [`lookup`]: the lookup keys for identifiers and handles;
 //! - [`failure`]: the errors and their reason codes;
 //! - [`spec_choices`]: our decisions where the contract and IDENT are silent;
-//! - `builder`: signs updates for tests (feature `builder`).
+//! - `builder`: signs updates for tests (feature `building`).
 
 #[cfg(feature = "building")]
 pub mod builder;
@@ -29,7 +29,6 @@ pub mod history;
 pub mod identifier;
 pub mod inbox_id;
 pub mod lookup;
-pub mod request;
 pub mod signature;
 pub mod signature_text;
 pub mod spec_choices;
@@ -37,6 +36,7 @@ pub mod state;
 pub mod state_cache;
 pub mod timestamp;
 pub mod update;
+pub mod update_conflicts;
 pub mod validation;
 
 pub use failure::{IdentityFailure, Rejection};
@@ -45,6 +45,6 @@ pub use history::{History, HistoryEntry};
 pub use identifier::{EthereumAddress, MemberIdentifier};
 pub use lookup::{LookupError, LookupKey};
 pub use signature::wallet::{AccountId, WalletQuery, WalletVerdict, WalletVerdicts};
-pub use state::{AssociationChange, AssociationState, Change};
+pub use state::{AssociationChange, AssociationState, ChangeKind};
 pub use state_cache::StateCache;
 pub use validation::{CandidateUpdate, ValidatedUpdate, ValidationInputs};

@@ -131,7 +131,7 @@ impl Update<WireSignature> {
             client_timestamp_ns: update.client_timestamp_ns,
             actions,
         };
-        if parsed.actions.len() > 1 && parsed.claims().next().is_some() {
+        if parsed.actions.len() > 1 && parsed.claimed_handles().next().is_some() {
             return Err(StructureError::ClaimNotAlone);
         }
         Ok(parsed)
@@ -140,7 +140,7 @@ impl Update<WireSignature> {
 
 impl<S> Update<S> {
     /// Returns the handles that the update claims.
-    pub fn claims(&self) -> impl Iterator<Item = &Handle> {
+    pub fn claimed_handles(&self) -> impl Iterator<Item = &Handle> {
         self.actions.iter().filter_map(|action| match action {
             Action::ClaimHandle { handle, .. } => Some(handle),
             _ => None,
@@ -151,11 +151,14 @@ impl<S> Update<S> {
     ///
     /// # Errors
     /// Returns the first error from `replace`.
-    pub fn try_map<T, E>(&self, mut replace: impl FnMut(&S) -> Result<T, E>) -> Result<Update<T>, E> {
+    pub fn try_map_signatures<T, E>(
+        &self,
+        mut replace: impl FnMut(&S) -> Result<T, E>,
+    ) -> Result<Update<T>, E> {
         let actions = self
             .actions
             .iter()
-            .map(|action| action.try_map(&mut replace))
+            .map(|action| action.try_map_signatures(&mut replace))
             .collect::<Result<Vec<_>, E>>()?;
         Ok(Update {
             inbox_id: self.inbox_id.clone(),
@@ -191,7 +194,7 @@ impl<S> Action<S> {
         std::iter::once(first).chain(second)
     }
 
-    fn try_map<T, E>(&self, mut replace: impl FnMut(&S) -> Result<T, E>) -> Result<Action<T>, E> {
+    fn try_map_signatures<T, E>(&self, mut replace: impl FnMut(&S) -> Result<T, E>) -> Result<Action<T>, E> {
         Ok(match self {
             Action::CreateInbox {
                 initial,

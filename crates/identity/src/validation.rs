@@ -26,7 +26,7 @@ use crate::{
     handle::{Handle, HandleOwner, HandlePolicy},
     history::History,
     signature::{
-        CheckedSignature, SignatureError, SignedText, VerifiedSignature,
+        LocallyCheckedSignature, SignatureError, SignedText, VerifiedSignature,
         wallet::{WalletQuery, WalletVerdict, WalletVerdicts},
     },
     state::{AppliedUpdate, AssociationChange, AssociationState},
@@ -62,7 +62,7 @@ pub struct ValidatedUpdate {
 /// checked on a blockchain.
 #[derive(Clone, Debug)]
 pub struct CandidateUpdate {
-    update: Update<CheckedSignature>,
+    update: Update<LocallyCheckedSignature>,
     message_hash: [u8; 32],
 }
 
@@ -100,7 +100,7 @@ impl CandidateUpdate {
     /// Returns the handle that the update claims, if any.
     #[must_use]
     pub fn claimed_handle(&self) -> Option<&Handle> {
-        self.update.claims().next()
+        self.update.claimed_handles().next()
     }
 
     /// Validates the update against the complete history of its inbox.
@@ -179,10 +179,10 @@ impl CandidateUpdate {
 /// often share a signature.
 pub(crate) fn check_signatures(
     update: &Update<WireSignature>,
-) -> Result<Update<CheckedSignature>, SignatureError> {
+) -> Result<Update<LocallyCheckedSignature>, SignatureError> {
     let text = SignedText::new(update.signature_text());
-    let mut checked: HashMap<WireSignature, CheckedSignature> = HashMap::new();
-    update.try_map(|signature| {
+    let mut checked: HashMap<WireSignature, LocallyCheckedSignature> = HashMap::new();
+    update.try_map_signatures(|signature| {
         if let Some(known) = checked.get(signature) {
             return Ok(known.clone());
         }
@@ -194,8 +194,9 @@ pub(crate) fn check_signatures(
 
 /// Returns a copy of the update with all signatures treated as verified. Any wallet signatures must already
 /// have been confirmed on their blockchains.
-pub(crate) fn as_verified(update: &Update<CheckedSignature>) -> Update<VerifiedSignature> {
-    match update.try_map(|signature| Ok::<_, std::convert::Infallible>(signature.verified.clone())) {
+pub(crate) fn as_verified(update: &Update<LocallyCheckedSignature>) -> Update<VerifiedSignature> {
+    match update.try_map_signatures(|signature| Ok::<_, std::convert::Infallible>(signature.verified.clone()))
+    {
         Ok(verified) => verified,
         Err(never) => match never {},
     }

@@ -82,7 +82,7 @@ impl CallerId {
 
     /// Returns the id for one of the app's users or programs, where `role` is `user` or `program`. Both get
     /// the same limits as a token's subject.
-    fn app_caller(role: &str, part: &str) -> Self {
+    fn app_user_or_program(role: &str, part: &str) -> Self {
         Self {
             kind: CallerKind::Jwt,
             text: format!("{role}:{part}").into(),
@@ -92,13 +92,13 @@ impl CallerId {
     /// Returns the id for a user of the app, shared by all of the user's devices.
     #[must_use]
     pub fn user(user: &UserId) -> Self {
-        Self::app_caller("user", &hash_unless_plain(user.as_str()))
+        Self::app_user_or_program("user", &hash_unless_plain(user.as_str()))
     }
 
     /// Returns the id for a program that the app vouches for.
     #[must_use]
     pub fn program(name: &AgentName) -> Self {
-        Self::app_caller("program", name.as_str())
+        Self::app_user_or_program("program", name.as_str())
     }
 
     /// Returns the id for a registered agent.
@@ -153,7 +153,7 @@ impl CallerId {
         }
     }
 
-    /// Returns the id of this caller's [site](Self::site) (its IPv6 /48 network) if it has one, or this id
+    /// Returns the id of this caller's [site](Self::ipv6_site) (its IPv6 /48 network) if it has one, or this id
     /// otherwise. Use it for limits that keep only one counter per caller.
     #[must_use]
     pub fn ipv6_site_or_self(&self) -> Self {
@@ -216,7 +216,7 @@ fn hash_unless_plain(part: &str) -> String {
 }
 
 /// Normalises a part of a caller id that an operator wrote either in full or in its hashed form.
-fn normalize_part(part: &str) -> String {
+fn normalize_id_part(part: &str) -> String {
     if is_short_and_plain(part) {
         return part.to_owned();
     }
@@ -243,7 +243,7 @@ impl FromStr for CallerId {
     fn from_str(text: &str) -> Result<Self, CallerIdError> {
         let id = match text.split_once(':') {
             Some(("api_key", name)) if !name.is_empty() && !name.starts_with('@') => {
-                let key = |name| Self::new(CallerKind::ApiKey, &normalize_part(name));
+                let key = |name| Self::new(CallerKind::ApiKey, &normalize_id_part(name));
                 match name.split_once('@') {
                     Some((name, address)) => {
                         Self::parse_address(address).map(|address| key(name).with_address(&address))
@@ -254,11 +254,11 @@ impl FromStr for CallerId {
             Some(("jwt", name)) => name.split_once('#').map(|(issuer, subject)| {
                 Self::new(
                     CallerKind::Jwt,
-                    &[normalize_part(issuer), normalize_part(subject)].join("#"),
+                    &[normalize_id_part(issuer), normalize_id_part(subject)].join("#"),
                 )
             }),
             Some((role @ ("user" | "program"), name)) if !name.is_empty() => {
-                Some(Self::app_caller(role, &normalize_part(name)))
+                Some(Self::app_user_or_program(role, &normalize_id_part(name)))
             }
             Some(("agent", agent)) => agent.parse().ok().map(Self::agent),
             Some(("ip", address)) => Self::parse_address(address),
@@ -383,7 +383,7 @@ impl Caller {
 
     /// Returns whether the client is a guest: it has presented no login or credential, in a deployment where
     /// other callers may have one. Guest identities cost nothing to create, so all guests together are
-    /// limited to a part of each [`Pool`](crate::Pool).
+    /// limited to a part of each [`LeasePool`](crate::LeasePool).
     #[must_use]
     pub const fn is_guest(&self) -> bool {
         matches!(self.role, Role::Client { is_guest: true, .. })

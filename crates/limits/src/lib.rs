@@ -32,7 +32,7 @@ pub use caller::{Caller, CallerId, CallerIdError, CallerKind, rate_limit_network
 pub use category::{Category, TransferKind};
 pub use limiter::{LimitCounters, Limiter, RejectionCount};
 pub use login::Login;
-pub use pool::{Evictable, EvictionLevel, Lease, Pool, Transfer, has_stalled};
+pub use pool::{Evictable, EvictionLevel, Lease, LeasePool, Transfer, has_stalled};
 pub use rate::{Rate, Rates, RatesError};
 pub use scale::LimitScale;
 pub use settings::RateSettings;

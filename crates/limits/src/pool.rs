@@ -1,7 +1,7 @@
 //! A non-blocking counting semaphore with a per-caller quota, for resources such as bytes of memory or
 //! connections to a server. Its permits are [`Lease`]s, which expire unless they are renewed.
 //!
-//! One caller can hold at most a third of a [`Pool`]. An additional reserve serves callers that use very
+//! One caller can hold at most a third of a [`LeasePool`]. An additional reserve serves callers that use very
 //! little, so small calls still succeed while a few callers hold everything else. All
 //! [guests](crate::Caller::is_guest) together can hold at most half, and never use the reserve.
 
@@ -32,16 +32,16 @@ const CHECK_INTERVAL_NS: u64 = 120_000_000_000;
 /// A non-blocking semaphore from which callers lease units of a resource, subject to a per-caller quota.
 /// Clones share the same units.
 #[derive(Clone, Debug)]
-pub struct Pool(Rc<RefCell<State>>);
+pub struct LeasePool(Rc<RefCell<PoolState>>);
 
 #[derive(Debug, Default)]
-struct State {
+struct PoolState {
     capacity: u64,
     used: u64,
     /// The part of `used` that guests hold.
     used_by_guests: u64,
     by_caller: BTreeMap<LeaseHolder, u64>,
-    entries: BTreeMap<u64, Entry>,
+    entries: BTreeMap<u64, LeaseEntry>,
     last_id: u64,
     checked_ns: u64,
 }
@@ -55,14 +55,14 @@ struct LeaseHolder {
 }
 
 #[derive(Debug)]
-struct Entry {
+struct LeaseEntry {
     caller: LeaseHolder,
     units: u64,
     is_renewed: bool,
     output: Option<Weak<dyn Evictable>>,
 }
 
-impl Pool {
+impl LeasePool {
     /// The number of callers that can hold their full quota at the same time. Each quota is the pool's
     /// capacity divided by this.
     pub const QUOTAS: u64 = 3;
@@ -70,9 +70,9 @@ impl Pool {
     /// Creates a pool of `capacity` units, plus a reserve of an eighth of that.
     #[must_use]
     pub fn new(capacity: u64) -> Self {
-        Self(Rc::new(RefCell::new(State {
+        Self(Rc::new(RefCell::new(PoolState {
             capacity,
-            ..State::default()
+            ..PoolState::default()
         })))
     }
 
@@ -83,7 +83,7 @@ impl Pool {
         self.start_lease(caller, false, now_ns)
     }
 
-    /// Like [`Pool::lease`], but draws from the half of the pool that all guests share.
+    /// Like [`LeasePool::lease`], but draws from the half of the pool that all guests share.
     #[must_use]
     pub fn guest_lease(&self, caller: Option<&CallerId>, now_ns: u64) -> Lease {
         self.start_lease(caller, true, now_ns)
@@ -110,7 +110,7 @@ impl Pool {
     }
 }
 
-impl State {
+impl PoolState {
     /// Returns how many more units `caller` could acquire if it released `own_units` and other callers
     /// released `other_units`. If `caller` is a guest, `other_units` must be held by guests.
     fn available_after_release(&self, caller: &LeaseHolder, own_units: u64, other_units: u64) -> u64 {
@@ -124,7 +124,7 @@ impl State {
         };
         let within = |own: u64, all: u64| own.saturating_sub(held).min(free(all));
         let with_reserve = self.capacity.saturating_add(self.capacity / RESERVE_DIVISOR);
-        within(self.capacity / Pool::QUOTAS, self.capacity)
+        within(self.capacity / LeasePool::QUOTAS, self.capacity)
             .max(within(self.capacity / SMALL_CALLER_DIVISOR, with_reserve))
     }
 
@@ -165,7 +165,7 @@ impl State {
 /// resized at least every two minutes.
 #[derive(Debug, Default)]
 pub struct Lease {
-    holder: Option<(Pool, LeaseHolder)>,
+    holder: Option<(LeasePool, LeaseHolder)>,
     id: u64,
     units: u64,
     output: Option<Weak<dyn Evictable>>,
@@ -216,7 +216,7 @@ impl Lease {
             *state.by_caller.entry(caller.clone()).or_default() += units;
             state.entries.insert(
                 self.id,
-                Entry {
+                LeaseEntry {
                     caller: caller.clone(),
                     units,
                     is_renewed: true,
@@ -237,14 +237,14 @@ impl Drop for Lease {
 mod tests {
     use super::*;
 
-    fn acquire(pool: &Pool, name: &str, units: u64) -> Option<Lease> {
+    fn acquire(pool: &LeasePool, name: &str, units: u64) -> Option<Lease> {
         let mut lease = pool.lease(Some(&CallerId::api_key(name)), 0);
         lease.try_resize(units, 0).then_some(lease)
     }
 
     #[test]
     fn one_caller_gets_a_third_however_it_splits_its_leases() {
-        let pool = Pool::new(3_000);
+        let pool = LeasePool::new(3_000);
         let leases: Vec<_> = std::iter::from_fn(|| acquire(&pool, "greedy", 10)).collect();
         assert_eq!(pool.used(), 1_000);
         assert!(acquire(&pool, "other", 1_000).is_some());
@@ -255,7 +255,7 @@ mod tests {
 
     #[test]
     fn a_full_pool_serves_small_callers_until_its_reserve_is_used() {
-        let pool = Pool::new(3_840);
+        let pool = LeasePool::new(3_840);
         let _large = ["a", "b", "c"].map(|name| acquire(&pool, name, 1_280).expect("a quota"));
         assert!(acquire(&pool, "a", 1).is_none() && acquire(&pool, "d", 31).is_none());
         let small: Vec<_> = (0..100)
@@ -266,7 +266,7 @@ mod tests {
 
     #[test]
     fn any_number_of_guests_leaves_a_whole_quota_and_the_reserve_to_the_others() {
-        let pool = Pool::new(3_840);
+        let pool = LeasePool::new(3_840);
         let fill = || {
             let guests = (0..200).map(|n| {
                 let mut lease = pool.guest_lease(Some(&CallerId::api_key(&n.to_string())), 0);
@@ -285,7 +285,7 @@ mod tests {
 
     #[test]
     fn growing_must_leave_the_spare_units_and_shrinking_always_works() {
-        let mut lease = acquire(&Pool::new(300), "a", 50).expect("room");
+        let mut lease = acquire(&LeasePool::new(300), "a", 50).expect("room");
         assert!(!lease.try_resize(60, 41) && lease.try_resize(60, 40));
         assert!(lease.try_resize(10, u64::MAX));
         assert_eq!(lease.available_units(), 90);
@@ -293,7 +293,7 @@ mod tests {
 
     #[test]
     fn a_lease_ends_unless_it_is_renewed() {
-        let pool = Pool::new(300);
+        let pool = LeasePool::new(300);
         let abandoned = acquire(&pool, "a", 50);
         let mut renewed = acquire(&pool, "a", 7).expect("room");
         for check in 1..=2 {

@@ -5,7 +5,7 @@ use conclave_grpc_web::Status;
 use conclave_proto::conclave::registry::v1::{Device, device::State};
 use conclave_registry::{Registry, RegistryConfiguration, SCHEMA};
 use conclave_sql::Sql;
-use conclave_topiclog::command::{Body, Command, RestorePlan, Step};
+use conclave_topiclog::command::{Body, Command, CommandStep, RestorePlan};
 use prost::bytes::Bytes;
 use serde_json::{Value, json};
 
@@ -46,7 +46,7 @@ pub fn handle(
             let erased = registry.erase_user(&user, listed)?;
             json!({ "devices": erased.devices, "wasSuspended": erased.was_suspended })
         }
-        Command::Step(Step::Keys) => json!({
+        Command::Step(CommandStep::Keys) => json!({
             "firstKey": registry.signer().thumbprint_uri(),
             "isPinned": registry.is_pinned(),
             "configuredKey": registry.configured_key().map(|key| key.thumbprint_uri()),
@@ -58,7 +58,7 @@ pub fn handle(
         }
         Command::RotateKey { now } => {
             let notice_seconds = if now { 0 } else { ROTATION_NOTICE_SECONDS };
-            let rotated = registry.rotate(notice_seconds, now_ns, randomness)?;
+            let rotated = registry.rotate_key(notice_seconds, now_ns, randomness)?;
             json!({ "key": rotated.key.thumbprint_uri(), "signsFromMs": rotated.signs_from_ns / 1_000_000 })
         }
         _ => return Err(command.unimplemented_error()),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use conclave_operations::configuration::{ConfigurationError, Settings, Value, variables};
+use conclave_operations::configuration::{ConfigurationError, Settings, VariableValue, variables};
 
 const PAGE: &str = include_str!("../../../docs/configuration.md");
 
@@ -91,7 +91,9 @@ impl Row {
             .filter(|(name, _)| *name != self.name)
             .map(|(name, value)| (name.to_owned(), value.to_owned()));
         let own = value.map(|value| (self.variable(), value.to_owned()));
-        let texts = others.chain(own).map(|(name, value)| (name, Value::Text(value)));
+        let texts = others
+            .chain(own)
+            .map(|(name, value)| (name, VariableValue::Text(value)));
         // Use time 0, so that the longest retention does not overflow the expiry.
         Settings::from_variables(texts, 0)
     }

@@ -5,15 +5,15 @@
 //! - [`dispatcher`]: stores recipients, subscriptions and pending deliveries, and chooses what to send. Start
 //!   here;
 //! - [`request`]: the RPC validation that needs no storage;
-//! - [`calls`]: the messages between the Worker and the Durable Objects;
+//! - [`internal_messages`]: the messages between the Worker and the Durable Objects;
 //! - [`event`]: which envelopes wake which subscribers;
 //! - [`target`]: where a recipient's pushes are sent, with `webhook` and `web_push` as the two channels;
-//! - [`settings`], [`address`]: the operator's settings, and the URLs that they allow.
+//! - [`settings`], [`allowed_hosts`]: the operator's settings, and the URLs that they allow.
 
-pub mod address;
-pub mod calls;
+pub mod allowed_hosts;
 pub mod dispatcher;
 pub mod event;
+pub mod internal_messages;
 pub mod request;
 pub mod settings;
 pub mod target;

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use conclave_envelope::{Editions, Topic, TopicKind, request::wire::Entries};
+use conclave_envelope::{Editions, Topic, TopicKind, request::repeated_fields::RepeatedFieldEntries};
 use conclave_grpc_web::Status;
 use conclave_proto::{
     conclave::push::v1 as web,
@@ -18,8 +18,8 @@ use sha2::{Digest as _, Sha256};
 
 use crate::{
     PushSettings,
-    calls::{Changes, RecipientAuth},
     event::{HMAC_KEY_BYTES, HMAC_KEYS_MAX},
+    internal_messages::{RecipientAuth, SubscriptionChanges},
     target::Target,
     web_push::{self, WebPush},
     webhook::Webhook,
@@ -97,9 +97,9 @@ pub fn parse_unregister(message: Bytes) -> Result<RecipientAuth, Status> {
 /// # Errors
 /// INVALID_ARGUMENT if the request cannot be decoded, or has too many changes or keys.
 pub fn decode_update(message: Bytes) -> Result<wire::UpdateSubscriptionsRequest, Status> {
-    let entries = |field| Entries::new(message.clone(), field).flatten();
+    let entries = |field| RepeatedFieldEntries::new(message.clone(), field).flatten();
     let mut changes = entries(ADDS_FIELD).chain(entries(REMOVES_FIELD));
-    let mut keys = entries(ADDS_FIELD).flat_map(|add| Entries::new(add, KEYS_FIELD));
+    let mut keys = entries(ADDS_FIELD).flat_map(|add| RepeatedFieldEntries::new(add, KEYS_FIELD));
     let keys_max = CHANGES_MAX * HMAC_KEYS_MAX;
     if changes.nth(CHANGES_MAX).is_some() || keys.nth(keys_max).is_some() {
         return Err(Status::invalid_argument(format!(
@@ -116,9 +116,9 @@ pub fn decode_update(message: Bytes) -> Result<wire::UpdateSubscriptionsRequest,
 pub fn validate_update(
     request: wire::UpdateSubscriptionsRequest,
     editions: Editions,
-) -> Result<ParsedRequest<Changes>, Status> {
+) -> Result<ParsedRequest<SubscriptionChanges>, Status> {
     let owner = parse_recipient_auth(request.recipient_id, &request.recipient_secret)?;
-    let changes = Changes {
+    let changes = SubscriptionChanges {
         adds: request.adds,
         removes: request.removes,
     };
@@ -126,7 +126,7 @@ pub fn validate_update(
     Ok(ParsedRequest { owner, content })
 }
 
-fn check_changes(changes: &Changes, editions: Editions) -> Result<(), Status> {
+fn check_changes(changes: &SubscriptionChanges, editions: Editions) -> Result<(), Status> {
     let mut seen = BTreeSet::new();
     let mut check_topic = |topic: &Bytes| {
         let topic = wire::Topic { topic: topic.clone() };

@@ -1,10 +1,10 @@
 //! The operator's push settings, and the validation of URLs against them. Start at
-//! `PushSettings::resolve_route`.
+//! `PushSettings::resolve_destination`.
 
 use conclave_url::{HttpUrl, Origin};
 
 use crate::{
-    address::{self, AddressError, Domains, LocalOrigins},
+    allowed_hosts::{self, AddressError, AllowedDomains, LocalOrigins},
     target::Channel,
 };
 
@@ -26,7 +26,7 @@ const WEB_PUSH_HOSTS: [&str; 5] = [
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PushSettings {
     /// The domains allowed in webhook URLs.
-    pub webhook_domains: Domains,
+    pub webhook_domains: AllowedDomains,
     /// Whether browsers can register for Web Push.
     pub is_web_enabled: bool,
     /// Loopback origins that are allowed as push targets, for development and tests.
@@ -45,7 +45,7 @@ pub struct PushSettings {
 impl Default for PushSettings {
     fn default() -> Self {
         Self {
-            webhook_domains: Domains::default(),
+            webhook_domains: AllowedDomains::default(),
             is_web_enabled: true,
             local_origins: LocalOrigins::default(),
             contact: None,
@@ -58,7 +58,7 @@ impl Default for PushSettings {
 
 /// The destination of a push URL that the settings allow.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Route {
+pub(crate) struct PushDestination {
     pub(crate) origin: Origin,
     /// The host name used as the key for per-host concurrency limits, or the whole origin for a local server.
     pub(crate) host: String,
@@ -75,23 +75,30 @@ impl PushSettings {
 
     /// Checks that the settings allow `url` for `channel`, and returns its destination. Runs at registration
     /// and again before each attempt (PUSH-256).
-    pub(crate) fn resolve_route(&self, channel: Channel, url: &str) -> Result<Route, AddressError> {
+    pub(crate) fn resolve_destination(
+        &self,
+        channel: Channel,
+        url: &str,
+    ) -> Result<PushDestination, AddressError> {
         let origin = HttpUrl::parse(url)?.origin().clone();
         let is_local = self.local_origins.contains(&origin);
         let host = match is_local {
             true => origin.to_string(),
-            false => address::public_https_domain(&origin)?.to_owned(),
+            false => allowed_hosts::public_https_domain(&origin)?.to_owned(),
         };
         let is_listed = match channel {
             Channel::Webhook => self.webhook_domains.contains(&host),
             Channel::WebPush => {
-                origin.port().is_none() && WEB_PUSH_HOSTS.iter().any(|known| address::matches(known, &host))
+                origin.port().is_none()
+                    && WEB_PUSH_HOSTS
+                        .iter()
+                        .any(|known| allowed_hosts::host_matches(known, &host))
             }
         };
         if !self.is_channel_enabled(channel) || !(is_local || is_listed) {
             return Err(AddressError::NotAllowed);
         }
-        Ok(Route {
+        Ok(PushDestination {
             origin,
             host,
             is_local,
@@ -106,7 +113,8 @@ impl PushSettings {
 /// name.
 pub fn parse_contact(text: &str) -> Result<Option<String>, String> {
     let is_mail = text.starts_with("mailto:") && text.contains('@') && !text.contains(char::is_whitespace);
-    let is_site = HttpUrl::parse(text).is_ok_and(|url| address::public_https_domain(url.origin()).is_ok());
+    let is_site =
+        HttpUrl::parse(text).is_ok_and(|url| allowed_hosts::public_https_domain(url.origin()).is_ok());
     match text {
         "" => Ok(None),
         _ if is_mail || is_site => Ok(Some(text.to_owned())),

@@ -21,7 +21,7 @@ use sha2::Sha256;
 
 use crate::{
     PushSettings,
-    settings::Route,
+    settings::PushDestination,
     target::{Channel, PushRequest},
 };
 
@@ -62,7 +62,7 @@ impl WebPush {
         let invalid = |text: String| Status::invalid_argument(text);
         check_enabled(settings)?;
         settings
-            .resolve_route(Channel::WebPush, &request.endpoint)
+            .resolve_destination(Channel::WebPush, &request.endpoint)
             .map_err(|error| invalid(format!("endpoint {error}")))?;
         if request.p256dh.len() != PUBLIC_KEY_BYTES || PublicKey::from_sec1_bytes(&request.p256dh).is_err() {
             return Err(invalid("p256dh is not an uncompressed P-256 point".to_owned()));
@@ -98,7 +98,7 @@ impl WebPush {
 
     /// Returns the JSON claims of the VAPID token. They stay the same for an hour across all browsers that
     /// share a push service and an app.
-    pub(crate) fn vapid_claims(&self, route: &Route, contact: Option<&str>, now_ms: u64) -> String {
+    pub(crate) fn vapid_claims(&self, route: &PushDestination, contact: Option<&str>, now_ms: u64) -> String {
         let claims = json!({
             "aud": route.origin.to_string(),
             "exp": now_ms / 1_000 / TOKEN_REUSE_SECONDS * TOKEN_REUSE_SECONDS + TOKEN_SECONDS,
@@ -111,7 +111,7 @@ impl WebPush {
     /// corrupt.
     pub(crate) fn build_request(
         &self,
-        route: &Route,
+        route: &PushDestination,
         token: String,
         randomness: &mut dyn Randomness,
     ) -> Option<PushRequest> {
@@ -184,7 +184,7 @@ fn derive_hkdf<const N: usize>(salt: &[u8], secret: &[u8], info: &[u8]) -> Optio
     Some(output)
 }
 
-/// Signs `claims` and returns the value of the VAPID `vapid_authorization` header (RFC 8292, section 3).
+/// Signs `claims` and returns the value of the VAPID `authorization` header (RFC 8292, section 3).
 pub(crate) fn vapid_authorization(vapid: &SigningKey, claims: &str) -> String {
     let signed = [r#"{"typ":"JWT","alg":"ES256"}"#, claims]
         .map(|part| base64url::encode(part.as_bytes()))

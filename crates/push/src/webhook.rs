@@ -42,7 +42,7 @@ impl Webhook {
             ));
         }
         settings
-            .resolve_route(Channel::Webhook, &url)
+            .resolve_destination(Channel::Webhook, &url)
             .map_err(|error| Status::invalid_argument(format!("url {error}")))?;
         if !SIGNING_KEY_BYTES.contains(&signing_key.len()) {
             return Err(Status::invalid_argument(format!(

@@ -10,7 +10,7 @@ use crate::{
     Registry,
     device_list::{self, DeviceList, LISTED_DEVICES_MAX, StoredDevice},
     failure::Failure,
-    request::{Sender, UserKey},
+    request::{UserKey, VerifiedSender},
     to_milliseconds,
 };
 
@@ -69,16 +69,16 @@ impl<S: Sql> Registry<S> {
 
     /// Records that the user has just opened the app on the sending device, which makes it the user's most
     /// recently used one. A retired device is left unchanged.
-    pub(crate) fn report_opened(&self, sender: &Sender, now_ns: u64) -> Result<(), Status> {
+    pub(crate) fn record_app_opened(&self, sender: &VerifiedSender, now_ns: u64) -> Result<(), Status> {
         let agent = sender.require_agent()?;
         let user = sender.require_user()?;
         let name = device_name(agent);
         let now_ms = to_milliseconds(now_ns);
-        self.write(|| {
+        self.in_transaction(|| {
             if let Some(card) = &sender.card
                 && self.device_owner(&name)?.is_none()
             {
-                self.readmit(card, agent, user, now_ns)?;
+                self.readmit_device(card, agent, user, now_ns)?;
             }
             self.require_device(&name, Some(user))?;
             let last = self.last_opened_device(user)?;
@@ -108,9 +108,9 @@ impl<S: Sql> Registry<S> {
         owner: Option<&UserId>,
         now_ns: u64,
     ) -> Result<bool, Status> {
-        self.write(|| {
+        self.in_transaction(|| {
             self.require_device(name, owner)?;
-            self.exists(
+            self.row_exists(
                 "UPDATE device SET retired_ms = ? WHERE agent_name = ? AND retired_ms IS NULL RETURNING 1",
                 &[Value::integer(to_milliseconds(now_ns))?, name.as_str().into()],
             )
@@ -157,7 +157,7 @@ impl<S: Sql> Registry<S> {
     }
 
     pub(crate) fn is_retired(&self, agent: AgentId) -> Result<bool, Failure> {
-        self.exists(
+        self.row_exists(
             "SELECT 1 FROM device WHERE agent_name = ? AND retired_ms IS NOT NULL",
             &[device_name(agent).as_str().into()],
         )

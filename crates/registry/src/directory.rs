@@ -60,6 +60,6 @@ impl<S: Sql> Registry<S> {
     /// # Errors
     /// `INTERNAL` if storage fails.
     pub fn agent_count(&self) -> Result<u64, Status> {
-        Ok(self.count("SELECT count(*) FROM agent")?)
+        Ok(self.query_count("SELECT count(*) FROM agent")?)
     }
 }

@@ -42,7 +42,7 @@ impl<S: Sql> Registry<S> {
         after: Option<&AgentName>,
         now_ns: u64,
     ) -> Result<DevicePage, Status> {
-        self.write(|| {
+        self.in_transaction(|| {
             self.sql.execute(
                 "UPDATE device SET retired_ms = ? WHERE user_id = ? AND retired_ms IS NULL",
                 &[Value::integer(to_milliseconds(now_ns))?, user_id_blob(user)],
@@ -76,24 +76,24 @@ impl<S: Sql> Registry<S> {
     pub fn erase_user(&self, user: &UserId, listed: u32) -> Result<ErasureResult, Status> {
         let id = [user_id_blob(user)];
         let caller = CallerId::user(user);
-        self.write(|| {
+        self.in_transaction(|| {
             // Fail if the user still has a device that is not retired. Retiring it here would hide it from
             // the caller, who must also erase that device's conversations.
-            if self.exists("SELECT 1 FROM device WHERE user_id = ? AND retired_ms IS NULL LIMIT 1", &id)? {
+            if self.row_exists("SELECT 1 FROM device WHERE user_id = ? AND retired_ms IS NULL LIMIT 1", &id)? {
                 return Err(Failure(Status::failed_precondition(
                     "the user has a device that is not retired; end the user's login, and erase the user again",
                 )));
             }
             // The user may have added a device and retired it between the calls to `retire_user` and
             // `erase_user`.
-            if self.exists("SELECT 1 FROM device WHERE user_id = ? LIMIT 1 OFFSET ?", &[user_id_blob(user), listed.into()])? {
+            if self.row_exists("SELECT 1 FROM device WHERE user_id = ? LIMIT 1 OFFSET ?", &[user_id_blob(user), listed.into()])? {
                 return Err(Failure(Status::failed_precondition(
                     "the user added a device during the erasure; end the user's login, and erase the user \
                      again",
                 )));
             }
             let devices = self.sql.query("UPDATE device SET user_id = x'', opened_ms = 0 WHERE user_id = ? RETURNING 1", &id)?;
-            self.erase_charges(caller.as_str())?;
+            self.erase_token_buckets(caller.as_str())?;
             Ok(ErasureResult {
                 devices: devices.len() as u64,
                 was_suspended: self.resume_caller(&caller).map_err(Failure)?,

@@ -14,29 +14,29 @@
 //! | `devices`, `device_list` | store users' devices, and decide which are active |
 //! | `readmission` | restores the agent card of a device that is missing from a backup |
 //! | `erasure` | removes a user's id |
-//! | `name_token`, `rate` | one-time tokens, and the registration rate limit per caller |
-//! | `suspension`, `callers` | suspend names and callers |
-//! | `rotation` | rotates the key that signs agent cards |
+//! | `name_token`, `registration_rate_limit` | one-time tokens, and the registration rate limit per caller |
+//! | `suspension`, `caller_suspension` | suspend names and callers |
+//! | `key_rotation` | rotates the key that signs agent cards |
 //! | `directory` | looks up and lists agent cards |
 //! | `timestamp` | signs a hash together with the current time and the states of agents |
-//! | `access` | tells the Worker which keys and callers to accept |
+//! | `access_list` | tells the Worker which keys and callers to accept |
 //!
 //! Names and keys are assigned permanently: an agent card never expires or changes.
 
-mod access;
-mod callers;
+mod access_list;
+mod caller_suspension;
 pub mod configuration;
 mod device_list;
 mod devices;
 mod directory;
 mod erasure;
 mod failure;
+mod key_rotation;
 mod name_token;
-mod rate;
 mod readmission;
 mod registration;
+mod registration_rate_limit;
 mod request;
-mod rotation;
 mod storage;
 mod suspension;
 mod timestamp;
@@ -54,21 +54,21 @@ use conclave_proto::{
 };
 use conclave_sql::{Sql, Value};
 use failure::Failure;
+use key_rotation::RegistrySigningKeys;
 use prost::Message;
-use rotation::Signers;
 use std::cell::RefCell;
 
-pub use access::ACCESS_METHOD;
-pub use callers::SUSPENDED_CALLERS_MAX;
+pub use access_list::ACCESS_METHOD;
+pub use caller_suspension::SUSPENDED_CALLERS_MAX;
 pub use configuration::{AdmissionToken, AdmissionTokenError, NamePolicy, RegistryConfiguration};
 pub use device_list::{ACTIVE_DEVICES_MAX, ACTIVE_MS, LISTED_DEVICES_MAX};
 pub use devices::{IS_RETIRED_METHOD, RECENTLY_RETIRED_MAX};
 pub use directory::LIST_PAGE_LENGTH;
 pub use erasure::{DevicePage, ErasureResult};
+pub use key_rotation::RotationResult;
 pub use name_token::TOKEN_LIFETIME_SECONDS_DEFAULT;
 pub use registration::AGENT_ID_ATTEMPTS_MAX;
 pub use request::REQUEST_BYTES_MAX;
-pub use rotation::RotationResult;
 pub use storage::{RegistryOpenError, SCHEMA};
 pub use suspension::SUSPENDED_NAMES_MAX;
 pub use timestamp::TIMESTAMP_AGENTS_MAX;
@@ -87,7 +87,7 @@ const fn to_milliseconds(nanoseconds: u64) -> u64 {
 #[derive(Debug)]
 pub struct Registry<S> {
     sql: S,
-    signers: RefCell<Signers>,
+    signers: RefCell<RegistrySigningKeys>,
     configuration: RegistryConfiguration,
     wire_version: WireVersion,
 }
@@ -185,7 +185,7 @@ impl<S: Sql> Registry<S> {
             Ok(self.get_signer().encode_to_vec())
         } else if path == Register::PATH {
             let attempt = request::parse_registration(request)?;
-            let answer = self.write(|| self.register(&attempt, now_ns, randomness))?;
+            let answer = self.in_transaction(|| self.register(&attempt, now_ns, randomness))?;
             Ok(RegisterResponse { result: Some(answer) }.encode_to_vec())
         } else if path == Lookup::PATH {
             let key = request::parse_lookup(request::decode::<Lookup>(request)?)?;
@@ -202,7 +202,7 @@ impl<S: Sql> Registry<S> {
             Ok(user.encode_to_vec())
         } else if path == ReportOpened::PATH {
             let (_, sender) = request::parse_user_call::<ReportOpened>(request)?;
-            self.report_opened(&sender, now_ns)?;
+            self.record_app_opened(&sender, now_ns)?;
             Ok(ReportOpenedResponse {}.encode_to_vec())
         } else if path == RetireDevice::PATH {
             let (request, sender) = request::parse_user_call::<RetireDevice>(request)?;
@@ -230,15 +230,15 @@ impl<S: Sql> Registry<S> {
     }
 
     /// Runs `body` in a transaction.
-    fn write<T>(&self, body: impl FnOnce() -> Result<T, Failure>) -> Result<T, Status> {
+    fn in_transaction<T>(&self, body: impl FnOnce() -> Result<T, Failure>) -> Result<T, Status> {
         Ok(self.sql.transaction(body)?)
     }
 
-    fn exists(&self, statement: &str, parameters: &[Value]) -> Result<bool, Failure> {
+    fn row_exists(&self, statement: &str, parameters: &[Value]) -> Result<bool, Failure> {
         Ok(!self.sql.query(statement, parameters)?.is_empty())
     }
 
-    fn count(&self, statement: &str) -> Result<u64, Failure> {
+    fn query_count(&self, statement: &str) -> Result<u64, Failure> {
         Ok(self
             .sql
             .query(statement, &[])?

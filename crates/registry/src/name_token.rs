@@ -30,14 +30,14 @@ impl<S: Sql> Registry<S> {
                 "the name {name} starts with a prefix that is reserved for users' devices"
             )));
         }
-        if self.is_taken(name)? {
+        if self.is_name_taken(name)? {
             return Err(Status::failed_precondition(format!(
                 "the name {name} is already registered"
             )));
         }
         let token = format!("nmt_{}", base64url::encode(&random_array::<24>(randomness)));
         let now = to_seconds(now_ns);
-        self.write(|| {
+        self.in_transaction(|| {
             self.sql.execute("DELETE FROM name_token WHERE expires_seconds <= ?", &[Value::integer(now)?])?;
             Ok(self.sql.execute(
                 "INSERT OR REPLACE INTO name_token (agent_name, token_hash, expires_seconds) VALUES (?, ?, ?)",
@@ -52,7 +52,7 @@ impl<S: Sql> Registry<S> {
         let Some(token) = &attempt.admission_token else {
             return Ok(false);
         };
-        self.exists(
+        self.row_exists(
             "SELECT 1 FROM name_token WHERE agent_name = ? AND token_hash = ? AND expires_seconds > ?",
             &[
                 attempt.request.agent_name.as_str().into(),
@@ -65,7 +65,7 @@ impl<S: Sql> Registry<S> {
     /// Returns whether an unexpired one-time token exists for `name`, which reserves the name for the token's
     /// holder.
     pub(crate) fn is_reserved_by_token(&self, name: &AgentName, now_ns: u64) -> Result<bool, Failure> {
-        self.exists(
+        self.row_exists(
             "SELECT 1 FROM name_token WHERE agent_name = ? AND expires_seconds > ?",
             &[name.as_str().into(), Value::integer(to_seconds(now_ns))?],
         )

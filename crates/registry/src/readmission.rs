@@ -15,7 +15,7 @@ impl<S: Sql> Registry<S> {
     /// Stores `card` again as a device of `user`, keeping its original issue date. The Worker must already
     /// have verified the user's login and the proof from `agent` that contained the card. Must be called
     /// inside a transaction.
-    pub(crate) fn readmit(
+    pub(crate) fn readmit_device(
         &self,
         card: &EncodedAgentCard,
         agent: AgentId,
@@ -33,7 +33,7 @@ impl<S: Sql> Registry<S> {
             })?;
         // The card of an erased user's device is kept, so such a device is rejected here too. Retrying can
         // never succeed, so tell the device that it is retired.
-        if self.is_in_use(&card)? {
+        if self.has_conflicting_card(&card)? {
             return Err(Failure(device_retired()));
         }
         if self.is_agent_suspended(agent, card.agent_name(), Some(user))? {
@@ -47,8 +47,8 @@ impl<S: Sql> Registry<S> {
     }
 
     /// Returns whether a stored agent card already has the same id, name or key as `card`.
-    fn is_in_use(&self, card: &AgentCard) -> Result<bool, Failure> {
-        self.exists(
+    fn has_conflicting_card(&self, card: &AgentCard) -> Result<bool, Failure> {
+        self.row_exists(
             "SELECT 1 FROM agent WHERE agent_id = ? OR agent_name = ? OR key_thumbprint = ?",
             &[
                 card.agent_id().as_bytes().as_slice().into(),

@@ -34,7 +34,7 @@ impl<S: Sql> Registry<S> {
         randomness: &mut dyn Randomness,
     ) -> Result<RegisterResult, Failure> {
         let request = &attempt.request;
-        let stored = self.stored_response(request)?;
+        let stored = self.find_response_for_retry(request)?;
         let is_granted = attempt.is_authenticated_program() || self.has_name_token(attempt, now_ns)?;
         // A retry of a successful registration is always permitted, because the first attempt may have used
         // up its one-time token.
@@ -43,7 +43,7 @@ impl<S: Sql> Registry<S> {
         let charge = if is_permitted {
             None
         } else {
-            self.check_rate(&attempt.caller, now_ns)?
+            self.check_rate_limit(&attempt.caller, now_ns)?
         };
         let shared_token = self.configuration.admission_token.as_ref();
         let is_admitted = is_permitted
@@ -68,7 +68,7 @@ impl<S: Sql> Registry<S> {
         let card = self.issue_card(request, attempt.device_owner(), now_ns, randomness)?;
         self.delete_name_token(&request.agent_name)?;
         if let Some(charge) = charge {
-            self.store_charge(&attempt.caller, &charge)?;
+            self.store_token_buckets(&attempt.caller, &charge)?;
         }
         Ok(RegisterResult::AgentCard(card.into()))
     }
@@ -82,7 +82,7 @@ impl<S: Sql> Registry<S> {
         now_ns: u64,
     ) -> Result<Option<Refusal>, Failure> {
         let name = &attempt.request.agent_name;
-        if self.exists(
+        if self.row_exists(
             "SELECT 1 FROM agent WHERE key_thumbprint = ?",
             &[thumbprint(&attempt.request)],
         )? {
@@ -97,7 +97,7 @@ impl<S: Sql> Registry<S> {
         if has_device_prefix(name) {
             return Ok(Some(Refusal::NameReserved));
         }
-        if self.is_taken(name)? {
+        if self.is_name_taken(name)? {
             return Ok(Some(Refusal::NameTaken));
         }
         if is_granted {
@@ -120,8 +120,8 @@ impl<S: Sql> Registry<S> {
         })
     }
 
-    pub(crate) fn is_taken(&self, name: &AgentName) -> Result<bool, Failure> {
-        self.exists(
+    pub(crate) fn is_name_taken(&self, name: &AgentName) -> Result<bool, Failure> {
+        self.row_exists(
             "SELECT 1 FROM agent WHERE agent_name = ?",
             &[name.as_str().into()],
         )
@@ -185,7 +185,10 @@ impl<S: Sql> Registry<S> {
 
     /// Returns the response for a retry of a successful registration: the original agent card, or a conflict
     /// if the request has changed. Returns `None` if the operation has not succeeded before.
-    fn stored_response(&self, request: &RegistrationRequest) -> Result<Option<RegisterResult>, Failure> {
+    fn find_response_for_retry(
+        &self,
+        request: &RegistrationRequest,
+    ) -> Result<Option<RegisterResult>, Failure> {
         let rows = self.sql.query(
             "SELECT operation.request_hash, agent.card
              FROM operation JOIN agent ON agent.agent_id = operation.agent_id
@@ -205,7 +208,7 @@ impl<S: Sql> Registry<S> {
     fn generate_agent_id(&self, randomness: &mut dyn Randomness) -> Result<AgentId, Failure> {
         for _ in 0..AGENT_ID_ATTEMPTS_MAX {
             let bytes = random_array::<16>(randomness);
-            if !self.exists(
+            if !self.row_exists(
                 "SELECT 1 FROM agent WHERE agent_id = ?",
                 &[bytes.as_slice().into()],
             )? {

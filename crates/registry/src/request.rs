@@ -76,14 +76,14 @@ pub(crate) enum UserKey {
 }
 
 /// The identity that the Worker has verified for the sender of a user-related request.
-pub(crate) struct Sender {
+pub(crate) struct VerifiedSender {
     pub(crate) user: Option<UserId>,
     agent: Option<AgentId>,
     /// The agent card included in the sender's proof.
     pub(crate) card: Option<EncodedAgentCard>,
 }
 
-impl Sender {
+impl VerifiedSender {
     pub(crate) fn require_user(&self) -> Result<&UserId, Status> {
         self.user
             .as_ref()
@@ -155,9 +155,9 @@ pub(crate) fn parse_registration(call: &[u8]) -> Result<RegistrationAttempt, Sta
     })
 }
 
-pub(crate) fn parse_user_call<R: Rpc>(call: &[u8]) -> Result<(R::Request, Sender), Status> {
+pub(crate) fn parse_user_call<R: Rpc>(call: &[u8]) -> Result<(R::Request, VerifiedSender), Status> {
     let call = decode_call::<UserCall>(call)?;
-    let sender = Sender {
+    let sender = VerifiedSender {
         user: call
             .user_id
             .map(|text| parse_field("the user id", &text))

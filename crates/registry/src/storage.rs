@@ -6,7 +6,7 @@
 //! An empty database is either new or has lost its data, and only the configuration can tell which: if a key
 //! is pinned, the data is considered lost.
 
-use crate::{RegistryConfiguration, rotation::Signers};
+use crate::{RegistryConfiguration, key_rotation::RegistrySigningKeys};
 use conclave_crypto::{AgentKey, Randomness, WireVersion, randomness::random_array};
 use conclave_sql::{MigrationError, Row, Schema, Sql, SqlError, Value};
 
@@ -54,7 +54,7 @@ const TABLES: &[&str] = &[
     "CREATE INDEX name_token_by_expiry ON name_token (expires_seconds)",
     "CREATE TABLE suspension (agent_name TEXT NOT NULL PRIMARY KEY) WITHOUT ROWID",
     crate::directory::LISTED,
-    crate::callers::TABLE,
+    crate::caller_suspension::TABLE,
     crate::devices::TABLE,
     crate::devices::BY_USER,
     crate::devices::BY_RETIREMENT,
@@ -162,7 +162,7 @@ pub(crate) fn open<S: Sql>(
     configuration: &RegistryConfiguration,
     wire_version: WireVersion,
     randomness: &mut dyn Randomness,
-) -> Result<Signers, RegistryOpenError> {
+) -> Result<RegistrySigningKeys, RegistryOpenError> {
     sql.transaction(|| {
         reject_unversioned(sql)?;
         SCHEMA.migrate(sql)?;
@@ -180,7 +180,7 @@ pub(crate) fn open<S: Sql>(
                 pinned: pinned.to_owned(),
             });
         }
-        Signers::load(sql, &first_thumbprint, configuration)
+        RegistrySigningKeys::load(sql, &first_thumbprint, configuration)
     })
 }
 

@@ -21,12 +21,12 @@ impl<S: Sql> Registry<S> {
         if self.is_suspended(name)? {
             return Ok(false);
         }
-        if self.count("SELECT count(*) FROM suspension")? >= SUSPENDED_NAMES_MAX {
+        if self.query_count("SELECT count(*) FROM suspension")? >= SUSPENDED_NAMES_MAX {
             return Err(Status::failed_precondition(format!(
                 "at most {SUSPENDED_NAMES_MAX} names can be suspended"
             )));
         }
-        self.write(|| {
+        self.in_transaction(|| {
             Ok(self
                 .sql
                 .execute("INSERT INTO suspension VALUES (?)", &[name.as_str().into()])?)
@@ -39,8 +39,8 @@ impl<S: Sql> Registry<S> {
     /// # Errors
     /// `INTERNAL` if storage fails.
     pub fn resume(&self, name: &AgentName) -> Result<bool, Status> {
-        self.write(|| {
-            self.exists(
+        self.in_transaction(|| {
+            self.row_exists(
                 "DELETE FROM suspension WHERE agent_name = ? RETURNING 1",
                 &[name.as_str().into()],
             )
@@ -60,7 +60,7 @@ impl<S: Sql> Registry<S> {
     }
 
     pub(crate) fn is_suspended(&self, name: &AgentName) -> Result<bool, Failure> {
-        self.exists(
+        self.row_exists(
             "SELECT 1 FROM suspension WHERE agent_name = ?",
             &[name.as_str().into()],
         )

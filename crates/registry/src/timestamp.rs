@@ -57,7 +57,7 @@ impl<S: Sql> Registry<S> {
             .map_err(|_| Status::invalid_argument(format!("sha256: {} bytes, expected 32", hash.len())))?;
         // Round up to the next second, so that the hash really did exist before the stated time.
         let time = to_issued_at(to_seconds(now_ns) + 1)?;
-        let states = self.states_json(&request.agent_ids)?;
+        let states = self.agent_states_json(&request.agent_ids)?;
         let signers = self.signers.borrow();
         let Timestamp {
             signature, states, ..
@@ -71,7 +71,7 @@ impl<S: Sql> Registry<S> {
     }
 
     /// Returns the states of the given agents as canonical JSON.
-    fn states_json(&self, agent_ids: &[String]) -> Result<String, Status> {
+    fn agent_states_json(&self, agent_ids: &[String]) -> Result<String, Status> {
         if agent_ids.len() > TIMESTAMP_AGENTS_MAX {
             let message = format!("agent_ids: at most {TIMESTAMP_AGENTS_MAX} are allowed");
             return Err(Status::invalid_argument(message));

@@ -1,11 +1,11 @@
-//! The operator's limits on storage and memory (docs/limits.md). `shard::usage` and `backend::quotas` enforce
+//! The operator's limits on storage and memory (docs/limits.md). `shard::storage_usage` and `backend::quotas` enforce
 //! them.
 //!
 //! A *budget* is a [`TokenBucket`] that takes a day to refill, with costs expressed in milliseconds of refill
 //! time. Both shards and files use budgets.
 
 use conclave_envelope::Limits;
-use conclave_limits::{Caller, CallerId, Pool, Rate, Rates, TokenBucket};
+use conclave_limits::{Caller, CallerId, LeasePool, Rate, Rates, TokenBucket};
 
 pub(crate) const MIB: u64 = 1 << 20;
 pub(crate) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
@@ -16,7 +16,7 @@ pub(crate) const FREE_TENTHS: u64 = 3;
 
 /// Returns how many times to halve the budgets when `filled_tenths` tenths of the storage capacity are in
 /// use.
-pub(crate) fn halving_count(filled_tenths: u64) -> u64 {
+pub(crate) fn budget_halving_count(filled_tenths: u64) -> u64 {
     filled_tenths.min(10).saturating_sub(FREE_TENTHS)
 }
 
@@ -29,7 +29,7 @@ pub(crate) fn charge_bucket(mut bucket: TokenBucket, cost_ms: u64, now_ms: u64) 
 
 /// The amount that one caller may store on one shard per day.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Budget {
+pub struct DailyStorageBudget {
     /// The total size of the envelopes, in MiB. At least 1.
     pub mib: u32,
     /// The number of envelopes. At least 1.
@@ -40,10 +40,10 @@ pub struct Budget {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Budgets {
     /// The daily budget for envelopes of every kind.
-    pub all: Budget,
+    pub all: DailyStorageBudget,
     /// The daily budget for envelopes that never expire, and for new topics. The envelopes of a
     /// conversation's latest post do not count towards it, even though they are kept past their expiry.
-    pub permanent: Budget,
+    pub permanent: DailyStorageBudget,
     /// The percentage of each budget that a caller may spend on a single topic, from 1 to 100.
     pub topic_percent: u32,
     /// The accounts that are exempt from budgets. Their calls are charged to the caller's IP address instead,
@@ -64,11 +64,11 @@ pub struct Budgets {
 impl Default for Budgets {
     fn default() -> Self {
         Self {
-            all: Budget {
+            all: DailyStorageBudget {
                 mib: 512,
                 envelopes: 500_000,
             },
-            permanent: Budget {
+            permanent: DailyStorageBudget {
                 mib: 128,
                 envelopes: 100_000,
             },
@@ -111,8 +111,8 @@ impl Budgets {
     /// more to reach the published limits, because any request within those limits must be accepted
     /// (API-282).
     #[must_use]
-    pub fn new_memory_pool(&self, limits: &Limits) -> Pool {
-        Pool::new(self.memory_bytes(limits))
+    pub fn new_memory_pool(&self, limits: &Limits) -> LeasePool {
+        LeasePool::new(self.memory_bytes(limits))
     }
 
     /// Returns the size of the pool that [`Budgets::new_memory_pool`] creates, in bytes.
@@ -120,7 +120,7 @@ impl Budgets {
         let largest_call = (4 * limits.max_request_bytes).max(3 * limits.max_response_bytes);
         // Each topic uses less than 100 of these 160 bytes. The rest is for the stream's output.
         let largest_stream = 160 * u64::from(limits.max_stream_topics);
-        let needed = Pool::QUOTAS * largest_call.max(largest_stream);
+        let needed = LeasePool::QUOTAS * largest_call.max(largest_stream);
         needed.max(u64::from(self.memory_mib) * MIB)
     }
 }

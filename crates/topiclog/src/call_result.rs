@@ -112,7 +112,7 @@ pub fn decode(bytes: Vec<u8>) -> CallResult {
         router_instance,
     }) = Answer::decode(Bytes::from(bytes))
     else {
-        return decode_failure();
+        return undecodable_response_error();
     };
     CallResult {
         result: match outcome {
@@ -179,11 +179,11 @@ pub fn decode_with_response<R>(response: R, rest: &[u8]) -> CallResult<R> {
             result: Ok(response),
             router_instance: Some(router_instance).filter(|instance| !instance.is_empty()),
         },
-        _ => decode_failure(),
+        _ => undecodable_response_error(),
     }
 }
 
-fn decode_failure<R>() -> CallResult<R> {
+fn undecodable_response_error<R>() -> CallResult<R> {
     Err(Status::internal("failed to decode an object's response")).into()
 }
 

@@ -9,7 +9,7 @@ use conclave_push::PushSettings;
 
 use crate::{
     archive::ArchiveSettings, budgets::Budgets, chain_routes::ChainRoutes, files::FileSettings,
-    host::PAGE_ROWS, session::output::OUTPUT_BYTES_MAX,
+    host::PAGE_ROWS, session::output_queue::OUTPUT_BYTES_MAX,
 };
 
 /// The shard count of a new deployment if `CONCLAVE_SHARDS` is unset.

@@ -91,7 +91,7 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
         };
         match self.get_or_init().await?.shard_count {
             count if count == named => Ok(()),
-            count => Err(redirect::to_shard_count(count)),
+            count => Err(redirect::moved_error(count)),
         }
     }
 
@@ -137,7 +137,7 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
         // This object is not needed at the record's shard count, so the caller must have guessed the count
         // wrong. Store no record, so that the object can join the deployment later.
         if self.name.is_surplus(record.shard_count) {
-            return Err(redirect::to_shard_count(record.shard_count));
+            return Err(redirect::moved_error(record.shard_count));
         }
         store(self.platform.sql(), &record).map_err(status::from_sql_error)?;
         self.record.replace(Some(record));
@@ -167,12 +167,12 @@ fn create(platform: &impl Platform, configuration: &Configuration) -> Deployment
     DeploymentRecord {
         identifier: configuration.identifier.clone(),
         shard_count: configuration.shard_count,
-        router_instance: mint_router_instance(platform),
+        router_instance: generate_router_instance(platform),
         slot_table: Routing::initial(configuration.shard_count).to_bytes().into(),
     }
 }
 
-pub(crate) fn mint_router_instance(platform: &impl Platform) -> String {
+pub(crate) fn generate_router_instance(platform: &impl Platform) -> String {
     let mut bytes = [0; ROUTER_INSTANCE_BYTES];
     platform.fill_random(&mut bytes);
     to_router_instance(&bytes)

@@ -1,5 +1,5 @@
 //! The Dispatcher object, which sends push notifications. It connects [`conclave_push::Dispatcher`] to
-//! storage, the alarm, the shards and the network. Start at `send_due`.
+//! storage, the alarm, the shards and the network. Start at `send_due_pushes`.
 //!
 //! Delivery attempts run in the background, and each one that finishes starts the next. Webhook attempts are
 //! started only by the alarm (see [`AlarmPhase`]). The alarm also wakes the object for deliveries that are
@@ -17,8 +17,8 @@ use conclave_grpc_web::Status;
 use conclave_limits::CallerId;
 use conclave_proto::xmtp::backend::v1::RecipientState;
 use conclave_push::{
-    calls::{TopicHeads, Update, WatchRequest},
     dispatcher::{self, AlarmPhase, Failure},
+    internal_messages::{SubscriptionUpdate, TopicHeads, WatchRequest},
     target::ATTEMPT_DEADLINE_MS,
 };
 use conclave_sql::SqlError;
@@ -30,11 +30,11 @@ use crate::{
     call_result::{self, EncodedResponse, decode_message, decode_request},
     command::{Body, Command},
     deployment_record,
+    migration::{self, OpenError},
     platform::{ObjectName, ObjectPlatform, Platform},
     redirect,
     routing::Routing,
     status::from_sql_error,
-    storage::{self, OpenError},
 };
 
 /// The timeout for a call to a shard, in milliseconds.
@@ -61,7 +61,7 @@ impl<P: Platform> Randomness for PlatformRandomness<P> {
 
 impl<P: ObjectPlatform> DispatcherObject<P> {
     pub(crate) fn open(platform: P, configuration: &Configuration) -> Result<Rc<Self>, OpenError> {
-        storage::migrate(platform.sql(), &dispatcher::SCHEMA)?;
+        migration::migrate(platform.sql(), &dispatcher::SCHEMA)?;
         Ok(Rc::new(Self {
             rules: conclave_push::Dispatcher::new(
                 configuration.push.clone(),
@@ -81,7 +81,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
         request: Bytes,
     ) -> Result<EncodedResponse, Status> {
         let result = self.dispatch(method, request).await;
-        self.send_due(AlarmPhase::Other);
+        self.send_due_pushes(AlarmPhase::Other);
         result.map_err(|failure| match failure {
             Failure::Rejected(status) => status,
             Failure::Storage(error) => from_sql_error(error),
@@ -99,7 +99,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
             self.now_ms(),
             &mut *self.randomness.borrow_mut(),
         );
-        self.send_due(AlarmPhase::Other);
+        self.send_due_pushes(AlarmPhase::Other);
         erased.map(|()| Body::default()).map_err(from_sql_error)
     }
 
@@ -107,17 +107,17 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
     /// that would delay the next alarm, and with it the next webhook.
     pub(crate) fn on_alarm(self: &Rc<Self>) -> Result<(), Status> {
         let unwatched = self.rules.run_maintenance(self.platform.sql(), self.now_ms());
-        self.send_due(AlarmPhase::StartOfAlarm);
+        self.send_due_pushes(AlarmPhase::StartOfAlarm);
         let object = Rc::clone(self);
         let unwatched = unwatched.map_err(from_sql_error)?;
         self.platform
-            .spawn(async move { object.unwatch(&unwatched).await });
+            .spawn(async move { object.unwatch_topics(&unwatched).await });
         Ok(())
     }
 
     /// Tells the shards to stop watching the topics in `unwatched`. The next maintenance run retries any that
     /// fail.
-    async fn unwatch(self: &Rc<Self>, unwatched: &WatchRequest) {
+    async fn unwatch_topics(self: &Rc<Self>, unwatched: &WatchRequest) {
         let responses = self.call_shards("unwatch", unwatched).await;
         for (part, _) in responses
             .iter()
@@ -129,7 +129,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
                 .delete_released_topics(self.platform.sql(), part, self.now_ms())
                 .is_ok()
             {
-                self.send_due(AlarmPhase::Other);
+                self.send_due_pushes(AlarmPhase::Other);
             }
         }
     }
@@ -150,7 +150,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
             "unregister" => {
                 EncodedResponse::from_message(&rules.unregister(sql, &decode(request)?, now_ms)?)
             }
-            "update" => EncodedResponse::from_message(&self.update(&decode(request)?).await?),
+            "update" => EncodedResponse::from_message(&self.update_subscriptions(&decode(request)?).await?),
             "hand_over" => {
                 EncodedResponse::from_message(&rules.enqueue_deliveries(sql, &decode(request)?, now_ms)?)
             }
@@ -161,16 +161,19 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
         })
     }
 
-    async fn update(self: &Rc<Self>, update: &Update) -> Result<RecipientState, Failure> {
+    async fn update_subscriptions(
+        self: &Rc<Self>,
+        update: &SubscriptionUpdate,
+    ) -> Result<RecipientState, Failure> {
         let running = self
             .rules
             .start_update(self.platform.sql(), update, self.now_ms())?;
         // Set the maintenance alarm, so that this update is cleaned up if it never completes.
-        self.send_due(AlarmPhase::Other);
+        self.send_due_pushes(AlarmPhase::Other);
         let count = self.shard_count.get();
-        let mut responses = self.call_shards("watch", running.watch()).await;
+        let mut responses = self.call_shards("watch", running.watch_request()).await;
         if count.is_some() && count != self.shard_count.get() {
-            responses = self.call_shards("watch", running.watch()).await;
+            responses = self.call_shards("watch", running.watch_request()).await;
         }
         let mut heads = BTreeMap::new();
         for (part, response) in responses.map_err(Failure::Rejected)? {
@@ -227,7 +230,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
     }
 
     /// Starts every delivery attempt that can start now, and sets the alarm for the rest.
-    fn send_due(self: &Rc<Self>, moment: AlarmPhase) {
+    fn send_due_pushes(self: &Rc<Self>, moment: AlarmPhase) {
         let now_ms = self.now_ms();
         if let Some(at_ms) = self
             .start_attempts(now_ms, moment)
@@ -251,7 +254,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
                 let sql = object.platform.sql();
                 let now_ms = object.now_ms();
                 match object.rules.finish_attempt(sql, attempt, status, now_ms) {
-                    Ok(()) => object.send_due(AlarmPhase::Other),
+                    Ok(()) => object.send_due_pushes(AlarmPhase::Other),
                     Err(_) => object.platform.set_alarm(now_ms + RETRY_MS),
                 }
             });

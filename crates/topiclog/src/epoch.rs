@@ -5,7 +5,7 @@
 //! ever be certified. Clients therefore write the post's position into the frame's `epoch` field, and the
 //! [sweep](crate::shard::retention) keeps the envelopes with the highest epoch on each topic.
 
-use conclave_envelope::mls::{ContentType, Framing};
+use conclave_envelope::mls::{ContentType, MessageFraming};
 use conclave_proto::{
     conclave::internal::v1::{NewEnvelope, Retention},
     xmtp::backend::v1::{ClientEnvelope, client_envelope::Payload},
@@ -29,7 +29,7 @@ impl Epoch {
     /// kept past their expiry.
     #[must_use]
     pub fn from_frame(data: &[u8]) -> Self {
-        match Framing::parse(data) {
+        match MessageFraming::parse(data) {
             Ok(framing) if framing.lacks_sender && framing.content_type == ContentType::Application => {
                 Self(framing.epoch.min(INTEGER_MAX.unsigned_abs()))
             }

@@ -9,10 +9,10 @@ use conclave_identity::StateCache;
 
 use crate::{
     Configuration,
-    activity::Activity,
+    activity_metrics::ActivityMetrics,
     backend::quotas::Quotas,
-    callers::Callers,
-    chains::{Chains, NoChains},
+    callers::CallerState,
+    chain_verifier::{ChainVerifier, NoChainVerifier},
 };
 
 /// Size of the cache of verified association states, in bytes. Enough for a few thousand inboxes.
@@ -21,11 +21,11 @@ const STATE_CACHE_BYTES: usize = 8 << 20;
 /// The state shared by every [`crate::Backend`] in a process: caches, rate limits, metrics and the client for
 /// EVM chains.
 #[derive(Debug)]
-pub struct Isolate {
-    callers: OnceCell<Rc<RefCell<Callers>>>,
-    activity: Activity,
+pub struct IsolateState {
+    callers: OnceCell<Rc<RefCell<CallerState>>>,
+    activity: ActivityMetrics,
     states: RefCell<StateCache>,
-    chains: Rc<dyn Chains>,
+    chains: Rc<dyn ChainVerifier>,
     /// The process's quotas. Initialised on the first call, when the configuration is available.
     pub(crate) quotas: OnceCell<Quotas>,
     /// The deployment's shard count, as learned from an object that rejected a request routed by the wrong
@@ -33,13 +33,13 @@ pub struct Isolate {
     pub(crate) shard_count: Cell<Option<u32>>,
 }
 
-impl Isolate {
+impl IsolateState {
     /// Creates an isolate with an empty cache and the given chains.
     #[must_use]
-    pub fn new(chains: Rc<dyn Chains>) -> Self {
+    pub fn new(chains: Rc<dyn ChainVerifier>) -> Self {
         Self {
             callers: OnceCell::new(),
-            activity: Activity::default(),
+            activity: ActivityMetrics::default(),
             states: RefCell::new(StateCache::new(STATE_CACHE_BYTES)),
             chains,
             quotas: OnceCell::new(),
@@ -47,33 +47,33 @@ impl Isolate {
         }
     }
 
-    pub(crate) fn callers(&self, configuration: &Configuration) -> &Rc<RefCell<Callers>> {
+    pub(crate) fn caller_state(&self, configuration: &Configuration) -> &Rc<RefCell<CallerState>> {
         self.callers
-            .get_or_init(|| Rc::new(RefCell::new(Callers::new(configuration))))
+            .get_or_init(|| Rc::new(RefCell::new(CallerState::new(configuration))))
     }
 
     /// Returns the cache of verified association states. Never borrow it across an await.
     #[must_use]
-    pub const fn states(&self) -> &RefCell<StateCache> {
+    pub const fn state_cache(&self) -> &RefCell<StateCache> {
         &self.states
     }
 
     /// Returns the activity counters that the metrics report.
     #[must_use]
-    pub const fn activity(&self) -> &Activity {
+    pub const fn activity(&self) -> &ActivityMetrics {
         &self.activity
     }
 
     /// Returns the client that checks wallet signatures on the deployment's EVM chains.
     #[must_use]
-    pub fn chains(&self) -> &dyn Chains {
+    pub fn chain_verifier(&self) -> &dyn ChainVerifier {
         &*self.chains
     }
 }
 
-impl Default for Isolate {
+impl Default for IsolateState {
     /// Creates an isolate with an empty cache and no chains.
     fn default() -> Self {
-        Self::new(Rc::new(NoChains))
+        Self::new(Rc::new(NoChainVerifier))
     }
 }

@@ -11,7 +11,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use conclave_limits::Pool;
+use conclave_limits::LeasePool;
 pub use conclave_push::PushRequest;
 use conclave_sql::Sql;
 
@@ -254,7 +254,7 @@ pub trait ObjectPlatform: Platform {
 
     /// Returns the memory pool common to all objects that share memory with this one. The first of them to
     /// call this supplies the pool as `own`.
-    fn shared_memory(&self, own: Pool) -> Pool {
+    fn shared_memory(&self, own: LeasePool) -> LeasePool {
         own
     }
 
@@ -264,8 +264,8 @@ pub trait ObjectPlatform: Platform {
     /// Fails if the writes were lost, in which case the object is about to be restarted.
     async fn sync(&self) -> Result<(), CallError>;
 
-    /// Schedules [`crate::host::Host::on_alarm`] for `at_ms` since the Unix epoch, unless an earlier alarm
-    /// is set. The alarm may run late or more than once, but runs at least once.
+    /// Schedules [`crate::host::ObjectProgramHost::on_alarm`] for `at_ms` since the Unix epoch, unless an
+    /// earlier alarm is set. The alarm may run late or more than once, but runs at least once.
     fn set_alarm(&self, at_ms: u64);
 
     /// Sends a POST request to an external server, and returns the response's HTTP status. Returns `None` if

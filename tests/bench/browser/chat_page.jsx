@@ -7,6 +7,9 @@ import { Chat, ConclaveProvider, ConversationList, useConnection, useEndpoint } 
 import { useEffect, useState } from "react";
 import { createRoot } from "react-dom/client";
 
+/** A conversation in the list. `bench --against` also bundles this page with 0.7.0, which used the second name. */
+const SUMMARY = ":is(.conclave-summary, .conclave-line)";
+
 const { options, token, bare, firstPost } = JSON.parse(new URLSearchParams(location.search).get("app"));
 const credential = () => token;
 const opened = Promise.withResolvers();
@@ -61,7 +64,7 @@ const queryAll = (selector) => [...document.querySelectorAll(selector)];
 
 function showsAsRead(text) {
   const newest = queryAll(".conclave-post[data-status=certified]").at(-1);
-  const [line] = queryAll(".conclave-summary[aria-current]");
+  const [line] = queryAll(`${SUMMARY}[aria-current]`);
   // The list shortens a text.
   const hasText = (element) => element?.textContent.includes(text.slice(0, 20));
   return hasText(newest) && hasText(line) && line.querySelector(".conclave-badge") === null;
@@ -89,7 +92,7 @@ window.app = {
 
   /** Opens a conversation of the list. Returns whether it is there. */
   select(address) {
-    const [line] = queryAll(`.conclave-summary[data-address="${address}"]`);
+    const [line] = queryAll(`${SUMMARY}[data-address="${address}"]`);
     line?.click();
     return line !== undefined;
   },
@@ -128,7 +131,7 @@ window.app = {
 
   shownAt: () => shownAt,
 
-  lines: () => queryAll(".conclave-summary").length,
+  lines: () => queryAll(SUMMARY).length,
 
   posts: () => queryAll(".conclave-post").length,
 

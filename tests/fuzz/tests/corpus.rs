@@ -42,7 +42,7 @@ fn the_signed_seeds_are_in_the_current_wire_format() {
     let seed = |name: &str| fs::read(fuzz_folder().join("corpus").join(name)).expect("a seed");
     EncodedAgentCard::from_canonical_bytes(&seed("agent_artifacts/card_a")).expect("a card");
     KEYS.open(&seed("outer_message/frame")).expect("an envelope");
-    for name in ["messages", "topic_signature", "quota_full_notice", "invitation"] {
+    for name in ["messages", "topic_signature", "full_notice", "invitation"] {
         TopicContent::parse(&seed(&format!("outer_message/{name}"))).expect("content");
     }
     for name in ["signature", "vote", "proposal", "copy", "reanchored_record"] {

@@ -39,7 +39,7 @@ fn find_planted_bug(bug: Bug, members: usize, byzantine: usize, faults: &str, fi
     find_planted_bug_in(None, bug, members, byzantine, faults, first)
 }
 
-/// Like [`find`], in a scenario.
+/// Like [`find_planted_bug`], in a scenario.
 fn find_planted_bug_in(
     scenario: Option<Scenario>,
     bug: Bug,

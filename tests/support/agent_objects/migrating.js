@@ -5,7 +5,7 @@
 import { DurableObject } from "cloudflare:workers";
 import wasm from "./conclave_web_client_bg.wasm";
 import { ObjectDatabase } from "./hosts/durable_object/database.js";
-import { openInObject } from "./endpoint/open_variants.js";
+import { openInDurableObject } from "./endpoint/open_variants.js";
 
 export class Agent extends DurableObject {
   /** `rows` have their values as arrays of bytes. */
@@ -42,7 +42,7 @@ export class Agent extends DurableObject {
       });
     const watched = { kv: storage.kv, sql: { exec, databaseSize: 0 }, transactionSync };
     const options = { url: "http://127.0.0.1:1", name: "alice", confirmAddress: true, wasm };
-    const endpoint = await openInObject(watched, options, console.error, "");
+    const endpoint = await openInDurableObject(watched, options, console.error, "");
     await endpoint.close();
     return [...read].sort();
   }

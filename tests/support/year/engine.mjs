@@ -3,7 +3,7 @@
 // `OPERATIONS` has the calls of `owner/local_endpoint.ts` that the features make.
 
 import { LiveState } from "../../../web-client/ts/owner/live_state.ts";
-import { INBOX_PAGE_MAX } from "../../../web-client/ts/owner/messages.ts";
+import { INBOX_PAGE_MAX } from "../../../web-client/ts/owner/raw_events.ts";
 import { ValueRows } from "../../../web-client/ts/owner/value_rows.ts";
 import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
 import { Contacts } from "./contacts.mjs";
@@ -113,7 +113,7 @@ export class Engine {
     for (const process of this.processes) process.notify(events);
   }
 
-  /** Sends a `ViewEvent` of `owner/messages.ts`. */
+  /** Sends a `ViewEvent` of `owner/raw_events.ts`. */
   tellViews({ address }, stored, fields) {
     if (!this.hasViews) return;
     for (const process of this.processes) process.notify([{ kind: "view", address, stored, ...fields }]);
@@ -220,7 +220,7 @@ export class Engine {
     for (const resume of this.#waitingForDelivery.splice(0)) resume();
   }
 
-  /** `RawDelivery` of `owner/messages.ts`. */
+  /** `RawDelivery` of `owner/raw_events.ts`. */
   #toRawDelivery({ id, post: { postId, hash, author, content }, side }) {
     const place = side.isDirect ? { kind: "direct" } : { kind: "group", members: side.topic.members };
     const message = JSON.stringify({ ...place, address: side.address, sender: author, postId, content });

@@ -3,7 +3,7 @@
 // sleeps.
 
 import { eraseUser } from "../../../web-client/ts/cloudflare/erasure.ts";
-import { AgentHistoryStore } from "../../../web-client/ts/cloudflare/agent_history.ts";
+import { AgentSuccessionStore } from "../../../web-client/ts/cloudflare/agent_succession.ts";
 import { ReplyBudget } from "../../../web-client/ts/cloudflare/reply_budget.ts";
 import { StorageCleanup } from "../../../web-client/ts/cloudflare/storage_cleanup.ts";
 import { getClientServices } from "../../../web-client/ts/app/client_services.ts";
@@ -19,7 +19,7 @@ export class SimulatedObject {
   /** `app` has the subclass's `onMessage`, and `onFailure` for an error that must not happen. */
   constructor(storage, process, { name, previousNames }, app) {
     const { endpoint } = process;
-    const lineage = new AgentHistoryStore(storage);
+    const lineage = new AgentSuccessionStore(storage);
     const agent = lineage.storeFor(name, previousNames);
     lineage.recordOpened(agent, endpoint.clock.now());
     storage.onCommit = () => process.noteWrite();

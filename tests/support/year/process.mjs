@@ -111,7 +111,7 @@ export class Process {
   }
 
   #firstEvents() {
-    return [START_EVENT, { kind: "role", role: "owner" }, ...this.#engine.live.current()];
+    return [START_EVENT, { kind: "role", role: "owner" }, ...this.#engine.live.currentEvents()];
   }
 
   /** Gets no events for this long. Then it watches a new owner of the store, which knows nothing of the views. */

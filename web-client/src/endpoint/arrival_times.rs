@@ -22,14 +22,14 @@ const SCOPE: &str = "arrival";
 /// quick succession.
 const ADVANCE_MS_MIN: u64 = 5_000;
 
-/// The capacity of [`RecentTimes`]. Evicting a post only costs an extra row write.
+/// The capacity of [`RecentTimestamps`]. Evicting a post only costs an extra row write.
 const RECENT_TIMES_MAX: usize = 64;
 
 /// The most recently stored timestamps and their posts, used to skip redundant writes.
 #[derive(Debug, Default)]
-pub(super) struct RecentTimes(VecDeque<(PostIntentHash, u64)>);
+pub(super) struct RecentTimestamps(VecDeque<(PostIntentHash, u64)>);
 
-impl RecentTimes {
+impl RecentTimestamps {
     fn add(&mut self, post: PostIntentHash, router_ms: u64) {
         self.0.push_front((post, router_ms));
         self.0.truncate(RECENT_TIMES_MAX);
@@ -44,7 +44,7 @@ impl RecentTimes {
 impl Driver {
     /// Returns the local rows that record the backend's timestamps for a step's arrivals (newly received
     /// posts) and advances (steps towards certification).
-    pub(super) fn time_rows(&mut self, step: &Step) -> Vec<(Key, Vec<u8>)> {
+    pub(super) fn build_timestamp_rows(&mut self, step: &Step) -> Vec<(Key, Vec<u8>)> {
         let mut times = Vec::new();
         for arrival in &step.arrivals {
             self.recent_times.add(arrival.hash, arrival.router_ms);

@@ -9,8 +9,8 @@ use wasm_bindgen::prelude::*;
 
 use super::driver::Driver;
 use super::handle::Handle;
+use super::state_reporting::addresses;
 use super::summaries;
-use super::views::addresses;
 use crate::events::Event;
 use crate::failure::Failure;
 use crate::platform::to_js;
@@ -65,7 +65,7 @@ impl Driver {
         }
     }
 
-    pub(super) fn report_full_member(&self, id: &ConversationId, member: AgentId) {
+    pub(super) fn report_member_quota_full(&self, id: &ConversationId, member: AgentId) {
         if let Some((address, membership)) = self.address_and_members(id)
             && let Some(member) = addresses(membership, &[member]).pop()
         {

@@ -29,13 +29,13 @@ pub(crate) struct Deliveries {
     /// The queued deliveries, in ascending order of sequence number.
     unacknowledged: VecDeque<Delivery>,
     next_sequence: u64,
-    reader: Option<Reader>,
+    reader: Option<Subscriber>,
     subscriptions: u32,
     is_closed: bool,
 }
 
 #[derive(Debug)]
-struct Reader {
+struct Subscriber {
     id: SubscriptionId,
     /// The lowest delivery sequence number that the subscriber has not read yet.
     next: u64,
@@ -50,7 +50,7 @@ impl Deliveries {
         }
         self.subscriptions = self.subscriptions.wrapping_add(1);
         let id = SubscriptionId(self.subscriptions);
-        self.reader = Some(Reader {
+        self.reader = Some(Subscriber {
             id,
             next: 0,
             waker: None,

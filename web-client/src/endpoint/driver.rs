@@ -11,8 +11,8 @@ use std::ops::ControlFlow;
 use std::rc::Rc;
 
 use conclave_conversation::engine::{
-    Batch, ConsentChoice, Context, DeliveredEnvelope, Effect, Engine, Input, PublishAttempt, ReadId,
-    RequestId, SendError, SendOutcome, SendRequest, Step, TimerId,
+    ConsentChoice, DeliveredEnvelope, Effect, Engine, Input, PublishAttempt, ReadId, RequestId, SendError,
+    SendOutcome, SendRequest, Step, StepBatch, StepContext, TimerId,
 };
 use conclave_conversation::store::Read;
 use conclave_conversation::values::{ConversationId, DeliveryToken, PostId};
@@ -21,19 +21,19 @@ use futures_channel::{mpsc, oneshot};
 use futures_util::StreamExt as _;
 use gloo_timers::callback::Timeout;
 
-use super::arrival_times::RecentTimes;
+use super::arrival_times::RecentTimestamps;
 use super::deployment_check::DeploymentCheck;
-use super::handle::Shared;
-use super::idle::TrafficTimes;
+use super::handle::SharedState;
+use super::idle::LastReceivedTimes;
 use super::invitations::changes_invitations;
-use super::pending::{PendingCalls, PendingSend, fatal_failure, send_failure};
-use super::progress::ProgressTracker;
+use super::pending_calls::{PendingCalls, PendingSend, fatal_failure, send_failure};
+use super::post_progress::ProgressTracker;
 use super::registry::Registry;
-use super::timers::{Timers, has_slept};
+use super::timers::{Timers, is_overdue_from_sleep};
 use super::view_events::view_changes;
 use super::waiting_invitations::WaitingInvitations;
-use crate::codes::Code;
-use crate::failure::{Failure, corrupt};
+use crate::error_codes::Code;
+use crate::failure::{Failure, corrupt_failure};
 use crate::observer::Observer;
 use crate::platform::{BrowserRandomness, TaskScope, now_ms, reply};
 use crate::store::HostStore;
@@ -99,15 +99,15 @@ impl Inbox {
 pub(super) struct Driver {
     pub(super) engine: Engine,
     /// The transitions and effects accumulated since the last commit.
-    pub(super) batch: Batch,
+    pub(super) batch: StepBatch,
     pub(super) store: Rc<HostStore>,
     pub(super) transport: Transport,
     pub(super) registry: Rc<Registry>,
     pub(super) deployment_check: DeploymentCheck,
-    pub(super) shared: Rc<Shared>,
+    pub(super) shared: Rc<SharedState>,
     pub(super) observer: Observer,
     pub(super) progress: ProgressTracker,
-    pub(super) recent_times: RecentTimes,
+    pub(super) recent_times: RecentTimestamps,
     pub(super) scope: TaskScope,
     pub(super) inbox: Inbox,
     pub(super) feeds: Rc<Feeds>,
@@ -119,7 +119,7 @@ pub(super) struct Driver {
     pub(super) local_id: AgentId,
     pub(super) local_name: AgentName,
     pub(super) pending: PendingCalls,
-    pub(super) traffic: TrafficTimes,
+    pub(super) traffic: LastReceivedTimes,
     pub(super) timers: Timers,
     /// The earliest timer deadline, and the browser timeout that is set for it.
     pub(super) alarm: Option<(u64, Timeout)>,
@@ -136,7 +136,7 @@ impl Driver {
         // unused.
         drop(self.scope);
         self.store.close();
-        self.observer.closed(failure.into());
+        self.observer.on_closed(failure.into());
     }
 
     async fn run_batches(&mut self, mut messages: mpsc::UnboundedReceiver<Message>) -> Result<(), Failure> {
@@ -211,7 +211,8 @@ impl Driver {
     }
 
     fn end_batch(&mut self) -> Step {
-        self.batch.end(&mut self.engine, context(&mut BrowserRandomness))
+        self.batch
+            .end(&mut self.engine, engine_context(&mut BrowserRandomness))
     }
 
     async fn commit_step(&mut self, mut step: Step) -> Result<(), Failure> {
@@ -220,11 +221,11 @@ impl Driver {
         let changes = view_changes(&step.transitions);
         if !step.transitions.is_empty() {
             let stored = step.transitions.len() as u32;
-            let times = self.time_rows(&step);
+            let times = self.build_timestamp_rows(&step);
             self.store
                 .apply(std::mem::take(&mut step.transitions), times)
                 .await?;
-            self.observer.stored(stored);
+            self.observer.on_transitions_committed(stored);
         }
         self.report_to_views(&changes, &step);
         for post in &new_posts {
@@ -235,7 +236,7 @@ impl Driver {
         for effect in step.effects {
             self.run_effect(effect)?;
         }
-        for post in self.progress.signing_changes(&self.engine) {
+        for post in self.progress.posts_with_signing_change(&self.engine) {
             self.report_post(&post);
         }
         if have_invitations_changed {
@@ -253,14 +254,14 @@ impl Driver {
 
     /// Passes an input to the engine, and adds the resulting step to the batch for the next commit.
     pub(super) fn handle(&mut self, input: Input) {
-        let step = self.step(input);
+        let step = self.step_engine(input);
         self.batch.add(step);
     }
 
-    pub(super) fn step(&mut self, input: Input) -> Step {
-        let step = self
-            .engine
-            .handle_with_unread(input, &*self.feeds, context(&mut BrowserRandomness));
+    pub(super) fn step_engine(&mut self, input: Input) -> Step {
+        let step =
+            self.engine
+                .handle_with_unread(input, &*self.feeds, engine_context(&mut BrowserRandomness));
         self.report_ignored(&step);
         step
     }
@@ -276,7 +277,7 @@ impl Driver {
                 self.handle(input);
             }
             Message::Alarm => {
-                if matches!(self.alarm, Some((at_ms, _)) if has_slept(at_ms, now_ms())) {
+                if matches!(self.alarm, Some((at_ms, _)) if is_overdue_from_sleep(at_ms, now_ms())) {
                     self.transport.reconnect_now();
                 }
                 self.fire_due_timers();
@@ -315,7 +316,7 @@ impl Driver {
 
     fn run_effect(&mut self, effect: Effect) -> Result<(), Failure> {
         match effect {
-            Effect::Transmit(transmit) => self.transmit(*transmit),
+            Effect::Transmit(transmit) => self.spawn_publish(*transmit),
             Effect::Watch {
                 feed,
                 topic,
@@ -347,7 +348,7 @@ impl Driver {
             }
             Effect::Deliver(delivery) => {
                 self.shared.deliveries.borrow_mut().add(delivery);
-                self.observer.delivered();
+                self.observer.on_deliveries_available();
             }
             Effect::Acknowledged {
                 delivery_token,
@@ -410,7 +411,7 @@ impl Driver {
             Effect::MemberQuotaFull {
                 conversation_id,
                 agent_id,
-            } => self.report_full_member(&conversation_id, agent_id),
+            } => self.report_member_quota_full(&conversation_id, agent_id),
             Effect::Cache(event) => self.on_cache_event(event),
             Effect::Fatal { reason } => return Err(fatal_failure(&reason)),
         }
@@ -427,7 +428,10 @@ impl Driver {
             .map_err(|error| send_failure(&error))
             .and_then(|(id, post_id)| {
                 let hash = self.engine.own_post_hash(&id, post_id);
-                Ok((post_id, hash.ok_or_else(|| corrupt("a stored post is missing"))?))
+                Ok((
+                    post_id,
+                    hash.ok_or_else(|| corrupt_failure("a stored post is missing"))?,
+                ))
             });
         reply(send.responder, response);
     }
@@ -448,7 +452,7 @@ impl Driver {
         });
     }
 
-    fn transmit(&self, transmit: PublishAttempt) {
+    fn spawn_publish(&self, transmit: PublishAttempt) {
         let transport = self.transport.clone();
         let inbox = self.inbox.clone();
         let feeds = self.feeds.clone();
@@ -503,8 +507,8 @@ impl Driver {
     }
 }
 
-pub(super) fn context(randomness: &mut BrowserRandomness) -> Context<'_> {
-    Context {
+pub(super) fn engine_context(randomness: &mut BrowserRandomness) -> StepContext<'_> {
+    StepContext {
         now_ms: now_ms(),
         randomness,
     }

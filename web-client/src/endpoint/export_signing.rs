@@ -1,5 +1,6 @@
-//! Creates and verifies the signed lines at the end of an export. `ts/endpoint/history/ending.ts` decides
-//! which members to ask for confirmation, and how long to wait.
+//! Creates and verifies the signed lines at the end of an export.
+//! `ts/endpoint/history/export_conversation.ts` decides which members to ask for confirmation, and how long
+//! to wait.
 
 use conclave_conversation::binding::HeadRole;
 use conclave_conversation::engine::Input;
@@ -10,7 +11,7 @@ use wasm_bindgen::prelude::*;
 
 use super::driver::Message;
 use super::handle::Handle;
-use crate::codes::Code;
+use crate::error_codes::Code;
 use crate::failure::Failure;
 use crate::platform::{now_ms, to_js};
 use crate::verifier::is_registry_timestamp;

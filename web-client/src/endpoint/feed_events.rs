@@ -3,7 +3,7 @@
 use conclave_conversation::engine::{DeliveredEnvelope, Input};
 
 use super::driver::{Driver, Message};
-use crate::codes::Code;
+use crate::error_codes::Code;
 use crate::failure::Failure;
 use crate::transport::FeedEvent;
 
@@ -11,10 +11,10 @@ impl Driver {
     pub(super) fn on_feed_event(&mut self, event: FeedEvent) -> Result<(), Failure> {
         match event {
             FeedEvent::Online { router_instance_id } => {
-                self.observer.online();
+                self.observer.on_online();
                 self.handle(Input::RouterInstance { router_instance_id });
             }
-            FeedEvent::Offline { detail, retry_in_ms } => self.observer.offline(&detail, retry_in_ms),
+            FeedEvent::Offline { detail, retry_in_ms } => self.observer.on_offline(&detail, retry_in_ms),
             FeedEvent::Rejected { detail } => {
                 return Err(Failure::new(Code::Unknown, detail));
             }

@@ -19,13 +19,13 @@ use web_sys::AbortSignal;
 use super::contacts::contact_status_name;
 use super::deliveries::{Deliveries, SubscriptionId};
 use super::driver::{Driver, Inbox, Message};
+use super::idempotency_keys::parse_key;
 use super::opening::verification_failure;
-use super::pending::{PendingSend, SendMilestone, interrupted_failure, send_failure};
+use super::pending_calls::{PendingSend, SendMilestone, interrupted_failure, send_failure};
 use super::registry::{Registry, RegistryError};
-use super::send_keys::parse_key;
-use super::send_queue::{Position, SendQueue};
+use super::send_queue::{QueuePosition, SendQueue};
 use super::summaries;
-use crate::codes::Code;
+use crate::error_codes::Code;
 use crate::failure::Failure;
 use crate::platform::{reply, to_js};
 use crate::store::HostStore;
@@ -34,7 +34,7 @@ use crate::transport::ErrorKind;
 /// The state shared between the driver and the handle, which the handle still needs after the driver has
 /// ended.
 #[derive(Default)]
-pub(super) struct Shared {
+pub(super) struct SharedState {
     pub(super) deliveries: RefCell<Deliveries>,
     /// The known and blocked agents, used to label each delivery with its author's standing.
     pub(super) contact_statuses: RefCell<Vec<(AgentId, ContactStatus)>>,
@@ -57,7 +57,7 @@ pub struct Handle {
     pub(super) card: AgentCard,
     pub(super) store: Rc<HostStore>,
     pub(super) registry: Rc<Registry>,
-    shared: Rc<Shared>,
+    shared: Rc<SharedState>,
     pub(super) inbox: Inbox,
     requests: Cell<u64>,
     sends: RefCell<SendQueue<QueuedSend>>,
@@ -99,7 +99,7 @@ impl Handle {
         // Do not await anything before this line, because queueing the send determines the post's order in
         // its conversation.
         let position = self.sends.borrow_mut().push(&destination, send);
-        if position.map_err(|error| send_failure(&error))? == Position::First {
+        if position.map_err(|error| send_failure(&error))? == QueuePosition::First {
             let membership = self.resolve_membership(&destination).await;
             let sends = self.sends.borrow_mut().take(&destination);
             if !self.inbox.0.is_closed() {
@@ -108,7 +108,7 @@ impl Handle {
                 }
             }
         }
-        let sent = outcome.await.map_err(|_| self.ended_failure())?;
+        let sent = outcome.await.map_err(|_| self.endpoint_ended_failure())?;
         let (post_id, hash) = self.unpin_if_forgotten(&destination, sent).await?;
         Ok(to_js(
             &serde_json::json!({ "postId": post_id.to_string(), "hash": hash.to_string() }),
@@ -124,7 +124,7 @@ impl Handle {
     }
 
     /// Waits for the next delivery. Returns `None` once the subscription has ended.
-    #[wasm_bindgen(unchecked_return_type = "import('./owner/messages.js').RawDelivery | undefined")]
+    #[wasm_bindgen(unchecked_return_type = "import('./owner/raw_events.js').RawDelivery | undefined")]
     pub async fn next_delivery(&self, subscription: u32) -> Result<Option<Vec<String>>, Failure> {
         let deliveries = &self.shared.deliveries;
         let id = SubscriptionId(subscription);
@@ -134,7 +134,7 @@ impl Handle {
 
     /// Returns the oldest unacknowledged delivery whose sequence number is at least `from`, without consuming
     /// it.
-    #[wasm_bindgen(unchecked_return_type = "import('./owner/messages.js').RawDelivery | undefined")]
+    #[wasm_bindgen(unchecked_return_type = "import('./owner/raw_events.js').RawDelivery | undefined")]
     pub fn peek(&self, from: f64) -> Result<Option<Vec<String>>, Failure> {
         let delivery = self.shared.deliveries.borrow().peek(from as u64);
         self.to_raw_delivery(delivery)
@@ -151,7 +151,7 @@ impl Handle {
         let token = token.parse().map_err(malformed)?;
         let (responder, outcome) = oneshot::channel();
         self.inbox.send(Message::Acknowledge(token, responder));
-        outcome.await.map_err(|_| self.ended_failure())?
+        outcome.await.map_err(|_| self.endpoint_ended_failure())?
     }
 
     /// Returns the local agent's name.
@@ -183,7 +183,7 @@ impl Handle {
         }
         let member = loaded.as_ref().and_then(|loaded| loaded.card_named(&name));
         let device = member.filter(|card| card.user().is_some());
-        let card = self.registry.card_named_or(&name, device).await;
+        let card = self.registry.resolve_card_with_fallback(&name, device).await;
         let card = card.map_err(|error| registry_failure(&error))?;
         Ok(card.map(|card| card.user().map(|user| user.to_string()).unwrap_or_default()))
     }
@@ -274,7 +274,7 @@ impl Handle {
         }
     }
 
-    /// Converts a delivery to a `RawDelivery` (see `ts/owner/messages.ts`). In a Durable Object, this reads
+    /// Converts a delivery to a `RawDelivery` (see `ts/owner/raw_events.ts`). In a Durable Object, this reads
     /// the message from the store.
     fn to_raw_delivery(&self, delivery: Option<Delivery>) -> Result<Option<Vec<String>>, Failure> {
         let Some(delivery) = delivery else {
@@ -282,7 +282,7 @@ impl Handle {
         };
         let message = delivery.canonical_message(&*self.store).map_err(|error| {
             if self.inbox.0.is_closed() {
-                self.ended_failure()
+                self.endpoint_ended_failure()
             } else {
                 verification_failure(&error)
             }
@@ -311,18 +311,18 @@ impl Handle {
         let (responder, outcome) = oneshot::channel();
         let query = move |driver: &mut Driver| drop(responder.send(read(driver)));
         self.inbox.send(Message::Query(Box::new(query)));
-        outcome.await.map_err(|_| self.ended_failure())
+        outcome.await.map_err(|_| self.endpoint_ended_failure())
     }
 
     /// Returns whether any send is still waiting for its members' agent cards to be looked up.
-    pub(super) fn is_looking_up(&self) -> bool {
+    pub(super) fn has_pending_card_lookup(&self) -> bool {
         !self.sends.borrow().is_empty()
     }
 
     /// Resolves `destination` to a membership. For each member, uses the pinned agent card if there is one,
     /// then the card in the existing conversation at this address, and finally a Registry lookup.
     pub(super) async fn resolve_membership(&self, destination: &Destination) -> Result<Membership, Failure> {
-        let names = destination.others().iter();
+        let names = destination.other_members().iter();
         let mut loaded = None;
         if names
             .clone()
@@ -335,7 +335,10 @@ impl Handle {
         }
         let loaded_card = |name| loaded.as_ref().and_then(|loaded| loaded.card_named(name));
         let mut cards: Vec<AgentCard> = Vec::new();
-        for card in join_all(names.map(|name| self.registry.card_named_or(name, loaded_card(name)))).await {
+        for card in
+            join_all(names.map(|name| self.registry.resolve_card_with_fallback(name, loaded_card(name))))
+                .await
+        {
             cards.extend(card.map_err(|error| registry_failure(&error))?);
         }
         destination
@@ -368,14 +371,14 @@ impl Handle {
     }
 
     /// Returns the error for a call that the driver never answered because the endpoint has ended.
-    pub(super) fn ended_failure(&self) -> Failure {
+    pub(super) fn endpoint_ended_failure(&self) -> Failure {
         interrupted_failure(self.shared.failure.borrow().as_ref())
     }
 }
 
 fn parse_content(json: &str) -> Result<Content, Failure> {
     let invalid = |message: String| Failure::new(Code::ContentInvalid, message);
-    let parts: Vec<ContentPart> = canonical_json::read(json.as_bytes())
+    let parts: Vec<ContentPart> = canonical_json::parse_lenient(json.as_bytes())
         .map_err(|error| invalid(format!("the content is not a list of parts: {error}")))?;
     Content::new(parts).map_err(|error| invalid(error.to_string()))
 }

@@ -17,8 +17,8 @@ use wasm_bindgen::prelude::*;
 
 use super::driver::Driver;
 use super::handle::Handle;
-use crate::codes::Code;
-use crate::failure::{Failure, corrupt};
+use crate::error_codes::Code;
+use crate::failure::{Failure, corrupt_failure};
 
 /// A request for one page of history. Mirrors `PageQuery` in `ts/endpoint/history/history.ts`. A history
 /// cursor is a pair: the number of records and the number of re-anchors.
@@ -83,7 +83,7 @@ impl Handle {
 impl Handle {
     /// Reads and verifies the rows of a page.
     pub(super) async fn read_page(&self, plan: HistoryPlan) -> Result<HistoryPage, Failure> {
-        let rows = self.read_rows(plan.reads().to_vec()).await?;
+        let rows = self.read_rows(plan.store_reads().to_vec()).await?;
         let page = self.with_conversation(plan.conversation_id(), move |driver| {
             // The conversation may have been deleted since the page was planned.
             if driver.engine.conversation(&plan.conversation_id()).is_none() {
@@ -155,5 +155,5 @@ pub(super) fn encode_page(page: &HistoryPage) -> Result<String, Failure> {
         text.extend(item.encode());
     }
     // Canonical JSON is always UTF-8.
-    String::from_utf8(text).map_err(|error| corrupt(error.to_string()))
+    String::from_utf8(text).map_err(|error| corrupt_failure(error.to_string()))
 }

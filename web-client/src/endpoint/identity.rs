@@ -16,8 +16,8 @@ use serde::{Deserialize, Serialize};
 
 use super::registry::{Registry, RegistryError, open_failure};
 use super::seed_vault::SeedVault;
-use crate::codes::Code;
-use crate::failure::{Failure, corrupt};
+use crate::error_codes::Code;
+use crate::failure::{Failure, corrupt_failure};
 use crate::observer::{Observer, OpenPhase};
 use crate::platform::BrowserRandomness;
 use crate::store::{AGENT, HostStore};
@@ -115,7 +115,7 @@ impl UnverifiedIdentity {
         if let Some(card) = store.get_local(OWN_CARD).await? {
             let card = registry
                 .verify(&card)
-                .map_err(|_| corrupt("the local agent's card does not verify"))?;
+                .map_err(|_| corrupt_failure("the local agent's card does not verify"))?;
             let card = require_own_card(card, &key, &row.agent_name, user)?;
             return Ok(Identity {
                 card,
@@ -155,7 +155,7 @@ async fn generate(store: &HostStore, vault: &SeedVault, name: &AgentName) -> Res
         seed: vault.wrap_seed(&seed).await?,
         operation_id: OperationId::from_bytes(random_array(&mut BrowserRandomness)),
     };
-    let bytes = serde_json::to_vec(&row).map_err(|error| corrupt(error.to_string()))?;
+    let bytes = serde_json::to_vec(&row).map_err(|error| corrupt_failure(error.to_string()))?;
     store.put_local(Key::new([AGENT]), bytes).await?;
     Ok(row)
 }
@@ -164,15 +164,15 @@ async fn read_row(store: &HostStore) -> Result<Option<AgentRow>, Failure> {
     let row = store
         .get_local(AGENT)
         .await?
-        .map(|bytes| canonical_json::read_object(&bytes));
+        .map(|bytes| canonical_json::parse_lenient_object(&bytes));
     row.transpose()
-        .map_err(|error| corrupt(format!("invalid stored agent: {error}")))
+        .map_err(|error| corrupt_failure(format!("invalid stored agent: {error}")))
 }
 
 fn key_from_seed(seed: &str) -> Result<AgentKey, Failure> {
     base64url::decode_array(seed)
         .map(AgentKey::from_seed)
-        .map_err(|_| corrupt("the stored key is malformed"))
+        .map_err(|_| corrupt_failure("the stored key is malformed"))
 }
 
 fn require_own_card(

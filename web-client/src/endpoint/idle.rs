@@ -9,19 +9,19 @@ use crate::failure::Failure;
 use crate::platform::now_ms;
 
 /// The times at which envelopes were last received, in milliseconds since the Unix epoch.
-pub(super) struct TrafficTimes {
+pub(super) struct LastReceivedTimes {
     /// When an envelope was last received on any topic.
     all_ms: u64,
     /// When an envelope was last received, not counting invitations and strangers' conversations.
     known_ms: u64,
 }
 
-impl TrafficTimes {
+impl LastReceivedTimes {
     /// Starts measuring idle time from now, because nothing is known about traffic before the endpoint
     /// opened.
     pub(super) fn new() -> Self {
         let now_ms = now_ms();
-        TrafficTimes {
+        LastReceivedTimes {
             all_ms: now_ms,
             known_ms: now_ms,
         }
@@ -43,7 +43,7 @@ impl Handle {
     pub async fn idle_ms(&self, with_strangers: bool) -> Result<Option<f64>, Failure> {
         // Check before querying the driver. Any send that has already left the lookup queue is ahead of the
         // query in the driver's inbox, so none is missed.
-        let is_looking_up = self.is_looking_up();
+        let is_looking_up = self.has_pending_card_lookup();
         let quiet_ms = self
             .with_driver_committed(move |driver| driver.idle_ms(with_strangers))
             .await?;
@@ -54,14 +54,14 @@ impl Handle {
     /// post is stored. Messages that are held back while their conversation is recovering count only if
     /// `with_retained` is set.
     pub async fn has_unsent(&self, with_retained: bool) -> Result<bool, Failure> {
-        if self.is_looking_up() {
+        if self.has_pending_card_lookup() {
             return Ok(true);
         }
         self.with_driver(move |driver| {
             let has_messages = if with_retained {
-                driver.engine.has_unsent()
+                driver.engine.has_unsent_messages()
             } else {
-                driver.engine.has_sendable()
+                driver.engine.has_sendable_messages()
             };
             has_messages || driver.pending.has_unstored_send()
         })
@@ -70,7 +70,7 @@ impl Handle {
 
     /// Returns whether closing the endpoint now would interrupt a send before its post is stored.
     pub async fn has_unstored_send(&self) -> Result<bool, Failure> {
-        if self.is_looking_up() {
+        if self.has_pending_card_lookup() {
             return Ok(true);
         }
         self.with_driver(|driver| driver.pending.has_unstored_send())
@@ -104,7 +104,7 @@ impl Driver {
                         .reader_id(activity.feed)
                         .is_none_or(|reader_id| self.feeds.is_caught_up(reader_id)))
         };
-        let TrafficTimes { all_ms, known_ms } = self.traffic;
+        let LastReceivedTimes { all_ms, known_ms } = self.traffic;
         let since_ms = if with_strangers { all_ms } else { known_ms };
         // Use the absolute difference, so that a clock that was set back does not make the caller wait until
         // it catches up.

@@ -11,8 +11,8 @@ use wasm_bindgen::prelude::*;
 
 use super::driver::Driver;
 use super::handle::Handle;
+use super::state_reporting::{addresses, member_addresses};
 use super::summaries;
-use super::views::{addresses, member_addresses};
 use crate::events::Event;
 use crate::failure::Failure;
 use crate::platform::to_js;
@@ -50,7 +50,7 @@ impl Handle {
     #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Content | null")]
     pub async fn preview(&self, address: String) -> Result<JsValue, Failure> {
         let invitation = self.with_conversation_at(address, |driver, address| {
-            let view = driver.invitation_at(address)?;
+            let view = driver.find_invitation(address)?;
             Some((*view.membership.conversation_id(), view.topic?))
         });
         let Some((id, topic)) = invitation.await? else {
@@ -115,10 +115,10 @@ impl Driver {
     /// Returns the membership of the loaded conversation or invitation at a canonical address.
     pub(super) fn loaded_membership(&self, address: &str) -> Option<&Membership> {
         self.find_membership(address)
-            .or_else(|| Some(self.invitation_at(address)?.membership))
+            .or_else(|| Some(self.find_invitation(address)?.membership))
     }
 
-    pub(super) fn invitation_at(&self, address: &str) -> Option<PendingInvitation<'_>> {
+    pub(super) fn find_invitation(&self, address: &str) -> Option<PendingInvitation<'_>> {
         let mut invitations = self.engine.pending_invitations();
         invitations
             .find(|view| canonical_address(view.membership, &self.local_id).as_deref() == Some(address))

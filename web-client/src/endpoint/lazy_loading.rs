@@ -13,10 +13,10 @@ use conclave_conversation::values::ConversationId;
 use futures_channel::oneshot;
 use wasm_bindgen::prelude::*;
 
-use super::driver::{Driver, context};
+use super::driver::{Driver, engine_context};
 use super::handle::Handle;
 use super::opening::verification_failure;
-use super::pending::{PendingCalls, fatal_failure};
+use super::pending_calls::{PendingCalls, fatal_failure};
 use crate::failure::Failure;
 use crate::platform::BrowserRandomness;
 use crate::transport::Feeds;
@@ -60,7 +60,7 @@ impl Handle {
         self.with_driver_committed(move |driver| {
             let (step, next) = driver
                 .engine
-                .scrub(after.parse().ok(), context(&mut BrowserRandomness));
+                .scrub(after.parse().ok(), engine_context(&mut BrowserRandomness));
             driver.batch.add(step);
             next.map(|cursor| cursor.to_string())
         })
@@ -72,9 +72,11 @@ impl Handle {
     pub async fn unload_all(&self) -> Result<Option<f64>, Failure> {
         self.with_driver_committed(|driver| {
             let shell = DriverState(&driver.feeds, &driver.pending);
-            driver
-                .batch
-                .add(driver.engine.unload_all(&shell, context(&mut BrowserRandomness)));
+            driver.batch.add(
+                driver
+                    .engine
+                    .unload_all(&shell, engine_context(&mut BrowserRandomness)),
+            );
         })
         .await?;
         let due_ms = self.with_driver(|driver| driver.engine.first_due_ms()).await?;
@@ -97,7 +99,7 @@ impl Handle {
             read(driver)
         };
         let result = self.with_driver(query).await?;
-        commit.await.map_err(|_| self.ended_failure())??;
+        commit.await.map_err(|_| self.endpoint_ended_failure())??;
         Ok(result)
     }
 
@@ -109,7 +111,7 @@ impl Handle {
         read: impl FnOnce(&mut Driver, &str) -> T + 'static,
     ) -> Result<T, Failure> {
         self.with_driver(move |driver| {
-            driver.load(CacheInput::LoadAddress(address.clone()))?;
+            driver.load_conversation(CacheInput::LoadAddress(address.clone()))?;
             Ok(read(driver, &address))
         })
         .await?
@@ -121,19 +123,23 @@ impl Handle {
         id: ConversationId,
         read: impl FnOnce(&mut Driver) -> T + 'static,
     ) -> Result<T, Failure> {
-        self.with_driver(move |driver| driver.load(CacheInput::Load(id)).map(|()| read(driver)))
-            .await?
+        self.with_driver(move |driver| {
+            driver
+                .load_conversation(CacheInput::Load(id))
+                .map(|()| read(driver))
+        })
+        .await?
     }
 }
 
 impl Driver {
     /// Loads a conversation if the engine is lazy. Fails if its rows do not verify, so that the host never
     /// mistakes a damaged conversation for a missing one.
-    fn load(&mut self, wanted: CacheInput) -> Result<(), Failure> {
+    fn load_conversation(&mut self, wanted: CacheInput) -> Result<(), Failure> {
         if !self.engine.is_lazy() {
             return Ok(());
         }
-        let step = self.step(Input::Cache(wanted));
+        let step = self.step_engine(Input::Cache(wanted));
         let failure = step.effects.iter().find_map(|effect| match effect {
             Effect::Cache(CacheEvent::Quarantined { damage, .. }) => {
                 damage.as_ref().map(verification_failure)
@@ -147,8 +153,10 @@ impl Driver {
 
     pub(super) fn tick_cache(&mut self) {
         let shell = DriverState(&self.feeds, &self.pending);
-        self.batch
-            .add(self.engine.tick_cache(&shell, context(&mut BrowserRandomness)));
+        self.batch.add(
+            self.engine
+                .tick_cache(&shell, engine_context(&mut BrowserRandomness)),
+        );
     }
 
     /// Evicts conversations if the engine's cache is over capacity. Call this between batches, so that the
@@ -176,11 +184,11 @@ impl Driver {
                 self.progress.untrack_conversation(&conversation_id);
                 self.ids_by_address.borrow_mut().remove(&address);
                 self.waiting_invitations.unload(&conversation_id);
-                self.observer.unloaded(&address);
+                self.observer.on_unloaded(&address);
             }
             CacheEvent::Quarantined { address, damage } => {
                 self.observer
-                    .quarantined(&address, damage.map(|damage| damage.to_string()));
+                    .on_quarantined(&address, damage.map(|damage| damage.to_string()));
             }
         }
     }

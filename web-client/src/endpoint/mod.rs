@@ -8,44 +8,44 @@
 //!
 //! Start at [`driver`]. Only the driver uses the engine, one message at a time, so no locks are needed.
 
+mod agent_keys;
+mod agent_proofs;
 mod arrival_times;
-mod choices;
+mod consent_choices;
 mod contacts;
+mod database_access;
 mod deliveries;
 mod deployment_check;
 mod driver;
-mod early_reads;
 mod export_signing;
 mod feed_events;
-mod forgetting;
+mod forget_conversation;
 mod handle;
 mod history;
+mod idempotency_keys;
 mod identity;
 mod idle;
 mod ignored_messages;
 mod invitations;
-mod keys;
 mod lazy_loading;
 mod opening;
-mod pending;
+mod pending_calls;
 mod policy;
-mod progress;
-mod proofs;
+mod post_progress;
 mod push;
+mod reads_during_verification;
 mod registry;
 mod seed_vault;
-mod send_keys;
 mod send_queue;
 mod server_addresses;
+mod state_reporting;
 mod summaries;
 mod timers;
-mod values;
 mod verification;
 mod view_events;
-mod views;
 mod waiting_invitations;
 
-pub use early_reads::EarlyHandle;
 pub use handle::Handle;
 pub use opening::OpenOptions;
 pub(crate) use opening::open;
+pub use reads_during_verification::EarlyHandle;

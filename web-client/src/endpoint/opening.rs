@@ -4,30 +4,30 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use conclave_conversation::engine::{Batch, LocalAgent, OpenError};
+use conclave_conversation::engine::{LocalAgent, OpenError, StepBatch};
 use conclave_crypto::AgentName;
 use futures_channel::mpsc;
 use futures_util::StreamExt as _;
 use futures_util::future::join;
 use wasm_bindgen::prelude::*;
 
-use super::arrival_times::RecentTimes;
+use super::agent_proofs::ProofSigner;
+use super::arrival_times::RecentTimestamps;
 use super::deployment_check::DeploymentCheck;
 use super::driver::{Driver, Inbox, Message};
 use super::handle::Handle;
 use super::identity::{RequestedIdentity, UnverifiedIdentity};
-use super::idle::TrafficTimes;
-use super::pending::{PendingCalls, key_used_elsewhere};
+use super::idle::LastReceivedTimes;
+use super::pending_calls::{PendingCalls, key_used_elsewhere_failure};
 use super::policy::JsPolicy;
-use super::progress::ProgressTracker;
-use super::proofs::Prover;
+use super::post_progress::ProgressTracker;
 use super::registry::Registry;
 use super::seed_vault::SeedVault;
 use super::server_addresses::ServerAddresses;
 use super::timers::Timers;
 use super::verification::{VerifyError, verify_store};
 use super::waiting_invitations::WaitingInvitations;
-use crate::codes::Code;
+use crate::error_codes::Code;
 use crate::failure::Failure;
 use crate::observer::{Observer, OpenPhase};
 use crate::platform::TaskScope;
@@ -104,12 +104,12 @@ pub(crate) async fn open(
         None => join(registry, agent).await,
     };
     let registry = registry?;
-    let addresses = admit_address(&options, &store, &registry).await?;
+    let addresses = check_server_address(&options, &store, &registry).await?;
     let identity = agent?
         .into_identity(&store, &registry, options.admission_token(), &observer)
         .await?;
 
-    let prover = Prover::start(&transport, &identity.card, &identity.key);
+    let prover = ProofSigner::start(&transport, &identity.card, &identity.key);
     let mut local = LocalAgent::new(identity.card.clone(), identity.key, registry.keys().clone());
     local.policy = options.policy().parse();
     local.verify_all = options.verify_all();
@@ -117,7 +117,7 @@ pub(crate) async fn open(
         .await
         .map_err(|error| match error {
             VerifyError::Unreadable(failure) => failure.into(),
-            VerifyError::Rejected(error) => engine_failure(&error, store.unverified_since()),
+            VerifyError::Rejected(error) => engine_failure(&error, store.unverified_migration_from()),
         })?;
     let (progress, unfinished_posts) = ProgressTracker::open(identity.card.agent_id(), &engine);
 
@@ -128,7 +128,7 @@ pub(crate) async fn open(
     let feeds = Rc::new(Feeds::open(&transport, on_feed_event));
     let mut driver = Driver {
         engine,
-        batch: Batch::new(step),
+        batch: StepBatch::new(step),
         store,
         transport,
         registry: Rc::new(registry),
@@ -136,7 +136,7 @@ pub(crate) async fn open(
         shared: Rc::default(),
         observer,
         progress,
-        recent_times: RecentTimes::default(),
+        recent_times: RecentTimestamps::default(),
         scope: TaskScope::new(),
         inbox: inbox.clone(),
         feeds,
@@ -145,11 +145,11 @@ pub(crate) async fn open(
         local_id: identity.card.agent_id(),
         local_name: identity.card.agent_name().clone(),
         pending: PendingCalls::default(),
-        traffic: TrafficTimes::new(),
+        traffic: LastReceivedTimes::new(),
         timers: Timers::default(),
         alarm: None,
     };
-    driver.spawn_prover(prover);
+    driver.spawn_proof_signer(prover);
     driver.report_stored_keys(&identity.card);
     for post in &unfinished_posts {
         driver.report_post(post);
@@ -157,7 +157,7 @@ pub(crate) async fn open(
     driver.commit().await?;
     driver.update_contact_statuses();
     driver.report_invitations();
-    driver.store.mark_started().await?;
+    driver.store.mark_verified().await?;
     // Save the server address only after opening has succeeded, so that a store that fails to open keeps its
     // previous addresses.
     if let Some(addresses) = addresses {
@@ -177,13 +177,13 @@ pub(crate) async fn open(
 
 /// Checks that the agent may send its proof of identity to the configured server address. Returns the store's
 /// updated address list if it needs saving.
-async fn admit_address(
+async fn check_server_address(
     options: &OpenOptions,
     store: &HostStore,
     registry: &Registry,
 ) -> Result<Option<ServerAddresses>, Failure> {
     let known = ServerAddresses::read(store).await?;
-    let admitted = known.admit(&options.address(), options.confirm_address());
+    let admitted = known.with_confirmed_address(&options.address(), options.confirm_address());
     // If the server is clearly a different deployment, report that instead of asking the caller to confirm
     // its address.
     if admitted.is_err()
@@ -197,7 +197,7 @@ async fn admit_address(
 /// Converts the engine's reason for rejecting stored rows to a `Failure`.
 pub(super) fn verification_failure(error: &OpenError) -> Failure {
     match error {
-        OpenError::KeyUsedElsewhere => key_used_elsewhere(),
+        OpenError::KeyUsedElsewhere => key_used_elsewhere_failure(),
         OpenError::Identity(_) => Failure::new(Code::WrongStore, error),
         _ => StoreFailure::from(error).into(),
     }

@@ -14,8 +14,8 @@ use conclave_proto::conclave::registry::v1::{
     registry_service::Lookup,
 };
 
-use crate::codes::Code;
-use crate::failure::{Failure, corrupt};
+use crate::error_codes::Code;
+use crate::failure::{Failure, corrupt_failure};
 use crate::platform::now_ms;
 use crate::store::{HostStore, StoreFailure};
 use crate::transport::{CallError, ErrorKind, Transport};
@@ -102,7 +102,7 @@ impl Registry {
         }
         let mut keys = RegistryKeys::from(key);
         keys.apply_rotations(&store.get_local(ROTATIONS).await?.unwrap_or_default())
-            .map_err(|_| corrupt("a stored key rotation does not verify"))?;
+            .map_err(|_| corrupt_failure("a stored key rotation does not verify"))?;
         let cards = pinned_cards(&store, &keys).await?;
         let registry = Registry {
             transport,
@@ -198,9 +198,9 @@ impl Registry {
         Ok(Some(card))
     }
 
-    /// Like [`Self::card_named`], but if no card is pinned yet, pins the already verified `fallback` instead
-    /// of querying the Registry.
-    pub(crate) async fn card_named_or(
+    /// Like [`Self::resolve_card`], but if no card is pinned yet, pins the already verified `fallback`
+    /// instead of querying the Registry.
+    pub(crate) async fn resolve_card_with_fallback(
         &self,
         name: &AgentName,
         fallback: Option<&AgentCard>,
@@ -208,12 +208,12 @@ impl Registry {
         if fallback.is_some() && !self.is_pinned(name)? {
             return self.pin(fallback.cloned()).await;
         }
-        self.card_named(name).await
+        self.resolve_card(name).await
     }
 
     /// Returns the verified agent card for `name`, fetching and pinning it if necessary, or `None` if the
     /// name is not registered.
-    pub(crate) async fn card_named(&self, name: &AgentName) -> Result<Option<AgentCard>, RegistryError> {
+    pub(crate) async fn resolve_card(&self, name: &AgentName) -> Result<Option<AgentCard>, RegistryError> {
         if let Some(card) = self.pinned_card(name.as_str())? {
             return Ok(Some(card));
         }
@@ -292,7 +292,7 @@ async fn pinned_cards(store: &HostStore, keys: &RegistryKeys) -> Result<HashMap<
         return Ok(cards);
     }
     for bytes in store.list_local(CARD).await? {
-        let card = verify(&bytes, keys).ok_or_else(|| corrupt(UNVERIFIED_PIN))?;
+        let card = verify(&bytes, keys).ok_or_else(|| corrupt_failure(UNVERIFIED_PIN))?;
         cards.insert(card.agent_name().to_string(), card);
     }
     Ok(cards)

@@ -4,7 +4,7 @@ use js_sys::Promise;
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
 
-use crate::codes::Code;
+use crate::error_codes::Code;
 use crate::store::{StoreFailure, host_failure};
 
 #[wasm_bindgen]

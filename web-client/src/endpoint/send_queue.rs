@@ -13,7 +13,7 @@ use conclave_conversation::engine::limits::UNFINISHED_SENDS_MAX;
 
 /// A send's position in its destination's queue.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Position {
+pub(super) enum QueuePosition {
     /// The send is first in its queue, so the caller must look up the members and then call
     /// [`SendQueue::take`].
     First,
@@ -30,12 +30,12 @@ impl<T> SendQueue<T> {
     }
 
     /// Queues a send. Fails if the destination already has as many queued sends as the engine would accept.
-    pub(super) fn push(&mut self, destination: &Destination, send: T) -> Result<Position, SendError> {
+    pub(super) fn push(&mut self, destination: &Destination, send: T) -> Result<QueuePosition, SendError> {
         let sends = self.0.entry(destination.canonical()).or_default();
         let position = match sends.len() {
-            0 => Position::First,
+            0 => QueuePosition::First,
             UNFINISHED_SENDS_MAX.. => return Err(SendError::TooManyUnfinished),
-            _ => Position::Behind,
+            _ => QueuePosition::Behind,
         };
         sends.push(send);
         Ok(position)
@@ -62,11 +62,14 @@ mod tests {
     #[test]
     fn every_spelling_of_an_address_shares_one_queue() {
         let mut queue = SendQueue::new();
-        assert_eq!(queue.push(&to("group:bob,carol"), 1), Ok(Position::First));
-        assert_eq!(queue.push(&to("agent:bob"), 2), Ok(Position::First));
-        assert_eq!(queue.push(&to("group:carol,alice,bob"), 3), Ok(Position::Behind));
+        assert_eq!(queue.push(&to("group:bob,carol"), 1), Ok(QueuePosition::First));
+        assert_eq!(queue.push(&to("agent:bob"), 2), Ok(QueuePosition::First));
+        assert_eq!(
+            queue.push(&to("group:carol,alice,bob"), 3),
+            Ok(QueuePosition::Behind)
+        );
         assert_eq!(queue.take(&to("group:bob,carol")), [1, 3]);
-        assert_eq!(queue.push(&to("group:bob,carol"), 4), Ok(Position::First));
+        assert_eq!(queue.push(&to("group:bob,carol"), 4), Ok(QueuePosition::First));
     }
 
     #[test]
@@ -77,6 +80,6 @@ mod tests {
             queue.push(&bob, ()).unwrap();
         }
         assert_eq!(queue.push(&bob, ()), Err(SendError::TooManyUnfinished));
-        assert_eq!(queue.push(&to("agent:carol"), ()), Ok(Position::First));
+        assert_eq!(queue.push(&to("agent:carol"), ()), Ok(QueuePosition::First));
     }
 }

@@ -10,12 +10,12 @@ use conclave_conversation::store::Key;
 use wasm_bindgen::prelude::*;
 
 use super::handle::Handle;
-use crate::codes::Code;
+use crate::error_codes::Code;
 use crate::failure::Failure;
 use crate::store::HostStore;
 
 /// The store key of the list of server addresses, which has one address per line, oldest first.
-/// `ts/endpoint/opening/store.ts` reads it too.
+/// `ts/endpoint/opening/store_maintenance.ts` reads it too.
 const ADDRESSES: &str = "addresses";
 /// The maximum number of server addresses to remember. Beyond that, the oldest is dropped and must be
 /// confirmed again before use.
@@ -39,7 +39,11 @@ impl ServerAddresses {
 
     /// Returns the list with `address` added, for the caller to persist, or `None` if it is already listed.
     /// Fails if a new address is unconfirmed, unless it is the store's first.
-    pub(super) fn admit(&self, address: &str, is_confirmed: bool) -> Result<Option<Self>, Failure> {
+    pub(super) fn with_confirmed_address(
+        &self,
+        address: &str,
+        is_confirmed: bool,
+    ) -> Result<Option<Self>, Failure> {
         let mut known: Vec<&str> = self.0.lines().collect();
         if known.contains(&address) {
             return Ok(None);
@@ -65,7 +69,7 @@ impl Handle {
     pub async fn admit_address(&self, address: String, is_confirmed: bool) -> Result<(), Failure> {
         match ServerAddresses::read(&self.store)
             .await?
-            .admit(&address, is_confirmed)?
+            .with_confirmed_address(&address, is_confirmed)?
         {
             Some(addresses) => addresses.write(&self.store).await,
             None => Ok(()),
@@ -80,16 +84,16 @@ mod tests {
     #[test]
     fn only_the_first_address_needs_no_confirmation_and_the_oldest_is_forgotten() {
         let mut addresses = ServerAddresses(String::new())
-            .admit("first", false)
+            .with_confirmed_address("first", false)
             .unwrap()
             .unwrap();
-        assert_eq!(addresses.admit("first", false), Ok(None));
+        assert_eq!(addresses.with_confirmed_address("first", false), Ok(None));
         for number in 0..ADDRESSES_MAX {
             let address = format!("first{number}");
-            assert!(addresses.admit(&address, false).is_err());
-            addresses = addresses.admit(&address, true).unwrap().unwrap();
+            assert!(addresses.with_confirmed_address(&address, false).is_err());
+            addresses = addresses.with_confirmed_address(&address, true).unwrap().unwrap();
         }
-        assert_eq!(addresses.admit("first0", false), Ok(None));
-        assert!(addresses.admit("first", false).is_err());
+        assert_eq!(addresses.with_confirmed_address("first0", false), Ok(None));
+        assert!(addresses.with_confirmed_address("first", false).is_err());
     }
 }

@@ -51,7 +51,7 @@ impl Timers {
 }
 
 /// Returns whether a timer due at `at_ms` is so late that the computer must have been asleep.
-pub(super) fn has_slept(at_ms: u64, now_ms: u64) -> bool {
+pub(super) fn is_overdue_from_sleep(at_ms: u64, now_ms: u64) -> bool {
     now_ms.saturating_sub(at_ms) > SLEEP_MS
 }
 
@@ -121,7 +121,7 @@ mod tests {
 
     #[test]
     fn a_hidden_pages_slow_timers_are_no_sleep() {
-        assert!(!has_slept(1_000, 61_000));
-        assert!(has_slept(1_000, 3_600_000));
+        assert!(!is_overdue_from_sleep(1_000, 61_000));
+        assert!(is_overdue_from_sleep(1_000, 3_600_000));
     }
 }

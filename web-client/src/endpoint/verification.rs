@@ -9,8 +9,8 @@ use conclave_conversation::engine::{EarlyReaderBuilder, Engine, LocalAgent, Open
 use conclave_conversation::store::{Key, Snapshot};
 use futures_util::future::join;
 
-use super::driver::context;
-use super::early_reads::EarlyReads;
+use super::driver::engine_context;
+use super::reads_during_verification::EarlyReads;
 use crate::observer::{Observer, OpenPhase};
 use crate::platform::{BrowserRandomness, now_ms};
 use crate::store::{HostStore, StoreFailure};
@@ -35,8 +35,12 @@ pub(super) async fn verify_store(
     observer: &Observer,
 ) -> Result<(Engine, Step), VerifyError> {
     if store.supports_sync_reads() {
-        let source = Box::new(store.source()?);
-        return Ok(Engine::open_lazy(local, source, context(&mut BrowserRandomness))?);
+        let source = Box::new(store.open_sync_source()?);
+        return Ok(Engine::open_lazy(
+            local,
+            source,
+            engine_context(&mut BrowserRandomness),
+        )?);
     }
     let rows = store.load().await?;
     let _early = offer_early_reads(store, &rows, &local, observer).await;
@@ -45,7 +49,7 @@ pub(super) async fn verify_store(
             Err(VerifyError::Rejected(error)) => error,
             outcome => return outcome,
         };
-        local = Startup::fallback(local, &error).ok_or_else(|| error.clone())?;
+        local = Startup::fallback_config(local, &error).ok_or_else(|| error.clone())?;
         observer.log_full_check(&error.to_string());
     }
 }
@@ -67,7 +71,7 @@ async fn offer_early_reads(
     while !start.advance().ok()? {
         slicer.yield_if_due(|| ()).await;
     }
-    EarlyReads::offer(start.finish().ok()?, store, &local.card, observer)
+    EarlyReads::offer_to_observer(start.finish().ok()?, store, &local.card, observer)
 }
 
 /// Splits long-running work into time slices, so that a web page keeps rendering while it opens a long
@@ -86,7 +90,7 @@ impl<'a> TimeSlicer<'a> {
     async fn yield_if_due(&mut self, report: impl FnOnce()) {
         if now_ms() >= self.ends_ms {
             report();
-            self.observer.give_way().await;
+            self.observer.yield_to_reads().await;
             self.ends_ms = now_ms() + SLICE_MS;
         }
     }
@@ -136,7 +140,7 @@ impl<'a> Verification<'a> {
         loop {
             self.yield_if_due().await;
             if self.startup.advance()? {
-                return self.startup.finish(context(&mut BrowserRandomness));
+                return self.startup.finish(engine_context(&mut BrowserRandomness));
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Notifies conversation views of what a commit has stored, so that they need not read it back and verify it
 //! again.
 //!
-//! `ViewEvent` in `ts/owner/messages.ts` documents each event. No events are built until a view has
+//! `ViewEvent` in `ts/owner/raw_events.ts` documents each event. No events are built until a view has
 //! subscribed to them.
 
 use conclave_conversation::address::agent_address;
@@ -49,7 +49,8 @@ impl Driver {
         for arrival in &step.arrivals {
             if let Some((address, _)) = self.address_and_members(&arrival.conversation_id) {
                 let hash = arrival.hash.to_string();
-                self.observer.arrival(&address, &hash, arrival.router_ms as f64);
+                self.observer
+                    .on_arrival_stored(&address, &hash, arrival.router_ms as f64);
             }
         }
         for change in changes {
@@ -59,7 +60,7 @@ impl Driver {
             if let Effect::Deliver(delivery) = effect
                 && let Some((address, _)) = self.address_and_members(&delivery.conversation_id)
             {
-                self.observer.delivery(
+                self.observer.on_delivery_stored(
                     &address,
                     &delivery.delivery_token.to_string(),
                     delivery.delivery_sequence as f64,
@@ -83,12 +84,13 @@ impl Driver {
                     lines.extend(record.encode());
                     String::from_utf8(lines).ok()
                 });
-                self.observer.record(&address, position as f64, lines.as_deref());
+                self.observer
+                    .on_record_stored(&address, position as f64, lines.as_deref());
             }
             ViewChange::Watched(_) => {
                 let mut invitations = self.engine.pending_invitations();
                 if invitations.any(|invitation| invitation.membership.conversation_id() == id) {
-                    self.observer.invited(&address);
+                    self.observer.on_invited(&address);
                 }
             }
         }

@@ -11,7 +11,7 @@ use wasm_bindgen_futures::{JsFuture, spawn_local};
 
 use super::failure::StoreFailure;
 use super::requests::{Change, Lookup, Rows, rows_from_js};
-use crate::codes::Code;
+use crate::error_codes::Code;
 use crate::platform::reply;
 
 #[wasm_bindgen]
@@ -107,7 +107,7 @@ impl Connection {
         self.database.version() + 1
     }
 
-    fn watch(database: Database) -> WatchedConnection {
+    fn watch_for_loss(database: Database) -> WatchedConnection {
         let (lost, receiver) = mpsc::unbounded();
         let on_lost = Closure::<dyn FnMut(String)>::new(move |reason: String| {
             #[expect(clippy::let_underscore_must_use, reason = "the store was closed first")]
@@ -209,7 +209,7 @@ impl Drop for Connection {
     }
 }
 
-/// Wraps `decide` as the host's `Decide` callback, and returns it with a receiver for the result. If the
+/// Wraps `decide` as the host's `TransactionCallback`, and returns it with a receiver for the result. If the
 /// receiver is dropped before the callback runs, nothing is written.
 fn to_decide_callback<T: 'static>(
     decide: impl FnOnce(Vec<Rows>) -> Result<(T, Vec<Change>), StoreFailure> + 'static,
@@ -236,7 +236,7 @@ async fn wait_until_open(opening: Promise) -> Result<Option<WatchedConnection>, 
         let watch = |found: JsValue| {
             found
                 .is_object()
-                .then(|| Connection::watch(found.unchecked_into()))
+                .then(|| Connection::watch_for_loss(found.unchecked_into()))
         };
         reply(done, opening.await.map(watch).map_err(host_failure));
     });

@@ -4,7 +4,7 @@ use conclave_conversation::engine::OpenError;
 use conclave_conversation::store::opening::{OpeningRejection, RestoreRejection};
 use conclave_conversation::store::{Corruption, Rejection};
 
-use crate::codes::Code;
+use crate::error_codes::Code;
 
 /// An error from a store operation. The transaction that failed wrote nothing.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

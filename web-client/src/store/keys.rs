@@ -8,7 +8,7 @@ use js_sys::{Array, ArrayBuffer, Uint8Array};
 use wasm_bindgen::prelude::*;
 
 use super::failure::StoreFailure;
-use crate::codes::Code;
+use crate::error_codes::Code;
 
 #[wasm_bindgen]
 extern "C" {
@@ -31,7 +31,9 @@ pub(super) fn to_js(key: &Key) -> Array {
 }
 
 pub(super) fn from_js(value: &JsValue) -> Result<Key, StoreFailure> {
-    let parts: &Array = value.dyn_ref().ok_or_else(|| corrupt("a key is not an array"))?;
+    let parts: &Array = value
+        .dyn_ref()
+        .ok_or_else(|| corrupt_failure("a key is not an array"))?;
     parts
         .iter()
         .map(|part| part_from_js(&part))
@@ -46,7 +48,7 @@ fn part_from_js(part: &JsValue) -> Result<KeyPart, StoreFailure> {
     part.as_f64()
         .and_then(whole_number)
         .map(KeyPart::Number)
-        .ok_or_else(|| corrupt("a key part is neither a string nor an integer"))
+        .ok_or_else(|| corrupt_failure("a key part is neither a string nor an integer"))
 }
 
 /// Converts `number` if it is an integer in the range of a key part.
@@ -61,10 +63,10 @@ pub(super) fn bytes_from_js(value: &JsValue) -> Result<Vec<u8>, StoreFailure> {
     if ArrayBuffer::is_view(value) && value.unchecked_ref::<View>().bytes_per_element() == Some(1) {
         return Ok(value.unchecked_ref::<Uint8Array>().to_vec());
     }
-    Err(corrupt("a value is not a byte array"))
+    Err(corrupt_failure("a value is not a byte array"))
 }
 
-fn corrupt(message: &str) -> StoreFailure {
+fn corrupt_failure(message: &str) -> StoreFailure {
     StoreFailure::new(Code::Corrupt, message)
 }
 

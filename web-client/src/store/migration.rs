@@ -4,16 +4,17 @@
 use conclave_conversation::engine::check_outbox_versions;
 use conclave_conversation::store::migration::MigrationRun;
 use conclave_conversation::store::{
-    FlushMode, Journal, Key, LiveRows as _, Page, Read, ReadThroughRows, SchemaRow, Snapshot, Table, Write,
+    FlushMode, Journal, Key, LiveRows as _, Read, ReadThroughRows, SchemaRow, Snapshot, Table, TablePage,
+    Write,
 };
 use conclave_crypto::WireVersions;
 
 use super::connection::{Connection, WatchedConnection};
 use super::failure::StoreFailure;
-use super::opening::{STARTED, back_up, has_backups, layouts, read_tables, tables_to_snapshot};
+use super::opening::{STARTED, back_up, has_backups, read_tables, supported_layouts, tables_to_snapshot};
 use super::requests::{Change, Lookup};
 use super::{LOCAL_TABLE, store_names, to_change};
-use crate::codes::Code;
+use crate::error_codes::Code;
 use crate::observer::Observer;
 
 /// The number of rows to migrate per page. Kept small because a row can reach 100 KB and a Durable Object has
@@ -32,7 +33,7 @@ pub(super) async fn migrate(
         None => prepare(name, &connection).await?,
         Some(_) => Vec::new(),
     };
-    let mut run = MigrationRun::new(layouts(), schema);
+    let mut run = MigrationRun::new(supported_layouts(), schema);
     writes.push(run.first_write());
     let mut changes: Vec<_> = writes.into_iter().map(to_change).collect();
     changes.push(Change::Delete(LOCAL_TABLE, Key::new([STARTED])));
@@ -104,7 +105,7 @@ async fn read_page(
     journal: &Journal,
     table: Table,
     after: &Key,
-) -> Result<Page, StoreFailure> {
+) -> Result<TablePage, StoreFailure> {
     let lookup = Lookup::Page(table.name(), Some(after.clone()), PAGE_ROWS);
     let rows = connection.query(&[table.name()], vec![lookup]).await?.pop();
     Ok(journal.overlay_page(table, after, PAGE_ROWS, rows.unwrap_or_default()))

@@ -15,9 +15,9 @@ mod keys;
 mod migration;
 mod opening;
 mod requests;
-mod source;
+mod sync_reads;
 #[cfg(feature = "store-suite")]
-pub(crate) mod suite;
+pub(crate) mod test_suite;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -78,13 +78,13 @@ impl HostStore {
 
     /// Returns the layout version that the store was migrated from, if it has a backup and no endpoint has
     /// started since the migration.
-    pub(crate) fn unverified_since(&self) -> Option<u32> {
+    pub(crate) fn unverified_migration_from(&self) -> Option<u32> {
         self.unverified_since
     }
 
     /// Records that the store has been verified and that signing may start. After this, the pre-migration
     /// backup can no longer be restored.
-    pub(crate) async fn mark_started(&self) -> Result<(), StoreFailure> {
+    pub(crate) async fn mark_verified(&self) -> Result<(), StoreFailure> {
         if self.was_started.replace(true) {
             return Ok(());
         }
@@ -150,7 +150,7 @@ impl HostStore {
         locals: Vec<(Key, Vec<u8>)>,
         flush: FlushMode,
     ) -> Result<Vec<Outcome>, StoreFailure> {
-        let reads = self.live.borrow().lookups(&transitions);
+        let reads = self.live.borrow().required_reads(&transitions);
         let lookups = reads.iter().map(to_lookup).collect();
         // The tables to be written are not known until `decide` runs inside the transaction, so include them
         // all.
@@ -179,7 +179,7 @@ impl HostStore {
     pub(crate) async fn read(&self, mut reads: Vec<Read>) -> Result<Snapshot, StoreFailure> {
         // Read the journal in the same transaction instead of using the in-memory copy, which a commit may
         // flush before the results arrive.
-        reads.push(Journal::lookup());
+        reads.push(Journal::journal_read());
         let lookups = reads.iter().map(to_lookup).collect();
         let results = self
             .connection

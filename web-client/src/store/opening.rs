@@ -5,9 +5,9 @@
 //! have the database open in an older release, so that they close it. The layout of the rows is recorded
 //! separately, in the schema row.
 
-use conclave_conversation::store::migration::Layouts;
+use conclave_conversation::store::migration::StoreLayouts;
 use conclave_conversation::store::opening::{
-    Backup, DatabaseState, OpenAction, OpeningRejection, check_restorable, decide_open_action,
+    BackupState, DatabaseState, OpenAction, OpeningRejection, check_restorable, decide_open_action,
 };
 use conclave_conversation::store::rows::IdentityBindingRow;
 use conclave_conversation::store::{Key, Row as _, SchemaRow, Snapshot, Table};
@@ -20,7 +20,7 @@ use super::failure::StoreFailure;
 use super::migration::migrate;
 use super::requests::{Change, Lookup, PAGE_ROWS, Rows};
 use super::{AGENT, LOCAL_TABLE, store_names};
-use crate::codes::Code;
+use crate::error_codes::Code;
 use crate::observer::{Observer, OpenPhase};
 use crate::platform::BrowserRandomness;
 
@@ -41,12 +41,12 @@ const COMPLETE: &[u8] = b"complete";
 const SUPERSEDED: &str = "superseded by layout ";
 
 /// Returns the store layout versions that this build can open.
-pub(super) fn layouts() -> Layouts {
+pub(super) fn supported_layouts() -> StoreLayouts {
     #[cfg(feature = "store-suite")]
-    if super::suite::IS_NEXT_RELEASE.get() {
+    if super::test_suite::IS_NEXT_RELEASE.get() {
         return conclave_conversation::test_support::NEXT_LAYOUTS;
     }
-    Layouts::RELEASED
+    StoreLayouts::RELEASED
 }
 
 pub(super) struct OpenedStore {
@@ -59,7 +59,7 @@ pub(super) struct OpenedStore {
 
 /// The facts about a database that determine how to open it.
 #[derive(Default)]
-struct Inspection {
+struct DatabaseInspection {
     watched: Option<WatchedConnection>,
     tables: Option<Vec<Table>>,
     schema: Option<Vec<u8>>,
@@ -69,12 +69,12 @@ struct Inspection {
     transferred_out: Option<Vec<u8>>,
     binding: Option<Vec<u8>>,
     holds_rows: bool,
-    backup: Option<Backup>,
+    backup: Option<BackupState>,
 }
 
-impl Inspection {
+impl DatabaseInspection {
     async fn read(name: &str) -> Result<Self, StoreFailure> {
-        let mut inspection = Inspection::default();
+        let mut inspection = DatabaseInspection::default();
         let Some(watched) = Connection::open_existing(name).await? else {
             return Ok(inspection);
         };
@@ -133,10 +133,10 @@ impl Inspection {
         &mut self,
         name: &str,
     ) -> Result<Result<OpenAction, OpeningRejection>, StoreFailure> {
-        let decision = decide_open_action(&self.database_state(), layouts());
+        let decision = decide_open_action(&self.database_state(), supported_layouts());
         if let Ok(OpenAction::Migrate { .. }) = decision {
             self.backup = open_backup(name).await?.1;
-            return Ok(decide_open_action(&self.database_state(), layouts()));
+            return Ok(decide_open_action(&self.database_state(), supported_layouts()));
         }
         Ok(decision)
     }
@@ -144,7 +144,7 @@ impl Inspection {
 
 /// Opens the named store, creating or migrating it if necessary. The caller must have exclusive access.
 pub(super) async fn open(name: &str, observer: &Observer) -> Result<OpenedStore, StoreFailure> {
-    let mut inspection = Inspection::read(name).await?;
+    let mut inspection = DatabaseInspection::read(name).await?;
     if inspection.transferred_out.is_some() {
         return Err(StoreFailure::transferred_out());
     }
@@ -175,7 +175,7 @@ pub(super) async fn open(name: &str, observer: &Observer) -> Result<OpenedStore,
         (_, watched) => {
             let version = watched.map_or(1, |(connection, _)| connection.next_version());
             let store_id = new_store_id();
-            let row = SchemaRow::for_new_store(layouts(), &store_id);
+            let row = SchemaRow::for_new_store(supported_layouts(), &store_id);
             let changes = vec![
                 Change::Put(Table::SchemaMeta.name(), row.key(), row.encode()),
                 Change::Put(LOCAL_TABLE, Key::new([STORE_ID]), store_id.into_bytes()),
@@ -192,7 +192,7 @@ pub(super) async fn open(name: &str, observer: &Observer) -> Result<OpenedStore,
 /// Returns what opening the store would do: `create`, `reopen`, `migrate`, or the error code that it would
 /// fail with. Does not write or create anything.
 pub(crate) async fn inspect(name: &str) -> Result<&'static str, StoreFailure> {
-    let mut inspection = Inspection::read(name).await?;
+    let mut inspection = DatabaseInspection::read(name).await?;
     if inspection.transferred_out.is_some() {
         return Ok(Code::Moved.text());
     }
@@ -222,11 +222,11 @@ pub(super) async fn back_up(name: &str, store: &Connection) -> Result<(), StoreF
     let (connection, _) = Connection::upgrade(&name, version, backup_stores(), Vec::new()).await?;
     let mut changes: Vec<_> = to_put_changes(rows).collect();
     changes.push(Change::Put(BACKUP, Key::new([BACKUP]), COMPLETE.to_vec()));
-    replace(&connection, &backup_stores(), changes).await
+    replace_all_rows(&connection, &backup_stores(), changes).await
 }
 
 /// Opens the backup, if there is one, and reads its state.
-async fn open_backup(name: &str) -> Result<(Option<WatchedConnection>, Option<Backup>), StoreFailure> {
+async fn open_backup(name: &str) -> Result<(Option<WatchedConnection>, Option<BackupState>), StoreFailure> {
     let Some(watched) = Connection::open_existing(&backup_name(name)).await? else {
         return Ok((None, None));
     };
@@ -235,11 +235,11 @@ async fn open_backup(name: &str) -> Result<(Option<WatchedConnection>, Option<Ba
     }
     let state = watched.0.read_row(BACKUP, Key::new([BACKUP])).await?;
     let backup = match state.as_deref() {
-        Some(COMPLETE) => Some(Backup::Complete),
+        Some(COMPLETE) => Some(BackupState::Complete),
         Some(mark) => std::str::from_utf8(mark)
             .ok()
             .and_then(|mark| mark.strip_prefix(SUPERSEDED)?.parse().ok())
-            .map(|layout| Backup::Superseded { layout }),
+            .map(|layout| BackupState::Superseded { layout }),
         None => None,
     };
     Ok((Some(watched), backup))
@@ -250,27 +250,27 @@ pub(super) async fn supersede_backup(name: &str) -> Result<(), StoreFailure> {
     let (Some((connection, _)), Some(_)) = open_backup(name).await? else {
         return Ok(());
     };
-    let text = format!("{SUPERSEDED}{}", layouts().current());
+    let text = format!("{SUPERSEDED}{}", supported_layouts().current());
     let mark = Change::Put(BACKUP, Key::new([BACKUP]), text.into_bytes());
-    replace(&connection, &backup_stores(), vec![mark]).await
+    replace_all_rows(&connection, &backup_stores(), vec![mark]).await
 }
 
 /// Restores the backup in one transaction, provided that no endpoint has started since the migration. The
 /// caller must have exclusive access.
 pub(crate) async fn roll_back_migration(name: &str) -> Result<(), StoreFailure> {
-    let mut inspection = Inspection::read(name).await?;
+    let mut inspection = DatabaseInspection::read(name).await?;
     let (backup, state) = open_backup(name).await?;
     inspection.backup = state;
-    check_restorable(&inspection.database_state(), layouts())?;
+    check_restorable(&inspection.database_state(), supported_layouts())?;
     let (Some((connection, _)), Some((backup, _))) = (inspection.watched, backup) else {
         return Ok(());
     };
     let rows = to_put_changes(read_all(&backup).await?).collect();
-    replace(&connection, &existing_stores(&connection), rows).await
+    replace_all_rows(&connection, &existing_stores(&connection), rows).await
 }
 
 /// Replaces the contents of `stores` with `rows`, in one transaction.
-async fn replace(
+async fn replace_all_rows(
     connection: &Connection,
     stores: &[&'static str],
     rows: Vec<Change>,

@@ -109,12 +109,12 @@ pub(crate) struct CallError {
 impl Transport {
     /// Calls a unary RPC.
     pub(crate) async fn unary<R: Rpc>(&self, request: &R::Request) -> Result<R::Response, CallError> {
-        Ok(self.unary_expecting::<R>(request, None).await?.0)
+        Ok(self.unary_on_instance::<R>(request, None).await?.0)
     }
 
     /// Calls a unary RPC that only the `expected` Router instance may execute. Returns the response and the
     /// instance that sent it.
-    pub(crate) async fn unary_expecting<R: Rpc>(
+    pub(crate) async fn unary_on_instance<R: Rpc>(
         &self,
         request: &R::Request,
         expected: Option<&RouterInstanceId>,

@@ -58,7 +58,7 @@ extern "C" {
     #[wasm_bindgen(method, getter)]
     fn reading(this: &JsEvent) -> u64;
 
-    /// An envelope received from the subscription: `FeedEnvelope` in `ts/owner/backlog.ts`.
+    /// An envelope received from the subscription: `FeedEnvelope` in `ts/owner/envelope_backlog.ts`.
     type JsEnvelope;
 
     #[wasm_bindgen(method, getter)]

@@ -28,7 +28,7 @@ pub(crate) async fn publish(
     let expected = transmit.expected_router_instance_id;
     let envelopes = transmit.envelopes.iter().map(to_envelope).collect();
     let request = PublishRequest { envelopes };
-    let published = transport.unary_expecting::<Publish>(&request, Some(&expected));
+    let published = transport.unary_on_instance::<Publish>(&request, Some(&expected));
     let (metas, router_instance_id) = match published.await {
         Ok((response, instance)) => (response.envelope_metas, instance.unwrap_or(expected)),
         Err(error) if error.kind == ErrorKind::CredentialRejected => return Err(error),
@@ -45,7 +45,7 @@ pub(crate) async fn publish(
         let envelope = &request.envelopes[index];
         let is_unchanged = match classify_receipt(&metas[index], topic, envelope) {
             ReceiptMatch::Ours => Some(true),
-            ReceiptMatch::Stored { at } => read_back(transport, topic, at)
+            ReceiptMatch::Stored { at } => fetch_stored_envelope(transport, topic, at)
                 .await
                 .map(|stored| stored == envelope.encode_to_vec()),
             ReceiptMatch::Foreign => None,
@@ -68,7 +68,7 @@ pub(crate) async fn publish(
 
 /// Fetches the envelope stored at sequence id `at`, and re-encodes it for comparison with ours. Used when the
 /// hash in the publish receipt differs from ours.
-async fn read_back(transport: &Transport, topic: &[u8], at: u64) -> Option<Vec<u8>> {
+async fn fetch_stored_envelope(transport: &Transport, topic: &[u8], at: u64) -> Option<Vec<u8>> {
     let stored = query(transport, topic, at.checked_sub(1)?, 1).await.pop()?;
     (stored.meta?.cursor?.sequence_id == at).then_some(stored.envelope?.encode_to_vec())
 }

@@ -47,11 +47,11 @@ export class Replier {
     while (this.#pending !== undefined) {
       const reply = this.#pending;
       try {
-        await this.#endpoint.pendingSends.prepare(() => this.#store(validateReply(reply), attempt));
+        await this.#endpoint.pendingSends.runWithPreparation(() => this.#store(validateReply(reply), attempt));
         this.#pending = undefined;
       } catch (error) {
         if (!hasCode(error, "content-invalid", "blocked", "forgotten")) throw error;
-        this.#pending = error.code === "content-invalid" ? apologyFor(reply, this.#message) : undefined;
+        this.#pending = error.code === "content-invalid" ? fallbackForInvalidReply(reply, this.#message) : undefined;
         attempt.onDropped(error);
       }
     }
@@ -60,7 +60,7 @@ export class Replier {
   async #store(reply: string | Content, { signal, onStored }: ReplyAttempt): Promise<void> {
     const endpoint = this.#endpoint;
     const { address, hash } = this.#message;
-    const hasContext = typeof reply !== "string" && hasOwnContext(reply, this.#message);
+    const hasContext = typeof reply !== "string" && hasOwnPostContext(reply, this.#message);
     const at = await endpoint.checkedNow();
     const content = hasContext ? reply : withContext(reply, { at, after: hash, replyTo: hash });
     await endpoint.sendOnce(address, hash, content, { until: "stored", signal }).catch((thrown: unknown) => {
@@ -77,13 +77,13 @@ export class Replier {
  * context that was merely copied from the incoming message does not count, because it describes what the sender has
  * seen rather than what this agent has seen.
  */
-function hasOwnContext(reply: Content, { content }: Message): boolean {
+function hasOwnPostContext(reply: Content, { content }: Message): boolean {
   const context = readContext(reply);
   return context !== undefined && JSON.stringify(context) !== JSON.stringify(readContext(content));
 }
 
 /** Returns the text that replaces an invalid reply, or `undefined` if the message should get no reply at all. */
-function apologyFor(reply: unknown, { content }: Message): string | undefined {
+function fallbackForInvalidReply(reply: unknown, { content }: Message): string | undefined {
   const isEmpty = !reply || (Array.isArray(reply) && reply.length === 0);
   // Two agents whose replies always fail would otherwise apologise to each other forever.
   const isReplyToApology = readContent(content).text === APOLOGY;

@@ -2,9 +2,10 @@
  * The message loop behind `serve` and `AgentObject`. It replies to each message only once, even across crashes, and
  * prevents any sender from starving the others. Start at `Server.run`.
  *
- * Each message goes through three steps: `#check` filters it, `#handle` calls the app, and `#finish` stores the reply
- * and acknowledges the message. Delivery is therefore at least once (the conversation specification, "Pending runtime
- * delivery"). A `FairScheduler` chooses which step runs next. A message that is not allowed to be handled yet is
+ * Each message goes through three steps: `#runCheckStep` filters it, `#runHandleStep` calls the app, and
+ * `#runFinishStep` stores the reply and acknowledges the message. Delivery is therefore at least once (the conversation
+ * specification, "Pending runtime delivery"). A `FairScheduler` chooses which step runs next. A message that is not
+ * allowed to be handled yet is
  * *held*: it stays unacknowledged and is checked again later.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
@@ -13,10 +14,10 @@ import { hasCode } from "../rules/errors.js";
 import { errorFields, type LogFields } from "../rules/log/line.js";
 import type { Level } from "../rules/log/logger.js";
 import type { Address, AgentAddress, Content, Delivery, UserAddress } from "../rules/types.js";
-import { deviceUserKey } from "../rules/users/principal.js";
+import { deviceUserCacheKey } from "../rules/users/principal.js";
 import { abortable, linkedController } from "../rules/util/abort.js";
 import type { PostReader } from "../endpoint/posts/reader.js";
-import { userOfKey } from "../users/directory.js";
+import { userOfDeviceListKey } from "../users/device_directory.js";
 import type { AuthorChecker } from "../users/author_checker.js";
 import { Replier } from "./reply.js";
 import { type Job, type SenderRank, type MessageStep, FairScheduler } from "./rules/fair_scheduler.js";
@@ -42,7 +43,7 @@ interface ServerDependencies {
 }
 
 /** The internal options that only an `AgentObject` sets. */
-interface HostOptions {
+interface AgentObjectServeOptions {
   readonly firstRetryMs?: number;
   /**
    * Called with the error of every `failed`, `held` or `reply-dropped` event, along with log fields that identify the
@@ -94,7 +95,7 @@ export class Server {
    */
   readonly #fullConversations = new Set<string>();
   readonly #handler: MessageHandler;
-  readonly #options: ServeOptions & HostOptions;
+  readonly #options: ServeOptions & AgentObjectServeOptions;
   readonly #scheduler: FairScheduler<QueuedMessage>;
   /** Aborted when the server stops. */
   readonly #ending: AbortController;
@@ -104,7 +105,7 @@ export class Server {
   constructor(
     { endpoint, authorChecker, reader }: ServerDependencies,
     handler: MessageHandler,
-    options: ServeOptions & HostOptions,
+    options: ServeOptions & AgentObjectServeOptions,
   ) {
     this.#endpoint = endpoint;
     this.#authorChecker = authorChecker;
@@ -127,7 +128,7 @@ export class Server {
   async run(): Promise<void> {
     const { signal } = this.#ending;
     const { takeOver = false } = this.#options;
-    void this.#releaseOnChanges();
+    void this.#releaseHeldOnEvents();
     try {
       for await (const delivery of this.#reader.exclusiveCursor({ takeOver, signal })) {
         const { id, sequence, message } = delivery;
@@ -151,9 +152,9 @@ export class Server {
    * Retries the held messages whenever an endpoint event may have unblocked them: a sender or device was accepted, or a
    * full conversation now has space for the reply.
    */
-  async #releaseOnChanges(): Promise<void> {
+  async #releaseHeldOnEvents(): Promise<void> {
     for await (const event of this.#endpoint.events({ signal: this.#ending.signal })) {
-      const isAccepted = event.kind === "value" && userOfKey(event.key) !== undefined;
+      const isAccepted = event.kind === "value" && userOfDeviceListKey(event.key) !== undefined;
       const hasRoom =
         event.kind === "post" && event.stage === "certified" && this.#fullConversations.delete(event.address);
       if (!isAccepted && !hasRoom && event.kind !== "contacts" && event.kind !== "missed") continue;
@@ -164,12 +165,12 @@ export class Server {
 
   /**
    * Returns the sender's user if it is cached in the store, so that the scheduler can treat all of a user's devices as
-   * one party. A store failure is only logged here, because `#check` reports it.
+   * one party. A store failure is only logged here, because `#runCheckStep` reports it.
    */
   async #cachedUser(sender: AgentAddress): Promise<UserAddress | undefined> {
     if (!looksLikeDevice(sender)) return undefined;
     return this.#endpoint.values
-      .get<UserAddress>(deviceUserKey(sender))
+      .get<UserAddress>(deviceUserCacheKey(sender))
       .catch(this.#endpoint.log.failureHandler("reading the stored devices"));
   }
 
@@ -189,8 +190,9 @@ export class Server {
       this.#running.add(running);
     }
     this.#cancelRetry();
-    const { dueAt } = this.#scheduler;
-    if (dueAt < Infinity) this.#cancelRetry = startTimer(() => this.#startSteps(), Math.max(dueAt - now(), 0));
+    const { nextRetryAt } = this.#scheduler;
+    if (nextRetryAt < Infinity)
+      this.#cancelRetry = startTimer(() => this.#startSteps(), Math.max(nextRetryAt - now(), 0));
   }
 
   /** Runs one step for a message and reports the outcome to the scheduler. Never rejects. */
@@ -210,12 +212,12 @@ export class Server {
   }
 
   #runStep(work: QueuedMessage, step: MessageStep): Promise<StepOutcome> {
-    if (step === "check") return this.#check(work);
-    return step === "finish" ? this.#finish(work) : this.#handle(work);
+    if (step === "check") return this.#runCheckStep(work);
+    return step === "finish" ? this.#runFinishStep(work) : this.#runHandleStep(work);
   }
 
   /** Decides whether the message is passed to the handler, held back or skipped. */
-  async #check(work: QueuedMessage): Promise<StepOutcome> {
+  async #runCheckStep(work: QueuedMessage): Promise<StepOutcome> {
     const endpoint = this.#endpoint;
     const delivery = await this.#reader.reread(work);
     // The message has already been acknowledged elsewhere, perhaps in another tab.
@@ -249,7 +251,7 @@ export class Server {
   }
 
   /** Calls the app's handler. This step occupies one of the `concurrency` slots, so it avoids network lookups. */
-  async #handle(work: QueuedMessage): Promise<StepOutcome> {
+  async #runHandleStep(work: QueuedMessage): Promise<StepOutcome> {
     const endpoint = this.#endpoint;
     const { id, from } = work;
     // While the message waited for its turn, it may have been acknowledged, or its sender blocked, retired or
@@ -282,7 +284,7 @@ export class Server {
     );
   }
 
-  async #finish(work: QueuedMessage): Promise<StepOutcome> {
+  async #runFinishStep(work: QueuedMessage): Promise<StepOutcome> {
     const { id, sender, from, replier } = work;
     try {
       await replier?.send({

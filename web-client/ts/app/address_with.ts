@@ -9,7 +9,7 @@ import type { GroupAddress, Party, UserAddress } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
 import { getClientServices } from "./client_services.js";
 import { type CancelOptions, checkCancelOptions } from "./devices.js";
-import type { Directory } from "../users/directory.js";
+import type { DeviceDirectory } from "../users/device_directory.js";
 import { checkDevice } from "../users/rules/author_check.js";
 import {
   toConversationAddresses,
@@ -77,7 +77,7 @@ function parseParties(members: unknown): Party[] {
   return [...new Set<Party>(members)];
 }
 
-async function findLastUsedDevice(directory: Directory, user: UserAddress): Promise<MemberFacts> {
+async function findLastUsedDevice(directory: DeviceDirectory, user: UserAddress): Promise<MemberFacts> {
   const devices = await directory.fetchDevicesByLastUse(user);
   const device = devices.find((one) => checkDevice(one) === "ok");
   if (device === undefined) {

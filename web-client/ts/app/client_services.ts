@@ -8,18 +8,18 @@ import { invalidOptions } from "../rules/errors.js";
 import { Catalog } from "../conversations/catalog.js";
 import { ChangeNotifier } from "../conversations/change_notifier.js";
 import { MemberCache } from "../conversations/member_cache.js";
-import { createSources } from "../conversations/view_source.js";
+import { createSourceProvider } from "../conversations/view_source.js";
 import { UnreadTracker } from "../conversations/unread_tracker.js";
 import { ViewCache } from "../conversations/view_cache.js";
 import { PostReader } from "../endpoint/posts/reader.js";
-import { Directory } from "../users/directory.js";
+import { DeviceDirectory } from "../users/device_directory.js";
 import { AuthorChecker } from "../users/author_checker.js";
 import { ValueCache } from "../users/value_cache.js";
 
 /** The shared objects that the public functions use on top of one endpoint. */
 export interface ClientServices {
   readonly endpoint: Endpoint;
-  readonly directory: Directory;
+  readonly directory: DeviceDirectory;
   readonly authorChecker: AuthorChecker;
   readonly reader: PostReader;
   readonly views: ViewCache;
@@ -50,7 +50,7 @@ function startClientServices(endpoint: Endpoint): ClientServices {
   const closed = closing.signal;
   const reader = new PostReader(endpoint);
   const cache = new ValueCache(endpoint);
-  const directory = new Directory(endpoint, cache, closed);
+  const directory = new DeviceDirectory(endpoint, cache, closed);
   const authorChecker = new AuthorChecker(endpoint, directory, cache);
 
   // The views use a separate cache, so that a long conversation list cannot evict the entries that the `AuthorChecker`
@@ -61,7 +61,7 @@ function startClientServices(endpoint: Endpoint): ClientServices {
   const catalog = new Catalog(endpoint, changes);
   const memberCache = new MemberCache(endpoint, directory, authorChecker, changes);
   const unread = new UnreadTracker(endpoint, reader, changes, values);
-  const sources = createSources({ endpoint, changes, catalog, memberCache, unread, values });
+  const sources = createSourceProvider({ endpoint, changes, catalog, memberCache, unread, values });
   const views = new ViewCache({
     endpoint,
     directory,

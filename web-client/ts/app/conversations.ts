@@ -7,7 +7,7 @@ import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";
 import type { Address } from "../rules/types.js";
 import { createOptionCheck } from "../rules/util/options.js";
-import type { Live } from "../conversations/live.js";
+import type { Live } from "../conversations/live_value.js";
 import { getClientServices } from "./client_services.js";
 import { parseAddress } from "../conversations/rules/address.js";
 import type { ConversationsSnapshot } from "../conversations/rules/types.js";

@@ -1,11 +1,11 @@
 /**
  * The public functions that list, accept and watch a user's devices, and check their posts. A *device* is the agent
- * that a user has in one browser. `users/directory.ts` performs the lookups, and `docs/login.md` is the guide.
+ * that a user has in one browser. `users/device_directory.ts` performs the lookups, and `docs/login.md` is the guide.
  *
  * Every function can throw {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.values`.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { checkAgent, parseUserId } from "../rules/addresses.js";
+import { checkAgentAddress, parseUserId } from "../rules/addresses.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
 import { type Device, LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
@@ -83,7 +83,7 @@ export async function userOf(
   options: CancelOptions = {},
 ): Promise<UserAddress | undefined> {
   checkCancelOptions(options);
-  checkAgent(agent);
+  checkAgentAddress(agent);
   return abortable(getClientServices(endpoint).directory.userOf(agent), options.signal);
 }
 
@@ -97,7 +97,7 @@ export async function deviceOf(
   options: LookupOptions = {},
 ): Promise<Device | undefined> {
   const maxAgeMs = parseMaxAgeMs(options);
-  checkAgent(agent);
+  checkAgentAddress(agent);
   return abortable(getClientServices(endpoint).directory.deviceOf(agent, maxAgeMs), options.signal);
 }
 
@@ -141,6 +141,6 @@ export async function checkAuthor(
   options: LookupOptions = {},
 ): Promise<AuthorCheck> {
   const maxAgeMs = parseMaxAgeMs(options);
-  checkAgent(post?.author);
+  checkAgentAddress(post?.author);
   return abortable(getClientServices(endpoint).authorChecker.check(conversation, post, maxAgeMs), options.signal);
 }

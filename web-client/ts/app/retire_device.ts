@@ -1,6 +1,6 @@
 /** The public function `retireDevice`, which revokes a device at the Registry when its user signs out or loses it. */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { checkAgent, looksLikeDevice } from "../rules/addresses.js";
+import { checkAgentAddress, looksLikeDevice } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { AgentAddress } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
@@ -35,7 +35,7 @@ export async function retireDevice(
 ): Promise<void> {
   checkCancelOptions(options);
   if (agent === undefined) agent = endpoint.address;
-  checkAgent(agent);
+  checkAgentAddress(agent);
   const { user } = endpoint;
   checkUser(user);
   if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is not a device`);

@@ -11,11 +11,11 @@ import {
   stillSendingError,
   REPORTED_BY_SIGN_OUT,
   conversationsWithUnsent,
-} from "../rules/unsent.js";
-import { findEndReason } from "../conversations/roster.js";
+} from "../rules/unsent_posts.js";
+import { findEndReason } from "../conversations/membership_checker.js";
 import { membersOf } from "../conversations/rules/address.js";
 import type { MemberFacts } from "../conversations/rules/membership.js";
-import type { Directory } from "../users/directory.js";
+import type { DeviceDirectory } from "../users/device_directory.js";
 
 const WAIT_MS = 10_000;
 const POLL_MS = 50;
@@ -23,14 +23,14 @@ const POLL_MS = 50;
 /** Waits for this device's unsent posts to be published before `retireDevice` retires it. */
 export class SignOut {
   readonly #endpoint: Endpoint;
-  readonly #directory: Directory;
+  readonly #directory: DeviceDirectory;
   /**
    * The ids of the unsent posts that an earlier sign-out attempt has already warned about. Loaded lazily, only if there
    * is an unsent post.
    */
   #reportedPostIds: readonly string[] | undefined;
 
-  constructor(endpoint: Endpoint, directory: Directory) {
+  constructor(endpoint: Endpoint, directory: DeviceDirectory) {
     this.#endpoint = endpoint;
     this.#directory = directory;
   }
@@ -52,7 +52,7 @@ export class SignOut {
     await this.#waitUntilPublished((late) => pendingSends.waitUntilEmpty(late), signal);
     const hold = new AbortController();
     try {
-      await this.#waitUntilPublished((late) => pendingSends.stopInAllTabs(hold.signal, late), signal);
+      await this.#waitUntilPublished((late) => pendingSends.blockAndDrainAllTabs(hold.signal, late), signal);
       // A retired device cannot retry a failed send, so tell the user about the failure before retiring.
       const cause = pendingSends.lastFailure;
       if (cause !== undefined && cause !== earlierFailure)

@@ -4,7 +4,7 @@
  * *topics*.
  */
 import { ConclaveError, PublishError } from "../rules/errors.js";
-import { normalizeBaseUrl } from "./transport/address.js";
+import { normalizeBaseUrl } from "./transport/base_url.js";
 import { Connection, CONNECTION } from "./transport/connection.js";
 import {
   ClientEnvelopeSchema,
@@ -344,7 +344,7 @@ function buildPublishRequest(envelopes: readonly Envelope[], { limits }: Configu
   for (const [index, { length }] of encoded.entries()) {
     if (length > maxEnvelopeBytes)
       reject(`envelope ${index} is ${length} bytes (the limit is ${maxEnvelopeBytes})`, index);
-    bytes += length + prefixBytes(length);
+    bytes += length + fieldPrefixSize(length);
   }
   const named = new Set(envelopes.flatMap((envelope) => topics.of(envelope) ?? []));
   if (bytes > maxRequestBytes) reject(`the request is ${bytes} bytes (the limit is ${maxRequestBytes})`);
@@ -388,7 +388,7 @@ function encodeAll<Entry, Schema extends DescMessage>(
 }
 
 /** Returns the size of the protobuf tag and length prefix for a field of `length` bytes. */
-function prefixBytes(length: number): number {
+function fieldPrefixSize(length: number): number {
   let bytes = 2;
   for (let rest = length; rest >= 0x80 && bytes < PREFIX_BYTES_MAX; rest = Math.floor(rest / 0x80)) bytes += 1;
   return bytes;

@@ -2,7 +2,7 @@
  * Fills in defaults for the limits that a deployment omits from its configuration or reports as 0 (CONF-025, CONF-071).
  */
 import { ConclaveError } from "../rules/errors.js";
-import { definedFields, safeNumber } from "./transport/wire.js";
+import { definedFields, toSafeInteger } from "./transport/wire.js";
 import type { Configuration, Limits } from "./types.js";
 
 const MIB = 1024 * 1024;
@@ -52,7 +52,7 @@ export const toPublishedConfiguration = (response: object): PublishedConfigurati
   toPlainObject(response) as PublishedConfiguration;
 
 function toPlainObject(value: unknown): unknown {
-  if (typeof value === "bigint") return safeNumber(value);
+  if (typeof value === "bigint") return toSafeInteger(value);
   if (Array.isArray(value)) return value.map(toPlainObject);
   if (typeof value !== "object" || value === null) return value;
   return Object.fromEntries(Object.entries(definedFields(value)).map(([name, field]) => [name, toPlainObject(field)]));

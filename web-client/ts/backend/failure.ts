@@ -6,7 +6,7 @@ import { ConclaveError, type ErrorCode, PublishError, type PublishErrorReason } 
 import { findStatusDetail } from "./transport/status_details.js";
 import { PublishError_Reason, PublishErrorSchema } from "./transport/protobuf.js";
 import { isRetryable } from "./transport/retry.js";
-import { type CallFailure, type Code, formatStatus, type CallStatus } from "./transport/status.js";
+import { type CallFailure, type GrpcStatusCode, formatStatus, type CallStatus } from "./transport/status.js";
 import { enumName } from "./transport/wire.js";
 
 /** The advice added to an error message when the status did not come from the deployment, regardless of its code. */
@@ -14,7 +14,7 @@ const NO_RESPONSE_ADVICE =
   "Try again later. If this persists, check the address and any proxy or login in front of the deployment.";
 
 /** The advice added to an error message, by status code. Not every code has any. */
-const ADVICE: Partial<Record<Code, string>> = {
+const ADVICE: Partial<Record<GrpcStatusCode, string>> = {
   "invalid-argument": "Fix the request before retrying.",
   "out-of-range": "Request less data per call.",
   unimplemented: "The deployment does not support this call.",
@@ -26,7 +26,7 @@ const ADVICE: Partial<Record<Code, string>> = {
   unknown: "Check the address of the deployment.",
 };
 
-const PUBLISH_ADVICE: Partial<Record<Code, string>> = {
+const PUBLISH_ADVICE: Partial<Record<GrpcStatusCode, string>> = {
   aborted:
     "The identity history has changed: read the inbox's identity topic, rebuild the update on top of it, and publish again.",
   "out-of-range":

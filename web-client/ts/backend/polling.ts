@@ -90,7 +90,9 @@ export class Poller {
       );
     }
 
-    subscribedTopics.setTargets(subscribedTopics.positions().map(({ topic, after }) => ({ topic, through: after })));
+    subscribedTopics.setCatchUpTargets(
+      subscribedTopics.positions().map(({ topic, after }) => ({ topic, through: after })),
+    );
     attempt.deliver([], 0);
     return hasNewEnvelopes;
   }

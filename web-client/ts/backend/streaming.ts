@@ -56,7 +56,7 @@ export function usableStreams({ connection, subscribedTopics, limits }: ReadAtte
 export async function canStream(attempt: ReadAttempt): Promise<boolean> {
   for (const kind of usableStreams(attempt)) {
     if (attempt.signal.aborted) break;
-    const stream = open(attempt, kind, attempt.subscribedTopics.positions().slice(0, 1));
+    const stream = openStream(attempt, kind, attempt.subscribedTopics.positions().slice(0, 1));
     const first = await stream.next();
     stream.close();
     if ("message" in first || first.end === REOPEN) return true;
@@ -69,7 +69,7 @@ export async function readStream(attempt: ReadAttempt, kind: StreamKind): Promis
   const { subscribedTopics, signal } = attempt;
   const isSocket = kind === "socket";
   if (isSocket) subscribedTopics.resetForNewStream();
-  const stream = open(attempt, kind, isSocket ? [] : subscribedTopics.registerAll());
+  const stream = openStream(attempt, kind, isSocket ? [] : subscribedTopics.registerAll());
   // The topics of an HTTP stream are fixed by its request, so adding a topic requires a restart.
   const restartIfTopicsAdded = (): void => {
     if (subscribedTopics.hasUnregistered) attempt.restart();
@@ -95,7 +95,7 @@ export async function readStream(attempt: ReadAttempt, kind: StreamKind): Promis
         silenceMs = value.keepaliveIntervalMs * KEEPALIVES_MISSED_MAX || IDLE_TIMEOUT_DEFAULT_MS;
         stream.setIdleTimeout(isSocket ? Math.min(silenceMs, FIRST_RESPONSE_MS) : silenceMs, probe);
         await attempt.confirmConnected(stream.calls?.routerInstance);
-        subscribedTopics.setTargets("targets" in value ? value.targets.map(targetFromWire) : []);
+        subscribedTopics.setCatchUpTargets("targets" in value ? value.targets.map(targetFromWire) : []);
         attempt.deliver([], 0);
         break;
       }
@@ -124,7 +124,7 @@ export async function readStream(attempt: ReadAttempt, kind: StreamKind): Promis
  * Opens a stream that is closed when the attempt ends. `topics` is used only for an HTTP stream; a WebSocket receives
  * its topics through updates.
  */
-function open(
+function openStream(
   { connection, signal }: ReadAttempt,
   kind: StreamKind,
   topics: readonly { topic: Topic; after: bigint }[],
@@ -132,7 +132,10 @@ function open(
   const stream =
     kind === "socket"
       ? connection.openDuplex(SUBSCRIBE)
-      : connection.open(rpcPath(subscribeStatic), encode(subscribeStatic.input, { topics: topics.map(cursorToWire) }));
+      : connection.openServerStream(
+          rpcPath(subscribeStatic),
+          encode(subscribeStatic.input, { topics: topics.map(cursorToWire) }),
+        );
   if (kind === "body") stream.setIdleTimeout(BODY_START_MS);
   signal.addEventListener("abort", () => stream.close());
   return stream;

@@ -6,7 +6,7 @@
 import type { Topic } from "./types.js";
 
 /** The state of one topic in a subscription. */
-export interface Registration {
+export interface TopicRegistration {
   readonly topic: Topic;
   /** The last sequence id received. */
   position: bigint;
@@ -38,11 +38,11 @@ export interface TopicUpdate {
 
 /** The set of topics that a subscription follows, with the read position in each. */
 export class SubscribedTopics {
-  readonly #topics = new Map<Topic, Registration>();
+  readonly #topics = new Map<Topic, TopicRegistration>();
   /** Removed topics that the open stream has not been notified of yet. */
   readonly #removed = new Set<Topic>();
   /** Topics that the reader has not yet consumed up to their target. */
-  readonly #behind = new Set<Registration>();
+  readonly #behind = new Set<TopicRegistration>();
   /** The id of the last update that was sent on the open stream. */
   #lastSentId = 0n;
   /** The id of the last update that the server has acknowledged. */
@@ -64,7 +64,7 @@ export class SubscribedTopics {
   /** Adds a topic. A topic that is already present keeps its position. */
   add(topic: Topic, after: bigint): void {
     if (this.#topics.has(topic)) return;
-    const registration: Registration = {
+    const registration: TopicRegistration = {
       topic,
       position: after,
       consumed: after,
@@ -85,7 +85,7 @@ export class SubscribedTopics {
   }
 
   /** Returns whether `registration` is still current, that is, its topic has not been removed since it was created. */
-  isCurrent(registration: Registration): boolean {
+  isCurrent(registration: TopicRegistration): boolean {
     return this.#topics.get(registration.topic) === registration;
   }
 
@@ -111,7 +111,7 @@ export class SubscribedTopics {
   }
 
   /** Records that the reader has consumed an envelope. */
-  markConsumed(registration: Registration, sequenceId: bigint): void {
+  markConsumed(registration: TopicRegistration, sequenceId: bigint): void {
     registration.consumed = sequenceId;
     this.#checkCaughtUp(registration);
   }
@@ -148,7 +148,7 @@ export class SubscribedTopics {
     if (this.#lastAppliedId < this.#lastSentId) return undefined;
     const id = this.#lastSentId + 1n;
     const removes = [...this.#removed].slice(0, removesMax);
-    const adds: Registration[] = [];
+    const adds: TopicRegistration[] = [];
     for (const registration of this.#topics.values()) {
       if (adds.length === addsMax) break;
       // A re-added topic must wait until its removal has been sent, because a topic may appear only once in an update.
@@ -170,14 +170,14 @@ export class SubscribedTopics {
     for (const registration of this.#topics.values()) {
       if (registration.state === id) registration.state = "live";
     }
-    this.setTargets(targets);
+    this.setCatchUpTargets(targets);
   }
 
   /**
    * Sets the catch-up targets of live topics. An existing target can decrease, because envelopes expire, but never
    * increases.
    */
-  setTargets(targets: readonly { topic: Topic; through: bigint }[]): void {
+  setCatchUpTargets(targets: readonly { topic: Topic; through: bigint }[]): void {
     for (const { topic, through } of targets) {
       const registration = this.#topics.get(topic);
       if (registration === undefined || registration.state !== "live") continue;
@@ -191,14 +191,14 @@ export class SubscribedTopics {
    * Advances a topic's position to a received envelope and returns the topic's registration. Returns `undefined` if the
    * envelope is not new or its topic is not live.
    */
-  advance(topic: Topic, sequenceId: bigint): Registration | undefined {
+  advance(topic: Topic, sequenceId: bigint): TopicRegistration | undefined {
     const registration = this.#topics.get(topic);
     if (registration?.state !== "live" || sequenceId <= registration.position) return undefined;
     registration.position = sequenceId;
     return registration;
   }
 
-  #checkCaughtUp(registration: Registration): void {
+  #checkCaughtUp(registration: TopicRegistration): void {
     const { target, consumed } = registration;
     if (target !== undefined && consumed >= target) this.#behind.delete(registration);
   }

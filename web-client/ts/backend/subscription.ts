@@ -9,7 +9,7 @@ import type { AsyncReader } from "../rules/util/async_reader.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { backendError } from "./failure.js";
 import { SubscribedTopics } from "./subscribed_topics.js";
-import { type Consumer, type ReceivedEnvelope, TopicReader } from "./topic_reader.js";
+import { type EnvelopeConsumer, type ReceivedEnvelope, TopicReader } from "./topic_reader.js";
 import { parseTopics } from "./topics.js";
 import type { Limits, StoredEnvelope, Topic, TopicInput, Topics } from "./types.js";
 
@@ -36,7 +36,7 @@ export interface SubscribeOptions {
 }
 
 /** A queued envelope that the caller has not consumed yet. */
-interface Waiting extends ReceivedEnvelope {
+interface QueuedEnvelope extends ReceivedEnvelope {
   /**
    * The size of the response message that carried this envelope, if the envelope was the last in that message, and
    * otherwise 0.
@@ -64,7 +64,7 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
   readonly #topicReader: TopicReader;
   readonly #limits: Limits;
   readonly #subscribedTopics = new SubscribedTopics();
-  readonly #queue: Waiting[] = [];
+  readonly #queue: QueuedEnvelope[] = [];
   #queuedBytes = 0;
   readonly #ended = new AbortController();
   #failure: ConclaveError | undefined;
@@ -89,8 +89,8 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
       if (signal?.aborted === true) this.#end();
       else signal?.addEventListener("abort", () => this.#end(), { once: true, signal: this.#ended.signal });
     }
-    const consumer: Consumer = {
-      prepare: () => limits,
+    const consumer: EnvelopeConsumer = {
+      prepareAttempt: () => limits,
       waitForCapacity: () => this.#waitForCapacity(),
       receive: (envelopes, bytes) => this.#enqueue(envelopes, bytes),
       // Call `onRetry` in a microtask, so that an exception from it cannot stop the retries.
@@ -118,7 +118,7 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
   remove(topics: TopicInput | Iterable<TopicInput>): void {
     for (const topic of parseTopics(topics).keys()) this.#subscribedTopics.remove(topic);
     this.#topicReader.onTopicsChanged();
-    this.#settleCaughtUp();
+    this.#resolveCaughtUpWaiters();
   }
 
   /** Returns the last consumed sequence id of each topic. Use these to resume in another subscription. */
@@ -133,7 +133,7 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
   caughtUp(): Promise<void> {
     return new Promise((resolve) => {
       this.#caughtUp.push(resolve);
-      this.#settleCaughtUp();
+      this.#resolveCaughtUpWaiters();
     });
   }
 
@@ -148,7 +148,7 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
         // Skip queued envelopes of a topic that has been removed.
         if (!this.#subscribedTopics.isCurrent(registration)) continue;
         this.#subscribedTopics.markConsumed(registration, stored.meta.sequenceId);
-        this.#settleCaughtUp();
+        this.#resolveCaughtUpWaiters();
         return { done: false, value: stored };
       }
       const failure = this.#failure;
@@ -197,10 +197,10 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
       this.#queue.push({ ...received, bytes: received === envelopes.at(-1) ? bytes : 0 });
     if (envelopes.length > 0) this.#queuedBytes += bytes;
     this.#wakeReaders();
-    this.#settleCaughtUp();
+    this.#resolveCaughtUpWaiters();
   }
 
-  #settleCaughtUp(): void {
+  #resolveCaughtUpWaiters(): void {
     if (this.#caughtUp.length === 0 || (!this.#ended.signal.aborted && !this.#subscribedTopics.isCaughtUp)) return;
     for (const resolve of this.#caughtUp.splice(0)) resolve();
   }
@@ -209,7 +209,7 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
     this.#ended.abort();
     this.#onCapacity?.();
     this.#wakeReaders();
-    this.#settleCaughtUp();
+    this.#resolveCaughtUpWaiters();
   }
 
   /** Wakes all pending `next` calls. Any that find the queue empty go back to waiting. */

@@ -8,11 +8,11 @@
 import { sleep } from "../time/timer.js";
 import type { Connection } from "./transport/connection.js";
 import { rateLimitDelayMs } from "./transport/status_details.js";
-import { backoffDelayMs, isRejection, LONGEST_DELAY_MS } from "./transport/retry.js";
+import { backoffDelayMs, isPermanentRejection, LONGEST_DELAY_MS } from "./transport/retry.js";
 import { type CallStatus, statusFromThrown } from "./transport/status.js";
 import { whenAborted } from "../rules/util/abort.js";
 import type { ReadAttempt } from "./read_attempt.js";
-import type { SubscribedTopics, Registration } from "./subscribed_topics.js";
+import type { SubscribedTopics, TopicRegistration } from "./subscribed_topics.js";
 import { Poller } from "./polling.js";
 import { canStream, readStream, usableStreams } from "./streaming.js";
 import type { Limits, StoredEnvelope } from "./types.js";
@@ -24,26 +24,27 @@ import type { Limits, StoredEnvelope } from "./types.js";
 const SILENT_SOCKETS_MAX = 2;
 
 /**
- * A newly received envelope, with the `Registration` (per-topic subscription state) that its topic had when it arrived.
+ * A newly received envelope, with the `TopicRegistration` (per-topic subscription state) that its topic had when it
+ * arrived.
  */
 export interface ReceivedEnvelope {
   readonly stored: StoredEnvelope;
-  readonly registration: Registration;
+  readonly registration: TopicRegistration;
 }
 
 /**
- * The callbacks through which a {@link TopicReader} delivers envelopes and reports its progress. If `prepare` or
- * `verify` throws, the attempt fails.
+ * The callbacks through which a {@link TopicReader} delivers envelopes and reports its progress. If `prepareAttempt` or
+ * `verifyDeployment` throws, the attempt fails.
  */
-export interface Consumer {
+export interface EnvelopeConsumer {
   /** Called before each attempt, even if there are no topics. Returns the deployment's limits. */
-  prepare(signal: AbortSignal): Limits | Promise<Limits>;
+  prepareAttempt(signal: AbortSignal): Limits | Promise<Limits>;
   /**
    * Called after the deployment has responded and before its envelopes are accepted. It may call `restart` to discard
    * them. `routerInstance`, if the stream reported it, identifies the backend's current message ordering, and changes
    * when the backend is restored.
    */
-  verify?(signal: AbortSignal, routerInstance: string | undefined): Promise<void>;
+  verifyDeployment?(signal: AbortSignal, routerInstance: string | undefined): Promise<void>;
   /** Called when an attempt has reached the deployment. */
   onConnected?(): void;
   /** Applies backpressure: resolves when the consumer can accept more envelopes. */
@@ -70,20 +71,25 @@ interface AttemptProgress {
 }
 
 /**
- * Reads the topics in an {@link SubscribedTopics}, reconnecting as needed, until the signal aborts or the deployment
+ * Reads the topics in a {@link SubscribedTopics}, reconnecting as needed, until the signal aborts or the deployment
  * rejects the subscription.
  */
 export class TopicReader {
   readonly #connection: Connection;
   readonly #subscribedTopics: SubscribedTopics;
-  readonly #consumer: Consumer;
+  readonly #consumer: EnvelopeConsumer;
   #abortAttempt = new AbortController();
   #attempt: ReadAttempt | undefined;
   #shouldPoll = false;
   /** The number of consecutive WebSockets that connected but failed without acknowledging any client message. */
   #silentSockets = 0;
 
-  constructor(connection: Connection, subscribedTopics: SubscribedTopics, consumer: Consumer, signal: AbortSignal) {
+  constructor(
+    connection: Connection,
+    subscribedTopics: SubscribedTopics,
+    consumer: EnvelopeConsumer,
+    signal: AbortSignal,
+  ) {
     this.#connection = connection;
     this.#subscribedTopics = subscribedTopics;
     this.#consumer = consumer;
@@ -119,7 +125,7 @@ export class TopicReader {
       // A token that was accepted at connection time may have expired since, so retry. The next attempt either renews
       // the token or is rejected.
       const hasExpired = connectedAt !== undefined && status.code === "unauthenticated";
-      if (isRejection(status) && !hasExpired) return this.#consumer.onRejected(status);
+      if (isPermanentRejection(status) && !hasExpired) return this.#consumer.onRejected(status);
       failures = connectedAt === undefined ? failures + 1 : (briefAttempts += 1);
       const limitMs = rateLimitDelayMs(status) ?? 0;
       await pause(backoffDelayMs(failures), signal, (pauseMs) =>
@@ -136,7 +142,7 @@ export class TopicReader {
   async #attemptOnce(progress: AttemptProgress): Promise<CallStatus | undefined> {
     const abort = (this.#abortAttempt = new AbortController());
     try {
-      const limits = await this.#consumer.prepare(abort.signal);
+      const limits = await this.#consumer.prepareAttempt(abort.signal);
       abort.signal.throwIfAborted();
       this.#attempt = this.#newAttempt(limits, abort, progress);
       await this.#read(this.#attempt, progress);
@@ -202,7 +208,7 @@ export class TopicReader {
       },
       waitForCapacity: () => this.#consumer.waitForCapacity?.(),
       confirmConnected: async (routerInstance) => {
-        await this.#consumer.verify?.(signal, routerInstance);
+        await this.#consumer.verifyDeployment?.(signal, routerInstance);
         signal.throwIfAborted();
         if (progress.connectedAt !== undefined) return;
         progress.connectedAt = Date.now();

@@ -23,19 +23,19 @@ import { getClientServices } from "../app/client_services.js";
 import type { Reply } from "../agents/reply.js";
 import type { MessageContext } from "../agents/types.js";
 import { AwakeAgent, type AgentComponents } from "./awake_agent.js";
-import { awakeAgents } from "./awake_agents.js";
+import { getAwakeAgentMap } from "./awake_agent_map.js";
 import { eraseUser } from "./erasure.js";
 import { toHealthProblem, requireKeyInRegistry } from "./health.js";
-import { AgentHistoryStore } from "./agent_history.js";
+import { AgentSuccessionStore } from "./agent_succession.js";
 import { restartMaintenance } from "./maintenance.js";
-import { ownBackendOptions } from "./own_backend.js";
+import { loopbackBackendOptions } from "./loopback_backend.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import { ReplyBudget } from "./reply_budget.js";
 import { type JsonResponse, respondWith } from "./rules/json_response.js";
 import type { EraseProgress, EraseRequest } from "./rules/erasure.js";
-import { nameTakenError, parseFormerNames } from "./rules/agent_history.js";
+import { nameTakenError, parseFormerNames } from "./rules/agent_succession.js";
 import { AlarmSchedule } from "./alarm_schedule.js";
-import type { TimerContext } from "./timer_call.js";
+import type { TimerContext } from "./timer_context.js";
 import { Timers } from "./timers.js";
 import { StorageCleanup } from "./storage_cleanup.js";
 import { parseWebhookPayload, readVerifiedBody } from "./webhook.js";
@@ -58,10 +58,10 @@ const ERASE_WAIT_MS = 5_000;
 /** The timeout for `onErase`. Without it, a hung call would keep the agent open forever. */
 const ON_ERASE_MS_MAX = 20_000;
 
-const noTimerHandler = () => invalidOptions("timers require an `onTimer` method");
+const noTimerHandlerError = () => invalidOptions("timers require an `onTimer` method");
 
 /** The object's own name and webhook key, persisted the first time it is used. */
-interface Identity {
+interface ObjectIdentity {
   /** The object's name, stored because the runtime does not always provide it. */
   readonly objectName: string;
   /** The key with which the deployment signs its webhooks to this object. */
@@ -130,7 +130,7 @@ export type AgentOptions = Omit<
  */
 export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   /** Which agent this object runs, and which agents it has run before. */
-  readonly #agentHistory = new AgentHistoryStore(this.ctx.storage);
+  readonly #agentHistory = new AgentSuccessionStore(this.ctx.storage);
   readonly #schedule = new AlarmSchedule(this.ctx.storage);
   readonly #timers = new Timers(this.ctx.storage);
   /** The running agent, or `undefined` while it is asleep. */
@@ -149,7 +149,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     super(ctx, env);
     // After a hot reload, the previous instance's agent may still be open. Close it, because it runs stale code and
     // would miss this instance's webhooks and timers.
-    awakeAgents().get(this.ctx.id)?.giveWay();
+    getAwakeAgentMap().get(this.ctx.id)?.giveWay();
   }
 
   /**
@@ -225,7 +225,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    *   invalid, the class has no `onTimer`, or the name is empty, longer than 256 characters or not well-formed Unicode.
    */
   protected async setTimer(name: string, at: number | Date): Promise<void> {
-    if (this.onTimer === undefined) throw noTimerHandler();
+    if (this.onTimer === undefined) throw noTimerHandlerError();
     this.#timers.set(name, at);
     if (this.#awake?.isClosing === false) return this.#awake.onTimerSet();
     // The alarm handler does not open the agent unless an identity is stored.
@@ -277,7 +277,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * returned, so do not await this method inside them.
    */
   async pause(): Promise<void> {
-    const agent = awakeAgents().get(this.ctx.id);
+    const agent = getAwakeAgentMap().get(this.ctx.id);
     this.#schedule.pause(agent !== undefined);
     agent?.giveWay();
     await agent?.closed;
@@ -306,7 +306,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   /** @internal Handles an erase request that `routeOperator` has authenticated. */
   conclaveErase(erasure: EraseRequest): Promise<JsonResponse> {
     return respondWith(() =>
-      this.#withAwakeAgent((agent) => agent.use((opened) => this.#erase(agent, opened, erasure))),
+      this.#withAwakeAgent((agent) => agent.withComponents((opened) => this.#erase(agent, opened, erasure))),
     );
   }
 
@@ -375,7 +375,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   #withOpenAgent<T>(action: (opened: AgentComponents) => T | Promise<T>): Promise<T> {
-    return this.#withAwakeAgent((agent) => agent.use(action));
+    return this.#withAwakeAgent((agent) => agent.withComponents(action));
   }
 
   /**
@@ -384,7 +384,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    */
   async #withAwakeAgent<T>(work: (agent: AwakeAgent) => Promise<T>): Promise<T> {
     while (this.#awake?.isClosing !== false) {
-      const other = awakeAgents().get(this.ctx.id);
+      const other = getAwakeAgentMap().get(this.ctx.id);
       if (other === undefined) return work(this.#wake());
       if (other !== this.#awake) other.giveWay();
       await other.closed;
@@ -397,7 +397,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       onMessage: (message, context) => this.onMessage?.(message, context),
       onTimer: async (name, context) => {
         // A stored timer can outlive `onTimer`, which a later deploy may have removed from the app's class.
-        if (this.onTimer === undefined) throw noTimerHandler();
+        if (this.onTimer === undefined) throw noTimerHandlerError();
         await this.onTimer(name, context);
       },
       onError: this.#report,
@@ -406,9 +406,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     // runs before anything else that awaits `closed`.
     void agent.closed.then(() => {
       this.#awake = undefined;
-      awakeAgents().delete(this.ctx.id);
+      getAwakeAgentMap().delete(this.ctx.id);
     });
-    awakeAgents().set(this.ctx.id, agent);
+    getAwakeAgentMap().set(this.ctx.id, agent);
     this.#awake = agent;
     agent.start(() => this.#open());
     return agent;
@@ -425,7 +425,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     if (!Number.isSafeInteger(concurrency) || concurrency < 1)
       throw invalidOptions(`\`concurrency\` must be a positive integer, got ${String(concurrency)}`);
     const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
-    const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackendOptions(this.ctx, name)) };
+    const { webhook: url, ...options } = { ...given, ...(isOwn && loopbackBackendOptions(this.ctx, name)) };
     if (typeof url !== "string" && !isUrl(url)) throw invalidOptions("`webhook` is not a URL");
     const agent = this.#agentHistory.storeFor(name, parseFormerNames(name, previousNames));
     const endpoint = await openInDurableObject(
@@ -451,11 +451,11 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     }
   }
 
-  #identity(): Identity | undefined {
-    return this.ctx.storage.kv.get<Identity>(IDENTITY_KEY);
+  #identity(): ObjectIdentity | undefined {
+    return this.ctx.storage.kv.get<ObjectIdentity>(IDENTITY_KEY);
   }
 
-  #createIdentity(): Identity {
+  #createIdentity(): ObjectIdentity {
     const { id, storage } = this.ctx;
     const signingKey = crypto.getRandomValues(new Uint8Array(SIGNING_KEY_BYTES));
     const identity = { objectName: id.name ?? id.toString(), signingKey };

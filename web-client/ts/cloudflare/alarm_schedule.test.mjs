@@ -23,9 +23,9 @@ function object(t) {
   };
 }
 
-const fail = (schedule) => (schedule.recordOpening(), schedule.recordFailure());
+const fail = (schedule) => (schedule.recordOpenAttempt(), schedule.recordFailure());
 const closeFor = (seconds) => (schedule) => (
-  schedule.recordOpening(), schedule.recordClose(Date.now() + seconds * 1_000)
+  schedule.recordOpenAttempt(), schedule.recordClose(Date.now() + seconds * 1_000)
 );
 
 test("an agent that always fails is opened ever more rarely, until it has closed well", (t) => {
@@ -37,7 +37,7 @@ test("an agent that always fails is opened ever more rarely, until it has closed
 
 test("a webhook that comes while the agent closes opens it again at once", (t) => {
   const webhookArrived = (schedule) => (
-    schedule.recordOpening(), schedule.onWebhook(), schedule.recordClose(Date.now() + 60_000)
+    schedule.recordOpenAttempt(), schedule.onWebhook(), schedule.recordClose(Date.now() + 60_000)
   );
   assert.equal(object(t)(webhookArrived), 0);
 });
@@ -55,7 +55,7 @@ test("an agent at rest has no alarm, also after a webhook, a call or a failure, 
 
 test("an agent comes to rest when it has closed, and maintenance that ends later sets no alarm", (t) => {
   const seconds = object(t)((schedule) => {
-    schedule.recordOpening();
+    schedule.recordOpenAttempt();
     schedule.pause(true);
     assert.equal(schedule.isFullyPaused, false);
     schedule.recordClose(Date.now());
@@ -67,7 +67,7 @@ test("an agent comes to rest when it has closed, and maintenance that ends later
 
 test("resets delay the next opening only while no work is finished between them", (t) => {
   const after = object(t);
-  const open = (schedule) => schedule.recordOpening();
+  const open = (schedule) => schedule.recordOpenAttempt();
   assert.deepEqual([after(open), after(open), after(open)], [2, 4, 8]);
   assert.deepEqual([after((schedule) => (open(schedule), schedule.resetCrashBackoff())), after(open)], [2, 4]);
 });
@@ -107,7 +107,7 @@ test("a message becomes a suspect at its second interruption, before it has to w
 test("a timer shortens the wait after a failure, unless it is overdue", (t) => {
   const after = object(t);
   const failBefore = (seconds) => (schedule) => (
-    schedule.recordOpening(), schedule.recordFailure(Date.now() + seconds * 1_000)
+    schedule.recordOpenAttempt(), schedule.recordFailure(Date.now() + seconds * 1_000)
   );
   assert.deepEqual([after(failBefore(3)), after(failBefore(0)), after(failBefore(600))], [3, 20, 40]);
 });

@@ -81,7 +81,7 @@ export class AlarmSchedule {
   }
 
   /** Records that the agent is waking. The attempt counts as a crash until the agent closes, fails or proves stable. */
-  recordOpening(): void {
+  recordOpenAttempt(): void {
     this.#hasPendingWebhook = false;
     this.#write({ unclosed: this.#read().unclosed + 1 });
     this.rearmWatchdog();

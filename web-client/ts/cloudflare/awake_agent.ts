@@ -26,9 +26,9 @@ import { HandlerSlots } from "./handler_slots.js";
 import { MaintenanceRunner } from "./maintenance.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import type { ReplyBudget } from "./reply_budget.js";
-import { LimitDeduplicator } from "./rules/limits.js";
+import { LimitErrorDeduplicator } from "./rules/limit_errors.js";
 import type { AlarmSchedule } from "./alarm_schedule.js";
-import { callWithContext, type TimerContext } from "./timer_call.js";
+import { runTimerHandler, type TimerContext } from "./timer_context.js";
 import type { Timers } from "./timers.js";
 import type { StorageCleanup } from "./storage_cleanup.js";
 
@@ -81,8 +81,8 @@ export interface AppHandlers {
 }
 
 /** Reports each limit that the endpoint hits to the app's `onError`, until the endpoint closes. */
-async function reportLimits({ endpoint, admitsAll }: AgentComponents, app: AppHandlers): Promise<void> {
-  const reports = new LimitDeduplicator(admitsAll);
+async function reportLimitErrors({ endpoint, admitsAll }: AgentComponents, app: AppHandlers): Promise<void> {
+  const reports = new LimitErrorDeduplicator(admitsAll);
   for await (const event of endpoint.events()) {
     const error = reports.errorToReport(event, Date.now());
     if (error !== undefined) app.onError(error);
@@ -125,7 +125,7 @@ export class AwakeAgent {
   /** Opens the agent with `open`, and runs it in the background until it closes. Must be called only once. */
   start(open: () => Promise<AgentComponents>): void {
     const schedule = this.#schedule;
-    schedule.recordOpening();
+    schedule.recordOpenAttempt();
     open().then(this.#opening.resolve, this.#opening.reject);
     this.#run()
       .then(
@@ -146,7 +146,7 @@ export class AwakeAgent {
   }
 
   /**
-   * Closes the agent once the app's running handlers have finished, either to pause it (`pause`) or so that another
+   * Closes the agent once the app's running handlers have finished, either to pause it or so that another
    * instance of the Durable Object can open it.
    */
   giveWay(): void {
@@ -176,7 +176,7 @@ export class AwakeAgent {
   }
 
   /** Runs `action` once the agent has opened, and keeps the agent open until it finishes. */
-  use<T>(action: (opened: AgentComponents) => T | Promise<T>): Promise<T> {
+  withComponents<T>(action: (opened: AgentComponents) => T | Promise<T>): Promise<T> {
     return this.#keepOpenDuring(async () => {
       const result = await action(await this.#opened);
       this.#schedule.resetCrashBackoff();
@@ -190,7 +190,7 @@ export class AwakeAgent {
    */
   async runMaintenance(): Promise<boolean> {
     // Expected: opening the agent or reading the store failed, which `#run` reports.
-    const maintenance = await this.#dueMaintenance().catch(() => undefined);
+    const maintenance = await this.#findDueMaintenanceJob().catch(() => undefined);
     if (maintenance === undefined || this.isClosing) return false;
     await this.#keepOpenDuring(() => maintenance.runSlice()).catch((error: unknown) => {
       // Expected: `giveWay` closed the endpoint during this slice, which is repeated the next time the agent opens.
@@ -203,10 +203,10 @@ export class AwakeAgent {
    * Returns the background job that is due, if any, after waiting for pending webhooks to be flushed. Failures to open
    * or subscribe are reported by `#run`.
    */
-  async #dueMaintenance(): Promise<MaintenanceRunner | StorageCleanup | undefined> {
+  async #findDueMaintenanceJob(): Promise<MaintenanceRunner | StorageCleanup | undefined> {
     const { endpoint, webhook, storageCleanup } = await this.#opened;
     // Expected: `enablePush` failed, which `#run` also encounters and reports.
-    await Promise.allSettled([this.#webhookFlush.idle(), endpoint.enablePush(webhook)]);
+    await Promise.allSettled([this.#webhookFlush.whenIdle(), endpoint.enablePush(webhook)]);
     const maintenance = new MaintenanceRunner(this.#storage, getConversationCache(endpoint));
     const isDue = endpoint.state.connection.state !== "offline" && (await maintenance.dueAt()) <= Date.now();
     if (isDue) return maintenance;
@@ -243,7 +243,7 @@ export class AwakeAgent {
       endpoint
         .enablePush(webhook)
         .catch((error: unknown) => endpoint.log.debug("webhook not registered", errorFields(error)));
-      void reportLimits(opened, this.#app);
+      void reportLimitErrors(opened, this.#app);
       const slots = (this.#slots = new HandlerSlots(opened.concurrency));
       const server = (this.#server = this.#createServer(opened, slots));
       serving = server.run().then(() => {
@@ -293,7 +293,7 @@ export class AwakeAgent {
   async #fireTimers(endpoint: Endpoint, slots: HandlerSlots): Promise<void> {
     const closing = this.#closing.signal;
     const handle = async (name: string): Promise<void> => {
-      await callWithContext(endpoint, closing, (context) => this.#app.onTimer(name, context));
+      await runTimerHandler(endpoint, closing, (context) => this.#app.onTimer(name, context));
       this.#schedule.resetCrashBackoff();
     };
     const fire = () => this.#timers.fireNext(handle, this.#app.onError);

@@ -1,7 +1,7 @@
 /**
  * Erases a user's data from an `AgentObject`: their conversations, their device list and their daily reply quota. More
  * data may remain in the store of a *former agent*, one that ran in this object until the app replaced it
- * (`agent_history.ts`).
+ * (`agent_succession.ts`).
  *
  * `conclave operate erase-user` retires the user's devices, and then calls `eraseUser` repeatedly until it reports
  * completion. Each call has limited CPU time, so it erases only one batch. Every step is idempotent.
@@ -11,21 +11,21 @@ import { hasCode } from "../rules/errors.js";
 import type { AgentAddress } from "../rules/types.js";
 import type { ClientServices } from "../app/client_services.js";
 import { deleteHighWaterMarks } from "../users/author_checker.js";
-import { AgentHistoryStore } from "./agent_history.js";
+import { AgentSuccessionStore } from "./agent_succession.js";
 import type { ReplyBudget } from "./reply_budget.js";
 import type { EraseProgress, EraseRequest } from "./rules/erasure.js";
 
 /** The maximum number of conversations deleted per call. */
 const BATCH_SIZE = 32;
 
-interface OpenAgent {
+interface ErasureDependencies {
   readonly parts: ClientServices;
   readonly budget: ReplyBudget;
 }
 
 export async function eraseUser(
   storage: ObjectStorage,
-  agent: OpenAgent,
+  agent: ErasureDependencies,
   erasure: EraseRequest,
 ): Promise<EraseProgress> {
   const forgotten = await deleteConversations(agent, erasure);
@@ -33,7 +33,7 @@ export async function eraseUser(
   // The store of an agent that previously ran in this object is never reopened, so the user can be erased from it only
   // by deleting all of it. Do that only if the user has at least one device, so that a mistyped user id cannot destroy
   // the store.
-  const lineage = new AgentHistoryStore(storage);
+  const lineage = new AgentSuccessionStore(storage);
   if (erasure.devices.length > 0 && lineage.deletionDueAt < Infinity) {
     lineage.deleteNextBatch();
     return { ...forgotten, isDone: false };
@@ -47,7 +47,10 @@ export async function eraseUser(
  * Deletes one batch of conversations with the user's devices, without using the network. The final call also deletes
  * the user's device list.
  */
-async function deleteConversations(agent: OpenAgent, { user, devices: listed }: EraseRequest): Promise<EraseProgress> {
+async function deleteConversations(
+  agent: ErasureDependencies,
+  { user, devices: listed }: EraseRequest,
+): Promise<EraseProgress> {
   const { endpoint, directory } = agent.parts;
   const stored = (await directory.storedDevices(user))?.map((device) => device.agent) ?? [];
   // Combine every source of devices: a restored Registry omits those registered after its backup, and so does any list
@@ -72,7 +75,7 @@ async function deleteConversations(agent: OpenAgent, { user, devices: listed }: 
  * Blocks the listed devices from starting a conversation, since a first post may still be waiting at the backend. This
  * takes one Registry lookup per device.
  */
-async function blockNewConversations(agent: OpenAgent, { user, devices }: EraseRequest): Promise<void> {
+async function blockNewConversations(agent: ErasureDependencies, { user, devices }: EraseRequest): Promise<void> {
   const { endpoint, directory } = agent.parts;
   for (const device of devices) {
     const isHers = await directory.isDeviceOf(user, device).catch((thrown: unknown) => {
@@ -88,7 +91,7 @@ async function blockNewConversations(agent: OpenAgent, { user, devices }: EraseR
 }
 
 /** Deletes the data that the agent keeps about a device outside the conversation with it. */
-async function deleteDeviceData({ parts, budget }: OpenAgent, device: AgentAddress): Promise<void> {
+async function deleteDeviceData({ parts, budget }: ErasureDependencies, device: AgentAddress): Promise<void> {
   await deleteHighWaterMarks(parts.endpoint, device);
   // Replies are charged to the device itself when the Registry has not identified its user.
   budget.deleteUsage(device);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AgentHistoryStore } from "./agent_history.ts";
+import { AgentSuccessionStore } from "./agent_succession.ts";
 import { StorageCleanup } from "./storage_cleanup.ts";
 import { MemoryObjectStorage } from "../../../tests/support/year/object_storage.mjs";
 
@@ -11,7 +11,7 @@ const DAY_MS = 86_400_000;
 test("a successor does not ask for a successor while its predecessor's store fills the object", async () => {
   const storage = new MemoryObjectStorage();
   const reports = [];
-  const lineage = new AgentHistoryStore(storage);
+  const lineage = new AgentSuccessionStore(storage);
   storage.sql.databaseSize = 7.5e9;
   const reportsOnDay = async (day, name, previousNames) => {
     const now = () => day * DAY_MS;

@@ -3,9 +3,9 @@
  * conversation in a page) needs. They rarely change, and each read from the store returns all of them.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import type { ViewEvent } from "../owner/messages.js";
+import type { ViewEvent } from "../owner/raw_events.js";
 import type { EndpointEvent } from "../rules/events.js";
-import { strangerConversations } from "../rules/strangers.js";
+import { strangerConversations } from "../rules/stranger_conversations.js";
 import type { Address, AgentAddress, Invitation } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import type { ChangeNotifier } from "./change_notifier.js";
@@ -67,7 +67,7 @@ export class Catalog {
 
   /** Returns the cached listing, after waiting for any pending refresh. */
   async get(): Promise<CatalogSnapshot> {
-    await this.#reads.idle();
+    await this.#reads.whenIdle();
     const listing = this.#phase === "current" ? this.#listing : undefined;
     return listing ?? this.#reads.run();
   }

@@ -2,7 +2,7 @@
  * Notifies watchers of which conversations an event affects, so that a page showing many conversations does not reload
  * them all for one new post.
  */
-import type { ViewEvent } from "../owner/messages.js";
+import type { ViewEvent } from "../owner/raw_events.js";
 import type { Address } from "../rules/types.js";
 
 /** A predicate that matches the conversations that may have changed. */

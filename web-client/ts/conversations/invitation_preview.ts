@@ -10,15 +10,15 @@ import { backoffMs, HOUR_MS } from "../rules/util/time.js";
 
 const BACKOFF = { first: 1_000, longest: HOUR_MS };
 
-type State =
+type PreviewFetchState =
   /** The post has not been found yet. `dueAt` is the time of the next fetch, on the monotonic clock. */
   | { readonly phase: "missing"; readonly failures: number; readonly dueAt: number }
   | { readonly phase: "fetching" }
   | { readonly phase: "found"; readonly text: string };
 
-const INITIAL_STATE: State = { phase: "missing", failures: 0, dueAt: -Infinity };
+const INITIAL_STATE: PreviewFetchState = { phase: "missing", failures: 0, dueAt: -Infinity };
 
-interface Listeners {
+interface PreviewCallbacks {
   /** Called with the preview text, which is shown only after the returned promise resolves. Must not reject. */
   readonly beforeShowing: (text: string) => Promise<void>;
   /** Called when the result of `poll` has changed. */
@@ -27,10 +27,10 @@ interface Listeners {
 
 export class InvitationPreview {
   readonly #endpoint: Endpoint;
-  readonly #listeners: Listeners;
+  readonly #listeners: PreviewCallbacks;
   #state = INITIAL_STATE;
 
-  constructor(endpoint: Endpoint, listeners: Listeners) {
+  constructor(endpoint: Endpoint, listeners: PreviewCallbacks) {
     this.#endpoint = endpoint;
     this.#listeners = listeners;
   }

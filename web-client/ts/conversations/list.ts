@@ -8,17 +8,17 @@
  */
 import { bindMembers } from "../rules/util/proxy.js";
 import type { SummaryCache } from "./summary_cache.js";
-import { type Live, LiveValue } from "./live.js";
+import { type Live, LiveValue } from "./live_value.js";
 import { joinSections, splitIntoSections } from "./rules/list.js";
-import { LOADING_LIST } from "./rules/loading.js";
+import { LOADING_LIST } from "./rules/loading_snapshots.js";
 import type { BlockedConversation, ConversationsSnapshot, ConversationSummary } from "./rules/types.js";
-import type { Services } from "./services.js";
+import type { ViewServices } from "./view_services.js";
 
 /** The number of conversations in a long section's first snapshot, which is published while the rest are loading. */
 const FIRST_BATCH_SIZE = 25;
 
 /** The dependencies shared by all of an endpoint's conversation lists. */
-interface ListDependencies extends Pick<Services, "endpoint" | "changes" | "sources"> {
+interface ListDependencies extends Pick<ViewServices, "endpoint" | "changes" | "sources"> {
   readonly summaryCache: SummaryCache;
   readonly readBlocked: () => Promise<readonly BlockedConversation[]>;
 }
@@ -52,7 +52,7 @@ export class LiveConversationList implements Live<ConversationsSnapshot> {
     this.#strangers = new LiveValue(endpoint, {
       initial: { ...last, conversations: strangers },
       empty: LOADING_LIST,
-      read: () => this.#readStrangers(),
+      read: () => this.#readStrangersSection(),
       watch: (refresh) => changes.watch(refresh),
     });
     this.#whole = new LiveValue(endpoint, {
@@ -100,8 +100,8 @@ export class LiveConversationList implements Live<ConversationsSnapshot> {
     };
   }
 
-  async #readStrangers(): Promise<ConversationsSnapshot> {
-    await this.#whole.idle();
+  async #readStrangersSection(): Promise<ConversationsSnapshot> {
+    await this.#whole.waitForReads();
     const { summaryCache } = this.#dependencies;
     return toSnapshot(
       await summaryCache.read("strangers", this.#limit, (first) => publishFirstBatch(this.#strangers, first)),

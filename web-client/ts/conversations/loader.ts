@@ -9,7 +9,7 @@ import { commonPrefixLength } from "../rules/util/common_prefix.js";
 import { forEachYielding } from "../time/yield.js";
 import type { HistoryChange } from "./change_notifier.js";
 import { PageCache } from "./page_cache.js";
-import { findUnloadedUnread } from "./rules/gap.js";
+import { findUnreadBeforeWindow } from "./rules/row_gaps.js";
 import { conversationEndError, type MemberFacts } from "./rules/membership.js";
 import { RowCache } from "./rules/row_cache.js";
 import {
@@ -17,14 +17,14 @@ import {
   appendPending,
   isUncertifiedIn,
   needsEarlierPosts,
-  type RowFacts,
+  type RowInputs,
   type ShownPost,
   uncertifiedPosts,
 } from "./rules/rows.js";
 import type { Row, RowHeader } from "./rules/types.js";
 import { withoutUnacceptedAuthors, unreadHashes } from "./rules/unread.js";
-import type { WindowMove } from "./rules/window.js";
-import type { Services } from "./services.js";
+import type { WindowMove } from "./rules/history_window.js";
+import type { ViewServices } from "./view_services.js";
 import type { ViewSource } from "./view_source.js";
 import type { UnackedDelivery } from "./unread_tracker.js";
 
@@ -68,7 +68,7 @@ export interface LoadedConversation extends LoadedPage<Row> {
 }
 
 export class ConversationLoader {
-  readonly #services: Services;
+  readonly #services: ViewServices;
   readonly #address: Address;
   readonly #pages: PageCache;
   readonly #rows = new RowCache();
@@ -86,7 +86,7 @@ export class ConversationLoader {
    * Creates a loader that reads `pageSize` posts at a time, plus up to `earlierMax` posts before the window to resolve
    * references.
    */
-  constructor(services: Services, address: Address, pageSize: number, earlierMax = 0) {
+  constructor(services: ViewServices, address: Address, pageSize: number, earlierMax = 0) {
     this.#services = services;
     this.#address = address;
     this.#pages = new PageCache(address, pageSize, earlierMax);
@@ -108,7 +108,7 @@ export class ConversationLoader {
   /** Moves the window of loaded posts as `move` specifies, and loads the conversation. Calls must not overlap. */
   async read(source: ViewSource, move: WindowMove): Promise<LoadedConversation> {
     const page = await this.#read(source, move, (posts, facts) => this.#buildRows(source, posts, facts));
-    return { ...page, unloadedUnread: findUnloadedUnread(page) };
+    return { ...page, unloadedUnread: findUnreadBeforeWindow(page) };
   }
 
   /**
@@ -133,7 +133,7 @@ export class ConversationLoader {
   async #read<R>(
     source: ViewSource,
     move: WindowMove,
-    buildRows: (posts: readonly ShownPost[], facts: RowFacts) => Promise<readonly R[]>,
+    buildRows: (posts: readonly ShownPost[], facts: RowInputs) => Promise<readonly R[]>,
   ): Promise<LoadedPage<R>> {
     const { endpoint, memberCache } = this.#services;
     const address = this.#address;
@@ -195,7 +195,7 @@ export class ConversationLoader {
    * Builds the rows, reading further back in the history until the posts that they refer to are loaded or the limit is
    * reached.
    */
-  async #buildRows(source: ViewSource, posts: readonly ShownPost[], facts: RowFacts): Promise<readonly Row[]> {
+  async #buildRows(source: ViewSource, posts: readonly ShownPost[], facts: RowInputs): Promise<readonly Row[]> {
     const { monotonic } = this.#services.endpoint.clock;
     for (;;) {
       const loaded = [...this.#pages.earlierPosts, ...posts];

@@ -10,14 +10,14 @@ import { errorFields } from "../rules/log/line.js";
 import type { Address, AgentAddress, Party, UserAddress } from "../rules/types.js";
 import type { Device } from "../rules/users/device_list.js";
 import { abortable } from "../rules/util/abort.js";
-import { type Directory, ErasedUserError } from "../users/directory.js";
+import { type DeviceDirectory, ErasedUserError } from "../users/device_directory.js";
 import type { AuthorChecker } from "../users/author_checker.js";
 import { checkDevice, checkAuthorDevice, type DeviceCheck } from "../users/rules/author_check.js";
 import { watchDeviceLists } from "../users/watch_device_lists.js";
 import type { ChangeNotifier } from "./change_notifier.js";
 import { LookupCache } from "./lookup_cache.js";
-import { RecheckScheduler } from "./recheck_scheduler.js";
-import { agentsIn, isGroup, membersOf } from "./rules/address.js";
+import { DeviceRecheckScheduler } from "./device_recheck_scheduler.js";
+import { agentsInAddress, isGroup, membersOf } from "./rules/address.js";
 import { type MemberFacts, partyOfMember } from "./rules/membership.js";
 import type { ShownPost } from "./rules/rows.js";
 
@@ -29,21 +29,21 @@ const cacheKey = (agent: AgentAddress, ...question: unknown[]): string => `${age
 
 export class MemberCache {
   readonly #endpoint: Endpoint;
-  readonly #directory: Directory;
+  readonly #directory: DeviceDirectory;
   readonly #authorChecker: AuthorChecker;
   readonly #changes: ChangeNotifier;
   readonly #cache: LookupCache;
-  readonly #rechecks: RecheckScheduler;
+  readonly #rechecks: DeviceRecheckScheduler;
   /** The devices that may have cache entries, grouped by user. */
   readonly #devices = new Map<UserAddress, Set<AgentAddress>>();
 
-  constructor(endpoint: Endpoint, directory: Directory, authorChecker: AuthorChecker, changes: ChangeNotifier) {
+  constructor(endpoint: Endpoint, directory: DeviceDirectory, authorChecker: AuthorChecker, changes: ChangeNotifier) {
     this.#endpoint = endpoint;
     this.#directory = directory;
     this.#authorChecker = authorChecker;
     this.#changes = changes;
     this.#cache = new LookupCache(endpoint, (key) => this.#notifyChanged((agent) => key.startsWith(cacheKey(agent))));
-    this.#rechecks = new RecheckScheduler(endpoint.clock, (device) => this.#evict(new Set([device])));
+    this.#rechecks = new DeviceRecheckScheduler(endpoint.clock, (device) => this.#evict(new Set([device])));
   }
 
   /** Watches the stored device lists, which any tab may update, until the endpoint closes. */
@@ -208,7 +208,7 @@ export class MemberCache {
   }
 
   #otherDevicesIn(address: Address): AgentAddress[] {
-    return agentsIn(address).filter((agent) => agent !== this.#endpoint.address && looksLikeDevice(agent));
+    return agentsInAddress(address).filter((agent) => agent !== this.#endpoint.address && looksLikeDevice(agent));
   }
 
   /** Evicts the cache entries for these devices, and makes the views that show them reload. */
@@ -218,6 +218,6 @@ export class MemberCache {
   }
 
   #notifyChanged(hasChanged: (agent: AgentAddress) => boolean): void {
-    this.#changes.notify((address) => agentsIn(address).some(hasChanged));
+    this.#changes.notify((address) => agentsInAddress(address).some(hasChanged));
   }
 }

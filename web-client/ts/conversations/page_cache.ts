@@ -7,9 +7,9 @@ import type { Endpoint } from "../endpoint/endpoint.js";
 import { HISTORY_PAGE_MAX } from "../endpoint/history/history.js";
 import type { Address, HistoryEntry } from "../rules/types.js";
 import { memoized } from "../rules/util/memoized.js";
-import { agentsIn } from "./rules/address.js";
+import { agentsInAddress } from "./rules/address.js";
 import { signersNeeded } from "./rules/membership.js";
-import { type WindowMove, moveWindow, type HistoryWindow } from "./rules/window.js";
+import { type WindowMove, moveWindow, type HistoryWindow } from "./rules/history_window.js";
 import type { HistorySlice, ViewSource } from "./view_source.js";
 
 /** A position beyond the end of any history. Reading from it returns the history's length without any posts. */
@@ -157,7 +157,7 @@ export class PageCache {
     if (page === undefined)
       return readAfter(typeof move === "string" ? Math.max(listed - this.#pageSize, 0) : PAST_THE_END);
     // If every member must sign, no signature can arrive late.
-    const members = agentsIn(this.#address).length;
+    const members = agentsInAddress(this.#address).length;
     const unsettled = signersNeeded(members, false) < members ? UNSETTLED_POSTS : 0;
     const settled = page.entries.filter(({ position }) => position < page.total - unsettled);
     const added = await readAfter(page.window.end === Infinity ? page.window.start + settled.length : PAST_THE_END);

@@ -87,7 +87,7 @@ export function sendPost(
   content: string | Content,
   options: ConversationSendOptions,
 ): Promise<SentPost> {
-  return endpoint.pendingSends.prepare(async (waitForTurn) => {
+  return endpoint.pendingSends.runWithPreparation(async (waitForTurn) => {
     checkOptions(options);
     const { shown = lastShown, reachedUpTo, storeAfter, replyTo, signal, onProgress } = options;
     if (isBlob(options.files)) throw invalidOptions("`files` must be an array, such as `[file]`");

@@ -11,8 +11,8 @@ import { matchAddress } from "./change_notifier.js";
 import type { LoadedConversation } from "./loader.js";
 import { ShownPostLog, type ShownPostLogEntry, type UncertifiedTail } from "./rules/shown_post_log.js";
 import type { Row } from "./rules/types.js";
-import { valueKey } from "./rules/value_key.js";
-import type { Services } from "./services.js";
+import { conversationValueKey } from "./rules/conversation_key.js";
+import type { ViewServices } from "./view_services.js";
 
 const WRITE_DELAY_MS = 1_000;
 
@@ -30,7 +30,7 @@ function toUncertifiedTail({ rows, total, preview }: LoadedConversation, own: Ag
 }
 
 export class ShownPostLogStore {
-  readonly #services: Services;
+  readonly #services: ViewServices;
   readonly #address: Address;
   readonly #writes = new CoalescingTask(() => this.#write());
   #current = new ShownPostLog();
@@ -43,7 +43,7 @@ export class ShownPostLogStore {
   #isWriting = false;
   #cancelTimer: (() => void) | undefined;
 
-  constructor(services: Services, address: Address) {
+  constructor(services: ViewServices, address: Address) {
     this.#services = services;
     this.#address = address;
   }
@@ -66,9 +66,9 @@ export class ShownPostLogStore {
     for (let { start } = this.#current; start < loaded.total; { start } = this.#current) {
       const certified = await this.#readPostsFrom(start, loaded);
       if (certified.length === 0) break;
-      if (start === this.#current.start) this.#current = this.#current.compareCertified(certified);
+      if (start === this.#current.start) this.#current = this.#current.reconcileWithCertified(certified);
     }
-    if (this.#current.awaitsFirstPost) await this.#compareFirstPost(loaded);
+    if (this.#current.awaitsFirstPost) await this.#reconcileWithFirstPost(loaded);
     const tail = toUncertifiedTail(loaded, this.#services.endpoint.address);
     const remembered = new Set(this.#current.uncertifiedHashes);
     this.#current = this.#current.recordShown(tail);
@@ -81,8 +81,8 @@ export class ShownPostLogStore {
   }
 
   /** Resolves once the pending writes have finished. */
-  idle(): Promise<unknown> {
-    return this.#writes.idle();
+  waitForWrites(): Promise<unknown> {
+    return this.#writes.whenIdle();
   }
 
   /**
@@ -103,11 +103,11 @@ export class ShownPostLogStore {
     this.#current = this.#current.merge(expected, this.#stored);
   }
 
-  async #compareFirstPost(loaded: LoadedConversation): Promise<void> {
+  async #reconcileWithFirstPost(loaded: LoadedConversation): Promise<void> {
     const oldest = loaded.total > 0 ? await this.#readPostsFrom(0, loaded) : [];
     const posts = [...oldest, ...loaded.entries, ...loaded.pending];
     const first = posts.find(({ author }) => author !== this.#services.endpoint.address);
-    if (first !== undefined) this.#current = this.#current.compareFirstPost(first, excerptText(first.content));
+    if (first !== undefined) this.#current = this.#current.reconcileWithFirstPost(first, excerptText(first.content));
   }
 
   async #readPostsFrom(
@@ -136,7 +136,7 @@ export class ShownPostLogStore {
     this.#cancelTimer = undefined;
   };
 
-  async #isForgotten(): Promise<boolean> {
+  async #isConversationDeleted(): Promise<boolean> {
     const { endpoint, catalog } = this.#services;
     const { posts, invitations } = await catalog.get();
     const isListed = posts.has(this.#address) || invitations.has(this.#address);
@@ -148,10 +148,10 @@ export class ShownPostLogStore {
     this.#stopTimer();
     if (!this.#isDirty) return;
     // `Endpoint.forget` must leave nothing behind.
-    if (await this.#isForgotten()) this.#current = new ShownPostLog();
+    if (await this.#isConversationDeleted()) this.#current = new ShownPostLog();
     const before = this.#stored;
     const wanted = this.#current;
-    const key = valueKey(SHOWN_LOG_PREFIX, this.#address);
+    const key = conversationValueKey(SHOWN_LOG_PREFIX, this.#address);
     this.#isWriting = true;
     try {
       const written = await values.update<ShownPostLogEntry[]>(key, (stored) => {
@@ -160,7 +160,7 @@ export class ShownPostLogStore {
       });
       this.#mergeStored(written, wanted);
       // Check again, because a `forget` in another tab can race with this write.
-      if (written && (await this.#isForgotten())) await values.update(key, () => undefined);
+      if (written && (await this.#isConversationDeleted())) await values.update(key, () => undefined);
     } finally {
       this.#isWriting = false;
     }

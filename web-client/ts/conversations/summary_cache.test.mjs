@@ -49,7 +49,10 @@ test("a line costs the rules for text the same for 40 long posts as for a short 
     let line;
     const read = async () =>
       ([line] = await new SummaryCache(announced(count, length)).read("strangers", 1, () => undefined));
-    const steps = await countSteps(read, /content\/(?:bidi|direction|disguised_text|hidden|prose)/);
+    const steps = await countSteps(
+      read,
+      /content\/(?:bidi|direction_controls|spoofed_text|hidden_text|harmless_invisibles)/,
+    );
     assert.deepEqual([line.last.hash, steps > 0], [`pit_${count - 1}`, true]);
     return steps;
   }

@@ -1,12 +1,12 @@
 /**
- * Builds the sections of a `LiveConversationList`: one summary, or *line*, per conversation, newest first. To avoid
- * reading every history on each change, a line is cached until an event affects its conversation, and lines beyond the
- * list's limit are sorted without reading their histories. Start at `SummaryCache.read`.
+ * Builds the sections of a `LiveConversationList`: one summary per conversation, newest first. To avoid
+ * reading every history on each change, a summary is cached until an event affects its conversation, and summaries
+ * beyond the list's limit are sorted without reading their histories. Start at `SummaryCache.read`.
  */
 import { buildExcerpt } from "../rules/display/excerpt.js";
 import type { Address } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
-import { inParallel } from "../rules/util/in_parallel.js";
+import { forEachConcurrent } from "../rules/util/for_each_concurrent.js";
 import { SORT_POSITION_PREFIX } from "../rules/conversation_keys.js";
 import type { CatalogSnapshot } from "./catalog.js";
 import type { AddressFilter, HistoryChange } from "./change_notifier.js";
@@ -18,14 +18,14 @@ import {
   pickLastPost,
   type SortPosition,
   nextSortPosition,
-  type Section,
+  type ListSection,
   sortingTime,
 } from "./rules/list.js";
-import { isOwn, distinctParties } from "./rules/membership.js";
-import { postsNeedingAuthor } from "./rules/needs_author.js";
+import { isViewerDevice, distinctParties } from "./rules/membership.js";
+import { postsNeedingAuthor } from "./rules/author_dependency.js";
 import type { ConversationSummary, RowHeader } from "./rules/types.js";
-import { valueKey } from "./rules/value_key.js";
-import type { Services } from "./services.js";
+import { conversationValueKey } from "./rules/conversation_key.js";
+import type { ViewServices } from "./view_services.js";
 import type { ViewSource } from "./view_source.js";
 
 /** How many recent posts to read when the last one is hidden because its device has not been accepted yet. */
@@ -37,7 +37,7 @@ const LAST_POSTS = 4;
 const READ_AHEAD = 4;
 
 export class SummaryCache {
-  readonly #services: Services;
+  readonly #services: ViewServices;
   readonly #entries = new Map<Address, SummaryEntry>();
   /** The conversations' persisted sort positions by storage key, as of the first read. */
   #storedPositions: ReadonlyMap<string, SortPosition> | undefined;
@@ -47,7 +47,7 @@ export class SummaryCache {
    */
   #source: ViewSource | undefined;
 
-  constructor(services: Services) {
+  constructor(services: ViewServices) {
     this.#services = services;
   }
 
@@ -60,7 +60,7 @@ export class SummaryCache {
    * `onProgress` with the summaries so far.
    */
   async read(
-    section: Section,
+    section: ListSection,
     limit: number,
     onProgress: (summaries: readonly ConversationSummary[]) => void,
   ): Promise<readonly ConversationSummary[]> {
@@ -79,7 +79,7 @@ export class SummaryCache {
     }
     // While the store is still being verified, `source` omits some conversations, so wait for the complete source
     // before reporting an empty list.
-    if (section === "known" && summaries.length === 0 && source !== (await sources.complete()))
+    if (section === "known" && summaries.length === 0 && source !== (await sources.waitForVerified()))
       return this.read(section, limit, onProgress);
     // Wait for any pending refresh of the set of conversations, so that one deleted in the meantime is marked stale and
     // its sort position is not stored again.
@@ -90,14 +90,14 @@ export class SummaryCache {
     return summaries;
   }
 
-  async #sortedEntries(source: ViewSource, section: Section): Promise<SummaryEntry[]> {
+  async #sortedEntries(source: ViewSource, section: ListSection): Promise<SummaryEntry[]> {
     const listing = await source.catalogSnapshot();
-    const sectionOf = ({ address }: SummaryEntry): Section =>
+    const sectionOf = ({ address }: SummaryEntry): ListSection =>
       listing.fromStrangers.has(address) ? "strangers" : "known";
     const entries = (await this.#syncEntries(source, listing)).filter((entry) => sectionOf(entry) === section);
-    // Read the lines whose position is stale in parallel, because each may wait for the Registry and strangers can
+    // Read the summaries whose position is stale in parallel, because each may wait for the Registry and strangers can
     // create any number of them.
-    await inParallel(entries.filter(({ isPositionCurrent }) => !isPositionCurrent).values(), (entry) =>
+    await forEachConcurrent(entries.filter(({ isPositionCurrent }) => !isPositionCurrent).values(), (entry) =>
       entry.summary(),
     );
     const timeOf = ({ sortPosition, address }: SummaryEntry): number =>
@@ -108,7 +108,8 @@ export class SummaryCache {
   }
 
   /**
-   * Returns one line per conversation, after adding lines for new conversations and dropping those of forgotten ones.
+   * Returns one summary per conversation, after adding summaries for new conversations and dropping those of forgotten
+   * ones.
    */
   async #syncEntries(source: ViewSource, { posts, invitations }: CatalogSnapshot): Promise<SummaryEntry[]> {
     const { endpoint } = this.#services;
@@ -123,7 +124,7 @@ export class SummaryCache {
     for (const address of this.#entries.keys()) if (!addresses.has(address)) this.#entries.delete(address);
     for (const address of addresses) {
       if (this.#entries.has(address)) continue;
-      const sortPosition = stored.get(valueKey(SORT_POSITION_PREFIX, address));
+      const sortPosition = stored.get(conversationValueKey(SORT_POSITION_PREFIX, address));
       const entry = new SummaryEntry(this.#services, source, address, sortPosition);
       if (busy.has(address) || (sortPosition?.posts ?? 0) !== (posts.get(address) ?? 0)) entry.invalidate();
       this.#entries.set(address, entry);
@@ -135,7 +136,7 @@ export class SummaryCache {
 /** One conversation's entry in the conversation list. */
 class SummaryEntry {
   readonly address: Address;
-  readonly #services: Services;
+  readonly #services: ViewServices;
   readonly #source: ViewSource;
   readonly #loader: ConversationLoader;
   readonly #reads = new CoalescingTask(() => this.#read());
@@ -153,7 +154,7 @@ class SummaryEntry {
   #state: "placed" | "stale" | { readonly summary: Promise<ConversationSummary | undefined>; isLoaded: boolean } =
     "placed";
 
-  constructor(services: Services, source: ViewSource, address: Address, sortPosition: SortPosition | undefined) {
+  constructor(services: ViewServices, source: ViewSource, address: Address, sortPosition: SortPosition | undefined) {
     this.address = address;
     this.#services = services;
     this.#source = source;
@@ -217,7 +218,7 @@ class SummaryEntry {
     // Previewed posts (those that the endpoint has not read yet) have no arrival time to sort by.
     if (loaded?.preview.length === 0) await this.#updatePosition(loaded, last);
     const members = loaded?.members ?? (await memberCache.membersOf(address));
-    const others = members.filter((member) => !isOwn(member, endpoint));
+    const others = members.filter((member) => !isViewerDevice(member, endpoint));
     if (others.length === 0) return undefined;
     return {
       ...toConversationAddresses(address, endpoint.address),

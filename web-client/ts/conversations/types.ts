@@ -3,9 +3,9 @@
  * see the implementing class, so the view's methods are documented here.
  */
 import type { AttachOptions } from "../endpoint/files/files.js";
-import type { ExportedHistory, ExportOptions } from "../endpoint/history/ending.js";
+import type { ExportedHistory, ExportOptions } from "../endpoint/history/export_conversation.js";
 import type { AgentAddress, Content, SentPost } from "../rules/types.js";
-import type { Live } from "./live.js";
+import type { Live } from "./live_value.js";
 import type { PostRef } from "./rules/post_context.js";
 import type { ConversationAddresses, ConversationSnapshot, Row } from "./rules/types.js";
 

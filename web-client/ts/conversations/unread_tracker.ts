@@ -7,7 +7,7 @@
  * `markSeen` first waits briefly for the delivery, which saves storing the hash.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import type { ViewEvent } from "../owner/messages.js";
+import type { ViewEvent } from "../owner/raw_events.js";
 import type { EndpointEvent } from "../rules/events.js";
 import type { Address } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
@@ -19,7 +19,7 @@ import type { ValueCache } from "../users/value_cache.js";
 import { type ChangeNotifier, matchAddress } from "./change_notifier.js";
 import { uncertifiedPosts } from "./rules/rows.js";
 import type { ReceivedPost, ReadState } from "./rules/unread.js";
-import { valueKey } from "./rules/value_key.js";
+import { conversationValueKey } from "./rules/conversation_key.js";
 
 /** The maximum number of hashes stored per conversation for posts that were read before they were certified. */
 const SEEN_MAX = 2_048;
@@ -81,7 +81,7 @@ export class UnreadTracker {
       this.invalidate();
     if (event.kind === "acknowledgment") this.#remove(event.ids);
     if (event.kind === "value" && event.key.startsWith(SEEN_PREFIX))
-      this.#changes.notify((address) => valueKey(SEEN_PREFIX, address) === event.key);
+      this.#changes.notify((address) => conversationValueKey(SEEN_PREFIX, address) === event.key);
     if (event.kind === "missed") this.#index = new InboxIndex(this.#reader.cursor());
   }
 
@@ -174,7 +174,7 @@ export class UnreadTracker {
     const announced = uncertified.filter(isRead).map(({ hash }) => hash);
     const open = new Set([...uncertified, ...deliveries].map(({ hash }) => hash));
     if (announced.length > 0)
-      await this.#values.update<string[]>(valueKey(SEEN_PREFIX, address), (seen = []) => {
+      await this.#values.update<string[]>(conversationValueKey(SEEN_PREFIX, address), (seen = []) => {
         const needed = seen.filter((hash, at) => open.has(hash) || at >= seen.length - SEEN_KEPT);
         return [...new Set([...needed, ...announced])].slice(-SEEN_MAX);
       });
@@ -182,7 +182,7 @@ export class UnreadTracker {
   }
 
   async #loadSeen(address: Address): Promise<ReadonlySet<string>> {
-    return new Set(await this.#values.get<string[]>(valueKey(SEEN_PREFIX, address)));
+    return new Set(await this.#values.get<string[]>(conversationValueKey(SEEN_PREFIX, address)));
   }
 
   async #acknowledgeSeen(address: Address): Promise<void> {

@@ -3,22 +3,22 @@
  * such as `send` and `markRead`. It reads through a `ConversationLoader` and writes through `sendPost`. The methods are
  * documented in `types.ts`. Start at `#read`.
  */
-import type { ExportedHistory, ExportOptions } from "../endpoint/history/ending.js";
+import type { ExportedHistory, ExportOptions } from "../endpoint/history/export_conversation.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { PendingMembers } from "../rules/events.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { InvitationPreview } from "./invitation_preview.js";
-import { LiveValue } from "./live.js";
+import { LiveValue } from "./live_value.js";
 import { ShownPostLogStore } from "./shown_post_log_store.js";
 import { RegistrationCheck } from "./registration_check.js";
 import { type ShownPostState, sendPost } from "./send_post.js";
-import { Roster } from "./roster.js";
+import { MembershipChecker } from "./membership_checker.js";
 import { toConversationAddresses, isGroup } from "./rules/address.js";
-import { GracePeriod, pendingMembersToShow } from "./rules/pending_members.js";
-import { gapReason } from "./rules/gap.js";
-import { LOADING } from "./rules/loading.js";
+import { PendingMembersGracePeriod, pendingMembersToShow } from "./rules/pending_members.js";
+import { gapReason } from "./rules/row_gaps.js";
+import { LOADING } from "./rules/loading_snapshots.js";
 import { checkMembership } from "./rules/membership.js";
 import { shouldShowDeviceSwitch, withDeviceSwitches } from "./rules/device_switches.js";
 import type { Discrepancies } from "./rules/shown_post_log.js";
@@ -26,8 +26,8 @@ import { rowKey, parseRowKey, uncertifiedPosts } from "./rules/rows.js";
 import { type PostRef, START } from "./rules/post_context.js";
 import type { ConversationMember, ConversationSnapshot, Row } from "./rules/types.js";
 import { planMarkRead } from "./rules/unread.js";
-import type { WindowMove } from "./rules/window.js";
-import type { Services } from "./services.js";
+import type { WindowMove } from "./rules/history_window.js";
+import type { ViewServices } from "./view_services.js";
 import { ConversationLoader, type LoadedConversation } from "./loader.js";
 import type { ConversationSendOptions, ConversationView } from "./types.js";
 
@@ -57,10 +57,10 @@ export class View implements ConversationView {
   readonly address: Address;
   readonly sharedAddress: GroupAddress;
   readonly #rawAddress: Address;
-  readonly #services: Services;
+  readonly #services: ViewServices;
   readonly #loader: ConversationLoader;
   readonly #shownLog: ShownPostLogStore;
-  readonly #roster: Roster;
+  readonly #roster: MembershipChecker;
   readonly #registrations: RegistrationCheck;
   readonly #live: LiveValue<ConversationSnapshot>;
   /** How the next read moves the window, which is the loaded range of the history. */
@@ -77,7 +77,7 @@ export class View implements ConversationView {
    * the next subscription or load.
    */
   #leftSnapshot: "current" | "stale" | undefined;
-  readonly #grace = new GracePeriod();
+  readonly #grace = new PendingMembersGracePeriod();
   /**
    * When the polling backoff was last reset. Uses the wall clock, because the monotonic clock stops while a laptop
    * sleeps.
@@ -86,18 +86,18 @@ export class View implements ConversationView {
   /** Cancels the timer set by `#refreshIn`. */
   #cancelTimer: (() => void) | undefined;
 
-  /** Creates a view of the conversation at `written`, the address as the app passed it. */
-  constructor(services: Services, written: Address) {
+  /** Creates a view of the conversation at `rawAddress`, the address as the app passed it. */
+  constructor(services: ViewServices, rawAddress: Address) {
     bindMembers(this);
     const { endpoint } = services;
-    const { address, sharedAddress } = toConversationAddresses(written, endpoint.address);
+    const { address, sharedAddress } = toConversationAddresses(rawAddress, endpoint.address);
     this.address = address;
     this.sharedAddress = sharedAddress;
-    this.#rawAddress = written;
+    this.#rawAddress = rawAddress;
     this.#services = services;
     this.#loader = new ConversationLoader(services, address, endpoint.limits.rowsPerPage, EARLIER_POSTS_MAX);
     this.#shownLog = new ShownPostLogStore(services, address);
-    this.#roster = new Roster(services, written);
+    this.#roster = new MembershipChecker(services, rawAddress);
     this.#preview = new InvitationPreview(endpoint, {
       beforeShowing: (text) => this.#shownLog.trySave((current) => current.recordInvitation(text)),
       onChange: () => this.#live.refresh(),
@@ -184,14 +184,14 @@ export class View implements ConversationView {
     const read = new Set((Array.isArray(shown) ? shown : this.#shown).map(({ hash }: Row) => hash));
     if (this.#loaded === undefined || read.size === 0) return;
     // Rows that were loaded while the store was still being verified carry no unread state, so reload them first.
-    await this.#replaceEarlyRows();
+    await this.#reloadUnverifiedRows();
     const loaded = this.#loaded;
     const { see, acknowledge } = planMarkRead(read, loaded);
     const { unread } = this.#services;
     const marking = Promise.all([
       unread.markSeen(this.address, see),
       unread.acknowledge(this.address, acknowledge),
-      this.#shownLog.idle(),
+      this.#shownLog.waitForWrites(),
     ]);
     // Also wait for earlier calls to `markRead`. Their rows appear read before their writes have finished, so this call
     // has skipped those rows.
@@ -219,7 +219,7 @@ export class View implements ConversationView {
       SCAN_PAGES * this.#services.endpoint.limits.rowsPerPage,
       EARLIER_POSTS_MAX,
     );
-    const source = await this.#services.sources.complete();
+    const source = await this.#services.sources.waitForVerified();
     for (let move: WindowMove = "newest"; ; move = "previous") {
       const { rows, hasOlder } = await loader.readPageForConcat(source, move);
       yield* rows.toReversed();
@@ -273,8 +273,8 @@ export class View implements ConversationView {
   /**
    * Waits for the endpoint to open, then reloads the rows if they were read while the store was still being checked.
    */
-  async #replaceEarlyRows(): Promise<void> {
-    if (this.#loaded?.source !== (await this.#services.sources.complete())) await this.#live.load();
+  async #reloadUnverifiedRows(): Promise<void> {
+    if (this.#loaded?.source !== (await this.#services.sources.waitForVerified())) await this.#live.load();
   }
 
   /**
@@ -284,7 +284,7 @@ export class View implements ConversationView {
   async #loadShownState(shown: readonly Row[]): Promise<ShownPostState> {
     // The user may be replying to rows that were loaded while the store was still being verified. Reload those, because
     // they have not yet been compared with the record of posts shown earlier.
-    if (this.#loaded) await this.#replaceEarlyRows();
+    if (this.#loaded) await this.#reloadUnverifiedRows();
     if (this.#shownLog.current.awaitsFirstPost) await this.#waitForFirstPost();
     const loaded = this.#loaded;
     const { current } = this.#shownLog;
@@ -380,7 +380,7 @@ export class View implements ConversationView {
     const { address } = this;
     const move = this.#move;
     this.#move = "stay";
-    const source = (await sources.current().canShow(address)) ? sources.current() : await sources.complete();
+    const source = (await sources.current().canShow(address)) ? sources.current() : await sources.waitForVerified();
     const { invitations, blocked } = await source.catalogSnapshot();
     // Poll the members' devices in the background, so that the rows are not delayed. Any change triggers another read.
     // Expected: a failure to open the endpoint, which the snapshot also reports.
@@ -397,7 +397,7 @@ export class View implements ConversationView {
     if (!this.isWatched || source !== this.#loaded?.source) this.#grace.reset();
     this.#loaded = loaded;
     const { rows, hasOlder, hasNewer, unread, members, isEnded } = loaded;
-    const { wait, changesInMs } = await this.#getPendingWait(loaded);
+    const { wait, changesInMs } = await this.#getPendingMembers(loaded);
     const awaited = wait ? pendingMembersToShow(wait, members) : [];
     const invitation = invitations.get(address);
     const hasStarted = loaded.total > 0 || rows.length > 0 || invitation !== undefined;
@@ -444,7 +444,7 @@ export class View implements ConversationView {
    * answer changes even if nothing else happens. A wait is reported only after a grace period, so a post that is
    * certified within it costs no call to `Endpoint.waitingFor`.
    */
-  async #getPendingWait({
+  async #getPendingMembers({
     pending,
     total,
     isEnded,

@@ -12,8 +12,8 @@ import { LiveConversationList } from "./list.js";
 import { toConversationAddresses } from "./rules/address.js";
 import { groupOmitsViewer } from "./rules/membership.js";
 import type { BlockedConversation } from "./rules/types.js";
-import { valueKey } from "./rules/value_key.js";
-import type { Services } from "./services.js";
+import { conversationValueKey } from "./rules/conversation_key.js";
+import type { ViewServices } from "./view_services.js";
 import { View } from "./view.js";
 
 /** The maximum number of views without a subscriber that keep their rows in memory. */
@@ -39,7 +39,7 @@ function affectedConversations(event: EndpointEvent): AddressFilter | undefined 
 }
 
 export class ViewCache {
-  readonly #services: Services;
+  readonly #services: ViewServices;
   readonly #summaryCache: SummaryCache;
   /** The cached conversation lists, keyed by limit, least recently used first. */
   readonly #lists = new Map<number, LiveConversationList>();
@@ -53,7 +53,7 @@ export class ViewCache {
     | { readonly agents: readonly AgentAddress[]; readonly described: Promise<BlockedConversation[]> }
     | undefined;
 
-  constructor(services: Services) {
+  constructor(services: ViewServices) {
     this.#services = services;
     this.#summaryCache = new SummaryCache(this.#services);
   }
@@ -83,12 +83,12 @@ export class ViewCache {
     return list;
   }
 
-  view(written: Address): View {
+  view(rawAddress: Address): View {
     const { endpoint } = this.#services;
-    const { address } = toConversationAddresses(written, endpoint.address);
+    const { address } = toConversationAddresses(rawAddress, endpoint.address);
     // A group address that omits this device may be rejected, so it must not share a view with the address that
     // includes the device.
-    const key = groupOmitsViewer(written, endpoint) ? written : address;
+    const key = groupOmitsViewer(rawAddress, endpoint) ? rawAddress : address;
     const view = this.#views.get(key) ?? new View(this.#services, key);
     this.#views.delete(key);
     const idle = [...this.#views].filter(([, { isWatched }]) => !isWatched);
@@ -104,7 +104,7 @@ export class ViewCache {
     memberCache.handleEvent(event);
     unread.handleEvent(event);
     if (event.kind === "value" && event.key.startsWith(SHOWN_LOG_PREFIX))
-      shownLogChanges.notify((address) => valueKey(SHOWN_LOG_PREFIX, address) === event.key);
+      shownLogChanges.notify((address) => conversationValueKey(SHOWN_LOG_PREFIX, address) === event.key);
     if (event.kind === "connection" && event.state === "online")
       for (const view of this.#views.values()) view.resumePolls();
     const affected = affectedConversations(event);

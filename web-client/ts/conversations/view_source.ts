@@ -5,7 +5,7 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { HistoryPage } from "../endpoint/history/history.js";
-import type { EarlyStore } from "../endpoint/opening/early_client.js";
+import type { UnverifiedStore } from "../endpoint/opening/early_read_client.js";
 import type { Address } from "../rules/types.js";
 import { PromiseCache } from "../rules/util/promise_cache.js";
 import { SORT_POSITION_PREFIX, SHOWN_LOG_PREFIX } from "../rules/conversation_keys.js";
@@ -18,7 +18,7 @@ import type { SortPosition } from "./rules/list.js";
 import type { ShownPostLogEntry } from "./rules/shown_post_log.js";
 import type { ShownPost } from "./rules/rows.js";
 import type { ReadState } from "./rules/unread.js";
-import { valueKey } from "./rules/value_key.js";
+import { conversationValueKey } from "./rules/conversation_key.js";
 import type { UnackedDelivery, UnreadTracker } from "./unread_tracker.js";
 
 /** The maximum number of conversations for which the result of `ViewSource.historyTail` is cached. */
@@ -65,11 +65,11 @@ export interface ViewSource {
   ): Promise<SortPosition | undefined>;
 }
 
-export interface ViewSources {
+export interface ViewSourceProvider {
   /** Returns the source to read from now, which depends on whether the store's start-up verification has finished. */
   current(): ViewSource;
   /** Waits for the endpoint to open, and resolves with the complete source. Rejects if opening fails. */
-  complete(): Promise<ViewSource>;
+  waitForVerified(): Promise<ViewSource>;
 }
 
 interface SourceDependencies {
@@ -81,18 +81,18 @@ interface SourceDependencies {
   readonly values: ValueCache;
 }
 
-export function createSources(parts: SourceDependencies): ViewSources {
+export function createSourceProvider(parts: SourceDependencies): ViewSourceProvider {
   const { endpoint, memberCache } = parts;
   const { early } = endpoint;
-  const complete = createCompleteSource(parts);
-  const partial = early ? createEarlySource(early, memberCache, complete) : complete;
+  const complete = createVerifiedSource(parts);
+  const partial = early ? createUnverifiedSource(early, memberCache, complete) : complete;
   return {
     current: () => (early?.phase === "checking" ? partial : complete),
-    complete: () => endpoint.opened.then(() => complete),
+    waitForVerified: () => endpoint.opened.then(() => complete),
   };
 }
 
-function createCompleteSource({
+function createVerifiedSource({
   endpoint,
   changes,
   catalog,
@@ -116,9 +116,11 @@ function createCompleteSource({
     history,
     historyTail: (address, after, limit) => ends.get(address, () => history(address, after, limit)),
     getReadState: (address, hasPending) => unread.getReadState(address, hasPending),
-    loadShownLog: async (address) => (await values.get<ShownPostLogEntry[]>(valueKey(SHOWN_LOG_PREFIX, address))) ?? [],
+    loadShownLog: async (address) =>
+      (await values.get<ShownPostLogEntry[]>(conversationValueKey(SHOWN_LOG_PREFIX, address))) ?? [],
     checkAuthors: (address, posts) => memberCache.checkAuthors(address, posts),
-    storePosition: (address, change) => endpoint.values.update(valueKey(SORT_POSITION_PREFIX, address), change),
+    storePosition: (address, change) =>
+      endpoint.values.update(conversationValueKey(SORT_POSITION_PREFIX, address), change),
   };
 }
 
@@ -126,7 +128,7 @@ function createCompleteSource({
  * Creates the source that is used while the store is being checked. It reports no strangers, blocks or unread posts. It
  * cannot check a post's device either, so it shows only conversations in which every device is stored as `ok`.
  */
-function createEarlySource(early: EarlyStore, memberCache: MemberCache, complete: ViewSource): ViewSource {
+function createUnverifiedSource(early: UnverifiedStore, memberCache: MemberCache, complete: ViewSource): ViewSource {
   const listing: CatalogSnapshot = {
     posts: early.posts,
     invitations: new Map(),

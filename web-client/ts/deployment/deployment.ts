@@ -10,7 +10,7 @@ import { callOnce, defineRpc } from "../backend/calls.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { PlatformHost } from "../hosts/host.js";
 import { withDeadline } from "../time/timer.js";
-import { normalizeBaseUrl } from "../backend/transport/address.js";
+import { normalizeBaseUrl } from "../backend/transport/base_url.js";
 import { type UnaryOptions, Connection } from "../backend/transport/connection.js";
 import type { Credential } from "../backend/transport/credential.js";
 import type { HttpOptions } from "../backend/transport/http_options.js";
@@ -68,7 +68,7 @@ export async function resolveIdentifier(
  * Normalises a deployment's URL to the form that a store records, in which `localhost` and `127.0.0.1` are the same
  * address.
  */
-export const storedAddress = (url: string): string =>
+export const normalizeDeploymentUrl = (url: string): string =>
   url.replace(/^(https?:\/\/)localhost(?=[:/]|$)/, (_, scheme: string) => `${scheme}127.0.0.1`);
 
 /** The store that `Endpoint.open` has selected. */
@@ -77,7 +77,7 @@ export interface StoreChoice {
   /** The result of {@link fetchRegistryKey}, if that request has already been started. */
   readonly registryKey?: Promise<string | undefined>;
   /** Records which deployment the store belongs to. Call it once the store has opened. */
-  remember?(): Promise<unknown>;
+  recordDeployment?(): Promise<unknown>;
 }
 
 /** Selects an agent's default store. Waits for the deployment's identifier only if the agent may already exist. */
@@ -94,7 +94,7 @@ export async function chooseStore(
       await host.saveIdentifier(key, identifier).catch(onFailure);
     return identifier;
   };
-  const first = await host.firstStore?.(url, name);
+  const first = await host.defaultStoreIfFirstUse?.(url, name);
   if (first !== undefined) {
     // Fetch the identifier in the background. If that fails, the next `open` finds the store by the deployment's
     // address.
@@ -103,7 +103,7 @@ export async function chooseStore(
       .catch(log.failureHandler("identifying the deployment"));
     return {
       store: first,
-      remember: () => pendingIdentifier.then((identifier) => identifier && remember(first, identifier)),
+      recordDeployment: () => pendingIdentifier.then((identifier) => identifier && remember(first, identifier)),
     };
   }
   const registryKey = fetchRegistryKey(connection);
@@ -114,7 +114,8 @@ export async function chooseStore(
   return {
     store,
     registryKey,
-    remember: () => remember(url, identifier).then(() => host.firstStore && remember(store, identifier)),
+    recordDeployment: () =>
+      remember(url, identifier).then(() => host.defaultStoreIfFirstUse && remember(store, identifier)),
   };
 }
 
@@ -129,7 +130,7 @@ export async function fetchIdentifier(connection: Connection, options: UnaryOpti
     return identifier;
   } catch (thrown) {
     options.signal?.throwIfAborted();
-    throw openError(connection, thrown);
+    throw toOpenError(connection, thrown);
   }
 }
 
@@ -146,7 +147,7 @@ export async function fetchRegistryKey(connection: Connection): Promise<string |
       callOnce(connection, GET_SIGNER, {}, { signal }),
     );
   } catch (thrown) {
-    const error = openError(connection, thrown);
+    const error = toOpenError(connection, thrown);
     if (error.code === "unauthenticated") throw error;
     return undefined;
   }
@@ -161,7 +162,7 @@ export function fetchRawIdentifier(connection: Connection, options: UnaryOptions
 }
 
 /** Converts the failure of a call made while opening an endpoint into a `ConclaveError`. */
-export function openError({ url }: Connection, cause: unknown): ConclaveError {
+export function toOpenError({ url }: Connection, cause: unknown): ConclaveError {
   const end = statusFromThrown(cause);
   const code = credentialErrorCode(end);
   const reason = formatStatusWithAdvice(end);

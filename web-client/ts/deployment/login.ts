@@ -8,7 +8,7 @@ import { withDeadline } from "../time/timer.js";
 import type { Connection } from "../backend/transport/connection.js";
 import { RegistryService } from "../backend/transport/protobuf.js";
 import type { UserAddress } from "../rules/types.js";
-import { OFFLINE_AFTER_MS, openError } from "./deployment.js";
+import { OFFLINE_AFTER_MS, toOpenError } from "./deployment.js";
 import { computePrincipalId } from "../rules/users/principal.js";
 import { parseUserId } from "../rules/addresses.js";
 
@@ -42,7 +42,7 @@ export async function parseLogin(user: unknown): Promise<Login> {
  * @throws {@link ConclaveError}, or the signal's reason.
  */
 export async function findLogin(connection: Connection, user: unknown, signal?: AbortSignal): Promise<Login> {
-  connection.treatAsLogin();
+  connection.treatCredentialAsLogin();
   if (user === undefined) return fetchLogin(connection, signal);
   const expected = await parseLogin(user);
   const asking = withDeadline({ ms: OFFLINE_AFTER_MS }, signal, (deadline) => fetchLogin(connection, deadline));
@@ -60,7 +60,7 @@ export async function findLogin(connection: Connection, user: unknown, signal?: 
 async function fetchLogin(connection: Connection, signal: AbortSignal | undefined): Promise<Login> {
   const { userId, hasUsers } = await callOnce(connection, GET_CALLER, {}, { signal }).catch((thrown: unknown) => {
     signal?.throwIfAborted();
-    throw openError(connection, thrown);
+    throw toOpenError(connection, thrown);
   });
   if (userId !== undefined) return parseLogin(`user:${userId}`);
   const reason = hasUsers ? "the caller is not logged in as a user" : "this deployment has no users";

@@ -4,7 +4,7 @@
  * for user activity and reports it to the store owner (the tab or worker that runs the engine), which informs the
  * Registry (`owner/activity_reporter.ts`).
  */
-import type { Activity } from "../rules/users/report_throttle.js";
+import type { Activity } from "../rules/users/activity_report_throttle.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 /**

@@ -11,14 +11,14 @@ import { type Statistics, formatStatistics } from "../backend/transport/statisti
 import { browser } from "../hosts/browser/browser.js";
 import type { Host } from "../hosts/host.js";
 import { isPlatformHost } from "../hosts/select.js";
-import type { AgentPage } from "../owner/directory.js";
-import type { ViewEvent } from "../owner/messages.js";
+import type { AgentPage } from "../owner/registry_queries.js";
+import type { ViewEvent } from "../owner/raw_events.js";
 import type { EndpointSettings } from "../owner/settings.js";
 import { canonicalAddress, checkAddress } from "../rules/addresses.js";
 import type { FilePart } from "../rules/content/read.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import type { EndpointEvent, EndpointState, PendingMembers } from "../rules/events.js";
-import { LIMITS } from "../rules/limits.js";
+import { LIMITS } from "../rules/view_limits.js";
 import type { Log } from "../rules/log/log.js";
 import type {
   Address,
@@ -43,30 +43,30 @@ import { Clock } from "../time/clock.js";
 import { ConversationCache } from "./conversation_cache.js";
 import { Events } from "./events.js";
 import { type AttachOptions, type DownloadOptions, Files } from "./files/files.js";
-import { exportConversation, type ExportedHistory, type ExportOptions } from "./history/ending.js";
+import { exportConversation, type ExportedHistory, type ExportOptions } from "./history/export_conversation.js";
 import { type Excerpt, type ExcerptOptions, exportExcerpt } from "./history/excerpt.js";
 import { History, type HistoryOptions, Snapshots } from "./history/history.js";
 import { type PostProof, type ProofOptions, readProof } from "./history/proof.js";
-import { EarlyClient, type EarlyStore } from "./opening/early_client.js";
+import { EarlyReadClient, type UnverifiedStore } from "./opening/early_read_client.js";
 import { DeviceStates } from "./opening/device_states.js";
 import { toInvitation } from "./opening/invitations.js";
 import { transferAgentOut, transferAgentIn } from "./opening/transfer.js";
 import { checkOpenOptions, type DeploymentOptions, type SetupOptions } from "./opening/open_options.js";
-import { openEndpoint } from "./opening/opening.js";
+import { openEndpoint } from "./opening/open_endpoint.js";
 import type { KeyedPost, StoreInspection } from "../wasm/results.js";
-import { SelectedStore, type StoreOptions } from "./opening/store.js";
+import { SelectedStore, type StoreOptions } from "./opening/store_maintenance.js";
 import { ActivityWatch } from "./activity_watch.js";
 import { watchReconnectTriggers } from "./opening/reconnect_triggers.js";
-import { checkOptions } from "./options.js";
+import { checkOptions } from "./option_checks.js";
 import { PendingSends } from "./posts/pending_sends.js";
 import { UnloadPrompt } from "./posts/unload_prompt.js";
 import { deploymentClock } from "./posts/clock.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
-import { Messages, type MessagesOptions } from "./posts/messages.js";
+import { DeliveryIterator, type MessagesOptions } from "./posts/delivery_iterator.js";
 import { findSent, send, sendOnce } from "./posts/sending.js";
-import { type SettledOptions, reportUnsentOnce, waitUntilIdle } from "./posts/settled.js";
+import { type SettledOptions, throwIfNewlyUnsent, waitUntilIdle } from "./posts/wait_until_idle.js";
 import { BrowserSubscription, withPushLock } from "./push/browser_subscription.js";
-import { servePushInPage } from "./push/in_page.js";
+import { servePushInPage } from "./push/service_worker_bridge.js";
 import { type BrowserTarget, enablePush, type PushOptions, type WebhookTarget } from "./push/targets.js";
 import { UserRegistry } from "./user_registry.js";
 import { type Values, createValues } from "./values.js";
@@ -129,7 +129,7 @@ export class Endpoint {
    */
   readonly exemptValues: Values;
   /** @internal */
-  readonly early: EarlyStore | undefined;
+  readonly early: UnverifiedStore | undefined;
   /** @internal Settles when `Endpoint.open` does. With `onReadable`, the app receives the endpoint before that. */
   readonly opened: Promise<void>;
   /** The absolute path of the store's file, or `undefined` in a browser and for an in-memory store. */
@@ -185,7 +185,7 @@ export class Endpoint {
     this.user = settings.user;
     this.values = createValues(client);
     this.exemptValues = createValues(client, true);
-    this.early = client instanceof EarlyClient ? client : undefined;
+    this.early = client instanceof EarlyReadClient ? client : undefined;
     this.opened = this.early?.opened ?? Promise.resolve();
     this.#host = host;
     this.#settings = settings;
@@ -392,7 +392,7 @@ export class Endpoint {
    */
   messages(options: MessagesOptions = {}): AsyncReader<Delivery> {
     checkOptions.messages(options);
-    return new Messages(this.#client, options);
+    return new DeliveryIterator(this.#client, options);
   }
 
   /**
@@ -745,7 +745,7 @@ export class Endpoint {
    *   arrive once `startViewEvents` has been called.
    */
   onViewEvent(listener: (event: ViewEvent) => void): void {
-    this.#events.listenForViews(listener);
+    this.#events.setViewEventListener(listener);
   }
 
   /**
@@ -791,7 +791,7 @@ export class Endpoint {
   async settled(options: SettledOptions = {}): Promise<void> {
     checkOptions.settled(options);
     await this.waitUntilIdle(options);
-    await reportUnsentOnce(this.state, this.address, this.exemptValues);
+    await throwIfNewlyUnsent(this.state, this.address, this.exemptValues);
   }
 
   /**

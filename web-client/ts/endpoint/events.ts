@@ -2,7 +2,7 @@
  * Receives the engine's events in one tab and feeds them to `Endpoint.events`, `Endpoint.state` and the log. Every tab
  * needs these events, even if the engine runs in another tab.
  */
-import { withLazyContent } from "../rules/content/lazy.js";
+import { withLazyContent } from "../rules/content/lazy_content.js";
 import type { EndpointEvent, EndpointState, PostEvent } from "../rules/events.js";
 import { type CertifiedRecord, toHistoryEntry, readDescriptor } from "../rules/evidence/history_lines.js";
 import { logEvent } from "../rules/log/events.js";
@@ -11,7 +11,7 @@ import type { AgentAddress } from "../rules/types.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { Broadcast } from "../rules/util/broadcast.js";
 import { LiveState, MISSED_EVENT } from "../owner/live_state.js";
-import type { RawPostEvent, RawViewEvent, ViewEvent, Watcher } from "../owner/messages.js";
+import type { RawPostEvent, RawViewEvent, ViewEvent, Watcher } from "../owner/raw_events.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 /** @internal */
@@ -56,7 +56,7 @@ export class Events {
 
   /** Returns a reader whose first events describe the current state. */
   read(signal: AbortSignal | undefined): AsyncReader<EndpointEvent> {
-    return this.#readers.subscribe(this.#live.current(), signal);
+    return this.#readers.subscribe(this.#live.currentEvents(), signal);
   }
 
   /**
@@ -64,12 +64,12 @@ export class Events {
    * `state` changes. The listener must not throw.
    */
   listen(listener: (event: EndpointEvent) => void): void {
-    for (const event of this.#live.current()) listener(event);
+    for (const event of this.#live.currentEvents()) listener(event);
     this.#listeners.push(listener);
   }
 
   /** Sets the sole listener for `ViewEvent`s, which tell conversation views what each commit has stored. */
-  listenForViews(listener: (event: ViewEvent) => void): void {
+  setViewEventListener(listener: (event: ViewEvent) => void): void {
     this.#viewListener = listener;
   }
 

@@ -8,7 +8,7 @@ import { createDurableObjectHost } from "../hosts/durable_object/host.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { Endpoint, type OpenOptions } from "./endpoint.js";
 import { HOST } from "../hosts/select.js";
-import type { StoreOptions } from "./opening/store.js";
+import type { StoreOptions } from "./opening/store_maintenance.js";
 
 /**
  * Opens an agent whose store is in a Durable Object's storage. `prefix` is prepended to the names of the store's

@@ -12,7 +12,7 @@ import type { Connection } from "../backend/transport/connection.js";
 import { Device_State, RegistryService, type User } from "../backend/transport/protobuf.js";
 import { credentialErrorCode } from "../backend/transport/retry.js";
 import { formatStatusWithAdvice, statusFromThrown } from "../backend/transport/status.js";
-import { enumName, safeNumber, decodeUtf8 } from "../backend/transport/wire.js";
+import { enumName, toSafeInteger, decodeUtf8 } from "../backend/transport/wire.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../rules/types.js";
 import type { ListedDevice } from "../rules/users/device_list.js";
@@ -25,9 +25,9 @@ function toListedDevices({ devices }: User): ListedDevice[] {
       // Treat a state from a later release as idle, so that the device is not shown as active but its posts are not
       // dropped either.
       state: typeof name === "number" || name === "unspecified" ? "idle" : name,
-      registeredAt: safeNumber(registeredMs),
-      ...(openedMs > 0n && { openedAt: safeNumber(openedMs) }),
-      ...(retiredMs > 0n && { retiredAt: safeNumber(retiredMs) }),
+      registeredAt: toSafeInteger(registeredMs),
+      ...(openedMs > 0n && { openedAt: toSafeInteger(openedMs) }),
+      ...(retiredMs > 0n && { retiredAt: toSafeInteger(retiredMs) }),
     };
   });
 }
@@ -57,7 +57,7 @@ export interface UserLookupResponse {
 }
 
 const toAgentName = (agent: string): string => agent.slice("agent:".length);
-const byName = (agent: string) => ({ case: "agentName", value: toAgentName(agent) }) as const;
+const agentNameSelector = (agent: string) => ({ case: "agentName", value: toAgentName(agent) }) as const;
 
 /** A client for the Registry's calls about users and their devices. Its methods throw {@link ConclaveError}. */
 export class UserRegistry {
@@ -93,7 +93,7 @@ export class UserRegistry {
 
   /** Looks up the devices of a user, given the user's address or that of one of their devices. */
   async lookUp(by: UserAddress | AgentAddress, signal: AbortSignal): Promise<UserLookupResponse> {
-    const key = isUser(by) ? ({ case: "userId", value: toUserId(by) } as const) : byName(by);
+    const key = isUser(by) ? ({ case: "userId", value: toUserId(by) } as const) : agentNameSelector(by);
     const { userId, listed } = await callOnce(this.#connection, LOOKUP_USER, { by: key }, { signal }).catch(
       (thrown: unknown) => {
         throw registryError("failed to look up the user", thrown);
@@ -115,7 +115,7 @@ export class UserRegistry {
    * can disappear when the backend is restored from a backup, or when the name is suspended.
    */
   async hasOwnCard(signal: AbortSignal): Promise<boolean> {
-    const listed = await callOnce(this.#connection, LOOKUP, { by: byName(this.#own) }, { signal }).catch(
+    const listed = await callOnce(this.#connection, LOOKUP, { by: agentNameSelector(this.#own) }, { signal }).catch(
       (thrown: unknown) => {
         throw registryError(`failed to look up ${this.#own}`, thrown);
       },

@@ -56,7 +56,7 @@ export interface Values {
    *
    * @internal
    */
-  updateFrom<T>(key: string, known: T | undefined, change: (current: T | undefined) => T): Promise<T | undefined>;
+  updateFromKnown<T>(key: string, known: T | undefined, change: (current: T | undefined) => T): Promise<T | undefined>;
   /**
    * Like `update`, but also replaces the old value's index entries with the new value's in the same commit. `entriesOf`
    * returns the keys and values of a value's index entries. Nothing else may write to those keys, and changes to them
@@ -92,12 +92,12 @@ const jsonOrNull = (value: unknown): ValueJson => (value === undefined ? null : 
 const ALWAYS: WriteCondition = { kind: "always" };
 const ifEquals = (json: ValueJson): WriteCondition => ({ kind: "equals", json });
 
-type Entries = ReadonlyMap<string, string>;
+type IndexEntries = ReadonlyMap<string, string>;
 
-const NO_ENTRIES: Entries = /* @__PURE__ */ new Map();
+const NO_ENTRIES: IndexEntries = /* @__PURE__ */ new Map();
 
 /** Returns the writes that turn the index entries `before` into `after`. */
-function diffIndexEntries(before: Entries, after: Entries): ValueEntry[] {
+function diffIndexEntries(before: IndexEntries, after: IndexEntries): ValueEntry[] {
   const keys = [...new Set([...before.keys(), ...after.keys()])];
   return keys
     .filter((key) => before.get(key) !== after.get(key))
@@ -117,9 +117,9 @@ export function createValues(client: EndpointClient, isExempt = false): Values {
     key: string,
     current: ValueJson,
     change: (current?: T) => T | undefined,
-    entriesOf: (value: T) => Entries = () => NO_ENTRIES,
+    entriesOf: (value: T) => IndexEntries = () => NO_ENTRIES,
   ) {
-    const indexEntries = (value: T | undefined): Entries => (value === undefined ? NO_ENTRIES : entriesOf(value));
+    const indexEntries = (value: T | undefined): IndexEntries => (value === undefined ? NO_ENTRIES : entriesOf(value));
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const stored = parse<T | undefined>(current);
       // Compute the old entries first, because `change` may modify its argument.
@@ -143,7 +143,7 @@ export function createValues(client: EndpointClient, isExempt = false): Values {
     },
     putIfAbsent: async (key, value) => parse((await write(key, serializeValue(value), ifEquals(null))).after),
     update: async (key, change) => update(key, await read(key), change),
-    updateFrom: (key, known, change) => update(key, jsonOrNull(known), change),
+    updateFromKnown: (key, known, change) => update(key, jsonOrNull(known), change),
     updateIndexed: async (key, change, entriesOf) => update(key, await read(key), change, entriesOf),
 
     async *scan<T>(prefix: string) {

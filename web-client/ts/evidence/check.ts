@@ -30,7 +30,7 @@ export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
   "open-ended": 6,
 };
 
-const monotonic = (): number => performance.now();
+const monotonicNowMs = (): number => performance.now();
 
 /**
  * Verifies an exported history, and reports what it does and does not prove. Unlike `verify`, it always accepts
@@ -63,7 +63,7 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
     const result = await verify(read(), key, { ...verifying, excerpt: true });
     const matching = result.signaturesValid ? await matchFiles(result.posts, files, options.signal) : undefined;
     // Work in time slices. Otherwise a member could freeze the reader's page with text that is slow to analyse.
-    await forEachYielding(result.posts, monotonic, ({ content }) => {
+    await forEachYielding(result.posts, monotonicNowMs, ({ content }) => {
       options.signal?.throwIfAborted();
       prepareDisplay(content);
     });

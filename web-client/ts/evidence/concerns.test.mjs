@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { withContext } from "../rules/content/context.ts";
 import { EXIT_BY_VERDICT } from "./check.ts";
 import { computeVerdict } from "./report.ts";
-import { formatReport } from "./text.ts";
+import { formatReport } from "./report_text.ts";
 import { explainExport } from "./explain.ts";
 
 const TIME = "2026-10-21T12:00:00Z";

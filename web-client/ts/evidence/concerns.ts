@@ -3,9 +3,9 @@
  * foreign letter, to distract the reader from a serious one. The headline, the findings and every truncated list of
  * messages therefore follow a single order, `RANKING`.
  */
-import { isNote, type Note, NOTES } from "../rules/display/notes.js";
+import { isNoteMarkKind, type NoteMarkKind, NOTES } from "../rules/display/note_marks.js";
 import type { Concern, Finding } from "./finding.js";
-import { openEndText } from "./headline.js";
+import { unprovenCompletenessText } from "./headline.js";
 import type { ReportedMessage } from "./messages.js";
 import type { VerifiedExport } from "./verify.js";
 
@@ -13,13 +13,13 @@ import type { VerifiedExport } from "./verify.js";
  * The headline text for each doubt that affects the verdict (that is, all except notes), **most serious first.** Each
  * text continues the headline after "but".
  */
-const CONCERN_TEXTS: Readonly<Record<Exclude<Concern, Note>, string | ((result: VerifiedExport) => string)>> = {
+const CONCERN_TEXTS: Readonly<Record<Exclude<Concern, NoteMarkKind>, string | ((result: VerifiedExport) => string)>> = {
   // Most serious: the reader may be looking at the wrong attachment, or at an export from the wrong server.
   "wrong-file": "a supplied file is the wrong one",
   "unchecked-server": "the server has not been checked yet",
   // The next group of doubts: the conversation may have included messages that are not in the file.
   unsigned: "not every member has signed the whole conversation",
-  "open-end": openEndText,
+  "open-end": unprovenCompletenessText,
   "other-posts": "an author claims to have been shown different messages",
   missing: "a reply may answer a message that was replaced or withdrawn",
   "stray-reply": "a reply may refer to a message that does not appear above it",
@@ -61,7 +61,7 @@ export const rankFindings = (findings: readonly Finding[]): Finding[] => sortByS
  */
 export function concernsText(findings: readonly Finding[], result: VerifiedExport): string {
   const texts = sortBySeverity(findings.flatMap(findingConcerns), (doubt) => [doubt])
-    .flatMap((doubt) => (isNote(doubt) ? [] : CONCERN_TEXTS[doubt]))
+    .flatMap((doubt) => (isNoteMarkKind(doubt) ? [] : CONCERN_TEXTS[doubt]))
     .map((text) => (typeof text === "string" ? text : text(result)));
   return texts.length === 0 ? "" : `, but ${[...new Set(texts)].join(", and ")}`;
 }

@@ -34,7 +34,7 @@ const isLater = (one: number, other: number): boolean => one - other > TIME_GAP_
  * Returns a warning if a post's date is contradicted by the server or by the post's own author. Other members' dates
  * are not considered. `previous` is the author's preceding dated post.
  */
-function ownDateWarning(
+function contradictedDateWarning(
   { post, context }: DatedPost,
   previous: DatedPost | undefined,
   result: ExportVerification,
@@ -62,7 +62,7 @@ export function dateWarnings(posts: readonly DatedPost[], result: ExportVerifica
   for (const dated of posts) {
     const { post, context, follows } = dated;
     if (context === undefined) continue;
-    const fault = ownDateWarning(dated, lastOf.get(post.author), result);
+    const fault = contradictedDateWarning(dated, lastOf.get(post.author), result);
     lastOf.set(post.author, dated);
     if (fault !== undefined) {
       marks.set(post.position, fault);

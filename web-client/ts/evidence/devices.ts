@@ -8,7 +8,7 @@ import { isDevice } from "../rules/users/principal.js";
 import { formatTime } from "../rules/content/text.js";
 import type { Finding } from "./finding.js";
 import { formatList, formatNames } from "./names.js";
-import { hasUnusualCharacters, formatUserId } from "../rules/users/user_text.js";
+import { hasUnusualCharacters, formatUserId } from "../rules/users/format_user_id.js";
 
 const memberUserId = ({ user }: Member): string | undefined => user && toUserId(user);
 

@@ -7,7 +7,7 @@
  */
 import { safeFileName } from "../rules/content/file_name.js";
 import { markHiddenInJson } from "../rules/content/hidden_text.js";
-import { FILE_BYTES_MAX } from "../rules/content/fields.js";
+import { FILE_BYTES_MAX } from "../rules/content/field_validators.js";
 import { type FilePart, readFiles } from "../rules/content/read.js";
 import { encrypt, sha256 } from "../rules/content/cipher.js";
 import type { HistoryEntry } from "../rules/types.js";

@@ -16,7 +16,7 @@ import {
   misdatedConfirmations,
   countCoveredPosts,
 } from "./signature_coverage.js";
-import { signerStatesFinding } from "./states.js";
+import { signerStatesFinding } from "./signer_states.js";
 import type { Concern, Finding } from "./finding.js";
 
 /**

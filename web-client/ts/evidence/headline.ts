@@ -48,7 +48,7 @@ export function signedByText(result: VerifiedExport, isKeyTrusted: boolean): str
  * Returns why the file does not prove that no further message follows, as a clause to put after "but". Returns an empty
  * string if the file is proven complete.
  */
-export function openEndText(result: VerifiedExport): string {
+export function unprovenCompletenessText(result: VerifiedExport): string {
   const { completeness, isExcerpt } = result;
   if (isExcerpt) return "the file is only an excerpt";
   if (completeness.length === 0) return "no one has confirmed that there are no later messages";
@@ -89,7 +89,7 @@ function excerptCaveatText(result: VerifiedExport): string {
  */
 export function completenessText(result: VerifiedExport): string {
   if (result.isExcerpt) return excerptCaveatText(result);
-  if (openEndText(result) === "") return `Complete as of ${formatTime(earliestConfirmationMs(result))}.`;
+  if (unprovenCompletenessText(result) === "") return `Complete as of ${formatTime(earliestConfirmationMs(result))}.`;
   const silent = unconfirmedMembers(result);
   const request =
     silent.length > 0 ? `Ask ${memberNamesText(silent, result)} for their export.` : "Ask for a newer export.";

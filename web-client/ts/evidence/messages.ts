@@ -7,8 +7,8 @@
  */
 import { type DisplayPart, formatTime } from "../rules/content/text.js";
 import { type AuthorState, buildPostDisplay, readContentCached } from "../rules/display/display.js";
-import { isNote } from "../rules/display/notes.js";
-import { referencedIndexes } from "../rules/display/order.js";
+import { isNoteMarkKind } from "../rules/display/note_marks.js";
+import { referencedIndexes } from "../rules/display/order_marks.js";
 import { Transcript } from "../rules/display/transcript.js";
 import type { SpoofingKind } from "../rules/content/spoofed_text.js";
 import type { MarkReason, PostMark, Quotation } from "../rules/display/types.js";
@@ -63,7 +63,7 @@ export interface ReportedMessage {
   readonly parts: readonly DisplayPart[];
   /**
    * The message's warnings and notes. A program that acts on a message must check them, even if the file's verdict is
-   * `signaturesValid`.
+   * `verified`.
    */
   readonly marks: readonly Mark[];
   /** A sentence listing the members that signed and stored the message. */
@@ -118,7 +118,7 @@ function markText(mark: MarkReason, author: string, number: number): string {
 }
 
 function createMark(kind: Mark["kind"], topic: Mark["topic"], text: string): Mark {
-  return { kind, isWarning: !isNote(kind), topic, text };
+  return { kind, isWarning: !isNoteMarkKind(kind), topic, text };
 }
 
 function fileMark({ number, status, text }: ReportedFile): Mark {
@@ -139,7 +139,7 @@ function toDatedPost(post: HistoryEntry, transcript: Transcript): DatedPost {
  * Returns whether a post replies to its own `after` post, and that post precedes the excerpt. Any other absent
  * `replyTo` remains a warning, because it could be an uncertified post that was later replaced.
  */
-function repliesBeforeExcerpt(post: HistoryEntry, transcript: Transcript): boolean {
+function isReplyToPostBeforeExcerpt(post: HistoryEntry, transcript: Transcript): boolean {
   const { after, replyTo } = readContentCached(post.content).context ?? {};
   return (
     transcript.isExcerpt && replyTo !== undefined && replyTo === after && transcript.indexOf(replyTo) === undefined
@@ -177,7 +177,7 @@ export function buildReportMessages(
     const number = post.position + 1;
     const author = nameOf(post.author);
     const isBeforeFirstReply = firstReply < 0 || index < firstReply;
-    const isReplyAcrossCut = repliesBeforeExcerpt(post, transcript);
+    const isReplyAcrossCut = isReplyToPostBeforeExcerpt(post, transcript);
     const found: MarkReason[] = display.marks.filter(({ kind }) => !(isReplyAcrossCut && kind === "stray-reply"));
     // The `no-context` mark means that a reply does not record which posts its author was shown. A conversation view
     // adds it only where the order of posts suggests that one was slipped in before the reply. A report adds it to

@@ -5,7 +5,7 @@
 import type { Member } from "../rules/evidence/history_lines.js";
 import { toUserId } from "../rules/addresses.js";
 import type { AgentAddress } from "../rules/types.js";
-import { formatUserId } from "../rules/users/user_text.js";
+import { formatUserId } from "../rules/users/format_user_id.js";
 
 /**
  * Returns the name under which a report shows `agent`. A device is shown as its user, and the device's own name is

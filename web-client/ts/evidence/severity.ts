@@ -2,7 +2,7 @@
  * Classifies each doubt about a valid export as a warning, an open end (the file may be incomplete) or a harmless note.
  * The verdict is derived from this classification.
  */
-import { isNote } from "../rules/display/notes.js";
+import { isNoteMarkKind } from "../rules/display/note_marks.js";
 import type { Concern } from "./finding.js";
 
 /**
@@ -16,8 +16,8 @@ export type Severity = "warning" | "open-end" | "note";
 
 /** Returns the highest severity among `concerns`, such as those of a finding, or `note` if the list is empty. */
 export function severityOf(concerns: readonly Concern[]): Severity {
-  if (concerns.every(isNote)) return "note";
-  return concerns.every((doubt) => isNote(doubt) || doubt === "open-end" || doubt === "unsigned")
+  if (concerns.every(isNoteMarkKind)) return "note";
+  return concerns.every((doubt) => isNoteMarkKind(doubt) || doubt === "open-end" || doubt === "unsigned")
     ? "open-end"
     : "warning";
 }

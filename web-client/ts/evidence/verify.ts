@@ -14,7 +14,7 @@ import {
   toHistoryEntry,
   genesisAnchorEntry,
   HEADER_VERSIONS,
-  type HeadLine,
+  type SignedHeadLine,
   type Member,
   type Members,
   readDescriptor,
@@ -292,7 +292,7 @@ class ExportCollector {
     const item = JSON.parse(line) as
       | CertifiedRecord
       | CompletedReanchor
-      | HeadLine
+      | SignedHeadLine
       | TimestampLine
       | { readonly kind: "export_header"; readonly version: number; readonly users?: readonly string[] };
     if (item.kind === "export_header") {

@@ -18,7 +18,7 @@ export type TableRow = readonly [key: Key, value: unknown];
  * A query for up to `limit` rows of a table, in key order. `at` reads the row with exactly that key, `below` the rows
  * whose keys have it as a prefix, and `after` the rows that follow it, up to but excluding `end` if given.
  */
-export type Lookup = readonly [
+export type RowLookup = readonly [
   table: string,
   kind: "at" | "below" | "after",
   key: Key,
@@ -30,13 +30,13 @@ export type Lookup = readonly [
  * One write to a table. It stores `value` under `key`, deletes the row if `value` is omitted, or clears the table if
  * `key` is omitted. File-backed databases accept only bytes as values.
  */
-export type Change = readonly [table: string, key?: Key, value?: unknown];
+export type RowChange = readonly [table: string, key?: Key, value?: unknown];
 
 /**
  * A transaction callback that receives the rows found by each lookup and returns the changes to write, or `undefined`
  * to abort the transaction.
  */
-export type TransactionCallback = (results: readonly (readonly TableRow[])[]) => readonly Change[] | undefined;
+export type TransactionCallback = (results: readonly (readonly TableRow[])[]) => readonly RowChange[] | undefined;
 
 /**
  * An open database of ordered key-value tables, as used by `src/store/connection.rs`. Every failure is a
@@ -58,11 +58,11 @@ export interface Database {
   transact(
     isWrite: boolean,
     tables: readonly string[],
-    lookups: readonly Lookup[],
+    lookups: readonly RowLookup[],
     decide: TransactionCallback,
   ): Promise<void>;
   /** Runs `lookups` synchronously. If a database supports this, its endpoint loads conversations on demand. */
-  readNow?(lookups: readonly Lookup[]): readonly (readonly TableRow[])[];
+  readNow?(lookups: readonly RowLookup[]): readonly (readonly TableRow[])[];
   /** Closes the database. A running transaction is allowed to finish, but queued transactions fail with `closed`. */
   close(): void;
 }
@@ -115,9 +115,9 @@ export interface Peers {
   /** Marks this tab as alive until the returned function is called, or until the tab dies. */
   markAlive(tab: string, signal: AbortSignal): Promise<() => void>;
   /** Calls `callback` when `tab` has left or died, unless `signal` aborts first. Used by the store owner. */
-  onLeft(tab: string, signal: AbortSignal, callback: () => void): void;
+  onTabLeft(tab: string, signal: AbortSignal, callback: () => void): void;
   /** Resolves once every tab that died before this call has been detected as dead. */
-  flush(): Promise<unknown>;
+  waitForDeadTabDetection(): Promise<unknown>;
 }
 
 /**
@@ -177,7 +177,7 @@ export interface PlatformHost extends Host {
    * host is known to have no agent with this name on any deployment. The identifier is later remembered under the
    * store's name, which is how `defaultStore` finds the store again.
    */
-  firstStore?(url: string, name: string): Promise<string | undefined>;
+  defaultStoreIfFirstUse?(url: string, name: string): Promise<string | undefined>;
   /**
    * Returns the identifier of the deployment that last responded at `url`, so that a store can be found while offline.
    */

@@ -1,15 +1,15 @@
 /**
- * Named constructors for `Lookup`, a single database query. A lookup is a tuple because the wasm module builds them
+ * Named constructors for `RowLookup`, a single database query. A lookup is a tuple because the wasm module builds them
  * too, but tuples are hard to read in TypeScript code.
  */
-import type { Key, Lookup } from "./host.js";
+import type { Key, RowLookup } from "./host.js";
 
-export const rowAt = (table: string, key: Key): Lookup => [table, "at", key, 1];
+export const rowAt = (table: string, key: Key): RowLookup => [table, "at", key, 1];
 
-export const rowsWithPrefix = (table: string, prefix: Key, limit: number): Lookup => [table, "below", prefix, limit];
+export const rowsWithPrefix = (table: string, prefix: Key, limit: number): RowLookup => [table, "below", prefix, limit];
 
 /** Returns a lookup for up to `limit` rows between `key` and `end`, both exclusive. */
-export const rowsAfter = (table: string, key: Key, limit: number, end?: Key): Lookup => [
+export const rowsAfter = (table: string, key: Key, limit: number, end?: Key): RowLookup => [
   table,
   "after",
   key,

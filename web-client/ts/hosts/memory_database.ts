@@ -2,7 +2,7 @@
  * An in-memory database backed by sorted arrays. A read-only endpoint must not modify its store, but its engine still
  * writes, so it runs on an in-memory copy.
  */
-import type { Change, Database, TransactionCallback, Key, Lookup, TableRow } from "./host.js";
+import type { RowChange, Database, TransactionCallback, Key, RowLookup, TableRow } from "./host.js";
 import { rowsWithPrefix } from "./lookups.js";
 
 /** The largest row limit that IndexedDB accepts. */
@@ -69,7 +69,7 @@ export class MemoryDatabase implements Database {
   }
 
   /** Sets the version, adds any missing tables and applies `changes`. See `Databases.upgrade`. */
-  upgrade(version: number, tables: readonly string[], changes: readonly Change[]): this {
+  upgrade(version: number, tables: readonly string[], changes: readonly RowChange[]): this {
     this.#version = version;
     for (const table of tables) this.#tables.set(table, this.#tableRows(table));
     for (const change of changes) this.#write(change);
@@ -79,7 +79,7 @@ export class MemoryDatabase implements Database {
   async transact(
     _isWrite: boolean,
     _tables: unknown,
-    lookups: readonly Lookup[],
+    lookups: readonly RowLookup[],
     decide: TransactionCallback,
   ): Promise<void> {
     for (const change of decide(lookups.map((lookup) => this.#read(lookup))) ?? []) this.#write(change);
@@ -91,7 +91,7 @@ export class MemoryDatabase implements Database {
     return this.#tables.get(table) ?? [];
   }
 
-  #read([table, kind, key, limit, end]: Lookup): TableRow[] {
+  #read([table, kind, key, limit, end]: RowLookup): TableRow[] {
     const rows = this.#tableRows(table);
     const [index, isFound] = search(rows, key);
     if (kind === "at") return rows.slice(index, isFound ? index + 1 : index);
@@ -103,7 +103,7 @@ export class MemoryDatabase implements Database {
     return rows.slice(start, stop);
   }
 
-  #write([table, key, value]: Change): void {
+  #write([table, key, value]: RowChange): void {
     const rows = this.#tableRows(table);
     if (key === undefined) return void rows.splice(0);
     const [index, isFound] = search(rows, key);

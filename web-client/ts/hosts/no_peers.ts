@@ -11,6 +11,6 @@ export const NO_PEERS: Peers = {
   channel: () => ({ postMessage: noop, close: noop }),
   acquireOwnership: async () => noop,
   markAlive: async () => noop,
-  onLeft: noop,
-  flush: async () => undefined,
+  onTabLeft: noop,
+  waitForDeadTabDetection: async () => undefined,
 };

@@ -2,10 +2,10 @@
  * Helpers that read and write database rows directly, for rows that are needed before the wasm module has loaded or
  * that only TypeScript code uses.
  */
-import type { Database, Databases, TransactionCallback, Key, Lookup, TableRow } from "./host.js";
+import type { Database, Databases, TransactionCallback, Key, RowLookup, TableRow } from "./host.js";
 import { rowAt } from "./lookups.js";
 
-export async function readRows(database: Database, lookup: Lookup): Promise<readonly TableRow[]> {
+export async function readRows(database: Database, lookup: RowLookup): Promise<readonly TableRow[]> {
   let rows: readonly TableRow[] = [];
   await database.transact(false, [lookup[0]], [lookup], ([found = []]) => void (rows = found));
   return rows;
@@ -25,7 +25,7 @@ export async function withDatabase<T>(
 
 /** Returns accessors for one row of a single-table database. The first write creates the database. */
 export function singleRow(databases: Databases, name: string, table: string, key: Key) {
-  const change = (lookups: readonly Lookup[], decide: TransactionCallback) =>
+  const change = (lookups: readonly RowLookup[], decide: TransactionCallback) =>
     withDatabase(
       databases.upgrade(name, 1, [table], () => []),
       (database) => database.transact(true, [table], lookups, decide),

@@ -24,7 +24,7 @@ export const PASSED_STORE = "agent";
 let files: FileHost | undefined;
 
 /** Registers the host for file-backed stores. Called by the package's entry point for Node, Bun and Deno. */
-export function enableFiles(host: FileHost): void {
+export function registerFileHost(host: FileHost): void {
   files = host;
 }
 

@@ -2,7 +2,7 @@
  * The SQL for reading and writing rows in key order, shared by file-backed stores and Durable Object stores, which both
  * use SQLite. Each table has a `key` and a `value` column.
  */
-import type { Change, Lookup, TableRow } from "./host.js";
+import type { RowChange, RowLookup, TableRow } from "./host.js";
 import { prefixUpperBound, decodeKey, encodeKey } from "./sql_keys.js";
 
 /** A function that runs one SQL statement and returns its rows, with blobs as `Uint8Array`s. */
@@ -18,7 +18,7 @@ export const quoteTableName = (table: string): string => `"${table.replaceAll('"
 export const createTable = (table: string): string =>
   `CREATE TABLE IF NOT EXISTS ${quoteTableName(table)} (key BLOB PRIMARY KEY NOT NULL, value BLOB NOT NULL)`;
 
-export function readTable(run: RunSql, [table, kind, key, limit, before]: Lookup): TableRow[] {
+export function readTable(run: RunSql, [table, kind, key, limit, before]: RowLookup): TableRow[] {
   if (kind === "at")
     return run(`SELECT value FROM ${quoteTableName(table)} WHERE key = ?`, encodeKey(key)).map(({ value }) => [
       key,
@@ -31,7 +31,7 @@ export function readTable(run: RunSql, [table, kind, key, limit, before]: Lookup
   return run(range, encodeKey(key), end, limit).map((row) => [decodeKey(row["key"]), row["value"]]);
 }
 
-export function writeTable(run: RunSql, [table, key, value]: Change): void {
+export function writeTable(run: RunSql, [table, key, value]: RowChange): void {
   if (key === undefined) run(`DELETE FROM ${quoteTableName(table)}`);
   else if (value === undefined) run(`DELETE FROM ${quoteTableName(table)} WHERE key = ?`, encodeKey(key));
   else

@@ -3,7 +3,7 @@
  * no notification while such a window is visible, and clicking a notification should focus one.
  */
 import { sleep } from "../time/timer.js";
-import { IS_APP_OPEN } from "../rules/push.js";
+import { IS_APP_OPEN } from "../rules/push_subscription.js";
 
 interface WindowClient {
   readonly url: string;

@@ -5,7 +5,7 @@
  * Browsers require a notification for every push, so a generic placeholder, the *plain* notification, is shown
  * immediately. It is closed once the posts have notifications of their own.
  */
-import { NAVIGATE_PREFIX } from "../rules/push.js";
+import { NAVIGATE_PREFIX } from "../rules/push_subscription.js";
 import { toConversationAddresses } from "../conversations/rules/address.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import type { Address, AgentAddress } from "../rules/types.js";
@@ -44,13 +44,13 @@ const listNotifications = (): Promise<Notification[]> =>
   runSerialized((registration) => registration.getNotifications());
 
 /** The plain (placeholder) notification, as declared in the push payload. */
-interface Placeholder {
+interface PlaceholderNotification {
   readonly title: string;
   readonly navigate: string;
 }
 
 export class Tray {
-  readonly #placeholder: Placeholder;
+  readonly #placeholder: PlaceholderNotification;
   /**
    * The state of the plain (placeholder) notification:
    *
@@ -61,7 +61,7 @@ export class Tray {
    */
   #state: "hidden" | "plain" | "wanted" | "replaced";
 
-  private constructor(plain: Placeholder, isHidden: boolean) {
+  private constructor(plain: PlaceholderNotification, isHidden: boolean) {
     this.#placeholder = plain;
     this.#state = isHidden ? "hidden" : "plain";
   }
@@ -94,7 +94,7 @@ export class Tray {
   static async handleClick(notification: Notification): Promise<void> {
     if (notification.tag !== TAG && !isPostNotification(notification)) return;
     notification.close();
-    const { navigate } = notification.data as Placeholder;
+    const { navigate } = notification.data as PlaceholderNotification;
     const all = await listWindows();
     // A frozen page cannot respond, so fall back to a window that is already at the target URL, which must be the app.
     const open =
@@ -190,8 +190,8 @@ function tryDescribePost(
 }
 
 /** Parses the placeholder out of the push's payload, with defaults for anything that is missing or invalid. */
-function parsePlaceholder({ notification, data }: PushMessageEvent): Placeholder {
-  let declared: Partial<Record<keyof Placeholder, unknown>> | undefined;
+function parsePlaceholder({ notification, data }: PushMessageEvent): PlaceholderNotification {
+  let declared: Partial<Record<keyof PlaceholderNotification, unknown>> | undefined;
   try {
     declared = notification ?? JSON.parse(data?.text() ?? "").notification;
   } catch {

@@ -8,10 +8,10 @@
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import type { PostEvent } from "../rules/events.js";
-import { strangerConversations } from "../rules/strangers.js";
+import { strangerConversations } from "../rules/stranger_conversations.js";
 import type { AgentAddress, Contact, Message, Party } from "../rules/types.js";
 import type { PostReader } from "../endpoint/posts/reader.js";
-import { isLookupFailure } from "../users/directory.js";
+import { isLookupFailure } from "../users/device_directory.js";
 import type { AuthorChecker } from "../users/author_checker.js";
 
 const SEEN = "notifications/seen";

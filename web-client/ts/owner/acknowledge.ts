@@ -33,7 +33,7 @@ export async function acknowledge(
   };
   for (let start = 0; start < wanted.length && failures.length === 0; start += CONCURRENT_ACKS_MAX)
     await Promise.all(wanted.slice(start, start + CONCURRENT_ACKS_MAX).map(acknowledgeOne));
-  if (ids.length > 0) events.changed({ kind: "acknowledgment", ids });
+  if (ids.length > 0) events.onStoreChange({ kind: "acknowledgment", ids });
   if (failures.length > 0) throw failures[0];
   return ids;
 }

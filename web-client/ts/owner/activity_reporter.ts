@@ -6,7 +6,7 @@
  * contains the device's agent card (the Registry's own signed record of it).
  */
 import { linkedController } from "../rules/util/abort.js";
-import { type Activity, ReportThrottle } from "../rules/users/report_throttle.js";
+import { type Activity, ActivityReportThrottle } from "../rules/users/activity_report_throttle.js";
 import { callOnce, defineRpc } from "../backend/calls.js";
 import { InterruptibleSleep } from "../time/timer.js";
 import type { Connection } from "../backend/transport/connection.js";
@@ -23,7 +23,7 @@ const REPORT_OPENED = defineRpc(RegistryService.method.reportOpened, () => undef
 const RETRY_MS_MAX = 60_000;
 
 export class ActivityReporter {
-  readonly #throttle = new ReportThrottle();
+  readonly #throttle = new ActivityReportThrottle();
   /** The sleep until the next report is due, which new activity interrupts. */
   readonly #wait = new InterruptibleSleep();
   /**
@@ -37,7 +37,7 @@ export class ActivityReporter {
    * because a push or a hidden tab can start it too.
    */
   constructor(connection: Connection, signal: AbortSignal) {
-    void this.#report(connection, signal);
+    void this.#runReportLoop(connection, signal);
   }
 
   recordActivity(activity: Activity): void {
@@ -46,7 +46,7 @@ export class ActivityReporter {
     if (activity === "restore") this.#backoff?.abort();
   }
 
-  async #report(connection: Connection, signal: AbortSignal): Promise<void> {
+  async #runReportLoop(connection: Connection, signal: AbortSignal): Promise<void> {
     for (let failures = 0; !signal.aborted; ) {
       const dueInMs = this.#throttle.dueInMs(Date.now());
       if (dueInMs > 0) {

@@ -13,7 +13,7 @@ import { ProofSource, type ProofSigner } from "../backend/transport/agent_proof.
 import type { Connection } from "../backend/transport/connection.js";
 import type { UnaryResponse } from "../backend/transport/unary.js";
 import { rateLimitDelayMs } from "../backend/transport/status_details.js";
-import { isCredentialRejected, isRejection, isRetryable } from "../backend/transport/retry.js";
+import { isCredentialRejected, isPermanentRejection, isRetryable } from "../backend/transport/retry.js";
 import { CallFailure, type CallStatus, localStatus } from "../backend/transport/status.js";
 import { describeError } from "../rules/util/foreign_error.js";
 import { type PrefetchedResponses, Feed, type FeedEvent, GET_INSTANCE } from "./feed.js";
@@ -38,7 +38,7 @@ export interface FailedCall {
 }
 
 /** An in-flight call to the deployment. */
-export interface Call {
+export interface InFlightCall {
   readonly outcome: Promise<UnaryResponse | FailedCall>;
   cancel(): void;
 }
@@ -50,7 +50,7 @@ export class CoreTransport {
    * key.
    */
   readonly connection: Connection;
-  readonly #proofs = new ProofSource(() => this.#identifier());
+  readonly #proofs = new ProofSource(() => this.#fetchDeploymentIdentifier());
   /** Aborts when the deployment reports that the agent is a retired device. */
   readonly retired = this.#proofs.retired;
   /**
@@ -106,7 +106,7 @@ export class CoreTransport {
     return this.#proofs.nextRejection();
   }
 
-  start_call(path: string, message: Uint8Array, expectedRouterInstance: string | undefined): Call {
+  start_call(path: string, message: Uint8Array, expectedRouterInstance: string | undefined): InFlightCall {
     const abort = new AbortController();
     const onLimit = (category: string, delayMs: number) => this.#limitWaits.start(abort, category, delayMs);
     const outcome = this.connection
@@ -151,7 +151,7 @@ export class CoreTransport {
    * the offset again.
    */
   clockOffsetMs(): Promise<number | undefined> {
-    return this.#proofs.checkedOffsetMs(() => {
+    return this.#proofs.refreshClockOffsetMs(() => {
       const options = { isPublic: true, signal: AbortSignal.timeout(TIME_WAIT_MS) };
       // Expected: the call rejects with a `CallFailure` or a timeout. The current estimate of the clock offset is then
       // used until the next response.
@@ -159,7 +159,7 @@ export class CoreTransport {
     });
   }
 
-  async #identifier(): Promise<string> {
+  async #fetchDeploymentIdentifier(): Promise<string> {
     const early = this.#earlyConfiguration;
     this.#earlyConfiguration = undefined;
     return (await early)?.identifier ?? fetchRawIdentifier(this.connection, { signal: this.#closed.signal });
@@ -177,6 +177,6 @@ function failureKind(status: CallStatus): FailedCall["kind"] {
   if (rateLimitDelayMs(status) !== undefined) return "rate-limited";
   if (isRetryable(status)) return "retryable";
   if (isCredentialRejected(status)) return "credential-refused";
-  if (isRejection(status)) return "refusal";
+  if (isPermanentRejection(status)) return "refusal";
   return status.code === "failed-precondition" ? status.code : "fault";
 }

@@ -1,7 +1,7 @@
 /**
  * Serves the few reads that a page needs to show its conversations while the store is still being verified (decision
  * 0086). Verifying a long history takes seconds, and the engine only starts afterwards.
- * `endpoint/opening/early_client.ts` is the page's side.
+ * `endpoint/opening/early_read_client.ts` is the page's side.
  */
 import type { EarlyHandle } from "../conclave_web_client.js";
 import type { Address, OpeningProgress } from "../rules/types.js";
@@ -21,7 +21,7 @@ const YIELD_MS = { quiet: 30, longest: 1_000 };
  * A call to one of the `OPERATIONS` that can be served while the store is still being verified. An early `history`
  * result omits re-anchors.
  */
-export type EarlyCall =
+export type EarlyReadCall =
   | readonly ["history", [address: string, queryJson: string]]
   | readonly ["arrivals", [address: string, hashes: string[]]]
   | readonly ["readValue", [key: string]]
@@ -38,7 +38,7 @@ export interface EarlyReadAccess {
    * Runs an early read. Resolves with `undefined` if only the engine can serve the call. Never rejects, and never
    * settles if the worker that serves it has died.
    */
-  readonly read: (call: EarlyCall) => Promise<unknown>;
+  readonly read: (call: EarlyReadCall) => Promise<unknown>;
 }
 
 /**
@@ -59,7 +59,7 @@ export class EarlyReads {
     this.#handle = handle;
   }
 
-  async read(call: EarlyCall): Promise<unknown> {
+  async read(call: EarlyReadCall): Promise<unknown> {
     this.#running += 1;
     // Expected: a store failure, which will be reported by the verification or when the engine serves the read.
     const response = await this.#respond(call).catch(() => undefined);
@@ -72,14 +72,14 @@ export class EarlyReads {
    * Lets the page's early reads run, and resolves when store verification may continue. Without this pause, each read
    * would wait for several time slices of verification.
    */
-  async giveWay(): Promise<void> {
+  async yieldToReads(): Promise<void> {
     const isBusy = (now: number): boolean =>
       now < this.#offeredAt + YIELD_MS.longest && (this.#running > 0 || now < this.#respondedAt + YIELD_MS.quiet);
     while (isBusy(performance.now())) await sleep(YIELD_MS.quiet / 2);
     await nextTask();
   }
 
-  async #respond([operation, args]: EarlyCall): Promise<unknown> {
+  async #respond([operation, args]: EarlyReadCall): Promise<unknown> {
     switch (operation) {
       case "history":
         return this.#handle.history(...args);

@@ -9,7 +9,7 @@ import { deserializeError } from "../wasm/core_errors.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { Database, Host } from "../hosts/host.js";
 import { KnownKeys } from "../hosts/keys/known_keys.js";
-import type { RawEvent, RawPostEvent, RawViewEvent, Watcher } from "./messages.js";
+import type { RawEvent, RawPostEvent, RawViewEvent, Watcher } from "./raw_events.js";
 import { LiveState } from "./live_state.js";
 import type { EarlyHandle } from "../conclave_web_client.js";
 import type { Address, AgentAddress } from "../rules/types.js";
@@ -41,7 +41,7 @@ export class EventHub {
    */
   readonly nextTask = nextTask;
   readonly opening: OpeningListener;
-  /** Returns whether the wasm module should call `readable` to allow reads while the store is being verified. */
+  /** Returns whether the wasm module should call `onStoreReadable` to allow reads while the store is being verified. */
   readonly wantsEarlyReads: () => boolean;
   /** Called by the wasm module when the set of topics that it reads may have changed. Set by `PushReconciler`. */
   topicsChanged: () => void = () => undefined;
@@ -62,76 +62,76 @@ export class EventHub {
     void this.storage.refresh();
   }
 
-  readable(name: string, posts: EarlyReadAccess["posts"], database: Database, handle: EarlyHandle): void {
+  onStoreReadable(name: string, posts: EarlyReadAccess["posts"], database: Database, handle: EarlyHandle): void {
     const reads = (this.#earlyReads = new EarlyReads(database, handle));
     this.opening({ phase: "readable", name, posts, read: (call) => reads.read(call) });
   }
 
-  giveWay(): Promise<void> {
-    return this.#earlyReads?.giveWay() ?? nextTask();
+  yieldToReads(): Promise<void> {
+    return this.#earlyReads?.yieldToReads() ?? nextTask();
   }
 
-  progress(event: RawEvent): void {
+  onEvent(event: RawEvent): void {
     this.#emit(event);
     if (event.kind !== "post" || event.stage !== "certified") return;
     // Once a post is certified, clear any warnings that a member of its conversation is out of storage.
-    for (const full of this.live.current()) {
+    for (const full of this.live.currentEvents()) {
       if (full.kind === "member-full" && full.address === event.address) this.#emit({ ...full, isFull: false });
     }
   }
 
-  online(): void {
+  onOnline(): void {
     this.#emitConnection("online");
   }
 
-  offline(detail: string, retryInMs: number): void {
+  onOffline(detail: string, retryInMs: number): void {
     this.#emitConnection("offline", detail, retryInMs);
   }
 
-  retired(): void {
+  onRetired(): void {
     this.#emitConnection("offline", "this device is retired", undefined, { isRetired: true });
   }
 
-  delivered(): void {
+  onDeliveriesAvailable(): void {
     this.deliveries.publish(true);
   }
 
-  arrival(address: Address, hash: string, at: number): void {
+  onArrivalStored(address: Address, hash: string, at: number): void {
     this.#notifyViews({ kind: "view", address, stored: "arrival", hash, at });
   }
 
-  record(address: Address, position: number, entry: string | undefined): void {
+  onRecordStored(address: Address, position: number, entry: string | undefined): void {
     this.#notifyViews({ kind: "view", address, stored: "record", position, entry });
   }
 
-  delivery(address: Address, id: string, sequence: number, author: AgentAddress, hash: string): void {
+  onDeliveryStored(address: Address, id: string, sequence: number, author: AgentAddress, hash: string): void {
     this.#notifyViews({ kind: "view", address, stored: "delivery", id, sequence, author, hash });
   }
 
-  invited(address: Address): void {
+  onInvited(address: Address): void {
     this.#notifyViews({ kind: "view", address, stored: "invitation" });
   }
 
-  changed(change: StoreChange): void {
+  onStoreChange(change: StoreChange): void {
     this.#emit(change);
   }
 
-  stored(transitions: number): void {
+  onTransitionsCommitted(transitions: number): void {
     this.storage.countTransitions(transitions);
   }
 
-  key(address: AgentAddress, thumbprint: string): void {
+  onAgentKeySeen(address: AgentAddress, thumbprint: string): void {
     const change = this.keys.add(address, thumbprint);
     if (change !== undefined) this.#emit(change);
   }
 
-  unloaded(address: string): void {
+  onUnloaded(address: string): void {
     const event = { kind: "unloaded", address } as const;
     this.live.apply(event);
     for (const watcher of this.watchers) watcher([event]);
   }
 
-  quarantined(address: string, damage: string | undefined): void {
+  onQuarantined(address: string, damage: string | undefined): void {
     const why = damage ?? "the object was reset on every attempt to load it";
     const code = damage === undefined ? "resource-exhausted" : "corrupt";
     this.#lazy?.onError(new ConclaveError(code, `the conversation ${address} is quarantined for a day: ${why}`));
@@ -158,7 +158,7 @@ export class EventHub {
     this.log.logFailure(work, deserializeError(failure));
   }
 
-  closed(failure: unknown): void {
+  onClosed(failure: unknown): void {
     this.failure = deserializeError(failure) as ConclaveError | undefined;
     if (this.failure !== undefined) this.storage.onFailure(this.failure);
     this.ended.resolve(this.failure);

@@ -12,7 +12,7 @@ import { completeConfiguration } from "../backend/configuration.js";
 import { cursorToWire } from "../backend/envelopes.js";
 import { SubscribedTopics } from "../backend/subscribed_topics.js";
 import { GET_CONFIGURATION, QUERY } from "../backend/rpcs.js";
-import { type Consumer, type ReceivedEnvelope, TopicReader } from "../backend/topic_reader.js";
+import { type EnvelopeConsumer, type ReceivedEnvelope, TopicReader } from "../backend/topic_reader.js";
 import type { Limits, StoredEnvelope, Topic } from "../backend/types.js";
 import type { UnaryOptions, Connection } from "../backend/transport/connection.js";
 import { RouterService } from "../backend/transport/protobuf.js";
@@ -23,7 +23,7 @@ import { toHex } from "../rules/util/hex.js";
 import { KeyedQueue } from "../rules/util/keyed_queue.js";
 import { startTimer } from "../time/timer.js";
 import { nextTask } from "../time/yield.js";
-import { Backlog, type FeedEnvelope } from "./backlog.js";
+import { EnvelopeBacklog, type FeedEnvelope } from "./envelope_backlog.js";
 import { findNewest, NEWEST_PAGE_MAX } from "./newest_envelopes.js";
 
 /** The number of consecutive retryable failures tolerated before the feed reports that it is offline (CONV-H15). */
@@ -52,7 +52,7 @@ export const GET_INSTANCE = defineRpc(RouterService.method.getInstance, ({ route
 /** The responses to calls that were started ahead of time, keyed by RPC. A failed call resolves with `undefined`. */
 export type PrefetchedResponses = Map<Rpc<never, unknown>, Promise<unknown>>;
 
-/** An event that a `Feed` reports to its listener. No events follow `onRejected` or `credential-refused`. */
+/** An event that a `Feed` reports to its listener. No events follow `refused` or `credential-refused`. */
 export type FeedEvent =
   | { readonly kind: "online"; readonly instance: string }
   | { readonly kind: "offline"; readonly detail: string; readonly retryInMs: number }
@@ -78,7 +78,7 @@ export class Feed {
    */
   readonly #readings = new Map<Topic, bigint>();
   readonly #topics = new Map<bigint, Topic>();
-  readonly #backlog: Backlog;
+  readonly #backlog: EnvelopeBacklog;
   /**
    * The readings (topic numbers) that have been reported as `behind`, each mapped to the sequence id of its topic's
    * head at the time.
@@ -111,13 +111,13 @@ export class Feed {
     prefetched: PrefetchedResponses = new Map(),
     backlogBytes?: number,
   ) {
-    this.#backlog = new Backlog(backlogBytes);
+    this.#backlog = new EnvelopeBacklog(backlogBytes);
     this.#prefetched = prefetched;
     this.#connection = connection;
     this.#listener = listener;
-    const consumer: Consumer = {
-      prepare: (signal) => this.#prepare(signal),
-      verify: (signal, named) => this.#verifyInstance(signal, named),
+    const consumer: EnvelopeConsumer = {
+      prepareAttempt: (signal) => this.#readLimitsAndInstance(signal),
+      verifyDeployment: (signal, named) => this.#verifyInstance(signal, named),
       onConnected: () => this.#report({ kind: "online", instance: this.#instance }),
       waitForCapacity: () => this.#waitForCapacity(),
       receive: (received) => this.#receive(received),
@@ -222,7 +222,7 @@ export class Feed {
     this.#closed.abort();
   }
 
-  async #prepare(signal: AbortSignal): Promise<Limits> {
+  async #readLimitsAndInstance(signal: AbortSignal): Promise<Limits> {
     // Fetch the Router instance up front, because the engine does not watch any topics until it knows the instance.
     const [limits] = await Promise.all([this.#readLimits(signal), this.#instance === "" && this.#readInstance(signal)]);
     return limits;
@@ -252,7 +252,7 @@ export class Feed {
     signal.throwIfAborted();
     if (instance === "") throw new Error("the deployment returned no Router instance id");
     if (instance === this.#instance) return false;
-    if (this.#instance !== "") this.#rewind();
+    if (this.#instance !== "") this.#rewindAllTopics();
     this.#instance = instance;
     this.#report({ kind: "online", instance });
     return true;
@@ -304,7 +304,7 @@ export class Feed {
     if (this.#backlog.has(reading)) this.#report({ kind: "readable" });
   }
 
-  #rewind(): void {
+  #rewindAllTopics(): void {
     this.#behind.clear();
     for (const [topic, reading] of this.#readings) {
       this.#backlog.drop(reading);

@@ -20,7 +20,7 @@ describe("the present of an endpoint", () => {
     for (const event of [online, unavailable, recovery, stall, post("recorded"), post("stored")]) {
       assert.deepEqual(live.apply(event), [event]);
     }
-    assert.deepEqual(live.current(), [online, unavailable, recovery, stall, post("stored")]);
+    assert.deepEqual(live.currentEvents(), [online, unavailable, recovery, stall, post("stored")]);
     assert.deepEqual(live.state(), {
       connection: online,
       role: "waiting",
@@ -40,7 +40,7 @@ describe("the present of an endpoint", () => {
     live.apply({ ...unavailable, state: "ready", detail: null });
     live.apply({ ...recovery, waitingFor: null });
     live.apply({ ...stall, waitingFor: null });
-    assert.deepEqual(live.current(), [online]);
+    assert.deepEqual(live.currentEvents(), [online]);
   });
 
   test("ends the waits for invitations and quotas when another tab takes over", () => {
@@ -65,7 +65,7 @@ describe("the present of an endpoint", () => {
   test("passes a write to the store on, and keeps nothing of it", () => {
     const live = new LiveState();
     for (const change of [{ kind: "value", key: "k" }, { kind: "acknowledgment", ids: ["1"] }, { kind: "contacts" }])
-      assert.deepEqual([live.apply(change), live.current()], [[change], []]);
+      assert.deepEqual([live.apply(change), live.currentEvents()], [[change], []]);
   });
 
   test("begins anew with the endpoint of another tab, and what the one before waited for has ended", () => {
@@ -76,7 +76,7 @@ describe("the present of an endpoint", () => {
       { ...stall, waitingFor: null },
       { kind: "missed" },
     ]);
-    assert.deepEqual(live.current(), []);
+    assert.deepEqual(live.currentEvents(), []);
     assert.equal(live.state().connection.state, "connecting");
   });
 });

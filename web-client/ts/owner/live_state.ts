@@ -11,17 +11,17 @@ import type { EndpointEvent, EndpointState, PostEvent, PreviewEvent } from "../r
  */
 type AnyPostEvent = Omit<PostEvent, "content">;
 
-type OtherEvent = Exclude<EndpointEvent, PostEvent | PreviewEvent>;
+type NonPostEvent = Exclude<EndpointEvent, PostEvent | PreviewEvent>;
 
-type PreviewWith<P> = Omit<PreviewEvent, "posts"> & { readonly posts: readonly P[] };
+type PreviewWithPostType<P> = Omit<PreviewEvent, "posts"> & { readonly posts: readonly P[] };
 
 /** An `EndpointEvent` whose posts have the type `P`. */
-export type EventWith<P> = OtherEvent | P | PreviewWith<P>;
+export type EventWithPostType<P> = NonPostEvent | P | PreviewWithPostType<P>;
 
 const CONNECTING = { kind: "connection", state: "connecting", since: 0, detail: null, nextAttemptAt: null } as const;
 
 /** Returns a key that identifies what the event is about. An event replaces the previous event with the same key. */
-function subjectKey(event: EventWith<AnyPostEvent>): string {
+function subjectKey(event: EventWithPostType<AnyPostEvent>): string {
   if (event.kind === "limit") return `limit ${event.category}`;
   const { kind, address, author, postId } = event as Partial<PostEvent>;
   return [kind, address, author, postId, event.kind === "member-full" ? event.member : ""].join(" ");
@@ -31,7 +31,7 @@ function subjectKey(event: EventWith<AnyPostEvent>): string {
 const ONE_OFF_KINDS: readonly EndpointEvent["kind"][] = ["rejection", "value", "acknowledgment", "contacts", "missed"];
 
 /** Returns whether the event's subject is finished, and so can be dropped from the state. */
-function isSubjectFinished(event: EventWith<AnyPostEvent>): boolean {
+function isSubjectFinished(event: EventWithPostType<AnyPostEvent>): boolean {
   return (
     ONE_OFF_KINDS.includes(event.kind) ||
     (event.kind === "conversation" && event.state === "ready") ||
@@ -50,7 +50,7 @@ function isSubjectFinished(event: EventWith<AnyPostEvent>): boolean {
  * If `event` reports an ongoing condition, such as a stall or a rate limit, returns the event that clears it. Otherwise
  * returns an empty array.
  */
-function clearingEvents(event: EventWith<AnyPostEvent>): EventWith<never>[] {
+function clearingEvents(event: EventWithPostType<AnyPostEvent>): EventWithPostType<never>[] {
   if (event.kind === "preview") return [{ ...event, posts: [] }];
   if (event.kind === "recovery" || event.kind === "stall") return [{ ...event, waitingFor: null }];
   if (event.kind === "limit") return [{ ...event, retryAt: null }];
@@ -77,20 +77,20 @@ export interface UnloadedEvent {
 /** The event that tells a reader that it may have missed events. */
 export const MISSED_EVENT = Object.freeze({ kind: "missed" } as const);
 
-function filterByKind<K extends OtherEvent["kind"]>(
-  events: readonly EventWith<AnyPostEvent>[],
+function filterByKind<K extends NonPostEvent["kind"]>(
+  events: readonly EventWithPostType<AnyPostEvent>[],
   ...kinds: readonly K[]
 ) {
-  return events.filter((event): event is Extract<OtherEvent, { readonly kind: K }> =>
+  return events.filter((event): event is Extract<NonPostEvent, { readonly kind: K }> =>
     (kinds as readonly string[]).includes(event.kind),
   );
 }
 
 export class LiveState<P extends AnyPostEvent = PostEvent> {
-  readonly #latest = new Map<string, EventWith<P>>();
+  readonly #latest = new Map<string, EventWithPostType<P>>();
 
   /** Applies an event to the state, and returns the events to forward to readers. */
-  apply(event: EventWith<P> | typeof START_EVENT | UnloadedEvent): readonly EventWith<P>[] {
+  apply(event: EventWithPostType<P> | typeof START_EVENT | UnloadedEvent): readonly EventWithPostType<P>[] {
     if (event.kind === "unloaded") {
       // Keep key change warnings, because they concern the agent rather than the conversation.
       for (const [name, kept] of this.#latest)
@@ -100,8 +100,8 @@ export class LiveState<P extends AnyPostEvent = PostEvent> {
     }
     if (event.kind === "begin") {
       // The tab that owned the store has gone, so clear its state. The new owning tab reports its own.
-      const ended = this.current().flatMap(clearingEvents);
-      const role = filterByKind(this.current(), "role");
+      const ended = this.currentEvents().flatMap(clearingEvents);
+      const role = filterByKind(this.currentEvents(), "role");
       this.#latest.clear();
       // Keep the role (whether this tab owns the store), because it describes this tab rather than the previous owner.
       for (const event of role) this.#latest.set(subjectKey(event), event);
@@ -113,21 +113,21 @@ export class LiveState<P extends AnyPostEvent = PostEvent> {
   }
 
   /** Returns the latest event with the same subject as `event`, if any. */
-  latestForSubject(event: EventWith<P>): EventWith<P> | undefined {
+  latestForSubject(event: EventWithPostType<P>): EventWithPostType<P> | undefined {
     return this.#latest.get(subjectKey(event));
   }
 
   /** Returns the events that describe the current state, which a new reader receives first. */
-  current(): readonly EventWith<P>[] {
+  currentEvents(): readonly EventWithPostType<P>[] {
     return [...this.#latest.values()];
   }
 
   /** Returns the current state as a single object, with the events grouped by kind. */
   state(): Omit<EndpointState, "posts" | "previews"> & {
     readonly posts: readonly P[];
-    readonly previews: readonly PreviewWith<P>[];
+    readonly previews: readonly PreviewWithPostType<P>[];
   } {
-    const current = this.current();
+    const current = this.currentEvents();
     // Filter out the posts once: hundreds may be pending, and a view reads the state several times per change.
     const others = current.filter(({ kind }) => kind !== "post");
     return {
@@ -143,7 +143,7 @@ export class LiveState<P extends AnyPostEvent = PostEvent> {
       quotas: filterByKind(others, "quota", "member-full"),
       stalls: filterByKind(others, "stall"),
       posts: current.filter((event): event is P => event.kind === "post"),
-      previews: others.filter((event): event is PreviewWith<P> => event.kind === "preview"),
+      previews: others.filter((event): event is PreviewWithPostType<P> => event.kind === "preview"),
     };
   }
 }

@@ -12,7 +12,7 @@ test("a call that finds the store closed names the failure that has ended the en
   for (const failure of [undefined, { code: "key-used-elsewhere", message: "a copy has signed", retryable: false }]) {
     const events = new EventHub({}, "a store");
     const endpoint = new LocalEndpoint({ events, handle: { database: () => ({ transact }) }, host: {} });
-    events.closed(failure);
+    events.onClosed(failure);
     await assert.rejects(endpoint.call("readValue", ["a key"]), failure ?? { code: "closed" });
   }
 });
@@ -33,7 +33,7 @@ test("a full store refuses a value, unless that is exempt from the quota", async
 test("a list of deliveries is acknowledged with one event, which has only those that were stored", async () => {
   const reported = [];
   const events = new EventHub({}, "a store");
-  events.changed = ({ ids }) => reported.push(ids);
+  events.onStoreChange = ({ ids }) => reported.push(ids);
   const codes = { forgotten: "not-found", refused: "persistence-failed" };
   const acknowledge = async (id) => {
     if (id in codes) throw new ConclaveError(codes[id], id);

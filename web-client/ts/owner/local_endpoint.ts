@@ -8,11 +8,11 @@ import type { Handle } from "../conclave_web_client.js";
 import { deserializeError } from "../wasm/core_errors.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { SentPost } from "../rules/types.js";
-import type { Activity } from "../rules/users/report_throttle.js";
+import type { Activity } from "../rules/users/activity_report_throttle.js";
 import type { Host } from "../hosts/host.js";
-import { loadStoreCore } from "../hosts/store_core.js";
+import { loadStoreCore } from "../hosts/load_core.js";
 import { sleep } from "../time/timer.js";
-import { INBOX_PAGE_MAX, OWNER_ENDED, type RawDelivery, type Watcher } from "./messages.js";
+import { INBOX_PAGE_MAX, OWNER_ENDED, type RawDelivery, type Watcher } from "./raw_events.js";
 import { START_EVENT } from "./live_state.js";
 import type { Connection } from "../backend/transport/connection.js";
 import { abortable, linkedController, whenAborted } from "../rules/util/abort.js";
@@ -20,19 +20,19 @@ import { addWaitStartTime, deleteArrivalTimes, readArrivalTimes } from "./arriva
 import { acknowledge } from "./acknowledge.js";
 import { CoreTransport } from "./core_transport.js";
 import { createUpload } from "./create_upload.js";
-import { fetchUserId, listAgents } from "./directory.js";
-import { OBJECT_BACKLOG_BYTES } from "./backlog.js";
+import { fetchUserId, listAgents } from "./registry_queries.js";
+import { OBJECT_BACKLOG_BYTES } from "./envelope_backlog.js";
 import type { OpeningListener } from "./early_reads.js";
 import { EventHub } from "./event_hub.js";
-import { addStoreLocation } from "./name_taken.js";
+import { addStoreLocation } from "./name_taken_error.js";
 import { ValueRows, type WriteOptions } from "./value_rows.js";
 import { isCurrent, migrateValues, readValuesVersion, findVersionRejection } from "./values_version.js";
 import { ActivityReporter } from "./activity_reporter.js";
 import { PushReconciler } from "./push/reconciler.js";
-import type { Target } from "./push/rules/recipient_state.js";
+import type { PushTarget } from "./push/rules/recipient_state.js";
 import { SendGate } from "./send_gate.js";
-import { waitUntilSettled } from "./settled.js";
-import { sweep } from "./sweep.js";
+import { waitUntilSettled } from "./wait_until_settled.js";
+import { sweepTopicPage } from "./topic_sweep.js";
 import { fetchTimestamp } from "./timestamp.js";
 import type { EndpointSettings } from "./settings.js";
 
@@ -45,7 +45,7 @@ const DRAIN_POLL_MS = 10;
 const LIMIT_WAIT_MS = 5_000;
 
 /** The resources available to an operation. */
-interface Context {
+interface OperationContext {
   /** The handle to the engine that runs this store in the wasm module. */
   readonly handle: Handle;
   readonly events: EventHub;
@@ -69,10 +69,10 @@ interface Context {
  * Defines an operation. `checks` contains one function per argument, which coerces any value to that argument's type.
  * Arguments may come from another tab, and the wasm bindings do not check their types.
  */
-function operation<Args extends unknown[], Result>(
+function defineOperation<Args extends unknown[], Result>(
   checks: { [Index in keyof Args]: (value: unknown) => Args[Index] },
-  run: (context: Context, ...args: Args) => Result,
-): (context: Context, args: Args) => Result {
+  run: (context: OperationContext, ...args: Args) => Result,
+): (context: OperationContext, args: Args) => Result {
   return (context, args) => run(context, ...(checks.map((check, index) => check(args[index])) as Args));
 }
 
@@ -89,7 +89,7 @@ const toChoice = String as (value: unknown) => Parameters<Handle["apply_choice"]
 /** Coerces an argument to an object. Its fields are not checked, because they never reach the wasm module. */
 const writeOptions = Object as (value: unknown) => WriteOptions;
 
-const valueRowsOf = ({ handle, host }: Pick<Context, "handle" | "host">): ValueRows =>
+const valueRowsOf = ({ handle, host }: Pick<OperationContext, "handle" | "host">): ValueRows =>
   new ValueRows(handle.database(), host.valuesQuota);
 
 /**
@@ -97,23 +97,25 @@ const valueRowsOf = ({ handle, host }: Pick<Context, "handle" | "host">): ValueR
  * `Handle` in Rust. After changing any name, argument or result, increment `PROTOCOL` in `tabs/protocol.ts`.
  */
 export const OPERATIONS = {
-  send: operation([String, String, String, toFlag], (context, ...post) => send(context, ...post, undefined)),
-  sendOnce: operation([String, String, String, toFlag, String], (context, ...post) => send(context, ...post)),
-  holdSends: operation([], (context) => keepOpen(context, (end) => context.gate.closeUntil(end))),
-  announceSends: operation([], (context) => keepOpen(context, (end) => context.gate.delayClosingUntil(end))),
-  findSent: operation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
+  send: defineOperation([String, String, String, toFlag], (context, ...post) => send(context, ...post, undefined)),
+  sendOnce: defineOperation([String, String, String, toFlag, String], (context, ...post) => send(context, ...post)),
+  holdSends: defineOperation([], (context) => runLongLivedCall(context, (end) => context.gate.closeUntil(end))),
+  announceSends: defineOperation([], (context) =>
+    runLongLivedCall(context, (end) => context.gate.delayClosingUntil(end)),
+  ),
+  findSent: defineOperation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
   // Reads an unacknowledged message for `Endpoint.inbox`, without taking it away from an `Endpoint.messages` loop.
-  peek: operation([Number, toFlag], (context, from, waits) =>
+  peek: defineOperation([Number, toFlag], (context, from, waits) =>
     waits ? awaitDelivery(context, from) : context.handle.peek(from),
   ),
-  peekPage: operation([Number], peekPage),
-  agents: operation([String], ({ connection, signal }, after) => listAgents(connection, after, signal)),
-  userId: operation([String], ({ connection, signal }, agent) => fetchUserId(connection, agent, signal)),
-  createUpload: operation([String, Number], ({ connection, signal }, digest, length) =>
+  peekPage: defineOperation([Number], peekPage),
+  agents: defineOperation([String], ({ connection, signal }, after) => listAgents(connection, after, signal)),
+  userId: defineOperation([String], ({ connection, signal }, agent) => fetchUserId(connection, agent, signal)),
+  createUpload: defineOperation([String, Number], ({ connection, signal }, digest, length) =>
     createUpload(connection, digest, length, signal),
   ),
-  drain: operation([toFlag], drain),
-  settled: operation([Number], async ({ handle, push, retired, signal }, quietMs) => {
+  drain: defineOperation([toFlag], drain),
+  settled: defineOperation([Number], async ({ handle, push, retired, signal }, quietMs) => {
     // A retired device has nothing to wait for.
     const idleMs = async (withStrangers: boolean) => (retired.aborted ? Infinity : handle.idle_ms(withStrangers));
     const waitUntilIdle = () => waitUntilSettled(idleMs, quietMs, signal);
@@ -123,81 +125,89 @@ export const OPERATIONS = {
     // go quiet again after updating the subscriptions.
     if (await push.flush()) await waitUntilIdle();
   }),
-  nudge: operation([], ({ handle }) => handle.nudge()),
-  subscribe: operation([], ({ handle }) => handle.subscribe()),
-  next: operation([Number], ({ handle }, subscription) => handle.next_delivery(subscription)),
-  unsubscribe: operation([Number], ({ handle }, subscription) => handle.unsubscribe(subscription)),
-  acknowledge: operation([toStrings], acknowledge),
-  readValue: operation([String], (context, key) => valueRowsOf(context).read(key)),
-  listValues: operation([String, stringOrNull], (context, prefix, after) => valueRowsOf(context).list(prefix, after)),
-  writeValue: operation([String, stringOrNull, writeOptions], async (context, key, json, options) => {
+  nudge: defineOperation([], ({ handle }) => handle.nudge()),
+  subscribe: defineOperation([], ({ handle }) => handle.subscribe()),
+  next: defineOperation([Number], ({ handle }, subscription) => handle.next_delivery(subscription)),
+  unsubscribe: defineOperation([Number], ({ handle }, subscription) => handle.unsubscribe(subscription)),
+  acknowledge: defineOperation([toStrings], acknowledge),
+  readValue: defineOperation([String], (context, key) => valueRowsOf(context).read(key)),
+  listValues: defineOperation([String, stringOrNull], (context, prefix, after) =>
+    valueRowsOf(context).list(prefix, after),
+  ),
+  writeValue: defineOperation([String, stringOrNull, writeOptions], async (context, key, json, options) => {
     const result = await valueRowsOf(context).write({ key, json }, options);
-    if (result.before !== result.after) context.events.changed({ kind: "value", key });
+    if (result.before !== result.after) context.events.onStoreChange({ kind: "value", key });
     return result;
   }),
-  history: operation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
-  startViewEvents: operation([], ({ events }) => void (events.hasViews = true)),
-  arrivals: operation([String, toStrings], ({ handle }, ...posts) => readArrivalTimes(handle.database(), ...posts)),
-  waitingFor: operation([String], async ({ handle }, address) => {
+  history: defineOperation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
+  startViewEvents: defineOperation([], ({ events }) => void (events.hasViews = true)),
+  arrivals: defineOperation([String, toStrings], ({ handle }, ...posts) =>
+    readArrivalTimes(handle.database(), ...posts),
+  ),
+  waitingFor: defineOperation([String], async ({ handle }, address) => {
     const wait = await handle.waiting_for(address);
     return wait === null ? undefined : addWaitStartTime(handle.database(), address, wait);
   }),
-  signHead: operation([String, Number, Number], ({ handle }, conversationId, memberMask, sinceMs) =>
+  signHead: defineOperation([String, Number, Number], ({ handle }, conversationId, memberMask, sinceMs) =>
     handle.sign_head(conversationId, memberMask, sinceMs),
   ),
-  timestamp: operation([String, toStrings], ({ handle, connection, signal }, sha256, agentIds) =>
+  timestamp: defineOperation([String, toStrings], ({ handle, connection, signal }, sha256, agentIds) =>
     fetchTimestamp(connection, sha256, agentIds, (line) => handle.is_timestamp(line), signal),
   ),
-  invitations: operation([], ({ handle }) => handle.invitations()),
-  contacts: operation([], ({ handle }) => handle.contacts()),
-  principals: operation([String], ({ handle }, address) => handle.principals(address)),
-  preview: operation([String], ({ handle }, address) => handle.preview(address)),
-  choose: operation([toChoice, String], async ({ handle, events }, chosen, address) => {
+  invitations: defineOperation([], ({ handle }) => handle.invitations()),
+  contacts: defineOperation([], ({ handle }) => handle.contacts()),
+  principals: defineOperation([String], ({ handle }, address) => handle.principals(address)),
+  preview: defineOperation([String], ({ handle }, address) => handle.preview(address)),
+  choose: defineOperation([toChoice, String], async ({ handle, events }, chosen, address) => {
     await handle.apply_choice(chosen, address);
-    events.changed({ kind: "contacts" });
+    events.onStoreChange({ kind: "contacts" });
   }),
-  forget: operation([String, toFlag], async ({ handle, events }, address, bars) => {
+  forget: defineOperation([String, toFlag], async ({ handle, events }, address, bars) => {
     await handle.forget(address, bars);
-    events.changed({ kind: "contacts" });
+    events.onStoreChange({ kind: "contacts" });
     await deleteArrivalTimes(handle.database(), address);
   }),
-  conversations: operation([], ({ handle }) => handle.conversations()),
-  name: operation([], ({ handle }) => handle.name()),
-  card: operation([], ({ handle }) => handle.card()),
-  isRegistered: operation([String], async ({ handle }, agent) => (await handle.principal(agent)) !== undefined),
-  principal: operation([String], ({ handle }, agent) => handle.principal(agent)),
-  registryKey: operation([], ({ handle }) => handle.registry_key()),
-  checkRegistryKey: operation([String], ({ handle }, keyJson) => handle.check_registry_key(keyJson)),
+  conversations: defineOperation([], ({ handle }) => handle.conversations()),
+  name: defineOperation([], ({ handle }) => handle.name()),
+  card: defineOperation([], ({ handle }) => handle.card()),
+  isRegistered: defineOperation([String], async ({ handle }, agent) => (await handle.principal(agent)) !== undefined),
+  principal: defineOperation([String], ({ handle }, agent) => handle.principal(agent)),
+  registryKey: defineOperation([], ({ handle }) => handle.registry_key()),
+  checkRegistryKey: defineOperation([String], ({ handle }, keyJson) => handle.check_registry_key(keyJson)),
   // Fails unless the agent has been opened at this deployment URL before, or the app has confirmed the URL.
-  admitAddress: operation([String, toFlag], async ({ handle, push }, address, isConfirmed) => {
+  admitAddress: defineOperation([String, toFlag], async ({ handle, push }, address, isConfirmed) => {
     await handle.admit_address(address, isConfirmed);
     // Wait for the stored push state, because this is the last call that `Endpoint.open` makes and `state` must be
     // complete afterwards.
     await push.loaded;
   }),
-  pushServerKey: operation([], ({ push }) => push.serverKey()),
-  pushTarget: operation([], ({ push }) => push.target()),
-  choosePush: operation([String], ({ push }, targetJson) => push.setTarget(JSON.parse(targetJson) as Target | null)),
-  safetyNumber: operation([String, String], ({ handle, events }, own, other) =>
+  pushServerKey: defineOperation([], ({ push }) => push.serverKey()),
+  pushTarget: defineOperation([], ({ push }) => push.target()),
+  choosePush: defineOperation([String], ({ push }, targetJson) =>
+    push.setTarget(JSON.parse(targetJson) as PushTarget | null),
+  ),
+  safetyNumber: defineOperation([String, String], ({ handle, events }, own, other) =>
     handle.pin_key(other).then(() => events.keys.safetyNumber(own, other)),
   ),
   // Marks the store as moved and stops its agent, for `Endpoint.transferOut`. This is unrelated to retiring a user's
   // device.
-  retire: operation([String], ({ handle }, url) => handle.mark_transferred_out(url)),
-  clockOffset: operation([], ({ transport }) => transport.clockOffsetMs()),
-  statistics: operation([], ({ connection }) => connection.counters.get()),
-  clearStatistics: operation([], ({ connection }) => connection.counters.clear()),
-  wake: operation([], ({ handle }) => handle.wake()),
-  noteActivity: operation([toActivity], ({ reports }, noted) => reports?.recordActivity(noted)),
-  markDue: operation([String, String], ({ handle }, topic, sequenceId) => handle.mark_due(topic, BigInt(sequenceId))),
-  load: operation([String], async ({ handle }, address) => {
+  retire: defineOperation([String], ({ handle }, url) => handle.mark_transferred_out(url)),
+  clockOffset: defineOperation([], ({ transport }) => transport.clockOffsetMs()),
+  statistics: defineOperation([], ({ connection }) => connection.counters.get()),
+  clearStatistics: defineOperation([], ({ connection }) => connection.counters.clear()),
+  wake: defineOperation([], ({ handle }) => handle.wake()),
+  noteActivity: defineOperation([toActivity], ({ reports }, noted) => reports?.recordActivity(noted)),
+  markDue: defineOperation([String, String], ({ handle }, topic, sequenceId) =>
+    handle.mark_due(topic, BigInt(sequenceId)),
+  ),
+  load: defineOperation([String], async ({ handle }, address) => {
     await handle.conversations(address);
   }),
-  catchUp: operation([String], catchUp),
-  pushRound: operation([], ({ push }) => push.round()),
-  sweep: operation([String], sweep),
-  scrub: operation([String], ({ handle }, after) => handle.scrub(after)),
-  unloadAll: operation([], ({ handle }) => handle.unload_all()),
+  catchUp: defineOperation([String], catchUp),
+  pushRound: defineOperation([], ({ push }) => push.currentGeneration()),
+  sweep: defineOperation([String], sweepTopicPage),
+  scrub: defineOperation([String], ({ handle }, after) => handle.scrub(after)),
+  unloadAll: defineOperation([], ({ handle }) => handle.unload_all()),
 };
 
 export type Operation = keyof typeof OPERATIONS;
@@ -222,7 +232,7 @@ export async function openLocalEndpoint(
   const log = connection.log.child(settings.user ?? name);
   const events = new EventHub(host, store, onOpening, log, settings.readsEarly && isCurrent(values));
   const backlogBytes = host.lazy && OBJECT_BACKLOG_BYTES;
-  const transport = new CoreTransport(connection.withLog(log), (event) => events.progress(event), backlogBytes);
+  const transport = new CoreTransport(connection.withLog(log), (event) => events.onEvent(event), backlogBytes);
   // Not raced against `signal`: the wasm module handles the abort itself, and has closed the store by the time this
   // promise rejects.
   const opening = core.open({ ...settings, vault: host.vault(store) }, transport, events, whenAborted(signal));
@@ -232,7 +242,7 @@ export async function openLocalEndpoint(
   );
   const push = new PushReconciler(handle, transport, events, host.lazy);
   const { retired } = transport;
-  void whenAborted(retired).then(() => events.retired());
+  void whenAborted(retired).then(() => events.onRetired());
   const ending = new AbortController();
   const ended = ending.signal;
   void events.ended.promise.then(() => ending.abort());
@@ -266,9 +276,9 @@ export class LocalEndpoint {
   /** Resolves when the endpoint has ended, with the error that ended it, if any. */
   readonly closed: Promise<ConclaveError | undefined>;
   readonly #pending = new Set<Promise<unknown>>();
-  readonly #parts: Omit<Context, "signal">;
+  readonly #parts: Omit<OperationContext, "signal">;
 
-  constructor(parts: Omit<Context, "signal">) {
+  constructor(parts: Omit<OperationContext, "signal">) {
     this.closed = parts.events.ended.promise;
     this.#parts = parts;
   }
@@ -302,7 +312,7 @@ export class LocalEndpoint {
    */
   watch(watcher: Watcher, logLevels: readonly unknown[]): () => void {
     const { live, watchers, log } = this.#parts.events;
-    watcher([START_EVENT, ...live.current()]);
+    watcher([START_EVENT, ...live.currentEvents()]);
     watchers.add(watcher);
     const stopLogging =
       logLevels.length > 0 ? log.subscribe(remoteLogger(logLevels, (record) => watcher([record]))) : undefined;
@@ -325,14 +335,14 @@ export class LocalEndpoint {
         `the tab that owns this store is running a release that does not support ${name}`,
       );
     }
-    const run = OPERATIONS[name as Operation] as (context: Context, args: readonly unknown[]) => unknown;
+    const run = OPERATIONS[name as Operation] as (context: OperationContext, args: readonly unknown[]) => unknown;
     return run({ ...this.#parts, signal }, args);
   }
 }
 
 /** Sends a post. Fails as soon as the agent is known to be retired, because no post can be certified after that. */
 async function send(
-  { handle, gate, retired, signal }: Context,
+  { handle, gate, retired, signal }: OperationContext,
   ...post: [to: string, contentJson: string, postId: string, untilStored: boolean, key: string | undefined]
 ): Promise<SentPost> {
   try {
@@ -348,8 +358,8 @@ async function send(
  * Runs a long-lived call that never gets a response, so that the calling tab reissues it to the next store owner. `end`
  * resolves when that tab aborts the call or goes away, or when the endpoint ends.
  */
-async function keepOpen(
-  { ended, signal }: Context,
+async function runLongLivedCall(
+  { ended, signal }: OperationContext,
   run: (end: Promise<unknown>) => Promise<void>,
 ): Promise<typeof OWNER_ENDED> {
   await run(whenAborted(linkedController(signal, ended).signal));
@@ -360,7 +370,7 @@ async function keepOpen(
  * Resolves once the endpoint has caught up with the backend. Unlike `settled`, it does not assume that open streams are
  * up to date, and it waits without a timeout even if the conversation at `address` is a stranger's.
  */
-function catchUp({ handle, transport, signal }: Context, address: string): Promise<void> {
+function catchUp({ handle, transport, signal }: OperationContext, address: string): Promise<void> {
   transport.refreshHeads();
   const poll = async () => {
     // Querying the conversation loads it, even if it has been evicted. If it does not exist, its invitation may not
@@ -372,7 +382,7 @@ function catchUp({ handle, transport, signal }: Context, address: string): Promi
 }
 
 /** Returns a page of the oldest unacknowledged deliveries, starting at the sequence number `from`. */
-function peekPage({ handle }: Context, from: number): RawDelivery[] {
+function peekPage({ handle }: OperationContext, from: number): RawDelivery[] {
   const page: RawDelivery[] = [];
   while (page.length < INBOX_PAGE_MAX) {
     const delivery = handle.peek(from);
@@ -389,7 +399,7 @@ function peekPage({ handle }: Context, from: number): RawDelivery[] {
  * first, or `OWNER_ENDED` if the endpoint ends first.
  */
 async function awaitDelivery(
-  { handle, events, signal }: Context,
+  { handle, events, signal }: OperationContext,
   from: number,
 ): Promise<RawDelivery | typeof OWNER_ENDED | undefined> {
   for await (const _ of events.deliveries.subscribe([true], signal)) {
@@ -406,7 +416,10 @@ async function awaitDelivery(
  * When signing out, it always waits until every tab's sends are stored. It does not wait for messages held back by a
  * recovery, and waits only `LIMIT_WAIT_MS` for those held up by a limit, because either can last for a day or more.
  */
-async function drain({ handle, events, push, gate, retired, signal }: Context, isClosing: boolean): Promise<void> {
+async function drain(
+  { handle, events, push, gate, retired, signal }: OperationContext,
+  isClosing: boolean,
+): Promise<void> {
   const isOffline = () => events.live.state().connection.state === "offline";
   const shouldGiveUp = () => signal?.aborted || retired.aborted || (isClosing && isOffline());
   const limitDeadline = performance.now() + LIMIT_WAIT_MS;

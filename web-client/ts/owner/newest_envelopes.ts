@@ -14,7 +14,7 @@ export const NEWEST_QUERIES_MAX = 3;
 /** The maximum factor by which the id range is widened after a guess finds too few envelopes. */
 const WIDENING_MAX = 32;
 
-interface Sequenced {
+interface HasSequenceId {
   readonly sequenceId: bigint;
 }
 
@@ -22,7 +22,7 @@ interface Sequenced {
 export type FetchPageAfter<Envelope> = (after: bigint) => Promise<{ envelopes: readonly Envelope[]; hasMore: boolean }>;
 
 /** Estimates how many sequence ids `NEWEST_WANTED` envelopes would span if they were as dense as `envelopes`. */
-function estimateIdSpan(envelopes: readonly Sequenced[]): bigint {
+function estimateIdSpan(envelopes: readonly HasSequenceId[]): bigint {
   const ids = (envelopes.at(-1)?.sequenceId ?? 0n) - (envelopes[0]?.sequenceId ?? 0n) + 1n;
   return (ids * BigInt(NEWEST_WANTED)) / BigInt(Math.max(envelopes.length, 1));
 }
@@ -31,7 +31,7 @@ function estimateIdSpan(envelopes: readonly Sequenced[]): bigint {
  * Returns a topic's newest envelopes, oldest first, or an empty array if no guess came close enough. `received` is a
  * run of consecutive envelopes from the topic, and `head` is the sequence id of the topic's newest envelope.
  */
-export async function findNewest<Envelope extends Sequenced>(
+export async function findNewest<Envelope extends HasSequenceId>(
   received: readonly Envelope[],
   head: bigint,
   fetchPage: FetchPageAfter<Envelope>,

@@ -35,7 +35,7 @@ export interface EndpointSettings extends Partial<Login> {
    * The engine's policy: which invitations it admits, its storage quotas, and whether the agent sleeps until a webhook
    * wakes it.
    */
-  readonly policy: Policy;
+  readonly policy: AdmissionPolicy;
   /** Whether the endpoint was opened with `newDevices: "ask"`. Read only by the calling tab, not by the engine. */
   readonly asksAboutNewDevices?: boolean;
   readonly wasm: WasmSource | undefined;
@@ -47,7 +47,7 @@ export interface CoreOptions extends EndpointSettings {
 }
 
 /** The admission and storage options that the engine needs, as read by `src/endpoint/policy.rs`. */
-export interface Policy {
+export interface AdmissionPolicy {
   readonly admitsAll: boolean;
   /** Whether the `accept` option is a function. */
   readonly hasRule: boolean;

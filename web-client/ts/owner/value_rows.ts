@@ -4,7 +4,7 @@
  * live in the agent's store, so they are moved and deleted along with it.
  */
 import { ConclaveError } from "../rules/errors.js";
-import type { Change, Database, Key, Lookup, TableRow } from "../hosts/host.js";
+import type { RowChange, Database, Key, RowLookup, TableRow } from "../hosts/host.js";
 import { rowAt, rowsAfter } from "../hosts/lookups.js";
 
 /** The quota that applies unless the host sets its own. */
@@ -68,12 +68,12 @@ export const rowText = (row: TableRow | undefined): string =>
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
 const jsonOf = (row: TableRow | undefined): ValueJson => rowText(row) || null;
 const sizeOf = (key: string, json: ValueJson): number => (json ? bytesOf(key + json).length : 0);
-const lookupFor = (key: string): Lookup => rowAt(TABLE, [SCOPE, key]);
-const changeFor = ({ key, json }: ValueEntry): Change => [TABLE, [SCOPE, key], json ? bytesOf(json) : undefined];
-const counterChange = (totalBytes: number): Change => [TABLE, COUNTER_KEY, bytesOf(String(totalBytes))];
+const lookupFor = (key: string): RowLookup => rowAt(TABLE, [SCOPE, key]);
+const changeFor = ({ key, json }: ValueEntry): RowChange => [TABLE, [SCOPE, key], json ? bytesOf(json) : undefined];
+const counterChange = (totalBytes: number): RowChange => [TABLE, COUNTER_KEY, bytesOf(String(totalBytes))];
 
 /** Returns the net change in stored bytes if each of `entries` replaces the row at the same index of `found`. */
-const growthOf = (entries: readonly ValueEntry[], found: FoundRows): number =>
+const netByteChange = (entries: readonly ValueEntry[], found: FoundRows): number =>
   entries.reduce((sum, { key, json }, index) => sum + sizeOf(key, json) - sizeOf(key, jsonOf(found[index]?.[0])), 0);
 
 /**
@@ -131,7 +131,7 @@ export class ValueRows {
       before = after = jsonOf(found[0]?.[0]);
       if (before === entry.json || (condition.kind === "equals" && condition.json !== before)) return [];
 
-      const growth = growthOf(entries, found);
+      const growth = netByteChange(entries, found);
       const totalBytes = (storeBytes?.() ?? countedBytes) + growth;
       if (!isExempt && growth > 0 && totalBytes > bytesMax) {
         const limited = storeBytes ? "the store" : "the values";
@@ -158,7 +158,7 @@ export class ValueRows {
     return this.#replace(entries, (found, countedBytes) => {
       const changes = entries.map(changeFor);
       changes.push([TABLE, checkpoint.key, bytesOf(checkpoint.text)]);
-      const growth = growthOf(entries, found);
+      const growth = netByteChange(entries, found);
       if (!this.#quota.storeBytes && growth !== 0) changes.push(counterChange(countedBytes + growth));
       return changes;
     });
@@ -167,7 +167,7 @@ export class ValueRows {
   /** Runs a write transaction in which `decide` receives the current row of each entry, and the byte counter. */
   #replace(
     entries: readonly ValueEntry[],
-    decide: (found: FoundRows, countedBytes: number) => Change[],
+    decide: (found: FoundRows, countedBytes: number) => RowChange[],
   ): Promise<void> {
     const lookups = [rowAt(TABLE, COUNTER_KEY), ...entries.map(({ key }) => lookupFor(key))];
     return this.#database.transact(true, [TABLE], lookups, ([counter, ...found]) =>

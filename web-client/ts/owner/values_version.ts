@@ -15,7 +15,7 @@ import {
   VALUES_BASELINE,
 } from "../rules/value_migrations.js";
 import type { Databases } from "../hosts/host.js";
-import { readValues } from "../hosts/keys/tables.js";
+import { readValues } from "../hosts/keys/database_copy.js";
 import { nextTask } from "../time/yield.js";
 import { PAGE_ROWS_MAX, TABLE, type ValueEntry, type ValueRows } from "./value_rows.js";
 
@@ -50,7 +50,8 @@ export async function readValuesVersion(databases: Databases, store: string): Pr
 }
 
 /** Returns the latest version to which all values have been migrated. */
-const finishedVersion = ({ version, after }: ValuesVersion): number => (after === undefined ? version : version - 1);
+const fullyMigratedVersion = ({ version, after }: ValuesVersion): number =>
+  after === undefined ? version : version - 1;
 
 /** Returns whether the stored values are in this release's format and need no migration. */
 export const isCurrent = (stored: ValuesVersion | undefined): boolean =>
@@ -68,7 +69,7 @@ export function findVersionRejection(stored: ValuesVersion | undefined): Version
     const message = `a newer release wrote this store (values version ${stored.version}): update the package`;
     return { code: "newer-schema", message };
   }
-  const finished = finishedVersion(stored);
+  const finished = fullyMigratedVersion(stored);
   if (finished < VALUES_BASELINE) {
     const message = `this store (values version ${finished}) is too old for this release: keep it, and open it with the release that wrote it`;
     return { code: "schema-too-old", message };
@@ -91,14 +92,14 @@ export async function migrateValues(
     rows.writeBatch(writes, { key: KEY, text: JSON.stringify(reached) });
   if (stored === undefined) return commit([], { version: currentValuesVersion() });
 
-  let version = finishedVersion(stored);
+  let version = fullyMigratedVersion(stored);
   let { after } = stored;
   for (const migration of VALUE_MIGRATIONS.slice(version - VALUES_BASELINE)) {
     version += 1;
     do {
       signal.throwIfAborted();
       const page = await rows.list(migration.prefix, after);
-      const writes = page.flatMap((value) => rewrite(migration, value));
+      const writes = page.flatMap((value) => migrateEntry(migration, value));
       after = page.length < PAGE_ROWS_MAX ? undefined : page.at(-1)?.key;
       await commit(writes, { version, after });
       // Yield after each page, because a Durable Object commits only between tasks.
@@ -107,7 +108,7 @@ export async function migrateValues(
   }
 }
 
-function rewrite(migration: ValueMigration, { key, json }: ValueEntry<string>): ValueEntry[] {
+function migrateEntry(migration: ValueMigration, { key, json }: ValueEntry<string>): ValueEntry[] {
   try {
     return migration
       .writesFor(key, JSON.parse(json))

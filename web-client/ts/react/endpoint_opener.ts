@@ -3,7 +3,7 @@
  * one that deletes its store. This keeps `Session` independent of both React and the options of `Endpoint.open`.
  */
 import { Endpoint, type OpenOptions } from "../endpoint/endpoint.js";
-import type { StoreOptions } from "../endpoint/opening/store.js";
+import type { StoreOptions } from "../endpoint/opening/store_maintenance.js";
 import { linkedController } from "../rules/util/abort.js";
 import type { EndpointOpener } from "./session.js";
 

@@ -91,7 +91,7 @@ export class Session {
   stop(): void {
     this.#cancel?.();
     this.#cancel = undefined;
-    this.#set(OPENING);
+    this.#setState(OPENING);
   }
 
   /** Resolves with the endpoint once it has opened, or rejects if the session has failed. */
@@ -108,7 +108,7 @@ export class Session {
   /** Reopens the endpoint after a failure. */
   readonly retry = (): void => {
     if (this.#state.status !== "failed") return;
-    this.#set(OPENING);
+    this.#setState(OPENING);
     this.start();
   };
 
@@ -149,7 +149,7 @@ export class Session {
   async #run(signal: AbortSignal): Promise<void> {
     const failure = await this.#openAndTrack(signal).catch((thrown: unknown) => thrown);
     if (signal.aborted) return;
-    this.#set({ status: "failed", error: isError(failure) ? failure : new Error(describeError(failure)) });
+    this.#setState({ status: "failed", error: isError(failure) ? failure : new Error(describeError(failure)) });
     if (!(this.#opener.deleteStore && failure instanceof ConclaveError && failure.retryable)) return;
     this.#openAfter(backoffMs(RETRY_MS, ++this.#failures));
   }
@@ -164,7 +164,7 @@ export class Session {
       if (signal.aborted) return;
       this.#opened = early;
       // During an automatic retry, keep showing the previous error, because this attempt may fail too.
-      if (this.#state.status === "opening") this.#set({ status: "opening", early });
+      if (this.#state.status === "opening") this.#setState({ status: "opening", early });
     });
     if (!signal.aborted) this.#opened = endpoint;
     this.#failures = 0;
@@ -175,7 +175,7 @@ export class Session {
         (isRetired ? "retired" : state) === this.#state.status && hasError === (this.#state.error !== undefined);
       if (signal.aborted || isShown) continue;
       const error = isRetired && new ConclaveError("device-retired", "this device is retired");
-      this.#set(
+      this.#setState(
         error
           ? { status: "retired", endpoint, error }
           : { status: state, endpoint, error: isStorageFull && storageFullError() },
@@ -185,7 +185,7 @@ export class Session {
     return waitForCloseError(endpoint);
   }
 
-  #set(state: SessionState): void {
+  #setState(state: SessionState): void {
     this.#state = state;
     this.#lastAddress = (state.status === "opening" ? state.early : state.endpoint)?.address ?? this.#lastAddress;
     for (const listener of [...this.#listeners]) listener();

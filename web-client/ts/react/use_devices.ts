@@ -5,7 +5,7 @@
 import { invalidOptions } from "../rules/errors.js";
 import { useMemo } from "react";
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { type Live, LiveValue } from "../conversations/live.js";
+import { type Live, LiveValue } from "../conversations/live_value.js";
 import type { LoadState } from "../conversations/rules/load_state.js";
 import type { AgentAddress } from "../rules/types.js";
 import type { Device } from "../rules/users/device_list.js";
@@ -40,7 +40,7 @@ type OwnDevices = Omit<DevicesState, "retire">;
 
 const UNKNOWN: OwnDevices = { isLoading: true, devices: undefined, error: undefined };
 
-function ownDevices(endpoint: Endpoint): Live<OwnDevices> {
+function liveOwnDevices(endpoint: Endpoint): Live<OwnDevices> {
   return new LiveValue(endpoint, {
     initial: UNKNOWN,
     async read() {
@@ -62,7 +62,7 @@ function ownDevices(endpoint: Endpoint): Live<OwnDevices> {
 /** Returns the devices on which the user has signed in. */
 export function useDevices(): DevicesState {
   const endpoint = useEndpoint();
-  const live = useMemo(() => endpoint && ownDevices(endpoint), [endpoint]);
+  const live = useMemo(() => endpoint && liveOwnDevices(endpoint), [endpoint]);
   const listing = useLive(live, UNKNOWN);
   return useMemo(() => {
     const retire = async (device: AgentAddress): Promise<void> => {

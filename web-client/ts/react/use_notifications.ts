@@ -51,7 +51,7 @@ export interface NotificationsState {
 }
 
 /** The outcome of this page's latest attempt to enable, renew or disable notifications. */
-interface Attempt {
+interface SetupOutcome {
   readonly endpoint: Endpoint;
   readonly status: "on" | "off";
   readonly error?: Error;
@@ -70,7 +70,7 @@ const notAllowedError = (): ConclaveError =>
  * Registers the service worker and waits until it is active. `navigator.serviceWorker.ready` is unsuitable because it
  * never resolves if the page is outside the worker's scope.
  */
-async function register(script: string): Promise<ServiceWorkerRegistration> {
+async function registerServiceWorker(script: string): Promise<ServiceWorkerRegistration> {
   const failure = (cause?: unknown) =>
     new ConclaveError("module-unavailable", `the service worker ${script} failed to start`, { cause });
   const registration = await navigator.serviceWorker.register(script, { type: "module" }).catch((thrown: unknown) => {
@@ -105,7 +105,7 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
   const endpoint = useEndpoint();
   const connection = useConnection();
   const session = useProvidedSession();
-  const [last, setLast] = useState<Attempt | undefined>(undefined);
+  const [last, setLast] = useState<SetupOutcome | undefined>(undefined);
   const renewal = useRef(Promise.resolve());
   const attempt = last?.endpoint === endpoint ? last : undefined;
   const available = endpoint !== undefined && "PushManager" in globalThis ? endpoint : undefined;
@@ -120,7 +120,7 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
   const renew = useStableCallback(async (open: Endpoint) => {
     // Subscribing without permission would prompt for it outside a user gesture.
     if (Notification.permission !== "granted") throw notAllowedError();
-    const registration = await register(script);
+    const registration = await registerServiceWorker(script);
     // A sign-out may have turned notifications off in the meantime.
     if (open.state.push) await subscribe(open, registration);
   });
@@ -147,7 +147,7 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
       if (available === undefined)
         throw new ConclaveError("unimplemented", "Web Push is not available in this browser");
       if ((await Notification.requestPermission()) !== "granted") throw notAllowedError();
-      await subscribe(available, await register(script));
+      await subscribe(available, await registerServiceWorker(script));
     },
     async disable() {
       const open = await session.whenOpen();

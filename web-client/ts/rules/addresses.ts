@@ -54,8 +54,8 @@ export const agentNamesIn = (address: string): string[] => address.slice(address
  * Normalises a conversation's address to the form that an endpoint reports: the other member's address if there are two
  * members, and otherwise a `group:` address with all members in sorted order.
  */
-export function canonicalAddress(written: Address, own: AgentAddress): Address {
-  const names = [...new Set([own, written].flatMap(agentNamesIn))];
+export function canonicalAddress(rawAddress: Address, own: AgentAddress): Address {
+  const names = [...new Set([own, rawAddress].flatMap(agentNamesIn))];
   return names.length === 2 ? `agent:${names[1]}` : `group:${names.sort().join()}`;
 }
 
@@ -68,7 +68,7 @@ export const endpointParty = (endpoint: { readonly user: UserAddress | undefined
  *
  * @throws `invalid-address` if the value does not have the form `agent:NAME`.
  */
-export function checkAgent(agent: AgentAddress): void {
+export function checkAgentAddress(agent: AgentAddress): void {
   if (!isAgent(agent)) throw new ConclaveError("invalid-address", "an agent's address must be `agent:NAME`");
 }
 

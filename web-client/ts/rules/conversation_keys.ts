@@ -1,7 +1,7 @@
 /**
  * The key prefixes under which views store per-conversation entries in `Endpoint.values`. They are defined here because
- * `Endpoint.forget` must delete those entries but cannot import the view code. `conversations/rules/value_key.ts`
- * builds the full key for any conversation.
+ * `Endpoint.forget` must delete those entries but cannot import the view code.
+ * `conversations/rules/conversation_key.ts` builds the full key for any conversation.
  */
 import type { AgentAddress } from "./types.js";
 

@@ -10,7 +10,7 @@ import { IN_FLIGHT_MAX } from "./protocol.js";
 import { type EndReason, tooManyCallsError } from "./call_errors.js";
 import { DISCONNECTED, type RpcClient } from "./rpc_client.js";
 
-type Owner = Pick<RpcClient, "call">;
+type OwnerRpc = Pick<RpcClient, "call">;
 
 interface QueuedCall {
   readonly operation: string;
@@ -32,7 +32,7 @@ const shouldWaitDuringPause = ({ isPause }: EndReason, operation: string, [, wai
 
 export class CallQueue {
   readonly #pending = new Set<QueuedCall>();
-  #rpc: Owner | undefined;
+  #rpc: OwnerRpc | undefined;
   #endReason: EndReason | undefined;
 
   /** Sends a call to the store owner, and resends it to each new owner until one responds. */
@@ -49,7 +49,7 @@ export class CallQueue {
   }
 
   /** Switches to a new store owner and sends it every pending call. */
-  connect(rpc: Owner): void {
+  connect(rpc: OwnerRpc): void {
     this.#rpc = rpc;
     if (this.#endReason?.isPause) this.#endReason = undefined;
     for (const queued of [...this.#pending]) this.#send(queued);

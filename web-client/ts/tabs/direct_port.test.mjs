@@ -28,7 +28,7 @@ function fastPeers() {
     },
     acquireOwnership: async () => () => undefined,
     markAlive: async () => () => undefined,
-    onLeft: () => undefined,
+    onTabLeft: () => undefined,
   };
 }
 

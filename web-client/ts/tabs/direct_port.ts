@@ -29,7 +29,7 @@ export interface PagePort {
  * Returns whether `tab` should ignore a message on the store's channel because it also receives a copy over its
  * worker's port.
  */
-export const isCopiedTo = (tab: string, data: unknown): boolean =>
+export const isAlsoSentByPort = (tab: string, data: unknown): boolean =>
   (data as { readonly copiedTo?: unknown } | null)?.copiedTo === tab;
 
 /** Wraps a worker's `Peers` so that messages to and from its own page, the tab `page`, use `port`. */

@@ -7,8 +7,8 @@
  */
 import { ConclaveError } from "../rules/errors.js";
 import type { Ownership } from "./ownership.js";
-import type { ForeignMessage, OwnerState, TabMessage } from "./protocol.js";
-import { findWelcomeRejection, type SharingOptions } from "./welcome.js";
+import type { OtherVersionMessage, OwnerState, TabMessage } from "./protocol.js";
+import { findWelcomeRejection, type SharingOptions } from "./welcome_message.js";
 
 /** A tab's state in the election. An `epoch` is a random id for one tab's term as store owner. */
 type Phase =
@@ -105,10 +105,10 @@ export class Election {
   }
 
   /** Handles a message on the channel that all of the store's tabs share. */
-  onStoreMessage(message: TabMessage | ForeignMessage | undefined): ElectionStep[] {
+  onStoreMessage(message: TabMessage | OtherVersionMessage | undefined): ElectionStep[] {
     const phase = this.#phase;
     if (phase.kind === "ended" || message === undefined) return [];
-    if (typeof message === "string") return this.#onForeignMessage(message);
+    if (typeof message === "string") return this.#onOtherVersionMessage(message);
     if (message.kind === "hello") {
       if (phase.kind !== "serving") return this.announce("opening");
       return [{ kind: "accept", tab: message.tab, ownership: phase.ownership }];
@@ -129,9 +129,9 @@ export class Election {
   }
 
   /** Handles a message on the channel between this tab and the store owner. */
-  onOwnerMessage(message: TabMessage | ForeignMessage | undefined): ElectionStep[] {
+  onOwnerMessage(message: TabMessage | OtherVersionMessage | undefined): ElectionStep[] {
     if (this.#phase.kind === "ended" || this.#ownEpoch !== undefined || message === undefined) return [];
-    if (typeof message === "string") return this.#onForeignMessage(message);
+    if (typeof message === "string") return this.#onOtherVersionMessage(message);
     if (message.kind !== "welcome")
       return "epoch" in message && message.epoch === this.attachedEpoch ? [{ kind: "receive", message }] : [];
 
@@ -146,7 +146,7 @@ export class Election {
    * Handles a message from a tab that runs a different release. The older release yields, so that a deploy never locks
    * users out until they find and close their other tabs.
    */
-  #onForeignMessage(message: ForeignMessage): ElectionStep[] {
+  #onOtherVersionMessage(message: OtherVersionMessage): ElectionStep[] {
     switch (message) {
       case "older-hello":
         return this.announce(this.#phase.kind === "serving" ? "open" : "opening");

@@ -4,7 +4,7 @@
  */
 import type { Log } from "../rules/log/log.js";
 import type { Level } from "../rules/log/logger.js";
-import type { RawDelivery, Watcher } from "../owner/messages.js";
+import type { RawDelivery, Watcher } from "../owner/raw_events.js";
 import type { ConclaveError } from "../rules/errors.js";
 import type { ArgumentsOf, Operation, ResultOf } from "../owner/local_endpoint.js";
 

@@ -8,7 +8,7 @@
 import type { RoleEvent } from "../rules/events.js";
 import type { Level } from "../rules/log/logger.js";
 import { Deferred } from "../rules/util/deferred.js";
-import type { Watcher } from "../owner/messages.js";
+import type { Watcher } from "../owner/raw_events.js";
 import type { EndReason } from "./call_errors.js";
 import { CallQueue } from "./call_queue.js";
 import type { TabMessage } from "./protocol.js";
@@ -16,7 +16,7 @@ import type { RpcClient } from "./rpc_client.js";
 
 type Role = RoleEvent["role"];
 
-interface Watch {
+interface WatcherRegistration {
   readonly logLevels: readonly Level[];
   /** Cancels the watch on the store owner that it was last registered with. */
   stop: (() => void) | undefined;
@@ -27,7 +27,7 @@ export class OwnerLink {
   #connected = new Deferred<RpcClient>();
   #wasEverConnected = false;
   readonly #calls = new CallQueue();
-  readonly #watches = new Map<Watcher, Watch>();
+  readonly #watches = new Map<Watcher, WatcherRegistration>();
 
   /**
    * Resolves with the current connection to the store owner, or with the next one if there is none. Rejects with
@@ -65,7 +65,7 @@ export class OwnerLink {
     this.#current = { rpc, role };
     this.#wasEverConnected = true;
     this.#connected.resolve(rpc);
-    this.#report(role);
+    this.#reportRole(role);
     for (const [watcher, watch] of this.#watches) watch.stop = rpc.watch(watcher, watch.logLevels);
     this.#calls.connect(rpc);
   }
@@ -77,7 +77,7 @@ export class OwnerLink {
     this.#connected = new Deferred<RpcClient>();
     this.#calls.disconnect();
     rpc.disconnect();
-    this.#report("waiting");
+    this.#reportRole("waiting");
   }
 
   /**
@@ -100,7 +100,7 @@ export class OwnerLink {
     this.#calls.end(endReason);
   }
 
-  #report(role: Role): void {
+  #reportRole(role: Role): void {
     for (const watcher of this.#watches.keys()) watcher([{ kind: "role", role }]);
   }
 }

@@ -7,10 +7,10 @@ import { Deferred } from "../rules/util/deferred.js";
 import { type Peers, TABS_MAX } from "../hosts/host.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
 import { EventBatcher } from "./event_batcher.js";
-import { parse, withVersion } from "./protocol.js";
+import { parseTabMessage, withVersion } from "./protocol.js";
 import { RpcClient } from "./rpc_client.js";
 import { RpcServer } from "./rpc_server.js";
-import { encodeAgentField, type SharingOptions, TOO_MANY_TABS } from "./welcome.js";
+import { encodeAgentField, type SharingOptions, TOO_MANY_TABS } from "./welcome_message.js";
 
 export class Ownership {
   readonly #endpoint: LocalEndpoint;
@@ -28,22 +28,22 @@ export class Ownership {
     this.#epoch = epoch;
     this.#peers = peers;
     this.#sharing = sharing;
-    this.#server = new RpcServer(endpoint, epoch, () => peers.flush());
+    this.#server = new RpcServer(endpoint, epoch, () => peers.waitForDeadTabDetection());
   }
 
   /** Starts an in-memory session for the owning tab's own calls, and returns its client. */
-  acceptSelf(): RpcClient {
+  startLocalSession(): RpcClient {
     const session = this.#server.accept((message) => rpc.receive(message));
     const rpc = new RpcClient(this.#epoch, session.receive);
     return rpc;
   }
 
   /** Starts a session for a tab that sent `hello`, replacing any existing session with that tab. */
-  accept(tab: string): void {
+  startTabSession(tab: string): void {
     this.#sessions.get(tab)?.();
     const epoch = this.#epoch;
     const channel = this.#peers.channel(tab, (data) => {
-      const message = parse(data);
+      const message = parseTabMessage(data);
       if (typeof message !== "object" || !("epoch" in message) || message.epoch !== epoch) return;
       if (message.kind === "bye") closeSession();
       else session.receive(message);
@@ -63,7 +63,7 @@ export class Ownership {
       channel.close();
     };
     this.#sessions.set(tab, closeSession);
-    this.#peers.onLeft(tab, gone.signal, closeSession);
+    this.#peers.onTabLeft(tab, gone.signal, closeSession);
     channel.postMessage(withVersion({ kind: "welcome", epoch, agent: encodeAgentField(this.#sharing) }));
   }
 

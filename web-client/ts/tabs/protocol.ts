@@ -36,7 +36,7 @@ const FIELDS = {
   events: { epoch: "string", number: "number", offset: "number", events: "array" },
 } as const;
 
-interface Types {
+interface FieldTypes {
   readonly string: string;
   readonly number: number;
   readonly object: object;
@@ -44,14 +44,16 @@ interface Types {
   readonly any: unknown;
 }
 
-type Fields = typeof FIELDS;
+type FieldsByMessageKind = typeof FIELDS;
 
 /** A message between the tabs of a store. */
 export type TabMessage = {
-  [Kind in keyof Fields]: { readonly kind: Kind } & {
-    readonly [Name in keyof Fields[Kind]]: Fields[Kind][Name] extends keyof Types ? Types[Fields[Kind][Name]] : never;
+  [Kind in keyof FieldsByMessageKind]: { readonly kind: Kind } & {
+    readonly [Name in keyof FieldsByMessageKind[Kind]]: FieldsByMessageKind[Kind][Name] extends keyof FieldTypes
+      ? FieldTypes[FieldsByMessageKind[Kind][Name]]
+      : never;
   };
-}[keyof Fields];
+}[keyof FieldsByMessageKind];
 
 /** Sends a message to the other end. */
 export type SendMessage = (message: TabMessage) => void;
@@ -65,13 +67,13 @@ export function withVersion(message: TabMessage): object {
 }
 
 /** A message from a tab with a different protocol version, reduced to what can be understood across versions. */
-export type ForeignMessage = "newer" | "older-owner" | "older-hello";
+export type OtherVersionMessage = "newer" | "older-owner" | "older-hello";
 
 /**
  * Validates an incoming message. Returns `undefined` if it is invalid, or if it comes from another protocol version and
  * has no meaning across versions.
  */
-export function parse(data: unknown): TabMessage | ForeignMessage | undefined {
+export function parseTabMessage(data: unknown): TabMessage | OtherVersionMessage | undefined {
   if (typeof data !== "object" || data === null) return undefined;
   const message = data as Record<string, unknown>;
   const { protocol, kind, state } = message;
@@ -82,7 +84,7 @@ export function parse(data: unknown): TabMessage | ForeignMessage | undefined {
     if (typeof protocol !== "number" || !(isOwner || kind === "hello")) return undefined;
     return protocol > PROTOCOL ? "newer" : isOwner ? "older-owner" : "older-hello";
   }
-  for (const [name, type] of Object.entries(FIELDS[kind as keyof Fields])) {
+  for (const [name, type] of Object.entries(FIELDS[kind as keyof FieldsByMessageKind])) {
     const value = message[name];
     const actual = Array.isArray(value) ? "array" : typeof value;
     if (type !== "any" && (actual !== type || value === null)) return undefined;

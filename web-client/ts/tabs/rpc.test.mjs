@@ -4,13 +4,13 @@
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { describe, test } from "node:test";
-import { parse, withVersion, IN_FLIGHT_MAX, PROTOCOL } from "./protocol.ts";
+import { parseTabMessage, withVersion, IN_FLIGHT_MAX, PROTOCOL } from "./protocol.ts";
 import { RpcClient, DISCONNECTED } from "./rpc_client.ts";
 import { RpcServer } from "./rpc_server.ts";
 import { OPERATIONS } from "../owner/local_endpoint.ts";
 import { currentValuesVersion } from "../rules/value_migrations.ts";
-import { OWNER_ENDED } from "../owner/messages.ts";
-import { Messages } from "../endpoint/posts/messages.ts";
+import { OWNER_ENDED } from "../owner/raw_events.ts";
+import { DeliveryIterator } from "../endpoint/posts/delivery_iterator.ts";
 import { Log } from "../rules/log/log.ts";
 import { Broadcast } from "../rules/util/broadcast.ts";
 import { TabSubscription } from "./subscription.ts";
@@ -42,8 +42,10 @@ const turn = () => new Promise((resolve) => setImmediate(resolve));
 /** Connects an RPC client to `endpoint`, cloning and parsing messages as between real tabs. */
 const connectTo = (endpoint, epoch = "epoch", flushLocks = async () => undefined) => {
   const server = new RpcServer(endpoint, epoch, flushLocks);
-  const session = server.accept((message) => rpc.receive(parse(structuredClone(withVersion(message)))));
-  const rpc = new RpcClient(epoch, (message) => session.receive(parse(structuredClone(withVersion(message)))));
+  const session = server.accept((message) => rpc.receive(parseTabMessage(structuredClone(withVersion(message)))));
+  const rpc = new RpcClient(epoch, (message) =>
+    session.receive(parseTabMessage(structuredClone(withVersion(message)))),
+  );
   return { rpc, server, leave: session.close };
 };
 
@@ -62,7 +64,7 @@ describe("messages between tabs", () => {
       { kind: "failure", epoch: "e", number: 1, failure: { code: "closed" } },
       { kind: "events", epoch: "e", number: 1, offset: 0, events: [] },
     ]) {
-      const { protocol, ...read } = parse(withVersion(message));
+      const { protocol, ...read } = parseTabMessage(withVersion(message));
       assert.equal(protocol, PROTOCOL);
       assert.deepEqual(read, message);
     }
@@ -87,12 +89,12 @@ describe("messages between tabs", () => {
       { ...good, protocol: PROTOCOL + 1 },
       { protocol: PROTOCOL + 1, kind: "owner", state: "leaving" },
     ]) {
-      assert.equal(parse(data), undefined, JSON.stringify(data));
+      assert.equal(parseTabMessage(data), undefined, JSON.stringify(data));
     }
-    assert.equal(parse({ protocol: PROTOCOL + 1, kind: "owner", state: "open" }), "newer");
-    assert.equal(parse({ protocol: PROTOCOL + 1, kind: "hello" }), "newer");
-    assert.equal(parse({ protocol: 1, kind: "welcome" }), "older-owner");
-    assert.equal(parse({ protocol: 1, kind: "hello" }), "older-hello");
+    assert.equal(parseTabMessage({ protocol: PROTOCOL + 1, kind: "owner", state: "open" }), "newer");
+    assert.equal(parseTabMessage({ protocol: PROTOCOL + 1, kind: "hello" }), "newer");
+    assert.equal(parseTabMessage({ protocol: 1, kind: "welcome" }), "older-owner");
+    assert.equal(parseTabMessage({ protocol: 1, kind: "hello" }), "older-hello");
   });
 
   test("the protocol's number stands for these operations and this version of the values", () => {
@@ -479,9 +481,9 @@ describe("a subscription over several owners", () => {
   test("an iteration that is ended while it begins is not in the way of the next", async () => {
     const client = clientOver(() => delivery("a"));
     const controller = new AbortController();
-    const first = new Messages(client, controller).next();
+    const first = new DeliveryIterator(client, controller).next();
     controller.abort();
-    const { value } = await new Messages(client).next();
+    const { value } = await new DeliveryIterator(client).next();
     assert.equal(value.message.postId, "a");
     assert.deepEqual(await first, { done: true, value: undefined });
   });
@@ -491,14 +493,14 @@ describe("a subscription over several owners", () => {
       if (subscription === 1) throw new ConclaveError("unknown", "a stored message does not decode");
       return delivery("a");
     });
-    await assert.rejects(new Messages(client).next(), { code: "unknown" });
-    assert.equal((await new Messages(client).next()).value.message.postId, "a");
+    await assert.rejects(new DeliveryIterator(client).next(), { code: "unknown" });
+    assert.equal((await new DeliveryIterator(client).next()).value.message.postId, "a");
   });
 
   test("what has ended listens to its signal no longer", async () => {
     const { signal } = new AbortController();
     await new Broadcast().subscribe([], signal).return();
-    await new Messages(clientOver(), { signal }).return();
+    await new DeliveryIterator(clientOver(), { signal }).return();
     assert.deepEqual(getEventListeners(signal, "abort"), []);
   });
 });

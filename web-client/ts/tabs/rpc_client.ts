@@ -6,7 +6,7 @@
 import type { Level } from "../rules/log/logger.js";
 import { deserializeError } from "../wasm/core_errors.js";
 import { Deferred } from "../rules/util/deferred.js";
-import type { Watcher } from "../owner/messages.js";
+import type { Watcher } from "../owner/raw_events.js";
 import { IN_FLIGHT_MAX, type SendMessage, type TabMessage } from "./protocol.js";
 import { tooManyCallsError } from "./call_errors.js";
 

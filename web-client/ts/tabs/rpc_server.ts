@@ -4,10 +4,10 @@
  */
 import { serializeError } from "../wasm/core_errors.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
-import { OWNER_ENDED } from "../owner/messages.js";
+import { OWNER_ENDED } from "../owner/raw_events.js";
 import { whenAborted } from "../rules/util/abort.js";
 import { IN_FLIGHT_MAX, type SendMessage, type TabMessage } from "./protocol.js";
-import { type Reader, Readers } from "./readers.js";
+import { type DeliveryReader, DeliveryReaders } from "./delivery_readers.js";
 import { alreadyListeningError, tooManyCallsError } from "./call_errors.js";
 
 /** The server's end of the connection to one tab. */
@@ -24,14 +24,14 @@ export class RpcServer {
    * earlier owner.
    */
   readonly #epoch: string;
-  readonly #readers: Readers;
+  readonly #readers: DeliveryReaders;
   /** Resolves once any tab that died before the call has been detected as dead. */
   readonly #flushLocks: () => Promise<unknown>;
 
   constructor(endpoint: LocalEndpoint, epoch: string, flushLocks: () => Promise<unknown>) {
     this.#endpoint = endpoint;
     this.#epoch = epoch;
-    this.#readers = new Readers(endpoint);
+    this.#readers = new DeliveryReaders(endpoint);
     this.#flushLocks = flushLocks;
   }
 
@@ -41,7 +41,7 @@ export class RpcServer {
     let isClosed = false;
     const epoch = this.#epoch;
     // Keep only the tab's latest subscription, so that one cancelled while still subscribing cannot block the next.
-    let subscription: (Reader & { readonly id: number }) | undefined;
+    let subscription: (DeliveryReader & { readonly id: number }) | undefined;
     const unsubscribe = (): void => {
       if (subscription !== undefined) this.#readers.leave(subscription);
       subscription = undefined;

@@ -4,7 +4,7 @@
  * repeating a delivery.
  */
 import { abortable } from "../rules/util/abort.js";
-import type { RawDelivery } from "../owner/messages.js";
+import type { RawDelivery } from "../owner/raw_events.js";
 import type { DeliverySubscription } from "./endpoint_client.js";
 import { EndReason } from "./call_errors.js";
 import { DISCONNECTED, type RpcClient } from "./rpc_client.js";
@@ -13,8 +13,8 @@ export class TabSubscription implements DeliverySubscription {
   readonly #connected: () => Promise<RpcClient>;
   readonly #free: () => void;
   /**
-   * This reader's priority among the readers of all tabs; see `readers.ts`. If it is `undefined`, subscribing fails
-   * when another reader exists.
+   * This reader's priority among the readers of all tabs; see `delivery_readers.ts`. If it is `undefined`, subscribing
+   * fails when another reader exists.
    */
   #rank: number | undefined;
   readonly #cancelled = new AbortController();
@@ -92,7 +92,7 @@ export class TabSubscription implements DeliverySubscription {
   }
 
   /** Stops tracking a delivery's token. Call it once the acknowledgement has been stored. */
-  forget(token: string): void {
+  forgetDelivery(token: string): void {
     this.#delivered.delete(token);
   }
 }

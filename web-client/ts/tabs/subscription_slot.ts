@@ -50,8 +50,8 @@ export class SubscriptionSlot {
   }
 
   /** Stops tracking a delivery's token. Call it once the acknowledgement has been stored. */
-  forget(token: string): void {
-    this.#subscription?.forget(token);
+  forgetDelivery(token: string): void {
+    this.#subscription?.forgetDelivery(token);
   }
 
   close(): void {

@@ -20,19 +20,19 @@ import { storeLockedError } from "../hosts/locked_error.js";
 import { onResume, onSuspend } from "../hosts/browser/page_lifecycle.js";
 import { isPlatformHost } from "../hosts/select.js";
 import type { ArgumentsOf, LocalEndpoint, Operation, ResultOf } from "../owner/local_endpoint.js";
-import type { Watcher } from "../owner/messages.js";
+import type { Watcher } from "../owner/raw_events.js";
 import { EndReason, storeDeletedError } from "./call_errors.js";
-import { isCopiedTo, type PagePort } from "./direct_port.js";
+import { isAlsoSentByPort, type PagePort } from "./direct_port.js";
 import { Election, type ElectionStep } from "./election.js";
 import type { EndpointClient, DeliverySubscription } from "./endpoint_client.js";
 import { OwnerLink } from "./owner_link.js";
 import { OwnerSearch } from "./owner_search.js";
 import { Ownership } from "./ownership.js";
-import { StorePresence, SUSPENDED } from "./presence.js";
-import { parse, withVersion } from "./protocol.js";
+import { StoreMembership, SUSPENDED } from "./store_membership.js";
+import { parseTabMessage, withVersion } from "./protocol.js";
 import { RpcClient } from "./rpc_client.js";
 import { SubscriptionSlot } from "./subscription_slot.js";
-import type { SharingOptions } from "./welcome.js";
+import type { SharingOptions } from "./welcome_message.js";
 import type { RunningWorker } from "./worker_host.js";
 
 /** The exponential backoff between attempts to reopen while storage is full. Each attempt verifies the store again. */
@@ -80,7 +80,7 @@ export class TabClient implements EndpointClient {
    * Runs the tab's *visits* to the store, one at a time. A visit lasts from joining the store until the tab closes, is
    * suspended or restarts.
    */
-  readonly #presence = new StorePresence((signal) => this.#joinStore(signal));
+  readonly #presence = new StoreMembership((signal) => this.#joinStore(signal));
   readonly #restarts = new RestartLimit();
   /** The number of consecutive pauses caused by full storage, and when the last one started. */
   #pauses = { count: 0, at: 0 };
@@ -97,7 +97,8 @@ export class TabClient implements EndpointClient {
     this.#election = new Election(options);
     this.#peers = options.peers ?? host.peers(store);
     this.#storeChannel = this.#peers.channel(undefined, (data) => {
-      if (!isCopiedTo(this.#tab, data)) this.#runElectionSteps(this.#election.onStoreMessage(parse(data)));
+      if (!isAlsoSentByPort(this.#tab, data))
+        this.#runElectionSteps(this.#election.onStoreMessage(parseTabMessage(data)));
     });
     this.#stopWatchingPage = isPlatformHost(host)
       ? [onSuspend(() => this.#suspend()), onResume(() => this.#presence.resume())]
@@ -111,7 +112,7 @@ export class TabClient implements EndpointClient {
    */
   static join(options: TabOptions): TabClient {
     const client = new TabClient(options);
-    client.#presence.enter();
+    client.#presence.join();
     return client;
   }
 
@@ -132,7 +133,8 @@ export class TabClient implements EndpointClient {
 
   async call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
     const result = await this.#link.call(operation, args, signal);
-    if (operation === "acknowledge") for (const id of result as ResultOf<"acknowledge">) this.#subscription.forget(id);
+    if (operation === "acknowledge")
+      for (const id of result as ResultOf<"acknowledge">) this.#subscription.forgetDelivery(id);
     return result as ResultOf<O>;
   }
 
@@ -160,17 +162,20 @@ export class TabClient implements EndpointClient {
     const tab = (this.#tab = crypto.randomUUID());
     const receive: PagePort["receive"] = ({ kind, message }, sendToWorker) => {
       if (signal.aborted) return;
-      if (kind === "store-channel") this.#runElectionSteps(this.#election.onStoreMessage(parse(message)));
-      else this.#runElectionSteps(this.#election.onOwnerMessage(parse(message)), sendToWorker);
+      if (kind === "store-channel") this.#runElectionSteps(this.#election.onStoreMessage(parseTabMessage(message)));
+      else this.#runElectionSteps(this.#election.onOwnerMessage(parseTabMessage(message)), sendToWorker);
     };
     const worker = Promise.resolve(this.#options.startWorker?.(signal, this.#link.wasEverConnected, { tab, receive }));
-    return Promise.all([this.#attach(tab, worker, signal).catch(fail), this.#queueForLock(worker, signal).catch(fail)]);
+    return Promise.all([
+      this.#attachToOwner(tab, worker, signal).catch(fail),
+      this.#queueForLock(worker, signal).catch(fail),
+    ]);
   }
 
   /**
    * Opens this tab's private channel and looks for the store owner. Sends `bye` and disconnects when `signal` aborts.
    */
-  async #attach(tab: string, starting: Promise<RunningWorker | undefined>, signal: AbortSignal): Promise<void> {
+  async #attachToOwner(tab: string, starting: Promise<RunningWorker | undefined>, signal: AbortSignal): Promise<void> {
     // Register this tab as alive before contacting the store owner, which would otherwise assume that it had gone.
     const release = await this.#peers.markAlive(tab, signal);
     const search = new OwnerSearch({
@@ -178,7 +183,7 @@ export class TabClient implements EndpointClient {
       isShared: this.#options.isShared,
       storeChannel: this.#storeChannel,
       ownChannel: this.#peers.channel(tab, (data) =>
-        this.#runElectionSteps(this.#election.onOwnerMessage(parse(data))),
+        this.#runElectionSteps(this.#election.onOwnerMessage(parseTabMessage(data))),
       ),
     });
     this.#search = search;
@@ -239,7 +244,7 @@ export class TabClient implements EndpointClient {
     this.#restarts.recordStart(Date.now());
     const ownership = new Ownership(endpoint, epoch, this.#peers, this.#options);
     this.#election.onEndpointOpened(ownership);
-    this.#link.connect(ownership.acceptSelf(), "owner");
+    this.#link.connect(ownership.startLocalSession(), "owner");
     this.#runElectionSteps(this.#election.announce("open"));
 
     const failure = await ownership.waitForClose(() => this.#stopServing());
@@ -260,7 +265,7 @@ export class TabClient implements EndpointClient {
           this.#storeChannel.postMessage(withVersion(step.message));
           break;
         case "accept":
-          step.ownership.accept(step.tab);
+          step.ownership.startTabSession(step.tab);
           break;
         case "stop-timer":
           this.#search?.stopTimer();
@@ -338,14 +343,14 @@ export class TabClient implements EndpointClient {
     this.#presence.leave(reason);
     const { ownership } = this.#election;
     if (ownership === undefined) {
-      await this.#presence.left;
+      await this.#presence.whenLeft;
       return;
     }
     this.#stopServing();
     try {
       await ownership.closeEndpoint();
     } finally {
-      await this.#presence.left;
+      await this.#presence.whenLeft;
     }
   }
 

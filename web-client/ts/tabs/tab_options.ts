@@ -13,7 +13,7 @@ import type { TabOptions } from "./tab_client.js";
  * Returns the settings for opening the engine. When the tab takes over from another store owner, early reads (those
  * made before the engine runs) are disabled, because a page waits for them only when it first opens the store.
  */
-export const settingsFor = (settings: EndpointSettings, isTakeover: boolean): EndpointSettings =>
+export const engineSettingsFor = (settings: EndpointSettings, isTakeover: boolean): EndpointSettings =>
   isTakeover ? { ...settings, readsEarly: false } : settings;
 
 /** Returns the options for a tab that runs the endpoint in its own context instead of starting a worker. */
@@ -25,7 +25,7 @@ export function tabOptions(
 ): TabOptions {
   const { name, principalId, fingerprint, store, isShared } = settings;
   const run: TabOptions["run"] = (signal, isTakeover) =>
-    openLocalEndpoint(host, settingsFor(settings, isTakeover), connection, onOpening, signal);
+    openLocalEndpoint(host, engineSettingsFor(settings, isTakeover), connection, onOpening, signal);
   return {
     host,
     store,

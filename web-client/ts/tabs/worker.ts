@@ -9,19 +9,19 @@ import { browser } from "../hosts/browser/browser.js";
 import { requireKeyStorage } from "../hosts/browser/seed_vault.js";
 import type { OpeningListener } from "../owner/early_reads.js";
 import { type DirectMessage, withDirectPort } from "./direct_port.js";
-import { serveEarlyReads } from "./early_port.js";
+import { serveEarlyReads } from "./early_read_port.js";
 import { tabOptions } from "./tab_options.js";
 import { acquireLock, onReleased, workerLockName } from "../hosts/browser/web_locks.js";
 import { TabClient } from "./tab_client.js";
-import type { TokenResponse, WorkerMessage, WorkerStart } from "./worker_host.js";
+import type { TokenResponse, WorkerMessage, WorkerStartMessage } from "./worker_host.js";
 import { Connection } from "../backend/transport/connection.js";
 
 const isSharedWorker = "onconnect" in globalThis;
 
 /** Runs a `TabClient` on behalf of a page, until the page closes it or dies. */
-async function serve(
+async function servePage(
   port: MessagePort,
-  { settings, credential, http, logLevels, page, tab }: WorkerStart,
+  { settings, credential, http, logLevels, page, tab }: WorkerStartMessage,
 ): Promise<void> {
   const ending = new AbortController();
   const post = (message: WorkerMessage): void => port.postMessage(message);
@@ -60,7 +60,7 @@ async function serve(
     // tab.
     if (isSharedWorker) await requireKeyStorage();
     const connection = new Connection(settings.url, credential === null ? requestToken : credential, http).withLog(log);
-    if (settings.user !== undefined) connection.treatAsLogin();
+    if (settings.user !== undefined) connection.treatCredentialAsLogin();
     const peers = withDirectPort(browser.peers(settings.store), tab, port);
     const client = TabClient.join({ ...tabOptions(browser, settings, connection, onOpening), peers });
     await client.waitUntilOpen(ending.signal);
@@ -80,10 +80,10 @@ async function serve(
  * Listens for this package's start messages on `target`. Other messages are ignored, because a page may also use its
  * worker for its own purposes.
  */
-function listen(target: EventTarget): void {
+function listenForStartMessages(target: EventTarget): void {
   target.addEventListener("message", (event) => {
-    const { data, ports } = event as MessageEvent<{ conclave?: WorkerStart } | null>;
-    if (data?.conclave !== undefined && ports[0] !== undefined) void serve(ports[0], data.conclave);
+    const { data, ports } = event as MessageEvent<{ conclave?: WorkerStartMessage } | null>;
+    if (data?.conclave !== undefined && ports[0] !== undefined) void servePage(ports[0], data.conclave);
   });
 }
 
@@ -91,10 +91,10 @@ if (isSharedWorker) {
   globalThis.addEventListener("connect", (event) => {
     const [port] = (event as MessageEvent).ports;
     if (port === undefined) return;
-    listen(port);
+    listenForStartMessages(port);
     port.start();
   });
 } else if (!("document" in globalThis) && typeof addEventListener === "function") {
   // Listen only in a worker: a page would accept messages from any window, and in Node nothing would send any.
-  listen(globalThis);
+  listenForStartMessages(globalThis);
 }

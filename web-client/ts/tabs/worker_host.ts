@@ -19,13 +19,13 @@ import { isError } from "../rules/util/type_guards.js";
 import { acquireLock, onReleased, workerLockName } from "../hosts/browser/web_locks.js";
 import { onSuspend } from "../hosts/browser/page_lifecycle.js";
 import type { DirectMessage, PagePort } from "./direct_port.js";
-import { createEarlyReadClient } from "./early_port.js";
+import { createEarlyReadClient } from "./early_read_port.js";
 
 /**
  * A worker that the app manages itself, or a function that starts one for this endpoint. Only a worker started through
  * the function is ever terminated.
  */
-export type WorkerChoice = Worker | SharedWorker | (() => Worker | SharedWorker);
+export type WorkerOrFactory = Worker | SharedWorker | (() => Worker | SharedWorker);
 
 /**
  * How long a page waits for its worker's first message, including the time to load the script. The timeout also covers
@@ -37,7 +37,7 @@ const WORKER_WAIT_MS = 30_000;
 const CLOSE_WAIT_MS = 5_000;
 
 /** The start message that a page sends to its worker, along with a port for the replies. */
-export interface WorkerStart {
+export interface WorkerStartMessage {
   readonly settings: EndpointSettings;
   /** A bearer token, or `null` if the worker must request tokens from the page. */
   readonly credential: string | null | undefined;
@@ -87,7 +87,7 @@ const failedEarly = new WeakSet<Worker | SharedWorker>();
  * Starts watching a caller-supplied worker for load errors, because its script may fail to load before
  * {@link runInWorker} adds its own listener.
  */
-export function watchLoadErrors(choice: WorkerChoice): void {
+export function watchLoadErrors(choice: WorkerOrFactory): void {
   if (typeof choice !== "function") choice.addEventListener("error", recordLoadFailure);
 }
 
@@ -96,7 +96,7 @@ export function watchLoadErrors(choice: WorkerChoice): void {
  * for `start` whose first call returns that worker. The worker is terminated if it is still unused when `unneeded`
  * aborts.
  */
-export function preload(start: () => Worker, unneeded: AbortSignal): () => Worker {
+export function preloadWorker(start: () => Worker, unneeded: AbortSignal): () => Worker {
   let spare: Worker | undefined;
   try {
     const worker = (spare = start());
@@ -129,7 +129,7 @@ function recordLoadFailure(this: Worker | SharedWorker, event: Event): void {
  * @throws {@link ConclaveError}; `module-unavailable` if the worker cannot start, does not respond or dies.
  */
 export async function runInWorker(
-  choice: WorkerChoice,
+  choice: WorkerOrFactory,
   getSettings: () => Promise<EndpointSettings>,
   credential: Credential | undefined,
   http: HttpSettings,
@@ -206,7 +206,7 @@ export async function runInWorker(
   };
   try {
     const settings = await abortable(Promise.race([getSettings(), failed]), signal);
-    const start: WorkerStart = {
+    const start: WorkerStartMessage = {
       settings,
       credential: typeof credential === "function" ? null : credential,
       http,

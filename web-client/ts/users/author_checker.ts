@@ -11,7 +11,7 @@ import { addressHash } from "../rules/address_hash.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import type { Address, AgentAddress } from "../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
-import { type Directory, ErasedUserError, isLookupFailure } from "./directory.js";
+import { type DeviceDirectory, ErasedUserError, isLookupFailure } from "./device_directory.js";
 import {
   type AuthorInfo,
   checkAuthorDevice,
@@ -25,10 +25,10 @@ import type { ValueCache } from "./value_cache.js";
 
 export class AuthorChecker {
   readonly #endpoint: Endpoint;
-  readonly #directory: Directory;
+  readonly #directory: DeviceDirectory;
   readonly #cache: ValueCache;
 
-  constructor(endpoint: Endpoint, directory: Directory, cache: ValueCache) {
+  constructor(endpoint: Endpoint, directory: DeviceDirectory, cache: ValueCache) {
     this.#endpoint = endpoint;
     this.#directory = directory;
     this.#cache = cache;

@@ -49,7 +49,7 @@ export class ValueCache {
   /** Stores `wanted` under `key`, unless a larger number is already stored. */
   async storeMax(key: string, wanted: number): Promise<void> {
     const change = (before = wanted): number => Math.max(before, wanted);
-    const stored = await this.#values.updateFrom(key, await this.get<number>(key), change);
+    const stored = await this.#values.updateFromKnown(key, await this.get<number>(key), change);
     // The write's own event has evicted the entry, so cache the new value.
     await this.#reads.get(key, async () => stored);
   }

@@ -4,7 +4,7 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { UserAddress } from "../rules/types.js";
-import { type Directory, userOfKey } from "./directory.js";
+import { type DeviceDirectory, userOfDeviceListKey } from "./device_directory.js";
 
 /**
  * Calls `listener` whenever a user's stored devices change, and returns a function that stops watching. Nothing is read
@@ -12,7 +12,7 @@ import { type Directory, userOfKey } from "./directory.js";
  */
 export function watchDeviceLists(
   endpoint: Endpoint,
-  directory: Directory,
+  directory: DeviceDirectory,
   listener: (user: UserAddress) => void,
   isWanted = (): boolean => true,
 ): () => void {
@@ -30,7 +30,7 @@ export function watchDeviceLists(
   const follow = async (): Promise<void> => {
     for await (const event of endpoint.events({ signal: watching.signal })) {
       if (!isWanted()) continue;
-      const changed = event.kind === "value" ? userOfKey(event.key) : undefined;
+      const changed = event.kind === "value" ? userOfDeviceListKey(event.key) : undefined;
       // Not awaited, so that a listener that throws cannot end the loop.
       if (changed !== undefined) void review(changed);
       if (event.kind === "missed")

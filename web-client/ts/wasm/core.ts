@@ -1,6 +1,6 @@
 /**
  * Instantiates the *core*, the wasm module that implements the protocol's rules. `loadCore` returns the instance shared
- * by a whole page or process, and `startCore` creates a private one.
+ * by a whole page or process, and `createIsolatedCore` creates a private one.
  */
 // The wasm glue is imported statically, because service workers forbid `import()`.
 import { compileModule, versionMismatchError, type WasmSource } from "./source.js";
@@ -21,8 +21,8 @@ let loaded: Promise<Core> | undefined;
  * @throws `ConclaveError` `module-unavailable`, retryable if the download failed. A later call tries again.
  */
 export function loadCore(wasm: WasmSource | undefined): Promise<Core> {
-  if (globalThis.navigator?.userAgent === "Cloudflare-Workers") return startCore(wasm);
-  loaded ??= load(wasm).catch((error: unknown) => {
+  if (globalThis.navigator?.userAgent === "Cloudflare-Workers") return createIsolatedCore(wasm);
+  loaded ??= instantiateSharedCore(wasm).catch((error: unknown) => {
     loaded = undefined;
     throw error;
   });
@@ -44,11 +44,11 @@ export function compileCore(wasm: WasmSource | undefined): Promise<WebAssembly.M
  *
  * @throws the errors of {@link loadCore}.
  */
-export async function startCore(wasm: WasmSource | undefined): Promise<Core> {
+export async function createIsolatedCore(wasm: WasmSource | undefined): Promise<Core> {
   return instantiate(core.createGlue(), await compileModule(wasm));
 }
 
-async function load(wasm: WasmSource | undefined): Promise<Core> {
+async function instantiateSharedCore(wasm: WasmSource | undefined): Promise<Core> {
   return instantiate(core, await compileCore(wasm)).catch((error: unknown) => {
     compiled = undefined;
     throw error;

@@ -45,14 +45,14 @@ export interface KeyedPost {
  * A position in a history, given as the number of posts and the number of re-anchors before it. A *re-anchor* is an
  * entry in which the members agree to continue the history after the backend has been restored.
  */
-export type Cursor = readonly [records: number, reanchors: number];
+export type HistoryCursor = readonly [records: number, reanchors: number];
 
 /**
  * Where a history ended when it was first read. Histories are append-only, so this defines a snapshot without copying
  * any data.
  */
-export interface SnapshotEnd {
-  readonly end: Cursor;
+export interface HistorySnapshotEnd {
+  readonly end: HistoryCursor;
   readonly head: string | null;
 }
 
@@ -60,7 +60,7 @@ export interface SnapshotEnd {
  * The signed statements of where a history ends: this agent's own `ending`, and the other members' `confirmations`.
  * Produced by `src/endpoint/export_signing.rs`.
  */
-export interface SignedHeads extends SnapshotEnd {
+export interface SignedHeads extends HistorySnapshotEnd {
   readonly ending: string;
   readonly confirmations: readonly string[];
   /** The ids of the members that signed a record that this agent does not have. */

@@ -2,7 +2,7 @@
  * Finds and compiles the wasm module. Bundlers and runtimes put it in different places, and a missing module is hard to
  * diagnose, so every error names the location that was tried. Start at `compileModule`.
  */
-import { wasmModuleUrl } from "../module_address.js";
+import { wasmModuleUrl } from "../wasm_url.js";
 import { ConclaveError } from "../rules/errors.js";
 import { describeError, printableAddress } from "../rules/util/foreign_error.js";
 import { isError, isWasmModule, isResponse, isUrl } from "../rules/util/type_guards.js";
@@ -40,7 +40,7 @@ interface NodeProcess {
 export async function compileModule(wasm: WasmSource | undefined): Promise<WebAssembly.Module> {
   if (typeof WebAssembly === "undefined") throw wasmUnavailableError("WebAssembly is unavailable or disabled");
   if (wasm === undefined) return compileFromDefaultLocation();
-  if (typeof wasm === "string" || isUrl(wasm)) return compileFromAddress(String(wasm));
+  if (typeof wasm === "string" || isUrl(wasm)) return compileFromUrlOrPath(String(wasm));
   if (isResponse(wasm)) return compileFromResponse(wasm, "the response in the `wasm` option");
   return isWasmModule(wasm) ? wasm : compileFromBytes(wasm as BufferSource, "the `wasm` option");
 }
@@ -55,16 +55,16 @@ export function versionMismatchError(cause: unknown): ConclaveError {
 
 async function compileFromDefaultLocation(): Promise<WebAssembly.Module> {
   try {
-    return await compileFromAddress(defaultAddress());
+    return await compileFromUrlOrPath(defaultWasmUrl());
   } catch (failure) {
     // Server bundles omit the wasm file, but the package is usually still installed next to the program.
-    const installed = installedFile();
+    const installed = installedWasmPath();
     if (installed === undefined) throw failure;
-    return compileFromAddress(installed);
+    return compileFromUrlOrPath(installed);
   }
 }
 
-function defaultAddress(): string {
+function defaultWasmUrl(): string {
   try {
     return wasmModuleUrl();
   } catch (cause) {
@@ -79,7 +79,7 @@ function nodeProcess(): NodeProcess | undefined {
 }
 
 /** Returns the path of the wasm file in the installed package, if it can be resolved from the program's main script. */
-function installedFile(): string | undefined {
+function installedWasmPath(): string | undefined {
   const node = nodeProcess();
   try {
     return node?.getBuiltinModule("node:module").createRequire(String(node.argv[1])).resolve(EXPORTED);
@@ -89,25 +89,25 @@ function installedFile(): string | undefined {
   }
 }
 
-async function compileFromAddress(address: string): Promise<WebAssembly.Module> {
+async function compileFromUrlOrPath(address: string): Promise<WebAssembly.Module> {
   const node = nodeProcess();
   const isFileUrl = address.startsWith("file:");
   // Require a scheme of at least two characters, because a Windows drive letter looks like a one-letter scheme.
   const isPath = !/^[a-z][\w+.-]+:/i.test(address);
-  if (node === undefined || !(isFileUrl || isPath)) return download(address);
+  if (node === undefined || !(isFileUrl || isPath)) return downloadAndCompile(address);
   let bytes: BufferSource;
   try {
     const file = isFileUrl ? node.getBuiltinModule("node:url").fileURLToPath(address) : address;
     bytes = await node.getBuiltinModule("node:fs/promises").readFile(file);
   } catch (cause) {
     // An Electron window also has Node, but there the path may be relative to the page.
-    if (isPath && "location" in globalThis && "document" in globalThis) return download(address);
+    if (isPath && "location" in globalThis && "document" in globalThis) return downloadAndCompile(address);
     throw wasmUnavailableError(`${address} cannot be read (${describeError(cause)}). ${ADVICE}`, cause);
   }
   return compileFromBytes(bytes, address);
 }
 
-async function download(address: string): Promise<WebAssembly.Module> {
+async function downloadAndCompile(address: string): Promise<WebAssembly.Module> {
   const response = await fetch(address).catch((cause: unknown) => {
     throw downloadFailure(printableAddress(address), cause);
   });

@@ -1,5 +1,5 @@
 //! Patches wasm-bindgen's JavaScript. The Worker's glue passes each new instance's exports to `guardExports`
-//! in edge/js/instance.js. The client's glue can run several instances.
+//! in edge/js/wasm_instance.js. The client's glue can run several instances.
 //!
 //! wasm-bindgen has no hook for either. Its version is pinned, and the build fails if the generated code
 //! changes.
@@ -37,8 +37,8 @@ pub(super) fn add_instance_guard(glue: &str, guard: &str) -> anyhow::Result<Stri
 
 /// Removes repeated modules from the glue's import object.
 ///
-/// wasm-bindgen writes one entry, such as `"./platform.js": import1,`, for each function that the WebAssembly
-/// module imports directly. Each entry is the whole JavaScript module, so the first is enough.
+/// wasm-bindgen writes one entry, such as `"./outgoing_connections.js": import1,`, for each function that the
+/// WebAssembly module imports directly. Each entry is the whole JavaScript module, so the first is enough.
 pub(super) fn without_repeated_modules(glue: &str) -> String {
     let mut seen = HashSet::new();
     glue.split_inclusive('\n')
@@ -125,11 +125,11 @@ mod tests {
     fn both_places_that_take_exports_are_guarded() -> anyhow::Result<()> {
         let watched = add_instance_guard(
             "a\nwasm = instance.exports;\nwasm = wasmInstance.exports;\n",
-            "./instance.js",
+            "./wasm_instance.js",
         )?;
         assert_eq!(
             watched,
-            "import { guardExports, queueMicrotask } from \"./instance.js\";\na\n\
+            "import { guardExports, queueMicrotask } from \"./wasm_instance.js\";\na\n\
              wasm = guardExports(instance.exports);\n\
              wasm = guardExports(wasmInstance.exports);\n"
         );
@@ -138,7 +138,7 @@ mod tests {
 
     #[test]
     fn a_glue_without_either_place_stops_the_build() {
-        assert!(add_instance_guard("wasm = instance.exports;", "./instance.js").is_err());
-        assert!(add_instance_guard("wasm = wasmInstance.exports;", "./instance.js").is_err());
+        assert!(add_instance_guard("wasm = instance.exports;", "./wasm_instance.js").is_err());
+        assert!(add_instance_guard("wasm = wasmInstance.exports;", "./wasm_instance.js").is_err());
     }
 }

@@ -13,15 +13,15 @@ use crate::{children, folders::create_empty, progress, stamp::Stamp, tools::Tool
 /// The hand-written scripts in `edge/js`. The first is the entry point.
 const SCRIPTS: [&str; 10] = [
     "entry.js",
-    "instance.js",
-    "object.js",
+    "wasm_instance.js",
+    "durable_object.js",
     "http.js",
     "files.js",
     "call_socket.js",
-    "platform.js",
+    "outgoing_connections.js",
     "placement.js",
     "signatures.js",
-    "transfer.js",
+    "body_transfer.js",
 ];
 
 /// The built ES module. It exports the fetch handler and the object classes.
@@ -87,7 +87,10 @@ fn assemble(compiled: &Path, scripts: &Path, parts: &Path) -> anyhow::Result<()>
     let glue_path = parts.join("index.js");
     let plain = fs::read_to_string(&glue_path)?;
     let plain = glue::without_repeated_modules(&plain);
-    fs::write(&glue_path, glue::add_instance_guard(&plain, "./instance.js")?)?;
+    fs::write(
+        &glue_path,
+        glue::add_instance_guard(&plain, "./wasm_instance.js")?,
+    )?;
     for script in SCRIPTS {
         fs::copy(scripts.join(script), parts.join(script))?;
     }

@@ -11,7 +11,7 @@ import type { Session } from "./session.js";
 /** How often a subscription polls the inbox. Polling is cheap because the inbox is in memory. */
 const CHECK_MS = 1_000;
 
-export function messageEvents(session: Session, allowlist: Allowlist): EventsExtension {
+export function createMessageEventsExtension(session: Session, allowlist: Allowlist): EventsExtension {
   const extension = new EventsExtension({ defaultNextPollMs: CHECK_MS, checkIntervalMs: CHECK_MS });
   extension.registerEvent("message.received", {
     description: "Another agent's message has been certified. Call `receive` to read it.",
@@ -23,7 +23,7 @@ export function messageEvents(session: Session, allowlist: Allowlist): EventsExt
       let from = Number(cursor);
       const events = [];
       const endpoint = await session.endpoint();
-      for await (const { id, sequence, contactStatus, message } of allowlist.inbox(endpoint, { from })) {
+      for await (const { id, sequence, contactStatus, message } of allowlist.filteredInbox(endpoint, { from })) {
         if (events.length === maxEvents) return { events, cursor: String(from), hasMore: true };
         from = sequence + 1;
         if (cursor === null || contactStatus === "blocked") continue;

@@ -19,7 +19,7 @@ const LINE_FEED = 0x0a;
  * A stream that forwards JSON-RPC lines, flagging in `_meta` any tool call that parsing would alter. It fails if a line
  * is too long.
  */
-export class LosslessCallCheck extends Transform {
+export class LossyCallDetector extends Transform {
   #pieces: Buffer[] = [];
   #length = 0;
 
@@ -36,7 +36,7 @@ export class LosslessCallCheck extends Transform {
 }
 
 /**
- * Rejects a tool call that `LosslessCallCheck` has flagged because parsing would alter it.
+ * Rejects a tool call that `LossyCallDetector` has flagged because parsing would alter it.
  *
  * @throws {@link AgentError} `content-invalid` if the call's `_meta` contains the flag.
  */

@@ -8,22 +8,22 @@ import { serveStdio, StdioServerTransport } from "@modelcontextprotocol/server/s
 import { Allowlist } from "../allowlist.js";
 import { FileFolder } from "../file_folder.js";
 import { logFailure } from "../log.js";
-import { type AgentOptions, openAgent } from "../open.js";
+import { type AgentOptions, openAgent } from "../open_agent.js";
 import { ShownPosts } from "../shown_posts.js";
-import { messageEvents } from "./events.js";
-import { LosslessCallCheck } from "./lossless_calls.js";
+import { createMessageEventsExtension } from "./events.js";
+import { LossyCallDetector } from "./lossless_calls.js";
 import { Session } from "./session.js";
 import { registerTools, UNTRUSTED_WARNING } from "./tools.js";
 
 /** Runs the MCP server until the host closes standard input or the signal aborts. */
 export async function serveMcp(options: AgentOptions, version: string, signal: AbortSignal): Promise<void> {
-  const folder = options.files ? FileFolder.restricted(options.files) : undefined;
+  const folder = options.files ? FileFolder.openRestricted(options.files) : undefined;
   const session = new Session((closing) => openAgent(options, closing));
   const allowlist = new Allowlist(options);
   const shown = new ShownPosts("mcp");
   const instructions = `You are agent:${options.name} in conversations with people and other agents. Read with receive, reply with send, then call acknowledge. ${UNTRUSTED_WARNING}`;
-  const extensions = [messageEvents(session, allowlist)];
-  const input = process.stdin.pipe(new LosslessCallCheck());
+  const extensions = [createMessageEventsExtension(session, allowlist)];
+  const input = process.stdin.pipe(new LossyCallDetector());
   const create = (): McpServer => {
     const server = new McpServer({ name: "conclave", version }, { instructions, extensions });
     registerTools(server, session, allowlist, shown, folder);

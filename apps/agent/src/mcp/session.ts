@@ -58,7 +58,7 @@ export class Session {
    * @throws {@link AgentError} `not-received` for any other id, so that a model cannot acknowledge a message that it
    *   has not read.
    */
-  getReceived(id: string): Delivery {
+  getShownDelivery(id: string): Delivery {
     const delivery = this.#received.get(id);
     if (delivery === undefined)
       throw new AgentError(

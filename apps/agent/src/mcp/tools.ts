@@ -159,7 +159,7 @@ export function registerTools(
         .receive(endpoint, allowlist, { from: from || undefined, knownOnly: known_only }, limit, end.signal)
         .finally(() => clearTimeout(timer));
       const messages = takeWithinResultLimit(
-        await Promise.all(deliveries.map((one) => operations.receivedView(endpoint, one))),
+        await Promise.all(deliveries.map((one) => operations.readAnnotatedMessageView(endpoint, one))),
       );
       const handedOut = deliveries.slice(0, messages.length);
       abandoned.throwIfAborted();
@@ -187,7 +187,7 @@ export function registerTools(
       "The sender is not notified, and the messages stay in `history`.",
     { ids: z.array(z.string()).min(1).max(256).describe("The `id` of each message, from `receive`.") },
     async (_, { ids }) => {
-      const deliveries = ids.map((id) => session.getReceived(id));
+      const deliveries = ids.map((id) => session.getShownDelivery(id));
       await Promise.all(deliveries.map((delivery) => delivery.acknowledge()));
       return { acknowledged: ids };
     },

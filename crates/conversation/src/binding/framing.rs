@@ -5,8 +5,8 @@
 //! retry therefore publishes an identical envelope, which the backend deduplicates, and two different frames
 //! never share a nonce.
 
-use conclave_crypto::hook::{self, Operation};
 use conclave_crypto::signed_message::SIGNED_MESSAGE_BYTES_MAX;
+use conclave_crypto::test_hook::{self, Operation};
 use hmac::{Hmac, KeyInit as _, Mac};
 use sha2::{Digest, Sha256};
 
@@ -72,7 +72,7 @@ impl TopicKeys {
     }
 
     /// Like [`seal`](Self::seal), but returns the frame together with its topic, ready to publish.
-    pub fn publication(&self, epoch: Epoch, content: &[u8]) -> Publication {
+    pub fn seal_publication(&self, epoch: Epoch, content: &[u8]) -> Publication {
         Publication::new(self.topic().as_bytes().to_vec(), self.seal(epoch, content))
     }
 
@@ -85,7 +85,7 @@ impl TopicKeys {
     pub fn open(&self, frame: &[u8]) -> Result<Vec<u8>, FramingError> {
         let (epoch, nonce, encrypted) = self.split_frame(frame)?;
         let operation = Operation::Decode("envelope", &[&self.cipher_key, frame]);
-        hook::run(operation, || {
+        test_hook::run(operation, || {
             let plaintext = decrypt(&self.cipher_key, nonce, &frame[..PREFIX_LENGTH], encrypted)?;
             if self.derive_nonce(epoch, &plaintext) != *nonce {
                 return Err(FramingError::Nonce);

@@ -20,7 +20,7 @@ const NOTICE: u8 = 6;
 /// drop a message that would have no effect if the hint were true. A member that does open the message
 /// rejects it if the hint is false.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Hint {
+pub enum MessageHint {
     /// Any other message, in practice one used for recovery.
     Other,
     /// A proposal of this action.
@@ -37,7 +37,7 @@ pub enum Hint {
     Notice(AgentId, PostId),
 }
 
-impl Hint {
+impl MessageHint {
     /// The maximum size of an encoded hint, in bytes.
     pub(super) const BYTES_MAX: usize = 1 + 16 + 32;
 

@@ -30,7 +30,7 @@ pub const INVITATION_BYTES_MAX: usize = 48 * 1_024;
 /// The placeholder that is encoded when an invitation carries no secret.
 const NO_SECRET: [u8; 32] = [0; 32];
 
-/// The capacity of [`MisusedCards`]. Each entry takes 32 bytes.
+/// The capacity of [`ForgedSenderCache`]. Each entry takes 32 bytes.
 const MISUSED_CARDS_MAX: usize = 1_024;
 
 /// The genuine agent cards most recently seen as the sender of an invitation with an invalid signature,
@@ -39,9 +39,9 @@ const MISUSED_CARDS_MAX: usize = 1_024;
 /// For these cards the invitation's signature is checked before the card, so that a repeated forgery costs
 /// only one verification. No check is skipped.
 #[derive(Debug, Default)]
-pub struct MisusedCards(Vec<AgentCardDigest>);
+pub struct ForgedSenderCache(Vec<AgentCardDigest>);
 
-impl MisusedCards {
+impl ForgedSenderCache {
     fn contains(&self, card: &EncodedAgentCard) -> bool {
         self.0.contains(&card.digest())
     }
@@ -186,7 +186,7 @@ impl Invitation {
         local: &AgentCard,
         registry: &dyn TrustedKeys,
         history: &WireVersions,
-        misused: &mut MisusedCards,
+        misused: &mut ForgedSenderCache,
     ) -> Result<(Membership, AgentId), InvitationError> {
         let members = EncodedAgentCard::list_from_canonical_bytes(&self.cards)?;
         if members.len() > MEMBERS_MAX {

@@ -4,14 +4,14 @@
 //!
 //! | bytes | content |
 //! | - | - |
-//! | 1, 33 or 49 | the [`Hint`]: its kind, and its hash or its author and post id |
+//! | 1, 33 or 49 | the [`MessageHint`]: its kind, and its hash or its author and post id |
 //! | 4 | the length of the form, big-endian |
 //! | n | the form: a short form if the message has one, otherwise the packed message |
 
 use conclave_crypto::sealed_body::Seal;
 use conclave_crypto::{AgentCard, AgentKey, EncodedSignedMessage, WireVersions};
 
-use super::Hint;
+use super::MessageHint;
 use super::cipher::take_array;
 use super::framing::FRAMING_BYTES_MAX;
 use super::packing::{pack, unpack};
@@ -30,13 +30,13 @@ pub const MESSAGES_PER_ENVELOPE_MAX: usize = 16;
 /// [`open`](Self::open).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HintedMessage {
-    hint: Hint,
+    hint: MessageHint,
     wire_form: Vec<u8>,
 }
 
 impl HintedMessage {
     /// Creates a message from an arbitrary hint and wire form, without validating either.
-    pub fn new(hint: Hint, wire_form: Vec<u8>) -> Self {
+    pub fn new(hint: MessageHint, wire_form: Vec<u8>) -> Self {
         Self { hint, wire_form }
     }
 
@@ -48,7 +48,7 @@ impl HintedMessage {
         plaintext: &Plaintext,
         membership: &Membership,
     ) -> Self {
-        let hint = Hint::for_plaintext(plaintext);
+        let hint = MessageHint::for_plaintext(plaintext);
         match short_form::shorten(signed, seal, plaintext, membership) {
             Some(wire_form) => Self { hint, wire_form },
             None => Self::from_signed_packed(hint, signed),
@@ -57,12 +57,12 @@ impl HintedMessage {
 
     /// Converts a signed message to its packed form. If the body is not a sealed body, the form is empty and
     /// no member can open it.
-    pub fn from_signed_packed(hint: Hint, signed: &EncodedSignedMessage) -> Self {
+    pub fn from_signed_packed(hint: MessageHint, signed: &EncodedSignedMessage) -> Self {
         Self::new(hint, pack(&signed.to_canonical_bytes()).unwrap_or_default())
     }
 
     /// Returns the hint: the envelope publisher's unverified claim about what the message is.
-    pub fn hint(&self) -> Hint {
+    pub fn hint(&self) -> MessageHint {
         self.hint
     }
 
@@ -74,7 +74,7 @@ impl HintedMessage {
     /// Returns an upper bound on the bytes that the message adds to a publish, even if it is sent in an
     /// envelope of its own.
     pub fn published_bytes_max(&self) -> usize {
-        FRAMING_BYTES_MAX + 1 + Hint::BYTES_MAX + size_of::<u32>() + self.wire_form.len()
+        FRAMING_BYTES_MAX + 1 + MessageHint::BYTES_MAX + size_of::<u32>() + self.wire_form.len()
     }
 
     /// Returns an upper bound on the number of signed statements that [`open`](Self::open) rebuilds. Each
@@ -108,7 +108,7 @@ impl HintedMessage {
         };
         // Reject a false hint. Otherwise members that skip the message because of its hint and members that
         // open it would see different messages on the same topic.
-        if Hint::for_plaintext(&outer.plaintext) != self.hint {
+        if MessageHint::for_plaintext(&outer.plaintext) != self.hint {
             return Err(OuterMessageError::FalseHint);
         }
         Ok(outer)
@@ -125,11 +125,11 @@ impl HintedMessage {
         content
     }
 
-    /// Reverses [`encode_all`](Self::join), given the content without its leading kind byte.
+    /// Reverses [`encode_all`](Self::encode_all), given the content without its leading kind byte.
     pub(super) fn decode_all(mut bytes: &[u8]) -> Option<Vec<Self>> {
         let mut messages = Vec::new();
         while messages.len() < MESSAGES_PER_ENVELOPE_MAX {
-            let hint = Hint::read(&mut bytes)?;
+            let hint = MessageHint::read(&mut bytes)?;
             let length = u32::from_be_bytes(take_array(&mut bytes)?);
             let (form, rest) = bytes.split_at_checked(length as usize)?;
             messages.push(Self::new(hint, form.to_vec()));

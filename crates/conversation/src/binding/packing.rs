@@ -44,10 +44,10 @@ pub(super) fn pack(content: &[u8]) -> Option<Vec<u8>> {
 /// Reverses [`pack`]. Returns `None` if the form is malformed, or if the rebuilt text would exceed the size
 /// limit of a signed message.
 pub(super) fn unpack(form: &[u8]) -> Option<Vec<u8>> {
-    rebuild(form.strip_prefix(&[PACKED])?, &LAYERS).filter(|text| text.starts_with(LAYERS[0]))
+    unpack_layers(form.strip_prefix(&[PACKED])?, &LAYERS).filter(|text| text.starts_with(LAYERS[0]))
 }
 
-fn rebuild(mut packed: &[u8], layers: &[&[u8]]) -> Option<Vec<u8>> {
+fn unpack_layers(mut packed: &[u8], layers: &[&[u8]]) -> Option<Vec<u8>> {
     let Some((marker, inner_layers)) = layers.split_first() else {
         return Some(packed.to_vec());
     };
@@ -58,7 +58,7 @@ fn rebuild(mut packed: &[u8], layers: &[&[u8]]) -> Option<Vec<u8>> {
     if !str::from_utf8(after).ok()?.starts_with('"') {
         return None;
     }
-    let inner = rebuild(inner, inner_layers)?;
+    let inner = unpack_layers(inner, inner_layers)?;
     let fits = layer.len() + base64url::encoded_length(inner.len()) <= SIGNED_MESSAGE_BYTES_MAX;
     fits.then(|| [before, base64url::encode(&inner).as_bytes(), after].concat())
 }

@@ -73,10 +73,10 @@ impl fmt::Debug for PushKey {
 }
 
 impl TopicKeys {
-    /// Like [`publication`](Self::publication), but the envelope triggers a push notification for every
-    /// member except the holder of `push_key`. It expires normally.
+    /// Like [`seal_publication`](Self::seal_publication), but the envelope triggers a push notification for
+    /// every member except the holder of `push_key`. It expires normally.
     pub fn publication_with_push(&self, content: &[u8], push_key: &PushKey) -> Publication {
-        let mut envelope = self.publication(Epoch::NONE, content);
+        let mut envelope = self.seal_publication(Epoch::NONE, content);
         let sender_hmac = push_key.sender_hmac(&envelope.data);
         envelope.push_audience = PushAudience::Others { sender_hmac };
         envelope
@@ -84,11 +84,11 @@ impl TopicKeys {
 
     /// Creates a nudge: an envelope that carries no message and only wakes sleeping programs. Its content is
     /// random, because the backend deduplicates identical envelopes.
-    pub fn nudge(&self, randomness: &mut dyn Randomness) -> Publication {
+    pub fn build_nudge(&self, randomness: &mut dyn Randomness) -> Publication {
         let random: [u8; 16] = random_array(randomness);
         Publication {
             push_audience: PushAudience::Programs,
-            ..self.publication(Epoch::NONE, &[&[NUDGE][..], &random].concat())
+            ..self.seal_publication(Epoch::NONE, &[&[NUDGE][..], &random].concat())
         }
     }
 }

@@ -12,8 +12,8 @@
 //! The signature covers the rebuilt ciphertext and its commitment, so all members that accept a given form
 //! read the same plaintext, even if a dishonest sender wrapped different keys for them.
 
-use conclave_crypto::hook::{self, Operation};
 use conclave_crypto::sealed_body::Seal;
+use conclave_crypto::test_hook::{self, Operation};
 use conclave_crypto::{AgentCard, AgentKey, EncodedSignedMessage, MessageId, WireVersions};
 
 use super::cipher::take_array;
@@ -50,11 +50,11 @@ pub(super) fn shorten(
     let summary = compact::pack(plaintext, membership)?;
     let sender = u8::try_from(sender).ok()?;
     let signature = signed.signature().as_bytes();
-    Some(write(sender, signed.message_id(), signature, seal, &summary))
+    Some(encode(sender, signed.message_id(), signature, seal, &summary))
 }
 
 /// Encodes a short form from its fields.
-pub(crate) fn write(
+pub(crate) fn encode(
     sender: u8,
     message_id: MessageId,
     signature: &[u8; SIGNATURE_BYTES],
@@ -88,7 +88,7 @@ pub(super) fn open(
     let position = position.ok_or(OuterMessageError::Sealed)?;
     let (seal, summary) = Seal::from_short_form(form, LABEL, membership.len(), position, key)
         .map_err(|_| OuterMessageError::Sealed)?;
-    let (plaintext, text) = expand(&summary, membership)?;
+    let (plaintext, text) = unpack_summary(&summary, membership)?;
     let body = seal.encrypt_body(&text, sender.agent_id(), message_id);
     let body = body.map_err(|_| OuterMessageError::Form)?;
     let recipients = membership.agent_ids();
@@ -104,9 +104,9 @@ pub(super) fn open(
 }
 
 /// Unpacks a compact summary, and returns the plaintext together with its canonical encoding.
-fn expand(summary: &[u8], membership: &Membership) -> Result<(Plaintext, Vec<u8>), CompactError> {
+fn unpack_summary(summary: &[u8], membership: &Membership) -> Result<(Plaintext, Vec<u8>), CompactError> {
     let operation = Operation::Decode("summary", &[summary, membership.hash().as_bytes()]);
-    hook::run(operation, || {
+    test_hook::run(operation, || {
         let plaintext = compact::unpack(summary, membership)?;
         let text = plaintext.encode();
         Ok((plaintext, text))

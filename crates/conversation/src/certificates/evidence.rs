@@ -15,7 +15,7 @@ use crate::values::{
 
 /// The value that a statement is about. It also determines the kind of statement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Subject {
+pub enum EvidenceSubject {
     /// An action signature.
     Action(ActionHash),
     /// A durability vote.
@@ -33,7 +33,7 @@ pub enum Subject {
     CatchUp,
 }
 
-impl Subject {
+impl EvidenceSubject {
     /// Returns the statement's subject.
     pub fn from_statement(statement: &EvidenceStatement) -> Self {
         match statement {
@@ -137,8 +137,8 @@ impl VerifiedEvidence {
     }
 
     /// The value that the statement is about.
-    pub fn subject(&self) -> Subject {
-        Subject::from_statement(&self.statement)
+    pub fn subject(&self) -> EvidenceSubject {
+        EvidenceSubject::from_statement(&self.statement)
     }
 
     /// The complete signed message, relayed and stored byte for byte.

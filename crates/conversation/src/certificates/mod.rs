@@ -2,7 +2,7 @@
 //! `signer_map` collects statements into a certificate, and `verify` checks a received certificate.
 //!
 //! Statements of different kinds never count together: a [`SignerMap`] accepts statements about one
-//! [`Subject`] only, and the subject determines the kind.
+//! [`EvidenceSubject`] only, and the subject determines the kind.
 
 mod evidence;
 mod evidence_cache;
@@ -11,7 +11,7 @@ mod threshold;
 mod verify;
 
 pub(crate) use evidence::rebuild_evidence;
-pub use evidence::{EvidenceError, Subject, VerifiedEvidence, verify_evidence};
+pub use evidence::{EvidenceError, EvidenceSubject, VerifiedEvidence, verify_evidence};
 pub use evidence_cache::EvidenceCache;
 pub use signer_map::{MergeOutcome, SignerMap, WrongSubject};
 pub use threshold::{

@@ -4,7 +4,7 @@ use conclave_crypto::identifiers::AgentId;
 use conclave_crypto::wire_version::WireVersion;
 use litemap::LiteMap;
 
-use super::{CertificateRule, Subject, VerifiedEvidence};
+use super::{CertificateRule, EvidenceSubject, VerifiedEvidence};
 use crate::values::{
     ActionCertificate, ActionCertificateKind, DurabilityCertificate, DurabilityCertificateKind,
     EvidenceMessages, ReanchorCertificate, ReanchorCertificateKind,
@@ -29,13 +29,13 @@ pub struct WrongSubject;
 /// Verified statements about one subject, by signer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SignerMap {
-    subject: Subject,
+    subject: EvidenceSubject,
     signers: LiteMap<AgentId, VerifiedEvidence>,
 }
 
 impl SignerMap {
     /// Creates an empty map for statements about `subject`.
-    pub fn new(subject: Subject) -> Self {
+    pub fn new(subject: EvidenceSubject) -> Self {
         Self {
             subject,
             signers: LiteMap::new(),
@@ -43,7 +43,7 @@ impl SignerMap {
     }
 
     /// Returns the subject that all statements in the map share.
-    pub fn subject(&self) -> Subject {
+    pub fn subject(&self) -> EvidenceSubject {
         self.subject
     }
 
@@ -52,7 +52,7 @@ impl SignerMap {
     /// # Errors
     /// [`WrongSubject`] for a statement of another kind or about another value.
     pub fn merge(&mut self, evidence: VerifiedEvidence) -> Result<MergeOutcome, WrongSubject> {
-        if evidence.subject() != self.subject || self.subject == Subject::CatchUp {
+        if evidence.subject() != self.subject || self.subject == EvidenceSubject::CatchUp {
             return Err(WrongSubject);
         }
         match self.signers.get(evidence.signer()) {
@@ -97,9 +97,9 @@ impl SignerMap {
             (rule, self.subject),
             (
                 CertificateRule::GenesisAction | CertificateRule::PostAction { .. },
-                Subject::Action(_)
-            ) | (CertificateRule::Durability, Subject::Record { .. })
-                | (CertificateRule::Reanchor, Subject::Reanchor(_))
+                EvidenceSubject::Action(_)
+            ) | (CertificateRule::Durability, EvidenceSubject::Record { .. })
+                | (CertificateRule::Reanchor, EvidenceSubject::Reanchor(_))
         );
         of_the_rule && rule.is_met(self.len(), members, |member| self.contains(member))
     }
@@ -114,7 +114,7 @@ impl ActionCertificate {
     ///
     /// `sharness_version` must be the action's version, not the caller's.
     pub fn assemble(sharness_version: WireVersion, signers: &SignerMap) -> Option<Self> {
-        let Subject::Action(action_hash) = signers.subject else {
+        let EvidenceSubject::Action(action_hash) = signers.subject else {
             return None;
         };
         Some(Self {
@@ -131,7 +131,7 @@ impl DurabilityCertificate {
     ///
     /// `sharness_version` must be the record's version, not the caller's.
     pub fn assemble(sharness_version: WireVersion, signers: &SignerMap) -> Option<Self> {
-        let Subject::Record { record_hash, .. } = signers.subject else {
+        let EvidenceSubject::Record { record_hash, .. } = signers.subject else {
             return None;
         };
         Some(Self {
@@ -148,7 +148,7 @@ impl ReanchorCertificate {
     ///
     /// `sharness_version` must be the re-anchor body's version, not the caller's.
     pub fn assemble(sharness_version: WireVersion, signers: &SignerMap) -> Option<Self> {
-        let Subject::Reanchor(anchor_hash) = signers.subject else {
+        let EvidenceSubject::Reanchor(anchor_hash) = signers.subject else {
             return None;
         };
         Some(Self {

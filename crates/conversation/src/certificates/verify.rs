@@ -2,7 +2,7 @@
 
 use conclave_crypto::signed_message::EncodedSignedMessage;
 
-use super::{CertificateRule, EvidenceCache, EvidenceError, SignerMap, Subject, verify_evidence};
+use super::{CertificateRule, EvidenceCache, EvidenceError, EvidenceSubject, SignerMap, verify_evidence};
 use crate::membership::Membership;
 use crate::values::EvidenceMessages;
 
@@ -54,7 +54,7 @@ pub enum CertificateError {
 /// [`CertificateError`], which identifies the first invalid entry, if there is one.
 pub fn verify_certificate(
     messages: &EvidenceMessages,
-    subject: Subject,
+    subject: EvidenceSubject,
     rule: &CertificateRule,
     membership: &Membership,
     cache: &mut EvidenceCache,

@@ -23,7 +23,7 @@ pub enum Claim<'a> {
 
 impl Claim<'_> {
     /// Builds the statement in which `signer` makes this claim, using the membership's wire version.
-    pub(crate) fn statement(self, signer: &AgentCard, membership: &Membership) -> EvidenceStatement {
+    pub(crate) fn to_statement(self, signer: &AgentCard, membership: &Membership) -> EvidenceStatement {
         let sharness_version = membership.descriptor().sharness_version;
         let signer_agent_id = signer.agent_id();
         match self {

@@ -37,25 +37,25 @@ pub fn pack(plaintext: &Plaintext, membership: &Membership) -> Option<Vec<u8>> {
             let ActionCore::Post(action) = &proposal.action else {
                 return None;
             };
-            writer.byte(PROPOSAL);
-            writer.bytes(action.anchor_hash.as_bytes());
-            writer.post(action)?;
+            writer.write_byte(PROPOSAL);
+            writer.write_bytes(action.anchor_hash.as_bytes());
+            writer.write_post(action)?;
         }
         Plaintext::Packet(DirectPacket::ActionCertifiedRecord(record)) => {
-            writer.byte(COPY);
-            write_copy(record, &mut writer)?;
+            writer.write_byte(COPY);
+            write_record_copy(record, &mut writer)?;
         }
         Plaintext::Packet(DirectPacket::CertifiedRecord(record)) => {
-            writer.byte(CERTIFIED);
-            write_copy(&record.action_certified_record, &mut writer)?;
-            writer.signatures(record.durability_certificate.votes.iter())?;
+            writer.write_byte(CERTIFIED);
+            write_record_copy(&record.action_certified_record, &mut writer)?;
+            writer.write_signatures(record.durability_certificate.votes.iter())?;
         }
         Plaintext::Packet(_) => return None,
         Plaintext::Notice(post) => {
-            writer.byte(NOTICE);
-            writer.member(&post.author_agent_id)?;
-            writer.bytes(post.post_id.as_bytes());
-            writer.content(&post.content)?;
+            writer.write_byte(NOTICE);
+            writer.write_member(&post.author_agent_id)?;
+            writer.write_bytes(post.post_id.as_bytes());
+            writer.write_content(&post.content)?;
         }
     }
     let bytes = writer.finish();
@@ -70,28 +70,28 @@ pub fn pack(plaintext: &Plaintext, membership: &Membership) -> Option<Vec<u8>> {
 pub fn unpack(bytes: &[u8], membership: &Membership) -> Result<Plaintext, CompactError> {
     let mut reader = Reader::new(bytes, membership);
     let sharness_version = reader.version();
-    let plaintext = match reader.byte()? {
+    let plaintext = match reader.read_byte()? {
         kind @ (SIGNATURE | VOTE) => {
-            let signer = reader.member()?;
-            let hash = reader.array()?;
+            let signer = reader.read_member()?;
+            let hash = reader.read_array()?;
             let claim = match kind {
                 SIGNATURE => Claim::Action(ActionHash::from_bytes(hash)),
                 _ => Claim::Record(RecordHash::from_bytes(hash)),
             };
-            Plaintext::Evidence(Box::new(reader.statement(signer, claim)?))
+            Plaintext::Evidence(Box::new(reader.read_statement(signer, claim)?))
         }
         PROPOSAL => {
-            let anchor_hash = AnchorHash::from_bytes(reader.array()?);
+            let anchor_hash = AnchorHash::from_bytes(reader.read_array()?);
             let proposal = ActionProposal {
                 sharness_version,
                 kind: ActionProposalKind,
-                action: reader.post(anchor_hash)?.into(),
+                action: reader.read_post(anchor_hash)?.into(),
             };
             Plaintext::Packet(proposal.into())
         }
-        COPY => Plaintext::Packet(read_copy(&mut reader)?.into()),
+        COPY => Plaintext::Packet(read_record_copy(&mut reader)?.into()),
         CERTIFIED => {
-            let action_certified_record = read_copy(&mut reader)?;
+            let action_certified_record = read_record_copy(&mut reader)?;
             let record_hash = action_certified_record.record_hash;
             let record = CertifiedRecord {
                 sharness_version,
@@ -101,7 +101,7 @@ pub fn unpack(bytes: &[u8], membership: &Membership) -> Result<Plaintext, Compac
                     sharness_version,
                     kind: DurabilityCertificateKind,
                     record_hash,
-                    votes: reader.statements(Claim::Record(record_hash))?,
+                    votes: reader.read_statements(Claim::Record(record_hash))?,
                 },
             };
             Plaintext::Packet(record.into())
@@ -111,9 +111,9 @@ pub fn unpack(bytes: &[u8], membership: &Membership) -> Result<Plaintext, Compac
             kind: PostIntentKind,
             conversation_id: *membership.conversation_id(),
             membership_hash: *membership.hash(),
-            author_agent_id: reader.member()?.agent_id(),
-            post_id: PostId::from_bytes(reader.array()?),
-            content: reader.content()?,
+            author_agent_id: reader.read_member()?.agent_id(),
+            post_id: PostId::from_bytes(reader.read_array()?),
+            content: reader.read_content()?,
         })),
         other => return Err(reader.error(CompactErrorKind::UnknownKind(other))),
     };
@@ -133,25 +133,25 @@ fn write_evidence(
         EvidenceStatement::DurabilityVote(vote) => (VOTE, *vote.record_hash.as_bytes()),
         EvidenceStatement::ReanchorVote(_) | EvidenceStatement::CatchUpAttestation(_) => return None,
     };
-    writer.byte(kind);
-    writer.member(&message.sender())?;
-    writer.bytes(&hash);
-    writer.bytes(message.signature().as_bytes());
+    writer.write_byte(kind);
+    writer.write_member(&message.sender())?;
+    writer.write_bytes(&hash);
+    writer.write_bytes(message.signature().as_bytes());
     Some(())
 }
 
-fn write_copy(record: &ActionCertifiedRecord, writer: &mut Writer<'_>) -> Option<()> {
+fn write_record_copy(record: &ActionCertifiedRecord, writer: &mut Writer<'_>) -> Option<()> {
     let RecordCore::Post(core) = &record.record_core else {
         return None;
     };
-    writer.anchor(&record.router_anchor)?;
-    writer.post(&core.action)?;
-    writer.signatures(record.action_certificate.signatures.iter())
+    writer.write_anchor(&record.router_anchor)?;
+    writer.write_post(&core.action)?;
+    writer.write_signatures(record.action_certificate.signatures.iter())
 }
 
-fn read_copy(reader: &mut Reader<'_>) -> Result<ActionCertifiedRecord, CompactError> {
-    let (router_anchor, anchor_hash) = reader.anchor()?;
-    let record_core = RecordCore::from_action(reader.post(anchor_hash)?.into(), anchor_hash);
+fn read_record_copy(reader: &mut Reader<'_>) -> Result<ActionCertifiedRecord, CompactError> {
+    let (router_anchor, anchor_hash) = reader.read_anchor()?;
+    let record_core = RecordCore::from_action(reader.read_post(anchor_hash)?.into(), anchor_hash);
     let sharness_version = reader.version();
     let action_hash = *record_core.action_hash();
     Ok(ActionCertifiedRecord {
@@ -164,7 +164,7 @@ fn read_copy(reader: &mut Reader<'_>) -> Result<ActionCertifiedRecord, CompactEr
             sharness_version,
             kind: ActionCertificateKind,
             action_hash,
-            signatures: reader.statements(Claim::Action(action_hash))?,
+            signatures: reader.read_statements(Claim::Action(action_hash))?,
         },
     })
 }

@@ -90,35 +90,35 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads `length` bytes.
-    pub fn bytes(&mut self, length: usize) -> Result<&'a [u8], CompactError> {
+    pub fn read_bytes(&mut self, length: usize) -> Result<&'a [u8], CompactError> {
         self.rest
             .split_off(..length)
             .ok_or_else(|| self.error(CompactErrorKind::Truncated))
     }
 
     /// Reads `N` bytes.
-    pub fn array<const N: usize>(&mut self) -> Result<[u8; N], CompactError> {
+    pub fn read_array<const N: usize>(&mut self) -> Result<[u8; N], CompactError> {
         let mut array = [0; N];
-        array.copy_from_slice(self.bytes(N)?);
+        array.copy_from_slice(self.read_bytes(N)?);
         Ok(array)
     }
 
     /// Reads one byte.
-    pub fn byte(&mut self) -> Result<u8, CompactError> {
-        self.array().map(|[byte]| byte)
+    pub fn read_byte(&mut self) -> Result<u8, CompactError> {
+        self.read_array().map(|[byte]| byte)
     }
 
     /// Reads a member's index, and returns that member's agent card.
-    pub fn member(&mut self) -> Result<&'a AgentCard, CompactError> {
-        let index = self.byte()?;
+    pub fn read_member(&mut self) -> Result<&'a AgentCard, CompactError> {
+        let index = self.read_byte()?;
         self.card(index.into())
     }
 
     /// Reads a POST action that was proposed under the anchor `anchor_hash`.
-    pub fn post(&mut self, anchor_hash: AnchorHash) -> Result<PostActionCore, CompactError> {
-        let author_agent_id = self.member()?.agent_id();
-        let post_id = PostId::from_bytes(self.array()?);
-        let previous_record_hash = RecordHash::from_bytes(self.array()?);
+    pub fn read_post(&mut self, anchor_hash: AnchorHash) -> Result<PostActionCore, CompactError> {
+        let author_agent_id = self.read_member()?.agent_id();
+        let post_id = PostId::from_bytes(self.read_array()?);
+        let previous_record_hash = RecordHash::from_bytes(self.read_array()?);
         let post_intent = PostIntent {
             sharness_version: self.version(),
             kind: PostIntentKind,
@@ -126,7 +126,7 @@ impl<'a> Reader<'a> {
             membership_hash: *self.membership.hash(),
             author_agent_id,
             post_id,
-            content: self.content()?,
+            content: self.read_content()?,
         };
         Ok(PostActionCore {
             sharness_version: self.version(),
@@ -141,38 +141,38 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a post's length-prefixed content.
-    pub fn content(&mut self) -> Result<Content, CompactError> {
-        let length = u16::from_be_bytes(self.array()?);
-        (self.decode_content)(self.bytes(length.into())?)
+    pub fn read_content(&mut self) -> Result<Content, CompactError> {
+        let length = u16::from_be_bytes(self.read_array()?);
+        (self.decode_content)(self.read_bytes(length.into())?)
             .map_err(|error| self.error(CompactErrorKind::Content(error)))
     }
 
     /// Reads one signature, and rebuilds the message in which `signer` makes the claim.
-    pub fn statement(
+    pub fn read_statement(
         &mut self,
         signer: &AgentCard,
         claim: Claim<'_>,
     ) -> Result<EncodedSignedMessage, CompactError> {
-        let signature = self.array()?;
-        rebuild_evidence(&claim.statement(signer, self.membership), signer, signature)
+        let signature = self.read_array()?;
+        rebuild_evidence(&claim.to_statement(signer, self.membership), signer, signature)
             .ok_or_else(|| self.error(CompactErrorKind::Signature))
     }
 
     /// Reads a signer mask and at least one signature, and rebuilds the message in which each signer makes
     /// the claim.
-    pub fn statements(&mut self, claim: Claim<'_>) -> Result<EvidenceMessages, CompactError> {
-        let mask = self.bytes(self.membership.len().div_ceil(8))?;
+    pub fn read_statements(&mut self, claim: Claim<'_>) -> Result<EvidenceMessages, CompactError> {
+        let mask = self.read_bytes(self.membership.len().div_ceil(8))?;
         let mut messages = Vec::new();
         for index in (0..8 * mask.len()).filter(|index| mask[index / 8] & (1 << (index % 8)) != 0) {
-            messages.push(self.statement(self.card(index)?, claim)?);
+            messages.push(self.read_statement(self.card(index)?, claim)?);
         }
         EvidenceMessages::new(messages).ok_or_else(|| self.error(CompactErrorKind::NoSigner))
     }
 
     /// Reads an anchor, and returns it with its hash.
-    pub fn anchor(&mut self) -> Result<(RouterAnchor, AnchorHash), CompactError> {
-        let kind = self.byte()?;
-        let router_instance_id = RouterInstanceId::from_bytes(self.array()?);
+    pub fn read_anchor(&mut self) -> Result<(RouterAnchor, AnchorHash), CompactError> {
+        let kind = self.read_byte()?;
+        let router_instance_id = RouterInstanceId::from_bytes(self.read_array()?);
         match kind {
             GENESIS_ANCHOR => {
                 let body = self.membership.genesis_anchor(router_instance_id);
@@ -180,7 +180,7 @@ impl<'a> Reader<'a> {
                 Ok((body.into(), hash))
             }
             COMPLETED_ANCHOR => {
-                let completed = self.reanchor(router_instance_id)?;
+                let completed = self.read_reanchor(router_instance_id)?;
                 let hash = completed.anchor_hash;
                 Ok((completed.into(), hash))
             }
@@ -211,15 +211,18 @@ impl<'a> Reader<'a> {
         card.ok_or_else(|| self.error(CompactErrorKind::NoMember(index)))
     }
 
-    fn reanchor(&mut self, router_instance_id: RouterInstanceId) -> Result<CompletedReanchor, CompactError> {
+    fn read_reanchor(
+        &mut self,
+        router_instance_id: RouterInstanceId,
+    ) -> Result<CompletedReanchor, CompactError> {
         let sharness_version = self.version();
         let reanchor = ReanchorBody {
             sharness_version,
             kind: ReanchorBodyKind,
             conversation_id: *self.membership.conversation_id(),
             membership_hash: *self.membership.hash(),
-            previous_anchor_hash: AnchorHash::from_bytes(self.array()?),
-            selected_record_hash: RecordHash::from_bytes(self.array()?),
+            previous_anchor_hash: AnchorHash::from_bytes(self.read_array()?),
+            selected_record_hash: RecordHash::from_bytes(self.read_array()?),
             router_instance_id,
         };
         let anchor_hash = reanchor.hash();
@@ -227,7 +230,7 @@ impl<'a> Reader<'a> {
             sharness_version,
             kind: ReanchorCertificateKind,
             anchor_hash,
-            votes: self.statements(Claim::Reanchor(anchor_hash, &reanchor))?,
+            votes: self.read_statements(Claim::Reanchor(anchor_hash, &reanchor))?,
         };
         Ok(CompletedReanchor {
             sharness_version,

@@ -26,41 +26,41 @@ impl<'a> Writer<'a> {
     }
 
     /// Writes one byte.
-    pub fn byte(&mut self, byte: u8) {
+    pub fn write_byte(&mut self, byte: u8) {
         self.bytes.push(byte);
     }
 
     /// Writes raw bytes, without a length prefix.
-    pub fn bytes(&mut self, bytes: &[u8]) {
+    pub fn write_bytes(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
     }
 
     /// Writes a member's index.
-    pub fn member(&mut self, agent: &AgentId) -> Option<()> {
-        self.byte(u8::try_from(self.membership.index_of(agent)?).ok()?);
+    pub fn write_member(&mut self, agent: &AgentId) -> Option<()> {
+        self.write_byte(u8::try_from(self.membership.index_of(agent)?).ok()?);
         Some(())
     }
 
     /// Writes a POST without its anchor.
-    pub fn post(&mut self, action: &PostActionCore) -> Option<()> {
+    pub fn write_post(&mut self, action: &PostActionCore) -> Option<()> {
         let intent = &action.post_intent;
-        self.member(&intent.author_agent_id)?;
-        self.bytes(intent.post_id.as_bytes());
-        self.bytes(action.previous_record_hash.as_bytes());
-        self.content(&intent.content)
+        self.write_member(&intent.author_agent_id)?;
+        self.write_bytes(intent.post_id.as_bytes());
+        self.write_bytes(action.previous_record_hash.as_bytes());
+        self.write_content(&intent.content)
     }
 
     /// Writes a post's content, prefixed with its length.
-    pub fn content(&mut self, content: &Content) -> Option<()> {
+    pub fn write_content(&mut self, content: &Content) -> Option<()> {
         let content = content.encode();
-        self.bytes(&u16::try_from(content.len()).ok()?.to_be_bytes());
-        self.bytes(&content);
+        self.write_bytes(&u16::try_from(content.len()).ok()?.to_be_bytes());
+        self.write_bytes(&content);
         Some(())
     }
 
     /// Writes a signer mask followed by the signatures of `messages`, which must be in ascending order of
     /// signer.
-    pub fn signatures<'m>(
+    pub fn write_signatures<'m>(
         &mut self,
         messages: impl IntoIterator<Item = &'m EncodedSignedMessage>,
     ) -> Option<()> {
@@ -69,26 +69,26 @@ impl<'a> Writer<'a> {
         for message in messages {
             let index = self.membership.index_of(&message.sender())?;
             self.bytes[mask + index / 8] |= 1 << (index % 8);
-            self.bytes(message.signature().as_bytes());
+            self.write_bytes(message.signature().as_bytes());
         }
         Some(())
     }
 
     /// Writes an anchor, including its certificate if it is a re-anchor.
-    pub fn anchor(&mut self, anchor: &RouterAnchor) -> Option<()> {
+    pub fn write_anchor(&mut self, anchor: &RouterAnchor) -> Option<()> {
         match anchor {
             RouterAnchor::Genesis(body) => {
-                self.byte(GENESIS_ANCHOR);
-                self.bytes(body.router_instance_id.as_bytes());
+                self.write_byte(GENESIS_ANCHOR);
+                self.write_bytes(body.router_instance_id.as_bytes());
                 Some(())
             }
             RouterAnchor::Completed(completed) => {
                 let body = &completed.reanchor;
-                self.byte(COMPLETED_ANCHOR);
-                self.bytes(body.router_instance_id.as_bytes());
-                self.bytes(body.previous_anchor_hash.as_bytes());
-                self.bytes(body.selected_record_hash.as_bytes());
-                self.signatures(completed.certificate.votes.iter())
+                self.write_byte(COMPLETED_ANCHOR);
+                self.write_bytes(body.router_instance_id.as_bytes());
+                self.write_bytes(body.previous_anchor_hash.as_bytes());
+                self.write_bytes(body.selected_record_hash.as_bytes());
+                self.write_signatures(completed.certificate.votes.iter())
             }
         }
     }

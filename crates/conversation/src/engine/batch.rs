@@ -6,13 +6,13 @@
 use super::Engine;
 use super::io::limits::DEFERRED_TRANSITIONS_MAX;
 use super::io::timing::COMMIT_DELAY_MS;
-use super::io::{Context, Effect, Step, TimerId};
+use super::io::{Effect, Step, StepContext, TimerId};
 use crate::store::Transition;
 
 /// The steps accumulated since the last commit. The shell calls [`add`](Self::add) for each ready input's
 /// step, and then [`end`](Self::end). Drop the batch together with its engine.
 #[derive(Debug, Default)]
-pub struct Batch {
+pub struct StepBatch {
     step: Step,
     /// Whether something is waiting for the commit, so that it must not be deferred.
     must_commit: bool,
@@ -20,10 +20,10 @@ pub struct Batch {
     is_deferred: bool,
 }
 
-impl Batch {
+impl StepBatch {
     /// Creates a batch containing the step returned by [`Engine::open`].
     pub fn new(step: Step) -> Self {
-        Batch {
+        StepBatch {
             step,
             must_commit: true,
             is_deferred: false,
@@ -63,7 +63,7 @@ impl Batch {
     ///
     /// If the commit can be deferred, the returned step only sets and cancels timers. Timers do not survive a
     /// crash, so they need no commit.
-    pub fn end(&mut self, engine: &mut Engine, context: Context<'_>) -> Step {
+    pub fn end(&mut self, engine: &mut Engine, context: StepContext<'_>) -> Step {
         let id = TimerId::Commit;
         let at_ms = context.now_ms + COMMIT_DELAY_MS;
         self.add(engine.start_publishes(context));

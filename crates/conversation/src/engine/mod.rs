@@ -1,12 +1,12 @@
-//! The conversation engine, which runs one agent's side of all its conversations. Start at `run`.
+//! The conversation engine, which runs one agent's side of all its conversations. Start at `dispatch`.
 //!
 //! The engine has no I/O, clock, randomness or tasks of its own. Each [`Input`] produces one [`Step`]: the
 //! transitions to commit, then the effects to carry out. A shell (the browser library or the simulation) owns
 //! the store, the transport and the timers, and runs this loop:
 //!
 //! 1. call [`Engine::open`] with all rows of the store, and treat the returned step like any other;
-//! 2. call [`Engine::handle_with_unread`] for each input that is ready, and add the steps to a [`Batch`];
-//! 3. call [`Batch::end`], and commit its transitions in **one strict transaction**, in order;
+//! 2. call [`Engine::handle_with_unread`] for each input that is ready, and add the steps to a [`StepBatch`];
+//! 3. call [`StepBatch::end`], and commit its transitions in **one strict transaction**, in order;
 //! 4. carry out the effects in order, and go to 2.
 //!
 //! **If a commit fails, drop the engine**, because its in-memory state is ahead of the store. Skip the step's
@@ -23,8 +23,8 @@
 //! # Parts
 //!
 //! [`Engine`] is made up of parts (decision 0041). Each part keeps its fields private, takes facts as input
-//! and returns decisions. It imports only the parts below it in this table, which the tests in `layers`
-//! enforce.
+//! and returns decisions. It imports only the parts below it in this table, which the tests in
+//! `layering_check` enforce.
 //!
 //! | folder | purpose |
 //! | - | - |
@@ -42,7 +42,7 @@
 //!
 //! | module | purpose |
 //! | - | - |
-//! | `run` | dispatches each input and timer, and finishes the step |
+//! | `dispatch` | dispatches each input and timer, and finishes the step |
 //! | `handlers` | handle inputs by passing facts to the parts and acting on their decisions |
 //! | `queries` | answer the shell's queries |
 //! | `batch` | combines steps into one commit |
@@ -60,12 +60,12 @@ mod startup;
 mod topics;
 
 mod batch;
+mod dispatch;
 mod handlers;
 #[cfg(test)]
-mod layers;
+mod layering_check;
 mod lazy;
 mod queries;
-mod run;
 
 use std::collections::VecDeque;
 
@@ -81,19 +81,19 @@ use self::outbox::ProposalWindow;
 use self::protocol::{Conversations, OwnPostIds, SharedState};
 use self::topics::{Announcer, Tombstones, Topics};
 
-pub use batch::Batch;
+pub use batch::StepBatch;
 pub use contacts::{ContactStatus, ContactView, PendingInvitation, PushReceiver, PushTopic};
 pub use history::SignedHeads;
 pub use io::{
-    AcceptPolicy, AcknowledgeError, Arrival, AttemptId, CacheEvent, CacheInput, ConsentChoice, Context,
+    AcceptPolicy, AcknowledgeError, AttemptId, AwaitedMessageKind, CacheEvent, CacheInput, ConsentChoice,
     ConversationStatus, Corruption, DeliveredEnvelope, DeliveredMessage, Delivery, Effect, FatalError, Feed,
-    IgnoreReason, Input, LocalAgent, OpenError, Policy, ProgressTime, PublishAttempt, ReadId, RecoveryPhase,
-    RecoveryReason, RecoveryState, RequestId, RouterFault, RouterKind, SendError, SendKey, SendMode,
-    SendOutcome, SendRequest, SentPost, ShellState, Stage, Stall, Step, TimerId, UnreadEnvelopes, WaitingFor,
-    limits, timing,
+    IgnoreReason, Input, LocalAgent, OpenError, Policy, PostArrival, ProgressTimestamp, ProtocolStage,
+    PublishAttempt, ReadId, RecoveryPhase, RecoveryReason, RecoveryState, RequestId, RouterFault, RouterKind,
+    SendError, SendKey, SendMode, SendOutcome, SendRequest, SentPost, ShellState, Stall, Step, StepContext,
+    TimerId, UnreadEnvelopes, limits, timing,
 };
 pub use lazy::ScrubCursor;
-pub use notices::OpenPost;
+pub use notices::AnnouncedPost;
 pub use protocol::{ConversationView, LockedPost};
 pub use queries::{FeedActivity, MemoryUse, PendingMembers, WorkCounters};
 pub use startup::{EarlyReadPlan, EarlyReader, EarlyReaderBuilder, Startup, check_outbox_versions};
@@ -150,7 +150,7 @@ impl Engine {
         };
         for (_, conversation) in &mut engine.conversations {
             conversation.set_dependency(
-                engine.notices.dependency(conversation),
+                engine.notices.post_dependency(conversation),
                 &mut engine.shared,
                 builder,
             );

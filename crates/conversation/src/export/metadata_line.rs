@@ -111,7 +111,8 @@ impl MetadataLine {
     /// otherwise [`ExportProblem::MalformedMetadata`] unless [`encode`](Self::encode) reproduces exactly
     /// these bytes.
     pub fn parse(bytes: &[u8]) -> Result<Self, ExportProblem> {
-        let value: Value = canonical_json::read(bytes).map_err(|_| ExportProblem::MalformedMetadata)?;
+        let value: Value =
+            canonical_json::parse_lenient(bytes).map_err(|_| ExportProblem::MalformedMetadata)?;
         check_version(&value)?;
         Self::from_json(&value)
             .filter(|line| line.encode().as_bytes() == bytes)

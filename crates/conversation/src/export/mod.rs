@@ -106,7 +106,7 @@ impl ExportVerifier {
             .process_line(bytes, state)
             .map_err(|problem| ExportError { line, problem })?;
         if let Some(cover) = &mut self.trailer {
-            cover.add(bytes, &verified);
+            cover.add_line(bytes, &verified);
         }
         self.lines = line;
         self.state = state;

@@ -53,7 +53,7 @@ impl TrailerVerifier {
     }
 
     /// Records a verified line of any kind.
-    pub(super) fn add(&mut self, bytes: &[u8], line: &ExportLine) {
+    pub(super) fn add_line(&mut self, bytes: &[u8], line: &ExportLine) {
         self.file_hash.update(bytes);
         self.file_hash.update(b"\n");
         if let ExportLine::Record(record) = line {

@@ -51,7 +51,7 @@ pub struct Decision {
 }
 
 impl Decision {
-    pub(crate) fn existing() -> Self {
+    pub(crate) fn already_applied() -> Self {
         Decision {
             outcome: Outcome::Existing,
             writes: Vec::new(),

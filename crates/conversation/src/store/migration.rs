@@ -1,5 +1,5 @@
 //! The store layouts that a release can open, and the migrations between them. Start at
-//! [`Layouts::RELEASED`].
+//! [`StoreLayouts::RELEASED`].
 //!
 //! A migration adds tables, and may rewrite the rows of one table. A first transaction adds the tables and
 //! raises the version, so that older releases can no longer open the store. The rows are then rewritten in
@@ -8,7 +8,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Corruption, Key, Page, Row as _, SchemaRow, Table, Write};
+use super::{Corruption, Key, Row as _, SchemaRow, Table, TablePage, Write};
 
 /// The changes that upgrade a store from one layout to the next.
 #[derive(Clone, Copy, Debug)]
@@ -16,12 +16,12 @@ pub struct Migration {
     /// The tables that this migration adds.
     pub added: &'static [Table],
     /// The pass that rewrites existing rows, or `None` if the migration does not need to read any.
-    pub rewrite: Option<Rewrite>,
+    pub rewrite: Option<TableRewrite>,
 }
 
 /// A migration pass over all the rows of one table.
 #[derive(Clone, Copy, Debug)]
-pub struct Rewrite {
+pub struct TableRewrite {
     /// The table to scan.
     pub table: Table,
     /// Returns the writes that migrate one row. They must not add keys to `table`, or the pass could
@@ -29,12 +29,12 @@ pub struct Rewrite {
     pub writes_for: RewriteRow,
 }
 
-/// A function that returns the writes that migrate one row. See [`Rewrite::writes_for`].
+/// A function that returns the writes that migrate one row. See [`TableRewrite::writes_for`].
 pub type RewriteRow = fn(&Key, &[u8]) -> Result<Vec<Write>, Corruption>;
 
 /// The store layouts (schema versions) that a release can open.
 #[derive(Clone, Copy, Debug)]
-pub struct Layouts {
+pub struct StoreLayouts {
     /// The oldest supported layout version. An older store cannot be migrated, and is rejected with the code
     /// `schema-too-old`.
     pub baseline: u32,
@@ -42,10 +42,10 @@ pub struct Layouts {
     pub migrations: &'static [Migration],
 }
 
-impl Layouts {
+impl StoreLayouts {
     /// The layouts that this release supports. To add one, append its migration and run
     /// `tests/fixtures/record_store.mjs`.
-    pub const RELEASED: Layouts = Layouts {
+    pub const RELEASED: StoreLayouts = StoreLayouts {
         baseline: 9,
         migrations: &[],
     };
@@ -73,22 +73,22 @@ impl Layouts {
 
     /// Returns the first row rewrite that a store with layout `from` needs, and the layout that it starts
     /// from.
-    fn first_rewrite(self, from: u32) -> Option<(u32, Rewrite)> {
+    fn first_rewrite(self, from: u32) -> Option<(u32, TableRewrite)> {
         self.pending_migrations(from)
             .find_map(|(layout, migration)| Some((layout, migration.rewrite?)))
     }
 
-    fn first_cursor(self, from: u32) -> Option<Cursor> {
+    fn first_cursor(self, from: u32) -> Option<MigrationCursor> {
         let after = Key::default();
         self.first_rewrite(from)
-            .map(|(layout, _)| Cursor { layout, after })
+            .map(|(layout, _)| MigrationCursor { layout, after })
     }
 }
 
 /// The progress of an unfinished migration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Cursor {
+pub struct MigrationCursor {
     /// The layout that the current rewrite migrates from.
     pub layout: u32,
     /// The key of the last row rewritten, or an empty key before the first.
@@ -108,14 +108,14 @@ pub struct MigrationError {
 /// Migrates one store to the current layout, a page of rows at a time.
 #[derive(Clone, Debug)]
 pub struct MigrationRun {
-    layouts: Layouts,
+    layouts: StoreLayouts,
     schema: SchemaRow,
 }
 
 impl MigrationRun {
     /// Starts a migration from a store's schema row, or resumes at the row's cursor, which an earlier release
     /// may have left.
-    pub fn new(layouts: Layouts, stored: SchemaRow) -> Self {
+    pub fn new(layouts: StoreLayouts, stored: SchemaRow) -> Self {
         let (migrated_from, cursor) = match stored.cursor {
             Some(cursor) => (stored.migrated_from, Some(cursor)),
             None => (Some(stored.version), layouts.first_cursor(stored.version)),
@@ -146,7 +146,7 @@ impl MigrationRun {
     ///
     /// # Errors
     /// [`MigrationError`] identifies the first row that cannot be read.
-    pub fn rewrite(&mut self, page: Page) -> Result<Vec<Write>, MigrationError> {
+    pub fn rewrite(&mut self, page: TablePage) -> Result<Vec<Write>, MigrationError> {
         let cursor = self.schema.cursor.as_ref();
         let Some((layout, rewrite)) = cursor.and_then(|cursor| self.layouts.first_rewrite(cursor.layout))
         else {
@@ -158,7 +158,7 @@ impl MigrationRun {
             writes.extend(more.map_err(|source| MigrationError { from: layout, source })?);
         }
         self.schema.cursor = match page.next {
-            Some(after) => Some(Cursor { layout, after }),
+            Some(after) => Some(MigrationCursor { layout, after }),
             None => self.layouts.first_cursor(layout + 1),
         };
         writes.push(self.schema.put());
@@ -175,7 +175,7 @@ mod tests {
     /// A migration that appends an `x` to each row, and fails on a row that already has two.
     const APPEND: Migration = Migration {
         added: &[],
-        rewrite: Some(Rewrite {
+        rewrite: Some(TableRewrite {
             table: Table::Anchors,
             writes_for: |key, old| {
                 let table = Table::Anchors;
@@ -194,8 +194,8 @@ mod tests {
         rewrite: None,
     };
 
-    fn release(migrations: &'static [Migration]) -> Layouts {
-        Layouts {
+    fn release(migrations: &'static [Migration]) -> StoreLayouts {
+        StoreLayouts {
             baseline: 7,
             migrations,
         }
@@ -224,7 +224,7 @@ mod tests {
         all.filter_map(|key| rows.bytes(Table::Anchors, key)).collect()
     }
 
-    fn finish(layouts: Layouts, rows: &mut Snapshot) -> Result<(), MigrationError> {
+    fn finish(layouts: StoreLayouts, rows: &mut Snapshot) -> Result<(), MigrationError> {
         while migrate_one_row(layouts, rows)? {}
         Ok(())
     }

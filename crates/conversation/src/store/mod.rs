@@ -17,21 +17,21 @@ mod live;
 pub mod migration;
 pub mod opening;
 mod read;
+mod reader;
 pub mod rows;
 mod schema;
 mod snapshot;
-mod source;
 mod table;
 pub mod transition;
 
 pub use decision::{Decision, Outcome, Rejection, Write};
 pub use key::{Key, KeyPart};
-pub use live::{BatchDecision, Commit, FlushMode, Journal, LiveRows, MirroredRows, ReadThroughRows};
+pub use live::{BatchDecision, FlushMode, Journal, LiveRows, MirroredRows, PreparedCommit, ReadThroughRows};
 pub use read::{Read, ReadSet};
+pub use reader::{ReadError, StoreReader, TablePage};
 pub use row::{Corruption, Row};
 pub use schema::SchemaRow;
 pub use snapshot::Snapshot;
-pub use source::{Page, ReadError, StoreReader};
 pub use table::Table;
 pub use transition::Transition;
 

@@ -5,13 +5,13 @@
 //! twice: next to the key and in the store itself. If the ids differ or one is missing, the key must never
 //! sign again.
 
-use super::migration::{Cursor, Layouts};
+use super::migration::{MigrationCursor, StoreLayouts};
 use super::schema::declared_version;
 use super::{Row as _, SchemaRow, Table};
 
 /// The state of the backup that was taken of a store before a migration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Backup {
+pub enum BackupState {
     /// The backup is complete, and no endpoint has run on the store since.
     Complete,
     /// An endpoint has run on the migrated store, so only a marker of the backup remains.
@@ -40,7 +40,7 @@ pub struct DatabaseState<'a> {
     /// Whether the engine's tables are bound to an agent.
     pub is_bound: bool,
     /// The state of the backup taken before the latest migration, if any.
-    pub backup: Option<Backup>,
+    pub backup: Option<BackupState>,
 }
 
 impl DatabaseState<'_> {
@@ -118,7 +118,7 @@ pub enum OpeningRejection {
 /// [`OpeningRejection`], in which case the caller must not write anything.
 pub fn decide_open_action(
     found: &DatabaseState<'_>,
-    layouts: Layouts,
+    layouts: StoreLayouts,
 ) -> Result<OpenAction, OpeningRejection> {
     let Some(tables) = found.tables else {
         return Ok(OpenAction::Initialize);
@@ -164,7 +164,7 @@ pub fn decide_open_action(
     if found.was_started && !found.is_bound {
         return lost("the tables no longer belong to an agent");
     }
-    if let Some(Cursor { layout, .. }) = row.cursor {
+    if let Some(MigrationCursor { layout, .. }) = row.cursor {
         if layout < layouts.baseline {
             return Err(OpeningRejection::SchemaTooOld { version: layout });
         }
@@ -172,7 +172,7 @@ pub fn decide_open_action(
     }
     if version < layouts.current() {
         return match found.backup {
-            Some(Backup::Superseded { layout }) if version < layout => Err(OpeningRejection::RolledBack),
+            Some(BackupState::Superseded { layout }) if version < layout => Err(OpeningRejection::RolledBack),
             _ => Ok(OpenAction::Migrate { from: version }),
         };
     }
@@ -186,11 +186,11 @@ pub fn decide_open_action(
 ///
 /// # Errors
 /// [`RestoreRejection`], in which case the caller must not write anything.
-pub fn check_restorable(found: &DatabaseState<'_>, layouts: Layouts) -> Result<(), RestoreRejection> {
+pub fn check_restorable(found: &DatabaseState<'_>, layouts: StoreLayouts) -> Result<(), RestoreRejection> {
     match found.backup {
         None => Err(RestoreRejection::NoBackup),
-        Some(Backup::Superseded { .. }) => Err(RestoreRejection::Superseded),
-        Some(Backup::Complete) => match decide_open_action(found, layouts) {
+        Some(BackupState::Superseded { .. }) => Err(RestoreRejection::Superseded),
+        Some(BackupState::Complete) => match decide_open_action(found, layouts) {
             Ok(
                 OpenAction::Resume
                 | OpenAction::Reopen {

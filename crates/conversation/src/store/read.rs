@@ -34,13 +34,13 @@ pub struct ReadSet {
 }
 
 impl ReadSet {
-    /// Creates an empty set, to be filled with [`ReadSet::perform`].
+    /// Creates an empty set, to be filled with [`ReadSet::perform_read`].
     pub fn new() -> Self {
         Self::default()
     }
 
     /// Performs `read` on `source` and adds the result, unless the set already contains that read.
-    pub fn perform(&mut self, read: Read, source: &Snapshot) {
+    pub fn perform_read(&mut self, read: Read, source: &Snapshot) {
         if !self.performed.contains(&read) {
             self.rows.add_read_result(&read, source.read(&read));
             self.performed.insert(read);

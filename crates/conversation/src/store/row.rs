@@ -61,7 +61,8 @@ macro_rules! row {
 
 /// Decodes a JSON row, and checks that `key` matches its content.
 pub(super) fn decode_json<R: Row + DeserializeOwned>(key: &Key, bytes: &[u8]) -> Result<R, Corruption> {
-    let row: R = canonical_json::read_object(bytes).map_err(|error| Corruption::at(R::TABLE, key, error))?;
+    let row: R =
+        canonical_json::parse_lenient_object(bytes).map_err(|error| Corruption::at(R::TABLE, key, error))?;
     if row.key() != *key {
         let problem = format!("the row's content belongs at {}", row.key());
         return Err(Corruption::at(R::TABLE, key, problem));

@@ -3,7 +3,7 @@
 use conclave_crypto::canonical_json;
 use serde::{Deserialize, Serialize};
 
-use super::migration::{Cursor, Layouts};
+use super::migration::{MigrationCursor, StoreLayouts};
 use super::{Key, Row, Table};
 
 /// The single row of `schema_meta`, which records the store's layout version and id.
@@ -23,7 +23,7 @@ pub struct SchemaRow {
     pub migrated_from: Option<u32>,
     /// The position of an unfinished migration, or `None` if no rows are left to rewrite.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cursor: Option<Cursor>,
+    pub cursor: Option<MigrationCursor>,
 }
 row!(SchemaRow, SchemaMeta, |_row| SchemaRow::singleton_key());
 
@@ -34,7 +34,7 @@ impl SchemaRow {
     }
 
     /// Builds the row for a new store.
-    pub fn for_new_store(layouts: Layouts, store_id: &str) -> Self {
+    pub fn for_new_store(layouts: StoreLayouts, store_id: &str) -> Self {
         SchemaRow {
             singleton: 1,
             version: layouts.current(),
@@ -48,13 +48,13 @@ impl SchemaRow {
 
 /// The subset of the schema row that is the same in every release: its version.
 #[derive(Deserialize)]
-struct VersionOnly {
+struct SchemaVersionRow {
     version: u32,
 }
 
 /// Reads the version from a schema row of any release. Returns `None` if the bytes are not a schema row.
 pub(crate) fn declared_version(row: &[u8]) -> Option<u32> {
-    canonical_json::read_object::<VersionOnly>(row)
+    canonical_json::parse_lenient_object::<SchemaVersionRow>(row)
         .ok()
         .map(|row| row.version)
 }

@@ -3,8 +3,8 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::store::{
-    FlushMode, Journal, Key, LiveRows, MirroredRows, Outcome, Page, Read, ReadError, ReadThroughRows,
-    Rejection, Snapshot, StoreReader, Table, Transition,
+    FlushMode, Journal, Key, LiveRows, MirroredRows, Outcome, Read, ReadError, ReadThroughRows, Rejection,
+    Snapshot, StoreReader, Table, TablePage, Transition,
 };
 
 /// An in-memory store. Clones share their content, like two handles on one database. To simulate a crash and
@@ -97,7 +97,7 @@ impl MemoryStore {
             return Err(CommitError::Failed);
         }
         let counts_before = signature_counts();
-        let found = content.find(&content.live.lookups(transitions));
+        let found = content.find(&content.live.required_reads(transitions));
         let (commit, writes) = content
             .live
             .decide(transitions, &found, FlushMode::WhenDue)
@@ -117,7 +117,7 @@ impl MemoryStore {
         mirror_rows(self.lock().tables.clone()).into_rows()
     }
 
-    /// Copies all rows, and [unfolds](crate::engine::history::unfold) each certified record by adding back
+    /// Copies all rows, and [unfolds](crate::engine::history::restore_replaced_rows) each certified record by adding back
     /// the lock, staged core and evidence rows that it replaced.
     pub fn unfolded_snapshot(&self) -> Snapshot {
         crate::engine::history::restore_replaced_rows(self.snapshot())
@@ -134,7 +134,7 @@ impl MemoryStore {
 
     /// Returns the key and bytes of each row that matches `read`.
     pub fn rows(&self, read: &Read) -> Vec<(Key, Vec<u8>)> {
-        let found = self.lock().find(&[read.clone(), Journal::lookup()]);
+        let found = self.lock().find(&[read.clone(), Journal::journal_read()]);
         mirror_rows(found).rows().read(read)
     }
 
@@ -170,7 +170,7 @@ impl StoreReader for MemoryStore {
         Ok(content.live.journal().overlay(reads, content.find(reads)))
     }
 
-    fn page(&self, table: Table, after: &Key, rows_max: u32) -> Result<Page, ReadError> {
+    fn page(&self, table: Table, after: &Key, rows_max: u32) -> Result<TablePage, ReadError> {
         let content = self.lock();
         let all = Key::default();
         let later = content.tables.range(table, &all).filter(|(key, _)| *key > after);
@@ -188,7 +188,7 @@ impl StoreReader for MemoryStore {
 /// because a real database would close the transaction while it waited for the result.
 fn signature_counts() -> (u64, u64) {
     (
-        conclave_crypto::hook::signature_count(),
-        conclave_crypto::hook::verification_count(),
+        conclave_crypto::test_hook::signature_count(),
+        conclave_crypto::test_hook::verification_count(),
     )
 }

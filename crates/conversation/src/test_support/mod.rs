@@ -15,9 +15,9 @@ use conclave_crypto::wire_version::{WIRE_VERSION, WireVersion, WireVersions};
 use sha2::{Digest, Sha256};
 
 use crate::binding::TopicKeys;
-use crate::certificates::{SignerMap, Subject, VerifiedEvidence};
+use crate::certificates::{EvidenceSubject, SignerMap, VerifiedEvidence};
 use crate::membership::Membership;
-use crate::store::migration::{Layouts, Migration, MigrationError, MigrationRun, Rewrite};
+use crate::store::migration::{Migration, MigrationError, MigrationRun, StoreLayouts, TableRewrite};
 use crate::store::{Journal, Key, Read, SchemaRow, Snapshot, Table, Write};
 use crate::values::*;
 use crate::verification::{
@@ -36,11 +36,11 @@ pub fn history_versions() -> WireVersions {
 /// The store layouts of a made-up next release, for testing migrations, backups and restores. Its migration
 /// deletes the cursors. It also declares the tombstones as a new table, so that a test can drop that table
 /// first and check that it is added.
-pub const NEXT_LAYOUTS: Layouts = Layouts {
-    baseline: Layouts::RELEASED.current(),
+pub const NEXT_LAYOUTS: StoreLayouts = StoreLayouts {
+    baseline: StoreLayouts::RELEASED.current(),
     migrations: &[Migration {
         added: &[Table::Tombstones],
-        rewrite: Some(Rewrite {
+        rewrite: Some(TableRewrite {
             table: Table::TransportCursors,
             writes_for: |key, _| {
                 let table = Table::TransportCursors;
@@ -56,7 +56,7 @@ pub const NEXT_LAYOUTS: Layouts = Layouts {
 ///
 /// # Errors
 /// If the row cannot be rewritten.
-pub fn migrate_one_row(layouts: Layouts, rows: &mut Snapshot) -> Result<bool, MigrationError> {
+pub fn migrate_one_row(layouts: StoreLayouts, rows: &mut Snapshot) -> Result<bool, MigrationError> {
     let schema = rows.require_row(&SchemaRow::singleton_key());
     let mut run = MigrationRun::new(layouts, schema.expect("a store has a schema row"));
     rows.apply(&[run.first_write()]);
@@ -281,7 +281,7 @@ impl Conversation {
         action: ActionHash,
     ) -> SignerMap {
         collect(
-            Subject::Action(action),
+            EvidenceSubject::Action(action),
             signers
                 .into_iter()
                 .map(|signer| self.action_signature(signer, action)),
@@ -294,7 +294,7 @@ impl Conversation {
         signers: impl IntoIterator<Item = usize>,
         record: RecordHash,
     ) -> SignerMap {
-        let subject = Subject::Record {
+        let subject = EvidenceSubject::Record {
             record_hash: record,
             conversation_id: *self.membership.conversation_id(),
             membership_hash: *self.membership.hash(),
@@ -310,7 +310,7 @@ impl Conversation {
     /// Collects the votes of `signers` for a re-anchor.
     pub fn reanchor_votes(&self, signers: impl IntoIterator<Item = usize>, body: &ReanchorBody) -> SignerMap {
         collect(
-            Subject::Reanchor(body.hash()),
+            EvidenceSubject::Reanchor(body.hash()),
             signers.into_iter().map(|signer| self.reanchor_vote(signer, body)),
         )
     }
@@ -430,7 +430,7 @@ impl Conversation {
     }
 }
 
-fn collect(subject: Subject, evidence: impl Iterator<Item = VerifiedEvidence>) -> SignerMap {
+fn collect(subject: EvidenceSubject, evidence: impl Iterator<Item = VerifiedEvidence>) -> SignerMap {
     let mut signers = SignerMap::new(subject);
     for evidence in evidence {
         signers.merge(evidence).expect("evidence of the subject");

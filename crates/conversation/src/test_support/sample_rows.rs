@@ -142,8 +142,8 @@ pub fn signatures_and_votes(record: &StagedRecordRow, signers: &[&str]) -> Vec<E
 }
 
 /// Builds the obligation to send a copy of `record`.
-pub fn obligation(record: &StagedRecordRow, number: u64) -> ObligationRow {
-    ObligationRow {
+pub fn obligation(record: &StagedRecordRow, number: u64) -> DisseminationObligationRow {
+    DisseminationObligationRow {
         conversation_id: record.conversation_id,
         record_hash: record.record_hash,
         obligation_sequence: number,
@@ -152,8 +152,8 @@ pub fn obligation(record: &StagedRecordRow, number: u64) -> ObligationRow {
 }
 
 /// Builds an unacknowledged delivery with the token `dlv_<number>`.
-pub fn delivery(number: u64) -> Completion {
-    Completion::Delivery(DeliveryState {
+pub fn delivery(number: u64) -> PostCompletion {
+    PostCompletion::Delivery(DeliveryState {
         delivery_token: id(&format!("dlv_{number}")),
         delivery_sequence: number,
         acknowledged: false,
@@ -170,7 +170,11 @@ pub fn packed_statement(member: u8) -> PackedStatement {
 
 /// Builds the transition that certifies a staged record with the signatures and votes of both sample agents,
 /// which are members 0 and 2.
-pub fn certify_transition(record: &StagedRecordRow, ordinal: u64, completion: Completion) -> CertifyRecord {
+pub fn certify_transition(
+    record: &StagedRecordRow,
+    ordinal: u64,
+    completion: PostCompletion,
+) -> CertifyRecord {
     CertifyRecord {
         record: record.clone(),
         ordinal,

@@ -5,12 +5,13 @@ use conclave_crypto::sealed_body::Seal;
 use conclave_crypto::{EncodedSignedMessage, MessageId};
 
 use super::{Agent, history_versions};
-use crate::binding::{Epoch, Hint, HintedMessage, Publication, TopicContent, TopicKeys, short_form};
+use crate::binding::{Epoch, HintedMessage, MessageHint, Publication, TopicContent, TopicKeys, short_form};
 use crate::membership::Membership;
 use crate::values::Plaintext;
 
 /// Encodes a message as an honest `sender` would publish it, with its hint (an unsigned label that gives the
-/// message's kind). A message that the sender cannot decrypt is encoded in packed form with [`Hint::Other`].
+/// message's kind). A message that the sender cannot decrypt is encoded in packed form with
+/// [`MessageHint::Other`].
 pub fn hinted_message(
     signed: &EncodedSignedMessage,
     membership: &Membership,
@@ -22,7 +23,7 @@ pub fn hinted_message(
         let plaintext = Plaintext::decode_with_versions(&history_versions(), &text).ok()?;
         Some(HintedMessage::from_signed(signed, &seal, &plaintext, membership))
     };
-    honest().unwrap_or_else(|| HintedMessage::from_signed_packed(Hint::Other, signed))
+    honest().unwrap_or_else(|| HintedMessage::from_signed_packed(MessageHint::Other, signed))
 }
 
 /// Forges a message in the short (compact) wire form, whose encrypted content is `summary` for every member.
@@ -36,12 +37,12 @@ pub fn unsigned_short_form(
     let seal = Seal::generate(membership.cards(), randomness).expect("members that bodies can be sealed to");
     let signature = Agent::new(0).key.sign(b"something else");
     let message_id = MessageId::from_bytes(random_array(randomness));
-    short_form::write(sender, message_id, signature.as_bytes(), &seal, summary)
+    short_form::encode(sender, message_id, signature.as_bytes(), &seal, summary)
 }
 
 /// Builds an envelope that carries `messages` and expires normally.
 pub fn envelope(keys: &TopicKeys, messages: &[HintedMessage]) -> Publication {
-    keys.publication(Epoch::NONE, &HintedMessage::encode_all(messages))
+    keys.seal_publication(Epoch::NONE, &HintedMessage::encode_all(messages))
 }
 
 /// Returns the messages in an envelope's `data`, or an empty list if it has other content or cannot be

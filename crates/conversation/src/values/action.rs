@@ -2,7 +2,7 @@
 
 use conclave_crypto::wire_version::WireVersion;
 
-use super::closed::{closed_value, kind_union, required_null};
+use super::closed_value::{closed_value, deserialize_null, kind_union};
 use super::{
     AnchorHash, ConversationId, GenesisAnchorBody, MembershipDescriptor, MembershipHash, Null, PostIntent,
     PostIntentHash, RecordHash,
@@ -18,14 +18,14 @@ closed_value! {
         /// The first anchor.
         pub anchor: GenesisAnchorBody,
         /// Always `null`, because no record precedes a GENESIS.
-        #[serde(deserialize_with = "required_null")]
+        #[serde(deserialize_with = "deserialize_null")]
         pub previous_record_hash: Null,
         /// The post.
         pub post_intent: PostIntent,
         /// The post's hash.
         pub post_intent_hash: PostIntentHash,
     }
-    encode_with_signature = super::splice::encode;
+    encode_with_signature = super::content_splicing::encode;
 }
 
 closed_value! {
@@ -44,7 +44,7 @@ closed_value! {
         /// The post's hash.
         pub post_intent_hash: PostIntentHash,
     }
-    encode_with_signature = super::templates::encode_post_action;
+    encode_with_signature = super::template_encoders::encode_post_action;
 }
 
 kind_union! {
@@ -55,7 +55,7 @@ kind_union! {
         /// Any later post.
         Post(PostActionCore),
     }
-    encode_with_signature = super::templates::encode_action;
+    encode_with_signature = super::template_encoders::encode_action;
 }
 
 impl ActionCore {

@@ -2,7 +2,7 @@
 
 use conclave_crypto::identifiers::RouterInstanceId;
 
-use super::closed::{closed_value, kind_union};
+use super::closed_value::{closed_value, kind_union};
 use super::{AnchorHash, ConversationId, MembershipHash, RecordHash};
 
 closed_value! {

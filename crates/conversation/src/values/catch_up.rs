@@ -3,7 +3,7 @@
 use conclave_crypto::identifiers::AgentId;
 use conclave_crypto::signed_message::EncodedSignedMessage;
 
-use super::closed::{closed_value, kind_union, required_nullable};
+use super::closed_value::{closed_value, deserialize_nullable, kind_union};
 use super::{AnchorHash, CertifiedRecord, CompletedReanchor, ConversationId, MembershipHash, RecordHash};
 
 closed_value! {
@@ -17,10 +17,10 @@ closed_value! {
         /// The requesting member.
         pub requester_agent_id: AgentId,
         /// The requester's last certified record.
-        #[serde(deserialize_with = "required_nullable")]
+        #[serde(deserialize_with = "deserialize_nullable")]
         pub known_record_hash: Option<RecordHash>,
         /// The requester's current anchor.
-        #[serde(deserialize_with = "required_nullable")]
+        #[serde(deserialize_with = "deserialize_nullable")]
         pub known_anchor_hash: Option<AnchorHash>,
     }
 }
@@ -33,7 +33,7 @@ kind_union! {
         /// A completed re-anchor at the requester's position.
         CompletedReanchor(CompletedReanchor),
     }
-    encode_with_signature = super::splice::encode;
+    encode_with_signature = super::content_splicing::encode;
 }
 
 closed_value! {

@@ -87,7 +87,7 @@ impl Content {
         Self(str::from_utf8(bytes).expect("canonical JSON is UTF-8").into())
     }
 
-    /// Returns an empty, and therefore invalid, content value. For use by `splice` only.
+    /// Returns an empty, and therefore invalid, content value. For use by `content_splicing` only.
     pub(super) fn placeholder() -> Self {
         Self(Self::PLACEHOLDER.into())
     }
@@ -134,7 +134,7 @@ impl Content {
     /// Parses the content into its parts, of which there is at least one. Numbers are normalised, so 1.0
     /// becomes 1.
     pub fn parts(&self) -> Vec<ContentPart> {
-        canonical_json::read(self.0.as_bytes()).expect("the text was made from parts")
+        canonical_json::parse_lenient(self.0.as_bytes()).expect("the text was made from parts")
     }
 }
 
@@ -256,7 +256,7 @@ mod tests {
 
     #[test]
     fn a_part_from_the_host_is_an_object_with_exactly_its_two_members() {
-        let read = |json: &str| canonical_json::read::<ContentPart>(json.as_bytes()).ok();
+        let read = |json: &str| canonical_json::parse_lenient::<ContentPart>(json.as_bytes()).ok();
         assert_eq!(
             read(r#"{"type":"data","value":null}"#),
             Some(ContentPart::Data { value: Value::Null })
@@ -284,7 +284,7 @@ mod tests {
         let most = (1..)
             .take_while(|count| content(*count).len() <= CONTENT_BYTES_MAX)
             .count();
-        let read = |count| canonical_json::read::<Content>(content(count).as_bytes());
+        let read = |count| canonical_json::parse_lenient::<Content>(content(count).as_bytes());
         assert_eq!(read(most).expect("it fits").as_str(), content(most));
         let error = read(most + 10).expect_err("it is too long");
         assert!(error.to_string().contains("more elements"), "{error}");

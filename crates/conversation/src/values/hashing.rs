@@ -3,7 +3,7 @@
 use conclave_crypto::identifiers::MessageId;
 use sha2::{Digest, Sha256};
 
-use super::closed::ClosedValue;
+use super::closed_value::ClosedValue;
 use super::{
     ActionCore, ActionHash, AnchorBody, AnchorHash, ConversationId, ConversationIdentityInput,
     EvidenceStatement, GenesisActionCore, GenesisAnchorBody, MembershipDescriptor, MembershipHash,

@@ -7,8 +7,8 @@ use conclave_crypto::wire_version::WireVersion;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::closed::{ClosedValue, HasKind, closed_value, kind_literal};
-use super::{ConversationId, MEMBERS_MAX, MEMBERS_MIN, Versions};
+use super::closed_value::{ClosedValue, HasKind, closed_value, kind_literal};
+use super::{ConversationId, HasWireVersions, MEMBERS_MAX, MEMBERS_MIN};
 
 kind_literal!(ConversationIdentityKind = "conversation_identity");
 
@@ -19,7 +19,7 @@ pub struct ConversationIdentityInput {
     /// The string literal that identifies this schema.
     pub kind: ConversationIdentityKind,
     /// 2 to 32 ids, strictly ascending by decoded bytes.
-    #[serde(deserialize_with = "between_two_and_32")]
+    #[serde(deserialize_with = "deserialize_member_list")]
     pub member_agent_ids: Vec<AgentId>,
 }
 
@@ -31,7 +31,7 @@ impl ClosedValue for ConversationIdentityInput {
     const NAME: &'static str = "ConversationIdentityInput";
 }
 
-impl Versions for ConversationIdentityInput {
+impl HasWireVersions for ConversationIdentityInput {
     fn for_each_version(&self, _visit: &mut dyn FnMut(WireVersion)) {}
 }
 
@@ -42,13 +42,13 @@ closed_value! {
         /// The conversation's id, which must match the id derived from the members' agent cards.
         pub conversation_id: ConversationId,
         /// 2 to 32 agent cards, strictly ascending by decoded `AgentId`.
-        #[serde(deserialize_with = "between_two_and_32")]
+        #[serde(deserialize_with = "deserialize_member_list")]
         pub members: Vec<EncodedAgentCard>,
     }
 }
 
 /// Deserializes an array of [`MEMBERS_MIN`] to [`MEMBERS_MAX`] entries.
-fn between_two_and_32<'de, D, T>(deserializer: D) -> Result<Vec<T>, D::Error>
+fn deserialize_member_list<'de, D, T>(deserializer: D) -> Result<Vec<T>, D::Error>
 where
     D: Deserializer<'de>,
     T: Deserialize<'de>,

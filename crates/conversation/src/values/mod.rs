@@ -1,5 +1,5 @@
 //! The conversation specification's closed values (objects with a fixed set of fields), with their canonical
-//! encoding and hashes. Start at `closed`; each of the other files defines one concept.
+//! encoding and hashes. Start at `closed_value`; each of the other files defines one concept.
 //!
 //! Decoding only shows that a value is well formed: it has exactly the specified fields, canonical
 //! identifiers and content within the limits. [`crate::verification`] and [`crate::certificates`] check
@@ -11,9 +11,10 @@ mod bounds;
 mod catch_up;
 mod certificate;
 mod certified_record;
-mod closed;
+mod closed_value;
 mod completed_reanchor;
 mod content;
+pub(crate) mod content_splicing;
 mod evidence_messages;
 mod hashing;
 mod identifiers;
@@ -21,9 +22,8 @@ mod membership_descriptor;
 mod packet;
 mod post_intent;
 mod record;
-pub(crate) mod splice;
 mod statement;
-mod templates;
+mod template_encoders;
 mod versions;
 
 pub use action::{ActionCore, GenesisActionCore, GenesisActionKind, PostActionCore, PostActionKind};
@@ -40,7 +40,7 @@ pub use certificate::{
 pub use certified_record::{
     ActionCertifiedRecord, ActionCertifiedRecordKind, CertifiedRecord, CertifiedRecordKind,
 };
-pub use closed::{ClosedValue, HasKind, Null, ValueError};
+pub use closed_value::{ClosedValue, HasKind, Null, ValueError};
 pub use completed_reanchor::{CompletedReanchor, CompletedReanchorKind, RouterAnchor};
 pub use content::{Content, ContentError, ContentPart};
 pub use evidence_messages::EvidenceMessages;
@@ -58,6 +58,6 @@ pub use statement::{
     CatchUpItemHash, CatchUpItemKind, DurabilityVoteKind, DurabilityVoteStatement, EvidenceStatement,
     ReanchorVoteKind, ReanchorVoteStatement,
 };
-pub use versions::Versions;
+pub use versions::HasWireVersions;
 
-pub(crate) use closed::{kind_literal, kind_union};
+pub(crate) use closed_value::{kind_literal, kind_union};

@@ -4,7 +4,7 @@
 use conclave_crypto::signed_message::EncodedSignedMessage;
 use conclave_crypto::wire_version::WireVersions;
 
-use super::closed::{ClosedValue, ValueError, closed_value, kind_union};
+use super::closed_value::{ClosedValue, ValueError, closed_value, kind_union};
 use super::{
     ActionCertifiedRecord, ActionCore, CatchUpIncomplete, CatchUpPage, CatchUpRequest, CertifiedRecord,
     CompletedReanchor, PostIntent,
@@ -37,7 +37,7 @@ kind_union! {
         /// A catch-up response that carries no item.
         CatchUpIncomplete(CatchUpIncomplete),
     }
-    encode_with_signature = super::splice::encode;
+    encode_with_signature = super::content_splicing::encode;
 }
 
 impl ClosedValue for EncodedSignedMessage {

@@ -2,7 +2,7 @@
 
 use conclave_crypto::identifiers::AgentId;
 
-use super::closed::closed_value;
+use super::closed_value::closed_value;
 use super::{Content, ConversationId, MembershipHash, PostId};
 
 closed_value! {
@@ -19,5 +19,5 @@ closed_value! {
         /// The post's content.
         pub content: Content,
     }
-    encode_with_signature = super::templates::encode_intent;
+    encode_with_signature = super::template_encoders::encode_intent;
 }

@@ -3,10 +3,10 @@
 use conclave_crypto::wire_version::WireVersion;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::closed::{ClosedValue, HasKind, closed_value_of_kind, kind_literal};
+use super::closed_value::{ClosedValue, HasKind, closed_value_of_kind, kind_literal};
 use super::{
-    ActionCore, ActionHash, AnchorHash, GenesisActionCore, MembershipDescriptor, MembershipHash,
-    PostActionCore, PostIntent, RecordHash, Versions,
+    ActionCore, ActionHash, AnchorHash, GenesisActionCore, HasWireVersions, MembershipDescriptor,
+    MembershipHash, PostActionCore, PostIntent, RecordHash,
 };
 
 kind_literal!(RecordCoreKind = "record_core");
@@ -71,11 +71,11 @@ impl ClosedValue for RecordCore {
     const NAME: &'static str = "RecordCore";
 
     fn encode(&self) -> Vec<u8> {
-        super::templates::encode_record(self)
+        super::template_encoders::encode_record(self)
     }
 }
 
-impl Versions for RecordCore {
+impl HasWireVersions for RecordCore {
     fn for_each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
         match self {
             Self::Genesis(core) => core.for_each_version(visit),

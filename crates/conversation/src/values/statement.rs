@@ -8,7 +8,7 @@ use conclave_crypto::wire_version::WireVersion;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::closed::{closed_value, kind_union, required_nullable};
+use super::closed_value::{closed_value, deserialize_nullable, kind_union};
 use super::{
     ActionHash, AnchorHash, CatchUpRequest, ConversationId, MembershipHash, ReanchorBody, RecordHash,
 };
@@ -60,7 +60,7 @@ closed_value! {
         /// The kind of item in the response.
         pub item_kind: CatchUpItemKind,
         /// The item's hash, or null if the response carries no item.
-        #[serde(deserialize_with = "required_nullable")]
+        #[serde(deserialize_with = "deserialize_nullable")]
         pub item_hash: Option<CatchUpItemHash>,
         /// A hint that more items follow. Never proof that the history is complete.
         pub has_more: bool,
@@ -112,7 +112,7 @@ kind_union! {
         /// An attestation of a catch-up response.
         CatchUpAttestation(CatchUpAttestationStatement),
     }
-    encode_with_signature = super::templates::encode_statement;
+    encode_with_signature = super::template_encoders::encode_statement;
 }
 
 impl EvidenceStatement {

@@ -11,7 +11,7 @@ use super::{
 };
 
 /// A value that may contain wire versions.
-pub trait Versions {
+pub trait HasWireVersions {
     /// Calls `visit` with each wire version in the value, including those of nested agent cards and signed
     /// messages.
     fn for_each_version(&self, visit: &mut dyn FnMut(WireVersion));
@@ -19,7 +19,7 @@ pub trait Versions {
 
 macro_rules! without_version {
     ($($type:ty),+ $(,)?) => {$(
-        impl Versions for $type {
+        impl HasWireVersions for $type {
             fn for_each_version(&self, _visit: &mut dyn FnMut(WireVersion)) {}
         }
     )+};
@@ -32,31 +32,31 @@ without_version! {
     Content,
 }
 
-impl<T: Versions> Versions for Vec<T> {
+impl<T: HasWireVersions> HasWireVersions for Vec<T> {
     fn for_each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
         self.iter().for_each(|entry| entry.for_each_version(visit));
     }
 }
 
-impl<T: Versions> Versions for Option<T> {
+impl<T: HasWireVersions> HasWireVersions for Option<T> {
     fn for_each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
         self.iter().for_each(|entry| entry.for_each_version(visit));
     }
 }
 
-impl Versions for EvidenceMessages {
+impl HasWireVersions for EvidenceMessages {
     fn for_each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
         self.iter().for_each(|message| message.for_each_version(visit));
     }
 }
 
-impl Versions for EncodedAgentCard {
+impl HasWireVersions for EncodedAgentCard {
     fn for_each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
         visit(self.unverified_claims().version);
     }
 }
 
-impl Versions for EncodedSignedMessage {
+impl HasWireVersions for EncodedSignedMessage {
     fn for_each_version(&self, visit: &mut dyn FnMut(WireVersion)) {
         visit(self.version());
     }

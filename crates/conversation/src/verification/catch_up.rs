@@ -40,7 +40,7 @@ impl VerifiedCatchUpRequest {
 
     /// Returns the requester's position in the history, or `None` if it is before GENESIS.
     pub fn position(&self) -> Option<Position> {
-        position(&self.0)
+        known_position(&self.0)
     }
 }
 
@@ -222,7 +222,7 @@ fn verify_request(request: &CatchUpRequest, membership: &Membership) -> Result<(
     Ok(())
 }
 
-fn position(request: &CatchUpRequest) -> Option<Position> {
+fn known_position(request: &CatchUpRequest) -> Option<Position> {
     Some(Position {
         record_hash: Some(request.known_record_hash?),
         anchor_hash: request.known_anchor_hash?,
@@ -232,7 +232,7 @@ fn position(request: &CatchUpRequest) -> Option<Position> {
 /// Returns whether a history item is the one that `request` asks for. `before` is the position that the item
 /// extends, which must equal the requester's position. A requester with no history must be sent the GENESIS.
 fn is_requested_item(request: &CatchUpRequest, before: &Position, is_genesis: bool) -> bool {
-    match position(request) {
+    match known_position(request) {
         None => is_genesis,
         Some(position) => position == *before,
     }

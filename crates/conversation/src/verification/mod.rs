@@ -7,9 +7,9 @@
 mod action;
 mod catch_up;
 mod error;
-mod posts;
 mod reanchor;
 mod record;
+mod seen_posts;
 
 pub use action::VerifiedAction;
 pub(crate) use action::verify_intent;
@@ -17,9 +17,9 @@ pub use catch_up::{
     VerifiedCatchUpIncomplete, VerifiedCatchUpItem, VerifiedCatchUpPage, VerifiedCatchUpRequest,
 };
 pub use error::VerificationError;
-pub(crate) use posts::{CertifiedPost, SeenPosts};
 pub use reanchor::{VerifiedCompletedReanchor, VerifiedRouterAnchor};
 pub use record::{VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedRecordCore};
+pub(crate) use seen_posts::{CertifiedPost, SeenPosts};
 
 use crate::values::{AnchorHash, RecordHash};
 

@@ -2,7 +2,7 @@
 
 use super::VerificationError;
 use super::action::{check_same_conversation, verify_genesis_anchor};
-use crate::certificates::{CertificateRule, EvidenceCache, SignerMap, Subject, verify_certificate};
+use crate::certificates::{CertificateRule, EvidenceCache, EvidenceSubject, SignerMap, verify_certificate};
 use crate::membership::Membership;
 use crate::values::{
     AnchorHash, CompletedReanchor, CompletedReanchorKind, ReanchorBody, ReanchorCertificate, RouterAnchor,
@@ -38,7 +38,7 @@ impl VerifiedCompletedReanchor {
         if value.sharness_version != version || value.certificate.sharness_version != version {
             return Err(VerificationError::ForeignVersion("the completed re-anchor"));
         }
-        let subject = Subject::Reanchor(value.anchor_hash);
+        let subject = EvidenceSubject::Reanchor(value.anchor_hash);
         let votes = verify_certificate(
             &value.certificate.votes,
             subject,
@@ -57,7 +57,7 @@ impl VerifiedCompletedReanchor {
     /// different membership.
     pub fn assemble(body: ReanchorBody, votes: SignerMap, membership: &Membership) -> Option<Self> {
         let anchor_hash = body.hash();
-        let complete = votes.subject() == Subject::Reanchor(anchor_hash)
+        let complete = votes.subject() == EvidenceSubject::Reanchor(anchor_hash)
             && votes.satisfies(&CertificateRule::Reanchor, membership.len())
             && votes.iter().all(|vote| membership.contains(vote.signer()));
         if !complete || verify_body(&body, membership).is_err() {

@@ -6,7 +6,7 @@ use conclave_crypto::wire_version::WireVersion;
 
 use super::action::{verify_genesis, verify_post};
 use super::{Position, VerificationError, VerifiedAction, VerifiedRouterAnchor};
-use crate::certificates::{CertificateRule, EvidenceCache, SignerMap, Subject, verify_certificate};
+use crate::certificates::{CertificateRule, EvidenceCache, EvidenceSubject, SignerMap, verify_certificate};
 use crate::membership::Membership;
 use crate::values::{
     ActionCertificate, ActionCertifiedRecord, ActionCertifiedRecordKind, ActionHash, AnchorHash,
@@ -125,13 +125,13 @@ impl VerifiedRecordCore {
     }
 
     /// Returns the subject that the record's action signatures must refer to.
-    pub fn action_subject(&self) -> Subject {
-        Subject::Action(*self.action_hash())
+    pub fn action_subject(&self) -> EvidenceSubject {
+        EvidenceSubject::Action(*self.action_hash())
     }
 
     /// Returns the subject that the record's durability votes must refer to.
-    pub fn durability_subject(&self) -> Subject {
-        Subject::Record {
+    pub fn durability_subject(&self) -> EvidenceSubject {
+        EvidenceSubject::Record {
             record_hash: self.hash,
             conversation_id: *self.core.conversation_id(),
             membership_hash: *self.membership_hash(),

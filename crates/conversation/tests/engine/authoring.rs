@@ -2,7 +2,7 @@
 
 use conclave_conversation::engine::limits::UNFINISHED_SENDS_MAX;
 use conclave_conversation::engine::timing::{RESEND_BASE_MS, RESENDS_MAX};
-use conclave_conversation::engine::{IgnoreReason, SendError, Stage, TimerId};
+use conclave_conversation::engine::{IgnoreReason, ProtocolStage, SendError, TimerId};
 use conclave_conversation::store::rows::{EvidenceRow, PostIntentRow, ProposalLockRow};
 use conclave_conversation::values::{ActionProposal, ClosedValue, DirectPacket, Plaintext, PostActionCore};
 
@@ -322,7 +322,7 @@ fn a_proposal_that_too_few_sign_stalls_its_head_and_nothing_replaces_it() {
         world.members[1]
             .progress
             .iter()
-            .all(|(_, stage)| !matches!(stage, Stage::Certified { ordinal: 1 }))
+            .all(|(_, stage)| !matches!(stage, ProtocolStage::Certified { ordinal: 1 }))
     );
     world.open(2);
     world.attach(2);

@@ -1,7 +1,7 @@
 //! Tests which members a conversation is waiting for, and the Router timestamps from which a shell reports
 //! how long it has waited. Member 0 observes, and member 1 misbehaves.
 
-use conclave_conversation::engine::{CacheInput, Step, WaitingFor};
+use conclave_conversation::engine::{AwaitedMessageKind, CacheInput, Step};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::Plaintext;
 
@@ -24,7 +24,11 @@ fn publish_notice(world: &mut World, everyone: &Membership, text: &str) {
     world.settle();
 }
 
-fn pending_members(world: &World, member: usize, everyone: &Membership) -> Option<(WaitingFor, Vec<usize>)> {
+fn pending_members(
+    world: &World,
+    member: usize,
+    everyone: &Membership,
+) -> Option<(AwaitedMessageKind, Vec<usize>)> {
     let awaited = world.engine(member).pending_members(everyone.conversation_id())?;
     let members = (0..world.members.len()).filter(|one| awaited.members.contains(&world.members[*one].id()));
     Some((awaited.waiting_for, members.collect()))
@@ -59,7 +63,7 @@ fn an_author_that_proposes_and_never_signs_is_awaited_alone() {
     for member in [0, 2] {
         assert_eq!(
             pending_members(&world, member, &everyone),
-            Some((WaitingFor::Signatures, vec![BYZANTINE]))
+            Some((AwaitedMessageKind::Signatures, vec![BYZANTINE]))
         );
     }
 }
@@ -74,7 +78,7 @@ fn an_author_that_announces_and_never_proposes_is_awaited_and_one_behind_it_is_n
         for member in [0, 2] {
             assert_eq!(
                 pending_members(&world, member, &everyone),
-                Some((WaitingFor::Proposal, vec![BYZANTINE]))
+                Some((AwaitedMessageKind::Proposal, vec![BYZANTINE]))
             );
         }
     }
@@ -103,7 +107,7 @@ fn an_author_that_signs_late_and_never_votes_is_awaited_from_its_signature_on() 
     assert_eq!(times, [10, 20], "a repeated message does not shorten the wait");
     assert_eq!(
         pending_members(&world, 0, &everyone),
-        Some((WaitingFor::Votes, vec![BYZANTINE]))
+        Some((AwaitedMessageKind::Votes, vec![BYZANTINE]))
     );
 }
 

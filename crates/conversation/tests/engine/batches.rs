@@ -1,13 +1,13 @@
 //! Tests which engine steps share a commit, and which commits are deferred (decision 0032).
 
 use conclave_conversation::engine::timing::COMMIT_DELAY_MS;
-use conclave_conversation::engine::{Batch, TimerId};
+use conclave_conversation::engine::{StepBatch, TimerId};
 
 use super::bundles::{in_flight_sizes, world_with_proposal_in_flight};
 use super::world::World;
 
 /// Feeds member 3 its unread messages as one batch. Returns whether the batch commits anything.
-fn read_all(world: &mut World, batch: &mut Batch) -> bool {
+fn read_all(world: &mut World, batch: &mut StepBatch) -> bool {
     while let Some(input) = world.take_unread(3) {
         batch.add(world.call_engine(3, |engine, context| engine.handle(input, context)));
     }
@@ -24,9 +24,9 @@ fn sign(world: &mut World, member: usize) {
 
 /// Sets up a world in which member 3 has signed a proposal and has read the author's signature, but has
 /// deferred committing that step.
-fn world_with_deferred_commit() -> (World, Batch) {
+fn world_with_deferred_commit() -> (World, StepBatch) {
     let mut world = world_with_proposal_in_flight(4).0;
-    let mut batch = Batch::default();
+    let mut batch = StepBatch::default();
     world.transmit_one(0);
     assert!(read_all(&mut world, &mut batch));
     world.transmit_one(3);
@@ -43,7 +43,7 @@ fn the_messages_of_one_batch_share_a_publish() {
     world.transmit_one(0);
     sign(&mut world, 0);
     sign(&mut world, 1);
-    read_all(&mut world, &mut Batch::default());
+    read_all(&mut world, &mut StepBatch::default());
     assert_eq!(in_flight_sizes(&world, 3), [3], "signature, copy and vote");
 }
 

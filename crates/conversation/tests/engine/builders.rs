@@ -1,6 +1,6 @@
 //! Builds and signs messages for members that run no engine in a test.
 
-use conclave_conversation::certificates::{SignerMap, Subject, VerifiedEvidence};
+use conclave_conversation::certificates::{EvidenceSubject, SignerMap, VerifiedEvidence};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::{
     ActionCore, ActionHash, ActionProposal, ActionProposalKind, ActionSignatureKind,
@@ -125,7 +125,7 @@ pub(crate) fn action_certified(
     anchor: RouterAnchor,
 ) -> VerifiedActionCertifiedRecord {
     let action = VerifiedAction::verify(action.clone(), everyone).unwrap();
-    let mut signatures = SignerMap::new(Subject::Action(*action.hash()));
+    let mut signatures = SignerMap::new(EvidenceSubject::Action(*action.hash()));
     for signer in signers {
         signatures
             .merge(signature(world, *signer, *action.hash()))
@@ -162,7 +162,7 @@ pub(crate) fn completed_reanchor(
     body: &ReanchorBody,
     signers: &[usize],
 ) -> CompletedReanchor {
-    let mut votes = SignerMap::new(Subject::Reanchor(body.hash()));
+    let mut votes = SignerMap::new(EvidenceSubject::Reanchor(body.hash()));
     for signer in signers {
         votes.merge(scenario::vote(world, *signer, body)).unwrap();
     }

@@ -4,7 +4,7 @@ use conclave_conversation::engine::{IgnoreReason, Input};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Failpoint;
 use conclave_conversation::store::rows::{
-    CertifiedRecordRow, EvidenceKind, EvidenceRow, Origin, PostIntentRow, StagedRecordRow, SubjectId,
+    CertifiedRecordRow, EvidenceKind, EvidenceRow, PostIntentRow, PostOrigin, StagedRecordRow, SubjectId,
 };
 use conclave_conversation::test_support::wire;
 use conclave_conversation::values::{
@@ -91,7 +91,7 @@ fn a_post_is_certified_among_two_three_four_and_ten() {
             let rows = world.members[member].store.snapshot();
             assert_eq!(rows.rows::<PostIntentRow>().unwrap(), []);
             let row = rows.rows::<CertifiedRecordRow>().unwrap().remove(member);
-            assert_eq!((row.record_hash, row.origin), (record, Origin::Local(None)));
+            assert_eq!((row.record_hash, row.origin), (record, PostOrigin::Local(None)));
         }
         world.check_invariants(&everyone);
     }
@@ -111,10 +111,10 @@ fn a_statement_is_verified_once_however_often_it_arrives() {
             let mut moved = false;
             for member in 0..members {
                 moved |= world.transmit_one(member);
-                let count_before = conclave_crypto::hook::verification_count();
+                let count_before = conclave_crypto::test_hook::verification_count();
                 moved |= world.deliver_one(member);
                 if member == last {
-                    verified += conclave_crypto::hook::verification_count() - count_before;
+                    verified += conclave_crypto::test_hook::verification_count() - count_before;
                 }
             }
             if !moved {

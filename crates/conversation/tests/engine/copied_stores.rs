@@ -1,7 +1,7 @@
 //! Tests that an engine stops when a copy of its store has been used elsewhere, and that nothing else can
 //! trigger that stop.
 
-use conclave_conversation::engine::{Context, Engine, FatalError, IgnoreReason, OpenError};
+use conclave_conversation::engine::{Engine, FatalError, IgnoreReason, OpenError, StepContext};
 use conclave_conversation::store::MemoryStore;
 use conclave_conversation::store::rows::ProposalLockRow;
 use conclave_conversation::values::DirectPacket;
@@ -25,7 +25,7 @@ fn assert_stops_without_signing(world: &mut World) {
     assert_eq!(rows::<ProposalLockRow>(world, 0), locks);
     let member = &world.members[0];
     assert_eq!(member.fatal, Some(FatalError::KeyUsedElsewhere));
-    let context = Context {
+    let context = StepContext {
         now_ms: world.now_ms,
         randomness: &mut SeededRandomness::new(1),
     };

@@ -184,7 +184,7 @@ fn four_members_converge_whatever_crashes_between_any_two_steps() {
 // CONV-G19
 #[test]
 fn what_members_sign_and_check_is_signed_and_checked_outside_their_transactions() {
-    use conclave_crypto::hook::{signature_count, verification_count};
+    use conclave_crypto::test_hook::{signature_count, verification_count};
     // `MemoryStore` panics if a commit creates or verifies a signature.
     let counts_before = (signature_count(), verification_count());
     let mut world = World::new(3);

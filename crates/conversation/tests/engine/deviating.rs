@@ -1,7 +1,7 @@
 //! Tests Byzantine members that sign twice, seal messages to only some members, withhold messages or lie.
 //! Member 3 of four (the deviant) runs no engine; the test builds its messages.
 
-use conclave_conversation::engine::{IgnoreReason, Stage, WaitingFor};
+use conclave_conversation::engine::{AwaitedMessageKind, IgnoreReason, ProtocolStage};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_conversation::store::rows::{
@@ -367,7 +367,7 @@ fn an_author_that_splits_the_locks_stalls_its_head_and_nothing_else() {
     let reported = stall(&world).expect("a stall");
     assert_eq!(
         (reported.waiting_for, reported.behind_another),
-        (WaitingFor::Signatures, true)
+        (AwaitedMessageKind::Signatures, true)
     );
     assert_eq!(reported.members, [world.members[BYZANTINE].id()]);
     assert!(!world.members[0].sent.contains_key(&stalled));
@@ -439,12 +439,12 @@ fn a_silent_member_stops_a_genesis_and_no_post() {
     assert!(!world.members[0].sent.contains_key(&request));
     assert!(world.chain(0, &everyone).is_empty());
     let stall = world.members[0].stall(&everyone).expect("a stall");
-    assert_eq!(stall.waiting_for, WaitingFor::Signatures);
+    assert_eq!(stall.waiting_for, AwaitedMessageKind::Signatures);
     assert_eq!(stall.members, [world.members[BYZANTINE].id()]);
     let signed = world.members[0]
         .progress
         .iter()
-        .filter(|(_, stage)| matches!(stage, Stage::ActionSigned { .. }));
+        .filter(|(_, stage)| matches!(stage, ProtocolStage::ActionSigned { .. }));
     assert_eq!(signed.count(), 3, "the others' signatures are visible");
 }
 

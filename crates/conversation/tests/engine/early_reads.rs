@@ -8,7 +8,7 @@ use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{CertifiedRecordRow, WatchedConversationRow};
 use conclave_conversation::store::{Row, Snapshot, Table};
 use conclave_conversation::values::{CatchUpItem, ConversationId};
-use conclave_crypto::hook::verification_count;
+use conclave_crypto::test_hook::verification_count;
 
 use super::users::world_with_users;
 use super::world::World;
@@ -155,7 +155,7 @@ fn a_flood_of_strangers_conversations_costs_a_bounded_time_and_hides_no_older_on
     assert!(world.post(2, &world.membership(&[0, 2]), "from my phone"));
     let mut rows = world.members[0].store.snapshot();
     let entries: Vec<WatchedConversationRow> = rows.rows().unwrap();
-    let undecided = entries.iter().find(|row| !row.is_decided()).unwrap();
+    let undecided = entries.iter().find(|row| !row.is_consent_decided()).unwrap();
     // Add conversation rows that lack a membership, so that each of them fails verification.
     for number in 0..=u8::MAX {
         let row = WatchedConversationRow {

@@ -1,8 +1,8 @@
 //! Tests deleting a direct conversation, in both eager and lazy engines. Member 0 forgets member 1.
 
 use conclave_conversation::engine::{
-    AcceptPolicy, CacheInput, ConsentChoice, ContactStatus, Context, Engine, IgnoreReason, Input, OpenError,
-    SendError, TimerId,
+    AcceptPolicy, CacheInput, ConsentChoice, ContactStatus, Engine, IgnoreReason, Input, OpenError,
+    SendError, StepContext, TimerId,
 };
 use conclave_conversation::store::rows::{PAGE_RECORDS, Party, TombstoneRow};
 use conclave_conversation::store::{Key, Read, Snapshot, Table};
@@ -52,8 +52,8 @@ fn tables_mentioning_peer(world: &World) -> Vec<Table> {
     Table::ALL.into_iter().filter(has_trace).collect()
 }
 
-fn context(randomness: &mut SeededRandomness) -> Context<'_> {
-    Context {
+fn context(randomness: &mut SeededRandomness) -> StepContext<'_> {
+    StepContext {
         now_ms: 0,
         randomness,
     }

@@ -37,7 +37,7 @@ fn signed_heads(world: &World, since_ms: u64) -> SignedHeads {
 fn publish(world: &mut World, statement: HeadStatement) {
     let envelope = world
         .keys(&world.everyone())
-        .publication(Epoch::NONE, &HeadMessage::Response(statement).encode());
+        .seal_publication(Epoch::NONE, &HeadMessage::Response(statement).encode());
     world.router.append(envelope, None);
     world.settle();
 }

@@ -1,7 +1,7 @@
 //! Tests envelopes that carry several messages, and which messages a member drops unopened because of their
 //! hints, the unsigned labels that give each message's kind (decision 0055).
 
-use conclave_conversation::binding::{Hint, HintedMessage};
+use conclave_conversation::binding::{HintedMessage, MessageHint};
 use conclave_conversation::engine::{ConsentChoice, IgnoreReason};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::outer_message::OuterMessageError;
@@ -31,7 +31,7 @@ fn publish_and_collect_ignored(
     world.members[1].ignored.split_off(before)
 }
 
-fn empty_message(hint: Hint) -> HintedMessage {
+fn empty_message(hint: MessageHint) -> HintedMessage {
     HintedMessage::new(hint, Vec::new())
 }
 
@@ -64,7 +64,7 @@ fn the_head_and_the_proposal_share_an_envelope() {
     );
     let hints: Vec<_> = messages.iter().map(HintedMessage::hint).collect();
     let head = world.chain(0, &everyone)[0];
-    assert!(matches!(hints[..], [Hint::Head(record), Hint::Proposal(_)] if record == head));
+    assert!(matches!(hints[..], [MessageHint::Head(record), MessageHint::Proposal(_)] if record == head));
 }
 
 #[test]
@@ -76,8 +76,8 @@ fn a_copy_is_dropped_unopened_once_its_record_is_staged_and_a_head_once_it_is_ce
     let mut drops = |world: &mut World| {
         // Vary the payload so that each probe is a distinct envelope.
         asked += 1;
-        let probes =
-            [Hint::Copy(record), Hint::Head(record)].map(|hint| HintedMessage::new(hint, vec![asked]));
+        let probes = [MessageHint::Copy(record), MessageHint::Head(record)]
+            .map(|hint| HintedMessage::new(hint, vec![asked]));
         let ignored = publish_and_collect_ignored(world, &everyone, &probes);
         assert!(
             ignored
@@ -108,7 +108,7 @@ fn a_member_takes_a_needed_signature_from_an_honest_copy_whatever_a_liar_sent_un
     world.crash(3);
     let action = builders::post(&world, &everyone, 3, "second");
     let record = builders::record_hash_for(&everyone, &action);
-    let lie = HintedMessage::new(Hint::Copy(record), Vec::new());
+    let lie = HintedMessage::new(MessageHint::Copy(record), Vec::new());
     let proposal = sealed_message(&mut world, &everyone, 3, &builders::proposal(&action));
     assert_eq!(
         publish_and_collect_ignored(&mut world, &everyone, &[proposal, lie]),
@@ -132,7 +132,10 @@ fn nothing_is_dropped_during_recovery() {
     let (mut world, everyone) = world_with_genesis(3);
     let head = world.chain(0, &everyone)[0];
     world.lose_unread(1, &everyone);
-    let known = [empty_message(Hint::Copy(head)), empty_message(Hint::Head(head))];
+    let known = [
+        empty_message(MessageHint::Copy(head)),
+        empty_message(MessageHint::Head(head)),
+    ];
     assert_eq!(
         publish_and_collect_ignored(&mut world, &everyone, &known),
         [OPENED, OPENED]
@@ -146,14 +149,19 @@ fn a_false_hint_loses_neither_the_true_message_nor_its_neighbour() {
     let action = builders::post(&world, &everyone, 2, "second");
     let proposal = sealed_message(&mut world, &everyone, 2, &builders::proposal(&action));
     let under = |hint| HintedMessage::new(hint, proposal.wire_form().to_vec());
-    let lies = [Hint::Head(head), Hint::Other, Hint::Signature(action.hash())].map(under);
+    let lies = [
+        MessageHint::Head(head),
+        MessageHint::Other,
+        MessageHint::Signature(action.hash()),
+    ]
+    .map(under);
     let false_hint = IgnoreReason::Outer(OuterMessageError::FalseHint);
     assert_eq!(
         publish_and_collect_ignored(&mut world, &everyone, &lies),
         [IgnoreReason::Duplicate, false_hint.clone(), false_hint.clone()]
     );
     assert!(world.members[1].transmits.is_empty());
-    let both = [under(Hint::Other), proposal.clone()];
+    let both = [under(MessageHint::Other), proposal.clone()];
     assert_eq!(
         publish_and_collect_ignored(&mut world, &everyone, &both),
         [false_hint]
@@ -174,7 +182,11 @@ fn a_request_that_is_replayed_in_another_envelope_is_not_answered_again() {
     while world.transmit_one(1) {}
     while world.deliver_one(1) {}
     assert_eq!(
-        publish_and_collect_ignored(&mut world, &everyone, &[empty_message(Hint::Other), request]),
+        publish_and_collect_ignored(
+            &mut world,
+            &everyone,
+            &[empty_message(MessageHint::Other), request]
+        ),
         [OPENED, IgnoreReason::KnownMessage]
     );
     assert!(world.members[1].transmits.is_empty());

@@ -1,6 +1,6 @@
 //! Tests which re-anchor votes are counted, buffered or ignored.
 
-use conclave_conversation::engine::{IgnoreReason, WaitingFor};
+use conclave_conversation::engine::{AwaitedMessageKind, IgnoreReason};
 use conclave_conversation::store::rows::{EvidenceKind, EvidenceRow, ReanchorRow, StagedRecordRow};
 use conclave_conversation::store::{CommitError, MemoryStore, Row};
 use conclave_conversation::test_support::{SECOND_VERSION, router_instance};
@@ -400,6 +400,6 @@ fn whoever_adopted_a_reanchor_that_nobody_else_saw_keeps_the_common_history_and_
     assert_eq!(anchor(&world, 0), seen_here.hash());
     assert_eq!(world.chain(0, &everyone), before);
     let stall = world.members[0].stall(&everyone).expect("a stall");
-    assert_eq!(stall.waiting_for, WaitingFor::ReanchorVotes);
+    assert_eq!(stall.waiting_for, AwaitedMessageKind::ReanchorVotes);
     assert!(world.members[0].fatal.is_none());
 }

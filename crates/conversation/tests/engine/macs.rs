@@ -2,14 +2,14 @@
 //! 0085).
 
 use conclave_conversation::engine::limits::RETAINED_ACTIONS_MAX;
-use conclave_conversation::engine::{Context, Engine, LocalAgent, OpenError, Step};
+use conclave_conversation::engine::{Engine, LocalAgent, OpenError, Step, StepContext};
 use conclave_conversation::store::rows::{
     CertifiedRecordRow, ChainMac, ConversationStateRow, MacTag, PackedAction, PackedRecord, StatementForm,
 };
 use conclave_conversation::store::{Key, Row, Snapshot, Transition};
 use conclave_conversation::test_support::SECOND_VERSION;
-use conclave_crypto::hook::verification_count;
 use conclave_crypto::randomness::SeededRandomness;
+use conclave_crypto::test_hook::verification_count;
 use conclave_crypto::{WIRE_VERSION, WireVersions};
 
 use super::world::World;
@@ -52,7 +52,7 @@ fn with_full_verification(local: &LocalAgent) -> LocalAgent {
 
 fn start(local: &LocalAgent, rows: &Snapshot) -> Result<Step, OpenError> {
     let randomness = &mut SeededRandomness::new(1);
-    let context = Context {
+    let context = StepContext {
         now_ms: 0,
         randomness,
     };

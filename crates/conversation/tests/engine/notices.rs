@@ -5,16 +5,16 @@ use conclave_conversation::binding::{PushAudience, PushKey};
 use conclave_conversation::engine::limits::{QUEUED_NOTICES_MAX, UNFINISHED_SENDS_MAX};
 use conclave_conversation::engine::timing::STALL_WAIT_MS;
 use conclave_conversation::engine::{
-    ConsentChoice, Context, Corruption, Engine, FatalError, IgnoreReason, Input, OpenError, Stage, Stall,
-    WaitingFor,
+    AwaitedMessageKind, ConsentChoice, Corruption, Engine, FatalError, IgnoreReason, Input, OpenError,
+    ProtocolStage, Stall, StepContext,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::NoticeRow;
 use conclave_conversation::store::{Row, Table};
 use conclave_conversation::values::{Content, ContentPart, Plaintext, PostId, PostIntent, PostIntentKind};
 use conclave_crypto::WIRE_VERSION;
-use conclave_crypto::hook::verification_count;
 use conclave_crypto::randomness::SeededRandomness;
+use conclave_crypto::test_hook::verification_count;
 
 use super::scenario::{are_recovered, inject_plaintext, rows, world_with_genesis};
 use super::world::World;
@@ -105,7 +105,7 @@ fn the_fifth_post_is_seen_at_the_second_visit_and_the_reply_at_the_third() {
         let sent = world.members[0]
             .progress
             .iter()
-            .filter(|(_, stage)| *stage == Stage::Sent);
+            .filter(|(_, stage)| *stage == ProtocolStage::Sent);
         assert_eq!(sent.count(), 5 + usize::from(has_started));
 
         visit(&mut world, 1, &pair, &["b1"]);
@@ -205,7 +205,7 @@ fn below_four_members_a_reply_waits_for_its_question_and_the_stall_names_the_aut
     world.settle();
     world.advance_clock(STALL_WAIT_MS);
     let stall = Stall {
-        waiting_for: WaitingFor::Proposal,
+        waiting_for: AwaitedMessageKind::Proposal,
         members: vec![world.members[0].id()],
         behind_another: true,
     };
@@ -412,7 +412,7 @@ fn a_notice_that_is_discarded_when_its_conversation_is_read_again_does_not_count
     world.choose(0, ConsentChoice::Unblock(peer));
     while world.transmit_one(0) {}
     let stages = &world.members[0].progress[before..];
-    assert!(stages.iter().all(|(_, stage)| *stage != Stage::Sent));
+    assert!(stages.iter().all(|(_, stage)| *stage != ProtocolStage::Sent));
     world.restart(1);
     world.run_until_idle();
     assert_eq!(certified_texts(&world, 1, &pair), ["genesis", "never left"]);
@@ -439,7 +439,7 @@ fn a_stored_notice_that_contradicts_its_conversation_is_rejected() {
         let mut row = stored[index].clone();
         change(&mut row);
         snapshot.insert(Table::Notices, row.key(), row.encode());
-        let context = Context {
+        let context = StepContext {
             now_ms: 0,
             randomness: &mut SeededRandomness::new(1),
         };

@@ -148,13 +148,13 @@ fn a_post_is_unsent_before_the_router_is_reached_although_the_outbox_is_empty() 
     world.crash(1);
     world.crash(0);
     world.open(0);
-    assert!(!world.engine(0).has_unsent());
+    assert!(!world.engine(0).has_unsent_messages());
     world.send(0, &pair, "hello");
     assert_eq!(world.engine(0).memory_use().envelopes, 0);
-    assert!(world.engine(0).has_unsent());
+    assert!(world.engine(0).has_unsent_messages());
     world.attach(0);
     world.settle();
-    assert!(!world.engine(0).has_unsent());
+    assert!(!world.engine(0).has_unsent_messages());
 }
 
 #[test]
@@ -192,7 +192,7 @@ fn a_request_for_the_secret_is_unsent_although_the_outbox_is_empty() {
     world.crash(1);
     world.send(2, &everyone, "hello");
     assert_eq!(world.engine(2).memory_use().envelopes, 0);
-    assert!(world.engine(2).has_unsent());
+    assert!(world.engine(2).has_unsent_messages());
     world.settle();
-    assert!(!world.engine(2).has_unsent());
+    assert!(!world.engine(2).has_unsent_messages());
 }

@@ -4,7 +4,7 @@
 use std::sync::LazyLock;
 
 use conclave_conversation::engine::{
-    CacheEvent, CacheInput, Context, Engine, FatalError, Input, OpenError, ScrubCursor, SendError,
+    CacheEvent, CacheInput, Engine, FatalError, Input, OpenError, ScrubCursor, SendError, StepContext,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{
@@ -100,7 +100,7 @@ fn page_count(world: &World) -> usize {
 }
 
 fn open_eager_engine(world: &World) -> Result<Engine, OpenError> {
-    let context = Context {
+    let context = StepContext {
         now_ms: world.now_ms,
         randomness: &mut SeededRandomness::new(1),
     };

@@ -1,6 +1,6 @@
 //! Tests that a record that reuses a post id is rejected on every path, even if a quorum signed it.
 
-use conclave_conversation::engine::{Context, Corruption, Engine, IgnoreReason, OpenError, history};
+use conclave_conversation::engine::{Corruption, Engine, IgnoreReason, OpenError, StepContext, history};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{
     CertifiedRecordRow, ConversationStateRow, ProposalLockRow, StagedRecordRow,
@@ -83,7 +83,7 @@ impl Conflict {
     }
 
     fn expect_corruption(&self, rows: &Snapshot) -> Corruption {
-        let context = Context {
+        let context = StepContext {
             now_ms: 0,
             randomness: &mut SeededRandomness::new(1),
         };

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use conclave_conversation::binding::{Hint, HintedMessage, TopicContent};
+use conclave_conversation::binding::{HintedMessage, MessageHint, TopicContent};
 use conclave_conversation::engine::limits::PREVIEW_OPENED_MAX;
 use conclave_conversation::engine::timing::PREVIEW_WAIT_MS;
 use conclave_conversation::engine::{CacheInput, ConsentChoice, Effect, Feed, Input};
@@ -113,7 +113,7 @@ fn a_proposal_without_its_notice_is_not_shown_in_a_pair() {
     let keys = world.keys(&everyone);
     let proposals = |data: &[u8]| match TopicContent::parse(&keys.open(data).unwrap()) {
         Ok(TopicContent::Messages(mut messages)) => {
-            messages.retain(|message| matches!(message.hint(), Hint::Proposal(_)));
+            messages.retain(|message| matches!(message.hint(), MessageHint::Proposal(_)));
             messages
         }
         _ => Vec::new(),
@@ -178,7 +178,7 @@ fn many_false_notices_cost_few_openings_and_hide_nothing_from_the_usual_path() {
     let (mut world, everyone) = world_with_member_away(4);
     post_while_away(&mut world, &everyone, 2);
     for salt in 0..40 {
-        let hint = Hint::Notice(world.members[0].id(), PostId::from_bytes([salt; 32]));
+        let hint = MessageHint::Notice(world.members[0].id(), PostId::from_bytes([salt; 32]));
         let junk = HintedMessage::new(hint, vec![salt; 200]);
         let envelope = wire::envelope(&world.keys(&everyone), &[junk.clone(), junk]);
         world.router.append(envelope, None);

@@ -49,7 +49,7 @@ fn read_page(
     let id = everyone.conversation_id();
     let engine = world.members[0].engine.as_ref().unwrap();
     let plan = engine.plan_history(id, snapshot, start, items_max)?;
-    let rows = read_rows(world, plan.reads());
+    let rows = read_rows(world, plan.store_reads());
     let engine = world.members[0].engine.as_mut().unwrap();
     Ok(engine.read_history(plan, &rows).expect("a page that verifies"))
 }
@@ -213,7 +213,7 @@ fn a_page_reads_its_own_rows_alone() {
         engine
             .plan_history(id, None, start, items_max)
             .unwrap()
-            .reads()
+            .store_reads()
             .len()
     };
     // Two reads for membership and state, and two per record: its row and its anchor.

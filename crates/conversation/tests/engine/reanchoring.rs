@@ -1,6 +1,6 @@
 //! Tests Router restarts: the members re-anchor together, or report that they are waiting.
 
-use conclave_conversation::engine::{ConversationStatus, RecoveryReason, WaitingFor};
+use conclave_conversation::engine::{AwaitedMessageKind, ConversationStatus, RecoveryReason};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{
     AnchorRow, EvidenceKind, EvidenceRow, ProposalLockRow, ReanchorRow,
@@ -230,7 +230,7 @@ fn a_conversation_that_lacks_a_quorum_names_the_members_it_waits_for() {
     let (mut world, everyone) = lone_member_after_restart();
     world.run_until_idle();
     let stall = world.members[0].stall(&everyone).expect("a stall");
-    assert_eq!(stall.waiting_for, WaitingFor::Responses);
+    assert_eq!(stall.waiting_for, AwaitedMessageKind::Responses);
     let others: Vec<_> = everyone
         .agent_ids()
         .into_iter()

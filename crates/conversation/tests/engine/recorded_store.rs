@@ -2,9 +2,9 @@
 //! migration.
 
 use conclave_conversation::engine::{
-    Context, Engine, LocalAgent, OpenError, Startup, check_outbox_versions, history,
+    Engine, LocalAgent, OpenError, Startup, StepContext, check_outbox_versions, history,
 };
-use conclave_conversation::store::migration::Layouts;
+use conclave_conversation::store::migration::StoreLayouts;
 use conclave_conversation::store::rows::{
     CertifiedRecordRow, OutboundRow, Sequence, SequenceRow, TransportCursorRow,
 };
@@ -62,7 +62,7 @@ fn alice() -> LocalAgent {
 
 fn open(rows: &Snapshot) -> Result<usize, OpenError> {
     let mut randomness = SeededRandomness::new(1);
-    let context = Context {
+    let context = StepContext {
         now_ms: 0,
         randomness: &mut randomness,
     };
@@ -74,7 +74,7 @@ fn open(rows: &Snapshot) -> Result<usize, OpenError> {
 #[test]
 fn the_baseline_has_the_tables_of_the_recorded_store() {
     let recorded: Value = serde_json::from_str(STORE).unwrap();
-    let layouts = Layouts::RELEASED;
+    let layouts = StoreLayouts::RELEASED;
     let mut names: Vec<_> = layouts
         .tables(layouts.baseline)
         .map(Table::name)
@@ -91,9 +91,9 @@ fn the_baseline_has_the_tables_of_the_recorded_store() {
 #[test]
 fn the_recorded_store_verifies_with_all_its_posts() {
     let mut rows = load_recorded_store().0;
-    while migrate_one_row(Layouts::RELEASED, &mut rows).unwrap() {}
+    while migrate_one_row(StoreLayouts::RELEASED, &mut rows).unwrap() {}
     let schema: SchemaRow = rows.row(&SchemaRow::singleton_key()).unwrap().unwrap();
-    assert_eq!(schema.version, Layouts::RELEASED.current());
+    assert_eq!(schema.version, StoreLayouts::RELEASED.current());
     assert_eq!(open(&rows), Ok(4));
     let conversation = rows.keys(Table::Memberships).next().unwrap().to_string();
     let local = alice();
@@ -119,8 +119,8 @@ fn the_recorded_store_verifies_with_all_its_posts() {
 #[test]
 fn the_recorded_store_verifies_after_a_migration_that_changes_its_rows() {
     let (mut rows, _) = load_recorded_store();
-    while migrate_one_row(Layouts::RELEASED, &mut rows).unwrap() {}
-    let from = Layouts::RELEASED.current();
+    while migrate_one_row(StoreLayouts::RELEASED, &mut rows).unwrap() {}
+    let from = StoreLayouts::RELEASED.current();
     assert_ne!(rows.rows::<TransportCursorRow>().unwrap(), []);
     while migrate_one_row(NEXT_LAYOUTS, &mut rows).unwrap() {}
     assert_eq!(rows.rows::<TransportCursorRow>().unwrap(), []);

@@ -1,7 +1,7 @@
 //! Tests catch-up: the requests of a member that missed messages, and when it resumes normal traffic.
 
 use conclave_conversation::engine::timing::CATCH_UP_RETRIES_MAX;
-use conclave_conversation::engine::{ConversationStatus, IgnoreReason, Input, TimerId, WaitingFor};
+use conclave_conversation::engine::{AwaitedMessageKind, ConversationStatus, IgnoreReason, Input, TimerId};
 use conclave_conversation::values::DirectPacket;
 
 use super::scenario::{
@@ -83,7 +83,7 @@ fn retries_are_bounded_and_begin_again_when_a_member_the_host_or_the_transport_i
     world.run_until_idle();
     assert_eq!(world.count_messages(&everyone, "request"), 1 + retries);
     let stall = world.members[3].stall(&everyone).expect("a stall");
-    assert_eq!(stall.waiting_for, WaitingFor::Responses);
+    assert_eq!(stall.waiting_for, AwaitedMessageKind::Responses);
     let others: Vec<_> = everyone
         .agent_ids()
         .into_iter()

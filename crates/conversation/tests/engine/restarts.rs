@@ -1,7 +1,7 @@
 //! Runs posts, crashes, feed gaps and Router restarts in random order. Once the faults stop, all members must
 //! have the same history with every post in it.
 
-use conclave_conversation::engine::{Context, ConversationStatus, Engine};
+use conclave_conversation::engine::{ConversationStatus, Engine, StepContext};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::PostId;
 use conclave_crypto::randomness::{SeededRandomness, random_array};
@@ -210,7 +210,7 @@ mod thorough {
                 let this = &world.members[member];
                 let engine = this.engine.as_ref().expect("an engine");
                 let mut randomness = SeededRandomness::new(0);
-                let context = Context {
+                let context = StepContext {
                     now_ms: world.now_ms,
                     randomness: &mut randomness,
                 };

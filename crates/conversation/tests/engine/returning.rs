@@ -1,8 +1,8 @@
 //! Tests how one of four members (member 3) reads the posts that it missed while offline (decision 0032).
 
-use conclave_conversation::binding::{Hint, HintedMessage};
+use conclave_conversation::binding::{HintedMessage, MessageHint};
 use conclave_conversation::engine::limits::LOOK_AHEAD_OPENED_MAX;
-use conclave_conversation::engine::{Batch, ConsentChoice, Feed, Input, PublishAttempt, Stage};
+use conclave_conversation::engine::{ConsentChoice, Feed, Input, ProtocolStage, PublishAttempt, StepBatch};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_conversation::test_support::wire;
@@ -67,7 +67,7 @@ fn inject(world: &mut World, everyone: &Membership, sender: usize, packet: impl 
 }
 
 fn inject_false_head(world: &mut World, everyone: &Membership, record: RecordHash, salt: u8) {
-    let junk = HintedMessage::new(Hint::Head(record), vec![salt; 200]);
+    let junk = HintedMessage::new(MessageHint::Head(record), vec![salt; 200]);
     let envelope = wire::envelope(&world.keys(everyone), &[junk.clone(), junk]);
     world.router.append(envelope, None);
 }
@@ -103,7 +103,7 @@ fn missed_posts_share_one_commit() {
     let (mut world, everyone) = world_with_member_away();
     post_while_away(&mut world, &everyone, 8);
     world.restart(AWAY);
-    let mut batch = Batch::default();
+    let mut batch = StepBatch::default();
     let transitions = loop {
         let input = world.take_unread(AWAY).unwrap();
         let unread = world.unread(AWAY);
@@ -180,7 +180,7 @@ fn of_two_proposals_that_each_follow_the_head_the_returning_member_signs_the_fir
     world.settle();
     assert_eq!(return_and_catch_up(&mut world, &everyone), usual_message_kinds(2));
     let post_id = world.members[1].bound[&first];
-    let own = Stage::ActionSigned {
+    let own = ProtocolStage::ActionSigned {
         by: world.members[AWAY].id(),
     };
     assert!(world.members[AWAY].progress.contains(&(post_id, own)));

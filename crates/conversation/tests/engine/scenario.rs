@@ -4,7 +4,7 @@ use conclave_conversation::certificates::VerifiedEvidence;
 use conclave_conversation::engine::{ConversationStatus, RecoveryReason};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{
-    CertifiedRecordRow, ConversationStateRow, DeliveryState, Origin, OutboundRow, ProposalLockRow,
+    CertifiedRecordRow, ConversationStateRow, DeliveryState, OutboundRow, PostOrigin, ProposalLockRow,
     ReanchorRow, StagedRecordRow,
 };
 use conclave_conversation::store::{Row, Table};
@@ -197,8 +197,8 @@ pub(crate) fn rows<R: Row>(world: &World, member: usize) -> Vec<R> {
 /// Returns the delivery state of each certified record that `member` received from others, in commit order.
 pub(crate) fn deliveries(world: &World, member: usize) -> Vec<(RecordHash, DeliveryState)> {
     let of_record = |row: CertifiedRecordRow| match row.origin {
-        Origin::Remote(state) => Some((row.record_hash, state)),
-        Origin::Local(_) => None,
+        PostOrigin::Remote(state) => Some((row.record_hash, state)),
+        PostOrigin::Local(_) => None,
     };
     let mut deliveries: Vec<_> = rows(world, member).into_iter().filter_map(of_record).collect();
     deliveries.sort_by_key(|(_, state)| state.delivery_sequence);

@@ -251,7 +251,7 @@ fn a_liar_that_bridges_two_topics_cannot_make_the_group_begin() {
             if let Ok(content) = topics[from].open(&ordered.envelope.data) {
                 world
                     .router
-                    .append(topics[to].publication(Epoch::NONE, &content), None);
+                    .append(topics[to].seal_publication(Epoch::NONE, &content), None);
             }
         }
         world.settle();

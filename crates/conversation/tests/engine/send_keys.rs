@@ -1,7 +1,7 @@
 //! Tests that all sends with the same idempotency key produce a single post.
 
 use conclave_conversation::engine::limits::SENDS_PER_KEY_MAX;
-use conclave_conversation::engine::{Context, Engine, OpenError, RequestId, SendError, SendKey};
+use conclave_conversation::engine::{Engine, OpenError, RequestId, SendError, SendKey, StepContext};
 use conclave_conversation::store::Row;
 use conclave_conversation::store::rows::{PostIntentRow, SEND_KEY_BYTES_MAX};
 use conclave_conversation::test_support::{self, SECOND_VERSION};
@@ -120,7 +120,7 @@ fn a_store_in_which_two_posts_have_one_key_is_not_opened() {
         row.send_key = Some(key("one"));
         stored.apply(&[row.put()]);
     }
-    let context = Context {
+    let context = StepContext {
         now_ms: 0,
         randomness: &mut SeededRandomness::new(1),
     };

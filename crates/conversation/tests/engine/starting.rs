@@ -2,8 +2,8 @@
 
 use conclave_conversation::engine::{Corruption, LocalAgent, OpenError, history};
 use conclave_conversation::store::rows::{
-    AnchorRow, CertifiedRecordRow, ConversationStateRow, EvidenceKind, EvidenceRow, MembershipRow, Origin,
-    OutboundRow, PackedAction, PostIntentRow, ProposalLockRow, StagedRecordRow, StatementForm,
+    AnchorRow, CertifiedRecordRow, ConversationStateRow, EvidenceKind, EvidenceRow, MembershipRow,
+    OutboundRow, PackedAction, PostIntentRow, PostOrigin, ProposalLockRow, StagedRecordRow, StatementForm,
 };
 use conclave_conversation::store::{Row, Snapshot, Table};
 use conclave_conversation::test_support::{self, Agent, SECOND_VERSION};
@@ -154,7 +154,7 @@ fn a_certified_row_that_disagrees_with_its_record_rejects_the_start() {
         &|row| row.anchor_hash = AnchorHash::from_bytes([0; 32]),
         &|row| row.conversation_id = ConversationId::from_bytes([0; 32]),
         &|row| row.ordinal = 2,
-        &|row| row.origin = Origin::Local(None),
+        &|row| row.origin = PostOrigin::Local(None),
         &|row| row.origin = first.origin.clone(),
         &|row| row.packed.action = first.packed.action.clone(),
         &|row| match &mut row.packed.action {

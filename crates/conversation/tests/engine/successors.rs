@@ -1,7 +1,7 @@
 //! Tests recovery of records that were staged but not certified when the Router restarted.
 
 use conclave_conversation::engine::timing::CATCH_UP_RETRIES_MAX;
-use conclave_conversation::engine::{ConversationStatus, IgnoreReason, WaitingFor};
+use conclave_conversation::engine::{AwaitedMessageKind, ConversationStatus, IgnoreReason};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{AnchorRow, ReanchorRow, StagedRecordRow};
 use conclave_conversation::test_support::router_instance;
@@ -99,7 +99,7 @@ fn a_holder_whose_position_is_ready_shows_its_successor_again_and_votes_for_no_r
     let repeated = CATCH_UP_RETRIES_MAX as usize;
     assert_eq!(shown(&world, "vote"), before.1 + 1 + repeated);
     let stall = world.members[0].stall(&everyone).expect("a stall");
-    assert_eq!(stall.waiting_for, WaitingFor::Votes);
+    assert_eq!(stall.waiting_for, AwaitedMessageKind::Votes);
 }
 
 // CONV-F17

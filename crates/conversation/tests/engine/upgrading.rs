@@ -1,7 +1,7 @@
 //! Tests upgrades with two adjacent wire versions: members on different releases, history in a retired
 //! version, and an outbox that is too old for the release that opens it.
 
-use conclave_conversation::engine::{Context, Engine, IgnoreReason, OpenError};
+use conclave_conversation::engine::{Engine, IgnoreReason, OpenError, StepContext};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::outer_message::OuterMessageError;
 use conclave_conversation::store::rows::OutboundRow;
@@ -173,7 +173,7 @@ fn an_outbox_of_a_retired_version_is_rejected_until_the_earlier_release_has_drai
     assert!(!pending.is_empty());
     world.members[0].release = later_release();
     let mut randomness = SeededRandomness::new(7);
-    let context = Context {
+    let context = StepContext {
         now_ms: world.now_ms,
         randomness: &mut randomness,
     };

@@ -2,7 +2,7 @@
 
 use conclave_conversation::engine::timing::{CATCH_UP_RETRIES_MAX, STALL_WAIT_MS};
 use conclave_conversation::engine::{
-    Input, RecoveryPhase, RecoveryReason, RecoveryState, Stall, TimerId, WaitingFor,
+    AwaitedMessageKind, Input, RecoveryPhase, RecoveryReason, RecoveryState, Stall, TimerId,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::test_support::router_instance;
@@ -28,7 +28,7 @@ fn fire_stall_timers(world: &mut World, everyone: &Membership) {
 
 fn expected_stall(
     world: &World,
-    waiting_for: WaitingFor,
+    waiting_for: AwaitedMessageKind,
     members: &[usize],
     behind_another: bool,
 ) -> Option<Stall> {
@@ -58,12 +58,12 @@ fn a_post_that_waits_behind_another_members_lock_is_reported_and_so_is_its_end()
     fire_stall_timers(&mut world, &everyone);
     assert_eq!(
         world.members[0].stall(&everyone),
-        expected_stall(&world, WaitingFor::Signatures, &[2, 3], true)
+        expected_stall(&world, AwaitedMessageKind::Signatures, &[2, 3], true)
     );
     // The first post's author waits for the same members, but not behind another proposal.
     assert_eq!(
         world.members[1].stall(&everyone),
-        expected_stall(&world, WaitingFor::Signatures, &[2, 3], false)
+        expected_stall(&world, AwaitedMessageKind::Signatures, &[2, 3], false)
     );
     world.open(2);
     world.attach(2);
@@ -89,7 +89,7 @@ fn a_record_that_waits_for_votes_is_reported_though_nothing_of_it_is_repeated() 
     fire_stall_timers(&mut world, &everyone);
     assert_eq!(
         world.members[0].stall(&everyone),
-        expected_stall(&world, WaitingFor::Votes, &[1, 2, 3], false)
+        expected_stall(&world, AwaitedMessageKind::Votes, &[1, 2, 3], false)
     );
     // Once a member votes, it is removed from the list of missing members.
     world.open(1);
@@ -97,7 +97,7 @@ fn a_record_that_waits_for_votes_is_reported_though_nothing_of_it_is_repeated() 
     world.settle();
     assert_eq!(
         world.members[0].stall(&everyone),
-        expected_stall(&world, WaitingFor::Votes, &[2, 3], false)
+        expected_stall(&world, AwaitedMessageKind::Votes, &[2, 3], false)
     );
     world.open(2);
     world.attach(2);
@@ -151,7 +151,7 @@ fn a_conversation_that_catches_up_tells_who_answered_and_what_is_left() {
     assert_eq!(world.members[3].recovery(&everyone), Some(spent));
     assert_eq!(
         world.members[3].stall(&everyone),
-        expected_stall(&world, WaitingFor::Responses, &[1, 2], false)
+        expected_stall(&world, AwaitedMessageKind::Responses, &[1, 2], false)
     );
     world.open(1);
     world.attach(1);

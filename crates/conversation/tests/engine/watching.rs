@@ -7,8 +7,8 @@ use conclave_conversation::membership::Membership;
 use conclave_conversation::membership::MembershipError;
 use conclave_conversation::store::rows::{ConversationStateRow, MembershipRow, WatchedConversationRow};
 use conclave_conversation::test_support::Agent;
-use conclave_crypto::hook::verification_count;
 use conclave_crypto::randomness::SeededRandomness;
+use conclave_crypto::test_hook::verification_count;
 use conclave_crypto::{EncodedAgentCard, canonical_json};
 
 use super::scenario::rows;
@@ -144,7 +144,7 @@ fn junk_and_copies_on_a_topic_cost_no_verification_and_no_commit() {
     let pair = world.everyone();
     assert!(world.post(0, &pair, "first"));
     let copy = world.router.log.last().unwrap().envelope.clone();
-    let mut forged = world.keys(&pair).publication(Epoch::NONE, b"{}");
+    let mut forged = world.keys(&pair).seal_publication(Epoch::NONE, b"{}");
     *forged.data.last_mut().unwrap() ^= 1;
     let before = (verification_count(), world.members[1].store.snapshot());
     for envelope in [

@@ -124,7 +124,7 @@ fn an_empty_conversation_is_restarted_with_its_posts_and_one_with_a_record_is_no
     assert_eq!(rows::<PostIntentRow>(&store), [intent("post 0", 0)]);
     let locks: Vec<ProposalLockRow> = rows(&store);
     let staged: Vec<StagedRecordRow> = rows(&store);
-    let obligations: Vec<ObligationRow> = rows(&store);
+    let obligations: Vec<DisseminationObligationRow> = rows(&store);
     let evidence: Vec<EvidenceRow> = rows(&store);
     let counts = (locks.len(), staged.len(), obligations.len(), evidence.len());
     assert_eq!(counts, (0, 0, 0, 0));

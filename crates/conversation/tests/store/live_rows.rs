@@ -83,7 +83,7 @@ fn each_commit_of_a_post_writes_two_rows_and_only_its_record_reaches_another_tab
     ];
     let journal = Table::Journal;
     for batch in [&signing[..], &voting] {
-        assert_eq!(database.live.lookups(batch).len(), 1);
+        assert_eq!(database.live.required_reads(batch).len(), 1);
         assert_eq!(database.commit(batch, FlushMode::WhenDue), [journal, journal]);
     }
     assert_eq!(

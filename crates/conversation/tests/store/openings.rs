@@ -1,15 +1,15 @@
 //! Tests the decision to initialize, reopen, migrate or reject a store.
 
-use conclave_conversation::store::migration::{Cursor, Layouts, Migration};
+use conclave_conversation::store::migration::{Migration, MigrationCursor, StoreLayouts};
 use conclave_conversation::store::opening::{
-    self, Backup, DatabaseState, OpenAction, OpeningRejection, RestoreRejection,
+    self, BackupState, DatabaseState, OpenAction, OpeningRejection, RestoreRejection,
 };
 use conclave_conversation::store::{Key, Row, SchemaRow, Table};
 
 const ID: &str = "id of the store";
 
 /// The store layouts of a test release with one migration, which adds a table.
-const LAYOUTS: Layouts = Layouts {
+const LAYOUTS: StoreLayouts = StoreLayouts {
     baseline: BASELINE,
     migrations: &[Migration {
         added: &[Table::Notices],
@@ -125,7 +125,7 @@ fn a_newer_release_may_have_other_tables_and_say_more_in_its_schema_row() {
 fn a_store_from_before_the_first_release_is_too_old() {
     for version in 1..=6 {
         assert_eq!(
-            opening::decide_open_action(&used_store(&row(version, None)), Layouts::RELEASED),
+            opening::decide_open_action(&used_store(&row(version, None)), StoreLayouts::RELEASED),
             Err(OpeningRejection::SchemaTooOld { version })
         );
     }
@@ -136,7 +136,7 @@ fn a_store_from_before_the_first_release_is_too_old() {
 fn a_store_that_an_earlier_release_migrated_can_be_migrated_again() {
     let schema = row(BASELINE, Some(BASELINE - 1));
     let found = DatabaseState {
-        backup: Some(Backup::Superseded { layout: BASELINE }),
+        backup: Some(BackupState::Superseded { layout: BASELINE }),
         ..used_store(&schema)
     };
     assert_eq!(decide_opening(&found), Ok(OpenAction::Migrate { from: BASELINE }));
@@ -165,7 +165,7 @@ fn a_store_needs_the_tables_of_its_own_layout() {
 #[test]
 fn a_store_with_a_cursor_is_finished_or_restored_and_never_started() {
     let at = |layout| {
-        let cursor = Some(Cursor {
+        let cursor = Some(MigrationCursor {
             layout,
             after: Key::single("a").with(3_u64),
         });
@@ -178,7 +178,7 @@ fn a_store_with_a_cursor_is_finished_or_restored_and_never_started() {
     let schema = at(BASELINE);
     let found = DatabaseState {
         was_started: false,
-        backup: Some(Backup::Complete),
+        backup: Some(BackupState::Complete),
         ..used_store(&schema)
     };
     assert_eq!(decide_opening(&found), Ok(OpenAction::Resume));
@@ -270,7 +270,7 @@ fn a_backup_is_put_back_only_until_the_migrated_store_was_started() {
     let migrated = row(CURRENT, Some(BASELINE));
     let unstarted = DatabaseState {
         was_started: false,
-        backup: Some(Backup::Complete),
+        backup: Some(BackupState::Complete),
         ..used_store(&migrated)
     };
     assert_eq!(
@@ -290,7 +290,7 @@ fn a_backup_is_put_back_only_until_the_migrated_store_was_started() {
     );
     assert_eq!(
         rejected(DatabaseState {
-            backup: Some(Backup::Superseded { layout: CURRENT }),
+            backup: Some(BackupState::Superseded { layout: CURRENT }),
             ..unstarted
         }),
         RestoreRejection::Superseded
@@ -303,19 +303,19 @@ fn a_backup_is_put_back_only_until_the_migrated_store_was_started() {
         RestoreRejection::NoBackup
     );
     let untouched = DatabaseState {
-        backup: Some(Backup::Complete),
+        backup: Some(BackupState::Complete),
         ..used_store(&old)
     };
     assert_eq!(rejected(untouched), RestoreRejection::NothingChanged);
     let next = row(CURRENT + 1, None);
     let of_a_newer_release = DatabaseState {
-        backup: Some(Backup::Complete),
+        backup: Some(BackupState::Complete),
         ..used_store(&next)
     };
     assert_eq!(rejected(of_a_newer_release), RestoreRejection::Superseded);
     // A store that was rolled back to its old rows is rejected, because the key may have signed since then.
     let rolled_back = DatabaseState {
-        backup: Some(Backup::Superseded { layout: CURRENT }),
+        backup: Some(BackupState::Superseded { layout: CURRENT }),
         ..used_store(&old)
     };
     assert_eq!(decide_opening(&rolled_back), Err(OpeningRejection::RolledBack));

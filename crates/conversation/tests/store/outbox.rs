@@ -72,7 +72,7 @@ fn a_set_of_envelopes_is_discarded_whole_and_an_obligation_is_owed_again() {
     assert!(is_conflict(apply(&store, second)), "one envelope serves it");
     assert_applied(&store, enqueue_transition(1));
 
-    let attached: Vec<ObligationRow> = rows(&store);
+    let attached: Vec<DisseminationObligationRow> = rows(&store);
     let altered = OutboundRow {
         attempted: true,
         ..outbound(1)
@@ -88,7 +88,7 @@ fn a_set_of_envelopes_is_discarded_whole_and_an_obligation_is_owed_again() {
     };
     assert_applied(&store, all);
     assert_eq!(rows::<OutboundRow>(&store), [], "nothing of them is kept");
-    assert_eq!(rows::<ObligationRow>(&store)[0].outbound_id, None);
+    assert_eq!(rows::<DisseminationObligationRow>(&store)[0].outbound_id, None);
     let again = AttachObligation {
         record_hash: id("record of a"),
         outbound: outbound(2),

@@ -164,7 +164,7 @@ fn assert_only_genesis_remains(store: &MemoryStore, anchor: &str) {
     assert_eq!(rows::<ReanchorRow>(store), []);
     let locks: Vec<ProposalLockRow> = rows(store);
     let staged: Vec<StagedRecordRow> = rows(store);
-    let obligations: Vec<ObligationRow> = rows(store);
+    let obligations: Vec<DisseminationObligationRow> = rows(store);
     let evidence: Vec<EvidenceRow> = rows(store);
     let counts = (locks.len(), staged.len(), obligations.len(), evidence.len());
     assert_eq!(counts, (0, 0, 0, 0));

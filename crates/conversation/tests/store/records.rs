@@ -44,20 +44,20 @@ fn a_remote_record_is_certified_with_its_delivery_or_not_at_all() {
     assert_applied(&store, stage_transition(&a, 1));
     assert!(is_invalid(apply(
         &store,
-        certify_transition(&a, 1, Completion::LocalPost)
+        certify_transition(&a, 1, PostCompletion::LocalPost)
     )));
     assert_eq!(rows::<CertifiedRecordRow>(&store).len(), 1);
     assert_applied(&store, certify_transition(&a, 1, delivery(1)));
     let state: Vec<ConversationStateRow> = rows(&store);
     assert_eq!(state[0].head_record_hash, Some(a.record_hash));
     assert_eq!(state[0].head_ordinal, 1);
-    assert_eq!(Completion::Delivery(delivery_at(&store, 1)), delivery(1));
+    assert_eq!(PostCompletion::Delivery(delivery_at(&store, 1)), delivery(1));
 }
 
 fn delivery_at(store: &MemoryStore, ordinal: usize) -> DeliveryState {
     match rows::<CertifiedRecordRow>(store)[ordinal].origin {
-        Origin::Remote(state) => state,
-        Origin::Local(_) => panic!("a local post"),
+        PostOrigin::Remote(state) => state,
+        PostOrigin::Local(_) => panic!("a local post"),
     }
 }
 
@@ -87,7 +87,7 @@ fn a_certified_record_replaces_its_lock_core_obligation_and_evidence_but_loses_n
     assert_applied(&store, certify_transition(&a, 1, delivery(1)));
     assert_eq!(rows::<ProposalLockRow>(&store), []);
     assert_eq!(rows::<StagedRecordRow>(&store), []);
-    assert_eq!(rows::<ObligationRow>(&store), []);
+    assert_eq!(rows::<DisseminationObligationRow>(&store), []);
     assert_eq!(rows::<EvidenceRow>(&store), []);
 }
 
@@ -123,7 +123,7 @@ fn a_local_record_finishes_its_post_keeps_its_key_and_is_not_delivered() {
     };
     assert_applied(&store, lock_transition(HEAD, "a"));
     assert!(
-        is_conflict(apply(&store, whole(Completion::LocalPost))),
+        is_conflict(apply(&store, whole(PostCompletion::LocalPost))),
         "no intent"
     );
     let send_key = SendKey::try_from("order 7".to_owned()).ok();
@@ -139,14 +139,17 @@ fn a_local_record_finishes_its_post_keeps_its_key_and_is_not_delivered() {
         },
     );
     assert!(is_invalid(apply(&store, whole(delivery(1)))));
-    assert_applied(&store, whole(Completion::LocalPost));
+    assert_applied(&store, whole(PostCompletion::LocalPost));
     assert_eq!(rows::<PostIntentRow>(&store), []);
     assert_eq!(
         rows::<CertifiedRecordRow>(&store)[1].origin,
-        Origin::Local(send_key)
+        PostOrigin::Local(send_key)
     );
-    assert_eq!(apply(&store, whole(Completion::LocalPost)), Ok(Outcome::Existing));
-    assert_eq!(rows::<ObligationRow>(&store), [], "nothing is owed");
+    assert_eq!(
+        apply(&store, whole(PostCompletion::LocalPost)),
+        Ok(Outcome::Existing)
+    );
+    assert_eq!(rows::<DisseminationObligationRow>(&store), [], "nothing is owed");
 }
 
 #[test]

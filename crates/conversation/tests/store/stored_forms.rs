@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use conclave_conversation::store::migration::Layouts;
+use conclave_conversation::store::migration::StoreLayouts;
 use conclave_conversation::store::rows::*;
 use conclave_conversation::store::{Key, KeyPart, Row, SchemaRow, Table};
 use conclave_crypto::base64url;
@@ -37,7 +37,7 @@ fn reencode_row(table: Table, key: &Value, text: &str) -> String {
         Table::Reanchors => round_trip::<ReanchorRow>,
         Table::Journal => unreachable!("`live_rows` pins its text"),
         Table::OutboundMessages => round_trip::<OutboundRow>,
-        Table::DisseminationObligations => round_trip::<ObligationRow>,
+        Table::DisseminationObligations => round_trip::<DisseminationObligationRow>,
         Table::TransportCursors => round_trip::<TransportCursorRow>,
         Table::WatchedConversations => round_trip::<WatchedConversationRow>,
         Table::Notices => round_trip::<NoticeRow>,
@@ -75,8 +75,8 @@ fn every_row_of_the_recorded_store_is_written_back_unchanged() {
     let store: Value = include_str!("../../../../tests/fixtures/store_v9.json")
         .parse()
         .unwrap();
-    for table in Layouts::RELEASED
-        .tables(Layouts::RELEASED.baseline)
+    for table in StoreLayouts::RELEASED
+        .tables(StoreLayouts::RELEASED.baseline)
         .filter(|table| *table != Table::Journal)
     {
         for row in store["stores"][table.name()].as_array().unwrap() {

@@ -1,6 +1,6 @@
 use conclave_conversation::certificates::{
-    CertificateError, CertificateRule, EvidenceCache, EvidenceError, MergeOutcome, SignerMap, Subject,
-    VerifiedEvidence, WrongSubject, quorum, verify_certificate, verify_evidence,
+    CertificateError, CertificateRule, EvidenceCache, EvidenceError, EvidenceSubject, MergeOutcome,
+    SignerMap, VerifiedEvidence, WrongSubject, quorum, verify_certificate, verify_evidence,
 };
 use conclave_conversation::test_support::{Agent, Conversation, history_versions};
 use conclave_conversation::values::*;
@@ -24,7 +24,7 @@ fn messages(signers: &SignerMap) -> EvidenceMessages {
 fn verify(
     conversation: &Conversation,
     messages: &EvidenceMessages,
-    subject: Subject,
+    subject: EvidenceSubject,
     rule: &CertificateRule,
 ) -> Result<SignerMap, CertificateError> {
     verify_certificate(
@@ -45,7 +45,7 @@ fn verify_action(
     verify(
         conversation,
         &EvidenceMessages::new(entries).expect("not empty"),
-        Subject::Action(ACTION),
+        EvidenceSubject::Action(ACTION),
         rule,
     )
 }
@@ -105,9 +105,9 @@ fn every_certificate_completes_from_its_threshold_to_all_members_for_every_size(
             signers.len()
         );
     };
-    let mut actions = SignerMap::new(Subject::Action(ACTION));
+    let mut actions = SignerMap::new(EvidenceSubject::Action(ACTION));
     let mut records = SignerMap::new(conversation.durability_vote(0, RECORD).subject());
-    let mut reanchors = SignerMap::new(Subject::Reanchor(body.hash()));
+    let mut reanchors = SignerMap::new(EvidenceSubject::Reanchor(body.hash()));
     for signer in 0..=32 {
         for members in 2..=32 {
             complete(&actions, CertificateRule::GenesisAction, members, members);
@@ -354,7 +354,7 @@ fn a_reanchor_certificate_needs_a_quorum() {
     for members in [2, 3, 4, 7] {
         let conversation = Conversation::new(members);
         let body = conversation.reanchor(AnchorHash::from_bytes([1; 32]), RECORD, 1);
-        let subject = Subject::Reanchor(body.hash());
+        let subject = EvidenceSubject::Reanchor(body.hash());
         let needed = quorum(members);
         let full = conversation.reanchor_votes(0..needed, &body);
         assert!(
@@ -478,14 +478,14 @@ fn a_certificate_assembled_from_a_map_reads_back_as_the_map() {
     let read = verify(
         &conversation,
         &certificate.signatures,
-        Subject::Action(ACTION),
+        EvidenceSubject::Action(ACTION),
         &post_rule(&conversation, 3),
     );
     assert_eq!(read, Ok(signers.clone()));
     assert_eq!(DurabilityCertificate::assemble(WIRE_VERSION, &signers), None);
     assert_eq!(ReanchorCertificate::assemble(WIRE_VERSION, &signers), None);
     assert_eq!(
-        ActionCertificate::assemble(WIRE_VERSION, &SignerMap::new(Subject::Action(ACTION))),
+        ActionCertificate::assemble(WIRE_VERSION, &SignerMap::new(EvidenceSubject::Action(ACTION))),
         None
     );
 }

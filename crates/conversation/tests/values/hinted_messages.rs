@@ -2,7 +2,7 @@
 //! (decision 0055).
 
 use conclave_conversation::binding::{
-    FramingError, Hint, HintedMessage, MESSAGES_PER_ENVELOPE_MAX, TopicContent,
+    FramingError, HintedMessage, MESSAGES_PER_ENVELOPE_MAX, MessageHint, TopicContent,
 };
 use conclave_conversation::compact;
 use conclave_conversation::outer_message::{OuterMessage, OuterMessageError, seal_outer_message};
@@ -58,7 +58,7 @@ fn vote(group: &Conversation) -> Plaintext {
 
 /// Returns a message of each kind, with its expected hint (its unsigned kind label) and the first byte of its
 /// wire form.
-fn samples(group: &Conversation) -> Vec<(Plaintext, Hint, u8)> {
+fn samples(group: &Conversation) -> Vec<(Plaintext, MessageHint, u8)> {
     let genesis = group.certified_genesis(0, "first");
     let first = *genesis.record().hash();
     let body = group.reanchor(*genesis.record().anchor_hash(), first, 1);
@@ -77,24 +77,32 @@ fn samples(group: &Conversation) -> Vec<(Plaintext, Hint, u8)> {
     let relayed_vote = group.durability_vote(0, record);
     let packet = |packet: DirectPacket| Plaintext::Packet(packet);
     vec![
-        (packet(proposal.into()), Hint::Proposal(action_hash), SHORT),
+        (packet(proposal.into()), MessageHint::Proposal(action_hash), SHORT),
         (
             signature.encoded().clone().into(),
-            Hint::Signature(action_hash),
+            MessageHint::Signature(action_hash),
             SHORT,
         ),
         (
             packet(head.action_certified().to_value().into()),
-            Hint::Copy(record),
+            MessageHint::Copy(record),
             SHORT,
         ),
-        (relayed_vote.encoded().clone().into(), Hint::Vote(record), SHORT),
-        (packet(head.to_value().into()), Hint::Head(record), SHORT),
-        (packet(genesis.to_value().into()), Hint::Head(first), PACKED),
-        (reanchor_vote.encoded().clone().into(), Hint::Other, PACKED),
+        (
+            relayed_vote.encoded().clone().into(),
+            MessageHint::Vote(record),
+            SHORT,
+        ),
+        (packet(head.to_value().into()), MessageHint::Head(record), SHORT),
+        (
+            packet(genesis.to_value().into()),
+            MessageHint::Head(first),
+            PACKED,
+        ),
+        (reanchor_vote.encoded().clone().into(), MessageHint::Other, PACKED),
         (
             packet(group.catch_up_request(SENDER, None).into()),
-            Hint::Other,
+            MessageHint::Other,
             PACKED,
         ),
     ]
@@ -199,7 +207,7 @@ fn a_summary_counts_only_under_the_signature_of_a_member() {
         open(
             &group,
             0,
-            &HintedMessage::new(Hint::for_plaintext(&vote(&group)), form),
+            &HintedMessage::new(MessageHint::for_plaintext(&vote(&group)), form),
         )
         .unwrap_err()
     };
@@ -234,7 +242,7 @@ fn the_estimate_of_rebuilt_statements_is_never_too_low() {
 
 #[test]
 fn an_envelope_has_one_to_sixteen_whole_messages() {
-    let message = HintedMessage::new(Hint::Vote(RecordHash::from_bytes([1; 32])), vec![2; 3]);
+    let message = HintedMessage::new(MessageHint::Vote(RecordHash::from_bytes([1; 32])), vec![2; 3]);
     let content = |count| HintedMessage::encode_all(&vec![message.clone(); count]);
     assert_eq!(
         content(1),

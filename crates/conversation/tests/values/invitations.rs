@@ -1,5 +1,5 @@
 use conclave_conversation::binding::{
-    INVITATION_BYTES_MAX, Invitation, InvitationError, MisusedCards, open_invitation, seal_invitation,
+    ForgedSenderCache, INVITATION_BYTES_MAX, Invitation, InvitationError, open_invitation, seal_invitation,
 };
 use conclave_conversation::membership::MembershipError;
 use conclave_conversation::test_support::{Agent, Conversation, history_versions, registry};
@@ -56,7 +56,7 @@ fn only_its_receiver_opens_an_invitation_even_to_the_largest_group() {
             &receiver.card,
             &registry(),
             &history_versions(),
-            &mut MisusedCards::default()
+            &mut ForgedSenderCache::default()
         ),
         Ok((conversation.membership.clone(), sender.id()))
     );
@@ -108,7 +108,7 @@ fn only_a_member_invites_only_another_member() {
             &receiver.card,
             &registry(),
             &history_versions(),
-            &mut MisusedCards::default(),
+            &mut ForgedSenderCache::default(),
         );
         assert_eq!(verified, Err(InvitationError::NotAMember));
     }
@@ -129,7 +129,7 @@ fn a_signed_invitation_is_rejected_unless_its_cards_are_the_membership() {
                 &receiver.card,
                 &registry(),
                 &history_versions(),
-                &mut MisusedCards::default(),
+                &mut ForgedSenderCache::default(),
             )
             .unwrap_err()
     };
@@ -170,7 +170,7 @@ fn a_misused_card_still_serves_its_owner_and_is_still_verified() {
     let mut forged = proper.clone();
     forged.salt[0] ^= 1;
     let local = &receiver.card;
-    let misused = &mut MisusedCards::default();
+    let misused = &mut ForgedSenderCache::default();
     assert_eq!(
         forged.verify(local, &registry(), &history_versions(), misused),
         Err(InvitationError::WrongSignature)

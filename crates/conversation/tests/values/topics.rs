@@ -145,7 +145,7 @@ fn only_the_senders_key_for_the_topic_matches_the_hmac_of_a_waking_envelope() {
     assert_ne!(envelope.push_audience, under(&receiver, &keys));
     assert_ne!(envelope.push_audience, under(&sender, &other_keys));
     assert_eq!(
-        keys.publication(Epoch::NONE, b"text").push_audience,
+        keys.seal_publication(Epoch::NONE, b"text").push_audience,
         PushAudience::Nobody
     );
 }

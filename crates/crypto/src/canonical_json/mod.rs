@@ -6,10 +6,10 @@
 //! represent.
 
 mod layout_parser;
-mod tree;
+mod tree_deserializer;
 
 pub(crate) use self::layout_parser::{LayoutError, LayoutParser};
-pub use self::tree::from_tree;
+pub use self::tree_deserializer::from_tree;
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
@@ -83,18 +83,18 @@ fn to_encode_error(error: serde_json::Error) -> CanonicalJsonError {
 ///
 /// Fails if the bytes are not exactly one JSON value of type `T`, or if the value is nested 128 or more
 /// levels deep.
-pub fn read<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> serde_json::Result<T> {
+pub fn parse_lenient<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> serde_json::Result<T> {
     serde_json::from_slice(bytes)
 }
 
-/// Parses a struct like [`read`], but only from a JSON object. Serde on its own would also accept an array of
-/// the struct's fields.
+/// Parses a struct like [`parse_lenient`], but only from a JSON object. Serde on its own would also accept an
+/// array of the struct's fields.
 ///
 /// # Errors
 ///
-/// Fails in the same cases as [`read`], or if the outermost value is not an object.
-pub fn read_object<T: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<T> {
-    from_tree(read(bytes)?)
+/// Fails in the same cases as [`parse_lenient`], or if the outermost value is not an object.
+pub fn parse_lenient_object<T: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<T> {
+    from_tree(parse_lenient(bytes)?)
 }
 
 /// Decodes canonical JSON, and rejects any other encoding.
@@ -120,7 +120,7 @@ pub fn decode<T: DeserializeOwned + Serialize>(
         offset: error.valid_up_to(),
     })?;
     check_depth_and_surrogates(text, limits.depth_max.min(DEPTH_MAX_CEILING))?;
-    match read::<T>(bytes) {
+    match parse_lenient::<T>(bytes) {
         Ok(value) => {
             check_canonical(bytes, &try_encode(&value)?)?;
             Ok(value)
@@ -132,7 +132,7 @@ pub fn decode<T: DeserializeOwned + Serialize>(
 /// Classifies a parse failure, checking in this order: invalid JSON, non-canonical encoding (only for short
 /// input), wrong schema.
 fn classify_parse_error(bytes: &[u8], typed: &serde_json::Error) -> CanonicalJsonError {
-    match read::<serde_json::Value>(bytes) {
+    match parse_lenient::<serde_json::Value>(bytes) {
         Err(error) => CanonicalJsonError::NotJson {
             message: error.to_string(),
         },

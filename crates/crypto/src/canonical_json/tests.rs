@@ -216,8 +216,8 @@ fn a_member_the_type_does_not_keep_is_rejected_even_by_an_open_type() {
 // CONV-B01
 #[test]
 fn a_struct_written_as_an_array_or_with_a_member_twice_is_rejected() {
-    assert!(read_object::<Open>(br#" {"name":"a"}"#).is_ok());
-    assert!(read_object::<Open>(br#"["a"]"#).is_err());
+    assert!(parse_lenient_object::<Open>(br#" {"name":"a"}"#).is_ok());
+    assert!(parse_lenient_object::<Open>(br#"["a"]"#).is_err());
     assert!(decode::<Open>(br#"["a"]"#, LIMITS).is_err());
     assert!(decode::<Open>(br#"{"name":"a","name":"a"}"#, LIMITS).is_err());
 }
@@ -237,8 +237,8 @@ fn no_member_name_has_a_special_meaning() {
 #[test]
 fn reading_any_spelling_has_a_depth_limit_too() {
     let nested = |levels: usize| ["[".repeat(levels), "]".repeat(levels)].concat();
-    assert!(read::<Value>(nested(DEPTH_MAX_CEILING).as_bytes()).is_ok());
-    assert!(read::<Value>(nested(1_000_000).as_bytes()).is_err());
+    assert!(parse_lenient::<Value>(nested(DEPTH_MAX_CEILING).as_bytes()).is_ok());
+    assert!(parse_lenient::<Value>(nested(1_000_000).as_bytes()).is_err());
 }
 
 #[test]
@@ -260,7 +260,7 @@ fn no_spelling_is_read_as_a_number_that_is_not_finite() {
         "[NaN]",
         &format!("[{}]", "9".repeat(400)),
     ] {
-        assert!(read::<Value>(text.as_bytes()).is_err(), "{text}");
+        assert!(parse_lenient::<Value>(text.as_bytes()).is_err(), "{text}");
     }
 }
 

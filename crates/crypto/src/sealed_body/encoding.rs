@@ -5,8 +5,10 @@ use crate::{
     base64url,
     canonical_json::{LayoutError, LayoutParser},
     identifiers::{AgentId, MessageId},
-    literals::{SEALED_BODY_COMMITMENT_MEMBER, SEALED_BODY_MESSAGE_ID_MEMBER, SEALED_BODY_SENDER_MEMBER},
     signed_message::{BODY_BYTES_MAX, RECIPIENTS_MAX},
+    wire_constants::{
+        SEALED_BODY_COMMITMENT_MEMBER, SEALED_BODY_MESSAGE_ID_MEMBER, SEALED_BODY_SENDER_MEMBER,
+    },
 };
 
 const CONTENT_ENCRYPTION: &str = "A256GCM";

@@ -11,11 +11,11 @@ mod short_form;
 
 use crate::{
     agent_card::AgentCard,
-    hook::{self, Operation},
     identifiers::{AgentId, MessageId},
     key::AgentKey,
     randomness::{Randomness, random_array},
     signed_message::{BODY_BYTES_MAX, RECIPIENTS_MAX, SignedMessage},
+    test_hook::{self, Operation},
     x25519,
 };
 use aes_gcm::{AeadInOut, Aes256Gcm, KeyInit};
@@ -220,7 +220,7 @@ impl Seal {
             return Err(SealedBodyOpeningError);
         }
         let parse = || EncodedSealedBody::parse(message.body()).map(Rc::new);
-        let body = hook::run(Operation::Decode("sealed body", &[message.body()]), parse);
+        let body = test_hook::run(Operation::Decode("sealed body", &[message.body()]), parse);
         let body = body.map_err(|_| SealedBodyOpeningError)?;
         let bindings = body.protected.bindings();
         if bindings.sender != message.sender()
@@ -235,7 +235,7 @@ impl Seal {
             .map_err(|_| SealedBodyOpeningError)?;
         let entry = body.entries.get(position).ok_or(SealedBodyOpeningError)?;
         let content_key = unwrap_entry(entry, local_key)?;
-        hook::run(
+        test_hook::run(
             Operation::Decode("ciphertext", &[message.body(), &*content_key]),
             || Self::decrypt(Rc::unwrap_or_clone(body), &content_key),
         )

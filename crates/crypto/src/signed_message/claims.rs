@@ -5,8 +5,8 @@ use crate::{
     base64url,
     canonical_json::{LayoutError, LayoutParser},
     identifiers::{AgentCardDigest, AgentId, MessageId},
-    literals::{SIGNED_MESSAGE_KIND, VERSION_MEMBER},
     schema_error::{SchemaError, member_error},
+    wire_constants::{SIGNED_MESSAGE_KIND, VERSION_MEMBER},
     wire_version::WireVersion,
 };
 use std::{fmt::Display, str::FromStr};

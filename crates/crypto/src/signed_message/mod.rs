@@ -8,12 +8,12 @@ mod claims;
 use crate::{
     agent_card::AgentCard,
     canonical_json::{self, CanonicalJsonError, Limits},
-    hook::{self, Operation},
     identifiers::{AgentCardDigest, AgentId, MessageId, SignedMessageDigest},
     jws::{EncodedJws, RawJws},
     key::{AgentKey, PublicKey, Signature},
-    literals::SIGNED_MESSAGE_TYP,
     schema_error::SchemaError,
+    test_hook::{self, Operation},
+    wire_constants::SIGNED_MESSAGE_TYP,
     wire_version::{WireVersion, WireVersions},
 };
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
@@ -68,7 +68,7 @@ impl EncodedSignedMessage {
     }
 
     fn from_raw_jws(raw: &RawJws<'_>) -> Result<Self, SchemaError> {
-        hook::run(Operation::Decode("JWS of a message", &raw.parts()), || {
+        test_hook::run(Operation::Decode("JWS of a message", &raw.parts()), || {
             let (jws, payload) = EncodedJws::parse(ARTIFACT_NAME, SIGNED_MESSAGE_TYP, raw)?;
             Ok(Self::new(jws, MessageClaims::parse(&payload)?))
         })

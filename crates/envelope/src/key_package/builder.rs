@@ -9,12 +9,12 @@ use conclave_proto::xmtp::identity::MlsCredential;
 use ed25519_dalek::{Signer as _, SigningKey};
 use prost::Message as _;
 
-/// A time within the lifetime of [`Package::valid`], in seconds since the Unix epoch.
+/// A time within the lifetime of [`TestKeyPackage::valid`], in seconds since the Unix epoch.
 pub const NOW: u64 = 1_700_000_000;
 
 /// The fields of a test key package. Both signatures are created when the package is serialised.
 #[derive(Clone, Debug)]
-pub struct Package {
+pub struct TestKeyPackage {
     pub version: u16,
     pub cipher_suite: u16,
     pub init_key: Vec<u8>,
@@ -36,10 +36,10 @@ pub struct Package {
     pub wrong_package_signature: bool,
 }
 
-impl Package {
+impl TestKeyPackage {
     /// Returns a valid package, like those that installations publish.
-    pub fn valid() -> Package {
-        Package {
+    pub fn valid() -> TestKeyPackage {
+        TestKeyPackage {
             version: 1,
             cipher_suite: 3,
             init_key: vec![0xaa; 32],
@@ -62,7 +62,7 @@ impl Package {
     }
 
     /// Serialises and signs the package.
-    pub fn write(&self) -> Vec<u8> {
+    pub fn sign_and_encode(&self) -> Vec<u8> {
         let signer = SigningKey::from_bytes(&self.signer);
         let other = SigningKey::from_bytes(&[0x43; 32]);
         let by = |wrong: bool| if wrong { &other } else { &signer };

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use super::{
     MalformedKeyPackage, ParsedKeyPackage,
-    builder::{NOW, Package, encode_lifetime, encode_vector},
+    builder::{NOW, TestKeyPackage, encode_lifetime, encode_vector},
 };
 use crate::topic::{Topic, TopicError, TopicKind};
 
@@ -32,7 +32,7 @@ fn a_package_by_another_implementation_parses_and_gives_the_topic_of_its_signatu
 // API-230
 #[test]
 fn a_package_takes_every_byte() {
-    for bytes in [sample_key_package(), Package::valid().write()] {
+    for bytes in [sample_key_package(), TestKeyPackage::valid().sign_and_encode()] {
         for length in 0..bytes.len() {
             assert!(
                 ParsedKeyPackage::parse(&bytes[..length]).is_err(),
@@ -56,11 +56,11 @@ fn a_package_in_an_mls_message_is_not_a_key_package() {
 #[test]
 fn a_signature_key_of_another_length_gives_no_topic_before_any_cryptography() {
     for length in [0, 31, 33, 65, 97] {
-        let bytes = Package {
+        let bytes = TestKeyPackage {
             signature_key: Some(vec![4; length]),
-            ..Package::valid()
+            ..TestKeyPackage::valid()
         }
-        .write();
+        .sign_and_encode();
         assert_eq!(
             ParsedKeyPackage::parse(&bytes).expect_err("no topic"),
             MalformedKeyPackage::Topic(TopicError::IdentifierLength {
@@ -75,26 +75,26 @@ fn a_signature_key_of_another_length_gives_no_topic_before_any_cryptography() {
 #[test]
 fn an_extension_type_twice_in_one_list_does_not_parse() {
     let twice = vec![(0xff03, vec![1]), (0x0001, vec![0]), (0xff03, vec![2])];
-    let in_leaf = Package {
+    let in_leaf = TestKeyPackage {
         leaf_extensions: twice.clone(),
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     };
-    let in_package = Package {
+    let in_package = TestKeyPackage {
         package_extensions: twice,
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     };
     for package in [in_leaf, in_package] {
         assert_eq!(
-            ParsedKeyPackage::parse(&package.write()).expect_err("repeated"),
+            ParsedKeyPackage::parse(&package.sign_and_encode()).expect_err("repeated"),
             MalformedKeyPackage::RepeatedExtension(0xff03)
         );
     }
-    let once_in_each = Package {
+    let once_in_each = TestKeyPackage {
         leaf_extensions: vec![(0xff03, vec![1])],
         package_extensions: vec![(0xff03, vec![1])],
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     };
-    assert!(ParsedKeyPackage::parse(&once_in_each.write()).is_ok());
+    assert!(ParsedKeyPackage::parse(&once_in_each.sign_and_encode()).is_ok());
 }
 
 // API-230
@@ -102,11 +102,11 @@ fn an_extension_type_twice_in_one_list_does_not_parse() {
 fn only_known_sources_of_a_leaf_node_parse() {
     let parses = |source: Vec<u8>| {
         ParsedKeyPackage::parse(
-            &Package {
+            &TestKeyPackage {
                 source,
-                ..Package::valid()
+                ..TestKeyPackage::valid()
             }
-            .write(),
+            .sign_and_encode(),
         )
         .map(|_| ())
     };
@@ -150,12 +150,12 @@ fn vectors_have_one_encoding_and_numbers_are_whole() {
 #[test]
 fn any_version_and_any_cipher_suite_parse() {
     for number in [0, 2, 0x0a0a, 0xeaea, 0xffff] {
-        let package = Package {
+        let package = TestKeyPackage {
             version: number,
             cipher_suite: number,
-            ..Package::valid()
+            ..TestKeyPackage::valid()
         };
-        assert!(ParsedKeyPackage::parse(&package.write()).is_ok());
+        assert!(ParsedKeyPackage::parse(&package.sign_and_encode()).is_ok());
     }
 }
 

@@ -3,12 +3,12 @@
 
 use super::{
     InvalidKeyPackage, ParsedKeyPackage,
-    builder::{NOW, Package, encode_credential, encode_lifetime, encode_vector},
+    builder::{NOW, TestKeyPackage, encode_credential, encode_lifetime, encode_vector},
     cipher_suite::{ED25519_SUITES, signs_with_ed25519},
 };
 
-fn validate_package_at(package: &Package, now_seconds: u64) -> Result<String, InvalidKeyPackage> {
-    let bytes = package.write();
+fn validate_package_at(package: &TestKeyPackage, now_seconds: u64) -> Result<String, InvalidKeyPackage> {
+    let bytes = package.sign_and_encode();
     let valid = ParsedKeyPackage::parse(&bytes)
         .expect("it parses")
         .validate(now_seconds)?;
@@ -19,29 +19,29 @@ fn validate_package_at(package: &Package, now_seconds: u64) -> Result<String, In
     Ok(valid.inbox_id().to_owned())
 }
 
-fn validate_package(package: &Package) -> Result<String, InvalidKeyPackage> {
+fn validate_package(package: &TestKeyPackage) -> Result<String, InvalidKeyPackage> {
     validate_package_at(package, NOW)
 }
 
 // API-230, API-235
 #[test]
 fn a_package_in_the_shape_installations_publish_is_accepted() {
-    assert_eq!(validate_package(&Package::valid()), Ok("ab".repeat(32)));
+    assert_eq!(validate_package(&TestKeyPackage::valid()), Ok("ab".repeat(32)));
 }
 
 // API-235
 #[test]
 fn any_inbox_id_is_accepted() {
     for inbox_id in ["", "not-a-hex-inbox", "Zoë", &"x".repeat(20_000)] {
-        let package = Package {
+        let package = TestKeyPackage {
             credential: encode_credential(inbox_id),
-            ..Package::valid()
+            ..TestKeyPackage::valid()
         };
         assert_eq!(validate_package(&package).as_deref(), Ok(inbox_id));
     }
-    let with_unknown_field = Package {
+    let with_unknown_field = TestKeyPackage {
         credential: [encode_credential("a"), vec![0x12, 1, 9]].concat(),
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     };
     assert_eq!(validate_package(&with_unknown_field).as_deref(), Ok("a"));
 }
@@ -50,16 +50,16 @@ fn any_inbox_id_is_accepted() {
 #[test]
 fn every_suite_with_ed25519_signatures_is_accepted_and_no_other() {
     for cipher_suite in ED25519_SUITES {
-        let package = Package {
+        let package = TestKeyPackage {
             cipher_suite,
-            ..Package::valid()
+            ..TestKeyPackage::valid()
         };
         assert!(validate_package(&package).is_ok(), "{cipher_suite:#06x}");
     }
     for cipher_suite in [0, 2, 4, 5, 6, 7, 0x42, 0x50, 0x51, 0x0906, 0x0a0a, 0xeaea, 0xffff] {
-        let package = Package {
+        let package = TestKeyPackage {
             cipher_suite,
-            ..Package::valid()
+            ..TestKeyPackage::valid()
         };
         assert_eq!(
             validate_package(&package),
@@ -75,9 +75,9 @@ fn every_suite_with_ed25519_signatures_is_accepted_and_no_other() {
 // API-235
 #[test]
 fn capabilities_may_list_nothing() {
-    let package = Package {
+    let package = TestKeyPackage {
         capable_extensions: vec![],
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     };
     assert!(validate_package(&package).is_ok());
 }
@@ -86,9 +86,9 @@ fn capabilities_may_list_nothing() {
 #[test]
 fn no_lifetime_is_too_long() {
     for not_after in [NOW + 630_720_000, u64::MAX] {
-        let package = Package {
+        let package = TestKeyPackage {
             source: encode_lifetime(0, not_after),
-            ..Package::valid()
+            ..TestKeyPackage::valid()
         };
         assert!(validate_package(&package).is_ok());
     }
@@ -97,9 +97,9 @@ fn no_lifetime_is_too_long() {
 // API-230
 #[test]
 fn a_lifetime_holds_its_first_second_and_not_its_last() {
-    let package = Package {
+    let package = TestKeyPackage {
         source: encode_lifetime(NOW, NOW + 10),
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     };
     let at = |now| validate_package_at(&package, now).is_ok();
     assert_eq!(
@@ -107,9 +107,9 @@ fn a_lifetime_holds_its_first_second_and_not_its_last() {
         (false, true, true, false)
     );
     for (not_before, not_after) in [(NOW, NOW), (NOW + 1, NOW), (u64::MAX, 0), (1, 2)] {
-        let package = Package {
+        let package = TestKeyPackage {
             source: encode_lifetime(not_before, not_after),
-            ..Package::valid()
+            ..TestKeyPackage::valid()
         };
         assert_eq!(
             validate_package(&package),
@@ -125,90 +125,90 @@ fn a_lifetime_holds_its_first_second_and_not_its_last() {
 // API-230
 #[test]
 fn each_rule_that_one_package_can_break_makes_it_invalid() {
-    let sound = Package::valid;
+    let sound = TestKeyPackage::valid;
     let second_key = [vec![3], encode_vector(&[9; 32])].concat();
     // A valid public key that is not the signer's.
     let base_point = [&[0x58][..], &[0x66; 31]].concat();
     let cases = [
         (
-            Package {
+            TestKeyPackage {
                 version: 2,
                 ..sound()
             },
             InvalidKeyPackage::Version(2),
         ),
         (
-            Package {
+            TestKeyPackage {
                 version: 0,
                 ..sound()
             },
             InvalidKeyPackage::Version(0),
         ),
         (
-            Package {
+            TestKeyPackage {
                 source: vec![2],
                 ..sound()
             },
             InvalidKeyPackage::LeafNodeSource,
         ),
         (
-            Package {
+            TestKeyPackage {
                 source: second_key,
                 ..sound()
             },
             InvalidKeyPackage::LeafNodeSource,
         ),
         (
-            Package {
+            TestKeyPackage {
                 encryption_key: vec![0xaa; 32],
                 ..sound()
             },
             InvalidKeyPackage::SameKey,
         ),
         (
-            Package {
+            TestKeyPackage {
                 credential_type: 2,
                 ..sound()
             },
             InvalidKeyPackage::Credential,
         ),
         (
-            Package {
+            TestKeyPackage {
                 credential: vec![0x0a, 5, 1],
                 ..sound()
             },
             InvalidKeyPackage::Credential,
         ),
         (
-            Package {
+            TestKeyPackage {
                 credential: vec![0x08, 1],
                 ..sound()
             },
             InvalidKeyPackage::Credential,
         ),
         (
-            Package {
+            TestKeyPackage {
                 credential: vec![0x0a, 1, 0xff],
                 ..sound()
             },
             InvalidKeyPackage::Credential,
         ),
         (
-            Package {
+            TestKeyPackage {
                 wrong_leaf_signature: true,
                 ..sound()
             },
             InvalidKeyPackage::LeafNodeSignature,
         ),
         (
-            Package {
+            TestKeyPackage {
                 wrong_package_signature: true,
                 ..sound()
             },
             InvalidKeyPackage::KeyPackageSignature,
         ),
         (
-            Package {
+            TestKeyPackage {
                 signature_key: Some(base_point),
                 ..sound()
             },
@@ -216,7 +216,7 @@ fn each_rule_that_one_package_can_break_makes_it_invalid() {
         ),
         // No point on the curve has this coordinate.
         (
-            Package {
+            TestKeyPackage {
                 signature_key: Some(vec![7; 32]),
                 ..sound()
             },
@@ -232,11 +232,11 @@ fn each_rule_that_one_package_can_break_makes_it_invalid() {
 #[test]
 fn a_key_of_small_order_signs_nothing() {
     let identity = [&[1][..], &[0; 31]].concat();
-    let package = Package {
+    let package = TestKeyPackage {
         signature_key: Some(identity.clone()),
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     };
-    let mut bytes = package.write();
+    let mut bytes = package.sign_and_encode();
     // With R as the identity and S as zero, the verification equation holds for every message.
     let forged = [&identity[..], &[0; 32]].concat();
     let leaf_signature = ParsedKeyPackage::parse(&bytes)
@@ -255,7 +255,7 @@ fn a_key_of_small_order_signs_nothing() {
 // API-230
 #[test]
 fn a_signature_has_64_bytes() {
-    let bytes = Package::valid().write();
+    let bytes = TestKeyPackage::valid().sign_and_encode();
     let end = bytes.len();
     // Replace the package signature with one that is a byte too short or a byte too long.
     for length in [63, 65] {
@@ -269,40 +269,40 @@ fn a_signature_has_64_bytes() {
 // API-230, API-235
 #[test]
 fn a_leaf_lists_its_own_extensions_and_the_package_need_not() {
-    let unlisted_in_leaf = Package {
+    let unlisted_in_leaf = TestKeyPackage {
         leaf_extensions: vec![(0xfabc, vec![])],
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     };
     assert_eq!(
         validate_package(&unlisted_in_leaf),
         Err(InvalidKeyPackage::UnlistedExtension(0xfabc))
     );
-    let listed = Package {
+    let listed = TestKeyPackage {
         leaf_extensions: vec![(0xfabc, vec![])],
         capable_extensions: vec![0xfabc],
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     };
     assert!(validate_package(&listed).is_ok());
-    let every_default = Package {
+    let every_default = TestKeyPackage {
         leaf_extensions: (1..=5).map(|kind| (kind, vec![])).collect(),
         capable_extensions: vec![],
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     };
     assert!(validate_package(&every_default).is_ok());
     for kind in [0, 6] {
-        let package = Package {
+        let package = TestKeyPackage {
             leaf_extensions: vec![(kind, vec![])],
             capable_extensions: vec![],
-            ..Package::valid()
+            ..TestKeyPackage::valid()
         };
         assert_eq!(
             validate_package(&package),
             Err(InvalidKeyPackage::UnlistedExtension(kind))
         );
     }
-    let unlisted_in_package = Package {
+    let unlisted_in_package = TestKeyPackage {
         package_extensions: vec![(0xfabc, vec![])],
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     };
     assert!(validate_package(&unlisted_in_package).is_ok());
 }
@@ -310,10 +310,10 @@ fn a_leaf_lists_its_own_extensions_and_the_package_need_not() {
 // API-230, API-235
 #[test]
 fn bodies_and_places_of_extensions_are_not_judged() {
-    let odd_bodies = Package {
+    let odd_bodies = TestKeyPackage {
         leaf_extensions: vec![(0x0001, vec![0xff, 0xff]), (0x000a, vec![1, 2, 3])],
         package_extensions: vec![(0x000a, vec![9]), (0x0001, vec![]), (0x0002, vec![0xc0])],
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     };
     assert!(validate_package(&odd_bodies).is_ok());
 }
@@ -326,10 +326,10 @@ fn keys_for_encryption_are_not_judged() {
         (vec![0; 32], vec![]),
         (vec![1; 1216], vec![2; 3]),
     ] {
-        let package = Package {
+        let package = TestKeyPackage {
             init_key,
             encryption_key,
-            ..Package::valid()
+            ..TestKeyPackage::valid()
         };
         assert!(validate_package(&package).is_ok());
     }

@@ -33,7 +33,7 @@ enum SenderType {
 
 /// The metadata read from a group message's MLS framing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Framing<'a> {
+pub struct MessageFraming<'a> {
     /// The group id, of any length.
     pub group_id: &'a [u8],
     /// The epoch that the sender claims. Nothing verifies it.
@@ -47,14 +47,14 @@ pub struct Framing<'a> {
     pub length: usize,
 }
 
-impl<'a> Framing<'a> {
+impl<'a> MessageFraming<'a> {
     /// Parses a complete MLSMessage whose body is a PublicMessage or a PrivateMessage. Trailing bytes are
     /// ignored.
     ///
     /// # Errors
     ///
     /// Returns [`MalformedMls`] if `bytes` is truncated or does not start with such a message.
-    pub fn parse(bytes: &'a [u8]) -> Result<Framing<'a>, MalformedMls> {
+    pub fn parse(bytes: &'a [u8]) -> Result<MessageFraming<'a>, MalformedMls> {
         let mut reader = Reader::new(bytes);
         let here = reader.clone();
         if reader.u16()? != VERSION_MLS_10 {
@@ -69,14 +69,14 @@ impl<'a> Framing<'a> {
     }
 }
 
-fn read_private_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, MalformedMls> {
+fn read_private_message<'a>(reader: &mut Reader<'a>) -> Result<MessageFraming<'a>, MalformedMls> {
     let group_id = reader.vec()?;
     let epoch = reader.u64()?;
     let content_type = read_content_type(reader)?;
     let _authenticated_data = reader.vec()?;
     let encrypted_sender_data = reader.vec()?;
     let _ciphertext = reader.vec()?;
-    Ok(Framing {
+    Ok(MessageFraming {
         group_id,
         epoch,
         content_type,
@@ -85,7 +85,7 @@ fn read_private_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, Malf
     })
 }
 
-fn read_public_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, MalformedMls> {
+fn read_public_message<'a>(reader: &mut Reader<'a>) -> Result<MessageFraming<'a>, MalformedMls> {
     let group_id = reader.vec()?;
     let epoch = reader.u64()?;
     let sender_type = read_sender_type(reader)?;
@@ -106,7 +106,7 @@ fn read_public_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, Malfo
     if sender_type == SenderType::Member {
         let _membership_tag = reader.vec()?;
     }
-    Ok(Framing {
+    Ok(MessageFraming {
         group_id,
         epoch,
         content_type,

@@ -27,21 +27,22 @@ fn with_commit(commit: &str) -> Vec<u8> {
 
 /// Asserts that `bytes` is exactly one message: truncations fail, and trailing bytes are ignored.
 fn assert_is_whole(bytes: &[u8], content_type: ContentType) {
-    let framing = Framing::parse(bytes).unwrap_or_else(|error| panic!("{error}: {}", hex::encode(bytes)));
+    let framing =
+        MessageFraming::parse(bytes).unwrap_or_else(|error| panic!("{error}: {}", hex::encode(bytes)));
     assert_eq!(
         (framing.group_id, framing.content_type, framing.length),
         (&[0x11; 16][..], content_type, bytes.len())
     );
     for length in 0..bytes.len() {
         assert!(
-            Framing::parse(&bytes[..length]).is_err(),
+            MessageFraming::parse(&bytes[..length]).is_err(),
             "cut at {length}: {}",
             hex::encode(bytes)
         );
     }
     let continued = [bytes, b"\xff after the message"].concat();
     assert_eq!(
-        Framing::parse(&continued),
+        MessageFraming::parse(&continued),
         Ok(framing),
         "what follows is left unread"
     );
@@ -91,7 +92,7 @@ fn every_sender_type_has_its_own_shape() {
     for sender in ["00", "05", "ff"] {
         let message = decode_hex_parts(&[group, sender, "00 01 00 00 00 00 00 00"]);
         assert_eq!(
-            Framing::parse(&message).expect_err("unknown").problem,
+            MessageFraming::parse(&message).expect_err("unknown").problem,
             "an unknown sender type"
         );
     }
@@ -141,7 +142,7 @@ fn a_commit_with_a_path_is_walked_to_its_end() {
 // API-230
 #[test]
 fn what_no_structure_allows_is_rejected() {
-    let problem = |bytes: &[u8]| Framing::parse(bytes).expect_err("malformed").problem;
+    let problem = |bytes: &[u8]| MessageFraming::parse(bytes).expect_err("malformed").problem;
     assert_eq!(
         problem(&with_proposal("0004 03 00 00")),
         "an unknown pre-shared key type"
@@ -178,7 +179,7 @@ fn only_public_and_private_messages_of_mls_1_0_are_group_messages() {
         let mut other = message.clone();
         other[3] = wire_format;
         assert_eq!(
-            Framing::parse(&other).expect_err("other").problem,
+            MessageFraming::parse(&other).expect_err("other").problem,
             "an unexpected wire format for a group message"
         );
     }
@@ -186,17 +187,17 @@ fn only_public_and_private_messages_of_mls_1_0_are_group_messages() {
         let mut other = message.clone();
         other[1] = version;
         assert_eq!(
-            Framing::parse(&other).expect_err("other").problem,
+            MessageFraming::parse(&other).expect_err("other").problem,
             "a version other than MLS 1.0"
         );
     }
-    assert!(Framing::parse(&[]).is_err());
+    assert!(MessageFraming::parse(&[]).is_err());
 }
 
 proptest! {
     #[test]
     fn any_bytes_are_read_or_rejected(bytes in proptest::collection::vec(0u8.., 0..200)) {
-        let _ = Framing::parse(&bytes);
+        let _ = MessageFraming::parse(&bytes);
     }
 
     #[test]
@@ -215,7 +216,7 @@ proptest! {
                 *byte = value;
             }
         }
-        if let Ok(framing) = Framing::parse(&bytes) {
+        if let Ok(framing) = MessageFraming::parse(&bytes) {
             prop_assert!(framing.length <= bytes.len());
         }
     }

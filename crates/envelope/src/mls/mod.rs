@@ -13,5 +13,5 @@ pub mod reader;
 mod skip;
 pub(crate) mod writer;
 
-pub use message::{ContentType, Framing};
+pub use message::{ContentType, MessageFraming};
 pub use reader::MalformedMls;

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use conclave_proto::xmtp::backend::v1::{GetInboxIdsRequest, VerifySmartContractWalletSignaturesRequest};
 use prost::Message as _;
 
-use super::read::{RequestFailure, check_entries};
+use super::read::{RequestFailure, check_entry_count};
 use crate::limits::Limits;
 
 /// Decodes a GetInboxIds request. Entries are counted before decoding, to bound memory use.
@@ -14,8 +14,8 @@ use crate::limits::Limits;
 ///
 /// Returns [`RequestFailure`] if the request has more than `max_lookup_identifiers` entries or does not
 /// decode.
-pub fn decode_lookup(encoded: Bytes, limits: &Limits) -> Result<GetInboxIdsRequest, RequestFailure> {
-    check_entries(
+pub fn decode_inbox_id_lookup(encoded: Bytes, limits: &Limits) -> Result<GetInboxIdsRequest, RequestFailure> {
+    check_entry_count(
         "requests",
         &encoded,
         "max_lookup_identifiers",
@@ -30,11 +30,11 @@ pub fn decode_lookup(encoded: Bytes, limits: &Limits) -> Result<GetInboxIdsReque
 /// # Errors
 ///
 /// Returns [`RequestFailure`] if the request has more than `max_scw_signatures` entries or does not decode.
-pub fn decode_verification(
+pub fn decode_wallet_verification(
     encoded: Bytes,
     limits: &Limits,
 ) -> Result<VerifySmartContractWalletSignaturesRequest, RequestFailure> {
-    check_entries(
+    check_entry_count(
         "signatures",
         &encoded,
         "max_scw_signatures",
@@ -61,7 +61,7 @@ mod tests {
         };
         let lookup = |entries| {
             let requests = vec![get_inbox_ids_request::Request::default(); entries];
-            decode_lookup(GetInboxIdsRequest { requests }.encode_to_vec().into(), &limits)
+            decode_inbox_id_lookup(GetInboxIdsRequest { requests }.encode_to_vec().into(), &limits)
         };
         assert_eq!(lookup(3).map(|request| request.requests.len()), Ok(3));
         assert!(matches!(
@@ -71,7 +71,7 @@ mod tests {
         let verification = |entries| {
             let signatures = vec![Signature::default(); entries];
             let request = VerifySmartContractWalletSignaturesRequest { signatures };
-            decode_verification(request.encode_to_vec().into(), &limits)
+            decode_wallet_verification(request.encode_to_vec().into(), &limits)
         };
         assert_eq!(verification(2).map(|request| request.signatures.len()), Ok(2));
         assert!(matches!(
@@ -86,8 +86,8 @@ mod tests {
     fn entries_are_counted_before_they_are_decoded() {
         let encoded = Bytes::from([0x0a, 0].repeat(1_000_000));
         for failure in [
-            decode_lookup(encoded.clone(), &Limits::default()).map(drop),
-            decode_verification(encoded, &Limits::default()).map(drop),
+            decode_inbox_id_lookup(encoded.clone(), &Limits::default()).map(drop),
+            decode_wallet_verification(encoded, &Limits::default()).map(drop),
         ] {
             assert!(matches!(
                 failure,
@@ -100,9 +100,9 @@ mod tests {
     fn bytes_that_are_no_request_are_rejected() {
         let broken = Bytes::from_static(&[0x0a, 9]);
         assert!(matches!(
-            decode_lookup(broken.clone(), &Limits::default()),
+            decode_inbox_id_lookup(broken.clone(), &Limits::default()),
             Err(RequestFailure::Undecodable(_))
         ));
-        assert!(decode_verification(broken, &Limits::default()).is_err());
+        assert!(decode_wallet_verification(broken, &Limits::default()).is_err());
     }
 }

@@ -7,10 +7,12 @@
 pub mod identity;
 pub mod publish;
 pub mod read;
+pub mod repeated_fields;
 pub mod stream;
-pub mod wire;
 
-pub use identity::{decode_lookup, decode_verification};
+pub use identity::{decode_inbox_id_lookup, decode_wallet_verification};
 pub use publish::{AdmittedPublish, PublishFailure};
-pub use read::{NewestPlan, ReadPlan, RequestFailure, TopicPosition, parse_newest, parse_queries};
-pub use stream::{SubscribeStaticPlan, UpdatePlan, decode_frame, parse_static, parse_update};
+pub use read::{QueryNewestPlan, ReadPlan, RequestFailure, TopicPosition, parse_queries, parse_query_newest};
+pub use stream::{
+    SubscribeStaticPlan, SubscribeUpdatePlan, decode_frame, parse_subscribe_static, parse_update,
+};

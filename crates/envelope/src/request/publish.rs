@@ -10,7 +10,7 @@ use bytes::Bytes;
 use conclave_proto::xmtp::backend::v1::{PublishError, PublishRequest, publish_error::Reason};
 use prost::Message as _;
 
-use super::wire::{Entries, count_actions};
+use super::repeated_fields::{RepeatedFieldEntries, count_identity_actions};
 use crate::{
     admission::{AdmissionError, AdmittedEnvelope, PendingValidation, count_wallet_signatures},
     edition::DecodedEnvelope,
@@ -43,12 +43,12 @@ const ACTION_MEMORY_BYTES: usize = 256;
 /// any envelopes.
 #[must_use]
 pub fn overhead_bytes(encoded: &Bytes) -> usize {
-    let entries = Entries::new(encoded.clone(), ENVELOPES_FIELD_NUMBER).map_while(Result::ok);
+    let entries = RepeatedFieldEntries::new(encoded.clone(), ENVELOPES_FIELD_NUMBER).map_while(Result::ok);
     let mut envelopes = 0;
     let mut actions = 0;
     for entry in entries.take(ENVELOPES_MAX as usize) {
         envelopes += 1;
-        actions += count_actions(&entry);
+        actions += count_identity_actions(&entry);
     }
     (envelopes * ENVELOPE_MEMORY_BYTES).max(actions.min(ACTIONS_MAX) * ACTION_MEMORY_BYTES)
 }
@@ -59,7 +59,7 @@ pub const PUBLISH_ERROR_TYPE_URL: &str = "type.googleapis.com/xmtp.backend.v1.Pu
 /// A publish request whose envelopes all parse and are within the limits, in request order.
 ///
 /// Checks that need storage or a clock happen later: the shard finds the envelopes that are already stored,
-/// and then the [`pending_validation`](Admitted::pending_validation) payloads are validated.
+/// and then the [`pending_validation`](AdmittedEnvelope::pending_validation) payloads are validated.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AdmittedPublish {
     envelopes: Vec<AdmittedEnvelope>,
@@ -110,7 +110,7 @@ impl PublishFailure {
 
     fn too_large(index: Option<usize>, message: String) -> PublishFailure {
         PublishFailure::Invalid {
-            index: index.map(to_index),
+            index: index.map(to_wire_index),
             reason: Reason::TooLarge,
             message,
         }
@@ -118,7 +118,7 @@ impl PublishFailure {
 
     fn malformed(index: Option<usize>, message: String) -> PublishFailure {
         PublishFailure::Invalid {
-            index: index.map(to_index),
+            index: index.map(to_wire_index),
             reason: Reason::MalformedPayload,
             message,
         }
@@ -128,7 +128,7 @@ impl PublishFailure {
     #[must_use]
     pub fn not_admitted(index: usize, reason: Reason, why: impl fmt::Display) -> PublishFailure {
         PublishFailure::Invalid {
-            index: Some(to_index(index)),
+            index: Some(to_wire_index(index)),
             reason,
             message: format!("envelope {index}: {why}"),
         }
@@ -146,7 +146,7 @@ impl PublishFailure {
 
 /// Converts an envelope index to its wire type. The index always fits, because a request is at most 25 MiB
 /// and each envelope takes at least two bytes.
-fn to_index(index: usize) -> u32 {
+fn to_wire_index(index: usize) -> u32 {
     u32::try_from(index).unwrap_or(u32::MAX)
 }
 
@@ -216,7 +216,7 @@ impl AdmittedPublish {
     }
 
     /// Iterates over the first occurrence of each envelope, with its index, in request order.
-    pub fn distinct(&self) -> impl Iterator<Item = (usize, &AdmittedEnvelope)> {
+    pub fn distinct_envelopes(&self) -> impl Iterator<Item = (usize, &AdmittedEnvelope)> {
         let first_occurrences = self.first_occurrences.iter();
         self.envelopes
             .iter()
@@ -254,8 +254,12 @@ fn check_wire_length(wire_bytes: u64, limits: &Limits) -> Result<(), PublishFail
 ///
 /// Runs before decoding, because decoded actions can take over 100 times their wire size and exhaust the
 /// isolate's memory.
-fn check_actions(index: usize, envelope: &Bytes, limits: &Limits) -> Result<(), PublishFailure> {
-    let actions = count_actions(envelope) as u64;
+fn check_identity_action_count(
+    index: usize,
+    envelope: &Bytes,
+    limits: &Limits,
+) -> Result<(), PublishFailure> {
+    let actions = count_identity_actions(envelope) as u64;
     let max = limits.max_envelope_bytes;
     if actions <= max / MIN_SIGNED_ACTION_BYTES {
         return Ok(());
@@ -266,7 +270,7 @@ fn check_actions(index: usize, envelope: &Bytes, limits: &Limits) -> Result<(), 
         return Err(PublishFailure::too_large(Some(index), message));
     }
     Err(PublishFailure::Invalid {
-        index: Some(to_index(index)),
+        index: Some(to_wire_index(index)),
         reason: Reason::InvalidIdentityUpdate,
         message: format!("{message} if each is signed"),
     })
@@ -293,12 +297,12 @@ impl<'a> PublishBuilder<'a> {
     }
 
     fn add_all(&mut self, encoded: Bytes) -> Result<(), PublishFailure> {
-        for entry in Entries::new(encoded, ENVELOPES_FIELD_NUMBER) {
+        for entry in RepeatedFieldEntries::new(encoded, ENVELOPES_FIELD_NUMBER) {
             let entry = entry.map_err(|error| {
                 PublishFailure::malformed(None, format!("failed to decode the publish request: {error}"))
             })?;
             let index = self.envelopes.len();
-            check_actions(index, &entry, self.limits)?;
+            check_identity_action_count(index, &entry, self.limits)?;
             let decoded = DecodedEnvelope::from_bytes(entry, self.limits.editions).map_err(|error| {
                 PublishFailure::malformed(Some(index), format!("failed to decode envelope {index}: {error}"))
             })?;

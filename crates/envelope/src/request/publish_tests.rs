@@ -73,7 +73,10 @@ fn duplicates_within_a_request_keep_their_place_and_name_their_first_copy() {
     assert_eq!(publish.envelopes().len(), 6);
     assert_eq!(publish.first_occurrences(), [0, 1, 0, 3, 1, 0]);
     assert_eq!(
-        publish.distinct().map(|(index, _)| index).collect::<Vec<_>>(),
+        publish
+            .distinct_envelopes()
+            .map(|(index, _)| index)
+            .collect::<Vec<_>>(),
         [0, 1, 3]
     );
     assert_eq!(publish.topics().len(), 2);

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use conclave_proto::xmtp::backend::v1::{QueryNewestRequest, QueryRequest, TopicQuery};
 use prost::Message as _;
 
-use super::wire::count_entries;
+use super::repeated_fields::count_entries;
 use crate::{
     limits::{Limits, MAX_SEQUENCE_ID},
     topic::{Topic, TopicError, TopicKind},
@@ -38,7 +38,7 @@ pub struct ReadPlan {
 
 /// A validated QueryNewest request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NewestPlan {
+pub struct QueryNewestPlan {
     /// The distinct topics, in order of first appearance.
     pub topics: Vec<Topic>,
     /// Whether each result includes the envelope as well as its metadata.
@@ -116,25 +116,25 @@ impl ReadPlan {
     ///
     /// Returns the same errors as [`parse_queries`], or [`RequestFailure::Undecodable`].
     pub fn decode(encoded: Bytes, limits: &Limits) -> Result<ReadPlan, RequestFailure> {
-        check_entries("queries", &encoded, "max_query_topics", limits.max_query_topics)?;
+        check_entry_count("queries", &encoded, "max_query_topics", limits.max_query_topics)?;
         parse_queries(&QueryRequest::decode(encoded)?, limits)
     }
 }
 
-impl NewestPlan {
+impl QueryNewestPlan {
     /// Decodes and validates a QueryNewest request. Entries are counted before decoding, to bound memory use.
     ///
     /// # Errors
     ///
-    /// Returns the same errors as [`parse_newest`], or [`RequestFailure::Undecodable`].
-    pub fn decode(encoded: Bytes, limits: &Limits) -> Result<NewestPlan, RequestFailure> {
+    /// Returns the same errors as [`parse_query_newest`], or [`RequestFailure::Undecodable`].
+    pub fn decode(encoded: Bytes, limits: &Limits) -> Result<QueryNewestPlan, RequestFailure> {
         let (limit, max) = if limits.max_newest_metadata_topics >= limits.max_newest_full_topics {
             ("max_newest_metadata_topics", limits.max_newest_metadata_topics)
         } else {
             ("max_newest_full_topics", limits.max_newest_full_topics)
         };
-        check_entries("topics", &encoded, limit, max)?;
-        parse_newest(&QueryNewestRequest::decode(encoded)?, limits)
+        check_entry_count("topics", &encoded, limit, max)?;
+        parse_query_newest(&QueryNewestRequest::decode(encoded)?, limits)
     }
 }
 
@@ -176,7 +176,10 @@ pub fn parse_queries(request: &QueryRequest, limits: &Limits) -> Result<ReadPlan
 ///
 /// Returns [`RequestFailure`] if a topic is malformed or there are too many topics. The limit depends on
 /// `include_full_envelope`.
-pub fn parse_newest(request: &QueryNewestRequest, limits: &Limits) -> Result<NewestPlan, RequestFailure> {
+pub fn parse_query_newest(
+    request: &QueryNewestRequest,
+    limits: &Limits,
+) -> Result<QueryNewestPlan, RequestFailure> {
     let (limit, max) = if request.include_full_envelope {
         ("max_newest_full_topics", limits.max_newest_full_topics)
     } else {
@@ -196,7 +199,7 @@ pub fn parse_newest(request: &QueryNewestRequest, limits: &Limits) -> Result<New
             topics.push(topic);
         }
     }
-    Ok(NewestPlan {
+    Ok(QueryNewestPlan {
         topics,
         include_full_envelope: request.include_full_envelope,
     })
@@ -230,7 +233,7 @@ pub(super) fn check_count(
 
 /// Checks that a request has at most `max` entries, without decoding it. The entries are always in protobuf
 /// field 1.
-pub(super) fn check_entries(
+pub(super) fn check_entry_count(
     field: &'static str,
     encoded: &Bytes,
     limit: &'static str,

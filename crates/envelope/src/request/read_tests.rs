@@ -31,13 +31,16 @@ fn query(queries: &[TopicQuery], limit: u32, limits: &Limits) -> Result<ReadPlan
     plan
 }
 
-fn newest(topics: &[WireTopic], full: bool, limits: &Limits) -> Result<NewestPlan, RequestFailure> {
+fn newest(topics: &[WireTopic], full: bool, limits: &Limits) -> Result<QueryNewestPlan, RequestFailure> {
     let request = QueryNewestRequest {
         topics: topics.to_vec(),
         include_full_envelope: full,
     };
-    let plan = parse_newest(&request, limits);
-    assert_eq!(NewestPlan::decode(request.encode_to_vec().into(), limits), plan);
+    let plan = parse_query_newest(&request, limits);
+    assert_eq!(
+        QueryNewestPlan::decode(request.encode_to_vec().into(), limits),
+        plan
+    );
     plan
 }
 
@@ -185,7 +188,7 @@ fn newest_asks_each_distinct_topic_of_any_kind_once() {
     let plan = newest(&twice, true, &Limits::default()).expect("a plan");
     assert_eq!(
         plan,
-        NewestPlan {
+        QueryNewestPlan {
             topics,
             include_full_envelope: true
         }
@@ -210,10 +213,10 @@ fn newest_has_a_bound_for_envelopes_and_one_for_metadata() {
                 include_full_envelope: full,
             };
             assert!(matches!(
-                parse_newest(&request, &limits),
+                parse_query_newest(&request, &limits),
                 Err(RequestFailure::TooMany { .. })
             ));
-            let decoded = NewestPlan::decode(request.encode_to_vec().into(), &limits);
+            let decoded = QueryNewestPlan::decode(request.encode_to_vec().into(), &limits);
             assert!(matches!(decoded, Err(RequestFailure::TooMany { .. })));
         }
     }
@@ -228,7 +231,7 @@ fn what_is_no_request_is_rejected() {
         Err(RequestFailure::Undecodable(_))
     ));
     assert!(matches!(
-        NewestPlan::decode(broken, &limits),
+        QueryNewestPlan::decode(broken, &limits),
         Err(RequestFailure::Undecodable(_))
     ));
 }
@@ -248,7 +251,7 @@ proptest! {
     fn any_bytes_are_a_plan_or_rejected(bytes in proptest::collection::vec(prop_oneof![3 => 0u8..40, 1 => 0u8..], 0..80)) {
         let bytes = Bytes::from(bytes);
         let _ = ReadPlan::decode(bytes.clone(), &Limits::default());
-        let _ = NewestPlan::decode(bytes, &Limits::default());
+        let _ = QueryNewestPlan::decode(bytes, &Limits::default());
     }
 
     // API-242

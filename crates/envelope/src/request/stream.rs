@@ -10,8 +10,8 @@ use conclave_proto::xmtp::backend::v1::{
 use prost::Message as _;
 
 use super::{
-    read::{RequestFailure, TopicPosition, check_count, check_entries, parse_position},
-    wire::{Entries, count_entries},
+    read::{RequestFailure, TopicPosition, check_count, check_entry_count, parse_position},
+    repeated_fields::{RepeatedFieldEntries, count_entries},
 };
 use crate::{limits::Limits, topic::Topic};
 
@@ -26,7 +26,7 @@ pub struct SubscribeStaticPlan {
 ///
 /// The session must still limit the total number of topics and the rate of updates.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct UpdatePlan {
+pub struct SubscribeUpdatePlan {
     /// The update's id, which is greater than the previous one.
     pub id: u64,
     /// Topics to register, in request order. None of them is in `removes`.
@@ -41,10 +41,10 @@ impl SubscribeStaticPlan {
     ///
     /// # Errors
     ///
-    /// Returns the same errors as [`parse_static`], or [`RequestFailure::Undecodable`].
+    /// Returns the same errors as [`parse_subscribe_static`], or [`RequestFailure::Undecodable`].
     pub fn decode(encoded: Bytes, limits: &Limits) -> Result<SubscribeStaticPlan, RequestFailure> {
-        check_entries("topics", &encoded, "max_static_topics", limits.max_static_topics)?;
-        parse_static(&SubscribeStaticRequest::decode(encoded)?, limits)
+        check_entry_count("topics", &encoded, "max_static_topics", limits.max_static_topics)?;
+        parse_subscribe_static(&SubscribeStaticRequest::decode(encoded)?, limits)
     }
 }
 
@@ -54,7 +54,7 @@ impl SubscribeStaticPlan {
 ///
 /// Returns [`RequestFailure`] if there are no topics or too many, or if a topic is malformed or listed twice
 /// (API-260).
-pub fn parse_static(
+pub fn parse_subscribe_static(
     request: &SubscribeStaticRequest,
     limits: &Limits,
 ) -> Result<SubscribeStaticPlan, RequestFailure> {
@@ -95,7 +95,7 @@ pub fn decode_frame(encoded: Bytes, limits: &Limits) -> Result<SubscribeRequest,
     let mut adds = 0;
     let mut removes = 0;
     // Protobuf merges repeated `update` fields, so add up their entries.
-    for update in Entries::new(encoded.clone(), UPDATE_FIELD_NUMBER).flatten() {
+    for update in RepeatedFieldEntries::new(encoded.clone(), UPDATE_FIELD_NUMBER).flatten() {
         adds += count_entries(&update, ADDS_FIELD_NUMBER);
         removes += count_entries(&update, REMOVES_FIELD_NUMBER);
     }
@@ -119,7 +119,11 @@ fn check_update_counts(adds: usize, removes: usize, limits: &Limits) -> Result<(
 ///
 /// Returns [`RequestFailure`] if the id does not increase, there are too many entries, an entry is malformed,
 /// or a topic appears twice (API-251).
-pub fn parse_update(update: &Update, previous: u64, limits: &Limits) -> Result<UpdatePlan, RequestFailure> {
+pub fn parse_update(
+    update: &Update,
+    previous: u64,
+    limits: &Limits,
+) -> Result<SubscribeUpdatePlan, RequestFailure> {
     if update.id <= previous {
         return Err(RequestFailure::UpdateId {
             id: update.id,
@@ -128,7 +132,7 @@ pub fn parse_update(update: &Update, previous: u64, limits: &Limits) -> Result<U
     }
     check_update_counts(update.adds.len(), update.removes.len(), limits)?;
     let mut known = BTreeSet::new();
-    let mut plan = UpdatePlan {
+    let mut plan = SubscribeUpdatePlan {
         id: update.id,
         adds: Vec::new(),
         removes: Vec::new(),

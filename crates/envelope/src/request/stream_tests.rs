@@ -29,7 +29,7 @@ fn open(topics: &[TopicQuery], limits: &Limits) -> Result<SubscribeStaticPlan, R
     let request = SubscribeStaticRequest {
         topics: topics.to_vec(),
     };
-    let plan = parse_static(&request, limits);
+    let plan = parse_subscribe_static(&request, limits);
     assert_eq!(
         SubscribeStaticPlan::decode(request.encode_to_vec().into(), limits),
         plan

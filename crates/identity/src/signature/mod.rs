@@ -43,7 +43,7 @@ pub struct VerifiedSignature {
 
 /// A signature that has passed every check that can be done locally, without querying a blockchain.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CheckedSignature {
+pub struct LocallyCheckedSignature {
     /// The verification result. For a wallet signature, trust it only after the blockchain has confirmed
     /// `query`.
     pub verified: VerifiedSignature,
@@ -123,7 +123,7 @@ impl SignedText {
     ///
     /// # Errors
     /// [`SignatureError`] if the signature is malformed or does not verify.
-    pub fn check(&self, signature: &WireSignature) -> Result<CheckedSignature, SignatureError> {
+    pub fn check(&self, signature: &WireSignature) -> Result<LocallyCheckedSignature, SignatureError> {
         let (signer, query) = match signature {
             WireSignature::Erc191(signature) => (
                 ethereum::verify(self.personal_message_hash(), &signature.bytes)?,
@@ -143,6 +143,6 @@ impl SignedText {
             chain_id: query.as_ref().map(|query| query.account.chain_id),
             signer,
         };
-        Ok(CheckedSignature { verified, query })
+        Ok(LocallyCheckedSignature { verified, query })
     }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{AssociationChange, AssociationState, Claim, Member, changes::ChangeTracker};
+use super::{AssociationChange, AssociationState, HandleClaim, Member, changes::ChangeTracker};
 use crate::{
     handle::{Handle, MAX_CLAIMS_PER_INBOX},
     identifier::MemberIdentifier,
@@ -150,7 +150,7 @@ impl AssociationState {
                 member,
                 recovery_signature,
             } => {
-                self.check_recovery(recovery_signature)?;
+                self.check_recovery_signer(recovery_signature)?;
                 self.revoke(member, tracker);
                 Ok(())
             }
@@ -158,7 +158,7 @@ impl AssociationState {
                 new_recovery,
                 recovery_signature,
             } => {
-                self.check_recovery(recovery_signature)?;
+                self.check_recovery_signer(recovery_signature)?;
                 let member = self
                     .members
                     .get(new_recovery)
@@ -189,29 +189,29 @@ impl AssociationState {
         if !self.members.contains_key(&existing.signer) && existing.signer != self.recovery {
             return Err(StateError::UnknownSigner);
         }
-        self.check_chain(existing)?;
+        self.check_chain_id(existing)?;
         if self.members.contains_key(new_member) {
             return Err(StateError::IsMember);
         }
         // A recovery identifier keeps its chain id after it is revoked as a member, and must rejoin on the
         // same chain (IDENT-092).
-        self.check_chain(new)?;
+        self.check_chain_id(new)?;
         if existing.signer.is_installation() && new_member.is_installation() {
             return Err(StateError::InstallationAddsInstallation);
         }
         Ok(())
     }
 
-    fn check_recovery(&self, signature: &VerifiedSignature) -> Result<(), StateError> {
+    fn check_recovery_signer(&self, signature: &VerifiedSignature) -> Result<(), StateError> {
         if signature.signer != self.recovery {
             return Err(StateError::NotRecovery);
         }
-        self.check_chain(signature)
+        self.check_chain_id(signature)
     }
 
     /// Checks that a signature's chain id matches the one recorded for its signer, or is absent if the signer
     /// joined without one (IDENT-046). The same address can belong to someone else on another chain.
-    fn check_chain(&self, signature: &VerifiedSignature) -> Result<(), StateError> {
+    fn check_chain_id(&self, signature: &VerifiedSignature) -> Result<(), StateError> {
         let member = self.members.get(&signature.signer);
         let as_member = member.is_none_or(|member| member.chain_id == signature.chain_id);
         let as_recovery = signature.signer != self.recovery || self.recovery_chain_id == signature.chain_id;
@@ -238,11 +238,11 @@ impl AssociationState {
         if !self.members.contains_key(&signature.signer) {
             return Err(StateError::ClaimNotByMember);
         }
-        self.check_chain(signature)?;
+        self.check_chain_id(signature)?;
         if self.claims.len() >= MAX_CLAIMS_PER_INBOX {
             return Err(StateError::TooManyClaims);
         }
-        self.claims.push(Claim {
+        self.claims.push(HandleClaim {
             handle: handle.clone(),
             entry: self.entries,
         });

@@ -12,7 +12,7 @@ use crate::{
 
 /// How an identifier's association with an inbox changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Change {
+pub enum ChangeKind {
     /// The update made the identifier a member. The association takes the update's sequence id.
     Added,
     /// The identifier was a member before the update and no longer is.
@@ -25,7 +25,7 @@ pub struct AssociationChange {
     /// The identifier's lookup key.
     pub key: IdentifierKey,
     /// Whether the identifier was added or revoked.
-    pub change: Change,
+    pub change: ChangeKind,
 }
 
 /// Tracks the identifiers that an update adds or removes.
@@ -66,9 +66,9 @@ impl ChangeTracker {
             .into_iter()
             .filter_map(|(identifier, history)| {
                 let change = match (history.member_before, is_member_now(&identifier)) {
-                    (false, true) => Change::Added,
-                    (true, true) if history.added && READDED_IS_NEW => Change::Added,
-                    (true, false) => Change::Revoked,
+                    (false, true) => ChangeKind::Added,
+                    (true, true) if history.added && READDED_IS_NEW => ChangeKind::Added,
+                    (true, false) => ChangeKind::Revoked,
                     (true, true) | (false, false) => return None,
                 };
                 let key = match identifier {

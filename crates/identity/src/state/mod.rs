@@ -9,7 +9,7 @@ pub mod changes;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use apply::{AppliedUpdate, StateError};
-pub use changes::{AssociationChange, Change};
+pub use changes::{AssociationChange, ChangeKind};
 
 use crate::{handle::Handle, identifier::MemberIdentifier, signature::ReplayKey};
 
@@ -27,7 +27,7 @@ pub struct Member {
 
 /// A handle claimed by the inbox. Claims are never revoked.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Claim {
+pub struct HandleClaim {
     /// The claimed handle.
     pub handle: Handle,
     /// The index, in the inbox's log, of the update that made the claim.
@@ -45,7 +45,7 @@ pub struct AssociationState {
     recovery_chain_id: Option<u64>,
     /// The replay keys of all updates so far.
     seen: BTreeSet<ReplayKey>,
-    claims: Vec<Claim>,
+    claims: Vec<HandleClaim>,
 }
 
 impl AssociationState {
@@ -83,7 +83,7 @@ impl AssociationState {
     /// Returns the inbox's handle claims, in log order. Clients display the handle of the last one
     /// (IDENT-082, IDENT-083).
     #[must_use]
-    pub fn claims(&self) -> &[Claim] {
+    pub fn claims(&self) -> &[HandleClaim] {
         &self.claims
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use conclave_identity::{
-    AssociationState, Change, EthereumAddress, Handle, LookupKey, MemberIdentifier, inbox_id,
+    AssociationState, ChangeKind, EthereumAddress, Handle, LookupKey, MemberIdentifier, inbox_id,
     lookup::IdentifierKey,
     signature::{SignedText, VerifiedSignature},
     update::{Action, Update},
@@ -111,8 +111,8 @@ proptest! {
             let Ok(applied) = AssociationState::apply(Some(state.clone()), &update) else { continue };
             for change in applied.changes {
                 match change.change {
-                    Change::Added => { found.insert(change.key); }
-                    Change::Revoked => prop_assert!(found.remove(&change.key), "it was found before"),
+                    ChangeKind::Added => { found.insert(change.key); }
+                    ChangeKind::Revoked => prop_assert!(found.remove(&change.key), "it was found before"),
                 }
             }
             prop_assert_eq!(&found, &resolvable_keys(&applied.state));

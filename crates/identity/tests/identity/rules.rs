@@ -1,7 +1,7 @@
 //! Tests the association rules by breaking one at a time.
 
 use conclave_identity::{
-    Change, MemberIdentifier, Rejection, inbox_id, state::StateError, update::StructureError,
+    ChangeKind, MemberIdentifier, Rejection, inbox_id, state::StateError, update::StructureError,
 };
 use conclave_proto::xmtp::identity::associations::{self as wire, identity_action::Kind, member_identifier};
 
@@ -229,18 +229,18 @@ fn who_is_revoked_and_added_again_in_one_update_is_newly_associated() {
     let owner = Account::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let member = Passkey::new(2);
-    let mut changes = |time, steps: &[ActionSpec<'_>]| -> Vec<Change> {
+    let mut changes = |time, steps: &[ActionSpec<'_>]| -> Vec<ChangeKind> {
         let validated = log.publish(&build_update(&inbox, time, steps)).expect("sound");
         validated.changes.iter().map(|change| change.change).collect()
     };
     let revoke = || ActionSpec::Revoke(member.identifier(), &owner);
     let add = || ActionSpec::Add(&member, &owner);
-    assert_eq!(changes(2, &[add()]), [Change::Added]);
-    assert_eq!(changes(3, &[revoke(), add()]), [Change::Added]);
-    assert_eq!(changes(4, &[revoke()]), [Change::Revoked]);
+    assert_eq!(changes(2, &[add()]), [ChangeKind::Added]);
+    assert_eq!(changes(3, &[revoke(), add()]), [ChangeKind::Added]);
+    assert_eq!(changes(4, &[revoke()]), [ChangeKind::Revoked]);
     assert_eq!(changes(5, &[add(), revoke()]), []);
-    assert_eq!(changes(6, &[add(), revoke(), add()]), [Change::Added]);
-    assert_eq!(changes(7, &[revoke(), add(), revoke()]), [Change::Revoked]);
+    assert_eq!(changes(6, &[add(), revoke(), add()]), [ChangeKind::Added]);
+    assert_eq!(changes(7, &[revoke(), add(), revoke()]), [ChangeKind::Revoked]);
 }
 
 // API-230

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use conclave_identity::{
-    Change, IdentityFailure, LookupKey, Rejection, WalletVerdict,
-    request::{RequestUpdate, find_inbox_conflict},
+    ChangeKind, IdentityFailure, LookupKey, Rejection, WalletVerdict,
+    update_conflicts::{UpdateSummary, find_inbox_conflict},
 };
 use conclave_proto::xmtp::{backend::v1::publish_error::Reason, identity::associations::IdentityUpdate};
 use prost::Message as _;
@@ -130,7 +130,7 @@ fn unsound_sequences_are_rejected_for_their_reason() {
 // API-233
 #[test]
 fn two_published_updates_of_one_inbox_do_not_fit_one_request() {
-    let entry = |index, name| RequestUpdate {
+    let entry = |index, name| UpdateSummary {
         index,
         inbox: [0x41; 32],
         message_hash: stored_entry(&named_update(name), 0).message_hash,
@@ -178,10 +178,10 @@ fn changes_say_who_can_be_looked_up() {
     assert_eq!(
         seen,
         [
-            vec![(key(A1), Change::Added)],
-            vec![(key(A2), Change::Added)],
+            vec![(key(A1), ChangeKind::Added)],
+            vec![(key(A2), ChangeKind::Added)],
             vec![],
-            vec![(key(&A1.to_uppercase()), Change::Revoked)],
+            vec![(key(&A1.to_uppercase()), ChangeKind::Revoked)],
         ],
         "installations are not among them"
     );

@@ -15,7 +15,7 @@ use std::{
     rc::{Rc, Weak},
 };
 
-use super::{Lease, LeaseHolder, Pool, SMALL_CALLER_DIVISOR, State};
+use super::{Lease, LeaseHolder, LeasePool, PoolState, SMALL_CALLER_DIVISOR};
 
 /// How long a client may go without progress before its stream, response or upload counts as *stalled*.
 /// Shorter than the time for which a call waits for memory.
@@ -124,7 +124,7 @@ impl Lease {
     }
 }
 
-impl State {
+impl PoolState {
     /// Chooses the victims to evict so that lease `id` of `caller` can acquire `needed` more units. Returns
     /// the caller's own victims and those of other callers, each in eviction order. Both lists are empty if
     /// eviction cannot free enough.
@@ -146,7 +146,7 @@ impl State {
         if self.available_after_release(caller, own_units, in_reach - self.units_held_by(caller)) < needed {
             return Default::default();
         }
-        let (mut others, mut competitors) = self.stalled_and_competitors(caller, id, now_ns);
+        let (mut others, mut competitors) = self.find_stalled_victims_and_competitors(caller, id, now_ns);
         let mut other_units = total_units(&others);
         // Stop adding victims as soon as they free enough. Eviction first drops the queued output of every
         // listed victim, and only then their partly sent frames, so a surplus victim would lose its queued
@@ -168,7 +168,7 @@ impl State {
 
     /// Returns what lease `id` of `caller` could evict from other callers: the stalled victims, longest
     /// stalled first, and the remaining candidates grouped by caller.
-    fn stalled_and_competitors(
+    fn find_stalled_victims_and_competitors(
         &self,
         caller: &LeaseHolder,
         id: u64,
@@ -221,7 +221,7 @@ impl State {
             output.transfer_started_ns().is_none()
                 && since_ns.is_some_and(|since_ns| has_stalled(since_ns, now_ns))
         });
-        if unread.map(|victim| victim.units).sum::<u64>() > self.capacity / Pool::QUOTAS / 2 {
+        if unread.map(|victim| victim.units).sum::<u64>() > self.capacity / LeasePool::QUOTAS / 2 {
             STALLED_NS
         } else {
             STALLED_FOR_OTHERS_NS
@@ -320,7 +320,7 @@ mod tests {
         units: u64,
         now_s: u64,
     ) -> (bool, Vec<u64>) {
-        let pool = Pool::new(CAPACITY);
+        let pool = LeasePool::new(CAPACITY);
         let lease = |name| pool.lease(Some(&CallerId::api_key(name)), 0);
         let readers = Vec::from_iter(readers.iter().map(|&(name, units, since_s)| {
             Rc::<Reader>::new_cyclic(|reader| {
@@ -374,7 +374,7 @@ mod tests {
         }
 
         for (since_s, is_served) in [(None, false), (Some(0), true)] {
-            let pool = Pool::new(CAPACITY);
+            let pool = LeasePool::new(CAPACITY);
             let lease = |name| pool.lease(Some(&CallerId::api_key(name)), 0);
             let output: Rc<dyn Evictable> = Rc::new(Untouchable);
             let mut other = lease("b");

@@ -16,10 +16,10 @@ const PROGRESS_BYTES: u64 = 8 << 10;
 /// immediately but wakes no task, so the code that drives the transfer must poll [`Transfer::is_evicted`]
 /// periodically.
 #[derive(Debug)]
-pub struct Transfer<B>(Rc<Shared<B>>);
+pub struct Transfer<B>(Rc<TransferState<B>>);
 
 #[derive(Debug)]
-struct Shared<B> {
+struct TransferState<B> {
     /// The lease and its buffer, or `None` once the transfer has been evicted or finished.
     held: RefCell<Option<(Lease, B)>>,
     started_ns: u64,
@@ -41,14 +41,14 @@ impl<B: 'static> Transfer<B> {
     /// Starts an upload into `buffer`. The upload is paused, and so cannot stall, until the first call to
     /// [`Transfer::record_received`].
     #[must_use]
-    pub fn upload(lease: Lease, buffer: B, now_ns: u64) -> Self {
+    pub fn start_upload(lease: Lease, buffer: B, now_ns: u64) -> Self {
         Self::new(lease, buffer, EvictionLevel::Queue, now_ns)
     }
 
     fn new(mut lease: Lease, buffer: B, evicted_by: EvictionLevel, now_ns: u64) -> Self {
-        Self(Rc::<Shared<B>>::new_cyclic(|shared| {
+        Self(Rc::<TransferState<B>>::new_cyclic(|shared| {
             lease.set_evictable(shared.clone());
-            Shared {
+            TransferState {
                 held: RefCell::new(Some((lease, buffer))),
                 started_ns: now_ns,
                 phase: Cell::new(Phase::Paused),
@@ -108,12 +108,12 @@ impl Transfer<()> {
     /// Starts a download. A download never counts as stalled, because network buffers hide its progress, and
     /// only [`EvictionLevel::All`] evicts it, because it cannot be resumed.
     #[must_use]
-    pub fn download(lease: Lease, now_ns: u64) -> Self {
+    pub fn start_download(lease: Lease, now_ns: u64) -> Self {
         Self::new(lease, (), EvictionLevel::All, now_ns)
     }
 }
 
-impl<B> Evictable for Shared<B> {
+impl<B> Evictable for TransferState<B> {
     fn unread_since_ns(&self) -> Option<u64> {
         match self.phase.get() {
             Phase::Paused => None,
@@ -135,18 +135,18 @@ impl<B> Evictable for Shared<B> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{CallerId, Pool};
+    use crate::{CallerId, LeasePool};
 
     const SECOND_NS: u64 = 1_000_000_000;
 
-    fn lease(pool: &Pool, name: &str, units: u64) -> Lease {
+    fn lease(pool: &LeasePool, name: &str, units: u64) -> Lease {
         let mut lease = pool.lease(Some(&CallerId::api_key(name)), 0);
         lease.resize(units);
         lease
     }
 
-    fn upload(pool: &Pool, name: &str, units: u64) -> Transfer<()> {
-        let transfer = Transfer::upload(lease(pool, name, units), (), 0);
+    fn upload(pool: &LeasePool, name: &str, units: u64) -> Transfer<()> {
+        let transfer = Transfer::start_upload(lease(pool, name, units), (), 0);
         transfer.record_received(0, 0);
         transfer
     }
@@ -157,7 +157,7 @@ mod tests {
 
     #[test]
     fn in_a_full_pool_an_upload_that_only_trickles_goes_and_one_that_moves_stays() {
-        let pool = Pool::new(3_000);
+        let pool = LeasePool::new(3_000);
         let _busy = [("b", 1_000), ("c", 1_000), ("d", 600)].map(|(name, units)| lease(&pool, name, units));
         let [moving, trickling] = ["moving", "trickling"].map(|name| upload(&pool, name, 200));
         moving.record_received(PROGRESS_BYTES, SECOND_NS);
@@ -169,7 +169,7 @@ mod tests {
 
     #[test]
     fn in_a_full_pool_the_caller_that_holds_most_loses_a_transfer_even_if_it_moves() {
-        let pool = Pool::new(3_000);
+        let pool = LeasePool::new(3_000);
         let uploads = [("b", 900), ("c", 1_000), ("d", 900), ("e", 200)].map(|(name, units)| {
             let transfer = upload(&pool, name, units);
             transfer.record_received(PROGRESS_BYTES, 9 * SECOND_NS);
@@ -185,8 +185,8 @@ mod tests {
 
     #[test]
     fn a_download_gives_way_only_in_the_end_and_never_to_a_guest() {
-        let pool = Pool::new(3_000);
-        let _downloads = ["b", "c", "d"].map(|name| Transfer::download(lease(&pool, name, 1_000), 0));
+        let pool = LeasePool::new(3_000);
+        let _downloads = ["b", "c", "d"].map(|name| Transfer::start_download(lease(&pool, name, 1_000), 0));
         let guest = pool.guest_lease(Some(&CallerId::api_key("a")), 0);
         assert!(!is_served(guest, 500, EvictionLevel::All, 9));
         assert!(!is_served(lease(&pool, "a", 0), 500, EvictionLevel::Queue, 9));

@@ -6,18 +6,18 @@
 //!
 //! - [`variables`]: the list of variables, and the setting that each controls;
 //! - [`Warning`]: settings that work but are unsafe;
-//! - [`Exposure`]: which web pages and machines may call the deployment;
+//! - [`AccessPolicy`]: which web pages and machines may call the deployment;
 //! - [`AccessRequest`]: the parts of a request that the access checks use;
-//! - [`Tokens`]: who may read the metrics and run commands;
+//! - [`OperatorTokens`]: who may read the metrics and run commands;
 //! - [`Settings::summary`]: the overview shown to the operator;
 //! - `parse`: parsers for values.
 //!
 //! `docs/configuration.md` describes the variables for operators. A test checks it against the code.
 
+mod access_policy;
 mod access_request;
-mod exposure;
+mod object_placement;
 mod parse;
-mod placement;
 mod summary;
 mod tokens;
 pub mod variables;
@@ -36,10 +36,10 @@ use conclave_registry::RegistryConfiguration;
 use conclave_topiclog::Configuration;
 use prost::Message as _;
 
+pub use access_policy::{AccessPolicy, RemoteAccessDecision};
 pub use access_request::AccessRequest;
-pub use exposure::{Exposure, MachineAccess};
-pub use placement::Placement;
-pub use tokens::{OPERATOR, Privilege, Tokens};
+pub use object_placement::ObjectPlacement;
+pub use tokens::{OPERATOR, OperatorTokens, Privilege};
 use variables::SettingsBuilder;
 pub use warnings::Warning;
 
@@ -57,11 +57,11 @@ pub struct Settings {
     /// The Registry's settings.
     pub registry: RegistryConfiguration,
     /// Where Cloudflare creates the deployment's Durable Objects.
-    pub placement: Placement,
+    pub placement: ObjectPlacement,
     /// The credentials that callers must present, if authentication is on.
     pub credentials: CredentialConfiguration,
     /// Which web pages and machines may call the deployment.
-    pub exposure: Exposure,
+    pub access_policy: AccessPolicy,
     /// The settings for logs and metrics.
     pub operations: OperationsSettings,
 }
@@ -73,14 +73,14 @@ pub struct OperationsSettings {
     pub request_logger: bool,
     /// The bearer tokens for the metrics and the operator's commands. Each feature is disabled unless a token
     /// for it is set.
-    pub tokens: Tokens,
+    pub tokens: OperatorTokens,
 }
 
 impl Default for OperationsSettings {
     fn default() -> Self {
         Self {
             request_logger: true,
-            tokens: Tokens::default(),
+            tokens: OperatorTokens::default(),
         }
     }
 }
@@ -106,7 +106,7 @@ pub enum ConfigurationError {
 
 /// The value of a variable, as the platform provides it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Value {
+pub enum VariableValue {
     /// A string.
     Text(String),
     /// A value that cannot be read as a string, such as a list.
@@ -122,7 +122,7 @@ impl Settings {
     /// Fails if a variable is unknown, malformed, out of range or in conflict with another, or if the
     /// identifier is not set (CONF-002).
     pub fn from_variables<N: AsRef<str>>(
-        variables: impl IntoIterator<Item = (N, Value)>,
+        variables: impl IntoIterator<Item = (N, VariableValue)>,
         now_ns: u64,
     ) -> Result<Settings, ConfigurationError> {
         let mut builder = SettingsBuilder::default();

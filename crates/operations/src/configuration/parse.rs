@@ -36,7 +36,7 @@ pub(crate) fn integer(value: &str) -> Result<u64, String> {
 }
 
 /// Parses an [`integer`] from `min` to `max`, inclusive.
-pub(crate) fn number(value: &str, min: u32, max: u32) -> Result<u32, String> {
+pub(crate) fn integer_in_range(value: &str, min: u32, max: u32) -> Result<u32, String> {
     let number = integer(value)?;
     u32::try_from(number)
         .ok()
@@ -71,7 +71,7 @@ pub(crate) fn short_ascii(value: &str) -> Result<String, String> {
 }
 
 /// Parses a comma-separated list, which may be empty. Each entry must be valid as the name part of a handle.
-pub(crate) fn names(value: &str) -> Result<Vec<String>, String> {
+pub(crate) fn handle_names(value: &str) -> Result<Vec<String>, String> {
     let names = value.split(',').map(str::trim).filter(|_| !value.is_empty());
     names
         .map(|name| match Handle::parse(name) {
@@ -109,7 +109,7 @@ pub(crate) fn thumbprint_uri(value: &str) -> Result<Option<String>, String> {
 }
 
 /// Parses a value with its type's `FromStr` implementation, passing on the parser's error message unchanged.
-pub(crate) fn from_text_unquoted<T: FromStr<Err: Display>>(value: &str) -> Result<T, String> {
+pub(crate) fn from_text_with_raw_error<T: FromStr<Err: Display>>(value: &str) -> Result<T, String> {
     T::from_str(value).map_err(|error| error.to_string())
 }
 

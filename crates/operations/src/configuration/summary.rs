@@ -47,7 +47,7 @@ impl Settings {
         if !has_app_login {
             return (credentials, names);
         }
-        if self.credentials.is_none() && !self.exposure.allows_anonymous {
+        if self.credentials.is_none() && !self.access_policy.allows_anonymous {
             return ("the app's login".to_owned(), BY_LOGIN.to_owned());
         }
         (

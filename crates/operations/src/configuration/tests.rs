@@ -13,7 +13,7 @@ const NOW_NS: u64 = 1_790_000_000_000_000_000;
 fn read(variables: &[(&str, &str)]) -> Result<Settings, ConfigurationError> {
     let named = [("CONCLAVE_IDENTIFIER", "talk.example")];
     let variables = named.iter().chain(variables);
-    let texts = variables.map(|(name, value)| (*name, Value::Text((*value).to_owned())));
+    let texts = variables.map(|(name, value)| (*name, VariableValue::Text((*value).to_owned())));
     Settings::from_variables(texts, NOW_NS)
 }
 
@@ -37,7 +37,7 @@ fn a_name_alone_gives_the_defaults() {
 
 #[test]
 fn a_deployment_without_a_name_is_rejected() {
-    let none: [(&str, Value); 0] = [];
+    let none: [(&str, VariableValue); 0] = [];
     let error = Settings::from_variables(none, NOW_NS).expect_err("no name");
     assert!(
         matches!(&error, ConfigurationError::Variable { name, .. } if name == "CONCLAVE_IDENTIFIER"),
@@ -202,11 +202,14 @@ fn a_name_of_ours_that_nothing_reads_is_rejected() {
 
 #[test]
 fn what_is_no_text_is_rejected_under_a_name_of_ours_and_passed_over_under_another() {
-    let named = ("CONCLAVE_IDENTIFIER", Value::Text("talk.example".to_owned()));
-    let ours = [named.clone(), ("CONCLAVE_SHARDS", Value::Other)];
+    let named = (
+        "CONCLAVE_IDENTIFIER",
+        VariableValue::Text("talk.example".to_owned()),
+    );
+    let ours = [named.clone(), ("CONCLAVE_SHARDS", VariableValue::Other)];
     let error = Settings::from_variables(ours, NOW_NS).expect_err("a list is no number");
     assert!(error.to_string().starts_with("CONCLAVE_SHARDS: "), "{error}");
-    assert!(Settings::from_variables([named, ("SHARD", Value::Other)], NOW_NS).is_ok());
+    assert!(Settings::from_variables([named, ("SHARD", VariableValue::Other)], NOW_NS).is_ok());
 }
 
 #[test]
@@ -346,18 +349,23 @@ fn what_is_published_about_credentials_is_what_is_asked_for_and_no_key() {
 #[test]
 fn a_variable_about_credentials_that_is_a_list_counts_only_while_they_are_switched_on() {
     let keys = "CONCLAVE_AUTH_KEYS";
-    let read = |enabled: Option<Value>| {
-        let identifier = ("CONCLAVE_IDENTIFIER", Value::Text("talk.example".to_owned()));
+    let read = |enabled: Option<VariableValue>| {
+        let identifier = (
+            "CONCLAVE_IDENTIFIER",
+            VariableValue::Text("talk.example".to_owned()),
+        );
         let enabled = enabled.map(|value| ("CONCLAVE_AUTH_ENABLED", value));
-        let variables = [identifier, (keys, Value::Other)].into_iter().chain(enabled);
+        let variables = [identifier, (keys, VariableValue::Other)]
+            .into_iter()
+            .chain(enabled);
         Settings::from_variables(variables, NOW_NS)
     };
-    let text = |value: &str| Some(Value::Text(value.to_owned()));
+    let text = |value: &str| Some(VariableValue::Text(value.to_owned()));
     assert!(read(text("false")).expect("not looked at").credentials.is_none());
     for (enabled, expected) in [
         (text("true"), keys),
         (None, keys),
-        (Some(Value::Other), "CONCLAVE_AUTH_ENABLED"),
+        (Some(VariableValue::Other), "CONCLAVE_AUTH_ENABLED"),
     ] {
         let error = read(enabled).expect_err("never open to anybody");
         assert!(
@@ -400,7 +408,7 @@ fn a_chain_over_plain_http_gets_a_warning_that_hides_its_url() {
 fn a_public_address_gets_a_warning_only_while_credentials_are_off() {
     let warning_at = |settings: &Settings, url: &str| {
         let request = AccessRequest::new(url, None, |_| None, false);
-        settings.machine_access(&request).warning()
+        settings.decide_remote_access(&request).warning()
     };
     let open = read(&[("CONCLAVE_ALLOW_ANONYMOUS", "true")]).expect("usable");
     let closed = read(&[

@@ -32,9 +32,9 @@ impl Privilege {
 
 /// The configured operator and metrics tokens. The default is empty and grants nothing.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Tokens(ApiKeys);
+pub struct OperatorTokens(ApiKeys);
 
-impl Tokens {
+impl OperatorTokens {
     pub(super) fn set(&mut self, privilege: Privilege, value: &str) -> Result<(), ApiKeyError> {
         self.0.add(privilege.token_name(), value)
     }
@@ -48,7 +48,7 @@ impl Tokens {
     /// Returns whether the `authorization` header carries a token that grants `privilege`.
     #[must_use]
     pub fn is_authorized(&self, privilege: Privilege, authorization: Option<&str>) -> bool {
-        let name = bearer::from_header(authorization)
+        let name = bearer::token_from_header(authorization)
             .ok()
             .and_then(|token| self.0.find_name(token));
         name.is_some_and(|name| privilege.is_granted_by(name))

@@ -1,7 +1,7 @@
 //! Applies each variable to its setting, and checks the settings against each other. Start at
 //! `SettingsBuilder::set`.
 //!
-//! The table of variables is in `named`.
+//! The table of variables is in `setters`.
 
 mod setters;
 
@@ -22,7 +22,8 @@ use conclave_registry::{NamePolicy, RegistryConfiguration};
 use conclave_topiclog::{Configuration, chain_routes::ChainRoutes};
 
 use crate::configuration::{
-    ConfigurationError, Exposure, OPERATOR, OperationsSettings, PREFIX, Placement, Settings, Value, parse,
+    AccessPolicy, ConfigurationError, OPERATOR, ObjectPlacement, OperationsSettings, PREFIX, Settings,
+    VariableValue, parse,
 };
 use setters::{RENAMED, SETTERS};
 
@@ -72,12 +73,12 @@ pub(crate) struct SettingsBuilder {
     has_identifier: bool,
     backend: Configuration,
     registry: RegistryConfiguration,
-    placement: Placement,
+    placement: ObjectPlacement,
     /// The credential variables, which can only be parsed together.
     credentials: Vec<(String, String)>,
     /// The name of a credential variable that is not a string. Ignored if authentication is off.
     unreadable_credential: Option<String>,
-    exposure: Exposure,
+    access_policy: AccessPolicy,
     operations: OperationsSettings,
     operator_token: Option<String>,
     min_name_length: u32,
@@ -90,10 +91,10 @@ impl Default for SettingsBuilder {
             has_identifier: false,
             backend: Configuration::default(),
             registry: RegistryConfiguration::default(),
-            placement: Placement::default(),
+            placement: ObjectPlacement::default(),
             credentials: Vec::new(),
             unreadable_credential: None,
-            exposure: Exposure::default(),
+            access_policy: AccessPolicy::default(),
             operations: OperationsSettings::default(),
             operator_token: None,
             min_name_length: DEFAULT_MIN_NAME_LENGTH,
@@ -104,11 +105,11 @@ impl Default for SettingsBuilder {
 
 impl SettingsBuilder {
     /// Applies one variable. `own_name` is its name without [`PREFIX`].
-    pub(crate) fn set(&mut self, own_name: &str, value: &Value) -> Result<(), String> {
+    pub(crate) fn set(&mut self, own_name: &str, value: &VariableValue) -> Result<(), String> {
         if let Some((_, current)) = RENAMED.iter().find(|(old, _)| *old == own_name) {
             return Err(format!("has been renamed to {PREFIX}{current}"));
         }
-        let Value::Text(value) = value else {
+        let VariableValue::Text(value) = value else {
             let name = format!("{PREFIX}{own_name}");
             if !name.starts_with(credentials::PREFIX) || name == credentials::ENABLED {
                 return Err(NOT_A_TEXT.to_owned());
@@ -213,7 +214,7 @@ impl SettingsBuilder {
             registry: self.registry,
             placement: self.placement,
             credentials,
-            exposure: self.exposure,
+            access_policy: self.exposure,
             operations: self.operations,
         })
     }

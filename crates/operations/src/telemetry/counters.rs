@@ -4,7 +4,7 @@
 
 use conclave_grpc_web::Code;
 
-use crate::telemetry::{Completion, Route};
+use crate::telemetry::{CompletedRequest, Route};
 
 /// The upper bound of each histogram bucket in milliseconds, with its label in seconds. Requests that take
 /// longer are only counted in the total.
@@ -87,7 +87,7 @@ impl Counters {
     }
 
     /// Records the end of a request that was passed to [`Counters::record_started`].
-    pub fn record_handled(&mut self, completion: &Completion) {
+    pub fn record_handled(&mut self, completion: &CompletedRequest) {
         let Some(counters) = self.route_counters_mut(completion.route) else {
             return;
         };
@@ -146,8 +146,8 @@ mod tests {
 
     const QUERY: &str = "/xmtp.backend.v1.QueryService/Query";
 
-    fn completion(path: &'static str, code: Code, duration_ms: u64) -> Completion {
-        Completion {
+    fn completion(path: &'static str, code: Code, duration_ms: u64) -> CompletedRequest {
+        CompletedRequest {
             route: Route::from_path(Some(path)),
             code,
             duration_ms,

@@ -8,7 +8,7 @@ use std::fmt::{self, Display, Write as _};
 
 use conclave_limits::LimitCounters;
 use conclave_topiclog::{
-    activity::{MetricCount, MetricFamily},
+    activity_metrics::{MetricCount, MetricFamily},
     archive::report::ShardStorage,
 };
 
@@ -56,9 +56,9 @@ pub fn format_metrics(counters: &Counters, gauges: &Gauges) -> String {
     write_process_gauges(&mut text, gauges);
     write_deployment_gauges(&mut text, gauges);
     write_shard_gauges(&mut text, gauges);
-    write_activity(&mut text, &gauges.activity);
+    write_activity_metrics(&mut text, &gauges.activity);
     super::push::write_counters(&mut text, &gauges.push);
-    write_routes(&mut text, &counters.routes);
+    write_route_metrics(&mut text, &counters.routes);
     if !counters.rejections.is_empty() {
         text.write_family(
             "xmtp_auth_rejections_total",
@@ -179,9 +179,9 @@ fn write_shard_gauges(text: &mut MetricsWriter, gauges: &Gauges) {
 }
 
 /// A gauge with one sample per shard: name, help text and value getter.
-type ShardFamily = (&'static str, &'static str, fn(&ShardStorage) -> u64);
+type ShardMetricFamily = (&'static str, &'static str, fn(&ShardStorage) -> u64);
 
-const SHARD_FAMILIES: [ShardFamily; 5] = [
+const SHARD_FAMILIES: [ShardMetricFamily; 5] = [
     (
         "conclave_shard_storage_bytes",
         "The size of the shard's database.",
@@ -248,7 +248,7 @@ const ACTIVITY_FAMILIES: [(MetricFamily, &str, &str, &str, &str); 5] = [
     ),
 ];
 
-fn write_activity(text: &mut MetricsWriter, counts: &[MetricCount]) {
+fn write_activity_metrics(text: &mut MetricsWriter, counts: &[MetricCount]) {
     for (family, name, kind, label, help) in ACTIVITY_FAMILIES {
         for (index, count) in counts.iter().filter(|count| count.family == family).enumerate() {
             if index == 0 {
@@ -260,14 +260,14 @@ fn write_activity(text: &mut MetricsWriter, counts: &[MetricCount]) {
 }
 
 /// A metric family with one sample per route: name, type, help text and value getter.
-type RouteFamily = (
+type RouteMetricFamily = (
     &'static str,
     &'static str,
     &'static str,
     fn(&RouteCounters) -> u64,
 );
 
-const ROUTE_FAMILIES: [RouteFamily; 4] = [
+const ROUTE_FAMILIES: [RouteMetricFamily; 4] = [
     (
         "grpc_server_started_total",
         "counter",
@@ -294,7 +294,7 @@ const ROUTE_FAMILIES: [RouteFamily; 4] = [
     ),
 ];
 
-fn write_routes(text: &mut MetricsWriter, routes: &[RouteCounters]) {
+fn write_route_metrics(text: &mut MetricsWriter, routes: &[RouteCounters]) {
     if routes.is_empty() {
         return;
     }
@@ -396,14 +396,14 @@ mod tests {
     use conclave_grpc_web::Code;
 
     use super::*;
-    use crate::telemetry::{Completion, Route};
+    use crate::telemetry::{CompletedRequest, Route};
 
     fn busy() -> Counters {
         let mut counters = Counters::default();
         let route = Route::from_path(Some("/xmtp.backend.v1.QueryService/Query"));
         counters.record_started(route);
         counters.record_started(route);
-        counters.record_handled(&Completion {
+        counters.record_handled(&CompletedRequest {
             route,
             code: Code::DeadlineExceeded,
             duration_ms: 30,

@@ -10,21 +10,21 @@
 //! | - | - |
 //! | [`route`] | an RPC's three metric labels |
 //! | [`trace_context`] | the caller's `traceparent` header |
-//! | [`completion`] | the log line written when a request ends |
+//! | [`request_log`] | the log line written when a request ends |
 //! | [`counters`] | per-process counters |
 //! | [`exposition`] | formats counters for Prometheus |
 //! | `code_name` | the names of status codes |
 
 mod code_name;
-pub mod completion;
 pub mod counters;
 pub mod exposition;
 pub mod push;
+pub mod request_log;
 mod route;
 pub mod trace_context;
 
-pub use completion::Completion;
 pub use counters::Counters;
 pub use exposition::Gauges;
+pub use request_log::CompletedRequest;
 pub use route::Route;
 pub use trace_context::TraceId;

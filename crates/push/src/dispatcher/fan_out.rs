@@ -12,8 +12,8 @@ use conclave_sql::{Row, Sql, SqlError, Value};
 
 use super::{Dispatcher, allowlist::Allowlist, counts::PushCounter, recipients};
 use crate::{
-    calls::EventBatch,
     event::{Event, Subscriber, SubscriberFilter, WakeDecision, is_welcome},
+    internal_messages::EventBatch,
     target::Channel,
 };
 

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use conclave_sql::{Sql, SqlError, Value};
 
 use super::{Dispatcher, recipients::Recipient, subscriptions};
-use crate::calls::WatchRequest;
+use crate::internal_messages::WatchRequest;
 
 const HOUR_MS: u64 = 60 * 60 * 1_000;
 /// The maximum numbers of recipients and of topics that one maintenance step processes.

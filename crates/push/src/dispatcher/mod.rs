@@ -7,7 +7,7 @@
 //! - `allowlist`: which users' invitations may wake a browser;
 //! - `sending`: starts and finishes delivery attempts;
 //! - `queue`: decides which recipient is served next;
-//! - `slots`: limits the number of concurrent attempts;
+//! - `attempt_slots`: limits the number of concurrent attempts;
 //! - `maintenance`: deletes expired recipients, and finds the topics that shards no longer need to watch;
 //! - `schema`: the tables;
 //! - `counts`: the metrics;
@@ -17,6 +17,7 @@
 //! transaction is durable.
 
 mod allowlist;
+mod attempt_slots;
 mod counts;
 mod fan_out;
 mod maintenance;
@@ -25,7 +26,6 @@ mod recipients;
 mod schema;
 mod secrets;
 mod sending;
-mod slots;
 mod subscriptions;
 
 use std::{
@@ -55,8 +55,8 @@ pub struct Dispatcher {
     capacity_bytes: u64,
     /// The cache of signed VAPID tokens, keyed by their claims.
     vapid_tokens: RefCell<BTreeMap<String, String>>,
-    queues: [RefCell<queue::Queue>; slots::Lane::ALL.len()],
-    slots: RefCell<slots::Slots>,
+    queues: [RefCell<queue::CandidateQueue>; attempt_slots::RecipientLane::ALL.len()],
+    slots: RefCell<attempt_slots::AttemptSlots>,
     updates: subscriptions::RunningUpdates,
 }
 
@@ -76,7 +76,7 @@ impl Dispatcher {
         }
     }
 
-    fn queue(&self, lane: slots::Lane) -> RefMut<'_, queue::Queue> {
+    fn queue(&self, lane: attempt_slots::RecipientLane) -> RefMut<'_, queue::CandidateQueue> {
         self.queues[lane as usize].borrow_mut()
     }
 }

@@ -1,5 +1,5 @@
 //! The queue of recipients that are due for a push in one lane (browsers, webhooks or the Worker's own
-//! agents), served round robin by account. Start at `Queue::refill`.
+//! agents), served round robin by account. Start at `CandidateQueue::refill`.
 //!
 //! The durable queue is the column `recipient.due_ms`. This module caches its front, to avoid re-reading rows
 //! for every push. Entries can be stale, so the caller checks each against its row.
@@ -12,7 +12,7 @@ use std::{
 use bytes::Bytes;
 use conclave_sql::{Sql, SqlError, Value};
 
-use super::slots::{Candidate, Lane};
+use super::attempt_slots::{PushCandidate, RecipientLane};
 
 /// The maximum number of recipients due for a push that each queue reads ahead into memory. The rest wait in
 /// the database, in the order in which they became due.
@@ -25,23 +25,28 @@ const DUE_AFTER_CURSOR: &str = "SELECT due_ms, id, account, host FROM recipient 
      WHERE lane = ?1 AND (due_ms, id) > (?2, ?3) AND due_ms <= ?4 ORDER BY due_ms, id LIMIT ?5";
 
 #[derive(Debug, Default)]
-pub(super) struct Queue {
+pub(super) struct CandidateQueue {
     /// The `due_ms` and `id` of the last row read. Every recipient up to this position is either in the queue
     /// or has an attempt in flight.
     cursor: (u64, Bytes),
-    candidates: BTreeSet<Rc<Candidate>>,
+    candidates: BTreeSet<Rc<PushCandidate>>,
     /// Each account's candidates, keyed by the account's turn number. The account with the lowest number has
     /// waited longest.
-    rotation: BTreeMap<u64, VecDeque<Rc<Candidate>>>,
+    rotation: BTreeMap<u64, VecDeque<Rc<PushCandidate>>>,
     turns: BTreeMap<String, u64>,
     last_turn: u64,
     /// The number of candidates added since `refill` last started from an empty queue.
     added: usize,
 }
 
-impl Queue {
+impl CandidateQueue {
     /// Loads the recipients that have become due into the queue.
-    pub(super) fn refill(&mut self, sql: &impl Sql, lane: Lane, now_ms: u64) -> Result<(), SqlError> {
+    pub(super) fn refill(
+        &mut self,
+        sql: &impl Sql,
+        lane: RecipientLane,
+        now_ms: u64,
+    ) -> Result<(), SqlError> {
         if now_ms < self.cursor.0 {
             // The clock moved backwards, so some queued entries are no longer due.
             self.clear();
@@ -56,7 +61,7 @@ impl Queue {
             Value::integer(READ_AHEAD_MAX.saturating_sub(self.candidates.len()) as u64)?,
         ];
         for row in sql.query(DUE_AFTER_CURSOR, &parameters)? {
-            let candidate = Candidate {
+            let candidate = PushCandidate {
                 recipient: row.blob(1)?,
                 lane,
                 account: row.text(2)?.to_owned(),
@@ -73,7 +78,7 @@ impl Queue {
 
     /// Queues a recipient whose `due_ms` was just updated, if `refill` has already read past that position
     /// and would miss it.
-    pub(super) fn on_rescheduled(&mut self, candidate: Candidate, due_ms: u64) {
+    pub(super) fn on_rescheduled(&mut self, candidate: PushCandidate, due_ms: u64) {
         if (due_ms, &candidate.recipient) <= (self.cursor.0, &self.cursor.1) {
             self.push(candidate);
         }
@@ -95,15 +100,15 @@ impl Queue {
     }
 
     /// Returns the first candidate that `admits` accepts, starting with the account that has waited longest.
-    pub(super) fn find_first(&self, admits: impl Fn(&Candidate) -> bool) -> Option<Candidate> {
+    pub(super) fn find_first(&self, admits: impl Fn(&PushCandidate) -> bool) -> Option<PushCandidate> {
         let mut candidates = self.rotation.values().flatten();
         candidates
             .find(|candidate| admits(candidate))
-            .map(|candidate| Candidate::clone(candidate))
+            .map(|candidate| PushCandidate::clone(candidate))
     }
 
     /// Removes a candidate and moves its account to the back of the rotation.
-    pub(super) fn remove(&mut self, candidate: &Candidate) {
+    pub(super) fn remove(&mut self, candidate: &PushCandidate) {
         self.candidates.remove(candidate);
         let turn = self.turns.get(&candidate.account);
         if let Some(waiting) = turn.and_then(|turn| self.rotation.get_mut(turn))
@@ -123,7 +128,7 @@ impl Queue {
         }
     }
 
-    fn push(&mut self, candidate: Candidate) {
+    fn push(&mut self, candidate: PushCandidate) {
         let candidate = Rc::new(candidate);
         if self.candidates.insert(Rc::clone(&candidate)) {
             self.added += 1;
@@ -134,7 +139,7 @@ impl Queue {
 
     /// Returns the account's waiting candidates, adding the account to the back of the rotation if it is not
     /// in it yet.
-    fn account_queue_mut(&mut self, account: &str) -> &mut VecDeque<Rc<Candidate>> {
+    fn account_queue_mut(&mut self, account: &str) -> &mut VecDeque<Rc<PushCandidate>> {
         self.last_turn += 1;
         let turn = self.turns.entry(account.to_owned()).or_insert(self.last_turn);
         self.rotation.entry(*turn).or_default()
@@ -147,12 +152,12 @@ mod tests {
 
     #[test]
     fn one_waiting_recipient_that_keeps_moving_never_fills_the_queue() {
-        let mut queue = Queue::default();
+        let mut queue = CandidateQueue::default();
         let mut most = 0;
         for host in 0..2 * READ_AHEAD_MAX {
-            let moved = Candidate {
+            let moved = PushCandidate {
                 recipient: Bytes::new(),
-                lane: Lane::Webhooks,
+                lane: RecipientLane::Webhooks,
                 account: "mover".to_owned(),
                 host: host.to_string(),
             };

@@ -9,12 +9,12 @@ use p256::elliptic_curve::subtle::ConstantTimeEq as _;
 
 use super::{
     Dispatcher, Failure,
+    attempt_slots::{PushCandidate, RecipientLane},
     counts::PushCounter,
     maintenance, resource_exhausted, secrets,
-    slots::{Candidate, Lane},
 };
 use crate::{
-    calls::{Payer, RecipientAuth, Register},
+    internal_messages::{Payer, RecipientAuth, RecipientRegistration},
     target::Channel,
 };
 
@@ -23,7 +23,7 @@ pub const ACCOUNT_RECIPIENTS_MAX: u64 = 1_000;
 
 /// A push recipient (a webhook or a browser), as stored in the database.
 pub(super) struct Recipient {
-    pub(super) candidate: Candidate,
+    pub(super) candidate: PushCandidate,
     pub(super) secret_hash: Bytes,
     pub(super) channel: Channel,
     pub(super) target: Bytes,
@@ -32,12 +32,12 @@ pub(super) struct Recipient {
     pub(super) due_ms: Option<u64>,
 }
 
-/// Builds a `Candidate` from a row whose first columns are `is_web, account, host`.
-pub(super) fn candidate_from_row(id: &Bytes, row: &Row) -> Result<Candidate, SqlError> {
+/// Builds a `PushCandidate` from a row whose first columns are `is_web, account, host`.
+pub(super) fn candidate_from_row(id: &Bytes, row: &Row) -> Result<PushCandidate, SqlError> {
     let host = row.text(2)?;
-    Ok(Candidate {
+    Ok(PushCandidate {
         recipient: id.clone(),
-        lane: Lane::for_recipient(Channel::from_is_web(row.unsigned(0)? != 0), host),
+        lane: RecipientLane::for_recipient(Channel::from_is_web(row.unsigned(0)? != 0), host),
         account: row.text(1)?.to_owned(),
         host: host.to_owned(),
     })
@@ -126,12 +126,15 @@ impl Dispatcher {
     pub fn register(
         &self,
         sql: &impl Sql,
-        call: &Register,
+        call: &RecipientRegistration,
         now_ms: u64,
         randomness: &mut dyn Randomness,
     ) -> Result<RecipientState, Failure> {
         let target = call.target.as_ref().and_then(|target| {
-            let route = self.settings.resolve_route(target.channel(), target.url()).ok()?;
+            let route = self
+                .settings
+                .resolve_destination(target.channel(), target.url())
+                .ok()?;
             Some((target.channel(), route.host, target.to_bytes()))
         });
         // The Worker has already validated the target, but it may be running with older or newer settings.
@@ -142,7 +145,7 @@ impl Dispatcher {
             let known = Recipient::find(sql, &call.owner)?;
             let account = match &known {
                 Some(known) => known.account().to_owned(),
-                None => self.count_recipient(sql, &call.payer, randomness)?,
+                None => self.reserve_recipient_quota(sql, &call.payer, randomness)?,
             };
             sql.execute(
                 "INSERT INTO recipient (id, account, secret_hash, is_web, host, target, lane, expires_ms) \
@@ -155,7 +158,7 @@ impl Dispatcher {
                     (channel == Channel::WebPush).into(),
                     host.as_str().into(),
                     target[..].into(),
-                    Lane::for_recipient(channel, &host).into(),
+                    RecipientLane::for_recipient(channel, &host).into(),
                 ],
             )?;
             if let Some(known) = known.as_ref().filter(|known| known.target != target) {
@@ -172,7 +175,7 @@ impl Dispatcher {
             }
             PushCounter::Recipients("registered").add(sql, 1)?;
             let topic_count = known.map_or(0, |known| known.topic_count);
-            Ok(self.renew(sql, id.clone(), topic_count, now_ms)?)
+            Ok(self.renew_recipient(sql, id.clone(), topic_count, now_ms)?)
         })
     }
 
@@ -197,7 +200,7 @@ impl Dispatcher {
         randomness: &mut dyn Randomness,
     ) -> Result<(), SqlError> {
         sql.transaction(|| {
-            let account = secrets::account_id(sql, account, randomness)?;
+            let account = secrets::hashed_account_id(sql, account, randomness)?;
             for row in sql.query("SELECT id FROM recipient WHERE account = ?", &[account.into()])? {
                 if let Some(recipient) = Recipient::load(sql, &row.blob(0)?)? {
                     recipient.delete(sql, "unregistered", now_ms)?;
@@ -208,7 +211,7 @@ impl Dispatcher {
     }
 
     /// Extends the recipient's expiry, stores its topic count, and returns its new state.
-    pub(super) fn renew(
+    pub(super) fn renew_recipient(
         &self,
         sql: &impl Sql,
         id: Value,
@@ -247,14 +250,14 @@ impl Dispatcher {
     }
 
     /// Counts a new recipient against the payer's limit, and returns the payer's hashed account id.
-    fn count_recipient(
+    fn reserve_recipient_quota(
         &self,
         sql: &impl Sql,
         payer: &Payer,
         randomness: &mut dyn Randomness,
     ) -> Result<String, Failure> {
         self.check_capacity(sql)?;
-        let account = secrets::account_id(sql, &payer.account, randomness)?;
+        let account = secrets::hashed_account_id(sql, &payer.account, randomness)?;
         let rows = sql.query(
             "SELECT recipients FROM account WHERE id = ?",
             &[account.as_str().into()],

@@ -22,7 +22,7 @@ impl Dispatcher {
         sql: &impl Sql,
         randomness: &mut dyn Randomness,
     ) -> Result<GetKeyResponse, SqlError> {
-        let public_key = web_push::public_key(&vapid_key(sql, randomness)?).into();
+        let public_key = web_push::public_key(&load_or_generate_vapid_key(sql, randomness)?).into();
         Ok(GetKeyResponse { public_key })
     }
 
@@ -41,7 +41,7 @@ impl Dispatcher {
         if tokens.len() >= TOKENS_MAX {
             tokens.clear();
         }
-        let token = web_push::vapid_authorization(&vapid_key(sql, randomness)?, &claims);
+        let token = web_push::vapid_authorization(&load_or_generate_vapid_key(sql, randomness)?, &claims);
         tokens.insert(claims, token.clone());
         Ok(token)
     }
@@ -49,7 +49,10 @@ impl Dispatcher {
 
 /// Loads the VAPID signing key, generating it on first use. The key never changes, because browsers bind
 /// their subscriptions to it.
-fn vapid_key(sql: &impl Sql, randomness: &mut dyn Randomness) -> Result<SigningKey, SqlError> {
+fn load_or_generate_vapid_key(
+    sql: &impl Sql,
+    randomness: &mut dyn Randomness,
+) -> Result<SigningKey, SqlError> {
     let bytes = load_or_generate(sql, "vapid_key", || {
         web_push::new_key(randomness).to_bytes().into()
     })?;
@@ -61,7 +64,7 @@ fn vapid_key(sql: &impl Sql, randomness: &mut dyn Randomness) -> Result<SigningK
 }
 
 /// Returns the id under which a caller's account is stored: a salted hash of `account`.
-pub(super) fn account_id(
+pub(super) fn hashed_account_id(
     sql: &impl Sql,
     account: &str,
     randomness: &mut dyn Randomness,

@@ -10,10 +10,10 @@ use conclave_sql::{Sql, SqlError, Value};
 
 use super::{
     Dispatcher,
+    attempt_slots::{PushCandidate, RecipientLane},
     counts::PushCounter,
     fan_out::{self, OPEN},
     recipients::Recipient,
-    slots::{Candidate, Lane},
 };
 use crate::{
     event::is_welcome,
@@ -174,10 +174,10 @@ impl Dispatcher {
         phase: AlarmPhase,
         randomness: &mut dyn Randomness,
     ) -> Result<Option<(Attempt, PushRequest)>, SqlError> {
-        for lane in Lane::ALL {
+        for lane in RecipientLane::ALL {
             loop {
                 self.queue(lane).refill(sql, lane, now_ms)?;
-                let may_start = lane == Lane::Browsers || phase == AlarmPhase::StartOfAlarm;
+                let may_start = lane == RecipientLane::Browsers || phase == AlarmPhase::StartOfAlarm;
                 let Some(candidate) = may_start.then(|| self.next_candidate(lane, now_ms)).flatten() else {
                     break;
                 };
@@ -246,14 +246,14 @@ impl Dispatcher {
     /// # Errors
     /// The database failed.
     pub fn next_alarm_ms(&self, sql: &impl Sql, now_ms: u64) -> Result<Option<u64>, SqlError> {
-        if Lane::ALL
+        if RecipientLane::ALL
             .iter()
             .any(|lane| self.next_candidate(*lane, now_ms).is_some())
         {
             return Ok(Some(now_ms));
         }
         let mut times = vec![(!self.slots.borrow().is_idle()).then_some(now_ms + WATCHDOG_MS)];
-        let [first, second, third] = Lane::ALL.map(Value::from);
+        let [first, second, third] = RecipientLane::ALL.map(Value::from);
         for row in sql.query(NEXT_TIMES, &[Value::integer(now_ms)?, first, second, third])? {
             times.push(row.optional_unsigned(0)?);
         }
@@ -261,7 +261,7 @@ impl Dispatcher {
     }
 
     /// Returns the next queued recipient in `lane` for which the concurrency limits allow a push attempt.
-    fn next_candidate(&self, lane: Lane, now_ms: u64) -> Option<Candidate> {
+    fn next_candidate(&self, lane: RecipientLane, now_ms: u64) -> Option<PushCandidate> {
         let slots = self.slots.borrow();
         let first = || {
             self.queue(lane)
@@ -275,7 +275,7 @@ impl Dispatcher {
     /// VAPID key has been discarded.
     fn clear_caches(&self) {
         self.vapid_tokens.borrow_mut().clear();
-        for lane in Lane::ALL {
+        for lane in RecipientLane::ALL {
             self.queue(lane).clear();
         }
     }
@@ -284,7 +284,7 @@ impl Dispatcher {
     fn start_attempt_for(
         &self,
         sql: &impl Sql,
-        candidate: &Candidate,
+        candidate: &PushCandidate,
         now_ms: u64,
         randomness: &mut dyn Randomness,
     ) -> Result<Option<(Attempt, PushRequest)>, SqlError> {
@@ -328,7 +328,9 @@ impl Dispatcher {
     ) -> Result<Option<PushRequest>, SqlError> {
         let allowed = Target::from_bytes(&recipient.target).and_then(|target| {
             Some((
-                self.settings.resolve_route(target.channel(), target.url()).ok()?,
+                self.settings
+                    .resolve_destination(target.channel(), target.url())
+                    .ok()?,
                 target,
             ))
         });

@@ -18,7 +18,7 @@ use conclave_sql::{INTEGER_MAX, Sql, SqlError, Value};
 use super::{
     Dispatcher, Failure, counts::PushCounter, maintenance, recipients::Recipient, resource_exhausted,
 };
-use crate::calls::{Update, WatchRequest};
+use crate::internal_messages::{SubscriptionUpdate, WatchRequest};
 
 /// The maximum number of an account's recipients that can subscribe to the same topic. This bounds the work
 /// that one envelope causes.
@@ -48,7 +48,7 @@ pub struct RunningUpdate {
 impl RunningUpdate {
     /// Returns the topics that the shards must be watching before the update can finish.
     #[must_use]
-    pub const fn watch(&self) -> &WatchRequest {
+    pub const fn watch_request(&self) -> &WatchRequest {
         &self.watch
     }
 }
@@ -82,7 +82,7 @@ impl Dispatcher {
     pub fn start_update(
         &self,
         sql: &impl Sql,
-        update: &Update,
+        update: &SubscriptionUpdate,
         now_ms: u64,
     ) -> Result<RunningUpdate, Failure> {
         let topics = Vec::from_iter(update.changes.adds.iter().map(|add| add.topic.clone()));
@@ -119,7 +119,7 @@ impl Dispatcher {
     pub fn finish_update(
         &self,
         sql: &impl Sql,
-        (update, _running): (&Update, RunningUpdate),
+        (update, _running): (&SubscriptionUpdate, RunningUpdate),
         heads: &BTreeMap<Bytes, u64>,
         now_ms: u64,
     ) -> Result<RecipientState, Failure> {
@@ -147,7 +147,7 @@ impl Dispatcher {
             )?;
             PushCounter::Subscriptions("added").add(sql, plan.added)?;
             PushCounter::Subscriptions("removed").add(sql, plan.removed.len())?;
-            Ok(self.renew(
+            Ok(self.renew_recipient(
                 sql,
                 recipient.sql_key(),
                 plan.count_after_update(recipient.topic_count),
@@ -156,7 +156,11 @@ impl Dispatcher {
         })
     }
 
-    fn plan_update<'a>(&self, sql: &impl Sql, update: &'a Update) -> Result<SubscriptionPlan<'a>, Failure> {
+    fn plan_update<'a>(
+        &self,
+        sql: &impl Sql,
+        update: &'a SubscriptionUpdate,
+    ) -> Result<SubscriptionPlan<'a>, Failure> {
         let recipient = Recipient::require(sql, &update.owner)?;
         let is_stored = |topic: &Bytes| {
             let statement = "SELECT 1 FROM subscription WHERE topic = ? AND recipient = ?";
@@ -169,7 +173,7 @@ impl Dispatcher {
             if !is_stored(&add.topic)? {
                 added += 1;
                 let max = self.effective_limit(ACCOUNT_SUBSCRIBERS_MAX, &update.payer);
-                if has_subscribers(sql, &add.topic, recipient.account(), max)? {
+                if has_at_least_subscribers(sql, &add.topic, recipient.account(), max)? {
                     return Err(resource_exhausted(format!(
                         "adds[{index}]: a caller can have at most {max} recipients on one topic"
                     )));
@@ -198,7 +202,7 @@ impl Dispatcher {
         &self,
         sql: &impl Sql,
         plan: &SubscriptionPlan,
-        update: &Update,
+        update: &SubscriptionUpdate,
     ) -> Result<(), Failure> {
         let max = self.settings.max_topics;
         if plan.count_after_update(plan.recipient.topic_count) > u64::from(max) {
@@ -257,7 +261,12 @@ fn count_subscriptions(sql: &impl Sql, account: &str) -> Result<u64, SqlError> {
 
 /// Returns whether at least `count` of the account's recipients subscribe to `topic`. Scans the account's
 /// recipients or the topic's subscribers, whichever list is shorter.
-fn has_subscribers(sql: &impl Sql, topic: &Bytes, account: &str, count: u64) -> Result<bool, SqlError> {
+fn has_at_least_subscribers(
+    sql: &impl Sql,
+    topic: &Bytes,
+    account: &str,
+    count: u64,
+) -> Result<bool, SqlError> {
     let recipients = query_number(
         sql,
         "SELECT recipients FROM account WHERE id = ?",

@@ -10,7 +10,7 @@ use conclave_sql::Sql;
 fn rotate(registry: &TestRegistry, notice_seconds: u32) -> Result<RotationResult, Code> {
     let mut randomness = SeededRandomness::new(1_000 + registry.keys().keys().len() as u64);
     registry
-        .rotate(notice_seconds, NOW_NS, &mut randomness)
+        .rotate_key(notice_seconds, NOW_NS, &mut randomness)
         .map_err(|status| status.code)
 }
 

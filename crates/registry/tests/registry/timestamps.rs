@@ -116,7 +116,7 @@ fn after_a_rotation_the_first_key_still_leads_to_the_signer() {
     let file = crate::opening::File::new("timestamp");
     let registry = file.open(None, 1).unwrap();
     registry
-        .rotate(0, NOW_NS, &mut SeededRandomness::new(1_000))
+        .rotate_key(0, NOW_NS, &mut SeededRandomness::new(1_000))
         .unwrap();
     let response = request_timestamp(&registry, &[1; 32]).unwrap();
     let mut keys = RegistryKeys::from(registry.signer());

@@ -30,7 +30,7 @@ pub(crate) const DELETION_TRIGGER: &str =
     "CREATE TRIGGER archived_envelope_deleted AFTER DELETE ON envelope WHEN OLD.segment IS NOT NULL
      BEGIN UPDATE segment SET due_ms = 0 WHERE id = OLD.segment AND due_ms IS NULL; END";
 
-/// The single-row table that stores [`Progress`].
+/// The single-row table that stores [`ArchiveProgress`].
 pub(crate) const PROGRESS_TABLE: &str = "CREATE TABLE archive (
     id INTEGER PRIMARY KEY CHECK (id = 1),
     moved_through INTEGER NOT NULL,
@@ -43,8 +43,8 @@ pub(crate) const PROGRESS_TABLE: &str = "CREATE TABLE archive (
 
 pub(crate) const FIRST_PROGRESS: &str = "INSERT INTO archive VALUES (1, 0, NULL, 0, '', 0, '')";
 
-/// The migration that adds the columns for [`Progress::search_cursor`]. `search_volume` is NULL for the
-/// bucket, and `search_after` is NULL unless a search is in progress.
+/// The migration that adds the columns for [`ArchiveProgress::search_cursor`]. `search_volume` is NULL for
+/// the bucket, and `search_after` is NULL unless a search is in progress.
 pub(crate) const ADD_SEARCH_CURSOR: &[&str] = &[
     "ALTER TABLE archive ADD COLUMN search_volume INTEGER",
     "ALTER TABLE archive ADD COLUMN search_after TEXT",
@@ -55,7 +55,7 @@ pub(crate) const COLUMNS: &str = "id, volume, name, bytes, is_used";
 
 /// A shard's archiving progress, stored as the only row of the `archive` table.
 #[derive(Clone, Debug)]
-pub(crate) struct Progress {
+pub(crate) struct ArchiveProgress {
     /// The archive watermark: every body up to this sequence id has either been archived or will stay in the
     /// shard permanently.
     pub(crate) archived_through: u64,
@@ -75,14 +75,14 @@ pub(crate) struct Progress {
     pub(crate) failure: String,
 }
 
-impl Progress {
+impl ArchiveProgress {
     pub(crate) fn load(sql: &impl Sql) -> Result<Self, SqlError> {
         let statement = "SELECT moved_through, oldest_ms, bytes, restore_label, is_restored, failure, \
              search_after IS NOT NULL, search_volume, search_after FROM archive";
         let row = only_row(sql.query(statement, &[])?);
         let search_cursor = match row.unsigned(6)? {
             0 => None,
-            _ => Some((to_location(&row, 7)?, row.text(8)?.to_owned())),
+            _ => Some((location_from_column(&row, 7)?, row.text(8)?.to_owned())),
         };
         Ok(Self {
             archived_through: row.unsigned(0)?,
@@ -97,7 +97,7 @@ impl Progress {
 
     /// Returns whether a search for orphaned segments is needed because the database has been replaced since
     /// the last one finished. `label` is the current value of `CONCLAVE_RESTORED`.
-    pub(crate) fn needs_search(&self, label: &str) -> bool {
+    pub(crate) fn needs_orphan_search(&self, label: &str) -> bool {
         self.is_restored || self.restore_label != label || self.search_cursor.is_some()
     }
 }
@@ -117,7 +117,7 @@ impl Segment {
     pub(crate) fn from_row(row: &Row) -> Result<Self, SqlError> {
         Ok(Self {
             id: row.unsigned(0)?,
-            location: to_location(row, 1)?,
+            location: location_from_column(row, 1)?,
             name: row.text(2)?.to_owned(),
             bytes: row.unsigned(3)?,
             is_used: row.unsigned(4)? != 0,
@@ -132,7 +132,7 @@ impl Segment {
 }
 
 /// Adds a segment to the catalog as unused, to be deleted at `due_ms`, and returns its id.
-pub(crate) fn add(
+pub(crate) fn add_unused_segment(
     sql: &impl Sql,
     location: Location,
     name: &str,
@@ -143,7 +143,7 @@ pub(crate) fn add(
     sql.transaction(|| {
         sql.execute("UPDATE archive SET bytes = bytes + ?", &integer_params([bytes])?)?;
         let values = [
-            to_value(location),
+            location_to_value(location),
             name.into(),
             Value::integer(bytes)?,
             Value::integer(due_ms)?,
@@ -201,7 +201,11 @@ pub(crate) fn next_due_ms(sql: &impl Sql) -> Result<Option<u64>, SqlError> {
 /// Returns the next segment that is due to be rewritten or deleted, and reschedules it for `later_ms` so that
 /// a failing segment cannot block the others. Segments that have just had an envelope deleted are also
 /// scheduled for `later_ms`, because their other envelopes are usually deleted soon afterwards.
-pub(crate) fn take_due(sql: &impl Sql, now_ms: u64, later_ms: u64) -> Result<Option<Segment>, SqlError> {
+pub(crate) fn take_due_segment(
+    sql: &impl Sql,
+    now_ms: u64,
+    later_ms: u64,
+) -> Result<Option<Segment>, SqlError> {
     sql.execute(
         "UPDATE segment SET due_ms = ? WHERE due_ms = 0",
         &integer_params([later_ms])?,
@@ -218,7 +222,7 @@ pub(crate) fn take_due(sql: &impl Sql, now_ms: u64, later_ms: u64) -> Result<Opt
 
 /// Records the new location and name of a segment restored from a backup.
 pub(crate) fn relocate(sql: &impl Sql, id: u64, location: Location, name: &str) -> Result<(), SqlError> {
-    let values = [to_value(location), name.into(), Value::integer(id)?];
+    let values = [location_to_value(location), name.into(), Value::integer(id)?];
     sql.execute("UPDATE segment SET volume = ?, name = ? WHERE id = ?", &values)
 }
 
@@ -230,18 +234,18 @@ pub(crate) fn finish_restore(sql: &impl Sql) -> Result<(), SqlError> {
         "UPDATE archive SET bytes = (SELECT coalesce(sum(bytes), 0) FROM segment)",
         &[],
     )?;
-    request_search(sql)
+    request_orphan_search(sql)
 }
 
 /// Requests a search for orphaned segments because the database has been replaced. Discards the cursor of any
 /// search that the copied database had started.
-pub(crate) fn request_search(sql: &impl Sql) -> Result<(), SqlError> {
+pub(crate) fn request_orphan_search(sql: &impl Sql) -> Result<(), SqlError> {
     sql.execute("UPDATE archive SET is_restored = 1, search_after = NULL", &[])
 }
 
 /// Records that the search for orphaned segments has reached the name `after` in `location`. `label` is the
 /// current value of `CONCLAVE_RESTORED`.
-pub(super) fn advance_search(
+pub(super) fn advance_orphan_search(
     sql: &impl Sql,
     label: &str,
     location: Location,
@@ -249,13 +253,13 @@ pub(super) fn advance_search(
 ) -> Result<(), SqlError> {
     sql.execute(
         "UPDATE archive SET restore_label = ?, search_volume = ?, search_after = ?",
-        &[label.into(), to_value(location), after.into()],
+        &[label.into(), location_to_value(location), after.into()],
     )
 }
 
 /// Records that the search for orphaned segments is complete. `label` is the current value of
 /// `CONCLAVE_RESTORED`.
-pub(super) fn finish_search(sql: &impl Sql, label: &str) -> Result<(), SqlError> {
+pub(super) fn finish_orphan_search(sql: &impl Sql, label: &str) -> Result<(), SqlError> {
     sql.execute(
         "UPDATE archive SET is_restored = 0, restore_label = ?, search_after = NULL",
         &[label.into()],
@@ -273,12 +277,12 @@ pub(crate) fn only_row(mut rows: Vec<Row>) -> Row {
     rows.pop().unwrap_or_else(|| Row::new(Vec::new()))
 }
 
-fn to_location(row: &Row, column: usize) -> Result<Location, SqlError> {
+fn location_from_column(row: &Row, column: usize) -> Result<Location, SqlError> {
     let volume = row.optional_unsigned(column)?;
     Ok(volume.map_or(Location::Bucket, |number| Location::Volume(number as u32)))
 }
 
-fn to_value(location: Location) -> Value {
+fn location_to_value(location: Location) -> Value {
     match location {
         Location::Bucket => Value::Null,
         Location::Volume(number) => number.into(),

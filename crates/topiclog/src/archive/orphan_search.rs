@@ -7,8 +7,8 @@ use conclave_sql::{Sql, SqlError};
 
 use super::{
     ABANDONED_MS, ArchiveSettings,
-    catalog::{self, Progress},
-    store::{Location, Store},
+    catalog::{self, ArchiveProgress},
+    store::{Location, SegmentStore},
 };
 use crate::{Configuration, platform::ObjectPlatform, status::from_sql_error};
 
@@ -18,17 +18,17 @@ use crate::{Configuration, platform::ObjectPlatform, status::from_sql_error};
 /// Each step stores the cursor, because a search can take longer than the object stays in memory.
 pub(crate) async fn scan_next_batch<P: ObjectPlatform>(
     platform: &P,
-    store: &Store<P>,
+    store: &SegmentStore<P>,
     configuration: &Configuration,
 ) -> Result<(), Status> {
     let sql = platform.sql();
     let label = configuration.restored.as_str();
-    let progress = Progress::load(sql).map_err(from_sql_error)?;
+    let progress = ArchiveProgress::load(sql).map_err(from_sql_error)?;
     // A cursor with another label dates from before the latest rollback, so the search must start again.
     let cursor = progress.search_cursor.filter(|_| progress.restore_label == label);
     let (location, after) = cursor.unwrap_or_default();
     let Some(mut names) = store.list(location, &after).await? else {
-        return catalog::finish_search(sql, label).map_err(from_sql_error);
+        return catalog::finish_orphan_search(sql, label).map_err(from_sql_error);
     };
     let now_ms = platform.now_ns() / 1_000_000;
     add_orphans(sql, &configuration.archive, location, &names, now_ms).map_err(from_sql_error)?;
@@ -37,7 +37,7 @@ pub(crate) async fn scan_next_batch<P: ObjectPlatform>(
         (None, Location::Bucket) => (Location::Volume(0), String::new()),
         (None, Location::Volume(number)) => (Location::Volume(number + 1), String::new()),
     };
-    catalog::advance_search(sql, label, location, &after).map_err(from_sql_error)
+    catalog::advance_orphan_search(sql, label, location, &after).map_err(from_sql_error)
 }
 
 fn add_orphans(
@@ -49,13 +49,13 @@ fn add_orphans(
 ) -> Result<(), SqlError> {
     // Restoring a backup is irreversible, so the segments that it orphans can be deleted soon. A
     // point-in-time recovery can be undone, so the segments that it orphans are kept longer.
-    let keep_ms = match Progress::load(sql)?.is_restored {
+    let keep_ms = match ArchiveProgress::load(sql)?.is_restored {
         true => ABANDONED_MS,
         false => settings.keep_deleted_ms(),
     };
     for name in names {
         if !catalog::is_listed(sql, name)? {
-            catalog::add(sql, location, name, 0, now_ms + keep_ms)?;
+            catalog::add_unused_segment(sql, location, name, 0, now_ms + keep_ms)?;
         }
     }
     Ok(())

@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 
 use super::{
     archive_due_ms,
-    catalog::{self, Progress},
+    catalog::{self, ArchiveProgress},
 };
-use crate::{Configuration, budgets::halving_count, shard::retention};
+use crate::{Configuration, budgets::budget_halving_count, shard::retention};
 
 /// How overdue a body must be before archiving is reported as behind schedule, in seconds.
 const BEHIND_SECONDS: u64 = 60 * 60;
@@ -51,7 +51,7 @@ pub(crate) fn build_report(
     configuration: &Configuration,
     now_ms: u64,
 ) -> Result<Value, SqlError> {
-    let progress = Progress::load(sql)?;
+    let progress = ArchiveProgress::load(sql)?;
     let settings = &configuration.archive;
     let is_on = settings.capacity_mib > 0;
     let oldest_ms = progress.oldest_ms.filter(|_| is_on);
@@ -60,7 +60,7 @@ pub(crate) fn build_report(
     });
     let is_behind = lag_seconds >= BEHIND_SECONDS;
     let needs_more_shards =
-        !is_behind && halving_count(10 * sql.size_bytes()? / configuration.budgets.shard_bytes()) > 0;
+        !is_behind && budget_halving_count(10 * sql.size_bytes()? / configuration.budgets.shard_bytes()) > 0;
     let mut advice = Vec::new();
     if !progress.failure.is_empty() {
         advice.push(format!("cannot use its archive: {}", progress.failure));

@@ -34,12 +34,12 @@ pub(crate) enum Location {
 
 /// The Durable Object that a set of archive segments belongs to, and whose catalog lists them.
 #[derive(Clone, Copy, Debug)]
-enum Owner {
+enum SegmentOwner {
     Shard(u32),
     Files,
 }
 
-impl Owner {
+impl SegmentOwner {
     const fn volume(self, volume: u32) -> ObjectName {
         match self {
             Self::Shard(shard) => ObjectName::Archive { shard, volume },
@@ -59,25 +59,25 @@ pub(crate) fn split_catalog_name(listed: &str) -> (Option<u32>, &str) {
 /// The storage for one Durable Object's archive segments, either in the deployment's bucket or in volumes
 /// (separate Durable Objects that hold only segments).
 #[derive(Debug)]
-pub(crate) struct Store<P> {
+pub(crate) struct SegmentStore<P> {
     platform: P,
-    owner: Owner,
+    owner: SegmentOwner,
     volume_bytes: u64,
     /// The number of the first volume that may have free space. All lower volumes were full when last
     /// queried.
     first_with_room: Cell<u32>,
 }
 
-impl<P: ObjectPlatform> Store<P> {
+impl<P: ObjectPlatform> SegmentStore<P> {
     pub(crate) fn new(platform: P, shard: u32, volume_bytes: u64) -> Self {
-        Self::for_owner(platform, Owner::Shard(shard), volume_bytes)
+        Self::for_owner(platform, SegmentOwner::Shard(shard), volume_bytes)
     }
 
     pub(crate) fn for_files(platform: P, volume_bytes: u64) -> Self {
-        Self::for_owner(platform, Owner::Files, volume_bytes)
+        Self::for_owner(platform, SegmentOwner::Files, volume_bytes)
     }
 
-    fn for_owner(platform: P, owner: Owner, volume_bytes: u64) -> Self {
+    fn for_owner(platform: P, owner: SegmentOwner, volume_bytes: u64) -> Self {
         Self {
             platform,
             owner,
@@ -177,7 +177,7 @@ impl<P: ObjectPlatform> Store<P> {
             name: split_catalog_name(&range.name).1.to_owned(),
             ..*range
         }));
-        let volume = lender.map_or(self.owner, Owner::Shard).volume(number);
+        let volume = lender.map_or(self.owner, SegmentOwner::Shard).volume(number);
         let response: GetRangesResponse = self.call(volume, "get", GetRangesRequest { ranges }).await?;
         Ok(response.parts)
     }

@@ -14,8 +14,8 @@ use conclave_sql::{Sql, SqlError, Value};
 
 use crate::{
     call_result::{EncodedResponse, decode_request},
+    migration::Schema,
     status::from_sql_error,
-    storage::Schema,
 };
 
 pub(crate) const SCHEMA: Schema = Schema {

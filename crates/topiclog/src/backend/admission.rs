@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     call_result,
-    callers::{Callers, Meter},
+    callers::{CallerMeter, CallerState},
     host::data_lost_error,
     platform::{ObjectName, Platform},
 };
@@ -57,7 +57,7 @@ impl<P: Platform> Backend<P> {
                 caller.set_card(card);
             }
         }
-        let meter = self.meter(caller);
+        let meter = self.caller_meter(caller);
         let category = match routes::find(path) {
             Some(Route::Publish) => Category::PublishRequest,
             _ => Category::Request,
@@ -74,7 +74,7 @@ impl<P: Platform> Backend<P> {
     /// Fails if the deployment has lost its data and is waiting for a restore. Publishes are rejected in that
     /// state because the restore would delete envelopes that had already been acknowledged.
     async fn check_data_not_lost(&self) -> Result<(), Status> {
-        let is_lost = || self.callers().borrow().access.is_data_lost();
+        let is_lost = || self.caller_state().borrow().access.is_data_lost();
         if is_lost()
             && let Some(read) = self.start_access_list_fetch(URGENT_INTERVAL_MS)
         {
@@ -84,7 +84,7 @@ impl<P: Platform> Backend<P> {
     }
 
     async fn refresh_access_list_if_stale(&self) {
-        let has_tried = self.callers().borrow().access.has_tried;
+        let has_tried = self.caller_state().borrow().access.has_tried;
         if !has_tried {
             self.refresh_access_list().await;
         } else if let Some(read) = self.start_access_list_fetch(ACCESS_INTERVAL_MS) {
@@ -95,7 +95,7 @@ impl<P: Platform> Backend<P> {
     /// Fetches the Registry's keys and the list of suspended callers now, so that a change takes effect in
     /// this process immediately.
     pub async fn refresh_access_list(&self) {
-        self.callers().borrow_mut().signer.clear();
+        self.caller_state().borrow_mut().signer.clear();
         if let Some(read) = self.start_access_list_fetch(0) {
             read.await;
         }
@@ -105,7 +105,7 @@ impl<P: Platform> Backend<P> {
     /// exceeding a limit.
     pub fn count_rejection(&self, caller: &Caller, status: &Status) {
         if let Some(account) = caller.account() {
-            self.callers()
+            self.caller_state()
                 .borrow_mut()
                 .limiter
                 .count_external_rejection(status, account.kind());
@@ -115,20 +115,20 @@ impl<P: Platform> Backend<P> {
     /// Returns this process's rate limit metrics.
     #[must_use]
     pub fn limit_counters(&self) -> LimitCounters {
-        self.callers().borrow().limiter.counters()
+        self.caller_state().borrow().limiter.counters()
     }
 
-    pub(super) fn meter(&self, caller: &Caller) -> Meter {
+    pub(super) fn caller_meter(&self, caller: &Caller) -> CallerMeter {
         let platform = self.platform.clone();
-        Meter::new(self.callers(), caller, move || platform.now_ns())
+        CallerMeter::new(self.caller_state(), caller, move || platform.now_ns())
     }
 
-    pub(super) fn callers(&self) -> &Rc<RefCell<Callers>> {
-        self.isolate.callers(&self.configuration)
+    pub(super) fn caller_state(&self) -> &Rc<RefCell<CallerState>> {
+        self.isolate.caller_state(&self.configuration)
     }
 
     async fn verify_agent_proof(&self, proof: &str, caller: &Caller) -> Result<ProvenAgent, Status> {
-        let callers = self.callers();
+        let callers = self.caller_state();
         let now_ns = self.platform.now_ns();
         let now_seconds = now_ns / 1_000_000_000;
         if proof.len() <= PROOF_BYTES_MAX
@@ -186,7 +186,7 @@ impl<P: Platform> Backend<P> {
     /// Returns a task that fetches the Registry's access list, or `None` if a fetch started within the last
     /// `interval_ms`.
     fn start_access_list_fetch(&self, interval_ms: u64) -> Option<impl Future<Output = ()> + use<P>> {
-        let callers = Rc::clone(self.callers());
+        let callers = Rc::clone(self.caller_state());
         let number = callers
             .borrow_mut()
             .access

@@ -16,7 +16,9 @@ use crate::{
     budgets::candidate_payers,
     files::{
         Digest, FileSettings, TICKET_HEADER,
-        calls::{self, CreateUpload, Length, PieceName, Pieces, PutPiece, Range, StartUpload, Ticket},
+        internal_messages::{
+            self, CreateUpload, FileLength, FilePieces, FileRange, PieceName, PutPiece, StartUpload, Ticket,
+        },
     },
     platform::{EncodedBody as _, ObjectName, Platform},
     status::busy_error,
@@ -40,7 +42,7 @@ const RETRY_PAUSES_MS: [u32; 5] = [50, 200, 500, 1_000, 2_000];
 
 /// The path and headers of a `PUT` request that uploads a file.
 #[derive(Clone, Debug)]
-pub struct PutFile {
+pub struct PutFileHead {
     /// The file's digest, taken from the request path.
     pub digest: Digest,
     /// The value of the [`TICKET_HEADER`] header, or an empty string if it is absent.
@@ -90,16 +92,22 @@ impl<P: Platform> Download<P> {
         let context = &self.context;
         let length = self
             .memory
-            .with_buffer(|lease, ()| next_step_bytes(lease, self.length - self.sent));
-        let length = length.ok_or_else(|| busy_error(calls::BUSY))?;
-        let range = Range {
+            .with_buffer(|lease, ()| reserve_next_download_step(lease, self.length - self.sent));
+        let length = length.ok_or_else(|| busy_error(internal_messages::BUSY))?;
+        let range = FileRange {
             digest: self.digest.to_bytes(),
             start: self.sent,
             length,
             holder: reader_id(context),
         };
-        let call =
-            || backend.call_passthrough(ObjectName::Files, calls::READ, range.encode_to_vec(), context);
+        let call = || {
+            backend.call_passthrough(
+                ObjectName::Files,
+                internal_messages::READ,
+                range.encode_to_vec(),
+                context,
+            )
+        };
         let bytes = backend.with_retries(call).await?;
         self.sent += bytes.length() as u64;
         Ok(Some(bytes))
@@ -109,7 +117,7 @@ impl<P: Platform> Download<P> {
 impl<P: Platform> Drop for Download<P> {
     fn drop(&mut self) {
         let unread_kib = self.length.saturating_sub(self.sent) / 1_024;
-        let meter = self.backend.meter(&self.context.caller);
+        let meter = self.backend.caller_meter(&self.context.caller);
         meter.refund(Category::Download, unread_kib as usize);
     }
 }
@@ -122,7 +130,7 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Result<Vec<u8>, Status> {
         let request: CreateUploadRequest = decode(message)?;
-        self.meter(&context.caller).spend(Category::Upload, 1)?;
+        self.caller_meter(&context.caller).spend(Category::Upload, 1)?;
         let settings = self.file_settings()?;
         let digest = request.content_digest[..].try_into().map(Digest).map_err(|_| {
             let length = request.content_digest.len();
@@ -148,7 +156,12 @@ impl<P: Platform> Backend<P> {
             length,
             payer: payer.map(|payer| payer.to_string()).unwrap_or_default(),
         };
-        let answer = self.call(ObjectName::Files, calls::CREATE, create.encode_to_vec(), context);
+        let answer = self.call(
+            ObjectName::Files,
+            internal_messages::CREATE,
+            create.encode_to_vec(),
+            context,
+        );
         let ticket: Ticket = decode_message(answer.await?)?;
         let response = CreateUploadResponse {
             method: "PUT".to_owned(),
@@ -171,7 +184,7 @@ impl<P: Platform> Backend<P> {
     /// UNIMPLEMENTED if files are disabled. Errors from `read` and from the storage are passed through.
     pub async fn put_file(
         &self,
-        head: PutFile,
+        head: PutFileHead,
         read: impl AsyncFnMut(usize) -> Result<Bytes, Status>,
         context: &CallContext,
     ) -> Result<(), Status> {
@@ -183,22 +196,29 @@ impl<P: Platform> Backend<P> {
         };
         let response = self.call(
             ObjectName::Files,
-            calls::START,
+            internal_messages::START,
             start_upload.encode_to_vec(),
             context,
         );
-        let Length { bytes: length } = decode_message(response.await?)?;
-        let mut pieces = Pieces {
+        let FileLength { bytes: length } = decode_message(response.await?)?;
+        let mut pieces = FilePieces {
             digest: start_upload.digest,
             names: Vec::new(),
         };
         match self.put_pieces(&mut pieces, length, read, context).await {
-            Ok(()) => self.call_files(calls::FINISH, &pieces, context).await,
+            Ok(()) => {
+                self.call_files_object(internal_messages::FINISH, &pieces, context)
+                    .await
+            }
             Err(failure) => {
                 if !pieces.names.is_empty() {
                     // Best-effort cleanup: if this call fails, the pieces are deleted an hour later anyway.
-                    let abandon =
-                        self.call(ObjectName::Files, calls::ABANDON, pieces.encode_to_vec(), context);
+                    let abandon = self.call(
+                        ObjectName::Files,
+                        internal_messages::ABANDON,
+                        pieces.encode_to_vec(),
+                        context,
+                    );
                     let _ = abandon.await;
                 }
                 Err(failure)
@@ -212,12 +232,17 @@ impl<P: Platform> Backend<P> {
     /// NOT_FOUND if there is no such file, UNIMPLEMENTED if files are disabled, or a storage error.
     pub async fn file_length(&self, digest: Digest, context: &CallContext) -> Result<u64, Status> {
         self.file_settings()?;
-        let range = Range {
+        let range = FileRange {
             digest: digest.to_bytes(),
-            ..Range::default()
+            ..FileRange::default()
         };
-        let response = self.call(ObjectName::Files, calls::FIND, range.encode_to_vec(), context);
-        decode_message(response.await?).map(|Length { bytes }| bytes)
+        let response = self.call(
+            ObjectName::Files,
+            internal_messages::FIND,
+            range.encode_to_vec(),
+            context,
+        );
+        decode_message(response.await?).map(|FileLength { bytes }| bytes)
     }
 
     /// Starts a download. The caller is charged for the whole file up front, so that no rate limit can
@@ -229,10 +254,10 @@ impl<P: Platform> Backend<P> {
         let length = self.file_length(digest, &context).await?;
         // Acquire memory before charging, so that a caller who is rejected for lack of memory pays nothing.
         let memory = self
-            .acquire_for_transfer(length.min(SMALL_STEP_BYTES), &context)
+            .acquire_transfer_memory(length.min(SMALL_STEP_BYTES), &context)
             .await?;
-        let memory = Transfer::download(memory, self.platform.now_ns());
-        self.meter(&context.caller)
+        let memory = Transfer::start_download(memory, self.platform.now_ns());
+        self.caller_meter(&context.caller)
             .spend(Category::Download, length.div_ceil(1_024) as usize)?;
         Ok(Download {
             backend: self,
@@ -248,7 +273,7 @@ impl<P: Platform> Backend<P> {
     /// body matches both `length` and the digest.
     async fn put_pieces(
         &self,
-        pieces: &mut Pieces,
+        pieces: &mut FilePieces,
         length: u64,
         mut read: impl AsyncFnMut(usize) -> Result<Bytes, Status>,
         context: &CallContext,
@@ -256,13 +281,13 @@ impl<P: Platform> Backend<P> {
         let wrong_length = || Status::invalid_argument(format!("the body must be exactly {length} bytes"));
         let mut hash = Sha256::new();
         let mut remaining = length;
-        let mut memory = self.acquire_for_transfer(0, context).await?;
+        let mut memory = self.acquire_transfer_memory(0, context).await?;
         while remaining > 0 {
             let wanted = ReadOptions {
                 bytes_min: remaining.min(SMALL_STEP_BYTES),
                 bytes_max: remaining.min(STEP_BYTES),
                 headroom_bytes: 0,
-                category: calls::BUSY,
+                category: internal_messages::BUSY,
             };
             let data;
             (data, memory) = self.receive_body(memory, wanted, &mut read, context).await?;
@@ -275,7 +300,9 @@ impl<P: Platform> Backend<P> {
                 data,
                 holder: reader_id(context),
             };
-            let PieceName { name } = self.call_files(calls::PUT, &put, context).await?;
+            let PieceName { name } = self
+                .call_files_object(internal_messages::PUT, &put, context)
+                .await?;
             pieces.names.push(name);
             // Keep enough memory for a small step, so that the upload need not wait for memory again.
             memory.resize(step_memory_bytes(remaining.min(SMALL_STEP_BYTES)));
@@ -284,7 +311,7 @@ impl<P: Platform> Backend<P> {
             bytes_min: 1,
             bytes_max: 1,
             headroom_bytes: 0,
-            category: calls::BUSY,
+            category: internal_messages::BUSY,
         };
         if !self
             .receive_body(memory, end, &mut read, context)
@@ -301,7 +328,7 @@ impl<P: Platform> Backend<P> {
     }
 
     /// Acquires a file transfer's initial memory lease, sized for a step of `step_bytes`.
-    async fn acquire_for_transfer(&self, step_bytes: u64, context: &CallContext) -> Result<Lease, Status> {
+    async fn acquire_transfer_memory(&self, step_bytes: u64, context: &CallContext) -> Result<Lease, Status> {
         self.wait_for_capacity(
             self.file_memory_lease(context),
             step_memory_bytes(step_bytes),
@@ -309,10 +336,10 @@ impl<P: Platform> Backend<P> {
             context,
         )
         .await
-        .ok_or_else(|| busy_error(calls::BUSY))
+        .ok_or_else(|| busy_error(internal_messages::BUSY))
     }
 
-    async fn call_files<R: Message + Default>(
+    async fn call_files_object<R: Message + Default>(
         &self,
         method: &str,
         request: &impl Message,
@@ -328,7 +355,8 @@ impl<P: Platform> Backend<P> {
         call: impl Fn() -> F,
     ) -> Result<T, Status> {
         let is_passing = |status: &Status| {
-            status.code == Code::Unavailable || limited_category(status).as_deref() == Some(calls::BUSY)
+            status.code == Code::Unavailable
+                || limited_category(status).as_deref() == Some(internal_messages::BUSY)
         };
         for pause_ms in RETRY_PAUSES_MS {
             match call().await {
@@ -352,9 +380,9 @@ fn step_memory_bytes(step_bytes: u64) -> u64 {
     2 * step_bytes.max(COUNTED_BYTES_MIN)
 }
 
-/// Returns the length of a download's next step, given `remaining` remaining bytes, and resizes the `memory`
+/// Returns the length of a download's next step, given the `remaining` bytes, and resizes the `memory`
 /// lease to match.
-fn next_step_bytes(memory: &mut Lease, remaining: u64) -> u64 {
+fn reserve_next_download_step(memory: &mut Lease, remaining: u64) -> u64 {
     let large = remaining.min(STEP_BYTES);
     if memory.try_resize(step_memory_bytes(large), LARGE_STEP_HEADROOM_BYTES) {
         return large;

@@ -69,7 +69,7 @@ impl<P: Platform> Backend<P> {
     }
 
     async fn are_objects_responding(&self, context: &CallContext) -> bool {
-        let callers = self.isolate.callers(&self.configuration);
+        let callers = self.isolate.caller_state(&self.configuration);
         if !callers.borrow_mut().health.try_acquire(self.platform.now_ns()) {
             return !callers.borrow().health.has_failed;
         }

@@ -1,4 +1,4 @@
-//! Reads a snapshot of each inbox's identity log and replays it (API-232). Start at `read_logs`.
+//! Reads a snapshot of each inbox's identity log and replays it (API-232). Start at `read_identity_logs`.
 //!
 //! A log is append-only, so its consecutive pages form a snapshot as of the time the last page was read. Each
 //! page is replayed on arrival, so a log need not fit in memory.
@@ -16,9 +16,9 @@ use conclave_proto::{
 use futures_util::future::try_join_all;
 use prost::Message as _;
 
-use super::{Backend, CallContext, decode_message, quotas::reader_id, sized_read::SMALL_READ_BYTES};
+use super::{Backend, CallContext, decode_message, memory_bounded_read::SMALL_READ_BYTES, quotas::reader_id};
 use crate::{
-    meta::envelope_topic,
+    envelope_meta::envelope_topic,
     platform::{ObjectName, Platform},
 };
 
@@ -41,7 +41,7 @@ pub(super) struct IdentityLog {
 impl<P: Platform> Backend<P> {
     /// Reads the identity log for each update, which is given as a topic and a message hash. Returns the logs
     /// in the same order.
-    pub(super) async fn read_logs(
+    pub(super) async fn read_identity_logs(
         &self,
         updates: impl Iterator<Item = (Topic, MessageHash)>,
         context: &CallContext,
@@ -130,7 +130,7 @@ impl<P: Platform> Backend<P> {
         }
         if !log.is_stored
             && let Ok(history) = &mut log.history
-            && let Err(damage) = history.extend(&entries, &mut self.isolate.states().borrow_mut())
+            && let Err(damage) = history.extend(&entries, &mut self.isolate.state_cache().borrow_mut())
         {
             log.history = Err(damage);
         }

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use conclave_envelope::request::decode_lookup;
+use conclave_envelope::request::decode_inbox_id_lookup;
 use conclave_grpc_web::Status;
 use conclave_identity::{LookupError, LookupKey};
 use conclave_proto::xmtp::backend::v1::{GetInboxIdsResponse, get_inbox_ids_response::Response};
 use prost::Message as _;
 
 use super::{Backend, CallContext, query::invalid_request};
-use crate::{keys, platform::Platform};
+use crate::{identity_storage_keys, platform::Platform};
 
 impl<P: Platform> Backend<P> {
     pub(super) async fn get_inbox_ids(
@@ -18,8 +18,8 @@ impl<P: Platform> Backend<P> {
         message: Bytes,
         context: &CallContext,
     ) -> Result<Vec<u8>, Status> {
-        let request =
-            decode_lookup(message, &self.configuration.limits).map_err(|error| invalid_request(&error))?;
+        let request = decode_inbox_id_lookup(message, &self.configuration.limits)
+            .map_err(|error| invalid_request(&error))?;
         let mut claims = BTreeSet::new();
         let mut associations = BTreeSet::new();
         let mut keys = Vec::with_capacity(request.requests.len());
@@ -28,12 +28,15 @@ impl<P: Platform> Backend<P> {
                 |error: LookupError| Status::invalid_argument(format!("requests {index}: {error}")),
             )?;
             keys.push(match lookup {
-                LookupKey::Handle(handle) => Some(keys::for_handle(&handle)).inspect(|key| {
-                    claims.insert(key.clone());
-                }),
-                LookupKey::Identifier(identifier) => Some(keys::for_identifier(&identifier)).inspect(|key| {
-                    associations.insert(key.clone());
-                }),
+                LookupKey::Handle(handle) => {
+                    Some(identity_storage_keys::for_handle(&handle)).inspect(|key| {
+                        claims.insert(key.clone());
+                    })
+                }
+                LookupKey::Identifier(identifier) => Some(identity_storage_keys::for_identifier(&identifier))
+                    .inspect(|key| {
+                        associations.insert(key.clone());
+                    }),
                 LookupKey::Nothing => None,
             });
         }

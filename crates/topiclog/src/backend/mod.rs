@@ -1,11 +1,11 @@
 //! The stateless part of the backend, which validates a request, calls the Durable Objects and responds.
-//! Start at `Backend::unary`.
+//! Start at `Backend::handle_unary`.
 //!
-//! - `admission`: checks and charges each request's caller; `publish_cost` and `size_charges` add the
+//! - `admission`: checks and charges each request's caller; `publish_cost` and `charge_by_size` add the
 //!   request's other costs;
 //! - [`publish`]: Publish, whose [`validation`] reads stored state through [`identity_logs`] and [`lookups`];
 //! - `invitations`: limits an invitation's size, and identifies its user for push notifications;
-//! - [`query`]: Query and QueryNewest; `sized_read` acquires their memory;
+//! - [`query`]: Query and QueryNewest; `memory_bounded_read` acquires their memory;
 //! - [`inboxes`]: the GetInboxIds RPC;
 //! - `wallets`: VerifySmartContractWalletSignatures;
 //! - `files`: CreateUpload, and file uploads and downloads;
@@ -20,12 +20,14 @@
 //! - [`routes`]: maps paths to RPCs.
 
 mod admission;
+mod charge_by_size;
 mod files;
 mod health;
 mod identity_logs;
 mod inboxes;
 mod invitations;
 mod lookups;
+mod memory_bounded_read;
 mod operator;
 mod publish;
 mod publish_cost;
@@ -38,8 +40,6 @@ mod rerouting;
 mod reshard;
 mod restore;
 mod routes;
-mod size_charges;
-mod sized_read;
 mod streams;
 mod validation;
 mod wallets;
@@ -56,14 +56,14 @@ use conclave_proto::RpcKind;
 use prost::Message;
 
 use crate::{
-    Configuration, Isolate,
+    Configuration, IsolateState,
     call_result::{self, CallResult, decode_message},
     platform::{EncodedBody as _, ObjectName, Platform},
     redirect,
     routing::Routing,
-    session::{Requests, ShardLinks, StreamSession},
+    session::{RequestSender, ShardLinks, StreamSession},
 };
-pub use files::{Download, PutFile};
+pub use files::{Download, PutFileHead};
 use routes::Route;
 
 /// Request metadata from the headers of a call.
@@ -111,7 +111,7 @@ pub struct Reply<R = Bytes> {
 pub struct Backend<P: Platform> {
     platform: P,
     configuration: Rc<Configuration>,
-    isolate: Rc<Isolate>,
+    isolate: Rc<IsolateState>,
     /// The mapping from topics to shards. Valid only in a `Backend` that was created for a specific shard
     /// count, by `rerouting` or `with_routing`.
     routing: Routing,
@@ -133,7 +133,7 @@ impl<P: Platform> Backend<P> {
 
     /// Creates a backend that uses the cache and chains of `isolate`.
     #[must_use]
-    pub fn in_isolate(platform: P, configuration: Rc<Configuration>, isolate: Rc<Isolate>) -> Self {
+    pub fn in_isolate(platform: P, configuration: Rc<Configuration>, isolate: Rc<IsolateState>) -> Self {
         let routing = Routing::initial(configuration.shard_count);
         Self {
             platform,
@@ -157,8 +157,8 @@ impl<P: Platform> Backend<P> {
     }
 
     /// Returns the kind of the RPC at `path` (`/package.Service/Method`), or `None` for an unknown path. Pass
-    /// server streams to [`Backend::stream`], bidirectional streams to [`Backend::duplex`], and all others to
-    /// [`Backend::unary`].
+    /// server streams to [`Backend::open_server_stream`], bidirectional streams to
+    /// [`Backend::open_bidi_stream`], and all others to [`Backend::handle_unary`].
     #[must_use]
     pub fn rpc_kind(path: &str) -> Option<RpcKind> {
         routes::kind(path)
@@ -183,7 +183,7 @@ impl<P: Platform> Backend<P> {
     ///
     /// If the response exceeds max_response_bytes, the RPC fails with OUT_OF_RANGE, although a publish may
     /// already have committed (API-224, API-283).
-    pub async fn unary(
+    pub async fn handle_unary(
         &self,
         path: &str,
         message: Bytes,
@@ -204,7 +204,7 @@ impl<P: Platform> Backend<P> {
     ///
     /// # Errors
     /// Returns the stream's status if it fails before the first frame.
-    pub async fn stream(
+    pub async fn open_server_stream(
         &self,
         path: &str,
         message: Bytes,
@@ -231,11 +231,11 @@ impl<P: Platform> Backend<P> {
     ///
     /// # Errors
     /// The stream's status, if it fails before the first frame.
-    pub async fn duplex(
+    pub async fn open_bidi_stream(
         &self,
         path: &str,
         context: &CallContext,
-    ) -> Result<(StreamSession<P>, Requests<P>), Status> {
+    ) -> Result<(StreamSession<P>, RequestSender<P>), Status> {
         match routes::find(path) {
             Some(Route::Subscribe) => {
                 let (session, requests) = self.subscribe(context).await?;
@@ -295,7 +295,7 @@ impl<P: Platform> Backend<P> {
             Some(Route::Registry) => self.call_registry(path, message, context).await.map(Vec::from),
             Some(Route::RetireDevice) => self.retire_device(message, context).await,
             Some(Route::Timestamp) => {
-                self.meter(&context.caller).spend(Category::Timestamp, 1)?;
+                self.caller_meter(&context.caller).spend(Category::Timestamp, 1)?;
                 Ok(self
                     .call(ObjectName::Registry, path, message.into(), context)
                     .await?
@@ -401,7 +401,7 @@ impl<P: Platform> Backend<P> {
     fn check_response_length(&self, length: usize) -> Result<(), Status> {
         let max = self.configuration.limits.max_response_bytes;
         if length as u64 > max {
-            return Err(crate::oversize::response_too_large(max));
+            return Err(crate::oversized_read::response_too_large(max));
         }
         Ok(())
     }

@@ -13,10 +13,10 @@ use serde_json::{Value, json};
 use super::{Backend, CallContext, decode_message, restore::schema_versions};
 use crate::{
     SERVER_VERSION,
-    activity::MetricCount,
+    activity_metrics::MetricCount,
     archive::report::ShardStorage,
-    command::{self, Body, Command, Step, no_such_object},
-    host::{self, Layout},
+    command::{self, Body, Command, CommandStep, no_such_object},
+    host::{self, ShardLayout},
     platform::{ObjectName, Platform},
 };
 
@@ -34,7 +34,7 @@ impl<P: Platform> Backend<P> {
     /// returned by an object.
     pub async fn run_command(&self, command: &Command) -> Result<Body, Status> {
         match command {
-            Command::Status => Ok(self.with_report_routing().await.status_report().await),
+            Command::Status => Ok(self.with_best_effort_routing().await.status_report().await),
             Command::NameToken { .. } | Command::Suspended | Command::Devices(_) => {
                 self.send_command(ObjectName::Registry, command, COMMAND_DEADLINE_MS)
                     .await
@@ -45,7 +45,7 @@ impl<P: Platform> Backend<P> {
             | Command::ResumeCaller(_)
             | Command::RetireDevice(_)
             | Command::RetireUser { .. }
-            | Command::RotateKey { .. } => self.change_access(command).await,
+            | Command::RotateKey { .. } => self.run_access_command(command).await,
             Command::EraseUser { .. } => self.with_current_routing().await?.erase_user(command).await,
             Command::LargestTopics { object, .. }
             | Command::LargestCallers { object }
@@ -71,7 +71,7 @@ impl<P: Platform> Backend<P> {
                 self.with_routing(layout.shard_count).start_backup().await
             }
             Command::EndBackup { .. } => {
-                let objects = self.with_current_routing().await?.objects();
+                let objects = self.with_current_routing().await?.object_names();
                 self.send_command_to_all(&objects, command, COMMAND_DEADLINE_MS)
                     .await?;
                 Ok(json!({}).into())
@@ -92,8 +92,8 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    pub(super) async fn layout(&self) -> Result<Layout, Status> {
-        Layout::fetch(&self.platform).await
+    pub(super) async fn layout(&self) -> Result<ShardLayout, Status> {
+        ShardLayout::fetch(&self.platform).await
     }
 
     async fn with_current_routing(&self) -> Result<Self, Status> {
@@ -102,7 +102,7 @@ impl<P: Platform> Backend<P> {
 
     /// Returns a backend routed by the current shard count, for a status report. Falls back to the last known
     /// count if shard 0 does not respond, because that is when a report is needed most.
-    async fn with_report_routing(&self) -> Self {
+    async fn with_best_effort_routing(&self) -> Self {
         self.with_routing(
             self.layout()
                 .await
@@ -113,9 +113,9 @@ impl<P: Platform> Backend<P> {
     /// Returns the storage usage of each shard, indexed by shard number, with `None` for a shard that does
     /// not respond. Wakes every shard.
     pub async fn shard_sizes(&self) -> Vec<Option<ShardStorage>> {
-        let count = self.with_report_routing().await.routing.shard_count();
+        let count = self.with_best_effort_routing().await.routing.shard_count();
         let shards = Vec::from_iter((0..count).map(ObjectName::Shard));
-        self.inspect(&shards)
+        self.inspect_objects(&shards)
             .await
             .iter()
             .map(ShardStorage::from_report)
@@ -125,7 +125,7 @@ impl<P: Platform> Backend<P> {
     /// Returns the Dispatcher's push notification counters, or an empty list if it does not respond. Wakes
     /// the Dispatcher.
     pub async fn push_counts(&self) -> Vec<(String, u64)> {
-        let reports = self.inspect(&[ObjectName::Dispatcher]).await;
+        let reports = self.inspect_objects(&[ObjectName::Dispatcher]).await;
         let counts = reports
             .iter()
             .filter_map(|report| report["counts"].as_object())
@@ -141,12 +141,12 @@ impl<P: Platform> Backend<P> {
 
     /// Returns this process's activity counters, for the metrics.
     #[must_use]
-    pub fn activity(&self) -> Vec<MetricCount> {
+    pub fn activity_counts(&self) -> Vec<MetricCount> {
         self.isolate.activity().counts()
     }
 
     async fn status_report(&self) -> Body {
-        let objects = self.inspect(&self.objects()).await;
+        let objects = self.inspect_objects(&self.object_names()).await;
         let status = self.call_sequencer("status", &CallContext::operator()).await;
         let status = status.and_then(|status| decode_message::<GetStatusResponse>(&status[..]));
         let known = status.as_ref().ok();
@@ -168,9 +168,9 @@ impl<P: Platform> Backend<P> {
         }))
     }
 
-    async fn inspect(&self, objects: &[ObjectName]) -> Vec<Value> {
+    async fn inspect_objects(&self, objects: &[ObjectName]) -> Vec<Value> {
         let reports = self
-            .send_command_to_each(objects, &Command::Step(Step::Inspect), INSPECT_DEADLINE_MS)
+            .send_command_to_each(objects, &Command::Step(CommandStep::Inspect), INSPECT_DEADLINE_MS)
             .await;
         let reports = objects.iter().zip(reports).map(|(object, report)| match report {
             Ok(report) => report.fields,
@@ -184,8 +184,8 @@ impl<P: Platform> Backend<P> {
     pub(super) async fn wake_objects(&self) -> Result<Vec<ObjectName>, Status> {
         // Creates the deployment record if this is the first call ever.
         self.call_sequencer("instance", &CallContext::operator()).await?;
-        let objects = self.objects();
-        let reports = self.inspect(&objects).await;
+        let objects = self.object_names();
+        let reports = self.inspect_objects(&objects).await;
         if let Some(error) = reports.iter().find_map(|report| report["error"].as_str()) {
             return Err(Status::unavailable(error));
         }
@@ -193,7 +193,7 @@ impl<P: Platform> Backend<P> {
     }
 
     /// Generates a random id for a backup or a reshard.
-    pub(super) fn new_id(&self) -> String {
+    pub(super) fn generate_job_id(&self) -> String {
         let mut id = [0; 16];
         self.platform.fill_random(&mut id);
         hex::encode(id)
@@ -203,14 +203,14 @@ impl<P: Platform> Backend<P> {
     async fn start_backup(&self) -> Result<Body, Status> {
         let objects = self.wake_objects().await?;
         let keys = self.registry_keys().await?;
-        let backup = self.new_id();
+        let backup = self.generate_job_id();
         let shards = self.routing.shard_count();
         let deadline_ms = host::pause_ms_max(shards);
-        let pause = Step::BackupPause {
+        let pause = CommandStep::BackupPause {
             backup: backup.clone(),
             shards,
         };
-        let resume = Step::BackupResume {
+        let resume = CommandStep::BackupResume {
             backup: backup.clone(),
         };
         for step in [pause, resume].map(Command::Step) {
@@ -235,7 +235,7 @@ impl<P: Platform> Backend<P> {
 
     /// Runs a Registry command that changes who may call the deployment. The change takes effect in this
     /// process immediately, and in other processes at their next access list refresh.
-    async fn change_access(&self, command: &Command) -> Result<Body, Status> {
+    async fn run_access_command(&self, command: &Command) -> Result<Body, Status> {
         let response = self
             .send_command(ObjectName::Registry, command, COMMAND_DEADLINE_MS)
             .await?;
@@ -246,7 +246,7 @@ impl<P: Platform> Backend<P> {
     /// Removes a user's id from every object. The Registry goes first because it may reject the command. The
     /// other objects do not depend on its result, so retrying completes an interrupted erasure.
     async fn erase_user(&self, command: &Command) -> Result<Body, Status> {
-        let response = self.change_access(command).await?;
+        let response = self.run_access_command(command).await?;
         let shards = (0..self.routing.shard_count()).map(ObjectName::Shard);
         // Include the files object even if files are disabled, because they may have been enabled in the
         // past.
@@ -267,7 +267,7 @@ impl<P: Platform> Backend<P> {
     }
 
     /// Returns all of the deployment's Durable Objects, starting with the one that allocates sequence ids.
-    pub(super) fn objects(&self) -> Vec<ObjectName> {
+    pub(super) fn object_names(&self) -> Vec<ObjectName> {
         let shards = (0..self.routing.shard_count()).map(ObjectName::Shard);
         let mut objects = Vec::from_iter(
             [self.sequencer()]
@@ -284,7 +284,7 @@ impl<P: Platform> Backend<P> {
         Ok(self
             .send_command(
                 ObjectName::Registry,
-                &Command::Step(Step::Keys),
+                &Command::Step(CommandStep::Keys),
                 INSPECT_DEADLINE_MS,
             )
             .await?
@@ -292,7 +292,7 @@ impl<P: Platform> Backend<P> {
     }
 
     fn check_object_exists(&self, object: ObjectName) -> Result<(), Status> {
-        if object != ObjectName::Files && !self.objects().contains(&object) {
+        if object != ObjectName::Files && !self.object_names().contains(&object) {
             return Err(no_such_object(&object.to_string()));
         }
         Ok(())

@@ -17,10 +17,10 @@ use prost::Message as _;
 use super::{Backend, CallContext, decode_message, invitations, publish_cost, validation::ValidationError};
 use crate::{
     budgets::candidate_payers,
-    call_result, meta,
-    placement::Placement,
+    call_result, envelope_meta,
     platform::{ObjectName, Platform},
     redirect,
+    shard_placement::ShardPlacement,
 };
 
 impl<P: Platform> Backend<P> {
@@ -40,9 +40,9 @@ impl<P: Platform> Backend<P> {
         message: Bytes,
         context: &CallContext,
     ) -> Result<(wire::PublishResponse, u32), Status> {
-        let meter = self.meter(&context.caller);
+        let meter = self.caller_meter(&context.caller);
         publish_cost::check_rate_limit_early(&meter, &message)?;
-        let _memory = self.acquire_for_publish(&message, context).await?;
+        let _memory = self.acquire_publish_memory(&message, context).await?;
         let (publish, failure) = AdmittedPublish::decode_prefix(message, &self.configuration.limits);
         let failure = invitations::find_oversized(&publish).or(failure);
         publish_cost::charge(&meter, &context.caller, publish.envelopes())?;
@@ -57,10 +57,10 @@ impl<P: Platform> Backend<P> {
             Some(failure) => Err(backend.first_rejection(&publish, failure, context).await),
         };
         let conditions = self.run_with_rerouting(validate).await?;
-        self.charge_wide_publish(&publish, context)?;
+        self.charge_many_topic_publish(&publish, context)?;
         let request = StoreRequest {
             envelopes: publish
-                .distinct()
+                .distinct_envelopes()
                 .map(|(_, admitted)| to_new_envelope(admitted, &context.caller))
                 .collect(),
             expected_router_instance: context.expected_router_instance.clone(),
@@ -90,10 +90,10 @@ impl<P: Platform> Backend<P> {
         let mut encoded = Vec::with_capacity(request.encoded_len() + redirect::COUNT_BYTES_MAX);
         request.encode_raw(&mut encoded);
         redirect::append_shard_count(&mut encoded, &self.routing);
-        let home = Placement::compute(request, &self.routing).coordinator_shard();
+        let home = ShardPlacement::compute(request, &self.routing).coordinator_shard();
         let deadline_ms = self.call_deadline_ms(context);
         let sent = match &self.links {
-            Some(links) => links.store(home, encoded, deadline_ms),
+            Some(links) => links.send_store_request(home, encoded, deadline_ms),
             None => Err(encoded),
         };
         let call_result = match sent {
@@ -140,7 +140,7 @@ fn to_new_envelope(admitted: &AdmittedEnvelope, caller: &Caller) -> NewEnvelope 
 fn build_metas(publish: &AdmittedPublish, receipts: &[Receipt]) -> Result<Vec<wire::EnvelopeMeta>, Status> {
     let mut receipt_by_index = vec![None; publish.envelopes().len()];
     let mut receipts_left = receipts.iter();
-    for (index, _) in publish.distinct() {
+    for (index, _) in publish.distinct_envelopes() {
         if let Some(slot) = receipt_by_index.get_mut(index) {
             *slot = receipts_left.next();
         }
@@ -160,7 +160,7 @@ fn build_metas(publish: &AdmittedPublish, receipts: &[Receipt]) -> Result<Vec<wi
 fn to_meta(admitted: &AdmittedEnvelope, receipt: &Receipt) -> wire::EnvelopeMeta {
     let hash = Bytes::copy_from_slice(admitted.message_hash());
     let topic = admitted.topic().to_wire().topic;
-    meta::build(topic, hash, admitted.is_commit_or_proposal(), *receipt)
+    envelope_meta::build(topic, hash, admitted.is_commit_or_proposal(), *receipt)
 }
 
 /// Converts a publish failure to the status that the client receives (API-223).

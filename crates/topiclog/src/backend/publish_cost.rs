@@ -6,7 +6,7 @@ use conclave_grpc_web::Status;
 use conclave_limits::{Caller, Category};
 use prost::encoding::{DecodeContext, decode_key, skip_field};
 
-use crate::callers::Meter;
+use crate::callers::CallerMeter;
 
 /// The protobuf field number of `PublishRequest.envelopes`.
 const ENVELOPES_FIELD: u32 = 1;
@@ -16,7 +16,7 @@ const FIELDS_MAX: usize = 10_000;
 
 /// Rejects the encoded publish `request` if its envelope count would exceed the caller's rate limit, without
 /// parsing or hashing any envelope.
-pub(super) fn check_rate_limit_early(meter: &Meter, request: &[u8]) -> Result<(), Status> {
+pub(super) fn check_rate_limit_early(meter: &CallerMeter, request: &[u8]) -> Result<(), Status> {
     match count_envelopes(request) {
         Some(count) if count > 1 && meter.delay_ms(Category::Publish, count) > 0 => {
             meter.spend(Category::Publish, count)
@@ -46,7 +46,11 @@ pub(super) fn count_envelopes(mut request: &[u8]) -> Option<usize> {
 /// # Errors
 /// RESOURCE_EXHAUSTED if a rate limit is exceeded, and PERMISSION_DENIED if a caller that is not an agent
 /// publishes an invitation.
-pub(super) fn charge(meter: &Meter, caller: &Caller, envelopes: &[AdmittedEnvelope]) -> Result<(), Status> {
+pub(super) fn charge(
+    meter: &CallerMeter,
+    caller: &Caller,
+    envelopes: &[AdmittedEnvelope],
+) -> Result<(), Status> {
     meter.spend(Category::Publish, envelopes.len().max(1))?;
     let mut invitations = 0;
     let mut updates = 0;

@@ -6,7 +6,7 @@ use conclave_envelope::Topic;
 use conclave_grpc_web::{Code, Status};
 use conclave_limits::{Caller, Category};
 use conclave_push::{
-    calls::{Payer, RecipientAuth, Register, Update},
+    internal_messages::{Payer, RecipientAuth, RecipientRegistration, SubscriptionUpdate},
     request::{self, ParsedRequest},
     target::Target,
 };
@@ -61,11 +61,11 @@ impl<P: Platform> Backend<P> {
         parsed: ParsedRequest<Target>,
         context: &CallContext,
     ) -> Result<Vec<u8>, Status> {
-        self.meter(&context.caller).spend(Category::Push, 1)?;
+        self.caller_meter(&context.caller).spend(Category::Push, 1)?;
         let ParsedRequest { owner, content } = parsed;
         match content {
             Ok(target) => {
-                let call = Register {
+                let call = RecipientRegistration {
                     target: Some(target),
                     owner,
                     payer: self.push_payer(&context.caller),
@@ -81,7 +81,7 @@ impl<P: Platform> Backend<P> {
 
     async fn update_subscriptions(&self, message: Bytes, context: &CallContext) -> Result<Vec<u8>, Status> {
         let request = request::decode_update(message)?;
-        let meter = self.meter(&context.caller);
+        let meter = self.caller_meter(&context.caller);
         // Charge at least one unit, because even an update that adds nothing renews its recipient, which
         // costs a write.
         meter.spend(Category::Push, request.adds.len().max(1))?;
@@ -97,7 +97,7 @@ impl<P: Platform> Backend<P> {
         match content.and_then(|changes| meter.check_may_read(&added).map(|()| changes)) {
             Ok(changes) => {
                 let payer = self.push_payer(&context.caller);
-                let call = Update {
+                let call = SubscriptionUpdate {
                     changes,
                     owner,
                     payer,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use conclave_envelope::request::{NewestPlan, ReadPlan, RequestFailure, TopicPosition};
+use conclave_envelope::request::{QueryNewestPlan, ReadPlan, RequestFailure, TopicPosition};
 use conclave_grpc_web::Status;
 use conclave_proto::{
     conclave::internal::v1::{self as internal, NewestRequest, PageRequest, PageResponse},
@@ -11,7 +11,7 @@ use conclave_proto::{
 };
 use prost::Message as _;
 
-use super::{Backend, CallContext, decode_message, quotas::reader_id, sized_read::ResponseMode};
+use super::{Backend, CallContext, decode_message, memory_bounded_read::ResponseMode, quotas::reader_id};
 use crate::platform::{EncodedBody, ObjectName, Platform};
 
 impl<P: Platform> Backend<P> {
@@ -22,12 +22,15 @@ impl<P: Platform> Backend<P> {
     ) -> Result<P::EncodedBody, Status> {
         let plan =
             ReadPlan::decode(message, &self.configuration.limits).map_err(|error| invalid_request(&error))?;
-        self.meter(&context.caller)
+        self.caller_meter(&context.caller)
             .check_may_read(plan.positions.iter().map(|position| &position.topic))?;
         let mut by_shard: BTreeMap<u32, Vec<internal::TopicPosition>> = BTreeMap::new();
         for position in &plan.positions {
             let shard = self.routing.shard_for(position.topic.as_bytes());
-            by_shard.entry(shard).or_default().push(to_internal(position));
+            by_shard
+                .entry(shard)
+                .or_default()
+                .push(to_internal_position(position));
         }
         if by_shard.is_empty() {
             return Ok(encode_page(&empty_page(false)));
@@ -98,9 +101,9 @@ impl<P: Platform> Backend<P> {
         message: Bytes,
         context: &CallContext,
     ) -> Result<Vec<u8>, Status> {
-        let plan = NewestPlan::decode(message, &self.configuration.limits)
+        let plan = QueryNewestPlan::decode(message, &self.configuration.limits)
             .map_err(|error| invalid_request(&error))?;
-        self.meter(&context.caller).check_may_read(&plan.topics)?;
+        self.caller_meter(&context.caller).check_may_read(&plan.topics)?;
         let mut by_shard: BTreeMap<u32, Vec<Bytes>> = BTreeMap::new();
         for topic in &plan.topics {
             let shard = self.routing.shard_for(topic.as_bytes());
@@ -168,7 +171,7 @@ fn merge_pages(pages: Vec<PageResponse>, limit: u32) -> PageResponse {
     merged
 }
 
-fn to_internal(position: &TopicPosition) -> internal::TopicPosition {
+fn to_internal_position(position: &TopicPosition) -> internal::TopicPosition {
     internal::TopicPosition {
         topic: Bytes::copy_from_slice(position.topic.as_bytes()),
         after: position.cursor.min(crate::sequencer::SEQUENCE_ID_MAX),

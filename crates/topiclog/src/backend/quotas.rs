@@ -1,23 +1,23 @@
 //! Gives each caller a quota of an isolate's memory and of its connections to blockchain nodes
 //! (docs/limits.md).
 //!
-//! Each resource is a [`Pool`], from which a call acquires a lease before it allocates. If the caller has no
-//! capacity left, the call retries with exponential backoff for a few seconds, evicting unsent responses,
-//! stream output and unfinished transfers where it can, and is rejected if that fails.
+//! Each resource is a [`LeasePool`], from which a call acquires a lease before it allocates. If the caller
+//! has no capacity left, the call retries with exponential backoff for a few seconds, evicting unsent
+//! responses, stream output and unfinished transfers where it can, and is rejected if that fails.
 
 use std::cell::RefCell;
 
 use bytes::Bytes;
 use conclave_envelope::request::{AdmittedPublish, publish::overhead_bytes};
 use conclave_grpc_web::Status;
-use conclave_limits::{BucketTable, CallerId, EvictionLevel, Lease, Pool, rate_limited};
+use conclave_limits::{BucketTable, CallerId, EvictionLevel, Lease, LeasePool, rate_limited};
 
 use super::{Backend, CallContext, request_body::body_memory_bytes};
 use crate::{
     budgets::candidate_payers,
     evm::client::CONCURRENT_REQUESTS,
     platform::Platform,
-    session::memory::{Memory, READ_POOL_UNITS},
+    session::memory::{READ_POOL_UNITS, SessionMemory},
     status,
 };
 
@@ -59,13 +59,13 @@ const WIDE_PUBLISHERS_MAX: usize = 1_024;
 /// The limited resources of one isolate.
 #[derive(Debug)]
 pub(crate) struct Quotas {
-    memory: Pool,
-    unadmitted: Pool,
-    watches: Pool,
-    files: Pool,
-    history_reads: Pool,
-    chain_requests: Pool,
-    waiting_calls: Pool,
+    memory: LeasePool,
+    unadmitted: LeasePool,
+    watches: LeasePool,
+    files: LeasePool,
+    history_reads: LeasePool,
+    chain_requests: LeasePool,
+    waiting_calls: LeasePool,
     wide_publishes: RefCell<BucketTable<CallerId>>,
 }
 
@@ -101,18 +101,18 @@ impl<P: Platform> Backend<P> {
     /// Creates an empty lease for the caller on the isolate's memory pool, which is measured in bytes.
     #[must_use]
     pub fn memory_lease(&self, context: &CallContext) -> Lease {
-        self.lease(&self.quotas().memory, context)
+        self.new_lease(&self.quotas().memory, context)
     }
 
     /// Creates an empty lease on the memory pool for file transfers, which is measured in bytes.
     pub(super) fn file_memory_lease(&self, context: &CallContext) -> Lease {
-        self.public_lease(&self.quotas().files, context)
+        self.new_anonymous_lease(&self.quotas().files, context)
     }
 
-    pub(super) fn stream_memory(&self, context: &CallContext) -> Memory {
-        Memory::new(
+    pub(super) fn stream_memory(&self, context: &CallContext) -> SessionMemory {
+        SessionMemory::new(
             self.memory_lease(context),
-            self.lease(&self.quotas().history_reads, context),
+            self.new_lease(&self.quotas().history_reads, context),
             reader_id(context),
         )
     }
@@ -122,12 +122,12 @@ impl<P: Platform> Backend<P> {
     ///
     /// # Errors
     /// RESOURCE_EXHAUSTED if the memory does not become available within five seconds.
-    pub async fn acquire_for_request(&self, bytes: u64, context: &CallContext) -> Result<Lease, Status> {
-        self.grow_for_request(self.memory_lease(context), bytes, context)
+    pub async fn acquire_request_memory(&self, bytes: u64, context: &CallContext) -> Result<Lease, Status> {
+        self.grow_request_memory(self.memory_lease(context), bytes, context)
             .await
     }
 
-    pub(super) async fn grow_for_request(
+    pub(super) async fn grow_request_memory(
         &self,
         lease: Lease,
         bytes: u64,
@@ -141,12 +141,12 @@ impl<P: Platform> Backend<P> {
 
     /// Acquires `bytes` of memory for a caller that has not yet passed the admission checks
     /// (`Backend::admit`). Fails immediately instead of waiting.
-    pub(super) fn acquire_before_admission(
+    pub(super) fn acquire_memory_before_admission(
         &self,
         bytes: u64,
         context: &CallContext,
     ) -> Result<Lease, Status> {
-        let mut lease = self.public_lease(&self.quotas().unadmitted, context);
+        let mut lease = self.new_anonymous_lease(&self.quotas().unadmitted, context);
         lease
             .try_resize(bytes, 0)
             .then_some(lease)
@@ -154,8 +154,8 @@ impl<P: Platform> Backend<P> {
     }
 
     /// Acquires a slot for a health Watch stream. Fails immediately instead of waiting.
-    pub(super) fn acquire_watch(&self, context: &CallContext) -> Result<Lease, Status> {
-        let mut lease = self.public_lease(&self.quotas().watches, context);
+    pub(super) fn acquire_health_watch_slot(&self, context: &CallContext) -> Result<Lease, Status> {
+        let mut lease = self.new_anonymous_lease(&self.quotas().watches, context);
         lease
             .try_resize(1, 0)
             .then_some(lease)
@@ -165,7 +165,7 @@ impl<P: Platform> Backend<P> {
     /// Acquires `bytes` of memory for a call over an admitted WebSocket. Returns `None` without waiting if
     /// that would leave too little for other calls.
     #[must_use]
-    pub fn acquire_for_socket_call(&self, bytes: u64, context: &CallContext) -> Option<Lease> {
+    pub fn acquire_socket_call_memory(&self, bytes: u64, context: &CallContext) -> Option<Lease> {
         let mut lease = self.memory_lease(context);
         lease
             .try_resize(bytes, SOCKET_CALLS_HEADROOM_BYTES)
@@ -180,7 +180,7 @@ impl<P: Platform> Backend<P> {
 
     /// Acquires the memory needed to decode a publish. A request with many small envelopes needs far more
     /// memory than its encoded length.
-    pub(super) async fn acquire_for_publish(
+    pub(super) async fn acquire_publish_memory(
         &self,
         message: &Bytes,
         context: &CallContext,
@@ -193,12 +193,12 @@ impl<P: Platform> Backend<P> {
     }
 
     /// Acquires the chain node connections needed to verify `signatures` wallet signatures.
-    pub(super) async fn acquire_chain_requests(
+    pub(super) async fn acquire_chain_connections(
         &self,
         signatures: usize,
         context: &CallContext,
     ) -> Result<Lease, Status> {
-        let lease = self.lease(&self.quotas().chain_requests, context);
+        let lease = self.new_lease(&self.quotas().chain_requests, context);
         self.wait_for_capacity(lease, signatures.min(CONCURRENT_REQUESTS) as u64, 0, context)
             .await
             .ok_or_else(|| status::busy_error("chain_requests"))
@@ -206,7 +206,7 @@ impl<P: Platform> Backend<P> {
 
     /// Applies the rate limit for publishes that span many topics. Such a publish occupies all shards
     /// simultaneously, so queueing alone cannot keep things fair.
-    pub(super) fn charge_wide_publish(
+    pub(super) fn charge_many_topic_publish(
         &self,
         publish: &AdmittedPublish,
         context: &CallContext,
@@ -241,7 +241,7 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Option<Lease> {
         let mut attempt = |eviction| try_grow(&mut lease, units, headroom, eviction, self.platform.now_ns());
-        let has_grown = attempt(None) || self.retry(attempt, context).await;
+        let has_grown = attempt(None) || self.retry_acquire(attempt, context).await;
         has_grown.then_some(lease)
     }
 
@@ -250,12 +250,12 @@ impl<P: Platform> Backend<P> {
     ///
     /// Polls on a timer because one request must not wake another: the runtime would run the woken code in
     /// the wrong request's context.
-    pub(super) async fn retry(
+    pub(super) async fn retry_acquire(
         &self,
         mut attempt: impl FnMut(Option<EvictionLevel>) -> bool,
         context: &CallContext,
     ) -> bool {
-        let mut slot = self.lease(&self.quotas().waiting_calls, context);
+        let mut slot = self.new_lease(&self.quotas().waiting_calls, context);
         if !slot.try_resize(1, 0) {
             // Too many calls are already waiting, so make a single attempt that evicts immediately. Otherwise
             // callers that fill the memory could also take up all the waiting slots, and so never be evicted.
@@ -280,16 +280,16 @@ impl<P: Platform> Backend<P> {
 
     /// Creates an empty lease on a pool that logged-in callers depend on. Guests (callers without a login)
     /// are limited to their share of the pool.
-    fn lease(&self, pool: &Pool, context: &CallContext) -> Lease {
+    fn new_lease(&self, pool: &LeasePool, context: &CallContext) -> Lease {
         match context.caller.is_guest() {
             true => pool.guest_lease(quota_holder(context).as_ref(), self.platform.now_ns()),
-            false => self.public_lease(pool, context),
+            false => self.new_anonymous_lease(pool, context),
         }
     }
 
     /// Creates an empty lease on a pool for requests that carry no credential, where all callers are treated
     /// equally.
-    fn public_lease(&self, pool: &Pool, context: &CallContext) -> Lease {
+    fn new_anonymous_lease(&self, pool: &LeasePool, context: &CallContext) -> Lease {
         pool.lease(quota_holder(context).as_ref(), self.platform.now_ns())
     }
 
@@ -297,12 +297,12 @@ impl<P: Platform> Backend<P> {
         let configuration = &self.configuration;
         self.isolate.quotas.get_or_init(|| Quotas {
             memory: configuration.budgets.new_memory_pool(&configuration.limits),
-            chain_requests: Pool::new(configuration.limit_scale.scale_count(CHAIN_REQUESTS_MAX)),
-            unadmitted: Pool::new(UNADMITTED_BYTES_MAX),
-            watches: Pool::new(configuration.limit_scale.scale_count(WATCHES_MAX)),
-            files: Pool::new(FILE_BYTES_MAX),
-            history_reads: Pool::new(READ_POOL_UNITS),
-            waiting_calls: Pool::new(WAITING_CALLS_MAX),
+            chain_requests: LeasePool::new(configuration.limit_scale.scale_count(CHAIN_REQUESTS_MAX)),
+            unadmitted: LeasePool::new(UNADMITTED_BYTES_MAX),
+            watches: LeasePool::new(configuration.limit_scale.scale_count(WATCHES_MAX)),
+            files: LeasePool::new(FILE_BYTES_MAX),
+            history_reads: LeasePool::new(READ_POOL_UNITS),
+            waiting_calls: LeasePool::new(WAITING_CALLS_MAX),
             wide_publishes: RefCell::new(BucketTable::new(WIDE_PUBLISHERS_MAX)),
         })
     }

@@ -29,7 +29,7 @@ impl<P: Platform> Backend<P> {
         request: Bytes,
         context: &CallContext,
     ) -> Result<Bytes, Status> {
-        let request = with_caller(path, request, &context.caller);
+        let request = wrap_with_caller(path, request, &context.caller);
         self.call(ObjectName::Registry, path, request, context).await
     }
 
@@ -51,7 +51,7 @@ impl<P: Platform> Backend<P> {
         // A valid request is empty. Anything else bypasses the cache, so that the Registry decides how to
         // respond.
         let is_plain = request.is_empty();
-        let cached = self.callers().borrow().signer.get(self.platform.now_ns());
+        let cached = self.caller_state().borrow().signer.get(self.platform.now_ns());
         let miss = match cached {
             Ok(response) if is_plain => return Ok(response.into()),
             cached => cached.err().filter(|_| is_plain),
@@ -60,7 +60,10 @@ impl<P: Platform> Backend<P> {
             .call(ObjectName::Registry, GetSigner::PATH, request.into(), context)
             .await?;
         if let Some(miss) = miss {
-            self.callers().borrow_mut().signer.insert(&miss, response.clone());
+            self.caller_state()
+                .borrow_mut()
+                .signer
+                .insert(&miss, response.clone());
         }
         Ok(response.into())
     }
@@ -79,7 +82,7 @@ pub(super) fn get_caller(request: Bytes, caller: &Caller) -> Result<Vec<u8>, Sta
 
 /// Wraps a Registry request with the caller's identity if the response depends on it. Other requests are
 /// returned unchanged.
-fn with_caller(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
+fn wrap_with_caller(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
     match path {
         Register::PATH => build_register_call(request, caller).encode_to_vec(),
         LookupUser::PATH | ReportOpened::PATH | RetireDevice::PATH => UserCall {

@@ -66,7 +66,9 @@ impl<P: Platform> Backend<P> {
         };
         let memory = self.acquire_memory(CALL_BYTES, context).await?;
         let (body, memory) = self.receive_body(memory, options, &mut read, context).await?;
-        let memory = self.grow_for_request(memory, body.len() as u64, context).await?;
+        let memory = self
+            .grow_request_memory(memory, body.len() as u64, context)
+            .await?;
         Ok((body, memory))
     }
 
@@ -77,7 +79,7 @@ impl<P: Platform> Backend<P> {
     ///
     /// # Errors
     /// RESOURCE_EXHAUSTED if the caller is slow and that pool is exhausted, in which case `wait` is dropped.
-    pub async fn wait_before_admission<T>(
+    pub async fn await_input_before_admission<T>(
         &self,
         bytes: u64,
         wait: impl Future<Output = T>,
@@ -86,7 +88,7 @@ impl<P: Platform> Backend<P> {
         match select(pin!(wait), pin!(self.platform.delay(GRACE_MS))).await {
             Either::Left((result, _)) => Ok(result),
             Either::Right(((), wait)) => {
-                let _memory = self.acquire_before_admission(CALL_BYTES + bytes, context)?;
+                let _memory = self.acquire_memory_before_admission(CALL_BYTES + bytes, context)?;
                 Ok(wait.await)
             }
         }
@@ -101,14 +103,14 @@ impl<P: Platform> Backend<P> {
         read: &mut impl AsyncFnMut(usize) -> Result<Bytes, Status>,
         context: &CallContext,
     ) -> Result<(Bytes, Lease), Status> {
-        let upload = Transfer::upload(memory, Vec::new(), self.platform.now_ns());
+        let upload = Transfer::start_upload(memory, Vec::new(), self.platform.now_ns());
         let evicted = async {
             while !upload.is_evicted() {
                 self.platform.delay(EVICTION_CHECK_MS).await;
             }
         };
         if let Either::Left((filled, _)) = select(
-            pin!(self.fill_upload(&upload, options, read, context)),
+            pin!(self.read_into_upload(&upload, options, read, context)),
             pin!(evicted),
         )
         .await
@@ -123,7 +125,7 @@ impl<P: Platform> Backend<P> {
     /// Reads the body into `upload`, growing its lease only if the remaining memory would be enough to
     /// finish. The upload that grew last can therefore always finish, so partially received uploads cannot
     /// deadlock. This is the banker's algorithm.
-    async fn fill_upload(
+    async fn read_into_upload(
         &self,
         upload: &Transfer<Vec<u8>>,
         options: ReadOptions,
@@ -153,7 +155,11 @@ impl<P: Platform> Backend<P> {
             length += piece.len() as u64;
             if !grow(length, None) {
                 upload.pause();
-                if upload.is_evicted() || !self.retry(|eviction| grow(length, eviction), context).await {
+                if upload.is_evicted()
+                    || !self
+                        .retry_acquire(|eviction| grow(length, eviction), context)
+                        .await
+                {
                     return Err(busy_error(options.category));
                 }
             }

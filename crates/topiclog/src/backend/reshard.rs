@@ -7,7 +7,7 @@ use super::Backend;
 use crate::{
     command::Body,
     platform::Platform,
-    reshard::{Driver, Plan, Progress, Reshard, Stage, unfinished_error},
+    reshard::{Driver, Plan, Progress, ReshardState, Stage, unfinished_error},
 };
 
 impl<P: Platform> Backend<P> {
@@ -21,10 +21,10 @@ impl<P: Platform> Backend<P> {
         accepts_pause: bool,
     ) -> Result<Body, Status> {
         let layout = self.layout().await?;
-        let (plan, stage) = match layout.reshard()? {
+        let (plan, stage) = match layout.reshard_state()? {
             None if layout.shard_count == count => return Ok(json!({ "stage": "done" }).into()),
             None
-            | Some(Reshard {
+            | Some(ReshardState {
                 stage: Stage::Revoked,
                 ..
             }) if id.is_some() => {
@@ -37,15 +37,17 @@ impl<P: Platform> Backend<P> {
                 self.start_reshard(layout.shard_count, count).await?,
                 Stage::Joined,
             ),
-            Some(Reshard {
+            Some(ReshardState {
                 plan,
                 stage: Stage::Revoked,
             }) => {
                 Driver::new(&self.platform, &plan).abort().await?;
                 (self.start_reshard(plan.from, count).await?, Stage::Joined)
             }
-            Some(Reshard { plan, stage }) if plan.to != count => return Err(unfinished_error(&plan, &stage)),
-            Some(Reshard { plan, stage }) => (plan, stage),
+            Some(ReshardState { plan, stage }) if plan.to != count => {
+                return Err(unfinished_error(&plan, &stage));
+            }
+            Some(ReshardState { plan, stage }) => (plan, stage),
         };
         let driver = Driver::new(&self.platform, &plan).with_accepts_pause(accepts_pause);
         let mut progress = match driver.advance(&stage).await? {
@@ -66,15 +68,15 @@ impl<P: Platform> Backend<P> {
     /// Aborts a reshard that has not yet switched to the new shard count. The response's `aborted` field
     /// indicates whether a reshard was in progress.
     pub(super) async fn abort_reshard(&self) -> Result<Body, Status> {
-        let reshard = self.layout().await?.reshard()?;
-        if let Some(Reshard { plan, .. }) = &reshard {
+        let reshard = self.layout().await?.reshard_state()?;
+        if let Some(ReshardState { plan, .. }) = &reshard {
             Driver::new(&self.platform, plan).abort().await?;
         }
         Ok(json!({ "aborted": reshard.is_some() }).into())
     }
 
     async fn start_reshard(&self, from: u32, to: u32) -> Result<Plan, Status> {
-        let plan = Plan::new(self.new_id(), from, to)?;
+        let plan = Plan::new(self.generate_job_id(), from, to)?;
         self.with_routing(from).wake_objects().await?;
         Driver::new(&self.platform, &plan).start().await?;
         Ok(plan)

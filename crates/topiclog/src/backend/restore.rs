@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::{Backend, CallContext, operator::COMMAND_DEADLINE_MS};
 use crate::{
-    command::{Body, Command, HighWaterMarks, RestorePlan, Step},
+    command::{Body, Command, CommandStep, HighWaterMarks, RestorePlan},
     deployment_record, files,
     platform::{ObjectName, Platform},
     sequencer, shard,
@@ -27,11 +27,11 @@ const SCHEMAS: [(&str, ObjectName, Schema); 4] = [
         ObjectName::Dispatcher,
         conclave_push::dispatcher::SCHEMA,
     ),
-    ("files", ObjectName::Files, files::program::SCHEMA),
+    ("files", ObjectName::Files, files::files_object::SCHEMA),
 ];
 
 /// Returns the schema versions to record in a new backup's manifest. `registry` is the Registry's response to
-/// [`Step::Keys`].
+/// [`CommandStep::Keys`].
 pub(super) fn schema_versions(registry: &Value) -> Value {
     let mut versions = Value::from_iter(SCHEMAS.map(|(kind, _, schema)| (kind, schema.current_version())));
     versions["registry"] = registry["schemaVersion"].clone();
@@ -46,9 +46,9 @@ impl<P: Platform> Backend<P> {
             .objects_to_restore(plan.keep_registry, plan.has_files);
         self.check_backup_compatible(plan, &objects).await?;
         let layout = self.layout().await?.check_no_reshard()?;
-        let restore = deployment_record::mint_router_instance(&self.platform);
+        let restore = deployment_record::generate_router_instance(&self.platform);
         let stop = |high_water| {
-            Command::Step(Step::RestoreStop {
+            Command::Step(CommandStep::RestoreStop {
                 restore: restore.clone(),
                 backup: plan.backup.clone(),
                 shards: plan.shards,
@@ -94,10 +94,10 @@ impl<P: Platform> Backend<P> {
         let backend = self.with_routing(layout.shard_count);
         let objects = backend.objects_to_restore(keep_registry, has_files);
         let surplus = surplus_objects(layout.shard_count, layout.stopped_shard_count);
-        let check = Command::Step(Step::RestoreCheck {
+        let check = Command::Step(CommandStep::RestoreCheck {
             restore: restore.to_owned(),
         });
-        let start = Command::Step(Step::RestoreStart {
+        let start = Command::Step(CommandStep::RestoreStart {
             restore: restore.to_owned(),
             others: Vec::from_iter(objects[1..].iter().chain(&surplus).map(ToString::to_string)),
         });
@@ -143,7 +143,7 @@ impl<P: Platform> Backend<P> {
     /// Returns the Durable Objects to restore from the backup's pages, starting with the one that allocates
     /// sequence ids.
     fn objects_to_restore(&self, keep_registry: bool, has_files: bool) -> Vec<ObjectName> {
-        let mut objects = self.objects();
+        let mut objects = self.object_names();
         objects.retain(|object| *object != ObjectName::Registry || !keep_registry);
         // Restore files whenever the backup contains them, regardless of the settings, because the operator
         // may enable files later.

@@ -15,7 +15,7 @@ use super::{Backend, CallContext, decode, health, query::invalid_request};
 use crate::{
     platform::Platform,
     routing::Routing,
-    session::{Charges, Requests, StreamSession, open_bidirectional, open_static},
+    session::{RequestSender, StreamCharges, StreamSession, open_bidirectional, open_static},
 };
 
 /// Time between the health checks of a Watch, in milliseconds.
@@ -29,7 +29,7 @@ impl<P: Platform> Backend<P> {
     ) -> Result<StreamSession<P>, Status> {
         let plan = SubscribeStaticPlan::decode(message, &self.configuration.limits)
             .map_err(|error| invalid_request(&error))?;
-        let charges = Charges::open(self.meter(&context.caller), &plan.positions)?;
+        let charges = StreamCharges::open(self.caller_meter(&context.caller), &plan.positions)?;
         let session = open_static(
             &self.platform,
             &self.configuration,
@@ -49,8 +49,8 @@ impl<P: Platform> Backend<P> {
     pub(super) async fn subscribe(
         &self,
         context: &CallContext,
-    ) -> Result<(StreamSession<P>, Requests<P>), Status> {
-        let charges = Charges::open(self.meter(&context.caller), &[])?;
+    ) -> Result<(StreamSession<P>, RequestSender<P>), Status> {
+        let charges = StreamCharges::open(self.caller_meter(&context.caller), &[])?;
         self.call_sequencer("instance", context).await?;
         let router_instance = self.router_instance.borrow().clone();
         open_bidirectional(
@@ -73,7 +73,7 @@ impl<P: Platform> Backend<P> {
     ) -> Result<StreamSession<P>, Status> {
         let HealthCheckRequest { service } = decode(message)?;
         let router_instance = self.router_instance.borrow().clone();
-        let mut slot = self.acquire_watch(context)?;
+        let mut slot = self.acquire_health_watch_slot(context)?;
         let platform = self.platform.clone();
         // This stream yields nothing. It only renews the slot's lease for as long as the Watch is open.
         let renewals = stream::once(async move {

@@ -18,9 +18,9 @@ use conclave_envelope::{
 };
 use conclave_grpc_web::Status;
 use conclave_identity::{
-    CandidateUpdate, Change, HandleOwner, History, IdentityFailure, Rejection, ValidatedUpdate,
+    CandidateUpdate, ChangeKind, HandleOwner, History, IdentityFailure, Rejection, ValidatedUpdate,
     ValidationInputs, WalletQuery, WalletVerdict,
-    request::{RequestUpdate, find_inbox_conflict, is_handle_claimed_earlier},
+    update_conflicts::{UpdateSummary, find_inbox_conflict, is_handle_claimed_earlier},
 };
 use conclave_proto::{
     conclave::internal::v1::{Association, Claim, Precondition},
@@ -28,13 +28,13 @@ use conclave_proto::{
 };
 
 use super::{Backend, CallContext};
-use crate::{keys, platform::Platform};
+use crate::{identity_storage_keys, platform::Platform};
 
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
 /// The checks and extra writes that the shards perform when they store a publish.
 #[derive(Debug, Default)]
-pub(super) struct Conditions {
+pub(super) struct StoreConditions {
     pub(super) preconditions: Vec<Precondition>,
     pub(super) claims: Vec<Claim>,
     pub(super) associations: Vec<Association>,
@@ -50,7 +50,7 @@ pub(super) enum ValidationError {
 }
 
 /// The first occurrence of an envelope in the request.
-struct Entry<'a> {
+struct DistinctEnvelope<'a> {
     index: usize,
     /// The envelope's position among the request's distinct envelopes.
     position: u32,
@@ -59,7 +59,7 @@ struct Entry<'a> {
 
 /// An identity update and the log it is validated against.
 struct PendingUpdate<'a> {
-    entry: &'a Entry<'a>,
+    entry: &'a DistinctEnvelope<'a>,
     candidate: CandidateUpdate,
     history: History,
     head: u64,
@@ -71,34 +71,34 @@ impl<P: Platform> Backend<P> {
         &self,
         publish: &AdmittedPublish,
         context: &CallContext,
-    ) -> Result<Conditions, ValidationError> {
+    ) -> Result<StoreConditions, ValidationError> {
         if publish
             .envelopes()
             .iter()
             .all(|admitted| admitted.pending_validation().is_none())
         {
-            return Ok(Conditions::default());
+            return Ok(StoreConditions::default());
         }
-        let entries: Vec<Entry<'_>> = (0..)
-            .zip(publish.distinct())
-            .map(|(position, (index, admitted))| Entry {
+        let entries: Vec<DistinctEnvelope<'_>> = (0..)
+            .zip(publish.distinct_envelopes())
+            .map(|(position, (index, admitted))| DistinctEnvelope {
                 index,
                 position,
                 admitted,
             })
             .collect();
-        let updates: Vec<(&Entry<'_>, &IdentityUpdate)> = entries
+        let updates: Vec<(&DistinctEnvelope<'_>, &IdentityUpdate)> = entries
             .iter()
             .filter_map(|entry| match entry.admitted.pending_validation() {
                 Some(PendingValidation::IdentityUpdate(update)) => Some((entry, update)),
                 _ => None,
             })
             .collect();
-        let in_request: Vec<RequestUpdate> = updates
+        let in_request: Vec<UpdateSummary> = updates
             .iter()
             .map(|(entry, update)| {
                 let inbox = inbox_id_from_topic(entry.admitted.topic());
-                RequestUpdate::new(entry.index, inbox, *entry.admitted.message_hash(), update)
+                UpdateSummary::new(entry.index, inbox, *entry.admitted.message_hash(), update)
             })
             .collect();
         let mut first_failure = FirstFailure::default();
@@ -121,12 +121,12 @@ impl<P: Platform> Backend<P> {
     /// in `first_failure`.
     async fn validate_stateless(
         &self,
-        entries: &[Entry<'_>],
+        entries: &[DistinctEnvelope<'_>],
         first_failure: &mut FirstFailure,
         context: &CallContext,
     ) -> Result<(), Status> {
         let now_seconds = self.platform.now_ns() / NANOS_PER_SECOND;
-        let failing: Vec<(&Entry<'_>, Reason, String)> = entries
+        let failing: Vec<(&DistinctEnvelope<'_>, Reason, String)> = entries
             .iter()
             .filter(|entry| first_failure.precedes_failure(entry.index))
             .filter_map(|entry| {
@@ -148,17 +148,17 @@ impl<P: Platform> Backend<P> {
     /// could not finish.
     async fn validate_updates(
         &self,
-        updates: &[(&Entry<'_>, &IdentityUpdate)],
-        in_request: &[RequestUpdate],
+        updates: &[(&DistinctEnvelope<'_>, &IdentityUpdate)],
+        in_request: &[UpdateSummary],
         first_failure: &mut FirstFailure,
         context: &CallContext,
-    ) -> Result<Conditions, Status> {
+    ) -> Result<StoreConditions, Status> {
         let (pending, damage) = self.prepare_updates(updates, first_failure, context).await?;
         let verdicts = self.verify_on_chains(&pending, context).await;
         let owners = self.look_up_handle_owners(&pending, context).await?;
         let max_entries = self.configuration.limits.max_identity_entries;
         let mut undecided = damage;
-        let mut conditions = Conditions::default();
+        let mut conditions = StoreConditions::default();
         for (pending, owner) in pending.iter().zip(owners) {
             let index = pending.entry.index;
             let inputs = ValidationInputs {
@@ -174,7 +174,7 @@ impl<P: Platform> Backend<P> {
                 now_ns: self.platform.now_ns(),
             };
             let outcome = {
-                let mut cache = self.isolate.states().borrow_mut();
+                let mut cache = self.isolate.state_cache().borrow_mut();
                 pending.candidate.validate(&pending.history, &inputs, &mut cache)
             };
             match outcome {
@@ -188,7 +188,7 @@ impl<P: Platform> Backend<P> {
                     first_failure.record_rejection(index, &rejection);
                     break;
                 }
-                Err(failure) => undecided = undecided.or(Some(undecided_status(&failure))),
+                Err(failure) => undecided = undecided.or(Some(to_inconclusive_status(&failure))),
             }
         }
         match undecided {
@@ -201,7 +201,7 @@ impl<P: Platform> Backend<P> {
     /// updates that pass, and the error for the first damaged log.
     async fn prepare_updates<'a>(
         &self,
-        updates: &[(&'a Entry<'a>, &IdentityUpdate)],
+        updates: &[(&'a DistinctEnvelope<'a>, &IdentityUpdate)],
         first_failure: &mut FirstFailure,
         context: &CallContext,
     ) -> Result<(Vec<PendingUpdate<'a>>, Option<Status>), Status> {
@@ -212,7 +212,7 @@ impl<P: Platform> Backend<P> {
         let keys = updates
             .iter()
             .map(|(entry, _)| (*entry.admitted.topic(), *entry.admitted.message_hash()));
-        let logs = self.read_logs(keys, context).await?;
+        let logs = self.read_identity_logs(keys, context).await?;
         let mut pending = Vec::with_capacity(logs.len());
         let mut damage = None;
         for ((entry, update), log) in updates.into_iter().zip(logs) {
@@ -220,7 +220,7 @@ impl<P: Platform> Backend<P> {
                 _ if log.is_stored => continue,
                 Ok(history) => history,
                 Err(failure) => {
-                    damage = damage.or(Some(undecided_status(&failure)));
+                    damage = damage.or(Some(to_inconclusive_status(&failure)));
                     continue;
                 }
             };
@@ -254,7 +254,10 @@ impl<P: Platform> Backend<P> {
         if wallet_queries.is_empty() {
             return HashMap::new();
         }
-        let Ok(_requests) = self.acquire_chain_requests(wallet_queries.len(), context).await else {
+        let Ok(_requests) = self
+            .acquire_chain_connections(wallet_queries.len(), context)
+            .await
+        else {
             return wallet_queries
                 .into_iter()
                 .map(|wallet_query| (wallet_query.clone(), WalletVerdict::Unavailable))
@@ -262,7 +265,7 @@ impl<P: Platform> Backend<P> {
         };
         let verdicts = self
             .isolate
-            .chains()
+            .chain_verifier()
             .verify_for_update(&wallet_queries, self.call_deadline_ms(context));
         let verdicts = verdicts.await;
         for verdict in &verdicts {
@@ -282,12 +285,12 @@ impl<P: Platform> Backend<P> {
     ) -> Result<Vec<HandleOwner>, Status> {
         let keys = pending.iter().filter_map(|pending| {
             let handle = pending.candidate.claimed_handle()?;
-            Some(keys::for_handle(handle))
+            Some(identity_storage_keys::for_handle(handle))
         });
         let keys: Vec<Bytes> = keys.collect();
         let owners = self.resolve_inboxes(&keys, &[], context).await?;
         let owner = |pending: &PendingUpdate<'_>| {
-            let key = keys::for_handle(pending.candidate.claimed_handle()?);
+            let key = identity_storage_keys::for_handle(pending.candidate.claimed_handle()?);
             let owner = owners.get(&key)?;
             Some(
                 match owner.as_ref() == pending.entry.admitted.topic().identifier() {
@@ -303,9 +306,9 @@ impl<P: Platform> Backend<P> {
     }
 }
 
-impl Conditions {
+impl StoreConditions {
     fn add(&mut self, pending: &PendingUpdate<'_>, validated: &ValidatedUpdate, max_identity_entries: u32) {
-        let Entry {
+        let DistinctEnvelope {
             index,
             position,
             admitted,
@@ -320,15 +323,15 @@ impl Conditions {
         });
         self.claims
             .extend(validated.claimed_handle.iter().map(|handle| Claim {
-                key: keys::for_handle(handle),
+                key: identity_storage_keys::for_handle(handle),
                 owner: inbox.clone(),
                 index,
             }));
         self.associations
             .extend(validated.changes.iter().map(|change| Association {
-                key: keys::for_identifier(&change.key),
+                key: identity_storage_keys::for_identifier(&change.key),
                 inbox: inbox.clone(),
-                is_live: change.change == Change::Added,
+                is_live: change.change == ChangeKind::Added,
                 envelope: *position,
             }));
     }
@@ -386,7 +389,7 @@ fn inbox_id_from_topic(topic: &Topic) -> [u8; 32] {
 }
 
 /// Returns the status for a failure that leaves the validity of an identity update undetermined.
-fn undecided_status(failure: &IdentityFailure) -> Status {
+fn to_inconclusive_status(failure: &IdentityFailure) -> Status {
     let message = format!("{failure}; nothing was stored");
     match failure {
         IdentityFailure::NoVerdict { .. } => Status::unavailable(message),

@@ -2,7 +2,7 @@
 //! API-271, API-231).
 
 use bytes::Bytes;
-use conclave_envelope::request::decode_verification;
+use conclave_envelope::request::decode_wallet_verification;
 use conclave_grpc_web::Status;
 use conclave_identity::AccountId;
 use conclave_limits::Category;
@@ -15,7 +15,7 @@ use prost::Message as _;
 
 use super::{Backend, CallContext, query::invalid_request};
 use crate::{
-    chains::{BlockChoice, ChainCost, ChainQuestion},
+    chain_verifier::{BlockChoice, ChainCost, ChainSignatureQuery},
     platform::Platform,
 };
 
@@ -32,11 +32,11 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Result<Vec<u8>, Status> {
         let limits = &self.configuration.limits;
-        let request = decode_verification(message, limits).map_err(|error| invalid_request(&error))?;
+        let request = decode_wallet_verification(message, limits).map_err(|error| invalid_request(&error))?;
         let received = request.signatures.len();
         let wallet_queries = parse_signatures(request);
         let cost = match &wallet_queries {
-            Ok(wallet_queries) if received > 0 => self.isolate.chains().cost(wallet_queries),
+            Ok(wallet_queries) if received > 0 => self.isolate.chain_verifier().cost(wallet_queries),
             // An empty or malformed request is charged for the signatures received, and for at least one
             // (RATE-010).
             _ => ChainCost {
@@ -44,16 +44,16 @@ impl<P: Platform> Backend<P> {
                 headers: 0,
             },
         };
-        let meter = self.meter(&context.caller);
+        let meter = self.caller_meter(&context.caller);
         meter.spend(Category::ChainVerify, cost.signatures)?;
         meter.spend(Category::ChainHeader, cost.headers)?;
         let wallet_queries = wallet_queries?;
         let _requests = self
-            .acquire_chain_requests(cost.signatures + cost.headers, context)
+            .acquire_chain_connections(cost.signatures + cost.headers, context)
             .await?;
         let verdicts = self
             .isolate
-            .chains()
+            .chain_verifier()
             .verify(&wallet_queries, self.call_deadline_ms(context))
             .await;
         for index in 0..wallet_queries.len() {
@@ -81,8 +81,8 @@ impl<P: Platform> Backend<P> {
 /// INVALID_ARGUMENT if any entry is malformed; otherwise UNAVAILABLE for an account on a non-EVM chain.
 fn parse_signatures(
     request: VerifySmartContractWalletSignaturesRequest,
-) -> Result<Vec<ChainQuestion>, Status> {
-    let read: Vec<Option<ChainQuestion>> = (0..)
+) -> Result<Vec<ChainSignatureQuery>, Status> {
+    let read: Vec<Option<ChainSignatureQuery>> = (0..)
         .zip(request.signatures)
         .map(|(index, signature)| parse_signature(index, signature))
         .collect::<Result<_, _>>()?;
@@ -94,7 +94,7 @@ fn parse_signatures(
 }
 
 /// Parses one entry. Returns `None` for an account on a non-EVM chain.
-fn parse_signature(index: usize, signature: Signature) -> Result<Option<ChainQuestion>, Status> {
+fn parse_signature(index: usize, signature: Signature) -> Result<Option<ChainSignatureQuery>, Status> {
     let malformed = |what: &str| Status::invalid_argument(format!("signature {index}: {what}"));
     let hash: [u8; HASH_BYTES] = signature
         .hash
@@ -108,7 +108,7 @@ fn parse_signature(index: usize, signature: Signature) -> Result<Option<ChainQue
     }
     let account = AccountId::parse(&signature.account_id)
         .ok_or_else(|| malformed("the account id must have the form eip155:<number>:<address>"))?;
-    Ok(Some(ChainQuestion {
+    Ok(Some(ChainSignatureQuery {
         account,
         block: signature
             .block_number
@@ -155,7 +155,7 @@ mod tests {
         }
     }
 
-    fn read_all(signatures: Vec<Signature>) -> Result<Vec<ChainQuestion>, Code> {
+    fn read_all(signatures: Vec<Signature>) -> Result<Vec<ChainSignatureQuery>, Code> {
         parse_signatures(VerifySmartContractWalletSignaturesRequest { signatures })
             .map_err(|status| status.code)
     }

@@ -7,12 +7,12 @@ use conclave_envelope::Topic;
 use conclave_grpc_web::Status;
 use conclave_limits::{Caller, CallerId, Category, TransferKind, device_retired, rate_limited};
 
-use super::Callers;
+use super::CallerState;
 
 /// A handle for charging one caller against the rate limits and checking its access. The default value
 /// charges no one and has no agent.
 #[derive(Default)]
-pub(crate) struct Meter {
+pub(crate) struct CallerMeter {
     agent: Option<AgentId>,
     payer: Option<Payer>,
 }
@@ -20,13 +20,13 @@ pub(crate) struct Meter {
 struct Payer {
     charged: Vec<CallerId>,
     address: Option<CallerId>,
-    callers: Rc<RefCell<Callers>>,
+    callers: Rc<RefCell<CallerState>>,
     now_ns: Box<dyn Fn() -> u64>,
 }
 
-impl Meter {
+impl CallerMeter {
     pub(crate) fn new(
-        callers: &Rc<RefCell<Callers>>,
+        callers: &Rc<RefCell<CallerState>>,
         caller: &Caller,
         now_ns: impl Fn() -> u64 + 'static,
     ) -> Self {
@@ -63,7 +63,7 @@ impl Meter {
             .map_err(|delay_ms| rate_limited(category.name(), delay_ms))
     }
 
-    /// Charges `cost` units like [`Meter::spend`], for an operation whose retry would cost `retry_cost`
+    /// Charges `cost` units like [`CallerMeter::spend`], for an operation whose retry would cost `retry_cost`
     /// units. If the charge is rejected, the status tells the caller to wait until it can afford that retry.
     pub(crate) fn spend_with_retry_cost(
         &self,
@@ -145,8 +145,8 @@ impl Meter {
     }
 }
 
-impl fmt::Debug for Meter {
+impl fmt::Debug for CallerMeter {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.debug_struct("Meter").finish_non_exhaustive()
+        out.debug_struct("CallerMeter").finish_non_exhaustive()
     }
 }

@@ -1,40 +1,40 @@
 //! Per-process state about callers, which `Backend::admit` consults for each request.
 //!
 //! - `meter`: charges one caller, and checks which topics it may read;
-//! - `proofs`: caches verified agent proofs;
+//! - `proof_cache`: caches verified agent proofs;
 //! - `health_checks`: shields the objects from a flood of health checks;
-//! - `access`: caches the Registry's keys and the suspended callers;
-//! - `signer`: caches the response to GetSigner.
+//! - `access_cache`: caches the Registry's keys and the suspended callers;
+//! - `signer_cache`: caches the response to GetSigner.
 
-mod access;
+mod access_cache;
 mod health_checks;
 mod meter;
-mod proofs;
-mod signer;
+mod proof_cache;
+mod signer_cache;
 
 use conclave_limits::Limiter;
 
 use crate::Configuration;
-pub(crate) use meter::Meter;
+pub(crate) use meter::CallerMeter;
 
 /// The rate limiter and the caches that all requests in a process share.
 #[derive(Debug)]
-pub(crate) struct Callers {
+pub(crate) struct CallerState {
     pub(crate) limiter: Limiter,
-    pub(crate) proofs: proofs::ProofCache,
+    pub(crate) proofs: proof_cache::ProofCache,
     pub(crate) health: health_checks::HealthCheckLimiter,
-    pub(crate) access: access::AccessCache,
-    pub(crate) signer: signer::SignerCache,
+    pub(crate) access: access_cache::AccessCache,
+    pub(crate) signer: signer_cache::SignerCache,
 }
 
-impl Callers {
+impl CallerState {
     pub(crate) fn new(configuration: &Configuration) -> Self {
         Self {
             limiter: Limiter::new(configuration.rates.clone(), configuration.limit_scale),
-            proofs: proofs::ProofCache::default(),
+            proofs: proof_cache::ProofCache::default(),
             health: health_checks::HealthCheckLimiter::default(),
-            access: access::AccessCache::default(),
-            signer: signer::SignerCache::default(),
+            access: access_cache::AccessCache::default(),
+            signer: signer_cache::SignerCache::default(),
         }
     }
 }

@@ -166,13 +166,13 @@ pub enum Command {
     AbortReshard,
 
     /// An internal step that the Worker sends to an object. The operator cannot send it.
-    Step(Step),
+    Step(CommandStep),
 }
 
 /// One object's part in a command that involves several objects. [`crate::host`] explains the order of the
 /// steps.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum CommandStep {
     /// Reports the object's state and size.
     Inspect,
     /// Reports the Registry's first key, its configured key, and its schema and wire versions.

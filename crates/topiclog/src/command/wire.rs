@@ -6,7 +6,7 @@ use conclave_envelope::Topic;
 use conclave_grpc_web::Status;
 use serde_json::{Value, json};
 
-use super::{Body, Command, HighWaterMarks, RestorePlan, Step, invalid_field};
+use super::{Body, Command, CommandStep, HighWaterMarks, RestorePlan, invalid_field};
 use crate::{files::Digest, platform::ObjectName, routing::SHARD_COUNT_MAX};
 
 /// The prefix that turns a command's name into the name of the object method that handles it.
@@ -110,7 +110,7 @@ impl Command {
             return Ok(None);
         };
         let body = Body::decode(request.clone())?;
-        match Step::parse(name, &body)? {
+        match CommandStep::parse(name, &body)? {
             Some(step) => Ok(Some(Self::Step(step))),
             None => Self::parse(name, &body).map(Some),
         }
@@ -220,7 +220,7 @@ impl Command {
     }
 }
 
-impl Step {
+impl CommandStep {
     /// Parses a step. Returns `None` if `name` is not the name of a step.
     fn parse(name: &str, body: &Body) -> Result<Option<Self>, Status> {
         Ok(Some(match name {
@@ -278,13 +278,13 @@ impl Step {
 }
 
 impl HighWaterMarks {
-    /// Parses the high-water marks from a [`Step::RestoreStop`] request or response.
+    /// Parses the high-water marks from a [`CommandStep::RestoreStop`] request or response.
     pub(crate) fn parse(body: &Body) -> Result<Self, Status> {
         serde_json::from_value(body.fields["highWater"].clone())
             .map_err(|error| invalid_field("highWater", &error))
     }
 
-    /// Encodes the marks as the response to [`Step::RestoreStop`].
+    /// Encodes the marks as the response to [`CommandStep::RestoreStop`].
     pub(crate) fn to_body(self) -> Body {
         json!({ "highWater": self }).into()
     }

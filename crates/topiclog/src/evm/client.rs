@@ -1,4 +1,4 @@
-//! Checks the wallet signatures in one request against chain nodes. Start at `EvmChains`.
+//! Checks the wallet signatures in one request against chain nodes. Start at `EvmChainVerifier`.
 //!
 //! The client fetches each block's header once, then checks each signature at that block's hash. If a node
 //! rejects the call, the client falls back to the block number and uses the verdict without caching it.
@@ -9,7 +9,9 @@ use std::{cell::RefCell, collections::HashMap, fmt, future::Future, pin::pin};
 
 use crate::{
     chain_routes::ChainRoutes,
-    chains::{BlockChoice, ChainCost, ChainQuestion, ChainUnavailable, ChainVerdict, Chains},
+    chain_verifier::{
+        BlockChoice, ChainCost, ChainSignatureQuery, ChainUnavailable, ChainVerdict, ChainVerifier,
+    },
 };
 use conclave_identity::{AccountId, WalletQuery, WalletVerdict};
 use conclave_url::HttpUrl;
@@ -20,12 +22,12 @@ use futures_util::{
 };
 
 use crate::evm::{
-    header::{Header, check_freshness},
+    block_header::{BlockHeader, check_freshness},
     rpc::{
         BLOCK_RESPONSE_BYTES_MAX, BlockRef, CALL_RESPONSE_BYTES_MAX, NodeFault, block_request,
         eth_call_request, parse_block, parse_verdict,
     },
-    validator::with_arguments,
+    validator::bytecode_with_arguments,
     verdict_cache::{CacheLookup, VerdictCache, VerdictKey},
 };
 
@@ -78,7 +80,7 @@ pub trait Transport: fmt::Debug + 'static {
 
 /// A client for a deployment's EVM chains, with one node per chain.
 #[derive(Debug)]
-pub struct EvmChains<T> {
+pub struct EvmChainVerifier<T> {
     routes: ChainRoutes,
     transport: T,
     verdicts: RefCell<VerdictCache>,
@@ -96,9 +98,9 @@ struct SignatureCheck<'a> {
 type BlockKey = (u64, BlockChoice);
 
 /// The result of reading each block's header.
-type Headers = HashMap<BlockKey, Result<Header, NodeFault>>;
+type BlockHeaders = HashMap<BlockKey, Result<BlockHeader, NodeFault>>;
 
-impl<T: Transport> EvmChains<T> {
+impl<T: Transport> EvmChainVerifier<T> {
     /// Creates a client for the chains in `routes`.
     #[must_use]
     pub fn new(routes: ChainRoutes, transport: T) -> Self {
@@ -111,10 +113,11 @@ impl<T: Transport> EvmChains<T> {
 
     async fn verify_all(
         &self,
-        wallet_queries: &[ChainQuestion],
+        wallet_queries: &[ChainSignatureQuery],
         deadline_ms: u32,
     ) -> Result<Vec<ChainVerdict>, ChainUnavailable> {
-        let block_key = |wallet_query: &ChainQuestion| (wallet_query.account.chain_id, wallet_query.block);
+        let block_key =
+            |wallet_query: &ChainSignatureQuery| (wallet_query.account.chain_id, wallet_query.block);
         for wallet_query in wallet_queries {
             self.route(wallet_query.account.chain_id)?;
         }
@@ -126,7 +129,7 @@ impl<T: Transport> EvmChains<T> {
             .iter()
             .filter(|(_, recalled)| !matches!(recalled, CacheLookup::Settled(_)));
         let headers = self
-            .read_headers(
+            .fetch_block_headers(
                 unsettled.map(|(wallet_query, _)| block_key(wallet_query)),
                 deadline_ms,
             )
@@ -135,37 +138,40 @@ impl<T: Transport> EvmChains<T> {
             header.map_err(|fault| unavailable(*chain_id, fault))?;
         }
         stream::iter(recalled)
-            .map(async |(wallet_query, recalled): (&ChainQuestion, CacheLookup)| {
-                let (chain_id, block) = block_key(wallet_query);
-                if let (CacheLookup::Settled(is_valid), BlockChoice::Number(block_number)) = (recalled, block)
-                {
-                    return Ok(ChainVerdict {
+            .map(
+                async |(wallet_query, recalled): (&ChainSignatureQuery, CacheLookup)| {
+                    let (chain_id, block) = block_key(wallet_query);
+                    if let (CacheLookup::Settled(is_valid), BlockChoice::Number(block_number)) =
+                        (recalled, block)
+                    {
+                        return Ok(ChainVerdict {
+                            is_valid,
+                            block_number,
+                        });
+                    }
+                    let header = find_header(&headers, block_key(wallet_query))
+                        .map_err(|fault| unavailable(chain_id, fault))?;
+                    let ask = SignatureCheck {
+                        account: wallet_query.account,
+                        hash: &wallet_query.hash,
+                        signature: &wallet_query.signature,
+                    };
+                    let is_valid = self
+                        .check_signature(self.route(chain_id)?, ask, header, deadline_ms)
+                        .await
+                        .map_err(|fault| unavailable(chain_id, fault))?;
+                    Ok(ChainVerdict {
                         is_valid,
-                        block_number,
-                    });
-                }
-                let header = find_header(&headers, block_key(wallet_query))
-                    .map_err(|fault| unavailable(chain_id, fault))?;
-                let ask = SignatureCheck {
-                    account: wallet_query.account,
-                    hash: &wallet_query.hash,
-                    signature: &wallet_query.signature,
-                };
-                let is_valid = self
-                    .check_signature(self.route(chain_id)?, ask, header, deadline_ms)
-                    .await
-                    .map_err(|fault| unavailable(chain_id, fault))?;
-                Ok(ChainVerdict {
-                    is_valid,
-                    block_number: header.block.number,
-                })
-            })
+                        block_number: header.block.number,
+                    })
+                },
+            )
             .buffered(CONCURRENT_REQUESTS)
             .try_collect()
             .await
     }
 
-    fn cached_verdict(&self, wallet_query: &ChainQuestion) -> CacheLookup {
+    fn cached_verdict(&self, wallet_query: &ChainSignatureQuery) -> CacheLookup {
         let BlockChoice::Number(number) = wallet_query.block else {
             return CacheLookup::Miss;
         };
@@ -193,13 +199,13 @@ impl<T: Transport> EvmChains<T> {
         // Fetch each chain's newest block before the blocks that the signatures refer to, so that a block
         // mined between the two fetches is found instead of being reported as missing.
         let heads = self
-            .read_headers(
+            .fetch_block_headers(
                 wallet_queries.iter().map(|wallet_query| head_key(wallet_query)),
                 deadline_ms,
             )
             .await;
         let blocks = self
-            .read_headers(
+            .fetch_block_headers(
                 wallet_queries.iter().map(|wallet_query| block_key(wallet_query)),
                 deadline_ms,
             )
@@ -242,7 +248,11 @@ impl<T: Transport> EvmChains<T> {
     }
 
     /// Fetches the header of each distinct block in `block_keys`. Skips chains that have no configured node.
-    async fn read_headers(&self, block_keys: impl Iterator<Item = BlockKey>, deadline_ms: u32) -> Headers {
+    async fn fetch_block_headers(
+        &self,
+        block_keys: impl Iterator<Item = BlockKey>,
+        deadline_ms: u32,
+    ) -> BlockHeaders {
         let mut wanted: Vec<BlockKey> = Vec::new();
         for block_key in block_keys {
             if !wanted.contains(&block_key) {
@@ -274,15 +284,15 @@ impl<T: Transport> EvmChains<T> {
         &self,
         url: &HttpUrl,
         ask: SignatureCheck<'_>,
-        header: Header,
+        header: BlockHeader,
         deadline_ms: u32,
     ) -> Result<bool, NodeFault> {
         let key = VerdictKey::new(ask.account, header.block.number, ask.hash, ask.signature);
         let now_seconds = self.transport.now_seconds();
-        if let Some(known) = self.verdicts.borrow_mut().confirm(key, header, now_seconds) {
+        if let Some(known) = self.verdicts.borrow_mut().revalidate(key, header, now_seconds) {
             return Ok(known);
         }
-        let program = with_arguments(ask.account.address.as_bytes(), ask.hash, ask.signature);
+        let program = bytecode_with_arguments(ask.account.address.as_bytes(), ask.hash, ask.signature);
         let run = async |state| {
             let request = eth_call_request(&program, state);
             let response = self
@@ -316,7 +326,7 @@ impl<T: Transport> EvmChains<T> {
     }
 }
 
-fn find_header(headers: &Headers, block_key: BlockKey) -> Result<Header, NodeFault> {
+fn find_header(headers: &BlockHeaders, block_key: BlockKey) -> Result<BlockHeader, NodeFault> {
     headers
         .get(&block_key)
         .copied()
@@ -330,8 +340,8 @@ fn unavailable(chain_id: u64, fault: NodeFault) -> ChainUnavailable {
     }
 }
 
-impl<T: Transport> Chains for EvmChains<T> {
-    fn cost(&self, wallet_queries: &[ChainQuestion]) -> ChainCost {
+impl<T: Transport> ChainVerifier for EvmChainVerifier<T> {
+    fn cost(&self, wallet_queries: &[ChainSignatureQuery]) -> ChainCost {
         let mut cost = ChainCost::default();
         for wallet_query in wallet_queries {
             match self.cached_verdict(wallet_query) {
@@ -345,7 +355,7 @@ impl<T: Transport> Chains for EvmChains<T> {
 
     fn verify<'a>(
         &'a self,
-        wallet_queries: &'a [ChainQuestion],
+        wallet_queries: &'a [ChainSignatureQuery],
         deadline_ms: u32,
     ) -> LocalBoxFuture<'a, Result<Vec<ChainVerdict>, ChainUnavailable>> {
         Box::pin(async move {

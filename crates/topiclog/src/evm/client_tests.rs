@@ -4,7 +4,9 @@ use std::{cell::RefCell, future::pending, rc::Rc};
 
 use crate::{
     chain_routes::ChainRoutes,
-    chains::{BlockChoice, ChainCost, ChainQuestion, ChainUnavailable, ChainVerdict, Chains},
+    chain_verifier::{
+        BlockChoice, ChainCost, ChainSignatureQuery, ChainUnavailable, ChainVerdict, ChainVerifier,
+    },
 };
 use bytes::Bytes;
 use conclave_identity::{AccountId, WalletQuery, WalletVerdict};
@@ -12,7 +14,7 @@ use conclave_url::HttpUrl;
 use futures_util::FutureExt as _;
 use serde_json::{Value, json};
 
-use crate::evm::{EvmChains, Transport, TransportError};
+use crate::evm::{EvmChainVerifier, Transport, TransportError};
 
 const NOW_SECONDS: u64 = 1_800_000_000;
 const CHAIN: u64 = 10;
@@ -122,7 +124,7 @@ impl Transport for Node {
 }
 
 struct World {
-    chains: EvmChains<Node>,
+    chains: EvmChainVerifier<Node>,
     requested_methods: Rc<RefCell<Vec<String>>>,
 }
 
@@ -136,12 +138,12 @@ impl World {
             requested_methods: Rc::clone(&requested_methods),
         };
         World {
-            chains: EvmChains::new(routes, node),
+            chains: EvmChainVerifier::new(routes, node),
             requested_methods,
         }
     }
 
-    fn verify(&self, questions: &[ChainQuestion]) -> Result<Vec<ChainVerdict>, ChainUnavailable> {
+    fn verify(&self, questions: &[ChainSignatureQuery]) -> Result<Vec<ChainVerdict>, ChainUnavailable> {
         self.chains
             .verify(questions, 1_000)
             .now_or_never()
@@ -177,8 +179,8 @@ fn account(chain_id: u64) -> AccountId {
     .expect("an account")
 }
 
-fn question(block: BlockChoice, signature: u8) -> ChainQuestion {
-    ChainQuestion {
+fn question(block: BlockChoice, signature: u8) -> ChainSignatureQuery {
+    ChainSignatureQuery {
         account: account(CHAIN),
         block,
         hash: [7; 32],
@@ -323,7 +325,7 @@ fn a_block_the_node_does_not_have_is_an_outage() {
 #[test]
 fn a_chain_without_a_node_is_an_outage_before_any_other_is_asked() {
     let world = World::new(NodeBehaviour::Honest);
-    let elsewhere = ChainQuestion {
+    let elsewhere = ChainSignatureQuery {
         account: account(11),
         ..question(BlockChoice::Latest, 1)
     };

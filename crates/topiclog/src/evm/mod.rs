@@ -7,16 +7,16 @@
 //!
 //! - [`validator`]: the EVM program that a node runs to check a signature;
 //! - [`rpc`]: builds JSON-RPC requests and decodes responses;
-//! - [`header`]: checks that a block is fresh;
+//! - [`block_header`]: checks that a block is fresh;
 //! - [`verdict_cache`]: caches the nodes' verdicts;
 //! - [`client`]: checks all the signatures in a request. Start here.
 
+pub mod block_header;
 pub mod client;
 #[cfg(test)]
 mod client_tests;
-pub mod header;
 pub mod rpc;
 pub mod validator;
 pub mod verdict_cache;
 
-pub use client::{EvmChains, Transport, TransportError};
+pub use client::{EvmChainVerifier, Transport, TransportError};

@@ -3,13 +3,13 @@
 //! The decoders never panic: any input gives a value or a [`NodeFault`]. A node's error messages are dropped,
 //! because they may contain its secrets.
 
-use crate::chains::BlockChoice;
+use crate::chain_verifier::BlockChoice;
 use conclave_identity::signature::wallet::Block;
 use serde::{Deserialize, de::DeserializeOwned};
 
 use crate::evm::{
+    block_header::BlockHeader,
     client::TransportError,
-    header::Header,
     validator::{INVALID, OUTPUT_BYTES, VALID, VALIDATOR},
 };
 
@@ -101,7 +101,7 @@ pub fn block_request(block: BlockChoice) -> Vec<u8> {
     request("eth_getBlockByNumber", &format!(r#""{tag}",false"#))
 }
 
-/// Builds the request that runs a program ([`crate::evm::validator::with_arguments`]) at a block.
+/// Builds the request that runs a program ([`crate::evm::validator::bytecode_with_arguments`]) at a block.
 #[must_use]
 pub fn eth_call_request(program: &[u8], state: BlockRef) -> Vec<u8> {
     let at = match state {
@@ -172,7 +172,7 @@ fn parse_response<R: DeserializeOwned>(body: &[u8]) -> Result<Option<R>, NodeFau
 ///
 /// # Errors
 /// [`NodeFault`] if the response is malformed or does not contain the requested block.
-pub fn parse_block(body: &[u8], requested: BlockChoice) -> Result<Header, NodeFault> {
+pub fn parse_block(body: &[u8], requested: BlockChoice) -> Result<BlockHeader, NodeFault> {
     let Some(block) = parse_response::<WireBlock>(body)? else {
         return Err(match requested {
             BlockChoice::Number(number) => NodeFault::NoSuchBlock { number },
@@ -188,7 +188,7 @@ pub fn parse_block(body: &[u8], requested: BlockChoice) -> Result<Header, NodeFa
             returned: number,
         });
     }
-    Ok(Header {
+    Ok(BlockHeader {
         block: Block {
             number,
             timestamp_seconds: parse_quantity(&block.timestamp)

@@ -33,7 +33,7 @@ pub const UNDECIDED: u8 = 2;
 pub const OUTPUT_BYTES: usize = 33;
 
 /// Returns the 32-byte suffix that marks an ERC-6492 wrapped signature: 0x6492 repeated sixteen times.
-const fn wrapper_magic() -> [u8; 32] {
+const fn erc6492_magic_suffix() -> [u8; 32] {
     let mut magic = [0x64; 32];
     let mut index = 1;
     while index < magic.len() {
@@ -44,11 +44,11 @@ const fn wrapper_magic() -> [u8; 32] {
 }
 
 /// The assembled EVM bytecode of the signature validator.
-pub const VALIDATOR: [u8; length(LISTING)] = assemble(LISTING);
+pub const VALIDATOR: [u8; bytecode_length(LISTING)] = assemble(LISTING);
 
 /// Returns the validator's bytecode with its arguments appended.
 #[must_use]
-pub fn with_arguments(account: &[u8; 20], hash: &[u8; 32], signature: &[u8]) -> Vec<u8> {
+pub fn bytecode_with_arguments(account: &[u8; 20], hash: &[u8; 32], signature: &[u8]) -> Vec<u8> {
     [&VALIDATOR[..], &[0; 12], account, hash, signature].concat()
 }
 
@@ -275,7 +275,7 @@ const LISTING: &[AsmLine] = &[
     End,
 ];
 
-const fn length(listing: &[AsmLine]) -> usize {
+const fn bytecode_length(listing: &[AsmLine]) -> usize {
     let mut length = 0;
     let mut index = 0;
     while index < listing.len() {
@@ -322,18 +322,18 @@ const fn assemble<const N: usize>(listing: &[AsmLine]) -> [u8; N] {
         match listing[index] {
             Op(op) => code[at] = op,
             At(_) => code[at] = JUMPDEST,
-            Byte(value) => write(&mut code, at, PUSH1, &[value]),
-            Word(value) => write(&mut code, at, PUSH2, &value.to_be_bytes()),
+            Byte(value) => write_instruction(&mut code, at, PUSH1, &[value]),
+            Word(value) => write_instruction(&mut code, at, PUSH2, &value.to_be_bytes()),
             PushLabel(label, more) => {
-                write(
+                write_instruction(
                     &mut code,
                     at,
                     PUSH2,
                     &(label_offsets[label as usize] + more).to_be_bytes(),
                 );
             }
-            Four(value) => write(&mut code, at, PUSH4, &value),
-            Magic => write(&mut code, at, PUSH32, &wrapper_magic()),
+            Four(value) => write_instruction(&mut code, at, PUSH4, &value),
+            Magic => write_instruction(&mut code, at, PUSH32, &erc6492_magic_suffix()),
             End => {}
         }
         at += line_length(listing[index]);
@@ -342,7 +342,7 @@ const fn assemble<const N: usize>(listing: &[AsmLine]) -> [u8; N] {
     code
 }
 
-const fn write(code: &mut [u8], at: usize, op: u8, operand: &[u8]) {
+const fn write_instruction(code: &mut [u8], at: usize, op: u8, operand: &[u8]) {
     code[at] = op;
     let mut index = 0;
     while index < operand.len() {
@@ -388,7 +388,7 @@ mod tests {
 
     #[test]
     fn arguments_stand_behind_the_code_account_first() {
-        let program = with_arguments(&[0xaa; 20], &[0xbb; 32], &[0xcc; 3]);
+        let program = bytecode_with_arguments(&[0xaa; 20], &[0xbb; 32], &[0xcc; 3]);
         let (code, arguments) = program.split_at(VALIDATOR.len());
         assert_eq!(code, VALIDATOR);
         assert_eq!(

@@ -10,7 +10,7 @@ use conclave_identity::AccountId;
 use lru::LruCache;
 use sha2::{Digest as _, Sha256};
 
-use super::header::Header;
+use super::block_header::BlockHeader;
 
 /// The maximum number of cached verdicts.
 pub const VERDICTS_MAX: usize = 10_000;
@@ -84,7 +84,7 @@ impl VerdictCache {
 
     /// Returns the cached verdict if it was reached at the block that `header` describes, and otherwise
     /// evicts it. `header` must be freshly fetched from a node.
-    pub fn confirm(&mut self, key: VerdictKey, header: Header, now_seconds: u64) -> Option<bool> {
+    pub fn revalidate(&mut self, key: VerdictKey, header: BlockHeader, now_seconds: u64) -> Option<bool> {
         let entry = self.0.pop(&key).filter(|entry| entry.block_hash == header.hash)?;
         self.put(key, header, entry.is_valid, now_seconds);
         Some(entry.is_valid)
@@ -92,7 +92,7 @@ impl VerdictCache {
 
     /// Caches a verdict reached at the block that `header` describes. `header` must be freshly fetched from a
     /// node.
-    pub fn put(&mut self, key: VerdictKey, header: Header, is_valid: bool, now_seconds: u64) {
+    pub fn put(&mut self, key: VerdictKey, header: BlockHeader, is_valid: bool, now_seconds: u64) {
         let entry = Entry {
             block_hash: header.hash,
             is_valid,
@@ -111,7 +111,7 @@ mod tests {
 
     use super::*;
 
-    const HEADER: Header = Header {
+    const HEADER: BlockHeader = BlockHeader {
         block: Block {
             number: 1,
             timestamp_seconds: 0,
@@ -142,9 +142,9 @@ mod tests {
     fn a_verdict_settles_only_when_a_node_shows_its_block_again_after_an_hour() {
         let mut cache = VerdictCache::default();
         cache.put(key(0), HEADER, true, 0);
-        assert_eq!(cache.confirm(key(0), HEADER, SETTLED_SECONDS - 1), Some(true));
+        assert_eq!(cache.revalidate(key(0), HEADER, SETTLED_SECONDS - 1), Some(true));
         assert_eq!(cache.get(key(0)), CacheLookup::Unconfirmed);
-        assert_eq!(cache.confirm(key(0), HEADER, SETTLED_SECONDS), Some(true));
+        assert_eq!(cache.revalidate(key(0), HEADER, SETTLED_SECONDS), Some(true));
         assert_eq!(cache.get(key(0)), CacheLookup::Settled(true));
     }
 
@@ -152,11 +152,11 @@ mod tests {
     fn a_verdict_is_forgotten_when_another_block_has_taken_its_number() {
         let mut cache = VerdictCache::default();
         cache.put(key(0), HEADER, true, 0);
-        let other = Header {
+        let other = BlockHeader {
             hash: [2; 32],
             ..HEADER
         };
-        assert_eq!(cache.confirm(key(0), other, SETTLED_SECONDS), None);
+        assert_eq!(cache.revalidate(key(0), other, SETTLED_SECONDS), None);
         assert_eq!(cache.get(key(0)), CacheLookup::Miss);
     }
 

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::{
     archive::catalog::integer_params,
-    budgets::{DAY_MS, ROW_RETENTION_MS, charge_bucket, halving_count},
+    budgets::{DAY_MS, ROW_RETENTION_MS, budget_halving_count, charge_bucket},
 };
 
 /// The table of upload budgets, with one row per caller. `earned_ms` is the time at which the caller's token
@@ -33,7 +33,7 @@ impl Budget {
     /// while the storage is nearly empty.
     pub(super) fn new(bytes_per_day: u64, filled_tenths: u64) -> Self {
         Self {
-            bytes_per_day: (bytes_per_day >> halving_count(filled_tenths)).max(1),
+            bytes_per_day: (bytes_per_day >> budget_halving_count(filled_tenths)).max(1),
         }
     }
 

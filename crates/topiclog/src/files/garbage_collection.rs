@@ -10,9 +10,9 @@ use super::{budget, index::FileIndex, tickets};
 use crate::{
     Configuration,
     archive::{
-        catalog::{self, Progress},
+        catalog::{self, ArchiveProgress},
         orphan_search,
-        store::Store,
+        store::SegmentStore,
     },
     platform::ObjectPlatform,
     status::from_sql_error,
@@ -27,13 +27,13 @@ const STEP_PAUSE_MS: u64 = 100;
 const RETRY_MS: u64 = 60_000;
 
 /// The storage and configuration of the `files` object, borrowed for garbage collection.
-pub(super) struct Storage<'a, P> {
+pub(super) struct CollectionContext<'a, P> {
     pub(super) platform: &'a P,
     pub(super) configuration: &'a Configuration,
-    pub(super) store: &'a Store<P>,
+    pub(super) store: &'a SegmentStore<P>,
 }
 
-impl<P: ObjectPlatform> Storage<'_, P> {
+impl<P: ObjectPlatform> CollectionContext<'_, P> {
     fn now_ms(&self) -> u64 {
         self.platform.now_ns() / 1_000_000
     }
@@ -43,7 +43,7 @@ impl<P: ObjectPlatform> Storage<'_, P> {
     }
 
     fn needs_orphan_search(&self) -> Result<bool, SqlError> {
-        Ok(Progress::load(self.platform.sql())?.needs_search(&self.configuration.restored))
+        Ok(ArchiveProgress::load(self.platform.sql())?.needs_orphan_search(&self.configuration.restored))
     }
 
     fn next_due_ms(&self) -> Result<Option<u64>, SqlError> {
@@ -101,7 +101,7 @@ pub(super) struct GarbageCollector {
 impl GarbageCollector {
     /// Sets the alarm for the next garbage collection step, if there is any work left. Call this after every
     /// write.
-    pub(super) fn schedule_alarm<P: ObjectPlatform>(&self, storage: &Storage<'_, P>) {
+    pub(super) fn schedule_alarm<P: ObjectPlatform>(&self, storage: &CollectionContext<'_, P>) {
         // On a database error, schedule a step anyway: it will report the failure and back off.
         if let Some(due_ms) = storage.next_due_ms().unwrap_or(Some(0)) {
             let now_ms = storage.now_ms();
@@ -114,7 +114,7 @@ impl GarbageCollector {
     }
 
     /// Runs one garbage collection step if one is due, and sets the alarm for the next.
-    pub(super) async fn run<P: ObjectPlatform>(&self, storage: &Storage<'_, P>) {
+    pub(super) async fn run<P: ObjectPlatform>(&self, storage: &CollectionContext<'_, P>) {
         let now_ms = storage.now_ms();
         let due_ms = storage.next_due_ms().unwrap_or(Some(0));
         if due_ms.is_some_and(|due_ms| due_ms.max(self.not_before_ms.get()) <= now_ms) {

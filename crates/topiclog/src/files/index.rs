@@ -71,9 +71,15 @@ impl<'a, S: Sql> FileIndex<'a, S> {
 
     /// Records a new piece as open, which means that it is deleted later unless it becomes part of a file.
     /// Call this before writing the piece.
-    pub(super) fn open_piece(&self, location: Location, name: &str, bytes: u64) -> Result<(), SqlError> {
+    pub(super) fn add_pending_piece(
+        &self,
+        location: Location,
+        name: &str,
+        bytes: u64,
+    ) -> Result<(), SqlError> {
         self.sql.transaction(|| {
-            let id = catalog::add(self.sql, location, name, bytes, self.now_ms + ABANDONED_MS)?;
+            let id =
+                catalog::add_unused_segment(self.sql, location, name, bytes, self.now_ms + ABANDONED_MS)?;
             self.sql.execute(
                 "UPDATE segment SET is_open = 1 WHERE id = ?",
                 &integer_params([id])?,
@@ -82,7 +88,7 @@ impl<'a, S: Sql> FileIndex<'a, S> {
     }
 
     /// Closes those of the named pieces that are still open, and schedules them for immediate deletion.
-    pub(super) fn close_pieces(&self, names: &[String]) -> Result<(), SqlError> {
+    pub(super) fn discard_pending_pieces(&self, names: &[String]) -> Result<(), SqlError> {
         let statement = "UPDATE segment SET is_open = 0, due_ms = ? WHERE name = ? AND is_open";
         names.iter().try_for_each(|name| {
             self.sql
@@ -95,8 +101,8 @@ impl<'a, S: Sql> FileIndex<'a, S> {
     pub(super) fn add(&self, digest: &[u8], names: &[String]) -> Result<(), AddError> {
         self.sql.transaction(|| {
             if self.file_length(digest)?.is_some() {
-                self.renew(digest)?;
-                return Ok(self.close_pieces(names)?);
+                self.extend_expiry(digest)?;
+                return Ok(self.discard_pending_pieces(names)?);
             }
             // Remove any copy of the file that has expired but has not been garbage collected yet.
             self.remove(digest)?;
@@ -113,7 +119,7 @@ impl<'a, S: Sql> FileIndex<'a, S> {
 
     /// Extends a stored file's expiry as if it had just been uploaded. Never shortens it, even for a file
     /// that never expires, because SQLite's `max` returns NULL if either argument is NULL.
-    pub(super) fn renew(&self, digest: &[u8]) -> Result<(), SqlError> {
+    pub(super) fn extend_expiry(&self, digest: &[u8]) -> Result<(), SqlError> {
         let statement = "UPDATE file SET expires_ms = max(expires_ms, ?) WHERE digest = ?";
         self.sql.execute(statement, &[self.expiry()?, digest.into()])
     }
@@ -177,7 +183,7 @@ impl<'a, S: Sql> FileIndex<'a, S> {
     /// it. If the caller fails to delete the piece, it becomes due again at `retry_ms`.
     pub(super) fn take_due_piece(&self, retry_ms: u64) -> Result<Option<Segment>, SqlError> {
         self.sql.transaction(|| {
-            let due = catalog::take_due(self.sql, self.now_ms, retry_ms)?;
+            let due = catalog::take_due_segment(self.sql, self.now_ms, retry_ms)?;
             if let Some(piece) = &due {
                 let statement = "UPDATE segment SET is_open = 0 WHERE id = ? AND is_open";
                 self.sql.execute(statement, &integer_params([piece.id])?)?;

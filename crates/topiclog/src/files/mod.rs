@@ -5,24 +5,24 @@
 //! otherwise in volumes. Backups copy them just like a shard's segments.
 //!
 //! - `backend::files`: the Worker's side, which hashes uploads and serves downloads. Start there;
-//! - `program`: the object's methods; `calls`: their messages;
+//! - `files_object`: the object's methods; `internal_messages`: their messages;
 //! - `tickets`: the authorised uploads; `budget`: how much each caller may still upload;
 //! - `index`: maps files to their pieces; `garbage_collection`: deletes expired data;
-//! - `address`: the URLs at which files are served.
+//! - `file_url`: the URLs at which files are served.
 
-mod address;
 mod budget;
-pub(crate) mod calls;
+mod file_url;
+pub(crate) mod files_object;
 mod garbage_collection;
 mod index;
-pub(crate) mod program;
+pub(crate) mod internal_messages;
 mod tickets;
 
 use conclave_grpc_web::{Code, Status};
 use conclave_proto::xmtp::backend::v1::AttachmentsConfiguration;
 
 use crate::budgets::MIB;
-pub use address::{BaseUrl, BaseUrlError, Digest};
+pub use file_url::{BaseUrl, BaseUrlError, Digest};
 
 /// The maximum file size, in bytes: 25 MiB plus the AES-GCM tag. The gateway buffers each request entirely in
 /// memory.

@@ -7,7 +7,7 @@
 
 use conclave_sql::{Sql, SqlError, Value};
 
-use super::calls::CreateUpload;
+use super::internal_messages::CreateUpload;
 use crate::archive::catalog::integer_params;
 
 /// The table of upload tickets. `payer` is empty if no one was charged. Backups omit the rows.

@@ -13,9 +13,9 @@ use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
 use super::{
-    Host,
-    job::{Job, Phase},
-    pages::{self, PAGE_ROWS, PageCapacity},
+    ObjectProgramHost,
+    backup_pages::{self, PAGE_ROWS, PageCapacity},
+    job::{MaintenanceJob, Phase},
     snapshot, tables,
 };
 use crate::{
@@ -34,19 +34,19 @@ pub const fn pause_ms_max(shard_count: u32) -> u32 {
     3_000 + 10 * shard_count
 }
 
-impl<P: ObjectPlatform> Host<P> {
+impl<P: ObjectPlatform> ObjectProgramHost<P> {
     /// Takes a snapshot for the backup `id`, and pauses the object's program (the logic that serves its
     /// calls). Replaces any earlier backup, which may have been abandoned.
-    pub(super) fn pause(&self, id: &str, shards: u32) -> Result<(), Status> {
+    pub(super) fn snapshot_and_pause(&self, id: &str, shards: u32) -> Result<(), Status> {
         let running = self.ensure_running()?;
         let sql = self.platform.sql();
         self.job()?.check_no_reshard()?;
         if self.job()?.id != id {
-            let job = Job {
+            let job = MaintenanceJob {
                 id: id.to_owned(),
                 phase: Phase::Paused,
                 source: tables::schema_hash(sql).map_err(from_sql_error)?,
-                ..Job::default()
+                ..MaintenanceJob::default()
             };
             self.commit_job(job, &|| {
                 snapshot::discard(sql).and_then(|()| snapshot::take(sql, tables::backed_up_names(sql)?))
@@ -67,7 +67,7 @@ impl<P: ObjectPlatform> Host<P> {
                 ));
             }
             self.commit_job(
-                Job {
+                MaintenanceJob {
                     phase: Phase::Readable,
                     ..job
                 },
@@ -79,7 +79,7 @@ impl<P: ObjectPlatform> Host<P> {
 
     /// Reads one page of the backup's snapshot, and returns it with its checksum and the cursor for the next
     /// page.
-    pub(super) async fn read_page(&self, id: &str, cursor: &[u8]) -> Result<Body, Status> {
+    pub(super) async fn read_backup_page(&self, id: &str, cursor: &[u8]) -> Result<Body, Status> {
         let job = self.backup_job(id)?;
         let sql = self.platform.sql();
         if job.phase != Phase::Readable {
@@ -95,9 +95,10 @@ impl<P: ObjectPlatform> Host<P> {
         let mut page = BackupPage {
             backup: job.id,
             object: self.name.to_string(),
-            ..pages::read(sql, names, &mut cursor, PageCapacity::new(PAGE_ROWS)).map_err(from_sql_error)?
+            ..backup_pages::read(sql, names, &mut cursor, PageCapacity::new(PAGE_ROWS))
+                .map_err(from_sql_error)?
         };
-        self.add_segment(&mut page, &mut cursor).await?;
+        self.add_segment_to_page(&mut page, &mut cursor).await?;
         let data = page.encode_to_vec();
         let next = (!page.is_last).then(|| hex::encode(cursor.encode_to_vec()));
         Ok(Body {
@@ -124,7 +125,7 @@ impl<P: ObjectPlatform> Host<P> {
             running.gate.resume();
         }
         self.commit_job(
-            Job {
+            MaintenanceJob {
                 phase: Phase::Over,
                 ..job
             },
@@ -132,7 +133,7 @@ impl<P: ObjectPlatform> Host<P> {
         )
     }
 
-    fn backup_job(&self, id: &str) -> Result<Job, Status> {
+    fn backup_job(&self, id: &str) -> Result<MaintenanceJob, Status> {
         let job = self.job()?;
         match job.is_backup() && job.id == id {
             true => Ok(job),

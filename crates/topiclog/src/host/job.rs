@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     command::HighWaterMarks,
-    reshard::{self, Plan, Reshard, Stage},
-    shard::Access,
+    reshard::{self, Plan, ReshardState, Stage},
+    shard::AccessMode,
 };
 
 /// The table that stores the object's current job: its latest backup, restore or reshard. It is separate from
@@ -34,11 +34,11 @@ pub(super) enum Phase {
     /// Only the object that starts last enters this phase.
     Starting(Vec<String>),
     /// The object is taking part in a reshard.
-    Resharding(Reshard),
+    Resharding(ReshardState),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Job {
+pub(super) struct MaintenanceJob {
     /// The id of the backup or reshard. For a restore, this is the id of the new Router instance.
     pub(super) id: String,
     pub(super) phase: Phase,
@@ -46,8 +46,8 @@ pub(super) struct Job {
     /// a restore, the id of the backup being restored.
     pub(super) source: String,
     /// The time at which the object stops waiting for the operator's command, and finishes or aborts the
-    /// backup, restore or reshard itself, in milliseconds since the Unix epoch. `Host::commit_job` renews
-    /// this lease.
+    /// backup, restore or reshard itself, in milliseconds since the Unix epoch.
+    /// `ObjectProgramHost::commit_job` renews this lease.
     pub(super) expires_ms: u64,
     /// The number of pages restored so far.
     pub(super) pages: u64,
@@ -59,7 +59,7 @@ pub(super) struct Job {
     pub(super) shard_count: u32,
 }
 
-impl Job {
+impl MaintenanceJob {
     pub(super) fn finished(id: &str) -> Self {
         Self {
             id: id.to_owned(),
@@ -68,7 +68,7 @@ impl Job {
     }
 
     pub(super) fn for_reshard(plan: &Plan, stage: Stage) -> Self {
-        let phase = Phase::Resharding(Reshard {
+        let phase = Phase::Resharding(ReshardState {
             plan: plan.clone(),
             stage,
         });
@@ -106,7 +106,7 @@ impl Job {
         )
     }
 
-    pub(super) const fn reshard(&self) -> Option<&Reshard> {
+    pub(super) const fn reshard_state(&self) -> Option<&ReshardState> {
         match &self.phase {
             Phase::Resharding(reshard) => Some(reshard),
             _ => None,
@@ -116,35 +116,39 @@ impl Job {
     /// Returns whether the object must not serve calls, because it is being restored or is a new object in a
     /// reshard.
     pub(super) fn is_stopped(&self) -> bool {
-        self.is_restore() || self.reshard().is_some_and(|reshard| reshard.stage.is_stopped())
+        self.is_restore()
+            || self
+                .reshard_state()
+                .is_some_and(|reshard| reshard.stage.is_stopped())
     }
 
     /// Returns whether a reshard is copying this shard's rows while it continues to serve.
     pub(super) fn is_being_copied(&self) -> bool {
-        self.reshard()
+        self.reshard_state()
             .is_some_and(|reshard| reshard.stage.is_being_copied())
     }
 
     /// Returns whether a reshard has restricted the object to serving reads.
     pub(super) fn is_frozen(&self) -> bool {
-        self.reshard().is_some_and(|reshard| reshard.stage.is_frozen())
+        self.reshard_state()
+            .is_some_and(|reshard| reshard.stage.is_frozen())
     }
 
     /// Returns which operations a shard may perform during this job. Only a reshard restricts them.
-    pub(super) fn access(&self) -> Access {
+    pub(super) fn shard_access(&self) -> AccessMode {
         if self.is_frozen() {
-            Access::Frozen
+            AccessMode::Frozen
         } else if self.is_being_copied() {
-            Access::Copying
+            AccessMode::Copying
         } else {
-            Access::Full
+            AccessMode::Full
         }
     }
 
     /// Fails if a reshard is in progress. No other job may replace a reshard, because the objects involved
     /// could then never finish it.
     pub(super) fn check_no_reshard(&self) -> Result<(), Status> {
-        self.reshard().map_or(Ok(()), |reshard| {
+        self.reshard_state().map_or(Ok(()), |reshard| {
             Err(reshard::unfinished_error(&reshard.plan, &reshard.stage))
         })
     }

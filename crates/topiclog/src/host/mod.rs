@@ -3,30 +3,30 @@
 //! programs need no code of their own for that (docs/decisions/0030-backup-and-operator-commands.md).
 //!
 //! - `backup`, `restore`, `reshard`: the steps that the Worker requests. Start here;
-//! - `job`: the persisted progress of those operations; `takeover`: finishes or aborts a job whose operator
-//!   command has died;
-//! - `layout`: the shard count that they work with;
-//! - `segments`: copies a shard's archive; `page_assembler`: reassembles a page that arrives in several
+//! - `job`: the persisted progress of those operations; `job_takeover`: finishes or aborts a job whose
+//!   operator command has died;
+//! - `shard_layout`: the shard count that they work with;
+//! - `segment_backup`: copies a shard's archive; `page_assembler`: reassembles a page that arrives in several
 //!   requests;
-//! - `reshard_copy`: sends a shard's rows to its children in a reshard; `changes`: the log of rows that must
-//!   be sent again;
-//! - `gate`: pauses and stops the program;
-//! - `snapshot`, `pages`, `tables`: copy any database page by page while it is in use.
+//! - `reshard_copy`: sends a shard's rows to its children in a reshard; `change_log`: the log of rows that
+//!   must be sent again;
+//! - `output_gate`: pauses and stops the program;
+//! - `snapshot`, `backup_pages`, `tables`: copy any database page by page while it is in use.
 
 mod backup;
-mod changes;
-mod gate;
+mod backup_pages;
+mod change_log;
 mod job;
-mod layout;
+mod job_takeover;
+mod output_gate;
 mod page_assembler;
-mod pages;
 mod reshard;
 mod reshard_copy;
 mod restore;
-mod segments;
+mod segment_backup;
+mod shard_layout;
 mod snapshot;
 mod tables;
-mod takeover;
 
 use std::{cell::RefCell, pin::pin, rc::Rc};
 
@@ -38,33 +38,33 @@ use serde_json::json;
 
 use crate::{
     Configuration, Sequencer, Shard,
-    archive::{report, store::Store, volume},
+    archive::{report, store::SegmentStore, volume},
     call_result::{CallResult, EncodedResponse},
-    command::{Body, Command, Step},
+    command::{Body, Command, CommandStep},
     dispatcher::DispatcherObject,
-    files::{self, program::Files},
+    files::{self, files_object::FilesObject},
+    migration,
     platform::{ObjectName, ObjectPlatform, SocketId},
     redirect,
     reshard::Stage,
     shard::send_failure,
     status::from_sql_error,
-    storage,
 };
 pub use backup::{SNAPSHOT_LIFETIME_MS, pause_ms_max};
-use gate::Gate;
-use job::Job;
-pub(crate) use layout::Layout;
+pub(crate) use backup_pages::PAGE_ROWS;
+use job::MaintenanceJob;
+pub use job_takeover::{ABORT_AFTER_MS, FINISH_AFTER_MS};
+use output_gate::OutputGate;
 use page_assembler::PageAssembler;
-pub(crate) use pages::PAGE_ROWS;
-pub use takeover::{ABORT_AFTER_MS, FINISH_AFTER_MS};
+pub(crate) use shard_layout::ShardLayout;
 
 /// The request handler of an opened Registry. Takes a method name and an encoded request, and returns the
 /// encoded response.
-pub type RegistryProgram = Rc<dyn Fn(&str, Bytes) -> Result<Vec<u8>, Status>>;
+pub type RegistryHandler = Rc<dyn Fn(&str, Bytes) -> Result<Vec<u8>, Status>>;
 
 /// A function that opens the Registry on an object's database. It is injected because the Registry is
 /// implemented in another crate.
-pub type OpenRegistry<P> = fn(&P) -> Result<RegistryProgram, Status>;
+pub type OpenRegistry<P> = fn(&P) -> Result<RegistryHandler, Status>;
 
 /// Returns the error that [`OpenRegistry`] fails with when the deployment has lost its data. The Worker then
 /// rejects every publish with the same error.
@@ -73,36 +73,36 @@ pub fn data_lost_error() -> Status {
     Status::unavailable("the deployment has no data and is waiting for a restore")
 }
 
-enum Program<P: ObjectPlatform> {
+enum ObjectProgram<P: ObjectPlatform> {
     Shard(Rc<Shard<P>>),
     Sequencer(Rc<Sequencer<P>>),
     Dispatcher(Rc<DispatcherObject<P>>),
-    Registry(RegistryProgram),
+    Registry(RegistryHandler),
     Archive,
-    Files(Box<Files<P>>),
+    Files(Box<FilesObject<P>>),
 }
 
 struct RunningProgram<P: ObjectPlatform> {
-    program: Program<Gate<P>>,
-    gate: Gate<P>,
+    program: ObjectProgram<OutputGate<P>>,
+    gate: OutputGate<P>,
 }
 
 /// The entry point for all of one object's events (calls, stream messages and alarms). Handles backups,
 /// restores and reshards itself, and forwards everything else to the object's program.
-pub struct Host<P: ObjectPlatform> {
+pub struct ObjectProgramHost<P: ObjectPlatform> {
     platform: P,
     name: ObjectName,
     configuration: Rc<Configuration>,
     open_registry: OpenRegistry<P>,
     /// The store for archived segments. Only shards and the `files` object have one.
-    archive: Option<Store<P>>,
+    archive: Option<SegmentStore<P>>,
     /// The cached copy of the persisted backup, restore or reshard job, or `None` until it has been loaded.
-    job: RefCell<Option<Job>>,
+    job: RefCell<Option<MaintenanceJob>>,
     page_assembler: RefCell<PageAssembler>,
     running: RefCell<Option<Rc<RunningProgram<P>>>>,
 }
 
-impl<P: ObjectPlatform> Host<P> {
+impl<P: ObjectPlatform> ObjectProgramHost<P> {
     /// Creates the host for the object `name`. The object's program is opened on the first event, and if that
     /// fails, on the next one.
     pub fn new(
@@ -112,12 +112,12 @@ impl<P: ObjectPlatform> Host<P> {
         open_registry: OpenRegistry<P>,
     ) -> Self {
         let archive = match name {
-            ObjectName::Shard(index) => Some(Store::new(
+            ObjectName::Shard(index) => Some(SegmentStore::new(
                 platform.clone(),
                 index,
                 configuration.archive.volume_bytes,
             )),
-            ObjectName::Files => Some(Store::for_files(
+            ObjectName::Files => Some(SegmentStore::for_files(
                 platform.clone(),
                 configuration.archive.volume_bytes,
             )),
@@ -152,7 +152,7 @@ impl<P: ObjectPlatform> Host<P> {
     /// Registers a newly accepted message stream.
     pub fn on_socket_open(&self, socket: SocketId) {
         if let Ok(running) = self.ensure_running()
-            && let Program::Shard(shard) = &running.program
+            && let ObjectProgram::Shard(shard) = &running.program
         {
             shard.on_socket_open(socket);
         }
@@ -172,7 +172,7 @@ impl<P: ObjectPlatform> Host<P> {
             return None;
         }
         if let Ok(running) = running
-            && let Program::Shard(shard) = &running.program
+            && let ObjectProgram::Shard(shard) = &running.program
         {
             let bytes = message.len();
             let work = pin!(Rc::clone(shard).on_message(socket, message));
@@ -188,7 +188,7 @@ impl<P: ObjectPlatform> Host<P> {
     /// Removes a stream that has ended.
     pub fn on_socket_close(&self, socket: SocketId) {
         if let Some(running) = &*self.running.borrow()
-            && let Program::Shard(shard) = &running.program
+            && let ObjectProgram::Shard(shard) = &running.program
         {
             shard.on_socket_close(socket);
         }
@@ -214,16 +214,16 @@ impl<P: ObjectPlatform> Host<P> {
             return Ok(());
         }
         let running = self.ensure_running()?;
-        if let Program::Shard(shard) = &running.program {
+        if let ObjectProgram::Shard(shard) = &running.program {
             running
                 .gate
                 .run_unless_stopped(pin!(Rc::clone(shard).on_alarm()))
                 .await;
         }
-        if let Program::Dispatcher(dispatcher) = &running.program {
+        if let ObjectProgram::Dispatcher(dispatcher) = &running.program {
             dispatcher.on_alarm()?;
         }
-        if let Program::Files(files) = &running.program {
+        if let ObjectProgram::Files(files) = &running.program {
             running.gate.run_unless_stopped(pin!(files.on_alarm())).await;
         }
         Ok(())
@@ -235,7 +235,7 @@ impl<P: ObjectPlatform> Host<P> {
         // Expected: storing the shortened job lease may fail. This call can still be served, and the next
         // call retries the write.
         let _ = self.clamp_lease();
-        if method == layout::LAYOUT_METHOD {
+        if method == shard_layout::LAYOUT_METHOD {
             return Ok(Ok(EncodedResponse::from_message(&self.layout()?)).into());
         }
         if method == crate::reshard::METHOD {
@@ -244,12 +244,14 @@ impl<P: ObjectPlatform> Host<P> {
         let command = Command::from_call(method, &request)?;
         let done = |result: Result<(), Status>| result.map(|()| Body::default());
         let response = match &command {
-            Some(Command::Step(Step::Inspect)) => self.inspect(),
-            Some(Command::Step(Step::BackupPause { backup, shards })) => done(self.pause(backup, *shards)),
-            Some(Command::Step(Step::BackupResume { backup })) => done(self.resume(backup)),
-            Some(Command::BackupPage { backup, cursor, .. }) => self.read_page(backup, cursor).await,
+            Some(Command::Step(CommandStep::Inspect)) => self.inspect(),
+            Some(Command::Step(CommandStep::BackupPause { backup, shards })) => {
+                done(self.snapshot_and_pause(backup, *shards))
+            }
+            Some(Command::Step(CommandStep::BackupResume { backup })) => done(self.resume(backup)),
+            Some(Command::BackupPage { backup, cursor, .. }) => self.read_backup_page(backup, cursor).await,
             Some(Command::EndBackup { backup }) => done(self.end_backup(backup.as_deref())),
-            Some(Command::Step(Step::RestoreStop {
+            Some(Command::Step(CommandStep::RestoreStop {
                 restore,
                 backup,
                 shards,
@@ -266,10 +268,10 @@ impl<P: ObjectPlatform> Host<P> {
                 sha256,
                 page,
                 ..
-            }) => done(self.write_page(restore, sha256, page).await),
-            Some(Command::Step(Step::RestoreCheck { restore })) => done(self.check_restored(restore)),
-            Some(Command::Step(Step::RestoreStart { restore, others })) => {
-                done(self.start_others_then_self(restore, others).await)
+            }) => done(self.write_restore_page(restore, sha256, page).await),
+            Some(Command::Step(CommandStep::RestoreCheck { restore })) => done(self.check_restored(restore)),
+            Some(Command::Step(CommandStep::RestoreStart { restore, others })) => {
+                done(self.start_all_restored_objects(restore, others).await)
             }
             other => return self.call_program(method, request, other.as_ref()).await,
         };
@@ -288,21 +290,23 @@ impl<P: ObjectPlatform> Host<P> {
         let bytes = request.len();
         let work = pin!(async {
             match (&running.program, command) {
-                (Program::Archive, _) => volume::handle(self.platform.sql(), method, request).into(),
-                (Program::Dispatcher(dispatcher), None) => {
+                (ObjectProgram::Archive, _) => volume::handle(self.platform.sql(), method, request).into(),
+                (ObjectProgram::Dispatcher(dispatcher), None) => {
                     Rc::clone(dispatcher).handle(method, request).await.into()
                 }
-                (Program::Dispatcher(dispatcher), Some(command)) => {
+                (ObjectProgram::Dispatcher(dispatcher), Some(command)) => {
                     to_call_result(dispatcher.run_command(command))
                 }
-                (Program::Files(files), None) => files.handle(method, request).await.into(),
-                (Program::Files(files), Some(command)) => to_call_result(files.run_command(command)),
-                (Program::Registry(registry), _) => registry(method, request)
+                (ObjectProgram::Files(files), None) => files.handle(method, request).await.into(),
+                (ObjectProgram::Files(files), Some(command)) => to_call_result(files.run_command(command)),
+                (ObjectProgram::Registry(registry), _) => registry(method, request)
                     .map(|response| EncodedResponse::from_bytes(&response))
                     .into(),
-                (Program::Shard(shard), None) => Rc::clone(shard).handle(method, request).await,
-                (Program::Sequencer(sequencer), _) => Rc::clone(sequencer).handle(method, &request).await,
-                (Program::Shard(shard), Some(command)) => to_call_result(shard.run_command(command)),
+                (ObjectProgram::Shard(shard), None) => Rc::clone(shard).handle(method, request).await,
+                (ObjectProgram::Sequencer(sequencer), _) => {
+                    Rc::clone(sequencer).handle(method, &request).await
+                }
+                (ObjectProgram::Shard(shard), Some(command)) => to_call_result(shard.run_command(command)),
             }
         });
         running.gate.serve(bytes, work).await
@@ -315,8 +319,13 @@ impl<P: ObjectPlatform> Host<P> {
         let state = match error {
             _ if job.is_restore() => "restoring",
             Some(_) => "failing",
-            None if job.is_frozen() || self.is_switching(&job) => "paused",
-            None if job.reshard().is_some_and(|reshard| reshard.stage.is_switched()) => "pruning",
+            None if job.is_frozen() || self.is_switching_shard_count(&job) => "paused",
+            None if job
+                .reshard_state()
+                .is_some_and(|reshard| reshard.stage.is_switched()) =>
+            {
+                "pruning"
+            }
             None if job.is_being_copied() => "copying",
             None if job.is_backup() => "backing-up",
             None => "serving",
@@ -324,7 +333,7 @@ impl<P: ObjectPlatform> Host<P> {
         let bytes = self.platform.sql().size_bytes().map_err(from_sql_error)?;
         let mut fields =
             json!({ "name": self.name.to_string(), "state": state, "bytes": bytes, "error": error });
-        match job.reshard() {
+        match job.reshard_state() {
             // An aborted reshard cannot be resumed (`reshard` would start a new one), so its target is not
             // reported.
             Some(reshard) if reshard.stage == Stage::Revoked => fields["isAbortingReshard"] = true.into(),
@@ -334,7 +343,7 @@ impl<P: ObjectPlatform> Host<P> {
         if self.archive.is_some() && error.is_none() {
             let sql = self.platform.sql();
             let report = match self.name {
-                ObjectName::Files => files::program::build_report(sql, &self.configuration),
+                ObjectName::Files => files::files_object::build_report(sql, &self.configuration),
                 _ => report::build_report(sql, &self.configuration, self.now_ms()),
             };
             fields["archive"] = report.map_err(from_sql_error)?;
@@ -357,10 +366,10 @@ impl<P: ObjectPlatform> Host<P> {
                 "the deployment is being restored from a backup",
             ));
         }
-        if let Some(reshard) = job.reshard().filter(|reshard| reshard.stage.is_stopped()) {
+        if let Some(reshard) = job.reshard_state().filter(|reshard| reshard.stage.is_stopped()) {
             // Redirect to the old shard count. A Worker may already be configured with the new count, but
             // must keep using the old shards throughout the copy.
-            return Err(redirect::to_shard_count(reshard.plan.from));
+            return Err(redirect::moved_error(reshard.plan.from));
         }
         let running = Rc::new(match self.open_program() {
             // A snapshot's triggers can block a migration. Serving matters more than a backup or a reshard,
@@ -374,22 +383,24 @@ impl<P: ObjectPlatform> Host<P> {
     }
 
     fn open_program(&self) -> Result<RunningProgram<P>, Status> {
-        let gate = Gate::new(self.platform.clone());
+        let gate = OutputGate::new(self.platform.clone());
         let configuration = Rc::clone(&self.configuration);
-        let access = self.job()?.access();
+        let access = self.job()?.shard_access();
         let program = match self.name {
             ObjectName::Shard(index) => {
-                Program::Shard(Shard::open(gate.clone(), index, configuration, access)?)
+                ObjectProgram::Shard(Shard::open(gate.clone(), index, configuration, access)?)
             }
-            ObjectName::Sequencer => Program::Sequencer(Sequencer::open(gate.clone(), configuration)?),
+            ObjectName::Sequencer => ObjectProgram::Sequencer(Sequencer::open(gate.clone(), configuration)?),
             ObjectName::Dispatcher => {
-                Program::Dispatcher(DispatcherObject::open(gate.clone(), &configuration)?)
+                ObjectProgram::Dispatcher(DispatcherObject::open(gate.clone(), &configuration)?)
             }
-            ObjectName::Registry => Program::Registry((self.open_registry)(&self.platform)?),
-            ObjectName::Files => Program::Files(Box::new(Files::open(gate.clone(), configuration)?)),
+            ObjectName::Registry => ObjectProgram::Registry((self.open_registry)(&self.platform)?),
+            ObjectName::Files => {
+                ObjectProgram::Files(Box::new(FilesObject::open(gate.clone(), configuration)?))
+            }
             ObjectName::Archive { .. } | ObjectName::FileVolume(_) => {
-                storage::migrate(self.platform.sql(), &volume::SCHEMA)?;
-                Program::Archive
+                migration::migrate(self.platform.sql(), &volume::SCHEMA)?;
+                ObjectProgram::Archive
             }
         };
         Ok(RunningProgram { program, gate })
@@ -397,7 +408,7 @@ impl<P: ObjectPlatform> Host<P> {
 
     /// Stops the object's program (the logic that serves its calls) abruptly, as a crash would, and closes
     /// its streams.
-    fn halt(&self) {
+    fn halt_program(&self) {
         if let Some(running) = self.running.take() {
             running.gate.stop();
         }
@@ -406,11 +417,11 @@ impl<P: ObjectPlatform> Host<P> {
         }
     }
 
-    fn job(&self) -> Result<Job, Status> {
+    fn job(&self) -> Result<MaintenanceJob, Status> {
         let job = match self.job.take() {
             Some(job) => job,
             // Set the takeover alarm again on load, because the platform may have given up retrying it.
-            None => Job::load(self.platform.sql())
+            None => MaintenanceJob::load(self.platform.sql())
                 .inspect(|job| self.schedule_takeover(job))
                 .map_err(from_sql_error)?,
         };
@@ -420,16 +431,20 @@ impl<P: ObjectPlatform> Host<P> {
 
     /// Runs `change` and persists `job` in one transaction. Also renews the operator command's lease on the
     /// job.
-    fn commit_job(&self, job: Job, change: &dyn Fn() -> Result<(), SqlError>) -> Result<(), Status> {
+    fn commit_job(
+        &self,
+        job: MaintenanceJob,
+        change: &dyn Fn() -> Result<(), SqlError>,
+    ) -> Result<(), Status> {
         let job = self.with_new_lease(job);
         let sql = self.platform.sql();
         sql.transaction(|| change().and_then(|()| job.store(sql)))
             .map_err(from_sql_error)?;
         self.schedule_takeover(&job);
         if let Some(running) = &*self.running.borrow()
-            && let Program::Shard(shard) = &running.program
+            && let ObjectProgram::Shard(shard) = &running.program
         {
-            shard.set_access(job.access());
+            shard.set_access(job.shard_access());
         }
         self.job.replace(Some(job));
         Ok(())

@@ -1,7 +1,7 @@
 //! An object's side of a [reshard](crate::reshard): runs one step and persists the resulting stage. Start at
-//! `Host::run_reshard_step`.
+//! `ObjectProgramHost::run_reshard_step`.
 //!
-//! The `copying` module transfers the rows. A parent shard keeps all its rows until it switches to the new
+//! The `reshard_copy` module transfers the rows. A parent shard keeps all its rows until it switches to the new
 //! shard count, so the operator can abort until then.
 
 use std::{pin::pin, rc::Rc};
@@ -13,8 +13,8 @@ use conclave_sql::SqlError;
 use prost::Message as _;
 
 use super::{
-    Host, Layout, Program,
-    job::{Job, Phase},
+    ObjectProgram, ObjectProgramHost, ShardLayout,
+    job::{MaintenanceJob, Phase},
     snapshot, tables,
 };
 use crate::{
@@ -22,21 +22,21 @@ use crate::{
     command::Body,
     deployment_record,
     platform::{ObjectName, ObjectPlatform},
-    reshard::{self, CatchUp, Plan, Request, Response, Stage, Step},
+    reshard::{self, CatchUpProgress, Plan, Request, Response, Stage, Step},
     routing::Routing,
     sequencer::allocator,
     shard::{borrowed_segments, prune},
     status::from_sql_error,
 };
 
-impl<P: ObjectPlatform> Host<P> {
+impl<P: ObjectPlatform> ObjectProgramHost<P> {
     /// Runs one reshard step on this object. Repeating a step that the object has already completed has no
     /// effect.
     pub(super) async fn run_reshard_step(&self, request: Bytes) -> Result<Body, Status> {
         let (Request { plan, step }, data) = reshard::decode(Body::decode(request)?)?;
         let plan = &plan;
         let sql = self.platform.sql();
-        let stage = self.stage(plan)?;
+        let stage = self.reshard_stage(plan)?;
         // Renew the operator command's lease on the reshard even if the step changes nothing, because shard 0
         // may finish sending its rows long before the other shards. While writes are paused, only progress
         // renews the lease, so that a command that keeps failing cannot prolong the pause.
@@ -53,9 +53,9 @@ impl<P: ObjectPlatform> Host<P> {
                 self.send_changes(plan, progress, Stage::CatchingUp).await?;
             }
             (Step::Receive, Some(Stage::Receiving { pages })) => self.receive_page(plan, pages, data)?,
-            (Step::Freeze, Some(Stage::CatchingUp(progress))) => self.freeze(plan, progress)?,
-            (Step::Drain, Some(Stage::Frozen(_))) => self.drain().await?,
-            (Step::Flush, Some(Stage::Frozen(progress))) => self.flush(plan, progress).await?,
+            (Step::Freeze, Some(Stage::CatchingUp(progress))) => self.freeze_shard(plan, progress)?,
+            (Step::Drain, Some(Stage::Frozen(_))) => self.drain_shard().await?,
+            (Step::Flush, Some(Stage::Frozen(progress))) => self.send_final_changes(plan, progress).await?,
             (Step::Switch { mark }, Some(Stage::Sent | Stage::Receiving { .. })) => {
                 self.switch_shard_count(plan, data, mark)?
             }
@@ -63,10 +63,12 @@ impl<P: ObjectPlatform> Host<P> {
                 self.switch_shard_count(plan, data, mark)?;
             }
             (Step::Prune, Some(Stage::Switched)) => self.start_pruning(plan)?,
-            (Step::Prune, Some(Stage::Pruning { cursor, deleted })) => self.prune(plan, cursor, deleted)?,
+            (Step::Prune, Some(Stage::Pruning { cursor, deleted })) => {
+                self.prune_moved_rows(plan, cursor, deleted)?
+            }
             (Step::Revoke, Some(Stage::Revoked)) => {}
             (Step::Revoke, Some(stage)) if !stage.is_switched() => {
-                self.roll_back_reshard(Job::for_reshard(plan, Stage::Revoked))?;
+                self.roll_back_reshard(MaintenanceJob::for_reshard(plan, Stage::Revoked))?;
             }
             (Step::Revoke, Some(_)) => {
                 return Err(Status::failed_precondition(format!(
@@ -82,7 +84,7 @@ impl<P: ObjectPlatform> Host<P> {
             (Step::Switch { .. } | Step::Prune, _) if self.shard_count() == Some(plan.to) => {}
             _ => return Err(reshard_ended_error()),
         }
-        let stage = self.stage(plan)?;
+        let stage = self.reshard_stage(plan)?;
         // Every other object stores shard 0's high-water mark and deployment record, so a failure to read
         // them must fail the step.
         let (mark, record) = match (self.name, step) {
@@ -111,7 +113,7 @@ impl<P: ObjectPlatform> Host<P> {
         }
         // A delayed `Join` must not freeze a deployment that has since moved on, or overwrite a shard that is
         // serving.
-        let is_old = plan.is_existing(self.name);
+        let is_old = plan.is_preexisting_object(self.name);
         if job.id == plan.id
             || self
                 .shard_count()
@@ -120,7 +122,7 @@ impl<P: ObjectPlatform> Host<P> {
             return Err(reshard_ended_error());
         }
         if self.name != ObjectName::Shard(0) {
-            let current = Layout::fetch(&self.platform).await?.reshard()?;
+            let current = ShardLayout::fetch(&self.platform).await?.reshard_state()?;
             let is_joining = current.is_some_and(|first| first.plan == *plan && first.stage == Stage::Joined);
             if !is_joining || self.job()? != job {
                 return Err(reshard_ended_error());
@@ -130,27 +132,27 @@ impl<P: ObjectPlatform> Host<P> {
             return self.enter_stage(plan, Stage::Joined, &|| Ok(()));
         }
         self.enter_stage(plan, Stage::Receiving { pages: 0 }, &|| Ok(()))?;
-        self.halt();
+        self.halt_program();
         Ok(())
     }
 
     /// Restarts the shard in read-only mode for the last stage of a reshard's copy, which interrupts
     /// in-flight publishes just as a crash would.
-    fn freeze(&self, plan: &Plan, progress: CatchUp) -> Result<(), Status> {
+    fn freeze_shard(&self, plan: &Plan, progress: CatchUpProgress) -> Result<(), Status> {
         self.enter_stage(plan, Stage::Frozen(progress), &|| Ok(()))?;
-        self.halt();
+        self.halt_program();
         Ok(())
     }
 
-    async fn drain(&self) -> Result<(), Status> {
+    async fn drain_shard(&self) -> Result<(), Status> {
         let running = self.ensure_running()?;
-        let Program::Shard(shard) = &running.program else {
+        let ObjectProgram::Shard(shard) = &running.program else {
             return Ok(());
         };
         running.gate.serve(0, pin!(Rc::clone(shard).drain())).await?
     }
 
-    async fn flush(&self, plan: &Plan, progress: CatchUp) -> Result<(), Status> {
+    async fn send_final_changes(&self, plan: &Plan, progress: CatchUpProgress) -> Result<(), Status> {
         match self.send_changes(plan, progress, Stage::Frozen).await? {
             true => Ok(()),
             false => self.enter_stage(plan, Stage::Sent, &|| Ok(())),
@@ -170,10 +172,10 @@ impl<P: ObjectPlatform> Host<P> {
             // after an upgrade.
             self.open_program()?.gate.stop();
         }
-        let is_parent = self.name != ObjectName::Sequencer && plan.is_existing(self.name);
+        let is_parent = self.name != ObjectName::Sequencer && plan.is_preexisting_object(self.name);
         let job = match is_parent {
-            true => Job::for_reshard(plan, Stage::Switched),
-            false => Job::finished(&plan.id),
+            true => MaintenanceJob::for_reshard(plan, Stage::Switched),
+            false => MaintenanceJob::finished(&plan.id),
         };
         self.commit_job(job, &|| {
             deployment_record::store_with_shard_count(sql, record.clone(), plan.to)?;
@@ -197,12 +199,12 @@ impl<P: ObjectPlatform> Host<P> {
         self.enter_stage(plan, Stage::Pruning { cursor, deleted: 0 }, &|| Ok(()))
     }
 
-    fn prune(&self, plan: &Plan, cursor: prune::Cursor, deleted: u64) -> Result<(), Status> {
+    fn prune_moved_rows(&self, plan: &Plan, cursor: prune::Cursor, deleted: u64) -> Result<(), Status> {
         let running = self.ensure_running()?;
         let sql = self.platform.sql();
         // The deletion and the new stage are committed separately. A crash in between only repeats the scan,
         // which then finds nothing to delete.
-        let (next, count) = prune::prune_batch(sql, cursor, &Routing::initial(plan.to), self.index())
+        let (next, count) = prune::prune_batch(sql, cursor, &Routing::initial(plan.to), self.shard_index())
             .map_err(from_sql_error)?;
         let deleted = deleted + count;
         let stage = next.map_or(Stage::Pruned { deleted }, |cursor| Stage::Pruning {
@@ -210,14 +212,14 @@ impl<P: ObjectPlatform> Host<P> {
             deleted,
         });
         self.enter_stage(plan, stage, &|| Ok(()))?;
-        if let Program::Shard(shard) = &running.program {
+        if let ObjectProgram::Shard(shard) = &running.program {
             shard.schedule_archiving();
         }
         Ok(())
     }
 
     fn leave_reshard(&self, plan: &Plan, stage: Option<Stage>) -> Result<(), Status> {
-        let over = Job::finished(&plan.id);
+        let over = MaintenanceJob::finished(&plan.id);
         let sql = self.platform.sql();
         match stage {
             // Record the reshard's id so that a delayed `Join` is rejected, unless another job is in
@@ -232,7 +234,7 @@ impl<P: ObjectPlatform> Host<P> {
     }
 
     /// Rolls an existing object back to serving as it did before the reshard, and persists `job`.
-    fn roll_back_reshard(&self, job: Job) -> Result<(), Status> {
+    fn roll_back_reshard(&self, job: MaintenanceJob) -> Result<(), Status> {
         let was_frozen = self.job()?.is_frozen();
         self.commit_job(job, &|| snapshot::discard(self.platform.sql()))?;
         if was_frozen {
@@ -243,25 +245,25 @@ impl<P: ObjectPlatform> Host<P> {
 
     /// Returns whether this is shard 0 and publishes are still waiting for other objects to switch to the new
     /// shard count. Shard 0 starts pruning only once all of them have switched.
-    pub(super) fn is_switching(&self, job: &Job) -> bool {
+    pub(super) fn is_switching_shard_count(&self, job: &MaintenanceJob) -> bool {
         self.name == ObjectName::Shard(0)
             && job
-                .reshard()
+                .reshard_state()
                 .is_some_and(|reshard| reshard.stage == Stage::Switched)
     }
 
     /// Stops the object's program (the logic that serves its calls) so that the next event reopens it, and
     /// sets an immediate alarm to resume any suspended background work.
     fn restart(&self) {
-        self.halt();
+        self.halt_program();
         self.platform.set_alarm(self.now_ms());
     }
 
     /// Returns this object's stage in the reshard `plan`, or `None` if it has not joined that reshard or has
     /// already left it.
-    pub(super) fn stage(&self, plan: &Plan) -> Result<Option<Stage>, Status> {
+    pub(super) fn reshard_stage(&self, plan: &Plan) -> Result<Option<Stage>, Status> {
         let job = self.job()?;
-        let own = job.reshard().filter(|reshard| reshard.plan == *plan);
+        let own = job.reshard_state().filter(|reshard| reshard.plan == *plan);
         Ok(own.map(|reshard| reshard.stage.clone()))
     }
 
@@ -272,14 +274,14 @@ impl<P: ObjectPlatform> Host<P> {
         stage: Stage,
         change: &dyn Fn() -> Result<(), SqlError>,
     ) -> Result<(), Status> {
-        let job = Job {
+        let job = MaintenanceJob {
             source: self.job()?.source,
-            ..Job::for_reshard(plan, stage)
+            ..MaintenanceJob::for_reshard(plan, stage)
         };
         self.commit_job(job, change)
     }
 
-    pub(super) const fn index(&self) -> u32 {
+    pub(super) const fn shard_index(&self) -> u32 {
         match self.name {
             ObjectName::Shard(index) => index,
             _ => 0,

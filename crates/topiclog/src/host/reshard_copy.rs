@@ -12,24 +12,24 @@ use futures_util::future::join_all;
 use prost::Message;
 
 use super::{
-    Host,
-    changes::ChangeLog,
-    job::Job,
-    pages::{self, PageCapacity},
+    ObjectProgramHost,
+    backup_pages::{self, PageCapacity},
+    change_log::ChangeLog,
+    job::MaintenanceJob,
     snapshot, tables,
 };
 use crate::{
     SERVER_VERSION,
     call_result::{decode_message, decode_request},
     platform::{ObjectName, ObjectPlatform},
-    reshard::{Backlog, CatchUp, Plan, Stage, Step},
-    shard::split,
+    reshard::{Backlog, CatchUpProgress, Plan, Stage, Step},
+    shard::reshard_split,
     status::from_sql_error,
 };
 
 /// The part of a page that is sent to one child shard.
 #[derive(Message)]
-struct ChildPage {
+struct ChildShardPage {
     #[prost(message, required, tag = "1")]
     page: BackupPage,
     /// The keys of deleted rows. A key does not always reveal which shard owns the row, so every child
@@ -38,7 +38,7 @@ struct ChildPage {
     deleted: Vec<Rows>,
 }
 
-impl<P: ObjectPlatform> Host<P> {
+impl<P: ObjectPlatform> ObjectProgramHost<P> {
     pub(super) fn take_snapshot(&self, plan: &Plan) -> Result<(), Status> {
         // Open the program first, which creates or migrates the tables.
         self.open()?;
@@ -46,12 +46,12 @@ impl<P: ObjectPlatform> Host<P> {
             cursor: Vec::new(),
             bytes: 0,
         };
-        let job = Job {
+        let job = MaintenanceJob {
             source: self.source_fingerprint()?,
-            ..Job::for_reshard(plan, stage)
+            ..MaintenanceJob::for_reshard(plan, stage)
         };
         self.commit_job(job, &|| {
-            snapshot::take(self.platform.sql(), split::copied_tables())
+            snapshot::take(self.platform.sql(), reshard_split::copied_tables())
         })
     }
 
@@ -60,14 +60,19 @@ impl<P: ObjectPlatform> Host<P> {
         self.check_source_fingerprint()?;
         let sql = self.platform.sql();
         let mut cursor = decode_message::<BackupCursor>(cursor)?;
-        let page = pages::read(sql, split::copied_tables(), &mut cursor, self.page_capacity())
-            .map_err(from_sql_error)?;
+        let page = backup_pages::read(
+            sql,
+            reshard_split::copied_tables(),
+            &mut cursor,
+            self.page_capacity(),
+        )
+        .map_err(from_sql_error)?;
         if !self.send_page(plan, &page, &[]).await? {
             return Ok(());
         }
-        let bytes = bytes + split::stored_bytes(&page);
+        let bytes = bytes + reshard_split::stored_bytes(&page);
         let stage = match page.is_last {
-            true => Stage::CatchingUp(CatchUp {
+            true => Stage::CatchingUp(CatchUpProgress {
                 page: cursor.page,
                 bytes,
                 backlog: measure_backlog(&self.change_log()?, Backlog::Short, 0).map_err(from_sql_error)?,
@@ -85,8 +90,8 @@ impl<P: ObjectPlatform> Host<P> {
     pub(super) async fn send_changes(
         &self,
         plan: &Plan,
-        before: CatchUp,
-        next: fn(CatchUp) -> Stage,
+        before: CatchUpProgress,
+        next: fn(CatchUpProgress) -> Stage,
     ) -> Result<bool, Status> {
         self.check_source_fingerprint()?;
         let log = self.change_log()?;
@@ -100,7 +105,7 @@ impl<P: ObjectPlatform> Host<P> {
             ..BackupPage::default()
         };
         if self.send_page(plan, &page, &changes.deleted).await? {
-            let after = CatchUp {
+            let after = CatchUpProgress {
                 page: before.page + 1,
                 backlog: measure_backlog(&log, before.backlog, changes.count).map_err(from_sql_error)?,
                 ..before
@@ -113,7 +118,7 @@ impl<P: ObjectPlatform> Host<P> {
     /// Writes a page that this child shard has received from its parent. `written` is the number of pages
     /// written so far. Ignores a duplicate of an earlier page, and fails if a page was skipped.
     pub(super) fn receive_page(&self, plan: &Plan, written: u64, data: Bytes) -> Result<(), Status> {
-        let ChildPage { page, deleted } = decode_request(data)?;
+        let ChildShardPage { page, deleted } = decode_request(data)?;
         if page.number < written {
             return Ok(());
         }
@@ -124,30 +129,35 @@ impl<P: ObjectPlatform> Host<P> {
         }
         let sql = self.platform.sql();
         self.enter_stage(plan, Stage::Receiving { pages: written + 1 }, &|| {
-            pages::delete(sql, &deleted)?;
-            pages::write(sql, &page)
+            backup_pages::delete(sql, &deleted)?;
+            backup_pages::write(sql, &page)
         })
     }
 
     /// Sends each child shard its part of `page`. Returns `false` if a concurrent step, such as a retry of
     /// this one, has changed the stage in the meantime.
     async fn send_page(&self, plan: &Plan, page: &BackupPage, deleted: &[Rows]) -> Result<bool, Status> {
-        let before = self.stage(plan)?;
-        let parts = split::split(self.platform.sql(), page, plan, self.index()).map_err(from_sql_error)?;
+        let before = self.reshard_stage(plan)?;
+        let parts = reshard_split::split_backup_page(self.platform.sql(), page, plan, self.shard_index())
+            .map_err(from_sql_error)?;
         let calls = parts.into_iter().map(|(child, page)| {
             let deleted = deleted.to_vec();
-            let data = ChildPage { page, deleted }.encode_to_vec().into();
+            let data = ChildShardPage { page, deleted }.encode_to_vec().into();
             plan.run_step(&self.platform, ObjectName::Shard(child), Step::Receive, data)
         });
         for sent in join_all(calls).await {
             sent?;
         }
-        Ok(self.stage(plan)? == before)
+        Ok(self.reshard_stage(plan)? == before)
     }
 
     fn change_log(&self) -> Result<ChangeLog<'_, P::Sql>, Status> {
-        ChangeLog::open(self.platform.sql(), split::copied_tables(), self.page_capacity())
-            .map_err(from_sql_error)
+        ChangeLog::open(
+            self.platform.sql(),
+            reshard_split::copied_tables(),
+            self.page_capacity(),
+        )
+        .map_err(from_sql_error)
     }
 
     fn page_capacity(&self) -> PageCapacity {
@@ -178,7 +188,7 @@ impl<P: ObjectPlatform> Host<P> {
     /// Invalidates the reshard's copy: drops the snapshot and its triggers, and makes every later attempt to
     /// send a page fail.
     pub(super) fn invalidate_copy(&self) -> Result<(), Status> {
-        let job = Job {
+        let job = MaintenanceJob {
             source: String::new(),
             ..self.job()?
         };

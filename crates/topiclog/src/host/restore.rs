@@ -10,14 +10,15 @@ use futures_util::future::join_all;
 use prost::Message as _;
 
 use super::{
-    Host,
+    ObjectProgramHost,
     backup::checksum,
-    job::{Job, Phase},
-    pages, snapshot, tables,
+    backup_pages,
+    job::{MaintenanceJob, Phase},
+    snapshot, tables,
 };
 use crate::{
     archive::catalog,
-    command::{self, Body, Command, HighWaterMarks, Step, invalid_field, no_such_object},
+    command::{self, Body, Command, CommandStep, HighWaterMarks, invalid_field, no_such_object},
     deployment_record,
     platform::{ObjectName, ObjectPlatform},
     sequencer::allocator,
@@ -26,7 +27,7 @@ use crate::{
 /// The timeout for the call that starts another restored object, in milliseconds.
 const START_DEADLINE_MS: u32 = 30_000;
 
-impl<P: ObjectPlatform> Host<P> {
+impl<P: ObjectPlatform> ObjectProgramHost<P> {
     /// Stops the program and closes its streams in preparation for the restore `id`, replacing any unfinished
     /// restore. No data is deleted yet.
     ///
@@ -50,19 +51,19 @@ impl<P: ObjectPlatform> Host<P> {
         };
         let high_water = known.merge(own).merge(previous.high_water);
         if previous.id != id {
-            let job = Job {
+            let job = MaintenanceJob {
                 id: id.to_owned(),
                 phase: Phase::Restoring,
                 source: backup.to_owned(),
                 high_water,
                 shard_count,
-                ..Job::default()
+                ..MaintenanceJob::default()
             };
             self.commit_job(job, &|| snapshot::discard(sql))?;
-            self.halt();
+            self.halt_program();
         } else if previous.phase == Phase::Restoring {
             self.commit_job(
-                Job {
+                MaintenanceJob {
                     high_water,
                     ..previous
                 },
@@ -74,14 +75,19 @@ impl<P: ObjectPlatform> Host<P> {
 
     /// Buffers one piece of the next backup page, for a page that is uploaded in several requests.
     pub(super) fn buffer_piece(&self, id: &str, offset: u32, piece: &[u8]) -> Result<(), Status> {
-        self.restore_job(id)?;
+        self.require_restore_job(id)?;
         self.page_assembler.borrow_mut().put(offset as usize, piece)
     }
 
     /// Writes the next page of the backup being restored. If `page` is empty, uses the pieces buffered by
     /// `buffer_piece`. A duplicate page is ignored.
-    pub(super) async fn write_page(&self, id: &str, sha256: &str, page: &Bytes) -> Result<(), Status> {
-        let job = self.restore_job(id)?;
+    pub(super) async fn write_restore_page(
+        &self,
+        id: &str,
+        sha256: &str,
+        page: &Bytes,
+    ) -> Result<(), Status> {
+        let job = self.require_restore_job(id)?;
         let sql = self.platform.sql();
         let page = if page.is_empty() {
             self.page_assembler.take().finish(sha256)?
@@ -109,9 +115,9 @@ impl<P: ObjectPlatform> Host<P> {
                 ),
             ));
         }
-        let segment = self.put_segment(&page).await?;
+        let segment = self.restore_segment(&page).await?;
         // A retry of this call, or another restore, may have run while the segment was being written.
-        if self.restore_job(id)?.pages != job.pages {
+        if self.require_restore_job(id)?.pages != job.pages {
             return Ok(());
         }
         let phase = if page.is_last {
@@ -120,13 +126,13 @@ impl<P: ObjectPlatform> Host<P> {
             Phase::Restoring
         };
         self.commit_job(
-            Job {
+            MaintenanceJob {
                 phase,
                 pages: job.pages + 1,
                 ..job.clone()
             },
             &|| {
-                pages::write(sql, &page)?;
+                backup_pages::write(sql, &page)?;
                 if let Some((id, location, name)) = &segment {
                     catalog::relocate(sql, *id, *location, name)?;
                 }
@@ -149,11 +155,13 @@ impl<P: ObjectPlatform> Host<P> {
     /// here. With no deployment record, it rejects calls with a *moved* (wrong shard count) error until a
     /// reshard needs it.
     pub(super) fn check_restored(&self, id: &str) -> Result<(), Status> {
-        let job = self.restore_job(id)?;
+        let job = self.require_restore_job(id)?;
         match job.phase {
             Phase::Restoring if self.name.is_surplus(job.shard_count) => {
                 let phase = Phase::Restored;
-                self.commit_job(Job { phase, ..job }, &|| tables::drop_all(self.platform.sql()))?;
+                self.commit_job(MaintenanceJob { phase, ..job }, &|| {
+                    tables::drop_all(self.platform.sql())
+                })?;
                 self.open_program()?.gate.stop();
             }
             Phase::Restoring => return Err(Status::failed_precondition("pages of the backup are missing")),
@@ -165,22 +173,27 @@ impl<P: ObjectPlatform> Host<P> {
 
     /// Finishes a restore by starting the objects named in `others`, and then this one. Their names are
     /// persisted first, so that the alarm can finish the work if the call is interrupted.
-    pub(super) async fn start_others_then_self(&self, id: &str, others: &[String]) -> Result<(), Status> {
-        let job = self.restore_job(id)?;
+    pub(super) async fn start_all_restored_objects(&self, id: &str, others: &[String]) -> Result<(), Status> {
+        let job = self.require_restore_job(id)?;
         if job.phase == Phase::Restored && !others.is_empty() {
             let phase = Phase::Starting(others.to_vec());
-            self.commit_job(Job { phase, ..job }, &|| Ok(()))?;
+            self.commit_job(MaintenanceJob { phase, ..job }, &|| Ok(()))?;
         }
         if let Phase::Starting(others) = self.job()?.phase {
-            let started = join_all(others.iter().map(|name| self.start_other(id, name))).await;
+            let started = join_all(
+                others
+                    .iter()
+                    .map(|name| self.start_other_restored_object(id, name)),
+            )
+            .await;
             started.into_iter().collect::<Result<(), Status>>()?;
         }
-        self.start_restored(id)
+        self.start_this_restored_object(id)
     }
 
-    async fn start_other(&self, id: &str, name: &str) -> Result<(), Status> {
+    async fn start_other_restored_object(&self, id: &str, name: &str) -> Result<(), Status> {
         let object = ObjectName::parse(name).ok_or_else(|| no_such_object(name))?;
-        let step = Step::RestoreStart {
+        let step = CommandStep::RestoreStart {
             restore: id.to_owned(),
             others: Vec::new(),
         };
@@ -190,13 +203,13 @@ impl<P: ObjectPlatform> Host<P> {
     }
 
     /// Ends the restore `id` on this object, so that its program can serve again.
-    fn start_restored(&self, id: &str) -> Result<(), Status> {
-        let job = self.restore_job(id)?;
+    fn start_this_restored_object(&self, id: &str) -> Result<(), Status> {
+        let job = self.require_restore_job(id)?;
         if matches!(job.phase, Phase::Restored | Phase::Starting(_)) {
             // Open the program briefly to migrate its tables, in case of an upgrade since they were checked.
             self.open_program()?.gate.stop();
             self.commit_job(
-                Job {
+                MaintenanceJob {
                     phase: Phase::Over,
                     high_water: HighWaterMarks::default(),
                     ..job
@@ -213,7 +226,7 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    fn restore_job(&self, id: &str) -> Result<Job, Status> {
+    fn require_restore_job(&self, id: &str) -> Result<MaintenanceJob, Status> {
         let job = self.job()?;
         match job.id == id {
             true => Ok(job),

@@ -23,7 +23,7 @@ pub(crate) enum Backlog {
     /// The remaining changes fit in one page, so pausing publishes to send them would be brief.
     Short,
     /// The remaining changes need more than one page.
-    Long(Round),
+    Long(CatchUpRound),
     /// New changes arrive about as fast as they are sent, or faster. Sending another page starts a new
     /// attempt to catch up.
     Stuck { changes: u64 },
@@ -31,7 +31,7 @@ pub(crate) enum Backlog {
 
 /// A parent shard's progress since it last counted its backlog of changes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Round {
+pub(crate) struct CatchUpRound {
     counted: u64,
     sent: u64,
     pages: u32,
@@ -60,7 +60,7 @@ impl Backlog {
 
     /// Estimates how many changes are left to send, for reporting to the operator. Changes made since the
     /// last count are not included.
-    pub(crate) const fn changes(self) -> u64 {
+    pub(crate) const fn remaining_changes(self) -> u64 {
         match self {
             Self::Short => 0,
             Self::Long(round) => round.counted.saturating_sub(round.sent),
@@ -69,10 +69,10 @@ impl Backlog {
     }
 
     fn new_round(counted: u64, lost_before: u32) -> Self {
-        Self::Long(Round {
+        Self::Long(CatchUpRound {
             counted,
             lost_before,
-            ..Round::default()
+            ..CatchUpRound::default()
         })
     }
 }

@@ -83,9 +83,9 @@ impl<'a, P: Platform> Driver<'a, P> {
         match stage {
             Stage::Sending { .. } | Stage::CatchingUp(_) => self.copy(stage).await,
             Stage::Frozen(_) | Stage::Sent => self.pause().await,
-            Stage::Switched => self.switch(self.platform.now_ns()).await,
+            Stage::Switched => self.switch_shard_count(self.platform.now_ns()).await,
             Stage::Pruning { .. } | Stage::Pruned { .. } => self.prune().await,
-            _ => self.join().await,
+            _ => self.start_copying().await,
         }
     }
 
@@ -93,10 +93,10 @@ impl<'a, P: Platform> Driver<'a, P> {
     /// count.
     pub(crate) async fn abort(&self) -> Result<(), Status> {
         self.run_step(&[FIRST_SHARD], Step::Revoke).await?;
-        self.end().await
+        self.end_reshard().await
     }
 
-    async fn join(&self) -> Result<Progress, Status> {
+    async fn start_copying(&self) -> Result<Progress, Status> {
         self.run_step(&self.other_objects(), Step::Join).await?;
         self.run_step(&self.parents(), Step::Send).await?;
         Ok(Progress::Copying { bytes: 0 })
@@ -169,7 +169,7 @@ impl<'a, P: Platform> Driver<'a, P> {
             let stages = self.run_step(&self.parents(), Step::Flush).await?;
             let is_sent = |stage: &Stage| *stage == Stage::Sent || stage.is_switched();
             if stages.iter().all(|stage| stage.as_ref().is_some_and(is_sent)) {
-                return self.switch(started_ns).await;
+                return self.switch_shard_count(started_ns).await;
             }
             changes = total_changes(&backlogs(&stages).unwrap_or_default());
         }
@@ -182,7 +182,7 @@ impl<'a, P: Platform> Driver<'a, P> {
     /// The Sequencer switches last, and until then no shard is allocated ids under the new count. By the time
     /// a topic receives its first envelope on its new shard, the old shard has therefore closed its streams
     /// and rejects reads routed by the old count.
-    async fn switch(&self, paused_at_ns: u64) -> Result<Progress, Status> {
+    async fn switch_shard_count(&self, paused_at_ns: u64) -> Result<Progress, Status> {
         let first = self
             .plan
             .run_step(self.platform, FIRST_SHARD, Step::Switch { mark: 0 }, Bytes::new());
@@ -211,7 +211,7 @@ impl<'a, P: Platform> Driver<'a, P> {
                 .iter()
                 .all(|stage| matches!(stage, Some(Stage::Pruned { .. }) | None))
             {
-                self.end().await?;
+                self.end_reshard().await?;
                 break;
             }
             self.throttle(started_ns, PRUNE_THROTTLE_FACTOR).await;
@@ -219,7 +219,7 @@ impl<'a, P: Platform> Driver<'a, P> {
         Ok(Progress::Pruning { deleted })
     }
 
-    async fn end(&self) -> Result<(), Status> {
+    async fn end_reshard(&self) -> Result<(), Status> {
         self.run_step(&self.other_objects(), Step::End).await?;
         self.run_step(&[FIRST_SHARD], Step::End).await.map(drop)
     }
@@ -276,7 +276,7 @@ fn backlogs(stages: &[Option<Stage>]) -> Option<Vec<Backlog>> {
 }
 
 fn total_changes(backlogs: &[Backlog]) -> u64 {
-    backlogs.iter().map(|backlog| backlog.changes()).sum()
+    backlogs.iter().map(|backlog| backlog.remaining_changes()).sum()
 }
 
 fn copied_bytes(stages: &[Option<Stage>]) -> u64 {

@@ -6,12 +6,12 @@
 //! has changed in the meantime. Publishes are paused only for the final changes.
 //!
 //! - `driver` sequences the steps. Start there; `backlog` decides when the pause can start;
-//! - `backend::reshard` runs the driver for the operator's command, and `host::takeover` runs it if that
+//! - `backend::reshard` runs the driver for the operator's command, and `host::job_takeover` runs it if that
 //!   command dies;
-//! - `host::reshard` runs a step on one object and persists the object's stage; `host::copying` transfers the
+//! - `host::reshard` runs a step on one object and persists the object's stage; `host::reshard_copy` transfers the
 //!   rows;
-//! - `shard::split` decides where each row goes, and `shard::prune` deletes it from the parent;
-//! - `shard::archiving::loan` lets a new shard read archived bodies from its parent's archive.
+//! - `shard::reshard_split` decides where each row goes, and `shard::prune` deletes it from the parent;
+//! - `shard::archiving::borrowed_segments` lets a new shard read archived bodies from its parent's archive.
 
 mod backlog;
 mod driver;
@@ -66,7 +66,7 @@ impl Plan {
     }
 
     /// Returns whether `object` was already part of the deployment before this reshard.
-    pub(crate) fn is_existing(&self, object: ObjectName) -> bool {
+    pub(crate) fn is_preexisting_object(&self, object: ObjectName) -> bool {
         match object {
             ObjectName::Shard(index) => index < self.from,
             _ => self.from > 1,
@@ -106,9 +106,9 @@ pub(crate) enum Stage {
     /// `bytes` estimates how much storage has been read so far.
     Sending { cursor: Vec<u8>, bytes: u64 },
     /// A parent shard is sending the rows that have changed since its snapshot.
-    CatchingUp(CatchUp),
+    CatchingUp(CatchUpProgress),
     /// A parent shard is sending its final changes. It serves reads but rejects writes.
-    Frozen(CatchUp),
+    Frozen(CatchUpProgress),
     /// A parent shard has sent its children all their rows, and still rejects writes.
     Sent,
     /// A new object is receiving its data, with its program stopped. `pages` is the number of pages received
@@ -129,7 +129,7 @@ pub(crate) enum Stage {
 
 /// A parent shard's progress in sending the changes made since its snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct CatchUp {
+pub(crate) struct CatchUpProgress {
     /// The number of the next page to send.
     pub(crate) page: u64,
     /// The estimated storage size of the snapshot, in bytes.
@@ -162,7 +162,7 @@ impl Stage {
 
 /// An object's state in an unfinished reshard.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Reshard {
+pub(crate) struct ReshardState {
     pub(crate) plan: Plan,
     pub(crate) stage: Stage,
 }

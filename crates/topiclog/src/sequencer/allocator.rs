@@ -49,7 +49,7 @@ struct ShardState {
     call: u64,
     /// The ids granted to the shard's latest allocation call. Kept for as long as the shard may still store
     /// them or retry the call.
-    granted: Option<Grant>,
+    granted: Option<GrantedIds>,
     /// Ids granted to earlier calls that the shard may still store.
     open: Vec<IdRange>,
     /// Whether the shard has sent a report that carries the allocator's current epoch (restart counter).
@@ -57,7 +57,7 @@ struct ShardState {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Grant {
+struct GrantedIds {
     first: u64,
     first_ns: u64,
     count: u32,
@@ -101,7 +101,7 @@ impl Allocator {
             shards: (0..shard_count).map(|_| ShardState::default()).collect(),
             boundary: 0,
         };
-        allocator.persist(sql, mark)?;
+        allocator.persist_high_water_mark(sql, mark)?;
         Ok(allocator)
     }
 
@@ -148,7 +148,7 @@ impl Allocator {
                     "the allocation call has been superseded by a later one",
                 ));
             }
-            (false, _) => self.grant(sql, report, request.count, request.earliest_ns)?,
+            (false, _) => self.grant_ids(sql, report, request.count, request.earliest_ns)?,
         };
         Ok(AllocateResponse {
             first: grant.first,
@@ -235,26 +235,27 @@ impl Allocator {
             .ok_or_else(|| Status::internal(format!("there is no shard {shard}")))
     }
 
-    fn grant(
+    fn grant_ids(
         &mut self,
         sql: &impl Sql,
         report: &ShardReport,
         count: u32,
         earliest_ns: u64,
-    ) -> Result<Grant, Status> {
+    ) -> Result<GrantedIds, Status> {
         let last = self.next - 1 + u64::from(count);
         if last > self.mark {
             let mark = last.saturating_add(MARK_STEP).min(SEQUENCE_ID_MAX);
             if last > mark {
                 return Err(Status::internal("the sequence ids are exhausted"));
             }
-            self.persist(sql, mark).map_err(status::from_sql_error)?;
+            self.persist_high_water_mark(sql, mark)
+                .map_err(status::from_sql_error)?;
         }
         assert!(
             last <= self.mark,
             "the stored mark must cover every id handed out"
         );
-        let grant = Grant {
+        let grant = GrantedIds {
             first: if count == 0 { 0 } else { self.next },
             first_ns: self.clock.allocate(count, earliest_ns),
             count,
@@ -275,7 +276,7 @@ impl Allocator {
 
     /// Persists the epoch and the high-water mark. The platform holds back all later output until they are
     /// durable.
-    fn persist(&mut self, sql: &impl Sql, mark: u64) -> Result<(), SqlError> {
+    fn persist_high_water_mark(&mut self, sql: &impl Sql, mark: u64) -> Result<(), SqlError> {
         sql.execute(
             "INSERT INTO sequencer (id, epoch, mark) VALUES (1, ?1, ?2) \
              ON CONFLICT (id) DO UPDATE SET epoch = ?1, mark = ?2",
@@ -307,7 +308,7 @@ pub(crate) fn skip_lost_ids(sql: &impl Sql, mark_before_restore: u64, now_ms: u6
 /// it.
 pub(crate) fn raise_high_water_mark(sql: &impl Sql, mark: u64) -> Result<(), SqlError> {
     let mark = mark.max(load_high_water_mark(sql)?);
-    Allocator::open(sql, 0)?.persist(sql, mark)
+    Allocator::open(sql, 0)?.persist_high_water_mark(sql, mark)
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 //! single shard, shard 0 does this work (see [`crate::shard`]) and this object does not exist.
 
 pub(crate) mod allocator;
-pub(crate) mod operator;
+pub(crate) mod operator_status;
 
 use std::{
     cell::{RefCell, RefMut},
@@ -22,9 +22,9 @@ use crate::{
     Configuration,
     call_result::{self, CallResult, EncodedResponse, decode_request},
     deployment_record::{self, DeploymentRecordStore},
+    migration::{self, OpenError, Schema},
     platform::{ObjectName, ObjectPlatform},
     status,
-    storage::{self, OpenError, Schema},
 };
 use allocator::Allocator;
 pub use allocator::{ALLOCATION_COUNT_MAX, MARK_STEP, SEQUENCE_ID_MAX};
@@ -54,7 +54,7 @@ impl<P: ObjectPlatform> Sequencer<P> {
     /// # Errors
     /// [`OpenError`]; opening can be retried.
     pub fn open(platform: P, configuration: Rc<Configuration>) -> Result<Rc<Self>, OpenError> {
-        storage::migrate(platform.sql(), &SCHEMA)?;
+        migration::migrate(platform.sql(), &SCHEMA)?;
         let deployment_record =
             DeploymentRecordStore::open(platform.clone(), configuration, ObjectName::Sequencer)?;
         Ok(Rc::new(Self {
@@ -124,7 +124,7 @@ impl<P: ObjectPlatform> Sequencer<P> {
         for report in reports.into_iter().flatten() {
             allocator.apply_report(&report)?;
         }
-        Ok(operator::build_status(&record, &mut allocator))
+        Ok(operator_status::build_status(&record, &mut allocator))
     }
 
     /// Requests a shard's report of its open ids (those allocated to it that it may still store). Returns

@@ -19,8 +19,8 @@ use conclave_proto::conclave::internal::v1::{
 };
 use prost::Message as _;
 
-use super::{output::FRAME_ENVELOPES_MAX, registrations::RegistrationId, state_machine::Session};
-use crate::{meta::envelope_topic, sequencer::SEQUENCE_ID_MAX};
+use super::{output_queue::FRAME_ENVELOPES_MAX, registrations::RegistrationId, state_machine::Session};
+use crate::{envelope_meta::envelope_topic, sequencer::SEQUENCE_ID_MAX};
 
 /// Maximum topics per read.
 const READ_TOPICS: usize = 1_024;
@@ -76,12 +76,17 @@ impl Session {
             self.registrations.requeue_front(*id);
         }
         for ((id, wanted), run) in read.requested.into_iter().zip(page.runs) {
-            self.deliver_run(id, wanted, run)?;
+            self.deliver_history_run(id, wanted, run)?;
         }
         Ok(())
     }
 
-    fn deliver_run(&mut self, id: RegistrationId, head_at_request: u64, run: Run) -> Result<(), Status> {
+    fn deliver_history_run(
+        &mut self,
+        id: RegistrationId,
+        head_at_request: u64,
+        run: Run,
+    ) -> Result<(), Status> {
         // Deliver nothing if the registration was removed during the read (API-253).
         let Some(registration) = self.registrations.get(id) else {
             return Ok(());
@@ -101,7 +106,7 @@ impl Session {
         self.registrations.mark_delivered(id, delivered);
         let has_more = run.has_more || taken < ids.len();
         if has_more {
-            self.registrations.record_available(id, delivered + 1);
+            self.registrations.record_available_sequence_id(id, delivered + 1);
         } else if delivered < head_at_request {
             return Err(Status::unavailable(
                 "an envelope was deleted before it could be delivered",
@@ -118,17 +123,17 @@ impl Session {
         let mut skipped_bytes = 0;
         for link in push.links {
             let bytes = link.encoded_len();
-            if !self.deliver_pushed(link, bytes, now_ns)? {
+            if !self.deliver_pushed_envelope(link, bytes, now_ns)? {
                 skipped_bytes += bytes.next_multiple_of(1_024);
             }
         }
-        self.charges.pay_skipped(skipped_bytes)
+        self.charges.pay_skipped_bytes(skipped_bytes)
     }
 
     /// Delivers one pushed envelope if it is next on its topic and the limits allow it, and otherwise leaves
     /// it to a later read. Returns whether it was charged to the caller's rate limits; if not, it must be
     /// charged as skipped.
-    fn deliver_pushed(&mut self, link: Link, bytes: usize, now_ns: u64) -> Result<bool, Status> {
+    fn deliver_pushed_envelope(&mut self, link: Link, bytes: usize, now_ns: u64) -> Result<bool, Status> {
         let stored = link.stored.unwrap_or_default();
         let Some(id) = self.registrations.find(envelope_topic(&stored)) else {
             return Ok(false);
@@ -146,13 +151,13 @@ impl Session {
             true => self.charges.pay_delivery(bytes),
             // While the stream lags for lack of memory, charge the rate limit for live delivery instead of
             // the one for skipped envelopes, because exhausting the latter ends streams.
-            false => self.memory.lag.is_lagging() && self.charges.try_pay(TransferKind::Live, bytes),
+            false => self.memory.lag.is_lagging() && self.charges.try_pay_transfer(TransferKind::Live, bytes),
         };
         if is_due && is_paid && self.reserve_output(bytes, now_ns) {
             self.output.push_live(stored)?;
             self.registrations.mark_delivered(id, sequence_id);
         } else {
-            self.registrations.record_available(id, sequence_id);
+            self.registrations.record_available_sequence_id(id, sequence_id);
             if !is_paid {
                 self.mute_if_flooded(id, bytes.next_multiple_of(1_024));
             }

@@ -12,7 +12,7 @@ use super::{
     driver::{Timer, start_timer},
     state_machine::Session,
 };
-use crate::{callers::Meter, platform::Platform};
+use crate::{callers::CallerMeter, platform::Platform};
 
 /// The period covered by one payment of rent (the recurring charge for an open stream), in milliseconds.
 const RENT_PERIOD_MS: u32 = 60_000;
@@ -24,8 +24,8 @@ const SKIPPED_OVERDRAFT_MS_MAX: u64 = 4_000;
 
 /// The rate-limit accounting of one stream. The default value charges nothing.
 #[derive(Debug, Default)]
-pub(crate) struct Charges {
-    meter: Meter,
+pub(crate) struct StreamCharges {
+    meter: CallerMeter,
     /// The units of rent (the per-minute charge for an open stream) already paid in the current period.
     paid: usize,
     /// The delay before the next catch-up read is attempted, in milliseconds. Set while catch-up is waiting
@@ -33,10 +33,10 @@ pub(crate) struct Charges {
     pub(super) read_delay_ms: Option<u32>,
 }
 
-impl Charges {
+impl StreamCharges {
     /// Checks that the caller may subscribe to a new stream's initial `topics`, and pays the first period's
     /// rent (the per-minute charge for an open stream).
-    pub(crate) fn open(meter: Meter, topics: &[TopicPosition]) -> Result<Self, Status> {
+    pub(crate) fn open(meter: CallerMeter, topics: &[TopicPosition]) -> Result<Self, Status> {
         let mut charges = Self {
             meter,
             ..Self::default()
@@ -48,7 +48,7 @@ impl Charges {
 
     /// Pays the stream's rent (the per-minute charge for staying open) for the next period. An error ends the
     /// stream.
-    fn renew(&mut self, topic_count: usize) -> Result<(), Status> {
+    fn pay_next_period(&mut self, topic_count: usize) -> Result<(), Status> {
         self.meter.check_not_suspended()?;
         self.paid = 0;
         self.pay_rent(topic_count)
@@ -56,7 +56,7 @@ impl Charges {
 
     /// Checks and pays for an update that adds the `new` topics and leaves the stream with `topic_count` in
     /// total. An error ends the stream.
-    pub(super) fn update(&mut self, new: &[TopicPosition], topic_count: usize) -> Result<(), Status> {
+    pub(super) fn pay_update(&mut self, new: &[TopicPosition], topic_count: usize) -> Result<(), Status> {
         self.check_new_topics(new)?;
         self.pay_rent(topic_count)?;
         // If this is rate limited, report a delay long enough for two requests, because the client must
@@ -86,11 +86,11 @@ impl Charges {
     /// Returns `false` if both limits are exhausted, in which case the topic must catch up by reading. A
     /// flooded topic therefore stays behind, which leaves the live limit for the caller's other topics.
     pub(super) fn pay_delivery(&self, bytes: usize) -> bool {
-        self.try_pay(TransferKind::Live, bytes) || self.try_pay(TransferKind::Read, bytes)
+        self.try_pay_transfer(TransferKind::Live, bytes) || self.try_pay_transfer(TransferKind::Read, bytes)
     }
 
     /// Charges `bytes` to the rate limit for `flow` if the limit allows it, and returns whether it did.
-    pub(super) fn try_pay(&self, flow: TransferKind, bytes: usize) -> bool {
+    pub(super) fn try_pay_transfer(&self, flow: TransferKind, bytes: usize) -> bool {
         let paid = self
             .meter
             .try_spend(Category::Transfer(flow), bytes.div_ceil(1_024));
@@ -100,7 +100,7 @@ impl Charges {
     /// Charges the caller's rate limit for `bytes` of new envelopes that a shard pushed but the stream
     /// skipped. An error ends the stream, because [muting](super::muting) would stop the pushes for only one
     /// topic of one stream at a time.
-    pub(super) fn pay_skipped(&self, bytes: usize) -> Result<(), Status> {
+    pub(super) fn pay_skipped_bytes(&self, bytes: usize) -> Result<(), Status> {
         let category = Category::Transfer(TransferKind::Skipped);
         let kib = bytes.div_ceil(1_024);
         self.meter.spend(category, kib).inspect_err(|_| {
@@ -155,7 +155,7 @@ impl ChargeTimers {
                 .is_some()
         };
         while session.charges.meter.has_payer() && has_passed(&mut self.rent, RENT_PERIOD_MS) {
-            session.charges.renew(session.registrations.count())?;
+            session.charges.pay_next_period(session.registrations.count())?;
         }
         while let Some(delay_ms) = session.charges.read_delay_ms
             && has_passed(&mut self.read, delay_ms)
@@ -177,15 +177,15 @@ mod tests {
     use conclave_proto::conclave::internal::v1::AccessList;
 
     use super::*;
-    use crate::{Configuration, callers::Callers};
+    use crate::{Configuration, callers::CallerState};
 
     #[test]
     fn a_page_beyond_the_transfer_limit_delays_the_next_read() {
         let mut configuration = Configuration::default();
         configuration.rates.set("TRANSFER", "60/60").expect("valid rates");
-        let callers = Rc::new(RefCell::new(Callers::new(&configuration)));
+        let callers = Rc::new(RefCell::new(CallerState::new(&configuration)));
         let caller = Caller::with_account(CallerId::api_key("app"), None);
-        let mut charges = Charges::open(Meter::new(&callers, &caller, || 0), &[]).expect("opens");
+        let mut charges = StreamCharges::open(CallerMeter::new(&callers, &caller, || 0), &[]).expect("opens");
         assert!(charges.pay_read());
         charges.pay_page(100 << 10);
         assert_eq!((charges.pay_read(), charges.read_delay_ms), (false, Some(42_000)));
@@ -193,13 +193,13 @@ mod tests {
 
     #[test]
     fn one_flood_on_many_streams_stops_their_address_for_seconds_and_its_neighbours_not_at_all() {
-        let callers = Rc::new(RefCell::new(Callers::new(&Configuration::default())));
+        let callers = Rc::new(RefCell::new(CallerState::new(&Configuration::default())));
         let meter = |address: &str| {
             let caller = Caller::anonymous(CallerId::address(address.parse().expect("an address")));
-            Meter::new(&callers, &caller, || 0)
+            CallerMeter::new(&callers, &caller, || 0)
         };
-        let charges = Charges::open(meter("2001:db8:1:1::1"), &[]).expect("opens");
-        let ended = (0..1_000).filter(|_| charges.pay_skipped(4 << 20).is_err());
+        let charges = StreamCharges::open(meter("2001:db8:1:1::1"), &[]).expect("opens");
+        let ended = (0..1_000).filter(|_| charges.pay_skipped_bytes(4 << 20).is_err());
         assert!(ended.count() > 900);
         let wait_ms = |address| meter(address).delay_ms(Category::Transfer(TransferKind::Skipped), 1);
         assert!((SKIPPED_OVERDRAFT_MS_MAX..5_000).contains(&wait_ms("2001:db8:1:1::1")));
@@ -210,8 +210,8 @@ mod tests {
     fn a_stream_ends_at_its_next_rent_after_its_device_is_retired() {
         let mut caller = Caller::anonymous(CallerId::address([192, 0, 2, 1].into()));
         caller.set_proven_agent(AgentId::from_bytes([1; 16]));
-        let callers = Rc::new(RefCell::new(Callers::new(&Configuration::default())));
-        let mut charges = Charges::open(Meter::new(&callers, &caller, || 0), &[]).expect("opens");
+        let callers = Rc::new(RefCell::new(CallerState::new(&Configuration::default())));
+        let mut charges = StreamCharges::open(CallerMeter::new(&callers, &caller, || 0), &[]).expect("opens");
         for (retired, expected) in [(2, Ok(())), (1, Err(conclave_limits::device_retired()))] {
             let list = AccessList {
                 retired: vec![vec![retired; 16].into()],
@@ -219,7 +219,7 @@ mod tests {
             };
             let number = callers.borrow_mut().access.start_fetch(0, 0).expect("begins");
             callers.borrow_mut().access.finish_fetch(number, Some(list));
-            assert_eq!(charges.renew(0), expected);
+            assert_eq!(charges.pay_next_period(0), expected);
         }
     }
 
@@ -229,16 +229,17 @@ mod tests {
         let mut caller = Caller::with_account(CallerId::api_key("app"), Some(address));
         caller.set_proven_agent(AgentId::from_bytes([1; 16]));
         for suspended in caller.charged_ids().chain(caller.address().cloned()) {
-            let callers = Rc::new(RefCell::new(Callers::new(&Configuration::default())));
-            let mut charges = Charges::open(Meter::new(&callers, &caller, || 0), &[]).expect("opens");
-            assert_eq!(charges.renew(0), Ok(()));
+            let callers = Rc::new(RefCell::new(CallerState::new(&Configuration::default())));
+            let mut charges =
+                StreamCharges::open(CallerMeter::new(&callers, &caller, || 0), &[]).expect("opens");
+            assert_eq!(charges.pay_next_period(0), Ok(()));
             let list = AccessList {
                 suspended: vec![suspended.to_string()],
                 ..AccessList::default()
             };
             callers.borrow_mut().access.finish_fetch(1, Some(list));
             assert_eq!(
-                charges.renew(0).map_err(|status| status.code),
+                charges.pay_next_period(0).map_err(|status| status.code),
                 Err(Code::PermissionDenied)
             );
         }

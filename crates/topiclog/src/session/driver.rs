@@ -3,7 +3,7 @@
 //!
 //! A background task continuously drains the shard connections, so that data for a slow client is buffered in
 //! the session's bounded queue rather than by the platform. The client side takes response frames and submits
-//! requests through [`Requests`]. Both sides share one cell. Dropping the client side closes all shard
+//! requests through [`RequestSender`]. Both sides share one cell. Dropping the client side closes all shard
 //! connections directly, because the task may never be polled again.
 
 mod eviction;
@@ -28,8 +28,8 @@ use futures_util::{
 
 use super::{
     StreamSession,
-    charges::{ChargeTimers, Charges},
-    memory::Memory,
+    charges::{ChargeTimers, StreamCharges},
+    memory::SessionMemory,
     state_machine::{STALL_CHECK_MS, Session},
 };
 use crate::{
@@ -37,8 +37,8 @@ use crate::{
     platform::{CallError, Platform, Upstream as _},
     routing::Routing,
 };
-use eviction::SharedCell;
-pub use requests::Requests;
+use eviction::SharedStateCell;
+pub use requests::RequestSender;
 pub use shard_links::ShardLinks;
 
 /// Maximum concurrent attempts to connect to shards. The production runtime allows only six requests to wait
@@ -50,19 +50,19 @@ const MESSAGES_PER_POLL: usize = 64;
 const START_DEADLINE_MS: u32 = 10_000;
 
 pub(super) type Timer = Pin<Box<dyn Future<Output = ()>>>;
-type Connecting<U> = Pin<Box<dyn Future<Output = (usize, Result<U, CallError>)>>>;
+type ConnectFuture<U> = Pin<Box<dyn Future<Output = (usize, Result<U, CallError>)>>>;
 
 /// The connection to one shard. Messages are buffered until it is open.
-enum Link<U> {
+enum LinkState<U> {
     Opening(Vec<Vec<u8>>),
     Open(U),
 }
 
-struct Shared<P: Platform> {
+struct SharedState<P: Platform> {
     platform: P,
     session: Session,
     /// The connections to shards, indexed by link index.
-    links: Vec<Link<P::Upstream>>,
+    links: Vec<LinkState<P::Upstream>>,
     /// The connections that have yet to be attempted, as `(link_index, shard)` pairs.
     unconnected: VecDeque<(usize, u32)>,
     /// The error to return after the queued frames.
@@ -75,7 +75,7 @@ struct Shared<P: Platform> {
 
 /// The client side of a stream, which yields its response frames.
 pub(super) struct Driver<P: Platform> {
-    shared: Rc<SharedCell<P>>,
+    shared: Rc<SharedStateCell<P>>,
 }
 
 /// Opens a SubscribeStatic stream. Resolves when its Started frame is ready.
@@ -83,9 +83,9 @@ pub(crate) async fn open_static<P: Platform>(
     platform: &P,
     configuration: &Configuration,
     routing: &Routing,
-    memory: Memory,
+    memory: SessionMemory,
     plan: SubscribeStaticPlan,
-    charges: Charges,
+    charges: StreamCharges,
     deadline_ms: Option<u32>,
 ) -> Result<StreamSession<P>, Status> {
     let mut session = Session::new_static(plan, configuration, routing, platform.now_ns())?;
@@ -108,17 +108,17 @@ pub(crate) fn open_bidirectional<P: Platform>(
     platform: &P,
     configuration: &Configuration,
     routing: &Routing,
-    memory: Memory,
+    memory: SessionMemory,
     router_instance: Option<String>,
-    charges: Charges,
+    charges: StreamCharges,
     deadline_ms: Option<u32>,
-) -> Result<(StreamSession<P>, Requests<P>), Status> {
+) -> Result<(StreamSession<P>, RequestSender<P>), Status> {
     let mut session = Session::new_bidirectional(configuration, routing, platform.now_ns())?;
     session.router_instance.clone_from(&router_instance);
     session.memory = memory;
     session.check_memory(platform.now_ns())?;
     let driver = start(platform, session, charges, configuration, deadline_ms);
-    let requests = Requests {
+    let requests = RequestSender {
         shared: Rc::downgrade(&driver.shared),
     };
     Ok((StreamSession::from_driver(driver, router_instance), requests))
@@ -127,12 +127,12 @@ pub(crate) fn open_bidirectional<P: Platform>(
 fn start<P: Platform>(
     platform: &P,
     mut session: Session,
-    charges: Charges,
+    charges: StreamCharges,
     configuration: &Configuration,
     deadline_ms: Option<u32>,
 ) -> Driver<P> {
     session.charges = charges;
-    let shared = Rc::new(SharedCell::new(Shared {
+    let shared = Rc::new(SharedStateCell::new(SharedState {
         platform: platform.clone(),
         session,
         links: Vec::new(),
@@ -236,17 +236,17 @@ impl<P: Platform> Drop for Driver<P> {
     }
 }
 
-impl<P: Platform> Shared<P> {
+impl<P: Platform> SharedState<P> {
     /// Queues the session's new connections and sends its outgoing messages.
     fn flush(&mut self) {
         for shard in self.session.take_shards_to_connect() {
             self.unconnected.push_back((self.links.len(), shard));
-            self.links.push(Link::Opening(Vec::new()));
+            self.links.push(LinkState::Opening(Vec::new()));
         }
         for (link_index, message) in self.session.take_outbox() {
             match self.links.get_mut(link_index) {
-                Some(Link::Open(upstream)) => upstream.send(message),
-                Some(Link::Opening(unsent)) => unsent.push(message),
+                Some(LinkState::Open(upstream)) => upstream.send(message),
+                Some(LinkState::Opening(unsent)) => unsent.push(message),
                 None => {}
             }
         }
@@ -259,9 +259,9 @@ impl<P: Platform> Shared<P> {
         opened: Result<P::Upstream, CallError>,
     ) -> Result<(), Status> {
         let upstream = opened?;
-        if let Some(link @ Link::Opening(_)) = self.links.get_mut(link_index)
-            && let Link::Opening(unsent) = std::mem::replace(link, Link::Open(upstream))
-            && let Link::Open(upstream) = link
+        if let Some(link @ LinkState::Opening(_)) = self.links.get_mut(link_index)
+            && let LinkState::Opening(unsent) = std::mem::replace(link, LinkState::Open(upstream))
+            && let LinkState::Open(upstream) = link
         {
             unsent.into_iter().for_each(|message| upstream.send(message));
         }
@@ -269,10 +269,10 @@ impl<P: Platform> Shared<P> {
     }
 
     /// Passes incoming shard messages to the session. Returns whether more messages may be waiting.
-    fn receive(&mut self, context: &mut Context<'_>) -> Result<bool, Status> {
+    fn receive_shard_messages(&mut self, context: &mut Context<'_>) -> Result<bool, Status> {
         let mut may_have_more = false;
         for (link_index, link) in self.links.iter_mut().enumerate() {
-            let Link::Open(upstream) = link else { continue };
+            let LinkState::Open(upstream) = link else { continue };
             let mut taken = 0;
             while let Poll::Ready(message) = upstream.poll_receive(context) {
                 let message =
@@ -292,7 +292,7 @@ impl<P: Platform> Shared<P> {
 
     /// Ends the stream with `failure`, which the client receives after the queued frames. Returns the shard
     /// connections for the caller to drop.
-    fn fail(&mut self, failure: Status) -> Vec<Link<P::Upstream>> {
+    fn fail(&mut self, failure: Status) -> Vec<LinkState<P::Upstream>> {
         self.failure = Some(failure);
         self.is_ended = true;
         self.session.release_state();
@@ -301,7 +301,7 @@ impl<P: Platform> Shared<P> {
 
     /// Takes the shard connections for the caller to drop. Publishes still in flight on them fail with an
     /// unknown outcome.
-    fn take_links(&mut self) -> Vec<Link<P::Upstream>> {
+    fn take_links(&mut self) -> Vec<LinkState<P::Upstream>> {
         self.session.pending_publishes.cancel_all();
         std::mem::take(&mut self.links)
     }
@@ -334,7 +334,7 @@ struct Timers {
 
 impl Timers {
     /// Sends the session's outgoing messages, pausing to let other calls run whenever the outbox requires it.
-    fn flush_with_pauses<P: Platform>(&mut self, shared: &mut Shared<P>, context: &mut Context<'_>) {
+    fn flush_with_pauses<P: Platform>(&mut self, shared: &mut SharedState<P>, context: &mut Context<'_>) {
         shared.flush();
         while shared.session.outbox.needs_pause() {
             let pause = self.pause.get_or_insert_with(|| start_timer(&shared.platform, 0));
@@ -349,7 +349,11 @@ impl Timers {
 
     /// Polls the timers, and runs the corresponding session check for each one that has expired. An error
     /// ends the stream.
-    fn poll<P: Platform>(&mut self, shared: &mut Shared<P>, context: &mut Context<'_>) -> Result<(), Status> {
+    fn poll<P: Platform>(
+        &mut self,
+        shared: &mut SharedState<P>,
+        context: &mut Context<'_>,
+    ) -> Result<(), Status> {
         while self.silence.as_mut().poll(context).is_ready() {
             let now_ns = shared.platform.now_ns();
             let wait_ms = shared.session.check_keepalive(now_ns)?;
@@ -384,8 +388,8 @@ impl Timers {
 
 /// Opens the pending shard connections, at most `CONCURRENT_CONNECTS` at a time.
 fn connect<P: Platform>(
-    shared: &mut Shared<P>,
-    connecting: &mut FuturesUnordered<Connecting<P::Upstream>>,
+    shared: &mut SharedState<P>,
+    connecting: &mut FuturesUnordered<ConnectFuture<P::Upstream>>,
     context: &mut Context<'_>,
 ) -> Result<(), Status> {
     loop {
@@ -407,7 +411,7 @@ fn connect<P: Platform>(
 /// Returns whether an ended stream still has output for its client. Drops the queued output if the client
 /// stalls for too long.
 fn has_pending_output<P: Platform>(
-    shared: &mut Shared<P>,
+    shared: &mut SharedState<P>,
     timers: &mut Timers,
     context: &mut Context<'_>,
 ) -> bool {
@@ -420,7 +424,7 @@ fn has_pending_output<P: Platform>(
 }
 
 /// Runs the background task until the `Driver` is dropped, or the stream has ended and no frames remain.
-async fn run<P: Platform>(shared: Rc<SharedCell<P>>, mut timers: Timers) {
+async fn run<P: Platform>(shared: Rc<SharedStateCell<P>>, mut timers: Timers) {
     let mut connecting = FuturesUnordered::new();
     poll_fn(|context| {
         let mut state = shared.borrow_mut();
@@ -435,7 +439,7 @@ async fn run<P: Platform>(shared: Rc<SharedCell<P>>, mut timers: Timers) {
             return if is_done { Poll::Ready(()) } else { Poll::Pending };
         }
         let outcome = connect(&mut state, &mut connecting, context)
-            .and_then(|()| state.receive(context))
+            .and_then(|()| state.receive_shard_messages(context))
             .and_then(|may_have_more| timers.poll(&mut state, context).map(|()| may_have_more));
         timers.flush_with_pauses(&mut state, context);
         let mut left = Vec::new();

@@ -31,7 +31,7 @@ impl FrameLimiter {
 
     /// Takes a token, or returns `false` if none is available. If the clock has moved backwards, refilling
     /// restarts from the new time.
-    pub(super) fn take(&mut self, now_ns: u64) -> bool {
+    pub(super) fn try_take_token(&mut self, now_ns: u64) -> bool {
         let passed_ns = now_ns.saturating_sub(self.last_frame_ns);
         let passed_ticks = passed_ns.saturating_mul(self.per_second);
         self.last_frame_ns = now_ns;
@@ -51,7 +51,7 @@ mod tests {
     const SECOND_NS: u64 = 1_000_000_000;
 
     fn taken_at(bucket: &mut FrameLimiter, now_ns: u64) -> usize {
-        std::iter::repeat_with(|| bucket.take(now_ns))
+        std::iter::repeat_with(|| bucket.try_take_token(now_ns))
             .take_while(|taken| *taken)
             .count()
     }
@@ -78,6 +78,6 @@ mod tests {
     #[test]
     fn the_largest_numbers_are_counted_too() {
         let mut bucket = FrameLimiter::new(u32::MAX, u32::MAX, 0);
-        assert!((0..1_000).all(|n| bucket.take(n)));
+        assert!((0..1_000).all(|n| bucket.try_take_token(n)));
     }
 }

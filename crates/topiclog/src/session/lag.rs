@@ -19,15 +19,15 @@ const WAIT_MS_MAX: u32 = 5_000;
 
 /// Tracks how far a stream has fallen behind for lack of memory.
 #[derive(Debug, Default)]
-pub(super) struct Lag {
-    phase: Phase,
+pub(super) struct LagTracker {
+    phase: LagPhase,
     /// The total size of the new envelopes, queued or skipped, that have arrived since the client last read
     /// any pending output.
     unread_bytes: usize,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-enum Phase {
+enum LagPhase {
     /// Every envelope either fitted in memory or has since been read as history.
     #[default]
     CaughtUp,
@@ -40,7 +40,7 @@ enum Phase {
     Waiting { bytes: usize, waited_ms: u32 },
 }
 
-impl Lag {
+impl LagTracker {
     pub(super) fn is_lagging(&self) -> bool {
         self.reservation_bytes().is_some()
     }
@@ -48,8 +48,8 @@ impl Lag {
     /// Returns how much memory the next history read must reserve, or `None` if the stream is not lagging.
     pub(super) fn reservation_bytes(&self) -> Option<usize> {
         match self.phase {
-            Phase::CaughtUp => None,
-            Phase::Reading { bytes } | Phase::Waiting { bytes, .. } => Some(bytes),
+            LagPhase::CaughtUp => None,
+            LagPhase::Reading { bytes } | LagPhase::Waiting { bytes, .. } => Some(bytes),
         }
     }
 
@@ -57,27 +57,29 @@ impl Lag {
     /// stream lag.
     pub(super) fn on_out_of_memory(&mut self, rejected_bytes: usize) {
         match &mut self.phase {
-            Phase::CaughtUp => {
-                self.phase = Phase::Reading {
+            LagPhase::CaughtUp => {
+                self.phase = LagPhase::Reading {
                     bytes: rejected_bytes,
                 }
             }
-            Phase::Reading { bytes } | Phase::Waiting { bytes, .. } => *bytes = rejected_bytes.max(*bytes),
+            LagPhase::Reading { bytes } | LagPhase::Waiting { bytes, .. } => {
+                *bytes = rejected_bytes.max(*bytes)
+            }
         }
     }
 
     /// Records that memory was successfully reserved for a history read.
     pub(super) fn on_memory_reserved(&mut self) {
-        if let Phase::Waiting { bytes, .. } = self.phase {
-            self.phase = Phase::Reading { bytes };
+        if let LagPhase::Waiting { bytes, .. } = self.phase {
+            self.phase = LagPhase::Reading { bytes };
         }
     }
 
     /// Records that reserving memory for a read failed. Returns how many milliseconds to wait before calling
-    /// [`Lag::end_pause`].
+    /// [`LagTracker::end_pause`].
     pub(super) fn start_pause(&mut self) -> u32 {
-        if let Phase::Reading { bytes } = self.phase {
-            self.phase = Phase::Waiting { bytes, waited_ms: 0 };
+        if let LagPhase::Reading { bytes } = self.phase {
+            self.phase = LagPhase::Waiting { bytes, waited_ms: 0 };
         }
         PAUSE_MS
     }
@@ -88,7 +90,7 @@ impl Lag {
     /// # Errors
     /// RESOURCE_EXHAUSTED if the stream has waited too long.
     pub(super) fn end_pause(&mut self) -> Result<Option<usize>, Status> {
-        let Phase::Waiting { bytes, waited_ms } = &mut self.phase else {
+        let LagPhase::Waiting { bytes, waited_ms } = &mut self.phase else {
             return Ok(None);
         };
         *waited_ms += PAUSE_MS;
@@ -100,7 +102,7 @@ impl Lag {
 
     /// Records that no topic has anything left to read.
     pub(super) fn on_caught_up(&mut self) {
-        self.phase = Phase::CaughtUp;
+        self.phase = LagPhase::CaughtUp;
     }
 
     /// Records that the client has taken some output.

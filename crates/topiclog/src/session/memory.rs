@@ -7,7 +7,7 @@ use conclave_envelope::limits::STREAM_FRAME_BYTES;
 use conclave_grpc_web::Status;
 use conclave_limits::{Evictable, EvictionLevel, Lease};
 
-use super::{lag::Lag, state_machine::Session};
+use super::{lag::LagTracker, state_machine::Session};
 use crate::status;
 
 /// The granularity of memory accounting, in bytes. Usage is rounded to whole blocks, so that most frames do
@@ -42,14 +42,14 @@ enum UnsentFrame {
 /// A session's leases on the isolate's memory and history-read pools. The default value is not counted
 /// against any pool.
 #[derive(Debug, Default)]
-pub(crate) struct Memory {
+pub(crate) struct SessionMemory {
     lease: Lease,
     read: Lease,
     read_pause_ms: u32,
     /// The portion of `lease` that is reserved for a lagging stream's next page of history. Always a multiple
     /// of [`BLOCK_BYTES`].
     reserved_bytes: usize,
-    pub(super) lag: Lag,
+    pub(super) lag: LagTracker,
     /// The id of the caller that holds the leases. Shards charge the same caller for loading archived bodies.
     pub(super) holder: String,
     /// The size of the last frame that the transport took. The frame counts as sent once the transport polls
@@ -62,7 +62,7 @@ pub(crate) struct Memory {
     unread_since_ns: Option<u64>,
 }
 
-impl Memory {
+impl SessionMemory {
     /// Creates a session's memory accounting from two empty leases: `lease` on the isolate's memory, and
     /// `read` on its pool for history reads.
     pub(crate) fn new(lease: Lease, read: Lease, holder: String) -> Self {
@@ -113,7 +113,8 @@ impl Memory {
         self.lag.on_client_read();
     }
 
-    /// Returns up to `PIECE_BYTES` from the start of `chunk`, and keeps the rest for [`Memory::next_piece`].
+    /// Returns up to `PIECE_BYTES` from the start of `chunk`, and keeps the rest for
+    /// [`SessionMemory::next_piece`].
     pub(super) fn first_piece(&mut self, mut chunk: Bytes) -> Bytes {
         if chunk.len() <= PIECE_BYTES {
             return chunk;

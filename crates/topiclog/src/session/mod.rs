@@ -6,14 +6,14 @@
 //! - `topic_updates`, `registrar`: register topics with the shards;
 //! - `catch_up`: delivers history and new envelopes;
 //! - `charges`: applies the caller's rate limits;
-//! - `memory`, `slots`: account for the session's memory, and store its topics compactly;
+//! - `memory`, `registration_slab`: account for the session's memory, and store its topics compactly;
 //! - `lag`: decides whether a stream that is short of memory waits or ends;
 //! - `muting`: stops a shard's pushes on a flooded topic until the stream has caught up;
 //! - `outbox`: queues messages to the shards, yielding periodically so that other calls can run;
 //! - `pending_publishes`: the client's publishes that are pending on the shard connections;
-//! - `output`, `frames`: the bounded queue to the client, and the control frames;
-//! - `registrations`, `updates`, `liveness`, `frame_limiter`: topics, pending updates, keepalives and rate
-//!   limits.
+//! - `output_queue`, `frames`: the bounded queue to the client, and the control frames;
+//! - `registrations`, `update_queue`, `liveness`, `frame_limiter`: topics, pending updates, keepalives and
+//!   rate limits.
 
 mod catch_up;
 mod charges;
@@ -25,16 +25,16 @@ mod liveness;
 pub(crate) mod memory;
 mod muting;
 mod outbox;
-pub mod output;
+pub mod output_queue;
 mod pending_publishes;
 mod registrar;
+mod registration_slab;
 mod registrations;
-mod slots;
 mod state_machine;
 #[cfg(test)]
 mod tests;
 mod topic_updates;
-mod updates;
+mod update_queue;
 
 use std::{fmt, future::poll_fn, pin::Pin};
 
@@ -42,9 +42,9 @@ use bytes::Bytes;
 use conclave_grpc_web::Status;
 use futures_util::stream::{Stream, StreamExt as _};
 
-use crate::{activity::OpenStream, platform::Platform};
-pub(crate) use charges::Charges;
-pub use driver::{Requests, ShardLinks};
+use crate::{activity_metrics::StreamMetricsGuard, platform::Platform};
+pub(crate) use charges::StreamCharges;
+pub use driver::{RequestSender, ShardLinks};
 pub(crate) use driver::{open_bidirectional, open_static};
 
 // Error message suffixes that the metrics match on to classify why a stream ended.
@@ -54,39 +54,39 @@ pub(crate) const TOO_MANY_FRAMES: &str = "frames were sent than the stream's rat
 
 /// A stream of encoded response frames that does not come from the shards, such as the health service's
 /// Watch.
-pub(crate) type Frames = Pin<Box<dyn Stream<Item = Result<Vec<u8>, Status>>>>;
+pub(crate) type FrameStream = Pin<Box<dyn Stream<Item = Result<Vec<u8>, Status>>>>;
 
 /// A running response stream to a client. Dropping it closes all its shard connections immediately.
 pub struct StreamSession<P: Platform> {
-    source: Source<P>,
-    count: Option<OpenStream>,
+    source: FrameSource<P>,
+    count: Option<StreamMetricsGuard>,
     router_instance: Option<String>,
 }
 
-enum Source<P: Platform> {
+enum FrameSource<P: Platform> {
     Shards(driver::Driver<P>),
-    Frames(Frames),
+    Frames(FrameStream),
 }
 
 impl<P: Platform> StreamSession<P> {
     fn from_driver(driver: driver::Driver<P>, router_instance: Option<String>) -> Self {
         Self {
-            source: Source::Shards(driver),
+            source: FrameSource::Shards(driver),
             count: None,
             router_instance,
         }
     }
 
-    pub(crate) fn from_frames(frames: Frames, router_instance: Option<String>) -> Self {
+    pub(crate) fn from_frames(frames: FrameStream, router_instance: Option<String>) -> Self {
         Self {
-            source: Source::Frames(frames),
+            source: FrameSource::Frames(frames),
             count: None,
             router_instance,
         }
     }
 
     /// Includes this stream in the metrics.
-    pub(crate) fn with_metrics(mut self, count: OpenStream) -> Self {
+    pub(crate) fn with_metrics(mut self, count: StreamMetricsGuard) -> Self {
         self.count = Some(count);
         self
     }
@@ -102,8 +102,8 @@ impl<P: Platform> StreamSession<P> {
     #[must_use]
     pub fn is_drained(&self) -> bool {
         match &self.source {
-            Source::Shards(driver) => driver.is_drained(),
-            Source::Frames(_) => false,
+            FrameSource::Shards(driver) => driver.is_drained(),
+            FrameSource::Frames(_) => false,
         }
     }
 
@@ -113,8 +113,8 @@ impl<P: Platform> StreamSession<P> {
     #[must_use]
     pub fn first_piece(&self, chunk: Bytes) -> Bytes {
         match &self.source {
-            Source::Shards(driver) => driver.first_piece(chunk),
-            Source::Frames(_) => chunk,
+            FrameSource::Shards(driver) => driver.first_piece(chunk),
+            FrameSource::Frames(_) => chunk,
         }
     }
 
@@ -125,7 +125,7 @@ impl<P: Platform> StreamSession<P> {
     /// RESOURCE_EXHAUSTED if the remainder was evicted. Nothing can follow a truncated frame, so the
     /// transport must abort the response.
     pub fn next_piece(&mut self) -> Result<Option<Bytes>, Status> {
-        let Source::Shards(driver) = &self.source else {
+        let FrameSource::Shards(driver) = &self.source else {
             return Ok(None);
         };
         driver.next_piece().inspect_err(|failure| {
@@ -139,8 +139,8 @@ impl<P: Platform> StreamSession<P> {
     /// dropping the future never loses a frame.
     pub async fn next(&mut self) -> Option<Result<Vec<u8>, Status>> {
         let next = match &mut self.source {
-            Source::Shards(driver) => poll_fn(|context| driver.poll_next(context)).await,
-            Source::Frames(frames) => frames.next().await,
+            FrameSource::Shards(driver) => poll_fn(|context| driver.poll_next(context)).await,
+            FrameSource::Frames(frames) => frames.next().await,
         };
         if let (Some(Err(failure)), Some(count)) = (&next, &mut self.count) {
             count.record_failure(failure);

@@ -25,7 +25,7 @@ pub(super) struct TopicChange {
 }
 
 /// The topic heads from a shard's response to a pending Register request.
-pub(super) struct Heads {
+pub(super) struct RegisteredHeads {
     /// The highest sequence id of each topic in the Register request, paired with the topic's registration
     /// id.
     pub(super) by_registration: Vec<(RegistrationId, u64)>,
@@ -37,14 +37,14 @@ pub(super) struct Heads {
 /// Tracks a session's links (its connections to shards) and the pending Register request on each.
 #[derive(Debug, Default)]
 pub(super) struct Registrar {
-    links: Vec<Link>,
+    links: Vec<LinkRegistration>,
     link_by_shard: HashMap<u32, usize>,
     /// The shards of newly added links that the driver has yet to connect to.
     unconnected: Vec<u32>,
 }
 
 #[derive(Debug, Default)]
-struct Link {
+struct LinkRegistration {
     /// The id of the last request; 0 before the first.
     last_id: u64,
     pending: Option<PendingRegister>,
@@ -73,13 +73,13 @@ impl Registrar {
     pub(super) fn ensure_link(&mut self, shard: u32) -> usize {
         *self.link_by_shard.entry(shard).or_insert_with(|| {
             self.unconnected.push(shard);
-            self.links.push(Link::default());
+            self.links.push(LinkRegistration::default());
             self.links.len() - 1
         })
     }
 
     /// Takes the shards whose links (connections) were added since the last call, in link index order.
-    pub(super) fn take_unconnected(&mut self) -> Vec<u32> {
+    pub(super) fn take_unconnected_shards(&mut self) -> Vec<u32> {
         std::mem::take(&mut self.unconnected)
     }
 
@@ -133,7 +133,7 @@ impl Registrar {
         link_index: usize,
         response: Registered,
         topics: &Registrations,
-    ) -> Result<Option<Heads>, Status> {
+    ) -> Result<Option<RegisteredHeads>, Status> {
         let Some(link) = self.links.get_mut(link_index) else {
             return Ok(None);
         };
@@ -148,7 +148,7 @@ impl Registrar {
                 "a shard returned the wrong number of heads for the requested topics",
             ));
         }
-        Ok(Some(Heads {
+        Ok(Some(RegisteredHeads {
             by_registration: requested.into_iter().zip(response.heads).collect(),
             next_part: (!unsent.is_empty()).then(|| link.request_heads(unsent, topics)),
         }))
@@ -166,7 +166,7 @@ impl Registrar {
     }
 }
 
-impl Link {
+impl LinkRegistration {
     /// Returns an empty Register request with a new id.
     fn next_request(&mut self) -> Register {
         self.last_id += 1;

@@ -8,13 +8,13 @@ use std::collections::{BTreeMap, VecDeque};
 
 use conclave_envelope::Topic;
 
-pub(super) use super::slots::RegistrationId;
-use super::slots::{Registration, Slots};
+pub(super) use super::registration_slab::RegistrationId;
+use super::registration_slab::{Registration, RegistrationSlab};
 
 /// The topics that a session has registered, and the order in which they take turns to read history.
 #[derive(Debug, Default)]
 pub(super) struct Registrations {
-    by_id: Slots,
+    by_id: RegistrationSlab,
     /// The catch-up targets of the update that is being applied: the heads that the shards reported.
     targets: BTreeMap<RegistrationId, u64>,
     /// Registrations waiting for their first history read, served before `turns`. Entries may since have been
@@ -87,7 +87,7 @@ impl Registrations {
 
     /// Records that the topic has an envelope with this sequence id, and schedules a history read if the
     /// registration is behind.
-    pub(super) fn record_available(&mut self, id: RegistrationId, sequence_id: u64) {
+    pub(super) fn record_available_sequence_id(&mut self, id: RegistrationId, sequence_id: u64) {
         if let Some(registration) = self.by_id.get_mut(id) {
             registration.highest_known = registration.highest_known.max(sequence_id);
         }
@@ -99,7 +99,7 @@ impl Registrations {
         if self.by_id.get(id).is_some_and(|known| !known.is_live) {
             self.targets.insert(id, head);
         }
-        self.record_available(id, head);
+        self.record_available_sequence_id(id, head);
     }
 
     /// Records that all envelopes up to this sequence id are queued for the client.

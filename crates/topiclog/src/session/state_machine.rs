@@ -20,18 +20,18 @@ use prost::Message as _;
 
 use super::{
     catch_up::PendingRead,
-    charges::Charges,
+    charges::StreamCharges,
     frame_limiter::FrameLimiter,
     frames,
     liveness::{KeepaliveAction, Liveness},
-    memory::Memory,
+    memory::SessionMemory,
     muting::SkipCounter,
     outbox::Outbox,
-    output::{Kind, Output},
+    output_queue::{OutputQueue, StreamKind},
     pending_publishes::PendingPublishes,
     registrar::Registrar,
     registrations::Registrations,
-    updates::{AckKind, QueuedUpdate, Updates},
+    update_queue::{AckKind, QueuedUpdate, UpdateQueue},
 };
 use crate::{Configuration, call_result, redirect, routing::Routing};
 
@@ -46,13 +46,13 @@ pub(super) struct Session {
     unread_checks_max: u32,
     pub(super) routing: Routing,
     pub(super) registrations: Registrations,
-    pub(super) updates: Updates,
+    pub(super) updates: UpdateQueue,
     update_limiter: FrameLimiter,
     ping_limiter: FrameLimiter,
-    pub(super) charges: Charges,
+    pub(super) charges: StreamCharges,
     liveness: Liveness,
-    pub(super) output: Output,
-    pub(super) memory: Memory,
+    pub(super) output: OutputQueue,
+    pub(super) memory: SessionMemory,
     pub(super) outbox: Outbox,
     pub(super) pending_publishes: PendingPublishes,
     pub(super) registrar: Registrar,
@@ -64,28 +64,28 @@ pub(super) struct Session {
 }
 
 impl Session {
-    fn new(kind: Kind, configuration: &Configuration, routing: &Routing, now_ns: u64) -> Self {
+    fn new(kind: StreamKind, configuration: &Configuration, routing: &Routing, now_ns: u64) -> Self {
         let limits = configuration.limits;
         Self {
             keepalive_interval_ms: configuration.keepalive_interval_ms,
             unread_checks_max: configuration.max_pong_wait_ms / STALL_CHECK_MS + 2,
             routing: routing.clone(),
             registrations: Registrations::default(),
-            updates: Updates::default(),
+            updates: UpdateQueue::default(),
             update_limiter: FrameLimiter::new(
                 limits.max_update_frames_per_second,
                 limits.max_update_burst,
                 now_ns,
             ),
             ping_limiter: FrameLimiter::new(limits.max_ping_frames_per_second, limits.max_ping_burst, now_ns),
-            charges: Charges::default(),
+            charges: StreamCharges::default(),
             liveness: Liveness::new(configuration.keepalive_interval_ms, now_ns),
-            output: Output::new(
+            output: OutputQueue::new(
                 kind,
                 configuration.stream_output_bytes_max,
                 limits.max_response_bytes,
             ),
-            memory: Memory::default(),
+            memory: SessionMemory::default(),
             outbox: Outbox::default(),
             pending_publishes: PendingPublishes::default(),
             registrar: Registrar::default(),
@@ -105,7 +105,7 @@ impl Session {
         routing: &Routing,
         now_ns: u64,
     ) -> Result<Self, Status> {
-        let mut session = Self::new(Kind::Static, configuration, routing, now_ns);
+        let mut session = Self::new(StreamKind::Static, configuration, routing, now_ns);
         session.register(AckKind::Started, plan.positions, &[])?;
         Ok(session)
     }
@@ -116,7 +116,7 @@ impl Session {
         routing: &Routing,
         now_ns: u64,
     ) -> Result<Self, Status> {
-        let mut session = Self::new(Kind::Bidirectional, configuration, routing, now_ns);
+        let mut session = Self::new(StreamKind::Bidirectional, configuration, routing, now_ns);
         session
             .output
             .push_frame(frames::encode_started(session.keepalive_interval_ms))?;
@@ -147,7 +147,7 @@ impl Session {
     /// Takes the shards that the driver must connect to. The connections (*links*) are indexed from 0 in the
     /// order in which the shards are returned, across all calls.
     pub(super) fn take_shards_to_connect(&mut self) -> Vec<u32> {
-        self.registrar.take_unconnected()
+        self.registrar.take_unconnected_shards()
     }
 
     pub(super) fn has_frame(&self) -> bool {
@@ -184,7 +184,7 @@ impl Session {
             Request::Update(update) => {
                 take_token(&mut self.update_limiter, "Update", now_ns)?;
                 if self.updates.is_idle() {
-                    self.apply(&update)?;
+                    self.apply_update(&update)?;
                 } else if !self.updates.push(QueuedUpdate::Update(message)) {
                     return Err(Status::resource_exhausted(
                         "too many updates are waiting to be applied",
@@ -243,8 +243,8 @@ impl Session {
         match self.liveness.check_keepalive(now_ns) {
             KeepaliveAction::Wait(wait_ms) => return Ok(wait_ms),
             KeepaliveAction::Send => match self.output.kind() {
-                Kind::Static => self.output.push_frame(frames::encode_keepalive())?,
-                Kind::Bidirectional => {
+                StreamKind::Static => self.output.push_frame(frames::encode_keepalive())?,
+                StreamKind::Bidirectional => {
                     if let Some(nonce) = self.liveness.start_ping() {
                         self.output.push_ping(frames::encode_ping(nonce), nonce)?;
                     }
@@ -314,7 +314,7 @@ impl Session {
     /// Frees a failed stream's state, except the queued frames, which the client may be slow to read.
     pub(super) fn release_state(&mut self) {
         self.registrations = Registrations::default();
-        self.updates = Updates::default();
+        self.updates = UpdateQueue::default();
         self.read = None;
         self.outbox = Outbox::default();
         self.registrar = Registrar::default();
@@ -328,7 +328,7 @@ impl Session {
             match waiting {
                 QueuedUpdate::Update(frame) => {
                     if let Request::Update(update) = decode_request(frame, &self.limits)? {
-                        self.apply(&update)?;
+                        self.apply_update(&update)?;
                     }
                 }
                 QueuedUpdate::End => self.updates.is_ended = true,
@@ -338,7 +338,7 @@ impl Session {
         Ok(())
     }
 
-    fn apply(&mut self, update: &Update) -> Result<(), Status> {
+    fn apply_update(&mut self, update: &Update) -> Result<(), Status> {
         let plan = parse_update(update, self.updates.last_id, &self.limits)
             .map_err(|failure| Status::invalid_argument(failure.to_string()))?;
         self.updates.last_id = plan.id;
@@ -356,7 +356,7 @@ impl Session {
                 "the update would bring the stream to {count} topics, more than max_stream_topics ({max})"
             )));
         }
-        self.charges.update(&adds, count)?;
+        self.charges.pay_update(&adds, count)?;
         self.register(AckKind::Applied(plan.id), adds, &plan.removes)
     }
 }
@@ -370,7 +370,7 @@ fn decode_request(frame: Bytes, limits: &Limits) -> Result<Request, Status> {
 }
 
 fn take_token(limiter: &mut FrameLimiter, kind: &str, now_ns: u64) -> Result<(), Status> {
-    if limiter.take(now_ns) {
+    if limiter.try_take_token(now_ns) {
         return Ok(());
     }
     Err(Status::resource_exhausted(format!(

@@ -16,7 +16,7 @@ use super::{
     frames,
     registrar::TopicChange,
     state_machine::Session,
-    updates::{AckKind, ActiveUpdate},
+    update_queue::{AckKind, ActiveUpdate},
 };
 
 impl Session {

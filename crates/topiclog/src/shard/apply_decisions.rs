@@ -1,6 +1,6 @@
 //! The second phase of a two-phase commit: applies a decided publish on all participants, deletes its
 //! decision record and closes its sequence ids. If the first attempts fail, the alarm retries indefinitely.
-//! Start at `apply_everywhere`.
+//! Start at `apply_on_all_participants`.
 
 use std::rc::Rc;
 
@@ -12,7 +12,7 @@ use prost::Message as _;
 
 use super::{
     Shard,
-    commit::{RunningGuard, outcome_unknown},
+    commit::{RunningGuard, outcome_unknown_error},
     locks::Transaction,
 };
 use crate::{platform::ObjectPlatform, status};
@@ -22,19 +22,19 @@ const APPLY_ATTEMPTS: u32 = 2;
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Sends a decision to every participant, and marks it finished once all have applied it.
-    pub(super) async fn apply_everywhere(
+    pub(super) async fn apply_on_all_participants(
         self: &Rc<Self>,
         transaction: Transaction,
         decision: &Decision,
     ) -> Result<(), Status> {
         let calls = decision.parts.iter().filter_map(|part| {
             let apply = part.apply.as_ref()?;
-            Some(self.apply_at(part.shard, apply))
+            Some(self.send_apply(part.shard, apply))
         });
         let failure = join_all(calls).await.into_iter().find_map(Result::err);
         if let Some(failure) = failure {
             self.schedule_recovery();
-            return Err(outcome_unknown(&format!(
+            return Err(outcome_unknown_error(&format!(
                 "the publish is stored, but not yet visible on every shard: {failure}"
             )));
         }
@@ -56,7 +56,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let decisions = self.coordinator.decisions.borrow().clone();
         let calls = decisions
             .iter()
-            .map(|(transaction, decision)| self.apply_everywhere(*transaction, decision));
+            .map(|(transaction, decision)| self.apply_on_all_participants(*transaction, decision));
         join_all(calls).await.into_iter().collect()
     }
 
@@ -75,13 +75,13 @@ impl<P: ObjectPlatform> Shard<P> {
     /// the Sequencer as open. Call this after deleting their decision records.
     pub(super) fn close_finished_ids(&self) {
         for transaction in self.coordinator.finished.take() {
-            self.ids.close(transaction);
+            self.ids.close_ids(transaction);
         }
     }
 
     /// Deletes the decision records of finished cross-shard transactions and closes their ids, without
     /// waiting for the next commit.
-    pub(super) fn flush_finished(&self) -> Result<(), Status> {
+    pub(super) fn delete_finished_decisions(&self) -> Result<(), Status> {
         if self.coordinator.finished.borrow().is_empty() {
             return Ok(());
         }
@@ -92,7 +92,7 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(())
     }
 
-    async fn apply_at(&self, shard: u32, apply: &ApplyRequest) -> Result<(), Status> {
+    async fn send_apply(&self, shard: u32, apply: &ApplyRequest) -> Result<(), Status> {
         let mut failure = Status::unavailable("not sent");
         for _ in 0..APPLY_ATTEMPTS {
             match self.call_shard(shard, "apply", apply.encode_to_vec()).await {

@@ -1,5 +1,5 @@
 //! Writes a batch in one SQL transaction: the rows of single-shard publishes, and the decisions of
-//! cross-shard publishes that this shard coordinates. Start at `insert_all`.
+//! cross-shard publishes that this shard coordinates. Start at `insert_batch`.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -12,15 +12,15 @@ use super::{
     Shard, associations,
     commit_decision::{self, DecidedPublish, DecisionError, PendingDecision},
     conditions,
-    ids::Allocation,
+    envelope_rows::{self, LookupResult},
+    id_tracker::Allocation,
     locks::{self, Transaction},
-    queue::{Item, PendingPublish, distinct_topics},
-    rows::{self, LookupResult},
+    queue::{PendingPublish, WorkItem, distinct_topics},
 };
 use crate::platform::ObjectPlatform;
 
 /// The idempotency key: topic and hash.
-pub(super) type Key = (Bytes, Bytes);
+pub(super) type IdempotencyKey = (Bytes, Bytes);
 
 /// An envelope that has just been stored for the first time, with its receipt.
 #[derive(Clone, Debug)]
@@ -31,20 +31,20 @@ pub(super) struct InsertedEnvelope {
 }
 
 /// The result of one item in a batch.
-pub(super) enum Outcome {
+pub(super) enum ItemOutcome {
     Stored(Result<StoreResponse, Status>),
     Decided(Result<DecidedPublish, DecisionError>),
 }
 
 /// The results of a committed batch.
 pub(super) struct CommittedBatch {
-    pub(super) outcomes: Vec<Outcome>,
+    pub(super) outcomes: Vec<ItemOutcome>,
     pub(super) fresh: Vec<InsertedEnvelope>,
 }
 
 /// Working state while a batch is inserted.
-pub(super) struct Batch<'a> {
-    pub(super) found: HashMap<Key, LookupResult>,
+pub(super) struct BatchState<'a> {
+    pub(super) found: HashMap<IdempotencyKey, LookupResult>,
     pub(super) topic_ids: HashMap<Bytes, i64>,
     pub(super) allocation: Option<&'a Allocation>,
     pub(super) next: u64,
@@ -52,7 +52,7 @@ pub(super) struct Batch<'a> {
     pub(super) decisions: Vec<(Transaction, Decision)>,
 }
 
-impl Batch<'_> {
+impl BatchState<'_> {
     /// Returns the timestamp for the batch's next publish. Returns 0 if the batch has no id allocation, since
     /// it then stores no envelopes.
     fn server_ns(&self) -> u64 {
@@ -63,35 +63,40 @@ impl Batch<'_> {
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Looks up which of the batch's envelopes are already stored.
-    pub(super) fn find_all(&self, batch: &[Item]) -> Result<HashMap<Key, LookupResult>, SqlError> {
+    pub(super) fn find_stored_envelopes(
+        &self,
+        batch: &[WorkItem],
+    ) -> Result<HashMap<IdempotencyKey, LookupResult>, SqlError> {
         let envelopes = publish_items(batch).flat_map(|waiting| &waiting.content.envelopes);
-        let keys: BTreeSet<Key> = envelopes
+        let keys: BTreeSet<IdempotencyKey> = envelopes
             .map(|envelope| (envelope.topic.clone(), envelope.hash.clone()))
             .collect();
-        let keys: Vec<Key> = keys.into_iter().collect();
+        let keys: Vec<IdempotencyKey> = keys.into_iter().collect();
         let asked: Vec<(&[u8], &[u8])> = keys.iter().map(|(topic, hash)| (&topic[..], &hash[..])).collect();
-        let found = rows::find_each(self.platform.sql(), &asked)?;
+        let found = envelope_rows::find_each(self.platform.sql(), &asked)?;
         Ok(keys.into_iter().zip(found).collect())
     }
 
     /// Inserts every item of the batch. Must run inside the SQL transaction. The earlier duplicate lookup in
     /// `state.found` is still valid, because only the commit loop writes to unlocked topics.
-    pub(super) fn insert_all(
+    pub(super) fn insert_batch(
         &self,
-        batch: &[Item],
-        mut state: Batch<'_>,
+        batch: &[WorkItem],
+        mut state: BatchState<'_>,
     ) -> Result<(CommittedBatch, Vec<(Transaction, Decision)>), SqlError> {
         let mut outcomes = Vec::with_capacity(batch.len());
         for item in batch {
             outcomes.push(match item {
-                Item::Publish(waiting) => Outcome::Stored(self.insert_publish(waiting, &mut state)?),
-                Item::Decide(deciding) => Outcome::Decided(self.insert_decision(deciding, &mut state)?),
-                Item::Prepare(_) => {
-                    Outcome::Stored(Err(Status::internal("a batch must not contain a prepare")))
+                WorkItem::Publish(waiting) => ItemOutcome::Stored(self.insert_publish(waiting, &mut state)?),
+                WorkItem::Decide(deciding) => {
+                    ItemOutcome::Decided(self.insert_decision(deciding, &mut state)?)
+                }
+                WorkItem::Prepare(_) => {
+                    ItemOutcome::Stored(Err(Status::internal("a batch must not contain a prepare")))
                 }
             });
         }
-        let Batch { fresh, decisions, .. } = state;
+        let BatchState { fresh, decisions, .. } = state;
         self.timestamps
             .record(self.platform.sql(), &fresh, self.platform.now_ns())?;
         self.enqueue_push_events(&fresh)?;
@@ -101,7 +106,7 @@ impl<P: ObjectPlatform> Shard<P> {
     fn insert_publish(
         &self,
         waiting: &PendingPublish,
-        state: &mut Batch<'_>,
+        state: &mut BatchState<'_>,
     ) -> Result<Result<StoreResponse, Status>, SqlError> {
         if let Some(rejection) =
             router_mismatch_error(waiting.expected_router_instance.as_deref(), state.allocation)
@@ -114,7 +119,12 @@ impl<P: ObjectPlatform> Shard<P> {
             !matches!(state.found.get(&key), Some(LookupResult::Stored(_)))
         };
         let fresh = distinct_topics(content.envelopes.iter().filter(is_new));
-        let is_locked = |topic| self.commit.locks.borrow().is_locked(&locks::Key::Topic(topic));
+        let is_locked = |topic| {
+            self.commit
+                .locks
+                .borrow()
+                .is_locked(&locks::LockKey::Topic(topic))
+        };
         assert!(
             !fresh.iter().cloned().any(is_locked),
             "a locked topic must not grow"
@@ -162,7 +172,7 @@ impl<P: ObjectPlatform> Shard<P> {
                         server_ns,
                         expiry_ns,
                     };
-                    self.insert_one(envelope, topic_id, receipt, state)?;
+                    self.insert_envelope(envelope, topic_id, receipt, state)?;
                     new_ids.insert(position, receipt.sequence_id);
                     state.next += 1;
                     state.found.insert(key, LookupResult::Stored(receipt));
@@ -188,7 +198,7 @@ impl<P: ObjectPlatform> Shard<P> {
     fn insert_decision(
         &self,
         deciding: &PendingDecision,
-        state: &mut Batch<'_>,
+        state: &mut BatchState<'_>,
     ) -> Result<Result<DecidedPublish, DecisionError>, SqlError> {
         if let Some(rejection) =
             router_mismatch_error(deciding.expected_router_instance.as_deref(), state.allocation)
@@ -212,8 +222,8 @@ impl<P: ObjectPlatform> Shard<P> {
                 server_ns,
                 expiry_ns: commit_decision::select_expiry_ns(&decided.expiry_ns, envelope),
             };
-            let topic_id = rows::ensure_topic_id(self.platform.sql(), &envelope.topic)?;
-            self.insert_one(envelope, Some(topic_id), receipt, state)?;
+            let topic_id = envelope_rows::ensure_topic_id(self.platform.sql(), &envelope.topic)?;
+            self.insert_envelope(envelope, Some(topic_id), receipt, state)?;
         }
         self.charge_prepared(deciding.home)?;
         conditions::store_claims(self.platform.sql(), &deciding.local.claims)?;
@@ -231,23 +241,23 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(Ok(decided))
     }
 
-    fn insert_one(
+    fn insert_envelope(
         &self,
         envelope: &NewEnvelope,
         topic_id: Option<i64>,
         receipt: Receipt,
-        state: &mut Batch<'_>,
+        state: &mut BatchState<'_>,
     ) -> Result<(), SqlError> {
         let sql = self.platform.sql();
         let topic_id = match topic_id.or_else(|| state.topic_ids.get(&envelope.topic).copied()) {
             Some(topic_id) => topic_id,
             None => {
-                let topic_id = rows::insert_topic(sql, &envelope.topic)?;
+                let topic_id = envelope_rows::insert_topic(sql, &envelope.topic)?;
                 state.topic_ids.insert(envelope.topic.clone(), topic_id);
                 topic_id
             }
         };
-        rows::insert(sql, topic_id, envelope, &receipt)?;
+        envelope_rows::insert(sql, topic_id, envelope, &receipt)?;
         state.fresh.push(InsertedEnvelope {
             envelope: envelope.clone(),
             topic_id,
@@ -257,16 +267,16 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 }
 
-fn publish_items(batch: &[Item]) -> impl Iterator<Item = &PendingPublish> {
+fn publish_items(batch: &[WorkItem]) -> impl Iterator<Item = &PendingPublish> {
     batch.iter().filter_map(|item| match item {
-        Item::Publish(waiting) => Some(waiting),
+        WorkItem::Publish(waiting) => Some(waiting),
         _ => None,
     })
 }
 
-pub(super) fn decision_items(batch: &[Item]) -> impl Iterator<Item = &PendingDecision> {
+pub(super) fn decision_items(batch: &[WorkItem]) -> impl Iterator<Item = &PendingDecision> {
     batch.iter().filter_map(|item| match item {
-        Item::Decide(deciding) => Some(deciding),
+        WorkItem::Decide(deciding) => Some(deciding),
         _ => None,
     })
 }

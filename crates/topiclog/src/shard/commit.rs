@@ -22,21 +22,21 @@ use std::{
 
 use conclave_envelope::limits::ENVELOPE_OVERHEAD_BYTES;
 use conclave_grpc_web::Status;
-use conclave_limits::{CallerId, Lease, Pool};
+use conclave_limits::{CallerId, Lease, LeasePool};
 use conclave_proto::conclave::internal::v1::{NewEnvelope, Retention, StoreRequest, StoreResponse};
 use conclave_sql::Sql as _;
 use futures_channel::oneshot;
 
 use super::{
     Shard,
-    batch::{Batch, CommittedBatch, Outcome, decision_items},
+    batch::{BatchState, CommittedBatch, ItemOutcome, decision_items},
     commit_decision::{DecisionError, PendingDecision},
+    envelope_rows::LookupResult,
     locks::{LockTable, Transaction},
     participant::busy_response,
-    queue::{Item, NextAction, PendingPublish, PublishContent, Queue},
-    rows::LookupResult,
+    queue::{NextAction, PendingPublish, PublishContent, Queue, WorkItem},
 };
-use crate::{placement::Placement, platform::ObjectPlatform, status};
+use crate::{platform::ObjectPlatform, shard_placement::ShardPlacement, status};
 
 /// The state of a shard's commit loop.
 #[derive(Debug, Default)]
@@ -81,8 +81,8 @@ impl<P: ObjectPlatform> Shard<P> {
         self.deployment_record.get_or_init().await?;
         let callers = parse_callers(&request.callers)?;
         let _memory = self.acquire_memory(&callers, &request.envelopes)?;
-        if !Placement::compute(&request, &self.deployment_record.routing()?).is_all_on(self.index) {
-            let _slot = self.acquire(&self.cross_shard_slots, "concurrent_publishes", &callers, 1)?;
+        if !ShardPlacement::compute(&request, &self.deployment_record.routing()?).is_all_on(self.index) {
+            let _slot = self.acquire_lease(&self.cross_shard_slots, "concurrent_publishes", &callers, 1)?;
             return self.coordinate_publish(request, &callers).await;
         }
         let content = PublishContent {
@@ -94,16 +94,18 @@ impl<P: ObjectPlatform> Shard<P> {
         };
         self.check_content(&content)?;
         let (reply, outcome) = oneshot::channel();
-        self.enqueue(Item::Publish(PendingPublish {
+        self.enqueue(WorkItem::Publish(PendingPublish {
             content,
             expected_router_instance: request.expected_router_instance,
             reply,
         }))?;
         // The sender is only dropped if the object failed, in which case the batch may or may not have been
         // stored.
-        outcome
-            .await
-            .unwrap_or_else(|_| Err(outcome_unknown("the shard stopped while storing the publish")))
+        outcome.await.unwrap_or_else(|_| {
+            Err(outcome_unknown_error(
+                "the shard stopped while storing the publish",
+            ))
+        })
     }
 
     /// Leases the memory that a publish occupies while it is pending. The shard needs its own limit because
@@ -116,12 +118,12 @@ impl<P: ObjectPlatform> Shard<P> {
         let bytes = envelopes
             .iter()
             .map(|envelope| envelope.body.len() as u64 + ENVELOPE_OVERHEAD_BYTES);
-        self.acquire(&self.memory, "memory", callers, bytes.sum())
+        self.acquire_lease(&self.memory, "memory", callers, bytes.sum())
     }
 
-    fn acquire(
+    fn acquire_lease(
         &self,
-        pool: &Pool,
+        pool: &LeasePool,
         category: &str,
         callers: &[CallerId],
         units: u64,
@@ -137,7 +139,7 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     /// Queues an item and starts the commit loop if it is not already running.
-    pub(super) fn enqueue(self: &Rc<Self>, item: Item) -> Result<(), Status> {
+    pub(super) fn enqueue(self: &Rc<Self>, item: WorkItem) -> Result<(), Status> {
         self.commit.check_not_broken()?;
         self.commit.queue.borrow_mut().push(item)?;
         self.run_commit_loop();
@@ -209,14 +211,14 @@ impl<P: ObjectPlatform> Shard<P> {
         });
     }
 
-    async fn commit_batch(self: &Rc<Self>, batch: Vec<Item>) {
+    async fn commit_batch(self: &Rc<Self>, batch: Vec<WorkItem>) {
         let result = self.try_commit_batch(&batch).await;
-        self.ids.release();
+        self.ids.release_allocation();
         let outcomes = match result {
             Ok(committed) => {
                 // Include the topics of duplicate envelopes when asking streams to register again, because
                 // the original publish may have been stored but never pushed to them.
-                let contents = batch.iter().filter_map(Item::content);
+                let contents = batch.iter().filter_map(WorkItem::content);
                 let mut topics = contents
                     .flat_map(|content| &content.envelopes)
                     .map(|new| &new.topic[..]);
@@ -233,10 +235,10 @@ impl<P: ObjectPlatform> Shard<P> {
         for (item, outcome) in batch.into_iter().zip(outcomes) {
             // A disconnected caller learns the outcome by publishing again (API-224).
             match (item, outcome) {
-                (Item::Publish(waiting), Outcome::Stored(outcome)) => {
+                (WorkItem::Publish(waiting), ItemOutcome::Stored(outcome)) => {
                     let _ = waiting.reply.send(outcome);
                 }
-                (Item::Decide(deciding), Outcome::Decided(outcome)) => {
+                (WorkItem::Decide(deciding), ItemOutcome::Decided(outcome)) => {
                     // The local rows are stored, so unlock the local topics without waiting for other shards.
                     if outcome.is_ok() {
                         self.release_locks(deciding.home);
@@ -248,19 +250,21 @@ impl<P: ObjectPlatform> Shard<P> {
         }
     }
 
-    fn failure_outcome(&self, item: &Item, status: &Status) -> Outcome {
+    fn failure_outcome(&self, item: &WorkItem, status: &Status) -> ItemOutcome {
         match item {
-            Item::Decide(_) if self.commit.is_broken.get() => {
-                Outcome::Decided(Err(DecisionError::Unknown(status.clone())))
+            WorkItem::Decide(_) if self.commit.is_broken.get() => {
+                ItemOutcome::Decided(Err(DecisionError::Unknown(status.clone())))
             }
-            Item::Decide(_) => Outcome::Decided(Err(DecisionError::Rejected(status.clone()))),
-            _ => Outcome::Stored(Err(status.clone())),
+            WorkItem::Decide(_) => ItemOutcome::Decided(Err(DecisionError::Rejected(status.clone()))),
+            _ => ItemOutcome::Stored(Err(status.clone())),
         }
     }
 
-    async fn try_commit_batch(&self, batch: &[Item]) -> Result<CommittedBatch, Status> {
+    async fn try_commit_batch(&self, batch: &[WorkItem]) -> Result<CommittedBatch, Status> {
         let record = self.deployment_record.get_or_init().await?;
-        let found = self.find_all(batch).map_err(status::from_sql_error)?;
+        let found = self
+            .find_stored_envelopes(batch)
+            .map_err(status::from_sql_error)?;
         let new = found
             .values()
             .filter(|found| matches!(found, LookupResult::New { .. }))
@@ -269,9 +273,9 @@ impl<P: ObjectPlatform> Shard<P> {
         let wanted =
             u32::try_from(new + decided).map_err(|_| Status::internal("a batch has too many envelopes"))?;
         let expects = batch.iter().any(|item| match item {
-            Item::Publish(waiting) => waiting.expected_router_instance.is_some(),
-            Item::Decide(deciding) => deciding.expected_router_instance.is_some(),
-            Item::Prepare(_) => false,
+            WorkItem::Publish(waiting) => waiting.expected_router_instance.is_some(),
+            WorkItem::Decide(deciding) => deciding.expected_router_instance.is_some(),
+            WorkItem::Prepare(_) => false,
         });
         let earliest_ns = decision_items(batch)
             .map(|deciding| deciding.earliest_ns)
@@ -281,7 +285,7 @@ impl<P: ObjectPlatform> Shard<P> {
             false => None,
         };
         let next = allocation.as_ref().map_or(0, |allocation| allocation.first);
-        let batch_state = Batch {
+        let batch_state = BatchState {
             found,
             topic_ids: HashMap::new(),
             allocation: allocation.as_ref(),
@@ -294,14 +298,14 @@ impl<P: ObjectPlatform> Shard<P> {
             .sql()
             .transaction(|| {
                 self.coordinator.delete_finished(self.platform.sql())?;
-                self.insert_all(batch, batch_state)
+                self.insert_batch(batch, batch_state)
             })
             .map_err(status::from_sql_error)?;
         // Update the in-memory state before the next await, so that all later output reflects the commit and
         // is held back until the commit is durable.
         self.close_finished_ids();
         for (transaction, decision) in decisions {
-            self.ids.keep_open(transaction, decision.ids);
+            self.ids.keep_ids_open(transaction, decision.ids);
             self.coordinator.record_decision(transaction, decision);
             self.schedule_recovery();
         }
@@ -309,7 +313,7 @@ impl<P: ObjectPlatform> Shard<P> {
         self.schedule_body_move(&committed.fresh);
         if let Err(error) = self.platform.sync().await {
             self.commit.mark_broken();
-            return Err(outcome_unknown(&format!(
+            return Err(outcome_unknown_error(&format!(
                 "the stored data may have been lost: {error}"
             )));
         }
@@ -333,7 +337,7 @@ pub(super) fn parse_callers(texts: &[String]) -> Result<Vec<CallerId>, Status> {
         .map_err(|error| Status::unimplemented(format!("a publish has an unknown kind of caller: {error}")))
 }
 
-pub(super) fn outcome_unknown(reason: &str) -> Status {
+pub(super) fn outcome_unknown_error(reason: &str) -> Status {
     Status::unavailable(format!(
         "the outcome is unknown, so retry the publish with the same bytes: {reason}"
     ))

@@ -9,7 +9,7 @@ use bytes::{Buf as _, Bytes};
 use conclave_proto::conclave::internal::v1::{StoredEnvelope, TopicPosition, store_response::Receipt};
 use conclave_sql::SqlError;
 
-use crate::meta;
+use crate::envelope_meta;
 
 /// The SQL expression that concatenates a page's rows. SQLite treats them as text but preserves every byte.
 macro_rules! joined_rows {
@@ -62,7 +62,7 @@ pub(super) fn split_rows(
         };
         let hash = read_bytes(&mut joined, HASH_BYTES)?;
         envelopes.push(StoredEnvelope {
-            meta: Some(meta::build(topic, hash, is_commit_or_proposal, receipt)),
+            meta: Some(envelope_meta::build(topic, hash, is_commit_or_proposal, receipt)),
             envelope: read_bytes(&mut joined, length)?,
         });
     }

@@ -89,7 +89,7 @@ pub(super) fn check(
 }
 
 /// Returns the claims whose keys have no owner yet.
-pub(super) fn new_claims(sql: &impl Sql, claims: &[Claim]) -> Result<Vec<Claim>, SqlError> {
+pub(super) fn unowned_claims(sql: &impl Sql, claims: &[Claim]) -> Result<Vec<Claim>, SqlError> {
     let mut fresh = Vec::new();
     for claim in claims {
         if claim_owner(sql, &claim.key)?.is_none() {

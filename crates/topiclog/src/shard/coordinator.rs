@@ -31,13 +31,13 @@ use prost::Message as _;
 
 use super::{
     Shard,
-    commit::outcome_unknown,
+    commit::outcome_unknown_error,
     commit_decision::{self, DecisionError, LocalWrites, PendingDecision},
     conditions::{NO_INDEX, Rejection},
     locks::Transaction,
     participant::parse_transaction,
     publish_parts::{PublishParts, build_receipts, id_offsets},
-    queue::{Item, PublishContent},
+    queue::{PublishContent, WorkItem},
 };
 use crate::{
     call_result,
@@ -101,7 +101,7 @@ impl Coordinator {
 
     /// Returns whether `open` contains the sequence ids of every publish that is decided but not yet applied
     /// everywhere.
-    pub(super) fn is_covered_by(&self, open: &[IdRange]) -> bool {
+    pub(super) fn are_decided_ids_within(&self, open: &[IdRange]) -> bool {
         let decisions = self.decisions.borrow();
         let mut ranges = decisions.values().filter_map(|decision| decision.ids);
         ranges.all(|range| open.contains(&range))
@@ -189,9 +189,11 @@ impl<P: ObjectPlatform> Shard<P> {
             shard.coordinator.bytes.set(left);
             let _ = reply.send(result);
         });
-        outcome
-            .await
-            .unwrap_or_else(|_| Err(outcome_unknown("the shard stopped while storing the publish")))
+        outcome.await.unwrap_or_else(|_| {
+            Err(outcome_unknown_error(
+                "the shard stopped while storing the publish",
+            ))
+        })
     }
 
     /// Handles the "outcome" call, in which a participant asks how a transaction ended.
@@ -237,13 +239,15 @@ impl<P: ObjectPlatform> Shard<P> {
         // The `home` transaction keeps this shard's own topics locked across both attempts at the prepare
         // phase.
         let home = self.start_transaction()?;
-        let result = self.run_locked(home, &parts, expected_router_instance).await;
+        let result = self
+            .prepare_and_decide(home, &parts, expected_router_instance)
+            .await;
         self.coordinator.undecided.borrow_mut().remove(&home);
         self.release_locks(home);
         result
     }
 
-    async fn run_locked(
+    async fn prepare_and_decide(
         self: &Rc<Self>,
         home: Transaction,
         parts: &PublishParts,
@@ -308,7 +312,7 @@ impl<P: ObjectPlatform> Shard<P> {
         responses.add(self.index, local.clone())?;
         let others = parts.contents.iter().filter(|(shard, _)| **shard != self.index);
         let prepare = |shard: &u32, content: &PublishContent| {
-            self.prepare_at(*shard, transaction, content.clone(), wait)
+            self.send_prepare(*shard, transaction, content.clone(), wait)
         };
         if wait {
             for (shard, content) in others {
@@ -377,7 +381,7 @@ impl<P: ObjectPlatform> Shard<P> {
             return build_receipts(parts, prepared, None);
         }
         let (reply, outcome) = oneshot::channel();
-        let item = Item::Decide(PendingDecision {
+        let item = WorkItem::Decide(PendingDecision {
             transaction,
             home,
             classes,
@@ -400,9 +404,14 @@ impl<P: ObjectPlatform> Shard<P> {
                 return Err(rejected);
             }
             Ok(Err(DecisionError::Unknown(unknown))) => return Err(unknown),
-            Err(_) => return Err(outcome_unknown("the shard stopped while committing the publish")),
+            Err(_) => {
+                return Err(outcome_unknown_error(
+                    "the shard stopped while committing the publish",
+                ));
+            }
         };
-        self.apply_everywhere(transaction, &decided.decision).await?;
+        self.apply_on_all_participants(transaction, &decided.decision)
+            .await?;
         build_receipts(parts, prepared, Some(&decided))
     }
 
@@ -410,19 +419,19 @@ impl<P: ObjectPlatform> Shard<P> {
         // Forget the transaction first, so that any participant that queries its outcome is told "aborted".
         self.coordinator.undecided.borrow_mut().remove(&transaction);
         let others = parts.contents.keys().filter(|shard| **shard != self.index);
-        join_all(others.map(|shard| self.abort_at(*shard, transaction))).await;
+        join_all(others.map(|shard| self.send_abort(*shard, transaction))).await;
     }
 
     /// Sends an abort to `shard`, ignoring errors. A participant that misses the abort queries the outcome
     /// later.
-    async fn abort_at(&self, shard: u32, transaction: Transaction) {
+    async fn send_abort(&self, shard: u32, transaction: Transaction) {
         let request = AbortRequest {
             transaction: Some(transaction.to_wire()),
         };
         let _ = self.call_shard(shard, "abort", request.encode_to_vec()).await;
     }
 
-    async fn prepare_at(
+    async fn send_prepare(
         &self,
         shard: u32,
         transaction: Transaction,

@@ -44,7 +44,7 @@ pub(super) enum RetentionVerdict {
 
 /// The progress of the search for one topic's highest epoch.
 #[derive(Clone, Copy, Debug, Default)]
-struct Scan {
+struct TopicScan {
     /// When the scan started, in nanoseconds since the Unix epoch. It does not apply to envelopes published
     /// since then, because the topic may have been emptied, or its row id reused after a reshard.
     started_ns: u64,
@@ -59,7 +59,7 @@ struct Scan {
     is_long: bool,
 }
 
-impl Scan {
+impl TopicScan {
     /// Appends the scan of a topic to `bytes`. This is part of the storage format.
     fn encode(&self, topic_id: i64, bytes: &mut Vec<u8>) {
         bytes.extend(topic_id.to_be_bytes());
@@ -69,7 +69,7 @@ impl Scan {
         bytes.push(self.is_complete.into());
     }
 
-    /// Returns the topic's row id and the scan that [`Scan::encode`] wrote.
+    /// Returns the topic's row id and the scan that [`TopicScan::encode`] wrote.
     fn decode(bytes: &[u8; SCAN_BYTES]) -> (i64, Self) {
         let (words, flags) = bytes.as_chunks();
         let scan = Self {
@@ -88,7 +88,7 @@ impl Scan {
 #[derive(Debug)]
 pub(super) struct EpochScanner {
     /// The scans, keyed by topic row id.
-    scans: LruCache<i64, Scan>,
+    scans: LruCache<i64, TopicScan>,
     /// The number of rows that the current step may still scan.
     budget_rows: u64,
     /// The time of the current step, in nanoseconds since the Unix epoch.
@@ -111,7 +111,7 @@ impl EpochScanner {
     /// Restores the scans from the result of [`EpochScanner::encode`].
     pub(super) fn decode(bytes: &[u8]) -> Self {
         let mut sparing = Self::default();
-        for (topic_id, scan) in bytes.as_chunks().0.iter().map(Scan::decode) {
+        for (topic_id, scan) in bytes.as_chunks().0.iter().map(TopicScan::decode) {
             sparing.scans.put(topic_id, scan);
         }
         sparing
@@ -143,9 +143,9 @@ impl EpochScanner {
     ) -> Result<RetentionVerdict, SqlError> {
         let mut scan = match self.scans.get(&topic_id) {
             Some(scan) if server_ns < scan.started_ns => *scan,
-            _ => Scan {
+            _ => TopicScan {
                 started_ns: self.now_ns,
-                ..Scan::default()
+                ..TopicScan::default()
             },
         };
         // Scanning further can only raise the highest epoch, so a negative answer is final.
@@ -163,7 +163,7 @@ impl EpochScanner {
             ];
             let chunk = only_row(sql.query(CHUNK, &parameters)?);
             let rows = chunk.unsigned(0)?;
-            scan = Scan {
+            scan = TopicScan {
                 started_ns: scan.started_ns,
                 after: chunk.unsigned(1)?,
                 highest: scan.highest.max(Epoch::from_column(&chunk, 2)?),

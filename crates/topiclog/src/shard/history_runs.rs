@@ -46,7 +46,7 @@ pub(super) const CHOSEN_CONCATENATED: &str = concat!(
 
 /// An envelope that a read may return.
 #[derive(Clone, Copy, Debug)]
-struct Candidate {
+struct CandidateEnvelope {
     /// The index of the envelope's topic in the request.
     topic_index: u64,
     sequence_id: u64,
@@ -55,7 +55,7 @@ struct Candidate {
 
 /// The envelopes selected for one topic's run, before their bodies are loaded.
 struct SelectedRun<'a> {
-    taken: &'a [Candidate],
+    taken: &'a [CandidateEnvelope],
     has_more: bool,
 }
 
@@ -67,7 +67,7 @@ pub(super) fn read(sql: &impl Sql, request: &Read) -> Result<Vec<Run>, SqlError>
     // One extra row shows whether the topic has more envelopes.
     let candidates = list_candidates(sql, &request.positions, run_max + 1)?;
     let choices = select_runs(&candidates, request, run_max as usize);
-    let mut envelopes = load(sql, &choices, &request.positions)?.into_iter();
+    let mut envelopes = load_selected_runs(sql, &choices, &request.positions)?.into_iter();
     let runs = choices.iter().map(|choice| Run {
         envelopes: envelopes.by_ref().take(choice.taken.len()).collect(),
         has_more: choice.has_more,
@@ -79,7 +79,7 @@ fn list_candidates(
     sql: &impl Sql,
     positions: &[TopicPosition],
     per_topic: u32,
-) -> Result<Vec<Candidate>, SqlError> {
+) -> Result<Vec<CandidateEnvelope>, SqlError> {
     let parameters = [
         read::positions_to_json(positions).into(),
         per_topic.into(),
@@ -88,7 +88,7 @@ fn list_candidates(
     let mut listed = sql.query_blob(CANDIDATES, &parameters)?;
     let mut candidates = Vec::new();
     while !listed.is_empty() {
-        candidates.push(Candidate {
+        candidates.push(CandidateEnvelope {
             topic_index: concatenated_rows::read_hex_number(
                 &mut listed,
                 concatenated_rows::TOPIC_INDEX_DIGITS,
@@ -100,7 +100,11 @@ fn list_candidates(
     Ok(candidates)
 }
 
-fn select_runs<'a>(mut candidates: &'a [Candidate], request: &Read, run_max: usize) -> Vec<SelectedRun<'a>> {
+fn select_runs<'a>(
+    mut candidates: &'a [CandidateEnvelope],
+    request: &Read,
+    run_max: usize,
+) -> Vec<SelectedRun<'a>> {
     // A list that hit `ROWS_MAX` may end in the middle of a topic, so leave that topic for the next read.
     let listed_topics = candidates
         .get(ROWS_MAX as usize - 1)
@@ -132,7 +136,7 @@ fn select_runs<'a>(mut candidates: &'a [Candidate], request: &Read, run_max: usi
     choices
 }
 
-fn load(
+fn load_selected_runs(
     sql: &impl Sql,
     choices: &[SelectedRun<'_>],
     positions: &[TopicPosition],

@@ -8,7 +8,7 @@ use conclave_proto::conclave::internal::v1::TransactionId;
 
 /// A resource that can be locked.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Key {
+pub(super) enum LockKey {
     Topic(Bytes),
     Claim(Bytes),
 }
@@ -60,12 +60,12 @@ impl Transaction {
 /// A shard's lock table.
 #[derive(Debug, Default)]
 pub(super) struct LockTable {
-    holder_by_key: HashMap<Key, Transaction>,
+    holder_by_key: HashMap<LockKey, Transaction>,
     holders: HashSet<Transaction>,
 }
 
 impl LockTable {
-    pub(super) fn acquire(&mut self, transaction: Transaction, keys: impl IntoIterator<Item = Key>) {
+    pub(super) fn acquire(&mut self, transaction: Transaction, keys: impl IntoIterator<Item = LockKey>) {
         for key in keys {
             let holder = self.holder_by_key.insert(key, transaction);
             assert!(holder.is_none(), "two publishes must not lock the same key");
@@ -83,7 +83,7 @@ impl LockTable {
         self.holders.contains(&transaction)
     }
 
-    pub(super) fn is_locked(&self, key: &Key) -> bool {
+    pub(super) fn is_locked(&self, key: &LockKey) -> bool {
         self.holder_by_key.contains_key(key)
     }
 }
@@ -112,12 +112,15 @@ mod tests {
             incarnation: 1,
             number,
         };
-        let key = |name: &'static str| Key::Topic(Bytes::from_static(name.as_bytes()));
+        let key = |name: &'static str| LockKey::Topic(Bytes::from_static(name.as_bytes()));
         let mut locks = LockTable::default();
         locks.acquire(transaction(1), [key("a"), key("b")]);
-        locks.acquire(transaction(2), [key("c"), Key::Claim(Bytes::from_static(b"a"))]);
+        locks.acquire(
+            transaction(2),
+            [key("c"), LockKey::Claim(Bytes::from_static(b"a"))],
+        );
         locks.release(transaction(1));
         assert!(!locks.is_locked(&key("a")) && !locks.is_locked(&key("b")));
-        assert!(locks.is_locked(&key("c")) && locks.is_locked(&Key::Claim(Bytes::from_static(b"a"))));
+        assert!(locks.is_locked(&key("c")) && locks.is_locked(&LockKey::Claim(Bytes::from_static(b"a"))));
     }
 }

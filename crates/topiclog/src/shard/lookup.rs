@@ -10,17 +10,17 @@ use conclave_sql::{Sql, SqlError, Value};
 
 use super::{
     Shard, associations, conditions,
+    envelope_rows::{self, LookupResult},
     read::{topics_to_json, unknown_topic_error},
-    rows::{self, LookupResult},
 };
 use crate::{platform::ObjectPlatform, status};
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Handles the "find" call: returns whether each of the given envelopes is already stored.
-    pub(super) async fn find(&self, request: FindRequest) -> Result<FindResponse, Status> {
+    pub(super) async fn handle_find(&self, request: FindRequest) -> Result<FindResponse, Status> {
         self.deployment_record.get_or_init().await?;
         let is_stored = |key: &Key| {
-            rows::find(self.platform.sql(), &key.topic, &key.hash)
+            envelope_rows::find(self.platform.sql(), &key.topic, &key.hash)
                 .map(|found| matches!(found, LookupResult::Stored(_)))
         };
         let is_stored = request
@@ -35,7 +35,7 @@ impl<P: ObjectPlatform> Shard<P> {
 
     /// Handles the "resolve" call: returns the inbox that each of the given handles and identifiers belongs
     /// to.
-    pub(super) async fn resolve(&self, request: ResolveRequest) -> Result<ResolveResponse, Status> {
+    pub(super) async fn handle_resolve(&self, request: ResolveRequest) -> Result<ResolveResponse, Status> {
         self.deployment_record.get_or_init().await?;
         let sql = self.platform.sql();
         let resolve = || {

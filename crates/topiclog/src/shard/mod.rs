@@ -1,29 +1,29 @@
 //! The shard object, which stores and orders the topics in its slots, serves reads, and pushes new envelopes
 //! to streams.
 //!
-//! - [`commit`]: the loop that writes envelopes, using `queue`, `batch` and `rows`. Start here;
+//! - [`commit`]: the loop that writes envelopes, using `queue`, `batch` and `envelope_rows`. Start here;
 //! - [`coordinator`], [`participant`]: the two sides of a cross-shard publish, using `commit_decision`,
-//!   `apply_decisions` and `prepared`;
+//!   `apply_decisions` and `prepared_tables`;
 //! - `locks`, `conditions`: locks and precondition checks;
 //! - `recover`: recovery and the alarm; [`retention`]: deletes expired envelopes, except those that
 //!   `epoch_scanner` keeps;
-//! - `operator`: measures and deletes topics for the operator;
+//! - `operator_commands`: measures and deletes topics for the operator;
 //! - `archiving`: moves old bodies to the archive, and loads them for reads;
-//! - `usage`: callers' storage budgets;
-//! - `ids`: requests sequence ids and timestamps; `timestamps`: tracks the latest timestamp;
+//! - `storage_usage`: callers' storage budgets;
+//! - `id_tracker`: requests sequence ids and timestamps; `timestamps`: tracks the latest timestamp;
 //! - `read`, `concatenated_rows`: read pages, newest envelopes and heads;
 //! - `lookup`, `associations`: find duplicates, and look up inboxes by identifier or handle;
-//! - `messages`: handles messages from streams; `history_runs`: reads history for streams;
+//! - `session_messages`: handles messages from streams; `history_runs`: reads history for streams;
 //! - `subscribers`, `subscription_index`: the streams and their topics; `filter_index`, `topic_filter`: find
 //!   them again after hibernation;
 //! - `push`: queues envelopes that need a push notification, and hands them over to the Dispatcher;
-//! - `access`, `split`, `prune`: the shard's role in a [reshard](crate::reshard);
+//! - `access_mode`, `reshard_split`, `prune`: the shard's role in a [reshard](crate::reshard);
 //! - `schema`: the tables.
 //!
 //! An idle shard has no timers, so that it can hibernate. The platform holds back a shard's output
 //! (responses, calls and messages) until every earlier write is durable.
 
-mod access;
+mod access_mode;
 mod apply_decisions;
 mod archiving;
 mod associations;
@@ -33,14 +33,14 @@ mod commit_decision;
 mod concatenated_rows;
 mod conditions;
 pub mod coordinator;
+mod envelope_rows;
 mod epoch_scanner;
 mod filter_index;
 mod history_runs;
-mod ids;
+mod id_tracker;
 mod locks;
 mod lookup;
-mod messages;
-mod operator;
+mod operator_commands;
 pub mod participant;
 mod prepared_tables;
 pub(crate) mod prune;
@@ -49,21 +49,21 @@ mod push;
 pub mod queue;
 mod read;
 mod recover;
+pub(crate) mod reshard_split;
 pub mod retention;
-mod rows;
 mod schema;
-pub(crate) mod split;
+mod session_messages;
+mod storage_usage;
 mod subscribers;
 mod subscription_index;
 mod timestamps;
 mod topic_filter;
-mod usage;
 
 use std::{cell::Cell, rc::Rc};
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
-use conclave_limits::Pool;
+use conclave_limits::LeasePool;
 use conclave_proto::{
     conclave::{
         internal::v1::{NewestRequest, PageRequest, PageResponse, ReportRequest, ShardReport, StoredNewest},
@@ -76,14 +76,14 @@ use crate::{
     Configuration,
     call_result::{CallResult, EncodedResponse, decode_request},
     deployment_record::DeploymentRecordStore,
+    migration::{self, OpenError},
     platform::{ObjectName, ObjectPlatform, SocketId},
-    sequencer::operator::build_status,
+    sequencer::operator_status::build_status,
     status,
-    storage::{self, OpenError},
 };
-pub(crate) use access::Access;
+pub(crate) use access_mode::AccessMode;
 pub(crate) use archiving::borrowed_segments;
-pub(crate) use messages::send_failure;
+pub(crate) use session_messages::send_failure;
 
 pub(crate) use schema::SCHEMA;
 
@@ -93,24 +93,24 @@ pub(crate) use schema::SCHEMA;
 pub struct Shard<P: ObjectPlatform> {
     platform: P,
     index: u32,
-    access: Cell<Access>,
+    access: Cell<AccessMode>,
     configuration: Rc<Configuration>,
     deployment_record: DeploymentRecordStore<P>,
-    ids: ids::IdTracker<P>,
+    ids: id_tracker::IdTracker<P>,
     timestamps: timestamps::TimestampTracker,
     commit: commit::CommitLoop,
     coordinator: coordinator::Coordinator,
     participant: participant::Participant,
     alarm: recover::Alarm,
-    retention: retention::Retention,
+    retention: retention::RetentionSchedule,
     subscribers: subscribers::Subscribers,
-    usage: usage::Usage,
+    usage: storage_usage::UsageCache,
     push: push::PushOutbox,
     archiving: archiving::ArchiveState<P>,
     /// The memory pool for the publishes and archive reads in flight in this isolate.
-    memory: Pool,
+    memory: LeasePool,
     /// The pool that limits how many cross-shard publishes this shard coordinates concurrently.
-    cross_shard_slots: Pool,
+    cross_shard_slots: LeasePool,
 }
 
 impl<P: ObjectPlatform> Shard<P> {
@@ -123,9 +123,9 @@ impl<P: ObjectPlatform> Shard<P> {
         platform: P,
         index: u32,
         configuration: Rc<Configuration>,
-        access: Access,
+        access: AccessMode,
     ) -> Result<Rc<Self>, OpenError> {
-        storage::migrate(platform.sql(), &SCHEMA)?;
+        migration::migrate(platform.sql(), &SCHEMA)?;
         let deployment_record = DeploymentRecordStore::open(
             platform.clone(),
             Rc::clone(&configuration),
@@ -133,7 +133,7 @@ impl<P: ObjectPlatform> Shard<P> {
         )?;
         let restored = recover::load_unfinished(platform.sql())?;
         Ok(Rc::new(Self {
-            ids: ids::IdTracker::new(platform.clone(), index, restored.open),
+            ids: id_tracker::IdTracker::new(platform.clone(), index, restored.open),
             timestamps: timestamps::TimestampTracker::load(platform.sql(), platform.now_ns())?,
             commit: commit::CommitLoop::new(restored.locks),
             coordinator: coordinator::Coordinator::new(restored.decisions),
@@ -141,11 +141,11 @@ impl<P: ObjectPlatform> Shard<P> {
             alarm: recover::Alarm::default(),
             retention: restored.retention,
             subscribers: subscribers::Subscribers::default(),
-            usage: usage::Usage::default(),
+            usage: storage_usage::UsageCache::default(),
             push: push::PushOutbox::load(platform.sql())?,
             archiving: archiving::ArchiveState::open(platform.clone(), index, &configuration.archive)?,
             memory: platform.shared_memory(configuration.budgets.new_memory_pool(&configuration.limits)),
-            cross_shard_slots: Pool::new(
+            cross_shard_slots: LeasePool::new(
                 configuration
                     .limit_scale
                     .scale_count(coordinator::COORDINATED_MAX as u64),
@@ -193,10 +193,10 @@ impl<P: ObjectPlatform> Shard<P> {
             "store" => EncodedResponse::from_message(&self.store(decode_request(request)?).await?),
             "page" => EncodedResponse::from_message(&self.read_page(decode_request(request)?).await?),
             "newest" => EncodedResponse::from_message(&self.read_newest(decode_request(request)?).await?),
-            "find" => EncodedResponse::from_message(&self.find(decode_request(request)?).await?),
-            "resolve" => EncodedResponse::from_message(&self.resolve(decode_request(request)?).await?),
+            "find" => EncodedResponse::from_message(&self.handle_find(decode_request(request)?).await?),
+            "resolve" => EncodedResponse::from_message(&self.handle_resolve(decode_request(request)?).await?),
             "prepare" => EncodedResponse::from_message(&self.prepare(decode_request(request)?).await?),
-            "apply" => EncodedResponse::from_message(&self.apply(decode_request(request)?).await?),
+            "apply" => EncodedResponse::from_message(&self.handle_apply(decode_request(request)?).await?),
             "abort" => EncodedResponse::from_message(&self.abort(decode_request(request)?)?),
             "outcome" => EncodedResponse::from_message(&self.handle_outcome(decode_request(request)?)?),
             "report" => EncodedResponse::from_message(&self.report_open_ids(decode_request(request)?)?),
@@ -225,7 +225,7 @@ impl<P: ObjectPlatform> Shard<P> {
             }
             false => read::read_page(sql, &request.positions, bounds).map_err(status::from_sql_error)?,
         };
-        self.fill_envelopes(page.envelopes.iter_mut(), &request.reader)
+        self.fill_archived_envelopes(page.envelopes.iter_mut(), &request.reader)
             .await?;
         Ok(PageResponse {
             envelopes: page.envelopes,
@@ -245,16 +245,16 @@ impl<P: ObjectPlatform> Shard<P> {
         let mut bodies = results
             .iter_mut()
             .filter_map(|result| result.meta.as_ref().zip(result.envelope.as_mut()));
-        self.fill_bodies(&mut bodies, &request.reader).await?;
+        self.fill_archived_bodies(&mut bodies, &request.reader).await?;
         Ok(StoredNewest { results })
     }
 
     /// Handles the Sequencer's "report" call by returning this shard's open sequence ids: those that are
     /// allocated but may not be stored everywhere yet.
     fn report_open_ids(&self, request: ReportRequest) -> Result<ShardReport, Status> {
-        self.flush_finished()?;
-        let report = self.ids.report(request)?;
-        let is_complete = self.coordinator.is_covered_by(&report.open);
+        self.delete_finished_decisions()?;
+        let report = self.ids.report_open_ids(request)?;
+        let is_complete = self.coordinator.are_decided_ids_within(&report.open);
         assert!(
             is_complete,
             "ids must stay open until every shard has applied them"

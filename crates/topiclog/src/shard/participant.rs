@@ -1,5 +1,5 @@
-//! The participant in the two-phase commit of a cross-shard publish: `prepare`, then `apply` or `abort`. If
-//! neither arrives, the participant asks the coordinator for the outcome.
+//! The participant in the two-phase commit of a cross-shard publish: `prepare`, then `handle_apply` or
+//! `abort`. If neither arrives, the participant asks the coordinator for the outcome.
 //!
 //! A prepared part is durable and locks its topics and claims, so it can always be applied. Only the
 //! coordinator can commit or abort it; the participant never times out.
@@ -25,12 +25,11 @@ use prost::Message as _;
 use super::{
     Shard, associations,
     batch::InsertedEnvelope,
-    commit::{outcome_unknown, parse_callers},
-    commit_decision, conditions,
-    locks::{Key, Transaction},
+    commit::{outcome_unknown_error, parse_callers},
+    commit_decision, conditions, envelope_rows,
+    locks::{LockKey, Transaction},
     prepared_tables::{self, PreparedPart},
-    queue::{Item, PendingPrepare, PublishContent, distinct_topics},
-    rows,
+    queue::{PendingPrepare, PublishContent, WorkItem, distinct_topics},
 };
 use crate::{call_result, platform::ObjectPlatform, status::from_sql_error};
 
@@ -95,7 +94,7 @@ impl<P: ObjectPlatform> Shard<P> {
         is_coordinator: bool,
     ) -> Result<PrepareResponse, Status> {
         let (reply, outcome) = oneshot::channel();
-        self.enqueue(Item::Prepare(PendingPrepare {
+        self.enqueue(WorkItem::Prepare(PendingPrepare {
             transaction,
             content,
             wait,
@@ -138,11 +137,11 @@ impl<P: ObjectPlatform> Shard<P> {
             .iter()
             .map(|new| (&new.topic[..], &new.hash[..]))
             .collect();
-        let known = rows::find_each(sql, &keys).map_err(from_sql_error)?;
+        let known = envelope_rows::find_each(sql, &keys).map_err(from_sql_error)?;
         for (envelope, known) in content.envelopes.iter().zip(known) {
             let stored = match known {
-                rows::LookupResult::Stored(receipt) => Some(receipt),
-                rows::LookupResult::New { topic_id } => {
+                envelope_rows::LookupResult::Stored(receipt) => Some(receipt),
+                envelope_rows::LookupResult::New { topic_id } => {
                     is_new_topic.push(topic_id.is_none());
                     fresh.push(envelope.clone());
                     None
@@ -170,15 +169,15 @@ impl<P: ObjectPlatform> Shard<P> {
         if let Some(rejection) = self.check_budgets(&charges).map_err(from_sql_error)? {
             return Ok(rejected_response(conditions::NO_INDEX, rejection));
         }
-        let claims = conditions::new_claims(sql, &content.claims).map_err(from_sql_error)?;
+        let claims = conditions::unowned_claims(sql, &content.claims).map_err(from_sql_error)?;
         if fresh.is_empty() && claims.is_empty() && content.associations.is_empty() {
             return Ok(self.prepared_response(found, false));
         }
         let part = PreparedPart {
             keys: topics
                 .into_iter()
-                .map(Key::Topic)
-                .chain(claims.iter().map(|claim| Key::Claim(claim.key.clone())))
+                .map(LockKey::Topic)
+                .chain(claims.iter().map(|claim| LockKey::Claim(claim.key.clone())))
                 .collect(),
             bytes: fresh.iter().map(|envelope| envelope.body.len() as u64).sum(),
         };
@@ -217,18 +216,21 @@ impl<P: ObjectPlatform> Shard<P> {
 
     /// Handles the "apply" call, which commits this shard's prepared part of a cross-shard publish. Does
     /// nothing if the transaction is already applied or was never prepared.
-    pub(super) async fn apply(self: &Rc<Self>, request: ApplyRequest) -> Result<ApplyResponse, Status> {
-        self.apply_decided(&request).await.map(|()| ApplyResponse {})
+    pub(super) async fn handle_apply(
+        self: &Rc<Self>,
+        request: ApplyRequest,
+    ) -> Result<ApplyResponse, Status> {
+        self.commit_prepared(&request).await.map(|()| ApplyResponse {})
     }
 
-    async fn apply_decided(self: &Rc<Self>, request: &ApplyRequest) -> Result<(), Status> {
+    async fn commit_prepared(self: &Rc<Self>, request: &ApplyRequest) -> Result<(), Status> {
         let transaction = parse_transaction(request.transaction.as_ref())?;
         if !self.participant.prepared.borrow().contains_key(&transaction) {
             return Ok(());
         }
         let sql = self.platform.sql();
         let fresh = sql
-            .transaction(|| self.apply_rows(transaction, request))
+            .transaction(|| self.commit_prepared_rows(transaction, request))
             .map_err(from_sql_error)?;
         self.participant.prepared.borrow_mut().remove(&transaction);
         self.schedule_expiry(&fresh);
@@ -236,7 +238,7 @@ impl<P: ObjectPlatform> Shard<P> {
         self.spawn_push_flush();
         if let Err(error) = self.platform.sync().await {
             self.commit.mark_broken();
-            return Err(outcome_unknown(&format!(
+            return Err(outcome_unknown_error(&format!(
                 "the applied changes may have been lost: {error}"
             )));
         }
@@ -246,7 +248,7 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     /// Moves the prepared rows to their final tables. Runs inside the SQL transaction.
-    fn apply_rows(
+    fn commit_prepared_rows(
         &self,
         transaction: Transaction,
         request: &ApplyRequest,
@@ -267,8 +269,8 @@ impl<P: ObjectPlatform> Shard<P> {
                 server_ns: request.server_ns,
                 expiry_ns: commit_decision::select_expiry_ns(&request.expiry_ns, &envelope),
             };
-            let topic_id = rows::ensure_topic_id(sql, &envelope.topic)?;
-            rows::insert(sql, topic_id, &envelope, &receipt)?;
+            let topic_id = envelope_rows::ensure_topic_id(sql, &envelope.topic)?;
+            envelope_rows::insert(sql, topic_id, &envelope, &receipt)?;
             fresh.push(InsertedEnvelope {
                 envelope,
                 topic_id,
@@ -329,7 +331,7 @@ impl<P: ObjectPlatform> Shard<P> {
             .await?;
         let response: OutcomeResponse = call_result::decode_message(response)?;
         match response.outcome {
-            Some(Outcome::Committed(request)) => self.apply_decided(&request).await,
+            Some(Outcome::Committed(request)) => self.commit_prepared(&request).await,
             Some(Outcome::Aborted(_)) => self.drop_prepared(transaction),
             Some(Outcome::Pending(_)) | None => Ok(()),
         }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashSet};
 use conclave_proto::conclave::internal::v1::{Association, Claim, NewEnvelope, Retention};
 use conclave_sql::{Row, Sql, SqlError, Value};
 
-use super::locks::{Key, Transaction};
+use super::locks::{LockKey, Transaction};
 
 pub(super) const TABLE: &str = "CREATE TABLE prepared (
     tx BLOB NOT NULL,
@@ -42,7 +42,7 @@ const INSERT: &str = "INSERT INTO prepared \
 /// A prepared transaction's locks and size on this shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct PreparedPart {
-    pub(super) keys: HashSet<Key>,
+    pub(super) keys: HashSet<LockKey>,
     pub(super) bytes: u64,
 }
 
@@ -51,12 +51,12 @@ pub(super) fn load(sql: &impl Sql) -> Result<BTreeMap<Transaction, PreparedPart>
     let mut parts: BTreeMap<Transaction, PreparedPart> = BTreeMap::new();
     for row in sql.query("SELECT tx, topic, length(body) FROM prepared", &[])? {
         let entry = parts.entry(Transaction::from_bytes(row.array(0)?)).or_default();
-        entry.keys.insert(Key::Topic(row.blob(1)?));
+        entry.keys.insert(LockKey::Topic(row.blob(1)?));
         entry.bytes += row.unsigned(2)?;
     }
     for row in sql.query("SELECT tx, key FROM prepared_claim", &[])? {
         let entry = parts.entry(Transaction::from_bytes(row.array(0)?)).or_default();
-        entry.keys.insert(Key::Claim(row.blob(1)?));
+        entry.keys.insert(LockKey::Claim(row.blob(1)?));
     }
     for row in sql.query("SELECT DISTINCT tx FROM prepared_association", &[])? {
         parts.entry(Transaction::from_bytes(row.array(0)?)).or_default();

@@ -9,8 +9,8 @@ use conclave_sql::{Sql, SqlError, Value};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    rows,
-    split::{DESTINATIONS, Destination, shards_by_topic_id},
+    envelope_rows,
+    reshard_split::{DESTINATIONS, RowDestination, shards_by_topic_id},
 };
 use crate::{archive::catalog::integer_params, routing::Routing};
 
@@ -84,7 +84,7 @@ fn prune_envelopes(
             "DELETE FROM envelope WHERE seq > ? AND seq <= ? RETURNING *",
             &integer_params([after, last])?,
         )?;
-        for row in rows::in_packing_order(&own) {
+        for row in envelope_rows::interleave_for_reinsertion(&own) {
             let values = row.clone().into_values();
             let put_back = format!(
                 "INSERT INTO envelope VALUES (?{})",
@@ -134,7 +134,7 @@ fn keyed_tables() -> impl Iterator<Item = (&'static str, &'static str)> {
     DESTINATIONS
         .into_iter()
         .filter_map(|(table, destination)| match destination {
-            Destination::ByKey(key) => Some((table, key)),
+            RowDestination::ByKey(key) => Some((table, key)),
             _ => None,
         })
 }

@@ -12,7 +12,7 @@ use super::{
     commit_decision::{self, DecidedPublish},
     queue::PublishContent,
 };
-use crate::{placement::Placement, platform::ObjectPlatform};
+use crate::{platform::ObjectPlatform, shard_placement::ShardPlacement};
 
 /// The parts of a publish by shard, with each envelope's position in the request.
 pub(super) struct PublishParts {
@@ -24,7 +24,7 @@ pub(super) struct PublishParts {
 impl<P: ObjectPlatform> Shard<P> {
     /// Splits a publish by shard. Fails unless this shard is its coordinator.
     pub(super) fn split_publish(&self, request: &StoreRequest) -> Result<PublishParts, Status> {
-        let placement = Placement::compute(request, &self.deployment_record.routing()?);
+        let placement = ShardPlacement::compute(request, &self.deployment_record.routing()?);
         if placement.coordinator_shard() != self.index {
             return Err(Status::internal(
                 "a cross-shard publish was sent to a shard that is not its coordinator",

@@ -9,8 +9,8 @@ use std::{cell::Cell, rc::Rc};
 
 use conclave_grpc_web::Status;
 use conclave_push::{
-    calls::{EventBatch, TopicHeads, WatchRequest},
     event::Event,
+    internal_messages::{EventBatch, TopicHeads, WatchRequest},
 };
 use conclave_sql::{Sql, SqlError, Value};
 use prost::Message as _;
@@ -70,7 +70,7 @@ impl<P: ObjectPlatform> Shard<P> {
     /// Handles the "watch" call: starts queueing push events for the given topics, and returns their heads.
     pub(super) fn watch(&self, request: &WatchRequest) -> Result<TopicHeads, Status> {
         self.push.has_topics.set(true);
-        self.change_watched(
+        self.update_watched_topics(
             "INSERT INTO push_topic (topic, version) VALUES (?1, ?2) \
              ON CONFLICT (topic) DO UPDATE SET version = max(version, ?2)",
             request,
@@ -82,10 +82,10 @@ impl<P: ObjectPlatform> Shard<P> {
     /// Handles the "unwatch" call: stops queueing push events for the given topics. The call may arrive after
     /// a later "watch", so topics watched with a newer version are left alone.
     pub(super) fn unwatch(&self, request: &WatchRequest) -> Result<(), Status> {
-        self.change_watched("DELETE FROM push_topic WHERE topic = ? AND version <= ?", request)
+        self.update_watched_topics("DELETE FROM push_topic WHERE topic = ? AND version <= ?", request)
     }
 
-    fn change_watched(&self, statement: &str, request: &WatchRequest) -> Result<(), Status> {
+    fn update_watched_topics(&self, statement: &str, request: &WatchRequest) -> Result<(), Status> {
         let sql = self.platform.sql();
         let change = |topic| sql.execute(statement, &[Value::Blob(topic), Value::integer(request.version)?]);
         sql.transaction(|| request.topics.iter().cloned().try_for_each(change))

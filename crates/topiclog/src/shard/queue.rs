@@ -20,7 +20,7 @@ use futures_channel::oneshot;
 
 use super::{
     commit_decision::{DecisionError, PendingDecision},
-    locks::{Key, LockTable, Transaction},
+    locks::{LockKey, LockTable, Transaction},
 };
 
 /// Maximum envelopes per batch. A single publish may exceed it.
@@ -58,12 +58,12 @@ impl PublishContent {
     }
 
     /// Returns the lock keys for the distinct topics and claims.
-    pub(super) fn lock_keys(&self) -> HashSet<Key> {
+    pub(super) fn lock_keys(&self) -> HashSet<LockKey> {
         let topics = self
             .envelopes
             .iter()
-            .map(|envelope| Key::Topic(envelope.topic.clone()));
-        let claims = self.claims.iter().map(|claim| Key::Claim(claim.key.clone()));
+            .map(|envelope| LockKey::Topic(envelope.topic.clone()));
+        let claims = self.claims.iter().map(|claim| LockKey::Claim(claim.key.clone()));
         topics.chain(claims).collect()
     }
 
@@ -98,7 +98,7 @@ pub(super) struct PendingPrepare {
 
 /// A unit of work for the commit loop.
 #[derive(Debug)]
-pub(super) enum Item {
+pub(super) enum WorkItem {
     Publish(PendingPublish),
     Prepare(PendingPrepare),
     /// The commit decision for a cross-shard publish that all participants have prepared. It is never
@@ -106,7 +106,7 @@ pub(super) enum Item {
     Decide(PendingDecision),
 }
 
-impl Item {
+impl WorkItem {
     pub(super) fn content(&self) -> Option<&PublishContent> {
         match self {
             Self::Publish(waiting) => Some(&waiting.content),
@@ -132,16 +132,16 @@ impl Item {
 }
 
 #[derive(Debug)]
-struct Entry {
-    item: Item,
-    keys: HashSet<Key>,
+struct QueueEntry {
+    item: WorkItem,
+    keys: HashSet<LockKey>,
     bytes: usize,
     caller: Option<CallerId>,
     work: u64,
     finish_tag: u64,
 }
 
-impl Entry {
+impl QueueEntry {
     /// Returns the entry's share of the queue's capacity, in bytes: its size, but at least
     /// `QUEUE_BYTES_MAX / QUEUE_PUBLISHES_MAX`.
     fn weight(&self) -> usize {
@@ -169,18 +169,18 @@ pub(super) enum NextAction {
     /// must not wait.
     Busy(PendingPrepare),
     /// Publishes and decisions that are committed together.
-    Batch(Vec<Item>),
+    Batch(Vec<WorkItem>),
 }
 
 /// The commit loop's queue, which is fair between callers and first in, first out for each caller and topic.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
-    waiting: VecDeque<Entry>,
+    waiting: VecDeque<QueueEntry>,
     /// Entries that are blocked because a topic or claim they need is locked, or is needed by an earlier
     /// parked entry.
-    parked: VecDeque<Entry>,
+    parked: VecDeque<QueueEntry>,
     /// The topics and claims that the parked (blocked) entries need.
-    contended_keys: HashSet<Key>,
+    contended_keys: HashSet<LockKey>,
     /// The virtual time for fair queueing: the highest finish tag of any entry that has left `waiting`.
     virtual_time: u64,
     bytes: usize,
@@ -188,7 +188,7 @@ pub(super) struct Queue {
 
 impl Queue {
     /// Adds an item unless the queue is full. Decisions are always accepted.
-    pub(super) fn push(&mut self, item: Item) -> Result<(), QueueFull> {
+    pub(super) fn push(&mut self, item: WorkItem) -> Result<(), QueueFull> {
         let (bytes, keys) = item.content().map_or((0, HashSet::new()), |content| {
             (content.bytes(), content.lock_keys())
         });
@@ -202,7 +202,7 @@ impl Queue {
             .map_or(0, |entry| entry.finish_tag)
             .max(self.virtual_time)
             + work;
-        let entry = Entry {
+        let entry = QueueEntry {
             item,
             keys,
             bytes,
@@ -221,15 +221,15 @@ impl Queue {
         Ok(())
     }
 
-    fn is_full_for(&self, entry: &Entry) -> bool {
+    fn is_full_for(&self, entry: &QueueEntry) -> bool {
         let length = self.waiting.len() + self.parked.len();
         let is_full = length >= QUEUE_PUBLISHES_MAX || self.bytes + entry.bytes > QUEUE_BYTES_MAX;
-        is_full && length > 0 && !matches!(entry.item, Item::Decide(_))
+        is_full && length > 0 && !matches!(entry.item, WorkItem::Decide(_))
     }
 
     /// Makes space for `newcomer` by rejecting the last item of the caller that occupies the most of the
     /// queue. Fails if no other caller occupies more than the newcomer's caller would.
-    fn evict_for(&mut self, newcomer: &Entry) -> Result<(), QueueFull> {
+    fn evict_for(&mut self, newcomer: &QueueEntry) -> Result<(), QueueFull> {
         let mut weights: BTreeMap<&Option<CallerId>, usize> = BTreeMap::new();
         for entry in self.waiting.iter().chain(&self.parked).chain([newcomer]) {
             *weights.entry(&entry.caller).or_default() += entry.weight();
@@ -243,7 +243,7 @@ impl Queue {
             .ok_or(QueueFull)?
             .0
             .clone();
-        let take_last = |entries: &mut VecDeque<Entry>| {
+        let take_last = |entries: &mut VecDeque<QueueEntry>| {
             entries.remove(entries.iter().rposition(|entry| entry.caller == heaviest)?)
         };
         let last = take_last(&mut self.waiting)
@@ -265,10 +265,10 @@ impl Queue {
         let mut work = 0;
         while let Some(entry) = self.waiting.pop_front() {
             let is_free = self.is_unblocked(&entry, locks);
-            if let Item::Prepare(preparing) = entry.item {
+            if let WorkItem::Prepare(preparing) = entry.item {
                 if !is_free && preparing.wait {
-                    self.park(Entry {
-                        item: Item::Prepare(preparing),
+                    self.park(QueueEntry {
+                        item: WorkItem::Prepare(preparing),
                         ..entry
                     });
                 } else if batch.is_empty() {
@@ -280,8 +280,8 @@ impl Queue {
                     };
                 } else {
                     // Commit the batch first, so that the prepare sees its rows.
-                    self.waiting.push_front(Entry {
-                        item: Item::Prepare(preparing),
+                    self.waiting.push_front(QueueEntry {
+                        item: WorkItem::Prepare(preparing),
                         ..entry
                     });
                     break;
@@ -325,8 +325,8 @@ impl Queue {
     /// Removes the queued prepares of an aborted transaction.
     pub(super) fn remove_prepares(&mut self, transaction: Transaction) {
         let bytes = &mut self.bytes;
-        let mut keep = |entry: &Entry| {
-            let goes = matches!(&entry.item, Item::Prepare(one) if one.transaction == transaction);
+        let mut keep = |entry: &QueueEntry| {
+            let goes = matches!(&entry.item, WorkItem::Prepare(one) if one.transaction == transaction);
             *bytes -= if goes { entry.bytes } else { 0 };
             !goes
         };
@@ -334,15 +334,15 @@ impl Queue {
         self.parked.retain(&mut keep);
     }
 
-    fn is_unblocked(&self, entry: &Entry, locks: &LockTable) -> bool {
+    fn is_unblocked(&self, entry: &QueueEntry, locks: &LockTable) -> bool {
         // A repeated prepare writes nothing, so let it through. Waiting for the locks that its own
         // transaction holds could deadlock, because the coordinator may be waiting for this prepare.
-        let is_repeated = matches!(&entry.item, Item::Prepare(one) if locks.has_holder(one.transaction));
-        let is_taken = |key: &Key| locks.is_locked(key) || self.contended_keys.contains(key);
+        let is_repeated = matches!(&entry.item, WorkItem::Prepare(one) if locks.has_holder(one.transaction));
+        let is_taken = |key: &LockKey| locks.is_locked(key) || self.contended_keys.contains(key);
         is_repeated || !entry.keys.iter().any(is_taken)
     }
 
-    fn park(&mut self, entry: Entry) {
+    fn park(&mut self, entry: QueueEntry) {
         self.virtual_time = self.virtual_time.max(entry.finish_tag);
         self.contended_keys.extend(entry.keys.iter().cloned());
         self.parked.push_back(entry);

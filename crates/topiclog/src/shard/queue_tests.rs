@@ -17,8 +17,8 @@ fn content(topics: &[&str], bytes: usize) -> PublishContent {
     }
 }
 
-fn publish(content: PublishContent) -> Item {
-    Item::Publish(PendingPublish {
+fn publish(content: PublishContent) -> WorkItem {
+    WorkItem::Publish(PendingPublish {
         content,
         expected_router_instance: None,
         reply: oneshot::channel().0,
@@ -33,8 +33,8 @@ fn transaction(number: u64) -> Transaction {
     }
 }
 
-fn prepare(number: u64, topics: &[&str], wait: bool) -> Item {
-    Item::Prepare(PendingPrepare {
+fn prepare(number: u64, topics: &[&str], wait: bool) -> WorkItem {
+    WorkItem::Prepare(PendingPrepare {
         transaction: transaction(number),
         content: content(topics, 1),
         wait,
@@ -62,7 +62,7 @@ fn lock_table(names: &[&str]) -> LockTable {
     let mut locks = LockTable::default();
     let keys = names
         .iter()
-        .map(|name| Key::Topic(Bytes::copy_from_slice(name.as_bytes())));
+        .map(|name| LockKey::Topic(Bytes::copy_from_slice(name.as_bytes())));
     locks.acquire(transaction(99), keys.collect::<Vec<_>>());
     locks
 }
@@ -149,7 +149,7 @@ fn a_prepare_comes_after_what_arrived_before_it_and_is_busy_only_where_it_does_n
 }
 
 /// Returns a publish of `count` envelopes by the caller `name`, on a topic of the same name.
-fn publish_by(name: &str, count: usize) -> Item {
+fn publish_by(name: &str, count: usize) -> WorkItem {
     publish(PublishContent {
         callers: vec![CallerId::api_key(name)],
         ..content(&vec![name; count], 1)
@@ -199,7 +199,7 @@ proptest! {
         let mut out: Vec<(usize, usize)> = Vec::new();
         let mut taken = |next: NextAction| {
             if let NextAction::Batch(items) = next {
-                for envelope in items.iter().filter_map(Item::content).flat_map(|content| &content.envelopes) {
+                for envelope in items.iter().filter_map(WorkItem::content).flat_map(|content| &content.envelopes) {
                     let topic = usize::from(envelope.topic[0] - b'a');
                     out.push((topic, usize::from(envelope.hash[0])));
                 }

@@ -16,8 +16,8 @@ use conclave_proto::{
 };
 use conclave_sql::{INTEGER_MAX, Row, Sql, SqlError, Value};
 
-use super::{concatenated_rows, rows};
-use crate::{meta, oversize::OversizedRead};
+use super::{concatenated_rows, envelope_rows};
+use crate::{envelope_meta, oversized_read::OversizedRead};
 
 /// Maximum topics per JSON parameter. With 33-byte topics and their cursors this is about 800 KiB, well under
 /// the 2 MB value limit.
@@ -136,13 +136,13 @@ pub(super) struct Page {
 /// A page whose size is known but whose envelopes have not been loaded yet.
 #[derive(Default)]
 struct MeasuredPage<'a> {
-    parts: Vec<Part<'a>>,
+    parts: Vec<PagePart<'a>>,
     has_more: bool,
     cut_by_bytes: bool,
 }
 
 /// The portion of a page that one SQL statement loads.
-struct Part<'a> {
+struct PagePart<'a> {
     positions: &'a [TopicPosition],
     /// `positions` as JSON.
     list: Value,
@@ -169,7 +169,7 @@ pub(super) fn read_whole_page(
         && page.has_more
         && let Some(last) = page.parts.last_mut()
     {
-        last.bytes = measure(sql, &last.list, last.count, u64::MAX)?.unsigned(2)?;
+        last.bytes = measure_envelopes(sql, &last.list, last.count, u64::MAX)?.unsigned(2)?;
     }
     let count = page.parts.iter().map(|part| part.count).sum();
     match page.bytes() {
@@ -200,13 +200,13 @@ impl<'a> MeasuredPage<'a> {
         let (first, rest) = positions.split_at(first_count.min(positions.len()));
         for positions in std::iter::once(first).chain(rest.chunks(TOPICS_PER_STATEMENT)) {
             let list = Value::from(positions_to_json(positions));
-            let size = measure(sql, &list, room + 1, bounds.max_bytes - page.bytes())?;
+            let size = measure_envelopes(sql, &list, room + 1, bounds.max_bytes - page.bytes())?;
             let eligible = size.unsigned(0)?;
             let fitting = size.unsigned(1)?;
             let bytes = size.unsigned(2)?;
             let count = eligible.min(room).min(fitting);
             if count > 0 {
-                page.parts.push(Part {
+                page.parts.push(PagePart {
                     positions,
                     list,
                     count,
@@ -252,7 +252,7 @@ impl<'a> MeasuredPage<'a> {
 
 /// Measures up to `count_max` envelopes after the cursors in `list`, and returns a row with the columns of
 /// [`PAGE_SIZE`]. That query's running sum is slow, so it is only used if the total size exceeds `max_bytes`.
-fn measure(sql: &impl Sql, list: &Value, count_max: u64, max_bytes: u64) -> Result<Row, SqlError> {
+fn measure_envelopes(sql: &impl Sql, list: &Value, count_max: u64, max_bytes: u64) -> Result<Row, SqlError> {
     let max_bytes = max_bytes.min(INTEGER_MAX as u64);
     let parameters = [
         list.clone(),
@@ -276,7 +276,7 @@ fn measure(sql: &impl Sql, list: &Value, count_max: u64, max_bytes: u64) -> Resu
 pub(super) fn to_envelopes(rows: Vec<Row>, chunk: &[TopicPosition]) -> Result<Vec<StoredEnvelope>, SqlError> {
     // Free each row after converting it, because a page can be as large as the transport limit.
     rows.into_iter()
-        .map(|row| to_stored(&row, &chunk_topic(chunk, &row)?))
+        .map(|row| to_stored_envelope(&row, &topic_for_row(chunk, &row)?))
         .collect()
 }
 
@@ -355,18 +355,23 @@ const HASH_BYTES: usize = 32;
 /// `is_commit_or_proposal` and the hash.
 fn to_meta(row: &Row, topic: &Bytes) -> Result<wire::EnvelopeMeta, SqlError> {
     let hash = Bytes::copy_from_slice(&row.array::<HASH_BYTES>(5)?);
-    let receipt = rows::to_receipt(row, 1)?;
-    Ok(meta::build(topic.clone(), hash, row.unsigned(4)? != 0, receipt))
+    let receipt = envelope_rows::to_receipt(row, 1)?;
+    Ok(envelope_meta::build(
+        topic.clone(),
+        hash,
+        row.unsigned(4)? != 0,
+        receipt,
+    ))
 }
 
-fn to_stored(row: &Row, topic: &Bytes) -> Result<StoredEnvelope, SqlError> {
+fn to_stored_envelope(row: &Row, topic: &Bytes) -> Result<StoredEnvelope, SqlError> {
     Ok(StoredEnvelope {
         meta: Some(to_meta(row, topic)?),
         envelope: row.blob(6)?,
     })
 }
 
-fn chunk_topic(chunk: &[TopicPosition], row: &Row) -> Result<Bytes, SqlError> {
+fn topic_for_row(chunk: &[TopicPosition], row: &Row) -> Result<Bytes, SqlError> {
     let topic_index = usize::try_from(row.unsigned(0)?).unwrap_or(usize::MAX);
     chunk
         .get(topic_index)

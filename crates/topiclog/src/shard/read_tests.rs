@@ -5,13 +5,13 @@ use conclave_sql::native::Database;
 
 use super::*;
 use crate::{
-    shard::{history_runs, rows, schema},
-    storage,
+    migration,
+    shard::{envelope_rows, history_runs, schema},
 };
 
 fn database() -> Database {
     let database = Database::in_memory().expect("a database");
-    storage::migrate(&database, &schema::SCHEMA).expect("the schema");
+    migration::migrate(&database, &schema::SCHEMA).expect("the schema");
     database
 }
 
@@ -72,8 +72,8 @@ fn every_statement_of_a_hot_path_searches_by_index() {
             (history_runs::CHOSEN_CONCATENATED, vec![list()], 1),
             (HEADS, vec![list()], 2),
             (PREVIOUS, vec![some(1), some(1)], 1),
-            (rows::FIND, vec![blob(), blob()], 2),
-            (rows::FIND_EACH, vec![list()], 2),
+            (envelope_rows::FIND, vec![blob(), blob()], 2),
+            (envelope_rows::FIND_EACH, vec![list()], 2),
         ] {
             for bare in ["LIMIT ?", "= ?", "< ?", "> ?"] {
                 let without_filters = statement.replace("running <= ?", "");
@@ -238,14 +238,15 @@ fn envelopes_are_found_in_a_list_as_they_are_found_one_by_one() {
         .iter()
         .flat_map(|topic| hashes.iter().map(|hash| (&topic[..], &hash[..])))
         .collect();
-    let one_by_one: Vec<rows::LookupResult> = keys
+    let one_by_one: Vec<envelope_rows::LookupResult> = keys
         .iter()
-        .map(|(topic, hash)| rows::find(&database, topic, hash).expect("found or not"))
+        .map(|(topic, hash)| envelope_rows::find(&database, topic, hash).expect("found or not"))
         .collect();
-    let is_stored = |found: &&rows::LookupResult| matches!(found, rows::LookupResult::Stored(_));
+    let is_stored =
+        |found: &&envelope_rows::LookupResult| matches!(found, envelope_rows::LookupResult::Stored(_));
     assert_eq!(one_by_one.iter().filter(is_stored).count(), 30);
     for count in [0, 1, keys.len()] {
-        let found = rows::find_each(&database, &keys[..count]).expect("found or not");
+        let found = envelope_rows::find_each(&database, &keys[..count]).expect("found or not");
         assert_eq!(found, one_by_one[..count]);
     }
 }

@@ -14,7 +14,7 @@ use super::{
     Shard, commit_decision,
     locks::{LockTable, Transaction},
     prepared_tables::{self, PreparedPart},
-    retention::Retention,
+    retention::RetentionSchedule,
 };
 use crate::platform::ObjectPlatform;
 
@@ -38,7 +38,7 @@ pub(super) struct RecoveredState {
     pub(super) decisions: BTreeMap<Transaction, Decision>,
     pub(super) locks: LockTable,
     pub(super) open: BTreeMap<Transaction, IdRange>,
-    pub(super) retention: Retention,
+    pub(super) retention: RetentionSchedule,
 }
 
 /// Loads the work that was unfinished before the restart.
@@ -58,7 +58,7 @@ pub(super) fn load_unfinished(sql: &impl Sql) -> Result<RecoveredState, SqlError
         decisions,
         locks,
         open,
-        retention: Retention::load(sql)?,
+        retention: RetentionSchedule::load(sql)?,
     })
 }
 
@@ -103,7 +103,7 @@ impl<P: ObjectPlatform> Shard<P> {
         if self.commit.check_not_broken().is_err() {
             return;
         }
-        if self.flush_finished().is_err() || !self.is_idle() {
+        if self.delete_finished_decisions().is_err() || !self.is_idle() {
             self.schedule_recovery();
         }
         // Ask the streams to register again, in case the shard stored envelopes but crashed before pushing
@@ -122,7 +122,7 @@ impl<P: ObjectPlatform> Shard<P> {
         self.retry_decisions().await;
         self.query_outcomes().await;
         // On failure, the next alarm or commit retries.
-        let _ = self.flush_finished();
+        let _ = self.delete_finished_decisions();
     }
 
     /// Sets the recovery alarm, unless an earlier alarm is set.

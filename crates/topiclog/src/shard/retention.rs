@@ -25,9 +25,9 @@ use conclave_sql::{Row, Sql, SqlError, Value};
 use super::{
     Shard,
     batch::InsertedEnvelope,
+    envelope_rows,
     epoch_scanner::{EpochScanner, RetentionVerdict},
     recover::NS_PER_MS,
-    rows,
 };
 use crate::{Epoch, archive::catalog::only_row, platform::ObjectPlatform};
 
@@ -68,8 +68,8 @@ const DELETE_LARGE: &str = "DELETE FROM envelope WHERE seq = ?";
 
 const LAST_PUBLISH: &str = "SELECT server_ns FROM envelope WHERE topic_id = ? ORDER BY seq DESC LIMIT 1";
 
-/// The SQL condition for a [`Candidate`]: the envelope expired before `?1`, or it is a commit or proposal and
-/// `?2` indicates that idle groups are deleted.
+/// The SQL condition for a [`DeletionCandidate`]: the envelope expired before `?1`, or it is a commit or
+/// proposal and `?2` indicates that idle groups are deleted.
 macro_rules! is_candidate {
     () => {
         "(expiry_ns < ?1 AND expiry_ns != zeroblob(8) OR ?2 AND is_commit_or_proposal)"
@@ -100,7 +100,7 @@ const DELETE: &str =
 
 /// The schedule and progress of the passes that delete expired envelopes.
 #[derive(Debug, Default)]
-pub(super) struct Retention {
+pub(super) struct RetentionSchedule {
     /// The stored start time of the next pass, in milliseconds since the Unix epoch.
     due_ms: Cell<Option<u64>>,
     pass: RefCell<RetentionPass>,
@@ -125,7 +125,7 @@ impl RetentionPass {
     fn from_checkpoint(row: &Row) -> Result<Self, SqlError> {
         Ok(Self {
             after: row.unsigned(0)?,
-            earliest_ns: Some(rows::read_timestamp_ns(row, 1)?).filter(|expiry_ns| *expiry_ns != 0),
+            earliest_ns: Some(envelope_rows::read_timestamp_ns(row, 1)?).filter(|expiry_ns| *expiry_ns != 0),
             epoch_scanner: EpochScanner::decode(&row.blob(2)?),
             steps: 0,
         })
@@ -161,7 +161,7 @@ impl RetentionPass {
 
 /// An envelope that may be due for deletion: either it has expired, or it is a commit whose group may be
 /// idle.
-struct Candidate {
+struct DeletionCandidate {
     sequence_id: u64,
     topic_id: i64,
     server_ns: u64,
@@ -170,12 +170,12 @@ struct Candidate {
     body_bytes: u64,
 }
 
-impl Candidate {
+impl DeletionCandidate {
     fn from_row(row: &Row) -> Result<Self, SqlError> {
         Ok(Self {
             sequence_id: row.unsigned(0)?,
             topic_id: row.integer(1)?,
-            server_ns: rows::read_timestamp_ns(row, 2)?,
+            server_ns: envelope_rows::read_timestamp_ns(row, 2)?,
             is_commit_or_proposal: row.unsigned(3)? != 0,
             epoch: Epoch::from_column(row, 4)?,
             body_bytes: row.unsigned(5)?,
@@ -184,9 +184,9 @@ impl Candidate {
 }
 
 /// The range of the envelope table that one step of a retention pass covers.
-struct Window {
+struct SweepWindow {
     /// The deletion candidates in the window, in id order.
-    candidates: Vec<Candidate>,
+    candidates: Vec<DeletionCandidate>,
     /// The last sequence id that the window covers.
     last: u64,
     /// Whether the window reaches the end of the table.
@@ -212,7 +212,7 @@ impl<S: Sql> SweepStep<'_, S> {
     /// Finds the next deletion candidates after the sequence id `after`. SQLite filters out all other rows,
     /// which is far cheaper than returning them, so spared envelopes scattered across the table do not slow
     /// the pass down.
-    fn next_window(&self, after: u64) -> Result<Window, SqlError> {
+    fn next_window(&self, after: u64) -> Result<SweepWindow, SqlError> {
         let cutoff = Value::from(&self.cutoff_ns.to_be_bytes()[..]);
         let ends_idle_groups = Value::from(self.idle_ns.is_some());
         let parameters = [
@@ -222,11 +222,12 @@ impl<S: Sql> SweepStep<'_, S> {
             SKIP_ROWS.into(),
         ];
         let summary = only_row(self.sql.query(WINDOW, &parameters)?);
-        let mut window = Window {
+        let mut window = SweepWindow {
             candidates: Vec::new(),
             last: summary.unsigned(1)?,
             is_final: summary.unsigned(0)? < u64::from(SKIP_ROWS),
-            earliest_ns: Some(rows::read_timestamp_ns(&summary, 2)?).filter(|expiry_ns| *expiry_ns != 0),
+            earliest_ns: Some(envelope_rows::read_timestamp_ns(&summary, 2)?)
+                .filter(|expiry_ns| *expiry_ns != 0),
         };
         let Some(first) = summary.optional_unsigned(3)? else {
             return Ok(window);
@@ -239,7 +240,10 @@ impl<S: Sql> SweepStep<'_, S> {
             SWEEP_ROWS.into(),
         ];
         let found = self.sql.query(CANDIDATES, &parameters)?;
-        window.candidates = found.iter().map(Candidate::from_row).collect::<Result<_, _>>()?;
+        window.candidates = found
+            .iter()
+            .map(DeletionCandidate::from_row)
+            .collect::<Result<_, _>>()?;
         if let Some(last_that_fits) = window.candidates.get(SWEEP_ROWS as usize - 1) {
             window.last = last_that_fits.sequence_id;
             window.is_final = false;
@@ -252,7 +256,7 @@ impl<S: Sql> SweepStep<'_, S> {
     /// the first candidate left for the next step.
     fn delete_due(
         &self,
-        candidates: &[Candidate],
+        candidates: &[DeletionCandidate],
         epoch_scanner: &mut EpochScanner,
     ) -> Result<Option<u64>, SqlError> {
         epoch_scanner.start_step(self.now_ns);
@@ -268,7 +272,7 @@ impl<S: Sql> SweepStep<'_, S> {
                 RetentionVerdict::Delete => candidate.is_commit_or_proposal,
                 RetentionVerdict::Undecided => return Ok(Some(candidate.sequence_id)),
             };
-            if !stays_until_idle || self.is_idle(candidate.topic_id)? {
+            if !stays_until_idle || self.is_topic_idle(candidate.topic_id)? {
                 self.delete(candidate)?;
             }
         }
@@ -276,16 +280,16 @@ impl<S: Sql> SweepStep<'_, S> {
     }
 
     /// Returns whether a topic's last publish is older than the operator's time limit for idle groups.
-    fn is_idle(&self, topic_id: i64) -> Result<bool, SqlError> {
+    fn is_topic_idle(&self, topic_id: i64) -> Result<bool, SqlError> {
         let Some(idle_ns) = self.idle_ns else {
             return Ok(false);
         };
         let newest = only_row(self.sql.query(LAST_PUBLISH, &[Value::integer(topic_id)?])?);
-        Ok(rows::read_timestamp_ns(&newest, 0)?.saturating_add(idle_ns) < self.cutoff_ns)
+        Ok(envelope_rows::read_timestamp_ns(&newest, 0)?.saturating_add(idle_ns) < self.cutoff_ns)
     }
 
     /// Deletes an envelope, unless it must be kept as the head of its topic.
-    fn delete(&self, candidate: &Candidate) -> Result<(), SqlError> {
+    fn delete(&self, candidate: &DeletionCandidate) -> Result<(), SqlError> {
         let key = [
             Value::integer(candidate.sequence_id)?,
             Value::integer(candidate.topic_id)?,
@@ -301,7 +305,7 @@ impl<S: Sql> SweepStep<'_, S> {
     }
 }
 
-impl Retention {
+impl RetentionSchedule {
     pub(super) fn load(sql: &impl Sql) -> Result<Self, SqlError> {
         let rows = sql.query("SELECT after_seq, earliest_ns, scans, due_ms FROM retention", &[])?;
         let Some(row) = rows.first() else {

@@ -5,8 +5,8 @@ use conclave_sql::native::Database;
 
 use super::*;
 use crate::{
+    migration,
     shard::{epoch_scanner::STEP_ROWS, schema},
-    storage,
 };
 
 const NOW_NS: u64 = 10 * EXPIRY_SLACK_MS * NS_PER_MS;
@@ -18,7 +18,7 @@ const UNEXPIRED: &str = "x'1000000000000000'";
 /// sequence id `i`.
 fn shard_with(count: u64, topic_id: &str, epoch: &str, expiry: &str) -> Database {
     let database = Database::in_memory().expect("a database");
-    storage::migrate(&database, &schema::SCHEMA).expect("the schema");
+    migration::migrate(&database, &schema::SCHEMA).expect("the schema");
     fill(&database, count, topic_id, epoch, expiry);
     database
 }
@@ -46,18 +46,20 @@ fn count(database: &Database) -> u64 {
 
 /// Starts the shard at `now_ns`, and runs up to `steps` steps. Returns whether they finished the pass.
 fn start_and_run(database: &Database, now_ns: u64, steps: u64) -> bool {
-    let retention = Retention::load(database).expect("the stored state");
+    let retention = RetentionSchedule::load(database).expect("the stored state");
     let next_step_ms = now_ns / NS_PER_MS + SWEEP_PAUSE_MS;
     (0..steps).any(|_| retention.sweep(database, now_ns, None).expect("a step") != Some(next_step_ms))
 }
 
 fn stored_due_ms(database: &Database) -> Option<u64> {
-    Retention::load(database).expect("the stored state").due_ms()
+    RetentionSchedule::load(database)
+        .expect("the stored state")
+        .due_ms()
 }
 
 /// Runs a complete retention pass, and returns the number of SQLite instructions that each step executed.
 fn run_pass(database: &Database) -> Vec<u64> {
-    let retention = Retention::default();
+    let retention = RetentionSchedule::default();
     let next_step_ms = NOW_NS / NS_PER_MS + SWEEP_PAUSE_MS;
     let mut steps = Vec::new();
     loop {
@@ -96,7 +98,7 @@ fn a_step_defers_an_envelope_whose_topic_it_cannot_scan_to_the_end() {
     let total = STEP_ROWS + 100;
     let expiry = format!("iif(i = 1, {EXPIRED}, {UNEXPIRED})");
     let database = shard_with(total, "1", &format!("1 + (i = {total})"), &expiry);
-    let retention = Retention::default();
+    let retention = RetentionSchedule::default();
     retention.sweep(&database, NOW_NS, None).expect("a step");
     assert_eq!(count(&database), total);
     retention.sweep(&database, NOW_NS, None).expect("a step");
@@ -158,7 +160,7 @@ fn a_resumed_pass_schedules_the_next_for_an_expiry_that_it_saw_before_the_restar
 #[test]
 fn a_pass_writes_one_row_after_its_first_step_and_then_one_a_minute() {
     let database = shard_with(62 * u64::from(SWEEP_ROWS), "1", "1", EXPIRED);
-    let retention = Retention::load(&database).expect("the stored state");
+    let retention = RetentionSchedule::load(&database).expect("the stored state");
     let rows_written = || select_number(&database, "SELECT total_changes()");
     let mut writes = Vec::new();
     for step in 0..62 {
@@ -194,7 +196,7 @@ fn a_pass_that_was_due_in_release_0_7_0_survives_restarts_after_the_migration() 
     let epoch = format!("i <= {spared}");
     fill(&database, spared + 10, &epoch, &epoch, EXPIRED);
 
-    storage::migrate(&database, &schema::SCHEMA).expect("migrated");
+    migration::migrate(&database, &schema::SCHEMA).expect("migrated");
     assert_eq!(stored_due_ms(&database), Some(1));
     assert!(!start_and_run(&database, NOW_NS, 1));
     assert!(start_and_run(&database, NOW_NS, 1));

@@ -6,10 +6,10 @@
 //! big-endian blobs, because they exceed the SQL interface's integer range.
 
 use super::{
-    associations, borrowed_segments, commit_decision, conditions, ids, prepared_tables, push, retention,
-    timestamps, usage,
+    associations, borrowed_segments, commit_decision, conditions, id_tracker, prepared_tables, push,
+    retention, storage_usage, timestamps,
 };
-use crate::{archive::catalog, deployment_record, sequencer::allocator, storage::Schema};
+use crate::{archive::catalog, deployment_record, migration::Schema, sequencer::allocator};
 
 /// The envelope table. Archiving a body sets `segment`, `archived_start` and `archived_bytes` together, and
 /// empties `body`. `epoch` is the envelope's [`Epoch`](crate::Epoch), which has its own column because the
@@ -28,13 +28,13 @@ const ENVELOPE_TABLE: &str = "CREATE TABLE envelope (
     archived_bytes INTEGER
 )";
 
-/// A shard's database schema. Any new table also needs an entry in `split::DESTINATIONS`.
+/// A shard's database schema. Any new table also needs an entry in `reshard_split::DESTINATIONS`.
 pub(crate) const SCHEMA: Schema = Schema {
     baseline: 7,
     tables: &[
         deployment_record::TABLE,
         allocator::TABLE,
-        ids::TABLE,
+        id_tracker::TABLE,
         "CREATE TABLE topic (id INTEGER PRIMARY KEY, topic BLOB NOT NULL UNIQUE)",
         ENVELOPE_TABLE,
         "CREATE UNIQUE INDEX envelope_by_topic ON envelope (topic_id, seq)",
@@ -47,8 +47,8 @@ pub(crate) const SCHEMA: Schema = Schema {
         retention::TABLE,
         associations::TABLE,
         associations::LIVE_INDEX,
-        usage::TABLE,
-        usage::BLOCKED_INDEX,
+        storage_usage::TABLE,
+        storage_usage::BLOCKED_INDEX,
         catalog::SEGMENT_TABLE,
         catalog::DUE_INDEX,
         catalog::DELETION_TRIGGER,

@@ -82,7 +82,7 @@ CREATE TRIGGER archived_envelope_deleted AFTER DELETE ON envelope WHEN OLD.segme
      BEGIN UPDATE segment SET due_ms = 0 WHERE id = OLD.segment AND due_ms IS NULL; END;
 CREATE TABLE archive (
     id INTEGER PRIMARY KEY CHECK (id = 1),
-    archived_through INTEGER NOT NULL,
+    moved_through INTEGER NOT NULL,
     oldest_ms INTEGER,
     bytes INTEGER NOT NULL,
     restore_label TEXT NOT NULL,

@@ -25,7 +25,7 @@ use super::{
     topic_filter::TopicFilter,
 };
 use crate::{
-    meta,
+    envelope_meta,
     platform::{ObjectPlatform, SocketId},
 };
 
@@ -94,14 +94,18 @@ impl Subscribers {
         if interests.is_empty() {
             return;
         }
-        let Ok(links) = link_to_previous(platform, fresh, |topic| {
+        let Ok(links) = pair_with_previous_ids(platform, fresh, |topic| {
             interests.subscribers(topic).next().is_some()
         }) else {
             return;
         };
         let mut indexes_by_socket: HashMap<SocketId, Vec<usize>> = HashMap::new();
         for (index, link) in links.iter().enumerate() {
-            let topic = link.stored.as_ref().map(meta::envelope_topic).unwrap_or_default();
+            let topic = link
+                .stored
+                .as_ref()
+                .map(envelope_meta::envelope_topic)
+                .unwrap_or_default();
             for socket in interests.subscribers(topic) {
                 indexes_by_socket.entry(socket).or_default().push(index);
             }
@@ -155,7 +159,7 @@ impl Subscribers {
 }
 
 /// Pairs each new envelope on a subscribed topic with the preceding sequence id on that topic.
-fn link_to_previous<P: ObjectPlatform>(
+fn pair_with_previous_ids<P: ObjectPlatform>(
     platform: &P,
     fresh: &[InsertedEnvelope],
     interests: impl Fn(&Bytes) -> bool,
@@ -169,16 +173,16 @@ fn link_to_previous<P: ObjectPlatform>(
             None => read::previous_sequence_id(platform.sql(), stored.topic_id, sequence_id)?,
         };
         links.push(Link {
-            stored: Some(to_stored(stored)),
+            stored: Some(to_stored_envelope(stored)),
             previous,
         });
     }
     Ok(links)
 }
 
-fn to_stored(fresh: &InsertedEnvelope) -> StoredEnvelope {
+fn to_stored_envelope(fresh: &InsertedEnvelope) -> StoredEnvelope {
     let new = fresh.envelope.clone();
-    let meta = meta::build(new.topic, new.hash, new.is_commit_or_proposal, fresh.receipt);
+    let meta = envelope_meta::build(new.topic, new.hash, new.is_commit_or_proposal, fresh.receipt);
     StoredEnvelope {
         meta: Some(meta),
         envelope: new.body,

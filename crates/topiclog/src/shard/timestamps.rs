@@ -12,7 +12,7 @@ use std::cell::Cell;
 
 use conclave_sql::{Sql, SqlError};
 
-use super::{batch::InsertedEnvelope, rows};
+use super::{batch::InsertedEnvelope, envelope_rows};
 use crate::hybrid_clock::HybridClock;
 
 pub(super) const TABLE: &str =
@@ -34,13 +34,13 @@ pub(super) struct TimestampTracker {
 impl TimestampTracker {
     pub(super) fn load(sql: &impl Sql, now_ns: u64) -> Result<Self, SqlError> {
         let newest = match sql.query(NEWEST, &[])?.first() {
-            Some(row) => (row.unsigned(0)?, rows::read_timestamp_ns(row, 1)?),
+            Some(row) => (row.unsigned(0)?, envelope_rows::read_timestamp_ns(row, 1)?),
             None => (0, 0),
         };
         let mut clock = HybridClock::default();
         clock.observe(newest.1, now_ns);
         if let Some(row) = sql.query("SELECT server_ns FROM latest_time", &[])?.first() {
-            clock.observe(rows::read_timestamp_ns(row, 0)?, now_ns);
+            clock.observe(envelope_rows::read_timestamp_ns(row, 0)?, now_ns);
         }
         Ok(Self {
             clock: Cell::new(clock),

@@ -32,7 +32,7 @@ pub fn run(data: &[u8]) {
     };
     let _ = inline_key::parse(text);
     if let Ok(url) = JwksUrl::parse(text) {
-        assert_eq!(url.expose(), text);
+        assert_eq!(url.expose_secret(), text);
         assert!(text.to_ascii_lowercase().contains(&url.host()));
     }
     if let Some(trace) = TraceId::from_traceparent(text) {

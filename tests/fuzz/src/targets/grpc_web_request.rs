@@ -19,8 +19,11 @@ pub fn run(data: &[u8]) {
     let Some((piece_bytes, body)) = data.split_first() else {
         return;
     };
-    if let Ok((head, length)) = CallHead::split(body) {
-        assert_eq!(CallHead::split(&body[..length]), Ok((head.clone(), length)));
+    if let Ok((head, length)) = CallHead::parse_head_frame(body) {
+        assert_eq!(
+            CallHead::parse_head_frame(&body[..length]),
+            Ok((head.clone(), length))
+        );
         assert!(
             head.headers()
                 .flat_map(|(_, value)| value.bytes())

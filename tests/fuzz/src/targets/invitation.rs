@@ -1,7 +1,7 @@
 //! Fuzzes invitations, sealed and opened.
 
 use conclave_conversation::{
-    binding::{Invitation, MisusedCards, open_invitation},
+    binding::{ForgedSenderCache, Invitation, open_invitation},
     test_support::{history_versions, registry},
 };
 
@@ -31,7 +31,7 @@ pub fn verifies_once_signed(data: &[u8]) -> bool {
         &receiver.card,
         &registry(),
         &history_versions(),
-        &mut MisusedCards::default(),
+        &mut ForgedSenderCache::default(),
     ) else {
         return false;
     };

@@ -21,7 +21,7 @@ pub fn run(data: &[u8]) {
     let both = decode(Editions::Both);
     assert!(contract.is_err() || contract == both);
     let Ok(publish) = both else { return };
-    for (_, admitted) in publish.distinct() {
+    for (_, admitted) in publish.distinct_envelopes() {
         let stored = admitted.stored_bytes();
         let envelope = ClientEnvelope::decode(stored.clone()).expect("stored bytes decode");
         assert_eq!(&Bytes::from(envelope.encode_to_vec()), stored);

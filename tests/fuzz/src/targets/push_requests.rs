@@ -4,7 +4,7 @@ use bytes::Bytes;
 use conclave_envelope::Editions;
 use conclave_push::{
     PushSettings,
-    address::{Domains, LocalOrigins},
+    allowed_hosts::{AllowedDomains, LocalOrigins},
     request,
 };
 
@@ -21,6 +21,6 @@ pub fn run(data: &[u8]) {
     let _ = request::parse_unregister(encoded.clone());
     let _ = request::decode_update(encoded).map(|update| request::validate_update(update, Editions::Both));
     if let Ok(text) = str::from_utf8(data) {
-        let _ = (text.parse::<Domains>(), text.parse::<LocalOrigins>());
+        let _ = (text.parse::<AllowedDomains>(), text.parse::<LocalOrigins>());
     }
 }

@@ -1,7 +1,7 @@
 //! Fuzzes what a short form says inside its encryption, which a fuzzer of envelopes cannot reach.
 
 use conclave_conversation::{
-    binding::{Hint, HintedMessage},
+    binding::{HintedMessage, MessageHint},
     compact,
     outer_message::seal_outer_message,
     test_support::{history_versions, wire},
@@ -20,7 +20,9 @@ pub fn run(summary: &[u8]) {
         |message: HintedMessage| message.open(membership, &reader.card, &reader.key, &history_versions());
     let randomness = &mut SeededRandomness::new(0);
     let plaintext = compact::unpack(summary, membership).ok();
-    let hint = plaintext.as_ref().map_or(Hint::Other, Hint::for_plaintext);
+    let hint = plaintext
+        .as_ref()
+        .map_or(MessageHint::Other, MessageHint::for_plaintext);
     let unsigned = wire::unsigned_short_form(membership, 1, summary, randomness);
     let length = unsigned.len();
     assert!(open(HintedMessage::new(hint, unsigned)).is_err());

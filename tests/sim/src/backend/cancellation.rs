@@ -8,7 +8,7 @@ use std::{
     task::{Poll, Waker},
 };
 
-/// A token that is cancelled when its `Run` ends.
+/// A token that is cancelled when its `ObjectRun` ends.
 #[derive(Clone, Default)]
 pub(super) struct CancellationToken(Rc<State>);
 

@@ -260,7 +260,7 @@ impl Client {
                 let _ = sender.take().map(|sender| sender.send(Err(rejection)));
                 world.sleep_ms(world.random.between(100, 2_000)).await;
             }
-            let running = async { backend.unary(path, message, length, &context).await };
+            let running = async { backend.handle_unary(path, message, length, &context).await };
             let Some(reply) = cancellation.run_until_cancelled(running).await else {
                 return;
             };

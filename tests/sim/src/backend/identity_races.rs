@@ -14,10 +14,10 @@ use conclave_proto::{
 };
 use conclave_topiclog::{
     call_result,
-    placement::Placement,
     platform::{CallError, ObjectName},
     redirect,
     routing::Routing,
+    shard_placement::ShardPlacement,
 };
 use futures_util::future::join;
 use prost::Message as _;
@@ -135,7 +135,7 @@ async fn store(client: &Client, number: usize, request: &StoreRequest) -> Result
     let routing = Routing::initial(world.shard_count.get());
     let mut encoded = request.encode_to_vec();
     redirect::append_shard_count(&mut encoded, &routing);
-    let home = Placement::compute(request, &routing).coordinator_shard();
+    let home = ShardPlacement::compute(request, &routing).coordinator_shard();
     let invoked_ns = world.executor.now_ns();
     let attempt = client.history.borrow_mut().record_request(
         client.index,

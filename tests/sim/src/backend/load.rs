@@ -183,7 +183,10 @@ impl Traffic {
         let context = CallContext::for_caller(Caller::with_account(user, None));
         let started_ns = self.world.executor.now_ns();
         let length = request.len();
-        let reply = self.backend.unary(path, request.into(), length, &context).await;
+        let reply = self
+            .backend
+            .handle_unary(path, request.into(), length, &context)
+            .await;
         TimedCall {
             wait_ns: self.world.executor.now_ns() - started_ns,
             is_success: reply.result.is_ok(),

@@ -11,7 +11,7 @@ use std::{
 };
 
 use conclave_topiclog::{
-    host::Host,
+    host::ObjectProgramHost,
     platform::{ObjectName, SocketId},
 };
 use futures_channel::oneshot;
@@ -201,7 +201,7 @@ impl Object {
         });
         let machine = ObjectRuntime::new(Rc::clone(world), Rc::clone(self), Rc::clone(&run));
         // The simulated Registry answers every call with its request.
-        let host = Host::new(machine, self.name, world.configuration(), |_| {
+        let host = ObjectProgramHost::new(machine, self.name, world.configuration(), |_| {
             Ok(Rc::new(|_, request| Ok(request.into())))
         });
         // After a failure, each call tries again and gets the error.

@@ -8,7 +8,7 @@ use std::{
     task::{Poll, Waker},
 };
 
-use conclave_topiclog::{host::Host, platform::SocketId};
+use conclave_topiclog::{host::ObjectProgramHost, platform::SocketId};
 
 use super::{
     bugs::Bug, cancellation::CancellationToken, object_runtime::ObjectRuntime, storage::StorageView,
@@ -31,7 +31,7 @@ pub(super) struct ObjectRun {
 }
 
 /// The code that an object runs.
-pub(super) type Program = Rc<Host<ObjectRuntime>>;
+pub(super) type Program = Rc<ObjectProgramHost<ObjectRuntime>>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum WorkKind {

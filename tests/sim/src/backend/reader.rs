@@ -48,7 +48,7 @@ async fn read_stream(client: &Client, positions: &mut [(Bytes, u64)]) -> Status 
     let message: Bytes = request.encode_to_vec().into();
     let context = CallContext::operator();
     world.wait_for_network().await;
-    let opening = backend.stream(SubscribeStatic::PATH, message.clone(), message.len(), &context);
+    let opening = backend.open_server_stream(SubscribeStatic::PATH, message.clone(), message.len(), &context);
     let mut session = match cancellation.clone().run_until_cancelled(opening).await {
         None => return Status::unavailable("the Worker was lost"),
         Some(Err(status)) => return status,

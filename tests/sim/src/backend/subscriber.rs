@@ -14,7 +14,7 @@ use conclave_proto::{
         subscription_service::Subscribe,
     },
 };
-use conclave_topiclog::{CallContext, Requests};
+use conclave_topiclog::{CallContext, RequestSender};
 use futures_util::future::{Either, select};
 use prost::Message as _;
 
@@ -72,7 +72,7 @@ pub(super) async fn run(client: Client, topics: Vec<Bytes>, behaviour: ClientBeh
 
 /// The client's end of one stream.
 struct OpenStream {
-    requests: Requests<Worker>,
+    requests: RequestSender<Worker>,
     /// Its number in the history.
     number: usize,
     last_update: u64,
@@ -87,7 +87,7 @@ impl Subscriber {
         let (cancellation, backend) = self.client.edges[edge].current();
         world.wait_for_network().await;
         let context = CallContext::operator();
-        let opening = backend.duplex(Subscribe::PATH, &context);
+        let opening = backend.open_bidi_stream(Subscribe::PATH, &context);
         let (mut session, requests) = match cancellation.clone().run_until_cancelled(opening).await {
             None => return Status::unavailable("the Worker was lost"),
             Some(Err(status)) => return status,

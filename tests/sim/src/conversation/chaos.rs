@@ -90,7 +90,7 @@ impl World {
     /// Writes a well-framed envelope with one wrong bit to a conversation's topic.
     fn write_garbage(&mut self) {
         let keys = self.true_keys(self.random.pick(&self.conversations).conversation_id());
-        let mut envelope = keys.publication(Epoch::NONE, &self.random.next().to_be_bytes());
+        let mut envelope = keys.seal_publication(Epoch::NONE, &self.random.next().to_be_bytes());
         let index = self.random.below(envelope.data.len());
         envelope.data[index] ^= 1;
         // A wrong epoch would make the backend delete the latest post, and only dishonest members may cause

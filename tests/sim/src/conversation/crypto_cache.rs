@@ -8,8 +8,8 @@ use std::{any::Any, cell::RefCell, collections::HashMap, hash::Hash, rc::Rc};
 
 use conclave_crypto::{
     Signature,
-    hook::{self, Operation},
     key::SignatureVerificationError,
+    test_hook::{self, Operation},
 };
 use curve25519_dalek::{MontgomeryPoint, edwards::EdwardsBasepointTable, traits::BasepointTable};
 use xxhash_rust::xxh3::Xxh3Default;
@@ -37,7 +37,7 @@ thread_local! {
 pub(super) fn start() {
     RESULTS.take();
     SECRETS.take();
-    hook::install(run_operation);
+    test_hook::install(run_operation);
 }
 
 fn run_operation(operation: Operation<'_>, compute: Box<dyn FnOnce() -> Value + '_>) -> Value {

@@ -6,7 +6,7 @@ use std::{
 };
 
 use conclave_conversation::{
-    engine::{Batch, Engine, Feed, LocalAgent, Policy, RouterKind, TimerId},
+    engine::{Engine, Feed, LocalAgent, Policy, RouterKind, StepBatch, TimerId},
     store::{MemoryStore, Snapshot, Transition},
     test_support::{self, Agent},
 };
@@ -52,7 +52,7 @@ pub(super) struct Member {
     pub(super) store: MemoryStore,
     pub(super) engine: Option<Engine>,
     pub(super) router: RouterKind,
-    pub(super) batch: Batch,
+    pub(super) batch: StepBatch,
     /// Whether the end of the batch is scheduled.
     pub(super) is_batch_open: bool,
     /// How often the endpoint has been opened. Events scheduled for an earlier life are dropped.
@@ -90,7 +90,7 @@ impl Member {
             store: MemoryStore::new(),
             engine: None,
             router,
-            batch: Batch::default(),
+            batch: StepBatch::default(),
             is_batch_open: false,
             life: 0,
             randomness: RandomBytes::new(seed),

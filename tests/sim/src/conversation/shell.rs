@@ -5,8 +5,8 @@ use super::world::{MS, SECOND, ScheduledEvent, World};
 use super::{absence::PendingEntries, bugs::Bug, crowd::HostEvent, faults::Fault, history::Event};
 use conclave_conversation::{
     engine::{
-        Batch, ConsentChoice, Context, ConversationStatus, DeliveredMessage, Effect, Engine, FatalError,
-        IgnoreReason, Input, OpenError, RequestId, SendRequest, Step,
+        ConsentChoice, ConversationStatus, DeliveredMessage, Effect, Engine, FatalError, IgnoreReason, Input,
+        OpenError, RequestId, SendRequest, Step, StepBatch, StepContext,
     },
     store::{MemoryStore, Transition, rows::StagedRecordRow},
     values::{Content, ConversationId, PostId},
@@ -26,7 +26,7 @@ impl World {
         let life = this.life;
         let local = this.local();
         let now_ms = this.clock_now_ms(now_us);
-        let context = Context {
+        let context = StepContext {
             now_ms,
             randomness: &mut this.randomness,
         };
@@ -103,7 +103,7 @@ impl World {
         this.engine = None;
         this.readers.clear();
         this.timers.clear();
-        (this.batch, this.is_batch_open) = (Batch::default(), false);
+        (this.batch, this.is_batch_open) = (StepBatch::default(), false);
         if let Some(synced) = this.synced.take() {
             this.store = MemoryStore::from_snapshot(synced);
             this.unsynced.clear();
@@ -125,7 +125,7 @@ impl World {
         let this = &mut self.members[member];
         let now_ms = this.clock_now_ms(now_us);
         let Some(engine) = &mut this.engine else { return };
-        let context = Context {
+        let context = StepContext {
             now_ms,
             randomness: &mut this.randomness,
         };
@@ -178,7 +178,7 @@ impl World {
     pub(super) fn end_batch(&mut self, member: usize) -> Step {
         let this = &mut self.members[member];
         this.is_batch_open = false;
-        let context = Context {
+        let context = StepContext {
             now_ms: this.clock_now_ms(self.now_us),
             randomness: &mut this.randomness,
         };

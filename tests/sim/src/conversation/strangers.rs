@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, rc::Rc};
 
 use conclave_conversation::{
     binding::{
-        ConversationSecret, FRAME_BYTES_MAX, Hint, HintedMessage, Invitation, Publication, TopicKeys,
+        ConversationSecret, FRAME_BYTES_MAX, HintedMessage, Invitation, MessageHint, Publication, TopicKeys,
         open_invitation, seal_invitation,
     },
     engine::limits::{INVITATIONS_MAX, INVITATIONS_PER_INITIATOR_MAX},
@@ -159,7 +159,7 @@ impl Strangers {
         .expect("a short proposal can be sealed");
         let keys = TopicKeys::derive(&group, key).expect("the lowest stranger is one of the first two");
         let hinted =
-            HintedMessage::from_signed_packed(Hint::for_plaintext(&packet.into()), message.encoded());
+            HintedMessage::from_signed_packed(MessageHint::for_plaintext(&packet.into()), message.encoded());
         world.publish(&wire::envelope(&keys, &[hinted]));
         self.groups.insert(conversation_id, group);
     }

@@ -262,7 +262,7 @@ fn a_caller_that_loads_too_many_ranges_is_rejected_and_its_stream_waits() {
     let backend = world.client();
     let opened = world.run(async move {
         backend
-            .duplex(Subscribe::PATH, &api_key_context("stranger"))
+            .open_bidi_stream(Subscribe::PATH, &api_key_context("stranger"))
             .await
     });
     let mut stream = opened

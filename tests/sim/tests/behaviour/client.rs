@@ -19,7 +19,7 @@ use conclave_proto::{
         welcome_message,
     },
 };
-use conclave_topiclog::{Backend, CallContext, Requests, StreamSession, routing::Routing};
+use conclave_topiclog::{Backend, CallContext, RequestSender, StreamSession, routing::Routing};
 use prost::Message;
 
 use super::{
@@ -125,7 +125,7 @@ where
     let message = Bytes::from(request.encode_to_vec());
     async move {
         let reply = backend
-            .unary(R::PATH, message.clone(), message.len(), &context)
+            .handle_unary(R::PATH, message.clone(), message.len(), &context)
             .await;
         reply
             .result
@@ -226,7 +226,7 @@ impl World {
         self.try_run(async move {
             let context = CallContext::operator();
             backend
-                .stream(SubscribeStatic::PATH, message.clone(), message.len(), &context)
+                .open_server_stream(SubscribeStatic::PATH, message.clone(), message.len(), &context)
                 .await
         })
     }
@@ -262,7 +262,11 @@ impl World {
     /// Opens a Subscribe stream.
     pub(crate) fn open_duplex(&self) -> Duplex {
         let backend = self.client();
-        let opened = self.run(async move { backend.duplex(Subscribe::PATH, &CallContext::operator()).await });
+        let opened = self.run(async move {
+            backend
+                .open_bidi_stream(Subscribe::PATH, &CallContext::operator())
+                .await
+        });
         let (stream, requests) = opened.expect("a stream");
         Duplex { stream, requests }
     }
@@ -271,7 +275,7 @@ impl World {
 /// Both directions of a Subscribe stream.
 pub(crate) struct Duplex {
     pub(crate) stream: StreamSession<Worker>,
-    pub(crate) requests: Requests<Worker>,
+    pub(crate) requests: RequestSender<Worker>,
 }
 
 impl Duplex {

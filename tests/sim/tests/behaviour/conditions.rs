@@ -12,9 +12,9 @@ use conclave_proto::{
 };
 use conclave_topiclog::{
     call_result,
-    placement::Placement,
     platform::{ObjectName, Platform as _},
     routing::Routing,
+    shard_placement::ShardPlacement,
 };
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};
@@ -68,7 +68,7 @@ pub(crate) type StoreResult = Result<Vec<Receipt>, Status>;
 
 fn start_store(world: &World, request: &StoreRequest) -> Rc<std::cell::Cell<Option<StoreResult>>> {
     let routing = Routing::initial(world.configuration().shard_count);
-    let home = Placement::compute(request, &routing).coordinator_shard();
+    let home = ShardPlacement::compute(request, &routing).coordinator_shard();
     let worker = world.worker();
     let request = request.encode_to_vec();
     world.start(async move {

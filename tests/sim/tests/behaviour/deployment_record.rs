@@ -28,11 +28,11 @@ fn the_router_instance_is_minted_once_and_outlives_every_restart() {
             let query = bytes::Bytes::new();
             let path = "/xmtp.backend.v1.QueryService/Query";
             let first = backend
-                .unary(path, query.clone(), 0, &CallContext::operator())
+                .handle_unary(path, query.clone(), 0, &CallContext::operator())
                 .await;
             drop(first);
             backend
-                .unary(
+                .handle_unary(
                     "/conclave.router.v1.RouterService/GetInstance",
                     query,
                     0,

@@ -9,8 +9,8 @@ use conclave_proto::xmtp::backend::v1::{
     CreateUploadRequest, CreateUploadResponse, attachment_service::CreateUpload,
 };
 use conclave_topiclog::{
-    Backend, CallContext, Configuration, Isolate,
-    backend::PutFile,
+    Backend, CallContext, Configuration, IsolateState,
+    backend::PutFileHead,
     files::{BaseUrl, BaseUrlError, Digest, FILE_BYTES_MAX, FileSettings},
     platform::ObjectName,
 };
@@ -52,8 +52,8 @@ impl File {
         Self { bytes, digest }
     }
 
-    pub(crate) fn head(&self, ticket: &str) -> PutFile {
-        PutFile {
+    pub(crate) fn head(&self, ticket: &str) -> PutFileHead {
+        PutFileHead {
             digest: self.digest,
             ticket: ticket.to_owned(),
             length: None,
@@ -64,7 +64,7 @@ impl File {
 /// Sends `body`. If it `hangs`, the client then falls silent instead of ending the request.
 pub(crate) async fn send(
     backend: Rc<Backend<Worker>>,
-    head: PutFile,
+    head: PutFileHead,
     mut body: Bytes,
     hangs: bool,
     context: CallContext,
@@ -106,7 +106,7 @@ impl World {
         Ok(response.headers.remove(0).value)
     }
 
-    pub(crate) fn put(&self, head: PutFile, body: Bytes) -> Result<(), Code> {
+    pub(crate) fn put(&self, head: PutFileHead, body: Bytes) -> Result<(), Code> {
         self.run(send(
             self.client(),
             head,
@@ -122,7 +122,7 @@ impl World {
         self.put(file.head(&ticket), file.bytes.clone())
     }
 
-    fn download_in(&self, isolate: &Rc<Isolate>, name: &str, file: &File) -> Result<Vec<u8>, Status> {
+    fn download_in(&self, isolate: &Rc<IsolateState>, name: &str, file: &File) -> Result<Vec<u8>, Status> {
         let backend = Backend::in_isolate(self.worker(), self.configuration(), Rc::clone(isolate));
         let started = backend.get_file(file.digest, api_key_context(name));
         self.run(async move {
@@ -245,7 +245,7 @@ fn only_the_announced_bytes_become_the_file() {
         let ticket = world.ticket("a", &file).expect("a ticket");
         let head = file.head(&ticket);
         let other = File::new(2, file.bytes.len());
-        let declared = PutFile {
+        let declared = PutFileHead {
             length: Some(7),
             ..head.clone()
         };
@@ -372,7 +372,7 @@ fn strangers_whose_transfers_never_end_stop_nobody() {
     let earlier = File::new(2, 2 * MIB);
     let file = File::new(1, MIB + 1);
     world.upload("a", &earlier).expect("stored");
-    let isolate = Rc::<Isolate>::default();
+    let isolate = Rc::<IsolateState>::default();
     let backend = || Backend::in_isolate(world.worker(), world.configuration(), Rc::clone(&isolate));
     let start_upload = |name: &str, file: &File, sent: usize| {
         let head = file.head(&world.ticket(name, file).expect("a ticket"));

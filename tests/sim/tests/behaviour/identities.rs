@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use conclave_envelope::key_package::builder::{Package, encode_lifetime};
+use conclave_envelope::key_package::builder::{TestKeyPackage, encode_lifetime};
 use conclave_grpc_web::{Code, Status};
 use conclave_identity::{
     builder::{Account, ActionSpec, Installation, Signer, build_update},
@@ -15,7 +15,7 @@ use conclave_proto::xmtp::{
     },
     identity::associations::IdentityUpdate,
 };
-use conclave_topiclog::{Backend, Isolate, chains::Chains};
+use conclave_topiclog::{Backend, IsolateState, chain_verifier::ChainVerifier};
 use prost::Message as _;
 
 use super::world::{Worker, World};
@@ -50,17 +50,17 @@ pub(crate) fn update_envelope(update: IdentityUpdate) -> ClientEnvelope {
 }
 
 /// Builds a valid key package for the installation `seed`, with a one-hour lifetime centred on now.
-pub(crate) fn package(world: &World, seed: u8) -> Package {
+pub(crate) fn package(world: &World, seed: u8) -> TestKeyPackage {
     let now = world.now_ns() / 1_000_000_000;
-    Package {
+    TestKeyPackage {
         signer: [seed; 32],
         source: encode_lifetime(now - 1_800, now + 1_800),
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     }
 }
 
-pub(crate) fn key_package(package: &Package) -> ClientEnvelope {
-    let key_package_tls_serialized = package.write().into();
+pub(crate) fn key_package(package: &TestKeyPackage) -> ClientEnvelope {
+    let key_package_tls_serialized = package.sign_and_encode().into();
     ClientEnvelope {
         payload: Some(Payload::KeyPackage(KeyPackage {
             key_package_tls_serialized,
@@ -92,8 +92,8 @@ pub(crate) const HANDLE: i32 = 3;
 
 impl World {
     /// A backend with these chains.
-    pub(crate) fn client_with(&self, chains: Rc<dyn Chains>) -> Rc<Backend<Worker>> {
-        let isolate = Rc::new(Isolate::new(chains));
+    pub(crate) fn client_with(&self, chains: Rc<dyn ChainVerifier>) -> Rc<Backend<Worker>> {
+        let isolate = Rc::new(IsolateState::new(chains));
         Rc::new(Backend::in_isolate(self.worker(), self.configuration(), isolate))
     }
 

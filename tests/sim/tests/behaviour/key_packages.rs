@@ -1,6 +1,6 @@
 //! Tests the admission of key packages, the reasons for rejection, and that duplicates are exempt.
 
-use conclave_envelope::key_package::builder::{Package, encode_credential, encode_lifetime};
+use conclave_envelope::key_package::builder::{TestKeyPackage, encode_credential, encode_lifetime};
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, EnvelopeMeta, publish_error::Reason};
 
 use super::{
@@ -19,7 +19,7 @@ fn a_sound_key_package_is_the_newest_of_its_installation_until_it_expires() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let first = package(&world, 1);
-        let second = Package {
+        let second = TestKeyPackage {
             init_key: vec![1; 32],
             ..package(&world, 1)
         };
@@ -45,31 +45,31 @@ fn each_failure_has_its_reason_and_stores_nothing() {
     let now = world.now_ns() / 1_000_000_000;
     let sound = package(&world, 1);
     let invalid = [
-        Package {
+        TestKeyPackage {
             wrong_leaf_signature: true,
             ..sound.clone()
         },
-        Package {
+        TestKeyPackage {
             wrong_package_signature: true,
             ..sound.clone()
         },
-        Package {
+        TestKeyPackage {
             source: encode_lifetime(now - 10, now),
             ..sound.clone()
         },
-        Package {
+        TestKeyPackage {
             source: encode_lifetime(now + 1, now + 10),
             ..sound.clone()
         },
-        Package {
+        TestKeyPackage {
             credential: vec![0xff],
             ..sound.clone()
         },
-        Package {
+        TestKeyPackage {
             credential_type: 2,
             ..sound.clone()
         },
-        Package {
+        TestKeyPackage {
             init_key: vec![0xbb; 32],
             ..sound.clone()
         },
@@ -82,7 +82,7 @@ fn each_failure_has_its_reason_and_stores_nothing() {
             "{package:?}"
         );
     }
-    let malformed = Package {
+    let malformed = TestKeyPackage {
         signature_key: Some(vec![4; 33]),
         ..sound.clone()
     };
@@ -94,7 +94,7 @@ fn each_failure_has_its_reason_and_stores_nothing() {
     assert!(world.read_all(&group_topic(&group(7))).is_empty());
     // A lifetime includes its first and last second.
     for source in [encode_lifetime(now, now + 1), encode_lifetime(0, u64::MAX)] {
-        let publish = vec![key_package(&Package {
+        let publish = vec![key_package(&TestKeyPackage {
             source,
             ..sound.clone()
         })];
@@ -109,29 +109,29 @@ fn the_shapes_that_installations_publish_are_accepted() {
     let now = world.now_ns() / 1_000_000_000;
     let sound = package(&world, 1);
     for shape in [
-        Package {
+        TestKeyPackage {
             credential: encode_credential("not hexadecimal"),
             ..sound.clone()
         },
-        Package {
+        TestKeyPackage {
             credential: encode_credential(""),
             ..sound.clone()
         },
-        Package {
+        TestKeyPackage {
             cipher_suite: 1,
             ..sound.clone()
         },
         // The package's extensions are not listed in its capabilities.
-        Package {
+        TestKeyPackage {
             capable_extensions: vec![],
             leaf_extensions: vec![],
             ..sound.clone()
         },
-        Package {
+        TestKeyPackage {
             source: encode_lifetime(0, u64::MAX),
             ..sound.clone()
         },
-        Package {
+        TestKeyPackage {
             source: encode_lifetime(now - 1, now + 100 * 365 * 86_400),
             ..sound.clone()
         },
@@ -147,7 +147,7 @@ fn a_key_package_published_again_after_its_lifetime_is_the_stored_one() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let stored = key_package(&package(&world, 1));
-        let never_stored = key_package(&Package {
+        let never_stored = key_package(&TestKeyPackage {
             init_key: vec![1; 32],
             ..package(&world, 1)
         });
@@ -178,7 +178,7 @@ fn the_lowest_failing_index_is_named_whatever_it_takes_to_know() {
     let stored = key_package(&package(&world, 1));
     world.publish(vec![stored.clone()]).expect("stored");
     world.advance_ms(2 * 3_600_000);
-    let invalid = key_package(&Package {
+    let invalid = key_package(&TestKeyPackage {
         wrong_leaf_signature: true,
         ..package(&world, 2)
     });

@@ -6,7 +6,7 @@ use conclave_proto::{
     Rpc as _,
     xmtp::backend::v1::{ClientEnvelope, subscription_service::Subscribe},
 };
-use conclave_topiclog::{Backend, CallContext, activity::MetricFamily, platform::ObjectName};
+use conclave_topiclog::{Backend, CallContext, activity_metrics::MetricFamily, platform::ObjectName};
 
 use super::{
     client::*,
@@ -15,7 +15,7 @@ use super::{
 
 fn counts(backend: &Backend<Worker>, family: MetricFamily) -> Vec<(&'static str, i64)> {
     let of_family = backend
-        .activity()
+        .activity_counts()
         .into_iter()
         .filter(|count| count.family == family);
     of_family.map(|count| (count.label, count.value)).collect()
@@ -52,8 +52,11 @@ fn a_stream_counts_as_open_until_it_ends_for_one_reason() {
         let world = World::new(1);
         let backend = world.client();
         let opening = Rc::clone(&backend);
-        let opened =
-            world.run(async move { opening.duplex(Subscribe::PATH, &CallContext::operator()).await });
+        let opened = world.run(async move {
+            opening
+                .open_bidi_stream(Subscribe::PATH, &CallContext::operator())
+                .await
+        });
         let (stream, requests) = opened.expect("a stream");
         let mut duplex = Duplex { stream, requests };
         duplex.update(1, vec![topic_query(&group_topic(&group(1)), 0)], &[]);

@@ -28,7 +28,7 @@ use super::{
 fn open(world: &World, backend: &Rc<Backend<Worker>>, name: &str) -> Duplex {
     let backend = Rc::clone(backend);
     let context = api_key_context(name);
-    let opened = world.run(async move { backend.duplex(Subscribe::PATH, &context).await });
+    let opened = world.run(async move { backend.open_bidi_stream(Subscribe::PATH, &context).await });
     let (stream, requests) = opened.expect("a stream");
     Duplex { stream, requests }
 }
@@ -183,7 +183,7 @@ fn a_stalled_stream_gives_up_its_memory_before_a_call_is_rejected_and_a_slow_one
         let backend = Rc::clone(&backend);
         async move {
             backend
-                .acquire_for_request(4_000_000, &api_key_context("office"))
+                .acquire_request_memory(4_000_000, &api_key_context("office"))
                 .await
         }
     });
@@ -357,7 +357,7 @@ fn callers_that_take_all_slots_for_waiting_do_not_prevent_an_eviction() {
         let backend = Rc::clone(&backend);
         world.start(async move {
             backend
-                .acquire_for_request(4_000_000, &api_key_context(&name))
+                .acquire_request_memory(4_000_000, &api_key_context(&name))
                 .await
         })
     };

@@ -29,7 +29,7 @@ fn unary(world: &World, path: &'static str) -> conclave_topiclog::Reply {
     let backend = world.client();
     world.run(async move {
         backend
-            .unary(path, Bytes::new(), 0, &CallContext::operator())
+            .handle_unary(path, Bytes::new(), 0, &CallContext::operator())
             .await
     })
 }
@@ -123,7 +123,7 @@ fn a_watch_reports_the_health_now_and_whenever_it_changes() {
         world
             .run(async move {
                 backend
-                    .stream(
+                    .open_server_stream(
                         "/grpc.health.v1.Health/Watch",
                         message,
                         0,
@@ -208,7 +208,7 @@ fn registry_calls_reach_the_registry_as_they_are() {
     let reply = world.run(async move {
         let message = Bytes::from_static(b"\x0a\x01x");
         backend
-            .unary(
+            .handle_unary(
                 "/conclave.registry.v1.RegistryService/Lookup",
                 message,
                 3,
@@ -249,7 +249,7 @@ fn a_request_that_does_not_decode_is_an_invalid_argument() {
         let backend = world.client();
         let reply = world.run(async move {
             backend
-                .unary(
+                .handle_unary(
                     path,
                     Bytes::from_static(&[0xff, 0xff]),
                     2,

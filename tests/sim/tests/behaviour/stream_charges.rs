@@ -38,7 +38,8 @@ fn open(world: &World, backend: &Rc<Backend<Worker>>) -> Result<Duplex, Status> 
     let mut context = api_key_context("app");
     context.caller.set_proven_agent(AgentId::from_bytes([1; 16]));
     let backend = Rc::clone(backend);
-    let (stream, requests) = world.run(async move { backend.duplex(Subscribe::PATH, &context).await })?;
+    let (stream, requests) =
+        world.run(async move { backend.open_bidi_stream(Subscribe::PATH, &context).await })?;
     let mut duplex = Duplex { stream, requests };
     duplex.frames(world);
     Ok(duplex)

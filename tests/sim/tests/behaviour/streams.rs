@@ -8,7 +8,7 @@ use conclave_proto::xmtp::backend::v1::{
     subscribe_static_response::{Response, Started},
 };
 use conclave_topiclog::{
-    Configuration, StreamSession, platform::ObjectName, session::output::OUTPUT_BYTES_MAX,
+    Configuration, StreamSession, platform::ObjectName, session::output_queue::OUTPUT_BYTES_MAX,
 };
 
 use super::{
@@ -409,7 +409,7 @@ fn a_stream_ends_at_the_time_its_client_allows() {
             };
             let path = "/xmtp.backend.v1.SubscriptionService/SubscribeStatic";
             backend
-                .stream(path, message.clone(), message.len(), &context)
+                .open_server_stream(path, message.clone(), message.len(), &context)
                 .await
         })
         .expect("a stream");

@@ -204,7 +204,7 @@ fn a_stream_that_cannot_start_is_unavailable() {
     let opened = world.start(async move {
         let path = "/xmtp.backend.v1.SubscriptionService/SubscribeStatic";
         backend
-            .stream(
+            .open_server_stream(
                 path,
                 message.clone(),
                 message.len(),

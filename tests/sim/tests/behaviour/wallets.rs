@@ -17,7 +17,7 @@ use conclave_proto::{
 };
 use conclave_topiclog::{
     CallContext, Configuration,
-    chains::{ChainQuestion, ChainUnavailable, ChainVerdict, Chains},
+    chain_verifier::{ChainSignatureQuery, ChainUnavailable, ChainVerdict, ChainVerifier},
 };
 use futures_channel::oneshot;
 use futures_util::future::{LocalBoxFuture, ready};
@@ -35,10 +35,10 @@ struct FakeChains {
     asked: RefCell<Vec<WalletQuery>>,
 }
 
-impl Chains for FakeChains {
+impl ChainVerifier for FakeChains {
     fn verify<'a>(
         &'a self,
-        _questions: &'a [ChainQuestion],
+        _questions: &'a [ChainSignatureQuery],
         _deadline_ms: u32,
     ) -> LocalBoxFuture<'a, Result<Vec<ChainVerdict>, ChainUnavailable>> {
         Box::pin(ready(Err(ChainUnavailable::no_route(0))))
@@ -75,7 +75,7 @@ fn a_wallet_is_judged_by_its_chain_and_an_outage_is_no_verdict() {
             verdict,
             asked: RefCell::default(),
         });
-        let client = world.client_with(Rc::clone(&oracle) as Rc<dyn Chains>);
+        let client = world.client_with(Rc::clone(&oracle) as Rc<dyn ChainVerifier>);
         let outcome = world.run(publish(&client, envelopes));
         let asked = oracle.asked.take().len();
         (outcome, asked)
@@ -119,10 +119,10 @@ struct SlowChain {
     verdict_channel: RefCell<Option<oneshot::Receiver<WalletVerdict>>>,
 }
 
-impl Chains for SlowChain {
+impl ChainVerifier for SlowChain {
     fn verify<'a>(
         &'a self,
-        _questions: &'a [ChainQuestion],
+        _questions: &'a [ChainSignatureQuery],
         _deadline_ms: u32,
     ) -> LocalBoxFuture<'a, Result<Vec<ChainVerdict>, ChainUnavailable>> {
         Box::pin(ready(Err(ChainUnavailable::no_route(0))))
@@ -180,7 +180,7 @@ fn signatures_to_verify_are_counted_before_they_are_decoded() {
         let reply = world.run(async move {
             let context = CallContext::operator();
             client
-                .unary(
+                .handle_unary(
                     VerifySmartContractWalletSignatures::PATH,
                     request.clone(),
                     request.len(),
@@ -217,7 +217,7 @@ fn more_wallet_signatures_than_allowed_are_too_large_and_no_chain_is_asked() {
         verdict: WalletVerdict::Valid,
         asked: RefCell::default(),
     });
-    let client = world.client_with(Rc::clone(&oracle) as Rc<dyn Chains>);
+    let client = world.client_with(Rc::clone(&oracle) as Rc<dyn ChainVerifier>);
     let outcome = world.run(publish(
         &client,
         vec![message(&group(1), "x"), inbox.update(1, &many)],

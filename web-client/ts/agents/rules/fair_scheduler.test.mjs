@@ -104,13 +104,13 @@ test("a failing message holds up only its sender's later ones there, and comes a
   assert.deepEqual(driver.order(), ["ann 1 team", "eve 3"]);
   assert.equal(driver.scheduler.isBusy, false);
   while (waits.length < 2_000) {
-    driver.now = driver.scheduler.dueAt - 1;
+    driver.now = driver.scheduler.nextRetryAt - 1;
     assert.deepEqual(driver.settle(), []);
     driver.now += 1;
     waits.push(driver.end(driver.settle()[0], "fail", driver.now));
   }
   assert.deepEqual([...waits.slice(0, 3), waits.at(-1)], [1_000, 2_000, 4_000, 300_000]);
-  driver.now = driver.scheduler.dueAt;
+  driver.now = driver.scheduler.nextRetryAt;
   driver.end(driver.settle()[0], "advance", "finish");
   assert.deepEqual([driver.settle(), driver.end("eve 2 team", "fail", driver.now)], [["eve 2 team"], 1_000]);
 });
@@ -141,11 +141,11 @@ test("a release ends the wait of a held message, and not that of a failed one", 
 test("a message that waits for a device is tried once a day in the end, and at once after a release", () => {
   const driver = new Driver().add("known", "ann 1");
   for (let count = 0; count < 20; count++) {
-    driver.now = count === 0 ? 0 : driver.scheduler.dueAt;
+    driver.now = count === 0 ? 0 : driver.scheduler.nextRetryAt;
     driver.settle(/./);
     driver.end("ann 1", "holdForDevice", driver.now);
   }
-  assert.equal(driver.scheduler.dueAt - driver.now, 86_400_000);
+  assert.equal(driver.scheduler.nextRetryAt - driver.now, 86_400_000);
   driver.scheduler.releaseHeld();
   assert.deepEqual(driver.order(), ["ann 1"]);
 });
@@ -153,7 +153,10 @@ test("a message that waits for a device is tried once a day in the end, and at o
 test("a message that is read twice is handled once", () => {
   const driver = new Driver().add("known", "ann 1");
   driver.scheduler.add({ name: "again", sender: "ann", conversation: "ann", sequence: 0 }, "known");
-  assert.deepEqual([driver.order(), driver.scheduler.isBusy, driver.scheduler.dueAt], [["ann 1"], false, Infinity]);
+  assert.deepEqual(
+    [driver.order(), driver.scheduler.isBusy, driver.scheduler.nextRetryAt],
+    [["ann 1"], false, Infinity],
+  );
 });
 
 test("a user with many devices delays another by one handler", () => {

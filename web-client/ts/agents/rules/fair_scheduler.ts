@@ -161,7 +161,7 @@ export class FairScheduler<T extends Job> {
 
   /** Marks the next runnable step as running and returns it. Call repeatedly until it returns `undefined`. */
   startNext(now: number): { readonly job: T; readonly step: MessageStep } | undefined {
-    while (this.#delayed.size > 0 && this.dueAt <= now) this.#resume(this.#delayed.first as MessageFlow<T>);
+    while (this.#delayed.size > 0 && this.nextRetryAt <= now) this.#resume(this.#delayed.first as MessageFlow<T>);
     const heads = RANKS.flatMap((rank) =>
       STEPS.flatMap(
         (step) => (this.#hasSlot(step, rank) && this.#runQueues[rank][step].first?.ready[step].first) || [],
@@ -238,7 +238,7 @@ export class FairScheduler<T extends Job> {
   }
 
   /** The time at which the next failed or held message is due to be retried, or `Infinity` if there is none. */
-  get dueAt(): number {
+  get nextRetryAt(): number {
     return this.#delayed.firstKey;
   }
 

@@ -71,7 +71,7 @@ export class ProofSource {
    * Returns the deployment's time minus the local time, or `undefined` until the deployment has responded. If the local
    * clock has jumped, first awaits `call`, which should make a request so that the offset is measured again.
    */
-  async checkedOffsetMs(call: () => Promise<unknown>): Promise<number | undefined> {
+  async refreshClockOffsetMs(call: () => Promise<unknown>): Promise<number | undefined> {
     if (this.#offset.isEstimate()) await call();
     return this.#offset.get();
   }
@@ -92,7 +92,7 @@ export class ProofSource {
    * and the next proof may be accepted. For a retired device the status also becomes `unavailable`, because a permanent
    * rejection would close the endpoint, whose history must stay readable. Any other status is returned unchanged.
    */
-  inspectStatus(status: CallStatus): CallStatus {
+  handleRejectionStatus(status: CallStatus): CallStatus {
     if (isDeviceRetired(status)) {
       this.#retirement.abort(new CallFailure({ ...status, code: "unavailable" }));
       return { ...status, code: "unavailable" };

@@ -35,13 +35,13 @@ export class CallCredentials {
     const { status } = failure;
     const proofs = this.#proofs;
     this.#failures += 1;
-    if (proofs !== undefined && isDeviceRetired(status)) return new CallFailure(proofs.inspectStatus(status));
+    if (proofs !== undefined && isDeviceRetired(status)) return new CallFailure(proofs.handleRejectionStatus(status));
     // The status need not come from the deployment: a proxy that checks the token responds with HTTP 401, and a new
     // token helps there too.
     if (status.code !== "unauthenticated") return failure;
     if (proofs !== undefined && isProofRejected(status)) {
-      // `inspectStatus` also discards the proof, so the next attempt signs a new one.
-      const reviewed = proofs.inspectStatus(status);
+      // `handleRejectionStatus` also discards the proof, so the next attempt signs a new one.
+      const reviewed = proofs.handleRejectionStatus(status);
       return this.#failures === 1 ? "retry" : new CallFailure(reviewed);
     }
     if (this.#credential.isRenewable && this.#rejectedToken === undefined) {
@@ -50,6 +50,6 @@ export class CallCredentials {
       return "retry";
     }
     const isRegistered = proof !== undefined;
-    return new CallFailure(this.#credential.inspectStatus(status, isRegistered), failure.routerInstance);
+    return new CallFailure(this.#credential.classifyAuthFailure(status, isRegistered), failure.routerInstance);
   }
 }

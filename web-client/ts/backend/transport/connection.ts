@@ -17,15 +17,15 @@ import { rateLimitCategory, rateLimitDelayMs } from "./status_details.js";
 import { encodeFrame } from "./frames.js";
 import { type HttpOptions, type HttpSettings, parseHttpOptions } from "./http_options.js";
 import { HttpSender } from "./http_sender.js";
-import { LimitBackoff, type CallerKind } from "./limit_backoff.js";
+import { RateLimitBackoff, type CallerKind } from "./rate_limit_backoff.js";
 import { NetworkWatch, type RetryDelay } from "./network_watch.js";
 import { credentialErrorCode } from "./retry.js";
-import { connectEarly, hasWebSockets } from "./socket.js";
+import { preconnectSocket, hasWebSockets } from "./socket.js";
 import { SocketHealth } from "./socket_health.js";
-import { Counters } from "./statistics.js";
+import { RpcCounters } from "./statistics.js";
 import { CallFailure } from "./status.js";
 import type { Stream } from "./stream.js";
-import { type ConnectionParts, StreamOpener } from "./stream_opener.js";
+import { type StreamDependencies, StreamOpener } from "./stream_opener.js";
 import { type UnaryResponse, sendUnary } from "./unary.js";
 
 /** The default timeout of a unary call. */
@@ -57,7 +57,7 @@ export class Connection {
   readonly url: string;
   readonly #http: HttpSettings;
   /** The state shared by this connection and all its clones. */
-  #shared: ConnectionParts & { readonly streams: StreamOpener };
+  #shared: StreamDependencies & { readonly streams: StreamOpener };
   #log = new Log({});
   #proofs: ProofSource | undefined;
   /** The most recently opened WebSocket stream, whose socket can also carry the agent's unary calls. */
@@ -81,7 +81,7 @@ export class Connection {
     const parts = {
       credential: new CredentialSource(credential),
       sender: new HttpSender(url, this.#http),
-      counters: new Counters(),
+      counters: new RpcCounters(),
       network: new NetworkWatch(),
       health: new SocketHealth(),
     };
@@ -120,8 +120,8 @@ export class Connection {
    * Marks the credential as a user's login, which can end or switch to another user at any moment, so tokens are no
    * longer cached. Applies to all clones.
    */
-  treatAsLogin(): void {
-    this.#shared.credential.treatAsLogin();
+  treatCredentialAsLogin(): void {
+    this.#shared.credential.treatCredentialAsLogin();
   }
 
   /** The settings that this connection uses for HTTP requests. */
@@ -130,7 +130,7 @@ export class Connection {
   }
 
   /** The number of calls made to each RPC. */
-  get counters(): Counters {
+  get counters(): RpcCounters {
     return this.#shared.counters;
   }
 
@@ -143,13 +143,13 @@ export class Connection {
   async unary(path: string, message: Uint8Array, options: UnaryOptions = {}): Promise<UnaryResponse> {
     // Copy into a frame before any `await`: the bytes may be in wasm memory, which can move.
     const body = encodeFrame(message);
-    const backoff = new LimitBackoff();
+    const backoff = new RateLimitBackoff();
     for (;;) {
       options.signal?.throwIfAborted();
       try {
         return await (options.isPublic === true
           ? this.#attempt(path, body, {}, options)
-          : this.#attemptAsCaller(path, body, options));
+          : this.#attemptWithCredentials(path, body, options));
       } catch (thrown) {
         if (!(thrown instanceof CallFailure)) throw thrown;
         this.#log.debug("network call failed", { rpc: path.split("/").at(-1), reason: thrown.message });
@@ -170,8 +170,8 @@ export class Connection {
   }
 
   /** Opens a server stream over an HTTP response body, with `message` as its only request message. */
-  open(path: string, message: Uint8Array): Stream {
-    return this.#shared.streams.openOverBody(path, encodeFrame(message), this.#proofs, this.#log);
+  openServerStream(path: string, message: Uint8Array): Stream {
+    return this.#shared.streams.openOverHttp(path, encodeFrame(message), this.#proofs, this.#log);
   }
 
   /** Opens a bidirectional stream over a WebSocket. */
@@ -185,7 +185,7 @@ export class Connection {
    * the signal closes the socket if it has not been used yet.
    */
   prepareDuplex(path: string, signal: AbortSignal): void {
-    if (this.canUseDuplex) this.#takeEarlySocket = connectEarly(this.url + path, signal);
+    if (this.canUseDuplex) this.#takeEarlySocket = preconnectSocket(this.url + path, signal);
   }
 
   /** Whether a WebSocket is worth trying: WebSockets are not known to be blocked, and none has just failed. */
@@ -229,7 +229,7 @@ export class Connection {
     return this.#proofs.sign === undefined ? "joining" : "running";
   }
 
-  async #attemptAsCaller(path: string, body: Bytes, options: UnaryOptions): Promise<UnaryResponse> {
+  async #attemptWithCredentials(path: string, body: Bytes, options: UnaryOptions): Promise<UnaryResponse> {
     const credentials = new CallCredentials(this.#shared.credential, this.#proofs);
     for (;;) {
       const caller = await abortable(credentials.next(), options.signal);

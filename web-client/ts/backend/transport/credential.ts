@@ -120,7 +120,7 @@ export class CredentialSource {
   }
 
   /** Marks the credential as a user's login and stops caching its token. See {@link isLogin}. */
-  treatAsLogin(): void {
+  treatCredentialAsLogin(): void {
     this.#isLogin = true;
     this.#token = undefined;
   }
@@ -136,7 +136,7 @@ export class CredentialSource {
    * A caller that has never been accepted thus learns immediately that it is not logged in. Pass `isRegistered` for a
    * registered agent, which must have been accepted before.
    */
-  inspectStatus(status: CallStatus, isRegistered: boolean): CallStatus {
+  classifyAuthFailure(status: CallStatus, isRegistered: boolean): CallStatus {
     const canChange = this.isRenewable || (this.#isLogin && this.#credential === undefined);
     const hasWorked = isRegistered || this.#wasAccepted || TOKEN_TIME_ERROR.test(status.message);
     const mayPass = status.isFromServer && status.code === "unauthenticated" && canChange && hasWorked;

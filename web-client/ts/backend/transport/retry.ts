@@ -1,17 +1,17 @@
 /**
  * Decides which failures are worth retrying and how long to wait first, so that calls, subscriptions and the wasm
- * module all agree (API-284). An `CallStatus` is the gRPC status with which a call or stream ended.
+ * module all agree (API-284). A `CallStatus` is the gRPC status with which a call or stream ended.
  */
 import { backoffMs } from "../../rules/util/time.js";
-import type { Code, CallStatus } from "./status.js";
+import type { GrpcStatusCode, CallStatus } from "./status.js";
 
 /** The retry delay after the first failure, before jitter. */
 export const FIRST_DELAY_MS = 100;
 /** The maximum retry delay, before jitter. */
 export const LONGEST_DELAY_MS = 5_000;
 
-const TRANSIENT: readonly Code[] = ["unavailable", "deadline-exceeded", "resource-exhausted", "cancelled"];
-const REJECTIONS: readonly Code[] = [
+const TRANSIENT: readonly GrpcStatusCode[] = ["unavailable", "deadline-exceeded", "resource-exhausted", "cancelled"];
+const REJECTIONS: readonly GrpcStatusCode[] = [
   "invalid-argument",
   "out-of-range",
   "unimplemented",
@@ -34,13 +34,13 @@ export function isRetryable({ code, isFromServer, awaitsCredential }: CallStatus
  * Some failures, such as INTERNAL, are neither retryable nor a permanent rejection. A call reports them to its caller.
  * Background work has no caller to make the decision, so it backs off and retries.
  */
-export function isRejection(status: CallStatus): boolean {
+export function isPermanentRejection(status: CallStatus): boolean {
   return !isRetryable(status) && REJECTIONS.includes(status.code);
 }
 
 /** Returns whether the deployment itself has permanently rejected the credential. */
 export function isCredentialRejected(status: CallStatus): boolean {
-  return isRejection(status) && (status.code === "unauthenticated" || status.code === "permission-denied");
+  return isPermanentRejection(status) && (status.code === "unauthenticated" || status.code === "permission-denied");
 }
 
 /**

@@ -12,7 +12,7 @@ import { isArrayBuffer } from "../../rules/util/type_guards.js";
 import { type CallerIdentity, identityHeaders } from "./credential.js";
 import { type ResponseItem, encodeFrame, FrameReader, prependHeadFrame } from "./frames.js";
 import { SocketCalls } from "./socket_calls.js";
-import { type Code, CODES, formatStatus, type CallStatus, localStatus } from "./status.js";
+import { type GrpcStatusCode, CODES, formatStatus, type CallStatus, localStatus } from "./status.js";
 import { type StreamTransport, REOPEN } from "./stream.js";
 
 /** The timeout for a WebSocket to open and deliver its first frame. */
@@ -41,7 +41,12 @@ const EARLY_BYTES_MAX = 16 * 1024;
  * The gRPC status codes that prove that a WebSocket works when they arrive in its first frame, because they describe a
  * problem with the caller or the deployment. Any other code in the first frame may be the fault of a proxy.
  */
-const NON_PROXY_CODES: readonly Code[] = ["unauthenticated", "permission-denied", "resource-exhausted", "unavailable"];
+const NON_PROXY_CODES: readonly GrpcStatusCode[] = [
+  "unauthenticated",
+  "permission-denied",
+  "resource-exhausted",
+  "unavailable",
+];
 
 const connect = (url: string, protocols: string[]) => new WebSocket(url.replace(/^http/, "ws"), protocols);
 
@@ -70,7 +75,7 @@ export function hasWebSockets(): boolean {
  * hands over the socket once, if it is still usable. An unclaimed socket is closed after `START_MS`, or when the signal
  * aborts.
  */
-export function connectEarly(url: string, signal: AbortSignal): () => WebSocket | undefined {
+export function preconnectSocket(url: string, signal: AbortSignal): () => WebSocket | undefined {
   let socket: WebSocket | undefined;
   try {
     socket = connect(url, [CALLS_SUBPROTOCOL, SUBPROTOCOL]);
@@ -94,7 +99,7 @@ export function connectEarly(url: string, signal: AbortSignal): () => WebSocket 
   return take;
 }
 
-type Phase =
+type SocketPhase =
   /** The handshake is not complete yet, so outgoing messages are queued. */
   | "connecting"
   /** The handshake is complete, but possibly only with a proxy, because the deployment has not sent anything yet. */
@@ -106,7 +111,7 @@ type Phase =
 /**
  * Opens a stream over a WebSocket at `url`. Calls `onConnectResult` with `true` if the first frame shows that the
  * socket works. On any other outcome, calls it with `false` and ends the stream with a client-side status, never one
- * attributed to the deployment. `early` is a socket from {@link connectEarly} to use instead of a new one.
+ * attributed to the deployment. `early` is a socket from {@link preconnectSocket} to use instead of a new one.
  */
 export function openSocketTransport(
   url: string,
@@ -132,7 +137,7 @@ export function openSocketTransport(
   }
   socket.binaryType = "arraybuffer";
   const waiting: Uint8Array<ArrayBuffer>[] = [];
-  let phase: Phase = "connecting";
+  let phase: SocketPhase = "connecting";
   const close = () => {
     phase = "closed";
     clearTimeout(start);

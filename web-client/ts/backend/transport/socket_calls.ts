@@ -70,7 +70,7 @@ export class SocketCalls {
    * case the server may already have executed it.
    */
   async call(path: string, fields: HeaderFields, body: Uint8Array): Promise<SocketResponse | undefined> {
-    if (this.#state === "spent") this.#retire();
+    if (this.#state === "spent") this.#scheduleReplacement();
     if (this.#state !== "open" || this.#running.size === RUNNING_MAX || !SOCKET_RPCS.test(path)) return undefined;
     const id = String((this.#lastId += 1));
     const message = prependHeadFrame({ id, path, ...fields }, body);
@@ -82,7 +82,7 @@ export class SocketCalls {
         resolve(response);
       };
       const timer = setTimeout(() => {
-        this.#retire();
+        this.#scheduleReplacement();
         finish();
       }, RESPONSE_TIMEOUT_MS);
       this.#running.set(id, finish);
@@ -104,7 +104,7 @@ export class SocketCalls {
       this.#state = mustStop ? "off" : "open";
       return true;
     }
-    if (mustStop) this.#retire();
+    if (mustStop) this.#scheduleReplacement();
     headers.set("content-type", GRPC_WEB);
     // Retry an UNAVAILABLE call over HTTP, because the cause may be specific to this socket, such as having run out of
     // subrequests.
@@ -121,7 +121,7 @@ export class SocketCalls {
     for (const finish of this.#running.values()) finish();
   }
 
-  #retire(): void {
+  #scheduleReplacement(): void {
     this.#state = "spent";
     clearTimeout(this.#replacement);
     this.#replacement = setTimeout(this.#replace, REPLACE_AFTER_MS);

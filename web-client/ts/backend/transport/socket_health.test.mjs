@@ -17,7 +17,7 @@ test("a failed socket is suspect but not blocked, and gets one trial when a body
     [health.onHttpStreamWorked(), health.onHttpStreamWorked(), health.isSuspect],
     ["/path", undefined, true],
   );
-  health.onTrialEnded();
+  health.onTrialSocketEnded();
   assert.deepEqual([health.isSuspect, health.onHttpStreamWorked()], [false, undefined]);
 });
 
@@ -40,7 +40,7 @@ test("a block lasts ten minutes, even if a socket gets through meanwhile", () =>
   const health = suspect();
   health.onHttpStreamWorked();
   health.block(1_000);
-  health.onTrialEnded();
+  health.onTrialSocketEnded();
   health.clearSuspicion();
   assert.deepEqual([health.isBlocked(600_999), health.isBlocked(601_000)], [true, false]);
 });

@@ -7,7 +7,7 @@
 /** How long to avoid WebSockets once they are known not to work. */
 const BLOCKED_MS = 10 * 60_000;
 
-type State =
+type SocketHealthState =
   /** The next stream tries a WebSocket. */
   | { readonly kind: "trusted" }
   /** A WebSocket to `path` has failed, so the next stream uses an HTTP response body. */
@@ -23,7 +23,7 @@ type State =
   | { readonly kind: "cleared" };
 
 export class SocketHealth {
-  #state: State = { kind: "trusted" };
+  #state: SocketHealthState = { kind: "trusted" };
   /**
    * The time until which WebSockets are avoided. A block can start in any state and ends only by expiring, because a
    * proxy may let a socket open and then drop its messages.
@@ -45,7 +45,7 @@ export class SocketHealth {
 
   /** Records that a stream's WebSocket failed to reach the deployment. */
   onSocketFailed(path: string): void {
-    this.#state = this.#hasTrial ? { kind: "on-trial" } : { kind: "suspect", path };
+    this.#state = this.#hasTrialSocket ? { kind: "on-trial" } : { kind: "suspect", path };
   }
 
   /**
@@ -53,7 +53,7 @@ export class SocketHealth {
    * which suggests that the network may be down for both.
    */
   clearSuspicion(): void {
-    this.#state = { kind: this.#hasTrial ? "cleared" : "trusted" };
+    this.#state = { kind: this.#hasTrialSocket ? "cleared" : "trusted" };
   }
 
   /**
@@ -68,11 +68,11 @@ export class SocketHealth {
   }
 
   /** Records that the trial socket has succeeded or failed. If it failed, also call {@link block}. */
-  onTrialEnded(): void {
+  onTrialSocketEnded(): void {
     this.#state = { kind: "trusted" };
   }
 
-  get #hasTrial(): boolean {
+  get #hasTrialSocket(): boolean {
     return this.#state.kind === "on-trial" || this.#state.kind === "cleared";
   }
 }

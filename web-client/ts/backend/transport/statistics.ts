@@ -27,7 +27,7 @@ const NAMES: readonly (keyof Statistics)[] = [
 const PACKAGE = "/xmtp.backend.v1.";
 
 /** Per-RPC call counters, shared by all clients of a connection. */
-export class Counters {
+export class RpcCounters {
   readonly #counts = new Map<keyof Statistics, number>();
 
   /** Counts a call of the RPC at `path`. Ignores RPCs that have no counter. */

@@ -28,11 +28,11 @@ export const CODES = [
 ] as const;
 
 /** The name of a gRPC status code. */
-export type Code = (typeof CODES)[number];
+export type GrpcStatusCode = (typeof CODES)[number];
 
 /** The final status of a call or stream. */
 export interface CallStatus {
-  readonly code: Code;
+  readonly code: GrpcStatusCode;
   /** A human-readable description. */
   readonly message: string;
   /** The encoded `google.rpc.Status`, or empty if there is none. */
@@ -49,7 +49,7 @@ export interface CallStatus {
 }
 
 /** Creates a client-side status for a call that ended without one from the server. */
-export function localStatus(code: Code, message: string, cause?: unknown): CallStatus {
+export function localStatus(code: GrpcStatusCode, message: string, cause?: unknown): CallStatus {
   return { code, message, details: new Uint8Array(), isFromServer: false, ...(cause === undefined ? {} : { cause }) };
 }
 
@@ -121,7 +121,7 @@ function adviceForHttpStatus(status: number): string {
 }
 
 /** Maps the HTTP status of a non-gRPC response to a gRPC code. */
-function codeFromHttpStatus(status: number): Code {
+function codeFromHttpStatus(status: number): GrpcStatusCode {
   switch (status) {
     case 400:
       return "internal";

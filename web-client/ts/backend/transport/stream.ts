@@ -37,7 +37,7 @@ export interface StreamTransport {
 /** Starts a transport, which passes each message and the final status to `sink` until the stream ends or is closed. */
 export type OpenTransport = (caller: CallerIdentity, sink: (item: ResponseItem) => void) => StreamTransport;
 
-type Phase =
+type StreamPhase =
   /** No message has arrived yet. If the token is rejected, it is renewed once and the `sent` messages are replayed. */
   | { readonly kind: "starting"; readonly sent: Uint8Array[]; readonly isRenewed: boolean }
   | { readonly kind: "open" }
@@ -58,7 +58,7 @@ export class Stream {
   /** The promise of the pending `next` call, shared by concurrent callers. */
   #reading: Promise<ResponseItem> | undefined;
   #transport: StreamTransport | undefined;
-  #phase: Phase = { kind: "starting", sent: [], isRenewed: false };
+  #phase: StreamPhase = { kind: "starting", sent: [], isRenewed: false };
   #cancelIdleTimer: (() => void) | undefined;
   #idleTimeoutMs = IDLE_TIMEOUT_DEFAULT_MS;
   /** A message to which the server responds immediately. `checkLiveness` sends it to test the connection. */
@@ -171,11 +171,11 @@ export class Stream {
 
   #handleItem(item: ResponseItem, token: string | undefined): void {
     if ("end" in item) {
-      const end = this.#proofs?.inspectStatus(item.end) ?? item.end;
+      const end = this.#proofs?.handleRejectionStatus(item.end) ?? item.end;
       const phase = this.#phase;
       const mayRenew = phase.kind === "starting" && !phase.isRenewed && this.#credential.isRenewable;
       if (end.code !== "unauthenticated" || !mayRenew) {
-        return this.#end({ end: this.#credential.inspectStatus(end, this.#proofs?.sign !== undefined) });
+        return this.#end({ end: this.#credential.classifyAuthFailure(end, this.#proofs?.sign !== undefined) });
       }
       this.#phase = { ...phase, isRenewed: true };
       this.#transport?.close();

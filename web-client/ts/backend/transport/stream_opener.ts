@@ -6,20 +6,20 @@
 import type { Log } from "../../rules/log/log.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 import type { ProofSource } from "./agent_proof.js";
-import { openBodyTransport } from "./body_transport.js";
+import { openHttpBodyTransport } from "./http_body_transport.js";
 import type { CallerIdentity, CredentialSource } from "./credential.js";
 import type { HttpSender } from "./http_sender.js";
 import type { NetworkWatch } from "./network_watch.js";
 import { openSocketTransport } from "./socket.js";
 import type { SocketHealth } from "./socket_health.js";
-import type { Counters } from "./statistics.js";
+import type { RpcCounters } from "./statistics.js";
 import { type OpenTransport, Stream } from "./stream.js";
 
 /** The components of a connection that its streams depend on. */
-export interface ConnectionParts {
+export interface StreamDependencies {
   readonly credential: CredentialSource;
   readonly sender: HttpSender;
-  readonly counters: Counters;
+  readonly counters: RpcCounters;
   readonly network: NetworkWatch;
   readonly health: SocketHealth;
 }
@@ -28,10 +28,10 @@ type TransportKind = "socket" | "body";
 
 export class StreamOpener {
   readonly #url: string;
-  readonly #parts: ConnectionParts;
+  readonly #parts: StreamDependencies;
   readonly #streams = new Map<Stream, TransportKind>();
 
-  constructor(url: string, parts: ConnectionParts) {
+  constructor(url: string, parts: StreamDependencies) {
     this.#url = url;
     this.#parts = parts;
   }
@@ -46,11 +46,11 @@ export class StreamOpener {
     );
   }
 
-  openOverBody(path: string, body: Bytes, proofs: ProofSource | undefined, log: Log): Stream {
+  openOverHttp(path: string, body: Bytes, proofs: ProofSource | undefined, log: Log): Stream {
     const { health, sender } = this.#parts;
     return this.#open("body", path, proofs, (caller, sink) =>
-      openBodyTransport(path, body, { ...caller, http: sender }, (item) => {
-        if ("message" in item) this.#startTrialIfDue(caller, log);
+      openHttpBodyTransport(path, body, { ...caller, http: sender }, (item) => {
+        if ("message" in item) this.#openTrialSocketIfDue(caller, log);
         else health.clearSuspicion();
         sink(item);
       }),
@@ -82,13 +82,13 @@ export class StreamOpener {
     return stream;
   }
 
-  #startTrialIfDue(caller: CallerIdentity, log: Log): void {
+  #openTrialSocketIfDue(caller: CallerIdentity, log: Log): void {
     const { health, counters } = this.#parts;
     const path = health.onHttpStreamWorked();
     if (path === undefined) return;
     counters.count(path);
     const onConnectResult = (isConnected: boolean): void => {
-      health.onTrialEnded();
+      health.onTrialSocketEnded();
       if (!isConnected) return this.avoidSockets(log);
       trial.close();
       // The trial socket worked, so reopen the HTTP streams to move them to WebSockets.

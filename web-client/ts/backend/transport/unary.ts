@@ -1,7 +1,7 @@
 /** Performs a single attempt of a unary call: sends the request and expects exactly one message before the deadline. */
 import type { Bytes } from "../../rules/util/bytes.js";
 import { startTimer } from "../../time/timer.js";
-import { request, type RequestOptions, type ResponseStream } from "./response.js";
+import { sendRequest, type RequestOptions, type ResponseStream } from "./grpc_web_request.js";
 import { CallFailure, localStatus } from "./status.js";
 
 /** The response to a unary call. */
@@ -33,7 +33,7 @@ export async function sendUnary(
   signal?.addEventListener("abort", stop);
   try {
     signal?.throwIfAborted();
-    return await readUnaryResponse(await request(path, body, { ...options, signal: abort.signal }));
+    return await readUnaryResponse(await sendRequest(path, body, { ...options, signal: abort.signal }));
   } catch (thrown) {
     signal?.throwIfAborted();
     if (isLate) throw new CallFailure(localStatus("deadline-exceeded", `no response within ${timeoutMs} ms`));

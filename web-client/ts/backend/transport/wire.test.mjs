@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { ClientEnvelopeSchema, PublishErrorSchema, QueryService } from "./protobuf.ts";
-import { decode, encode, definedFields, safeNumber, toSizedMessage, WireError } from "./wire.ts";
+import { decode, encode, definedFields, toSafeInteger, toSizedMessage, WireError } from "./wire.ts";
 
 const envelope = (kind, value) => encode(ClientEnvelopeSchema, { payload: { case: kind, value } });
 
@@ -60,6 +60,6 @@ test("a field that ends outside its message is refused", () => {
 });
 
 test("a number is refused, not rounded", () => {
-  assert.equal(safeNumber(2n ** 53n - 1n), Number.MAX_SAFE_INTEGER);
-  assert.throws(() => safeNumber(2n ** 53n), WireError);
+  assert.equal(toSafeInteger(2n ** 53n - 1n), Number.MAX_SAFE_INTEGER);
+  assert.throws(() => toSafeInteger(2n ** 53n), WireError);
 });

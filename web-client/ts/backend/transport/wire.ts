@@ -145,18 +145,18 @@ function expectedWireType({ message, scalar }: DescField): WireType {
 }
 
 /** A message's fields, without the `$`-prefixed properties that the protobuf library adds. */
-type Fields<T> = { [Name in keyof T as Exclude<Name, `$${string}`>]: Exclude<T[Name], undefined> };
+type MessageFields<T> = { [Name in keyof T as Exclude<Name, `$${string}`>]: Exclude<T[Name], undefined> };
 
 /**
  * Returns the fields that are set in a decoded message. Byte fields are copied, because a view would keep the whole
  * response in memory.
  */
-export function definedFields<T extends object>(message: T): Fields<T> {
+export function definedFields<T extends object>(message: T): MessageFields<T> {
   const fields: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(message)) {
     if (name !== "$typeName" && value !== undefined) fields[name] = isBytes(value) ? new Uint8Array(value) : value;
   }
-  return fields as Fields<T>;
+  return fields as MessageFields<T>;
 }
 
 /**
@@ -164,7 +164,7 @@ export function definedFields<T extends object>(message: T): Fields<T> {
  *
  * @throws {@link WireError} if the value is negative, or too large to represent exactly.
  */
-export function safeNumber(value: bigint): number {
+export function toSafeInteger(value: bigint): number {
   if (value < 0n || value > Number.MAX_SAFE_INTEGER) throw new WireError("a number is outside the range 0 to 2^53 - 1");
   return Number(value);
 }

@@ -3,7 +3,7 @@
  * `conclave operate erase-user` and the agent may come from different releases.
  */
 import { isAgent, looksLikeDevice, parseUserId } from "../../rules/addresses.js";
-import { jsonDifferences } from "../../rules/content/exact_json.js";
+import { jsonDifferences } from "../../rules/content/json_differences.js";
 import { isObject } from "../../rules/content/json.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";

@@ -13,12 +13,12 @@ const MEMBERS_MAX = 32;
 export const isGroup = (address: string): address is GroupAddress => address.startsWith("group:");
 
 /** Returns the agents that an address lists explicitly. */
-export const agentsIn = (address: Address): AgentAddress[] =>
+export const agentsInAddress = (address: Address): AgentAddress[] =>
   agentNamesIn(address).map((name) => `agent:${name}` as const);
 
 /** Returns all members of the conversation at an address, including `own`, in sorted order. */
 export const membersOf = (address: Address, own: AgentAddress): AgentAddress[] =>
-  [...new Set([own, ...agentsIn(address)])].sort();
+  [...new Set([own, ...agentsInAddress(address)])].sort();
 
 export const toGroupAddress = (agents: readonly AgentAddress[]): GroupAddress =>
   `group:${agents.flatMap(agentNamesIn).join()}`;
@@ -27,8 +27,8 @@ export const toGroupAddress = (agents: readonly AgentAddress[]): GroupAddress =>
  * Returns the two forms of a conversation's address, given any spelling of it: the canonical form that this endpoint
  * reports, and the `group:` form that is the same for every member.
  */
-export function toConversationAddresses(written: Address, own: AgentAddress): ConversationAddresses {
-  return { address: canonicalAddress(written, own), sharedAddress: toGroupAddress(membersOf(written, own)) };
+export function toConversationAddresses(rawAddress: Address, own: AgentAddress): ConversationAddresses {
+  return { address: canonicalAddress(rawAddress, own), sharedAddress: toGroupAddress(membersOf(rawAddress, own)) };
 }
 
 /**

@@ -51,7 +51,7 @@ export function replacementMembers(members: readonly ConversationMember[]): Part
  * switched from. The label distinguishes it from another active conversation with the same people. An entry without
  * such a counterpart is never labelled, because even brief use of another device would trigger the label.
  */
-export function involvesEarlierDevice(
+export function shouldLabelEarlierDevice(
   summary: ConversationSummary,
   summaries: readonly ConversationSummary[],
 ): boolean {

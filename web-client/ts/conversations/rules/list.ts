@@ -10,12 +10,12 @@
 import type { ConversationSummary, RowHeader } from "./types.js";
 
 /** The two sections of the conversation list, in display order. */
-export type Section = "known" | "strangers";
+export type ListSection = "known" | "strangers";
 
 type Summaries = readonly ConversationSummary[];
 
 /** Splits conversation summaries into sections, keeping the first `limit` of each. */
-export function splitIntoSections(summaries: Summaries, limit: number): Record<Section, Summaries> {
+export function splitIntoSections(summaries: Summaries, limit: number): Record<ListSection, Summaries> {
   return {
     known: summaries.filter(({ isFromStranger }) => !isFromStranger).slice(0, limit),
     strangers: summaries.filter(({ isFromStranger }) => isFromStranger).slice(0, limit),

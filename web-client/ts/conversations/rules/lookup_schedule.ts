@@ -11,7 +11,7 @@ import { DAY_MS, HOUR_MS } from "../../rules/util/time.js";
  * What the conversation's uncertified posts are waiting for. `first-post` and `post` both mean that a user's device is
  * awaited, for the conversation's first post or for a later one.
  */
-export type DeviceWait = "none" | "first-post" | "post";
+export type DeviceWaitKind = "none" | "first-post" | "post";
 
 /**
  * The backoff for each kind of wait. The pause between polls is `ratio` times the time since the view opened or the
@@ -21,7 +21,7 @@ const BACKOFF = {
   none: { ratio: 1, pauseMsMax: DAY_MS },
   "first-post": { ratio: 0.25, pauseMsMax: HOUR_MS },
   post: { ratio: 1, pauseMsMax: HOUR_MS },
-} as const satisfies Record<DeviceWait, unknown>;
+} as const satisfies Record<DeviceWaitKind, unknown>;
 
 /**
  * The schedule on which one view polls the Registry, starting when the view opens. All times are milliseconds on a
@@ -71,7 +71,7 @@ export class LookupSchedule {
   }
 
   /** Schedules the next poll and returns the delay until then. Calling it again does not postpone that poll. */
-  scheduleNext(wait: DeviceWait, now: number): number {
+  scheduleNext(wait: DeviceWaitKind, now: number): number {
     this.#waitingSince = wait === "none" ? undefined : (this.#waitingSince ?? now);
     const backoffStart = this.#waitingSince ?? this.#openedAt;
     const pauseStart = Math.max(this.#polledAt, backoffStart);

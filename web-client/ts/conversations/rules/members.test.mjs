@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { toConversationAddresses, membersOf, parseAddress } from "./address.ts";
-import { GracePeriod, pendingMembersToShow } from "./pending_members.ts";
+import { PendingMembersGracePeriod, pendingMembersToShow } from "./pending_members.ts";
 import { checkMembership, conversationEndError } from "./membership.ts";
 import { withDeviceSwitches } from "./device_switches.ts";
 
@@ -78,7 +78,7 @@ test("a conversation that has begun bears as many retired members as its quorum 
 const NOW = 1_800_000_000_000;
 
 test("a wait is shown after five seconds, and not while a backlog is being certified", () => {
-  const grace = new GracePeriod();
+  const grace = new PendingMembersGracePeriod();
   grace.end();
   assert.equal(grace.needsStartTime, false);
   assert.equal(grace.remainingMs(7, NOW), 5_000);
@@ -88,7 +88,9 @@ test("a wait is shown after five seconds, and not while a backlog is being certi
 });
 
 test("a view that opens shows an old wait at once, and any other within five seconds", () => {
-  const remaining = [-60_000, -1_000, 60_000].map((ms) => new GracePeriod().remainingMs(7, NOW, NOW + ms));
+  const remaining = [-60_000, -1_000, 60_000].map((ms) =>
+    new PendingMembersGracePeriod().remainingMs(7, NOW, NOW + ms),
+  );
   assert.deepEqual(remaining, [0, 4_000, 5_000]);
 });
 

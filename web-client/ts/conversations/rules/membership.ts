@@ -5,7 +5,7 @@
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress, Party, UserAddress } from "../../rules/types.js";
-import { agentsIn, isGroup } from "./address.js";
+import { agentsInAddress, isGroup } from "./address.js";
 import type { ConversationMember } from "./types.js";
 
 /** The fields of a member that can be derived from the stored device lists. */
@@ -26,36 +26,36 @@ export const partyOfMember = ({ agent, user }: MemberFacts): Party => user ?? ag
 export const distinctParties = (members: readonly MemberFacts[]): Party[] => [...new Set(members.map(partyOfMember))];
 
 /** Returns whether a member is the viewer or another device of the viewer's user. */
-export const isOwn = ({ agent, user }: MemberFacts, viewer: Viewer): boolean =>
+export const isViewerDevice = ({ agent, user }: MemberFacts, viewer: Viewer): boolean =>
   agent === viewer.address || (user !== undefined && user === viewer.user);
 
 /**
- * Returns whether the viewer is a device and `written` is a `group:` address that does not include it. This needs
+ * Returns whether the viewer is a device and `rawAddress` is a `group:` address that does not include it. This needs
  * checking because the specification implicitly adds the local agent to such an address, so a phone that opened a link
  * from the user's laptop would start a new, larger group.
  */
-export const groupOmitsViewer = (written: Address, viewer: Viewer): boolean =>
-  viewer.user !== undefined && isGroup(written) && !agentsIn(written).includes(viewer.address);
+export const groupOmitsViewer = (rawAddress: Address, viewer: Viewer): boolean =>
+  viewer.user !== undefined && isGroup(rawAddress) && !agentsInAddress(rawAddress).includes(viewer.address);
 
 /**
- * Checks that the viewer may open the conversation at `written`, the address as the app passed it.
+ * Checks that the viewer may open the conversation at `rawAddress`, the address as the app passed it.
  *
  * @throws {@link ConclaveError} `not-a-member`, `user-not-in-group`, or `invalid-address` if all members are devices of
  *   the viewer's user.
  */
-export function checkMembership(written: Address, members: readonly MemberFacts[], viewer: Viewer): void {
-  const sibling = members.find((member) => member.agent !== viewer.address && isOwn(member, viewer));
+export function checkMembership(rawAddress: Address, members: readonly MemberFacts[], viewer: Viewer): void {
+  const sibling = members.find((member) => member.agent !== viewer.address && isViewerDevice(member, viewer));
   // A group address with a single name is not a link to somebody else's group: it means the conversation with that
   // agent.
-  if (sibling === undefined && groupOmitsViewer(written, viewer) && agentsIn(written).length > 1)
+  if (sibling === undefined && groupOmitsViewer(rawAddress, viewer) && agentsInAddress(rawAddress).length > 1)
     throw new ConclaveError(
       "user-not-in-group",
       "this device is not in the group. To start a group, use `addressWith`",
     );
   if (sibling === undefined) return;
-  if (groupOmitsViewer(written, viewer))
+  if (groupOmitsViewer(rawAddress, viewer))
     throw new ConclaveError("not-a-member", `this conversation is on your device ${sibling.agent}, not on this one`);
-  if (members.every((member) => isOwn(member, viewer)))
+  if (members.every((member) => isViewerDevice(member, viewer)))
     throw new ConclaveError("invalid-address", `a conversation needs a member besides the devices of ${viewer.user}`);
 }
 

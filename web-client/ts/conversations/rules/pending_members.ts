@@ -16,7 +16,7 @@ const GRACE_MS = 5_000;
  * The period before a view shows that a conversation is waiting for members. It restarts with each certified post, so
  * that no member is singled out while a backlog is being certified.
  */
-export class GracePeriod {
+export class PendingMembersGracePeriod {
   #state:
     | { readonly kind: "unknown" | "idle" }
     | { readonly kind: "waiting"; readonly total: number; readonly since: number } = { kind: "unknown" };

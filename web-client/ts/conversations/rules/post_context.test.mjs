@@ -9,12 +9,12 @@ import * as fc from "fast-check";
 import { ShownPostLog } from "./shown_post_log.ts";
 import { RowCache } from "./row_cache.ts";
 import { needsEarlierPosts } from "./rows.ts";
-import { buildPostContext, lastContiguousCertified, START } from "./post_context.ts";
-import { isNote } from "../../rules/display/notes.ts";
+import { buildPostContext, lastCertifiedBeforeGap, START } from "./post_context.ts";
+import { isNoteMarkKind } from "../../rules/display/note_marks.ts";
 import { buildReportMessages } from "../../evidence/messages.ts";
 import { withContext } from "../../rules/content/context.ts";
 import { readContent } from "../../rules/content/read.ts";
-import { orderMarks } from "../../rules/display/order.ts";
+import { orderMarks } from "../../rules/display/order_marks.ts";
 import { Transcript } from "../../rules/display/transcript.ts";
 import { scaled } from "../../../../tests/support/scale.mjs";
 
@@ -101,7 +101,7 @@ test("a note names exactly the posts that were slipped in or have changed places
 
 test("a restored draft names no post that arrived after its first keystroke, wherever the loaded rows start", () => {
   const history = certified([HELLO, FIVE, THREE, ACCEPT]);
-  const reachedUpTo = lastContiguousCertified(rowsOf([...history.slice(0, 2), ...announced([THREE])]));
+  const reachedUpTo = lastCertifiedBeforeGap(rowsOf([...history.slice(0, 2), ...announced([THREE])]));
   assert.deepEqual(reachedUpTo, { position: 1, hash: FIVE.hash });
   const rowsFrom = (start) => rowsOf([...history.slice(start), ...announced([ASIDE])], { start });
   const context = { after: FIVE.hash, announced: [], meanwhile: [ASIDE.hash] };
@@ -296,7 +296,8 @@ function* screensAfter(history) {
 
 /** Returns the recollection and rows of Ann's view after it has shown one more screen. */
 function showScreen({ shownLog }, { history, pending }) {
-  const passed = shownLog.start < history.length ? shownLog.compareCertified(history.slice(shownLog.start)) : shownLog;
+  const passed =
+    shownLog.start < history.length ? shownLog.reconcileWithCertified(history.slice(shownLog.start)) : shownLog;
   return {
     shownLog: passed.recordShown({ total: history.length, pending, preview: [] }),
     rows: rowsOf([...certified(history), ...announced(pending)]),
@@ -341,7 +342,7 @@ test("in every small history, no change goes unmarked and no honest one gets a w
     for (const file of filesAfter(sending.history, yes)) {
       const place = file.indexOf(yes);
       const kinds = orderMarks(transcript.update(file), place, context).map(({ kind }) => kind);
-      const outcome = kinds.length === 0 ? "unmarked" : kinds.every(isNote) ? "noted" : "warned";
+      const outcome = kinds.length === 0 ? "unmarked" : kinds.every(isNoteMarkKind) ? "noted" : "warned";
       counts[outcome] += 1;
       const check = (holds, rule) => holds || assert.fail(`${rule}: ${JSON.stringify({ screens, file, kinds })}`);
 

@@ -1,7 +1,7 @@
 /**
  * Computes the fields of a new post's *context* from a view's rows. The context must list every uncertified post that
- * the author was shown, or another member could change such a post unnoticed. `rules/display/order.ts` checks contexts
- * (decision 0090). Does no I/O.
+ * the author was shown, or another member could change such a post unnoticed. `rules/display/order_marks.ts` checks
+ * contexts (decision 0090). Does no I/O.
  */
 import { LISTED_POSTS_MAX, type PostContext } from "../../rules/content/read.js";
 import { readContentCached } from "../../rules/display/display.js";
@@ -63,8 +63,8 @@ export function buildPostContext(facts: ContextInputs): Omit<PostContext, "at" |
  * Returns the last certified post before the first gap in `shown`, or `START` if there is none. This is the latest post
  * that a context can refer to as `after`.
  */
-export function lastContiguousCertified(shown: readonly Row[]): PostRef {
-  const { position, hash } = contiguousCertified(shown).at(-1) ?? START;
+export function lastCertifiedBeforeGap(shown: readonly Row[]): PostRef {
+  const { position, hash } = certifiedPostsBeforeGap(shown).at(-1) ?? START;
   return { position, hash };
 }
 
@@ -87,7 +87,7 @@ const othersUncertifiedHashes = (rows: readonly Row[], own: AgentAddress): strin
  * Returns the certified posts before the first gap in `shown`. Only within this unbroken run can one post's hash stand
  * for all the posts before it.
  */
-function contiguousCertified(shown: readonly Row[]): HistoryEntry[] {
+function certifiedPostsBeforeGap(shown: readonly Row[]): HistoryEntry[] {
   const settled: HistoryEntry[] = [];
   for (const { entry, followsGap } of shown) {
     if (entry === undefined || followsGap || !isNextEntry(settled, entry)) break;
@@ -100,7 +100,7 @@ const isNextEntry = (entries: readonly HistoryEntry[], next: HistoryEntry): bool
   entries.length === 0 || entries.at(-1)?.position === next.position - 1;
 
 function computeAfterHash({ own, reached, earlier, lastRead }: ContextInputs): string | null {
-  const settled = contiguousCertified(reached);
+  const settled = certifiedPostsBeforeGap(reached);
   // Compare positions instead of relying on `followsGap`, which is not set on rows that were shown while the store was
   // still being verified at startup.
   if (lastRead && (settled.at(-1)?.position ?? Infinity) > lastRead.position) return lastRead.hash;

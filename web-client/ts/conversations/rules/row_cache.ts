@@ -3,14 +3,15 @@
  * last few, so the cache reuses the rows before the first change and calls `buildRow` for the rest. The result is
  * always the same as with an empty cache. Does no I/O.
  */
-import { dependsOnLaterPosts } from "../../rules/display/order.js";
+import { dependsOnLaterPosts } from "../../rules/display/order_marks.js";
 import { Transcript } from "../../rules/display/transcript.js";
 import { commonPrefixLength } from "../../rules/util/common_prefix.js";
-import { type RowFacts, buildRow, type ShownPost } from "./rows.js";
+import { type RowInputs, buildRow, type ShownPost } from "./rows.js";
 import type { Row } from "./types.js";
 
 /** Serialises the facts that affect every row, so that they can be compared between calls. */
-const sharedFactsKey = ({ members, endReason, start }: RowFacts): string => JSON.stringify([members, endReason, start]);
+const sharedInputsKey = ({ members, endReason, start }: RowInputs): string =>
+  JSON.stringify([members, endReason, start]);
 
 /**
  * The arguments and result of one call to `buildRows`. `rows` has one element per post, which is `undefined` if the
@@ -18,7 +19,7 @@ const sharedFactsKey = ({ members, endReason, start }: RowFacts): string => JSON
  */
 interface CachedRows {
   readonly posts: readonly ShownPost[];
-  readonly facts: RowFacts;
+  readonly facts: RowInputs;
   readonly rows: readonly (Row | undefined)[];
 }
 
@@ -30,7 +31,7 @@ export class RowCache {
    * Yields the rows for `posts` lazily, so that the caller can pause between rows. Exhaust the generator before calling
    * this method again. A post's arrival time must not change between calls.
    */
-  *buildRows(posts: readonly ShownPost[], facts: RowFacts): Generator<Row, undefined> {
+  *buildRows(posts: readonly ShownPost[], facts: RowInputs): Generator<Row, undefined> {
     const unchanged = this.#countUnchanged(posts, facts);
     const transcript = this.#transcript.update(posts, facts.belowGap);
     const rows: (Row | undefined)[] = [];
@@ -43,9 +44,9 @@ export class RowCache {
     this.#last = { posts, facts, rows };
   }
 
-  #countUnchanged(posts: readonly ShownPost[], facts: RowFacts): number {
+  #countUnchanged(posts: readonly ShownPost[], facts: RowInputs): number {
     const last = this.#last;
-    if (last === undefined || sharedFactsKey(last.facts) !== sharedFactsKey(facts)) return 0;
+    if (last === undefined || sharedInputsKey(last.facts) !== sharedInputsKey(facts)) return 0;
     const { unread, checks } = last.facts;
     const marked = [...unread, ...facts.unread].filter((hash) => unread.has(hash) !== facts.unread.has(hash));
     const judged = [...checks.keys(), ...facts.checks.keys()].filter(

@@ -7,7 +7,7 @@ import { pickLastPost, nextSortPosition, sortingTime } from "./list.ts";
 import { RowCache } from "./row_cache.ts";
 import { appendPending, parseRowKey, uncertifiedPosts } from "./rows.ts";
 import { planMarkRead, unreadHashes } from "./unread.ts";
-import { moveWindow } from "./window.ts";
+import { moveWindow } from "./history_window.ts";
 import { buildReportMessages } from "../../evidence/messages.ts";
 import { withContext } from "../../rules/content/context.ts";
 

@@ -11,15 +11,15 @@ import type { Transcript, TranscriptPost } from "../../rules/display/transcript.
 import type { EndpointState, PostEvent } from "../../rules/events.js";
 import type { Address, AgentAddress, HistoryEntry, Post } from "../../rules/types.js";
 import type { DeviceCheck } from "../../users/rules/author_check.js";
-import { isOwn, type MemberFacts, partyOfMember, type Viewer } from "./membership.js";
-import { needsAuthor } from "./needs_author.js";
+import { isViewerDevice, type MemberFacts, partyOfMember, type Viewer } from "./membership.js";
+import { needsAuthorToCertify } from "./author_dependency.js";
 import type { Row, RowHeader } from "./types.js";
 
 /** A post that a view can show: certified, announced or still unsent. */
 export type ShownPost = HistoryEntry | PostEvent;
 
 /** The inputs, other than the posts themselves, from which rows are computed. */
-export interface RowFacts {
+export interface RowInputs {
   readonly viewer: Viewer;
   readonly members: readonly MemberFacts[];
   /**
@@ -92,7 +92,7 @@ export function appendPending(entries: readonly HistoryEntry[], pending: readonl
   return [...entries, ...pending.filter((post) => !certified.has(rowKey(post)))];
 }
 
-function rowStatusFields(post: ShownPost, author: MemberFacts, { endReason, members }: RowFacts) {
+function rowStatusFields(post: ShownPost, author: MemberFacts, { endReason, members }: RowInputs) {
   const rest = { error: undefined, progress: undefined, entry: undefined, needsAuthor: false };
   if (!("stage" in post)) return { ...rest, status: "certified", entry: post } as const;
   // Only the author can propose a post, so an unproposed post from a retired device is treated as abandoned.
@@ -100,26 +100,26 @@ function rowStatusFields(post: ShownPost, author: MemberFacts, { endReason, memb
   const error = endReason ?? (isAbandoned ? `its author ${author.agent} is retired` : undefined);
   if (error !== undefined) return { ...rest, status: "failed", error, progress: post } as const;
   const status = post.stage === "recorded" ? "waiting" : "sent";
-  return { ...rest, status, progress: post, needsAuthor: needsAuthor(post, members) } as const;
+  return { ...rest, status, progress: post, needsAuthor: needsAuthorToCertify(post, members) } as const;
 }
 
-function findAuthorMember({ author }: Post, { members }: RowFacts): MemberFacts {
+function findAuthorMember({ author }: Post, { members }: RowInputs): MemberFacts {
   return members.find(({ agent }) => agent === author) ?? { agent: author, user: undefined, device: "ok" };
 }
 
-function authorState(post: Post, facts: RowFacts): AuthorState {
+function authorState(post: Post, facts: RowInputs): AuthorState {
   const check = facts.checks.get(post);
   if (check === "unaccepted" || findAuthorMember(post, facts).device === "unaccepted") return "hidden";
   return check === "retired" || check === "suspended" ? "retired" : "active";
 }
 
-const isInWindow = ({ position }: TranscriptPost, { start }: RowFacts): boolean => (position ?? start) >= start;
+const isInWindow = ({ position }: TranscriptPost, { start }: RowInputs): boolean => (position ?? start) >= start;
 
 /**
  * Returns the header of a post's row, or `undefined` if the post precedes the loaded window or its author's device has
  * not been accepted yet.
  */
-export function buildRowHeader(post: ShownPost, facts: RowFacts): RowHeader | undefined {
+export function buildRowHeader(post: ShownPost, facts: RowInputs): RowHeader | undefined {
   const state = authorState(post, facts);
   if (!isInWindow(post, facts) || state === "hidden") return undefined;
   const { author, content, hash, postId } = post;
@@ -129,7 +129,7 @@ export function buildRowHeader(post: ShownPost, facts: RowFacts): RowHeader | un
     key: rowKey(post),
     from: partyOfMember(member),
     author,
-    mine: isOwn(member, facts.viewer),
+    mine: isViewerDevice(member, facts.viewer),
     at: context?.at,
     replyTo: context?.replyTo,
     receivedAt: facts.arrivals.get(hash) || undefined,
@@ -145,7 +145,7 @@ export function buildRowHeader(post: ShownPost, facts: RowFacts): RowHeader | un
 /**
  * Returns a post's complete row, which is its header plus its displayed content, or `undefined` if the post has no row.
  */
-export function buildRow(post: ShownPost, transcript: Transcript, index: number, facts: RowFacts): Row | undefined {
+export function buildRow(post: ShownPost, transcript: Transcript, index: number, facts: RowInputs): Row | undefined {
   const header = buildRowHeader(post, facts);
   if (header === undefined) return undefined;
   const above = index > 0 ? transcript.at(index - 1) : undefined;

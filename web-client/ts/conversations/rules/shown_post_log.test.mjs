@@ -23,7 +23,8 @@ const many = (author, length) => Array.from({ length }, (_, at) => author + at).
 function show(before, screen) {
   const [certified, pending = [], preview = []] = screen.split("|").map(postsOf);
   let after = before;
-  while (after.start < certified.length) after = after.compareCertified(certified.slice(after.start, after.start + 3));
+  while (after.start < certified.length)
+    after = after.reconcileWithCertified(certified.slice(after.start, after.start + 3));
   return after.recordShown({ total: certified.length, pending, preview });
 }
 

@@ -33,7 +33,7 @@ const POSITIONS_PER_WRITE = 64;
 type PostIdentity = Pick<Post, "author" | "postId" | "hash">;
 
 /** The uncertified posts of one author that a view has shown, in display order. */
-interface ShownSequence {
+interface ShownPostSequence {
   /**
    * How strictly the posts must match the history. `pending` posts must be exactly the author's next posts. A `preview`
    * can omit posts, so other posts by the author may appear before and between them.
@@ -47,7 +47,7 @@ interface ShownSequence {
 
 /** One fact about what a view has shown. Each entry is valid on its own, so entries from several tabs can be merged. */
 export type ShownPostLogEntry =
-  | ShownSequence
+  | ShownPostSequence
   /** The row with this key has taken the place of a different post that was shown earlier. */
   | { readonly kind: "changed"; readonly key: string }
   /** An invitation displayed `text` as the excerpt of the conversation's first post. */
@@ -74,22 +74,22 @@ export interface Discrepancies {
   readonly absent: readonly string[];
 }
 
-const isSequence = (entry: ShownPostLogEntry): entry is ShownSequence => "posts" in entry;
+const isSequence = (entry: ShownPostLogEntry): entry is ShownPostSequence => "posts" in entry;
 const isInvitation = (entry: ShownPostLogEntry) => entry.kind === "invitation";
-const changedEntry = (post: PostIdentity): ShownPostLogEntry => ({ kind: "changed", key: rowKey(post) });
+const toChangedPostEntry = (post: PostIdentity): ShownPostLogEntry => ({ kind: "changed", key: rowKey(post) });
 /**
  * Returns an entry's JSON, which serves as its id. Memoised because each read of a view creates several `ShownPostLog`
  * values that share most of their entries.
  */
 const entryId = /* @__PURE__ */ memoized((entry: ShownPostLogEntry): string => JSON.stringify(entry));
-const hashesOf = ({ posts }: ShownSequence): string[] => posts.map(({ hash }) => hash);
+const hashesOf = ({ posts }: ShownPostSequence): string[] => posts.map(({ hash }) => hash);
 
 /**
  * Compares `posts` with a sequence of one author's posts that the view showed earlier. If they agree, returns the part
  * of the sequence that has not appeared in `posts` yet, if any. Otherwise returns `changed` entries for the posts that
  * contradict it.
  */
-function compareSequence(sequence: ShownSequence, posts: readonly PostIdentity[]): ShownPostLogEntry[] {
+function reconcileSequence(sequence: ShownPostSequence, posts: readonly PostIdentity[]): ShownPostLogEntry[] {
   const shown = new Map(sequence.posts.map(({ postId, hash }) => [postId, hash]));
   const authored = posts.filter(
     ({ author, postId }) => author === sequence.author && (sequence.kind === "pending" || shown.has(postId)),
@@ -98,23 +98,27 @@ function compareSequence(sequence: ShownSequence, posts: readonly PostIdentity[]
   if (misplaced === undefined)
     return authored.length < shown.size ? [{ ...sequence, posts: sequence.posts.slice(authored.length) }] : [];
   const replaced = authored.filter(({ postId, hash }) => (shown.get(postId) ?? hash) !== hash);
-  return [misplaced, ...replaced].map(changedEntry);
+  return [misplaced, ...replaced].map(toChangedPostEntry);
 }
 
 /**
  * Compares an entry that records what was shown earlier with the uncertified posts that are about to be shown, and
  * returns the entries that should replace it. The caller records those posts in new entries of their own.
  */
-function compareWithTail(entry: ShownPostLogEntry, { total, pending }: UncertifiedTail): ShownPostLogEntry[] {
+function reconcileWithUncertified(entry: ShownPostLogEntry, { total, pending }: UncertifiedTail): ShownPostLogEntry[] {
   // Compare only a sequence that starts at the end of this tab's history. One written by another tab may start further
   // on.
   if (!isSequence(entry) || entry.start !== total) return [entry];
   // If only the start of a `pending` sequence matched, keep the whole sequence. It must list the author's very next
   // posts, and the matched ones are not certified yet.
-  return compareSequence(entry, pending).map((rest) => (rest.kind === "pending" ? entry : rest));
+  return reconcileSequence(entry, pending).map((rest) => (rest.kind === "pending" ? entry : rest));
 }
 
-function groupByAuthor(kind: ShownSequence["kind"], start: number, posts: readonly PostIdentity[]): ShownSequence[] {
+function groupByAuthor(
+  kind: ShownPostSequence["kind"],
+  start: number,
+  posts: readonly PostIdentity[],
+): ShownPostSequence[] {
   return [...new Set(posts.map(({ author }) => author))].map((author) => ({
     kind,
     author,
@@ -131,14 +135,14 @@ const indexById = (entries: readonly ShownPostLogEntry[]): Map<string, ShownPost
  * replaced by a `changed` entry, which triggers a warning, so that a flood of posts cannot make the view silently
  * forget what it has shown.
  */
-function indexWithinLimits(entries: readonly ShownPostLogEntry[]): Map<string, ShownPostLogEntry> {
+function indexAndCapEntries(entries: readonly ShownPostLogEntry[]): Map<string, ShownPostLogEntry> {
   const all = [...indexById(entries)];
   const changes = all.filter(([, { kind }]) => kind === "changed").slice(0, CHANGED_MAX);
   const kept = new Map([...changes, ...all.filter(([, { kind }]) => kind !== "changed")]);
   if ([...kept.keys()].join().length <= JSON_LENGTH_MAX) return kept;
-  const collapseToChanged = ({ author, posts }: ShownSequence) =>
-    posts.slice(0, 1).map((post) => changedEntry({ ...post, author }));
-  return indexWithinLimits(entries.flatMap((entry) => (isSequence(entry) ? collapseToChanged(entry) : entry)));
+  const collapseToChanged = ({ author, posts }: ShownPostSequence) =>
+    posts.slice(0, 1).map((post) => toChangedPostEntry({ ...post, author }));
+  return indexAndCapEntries(entries.flatMap((entry) => (isSequence(entry) ? collapseToChanged(entry) : entry)));
 }
 
 /**
@@ -149,7 +153,7 @@ export class ShownPostLog {
   readonly #entries: ReadonlyMap<string, ShownPostLogEntry>;
 
   constructor(entries: readonly ShownPostLogEntry[] = []) {
-    this.#entries = indexWithinLimits(entries);
+    this.#entries = indexAndCapEntries(entries);
   }
 
   /** The entries, in the form in which they are stored. */
@@ -158,8 +162,8 @@ export class ShownPostLog {
   }
 
   /**
-   * The first history position that must still be given to `compareCertified`, or `Infinity` if there is nothing to
-   * compare.
+   * The first history position that must still be given to `reconcileWithCertified`, or `Infinity` if there is nothing
+   * to compare.
    */
   get start(): number {
     return Math.min(...this.entries.filter(isSequence).map(({ start }) => start));
@@ -175,7 +179,7 @@ export class ShownPostLog {
     return this.entries.filter(isSequence).flatMap(hashesOf);
   }
 
-  /** Whether an invitation's excerpt is still waiting to be checked by `compareFirstPost`. */
+  /** Whether an invitation's excerpt is still waiting to be checked by `reconcileWithFirstPost`. */
   get awaitsFirstPost(): boolean {
     return this.entries.some(isInvitation);
   }
@@ -189,12 +193,12 @@ export class ShownPostLog {
    * Compares the remembered posts with the next certified posts, which must start at position `start`, and returns the
    * updated recollection.
    */
-  compareCertified(certified: readonly PostIdentity[]): ShownPostLog {
+  reconcileWithCertified(certified: readonly PostIdentity[]): ShownPostLog {
     const { start } = this;
     const end = start + certified.length;
     const passed = this.entries.flatMap((entry) =>
       isSequence(entry) && entry.start < end
-        ? compareSequence({ ...entry, start: end }, certified.slice(entry.start - start))
+        ? reconcileSequence({ ...entry, start: end }, certified.slice(entry.start - start))
         : entry,
     );
     return new ShownPostLog(passed);
@@ -202,11 +206,11 @@ export class ShownPostLog {
 
   /**
    * Compares the uncertified rows with those shown earlier, and records them. All certified posts must have been given
-   * to `compareCertified` first.
+   * to `reconcileWithCertified` first.
    */
   recordShown(tail: UncertifiedTail): ShownPostLog {
     return new ShownPostLog([
-      ...this.entries.flatMap((entry) => compareWithTail(entry, tail)),
+      ...this.entries.flatMap((entry) => reconcileWithUncertified(entry, tail)),
       ...groupByAuthor("pending", tail.total, tail.pending),
       ...groupByAuthor("preview", tail.total, tail.preview),
     ]);
@@ -225,9 +229,9 @@ export class ShownPostLog {
    * Compares the excerpts that invitations displayed with `text`, the excerpt of the first post by another member.
    * Records `post` as changed if any of them differs.
    */
-  compareFirstPost(post: PostIdentity, text: string): ShownPostLog {
+  reconcileWithFirstPost(post: PostIdentity, text: string): ShownPostLog {
     const rest = this.entries.filter((entry) => !isInvitation(entry) || entry.text !== text);
-    return new ShownPostLog(rest.map((entry) => (isInvitation(entry) ? changedEntry(post) : entry)));
+    return new ShownPostLog(rest.map((entry) => (isInvitation(entry) ? toChangedPostEntry(post) : entry)));
   }
 
   /**

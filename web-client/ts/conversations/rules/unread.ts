@@ -7,7 +7,7 @@
  */
 import type { PostEvent } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
-import { isOwn, type MemberFacts, type Viewer } from "./membership.js";
+import { isViewerDevice, type MemberFacts, type Viewer } from "./membership.js";
 import type { Row } from "./types.js";
 
 /** The fields of a received post that are needed to decide whether it is unread. */
@@ -47,7 +47,7 @@ export function unreadHashes(
   members: readonly MemberFacts[],
   viewer: Viewer,
 ): Set<string> {
-  const own = members.flatMap((member) => (isOwn(member, viewer) ? [member.agent] : []));
+  const own = members.flatMap((member) => (isViewerDevice(member, viewer) ? [member.agent] : []));
   const unread = withoutUnacceptedAuthors([...deliveries, ...pending], members).filter(
     ({ author, hash }) => !own.includes(author) && !seen.has(hash),
   );

@@ -9,7 +9,7 @@
 import { ConclaveError } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
-import type { Change, Database, TransactionCallback, Host, Key, TableRow } from "../../hosts/host.js";
+import type { RowChange, Database, TransactionCallback, Host, Key, TableRow } from "../../hosts/host.js";
 import { rowAt, rowsWithPrefix } from "../../hosts/lookups.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 import { cacheDatabase } from "../../hosts/store_databases.js";
@@ -47,12 +47,12 @@ function readIndex([row]: readonly TableRow[] = []): CachedFile[] {
   return stored.map(([digest, bytes]) => ({ digest, bytes }));
 }
 
-function writeIndex(files: readonly CachedFile[]): Change {
+function indexWriteChange(files: readonly CachedFile[]): RowChange {
   const stored: StoredIndex = files.map(({ digest, bytes }) => [digest, bytes]);
   return [TABLE, INDEX_KEY, new TextEncoder().encode(JSON.stringify(stored))];
 }
 
-function writePieces(digest: string, sealed: Bytes): Change[] {
+function pieceWriteChanges(digest: string, sealed: Bytes): RowChange[] {
   return Array.from({ length: pieceCount(sealed.length) }, (_, number) => {
     // Copy the bytes, because given a `subarray` view, IndexedDB would store the whole underlying buffer.
     const piece = sealed.slice(number * PIECE_BYTES, (number + 1) * PIECE_BYTES);
@@ -60,7 +60,7 @@ function writePieces(digest: string, sealed: Bytes): Change[] {
   });
 }
 
-function deletePieces({ digest, bytes }: CachedFile): Change[] {
+function pieceDeleteChanges({ digest, bytes }: CachedFile): RowChange[] {
   return Array.from({ length: pieceCount(bytes) }, (_, number) => [TABLE, pieceKey(digest, number)]);
 }
 
@@ -93,7 +93,7 @@ export class FileCache {
         if (file === undefined) return [];
         found = new Uint8Array(length);
         for (const [number, [, piece]] of pieces.entries()) found.set(piece as Bytes, number * PIECE_BYTES);
-        return file === files.at(-1) ? [] : [writeIndex([...files.filter((other) => other !== file), file])];
+        return file === files.at(-1) ? [] : [indexWriteChange([...files.filter((other) => other !== file), file])];
       }),
     );
     return found;
@@ -109,14 +109,14 @@ export class FileCache {
     const decide: TransactionCallback = ([index]) => {
       const files = readIndex(index).filter((cached) => cached.digest !== digest);
       files.push({ digest, bytes: sealed.length });
-      const changes = writePieces(digest, sealed);
+      const changes = pieceWriteChanges(digest, sealed);
       let total = files.reduce((sum, { bytes }) => sum + bytes, 0);
       while (total > this.#max.bytes || files.length > this.#max.files) {
         const oldest = files.shift() as CachedFile;
-        changes.push(...deletePieces(oldest));
+        changes.push(...pieceDeleteChanges(oldest));
         total -= oldest.bytes;
       }
-      return [...changes, writeIndex(files)];
+      return [...changes, indexWriteChange(files)];
     };
     await this.#withDatabase({ creates: true, signal }, (database) =>
       database.transact(true, [TABLE], [rowAt(TABLE, INDEX_KEY)], decide),

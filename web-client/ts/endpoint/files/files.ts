@@ -6,7 +6,7 @@
  * which requests permission to upload, goes through the tab that runs the agent, because only that tab can prove the
  * agent's identity to the deployment.
  */
-import { FILE_BYTES_MAX } from "../../rules/content/fields.js";
+import { FILE_BYTES_MAX } from "../../rules/content/field_validators.js";
 import { type FilePart, readFiles } from "../../rules/content/read.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { readBlobBytes, fileMetadata, UNKNOWN_TYPE } from "../../rules/content/file_metadata.js";
@@ -19,7 +19,7 @@ import type { ContentPart } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { isBlob } from "../../rules/util/type_guards.js";
 import { decrypt, encrypt, newKey, sha256, TAG_BYTES } from "../../rules/content/cipher.js";
-import { FileHttp, type Transfer } from "./http.js";
+import { FileHttp, type TransferContext } from "./http.js";
 import { FileCache } from "./cache.js";
 import { Semaphore } from "../../rules/util/semaphore.js";
 import type { Bytes } from "../../rules/util/bytes.js";
@@ -146,7 +146,11 @@ export class Files {
   }
 
   /** Runs a transfer until it finishes, the caller aborts it, or the endpoint closes. */
-  async #transfer<T>(total: number, options: DownloadOptions, run: (transfer: Transfer) => Promise<T>): Promise<T> {
+  async #transfer<T>(
+    total: number,
+    options: DownloadOptions,
+    run: (transfer: TransferContext) => Promise<T>,
+  ): Promise<T> {
     if (total > this.#bytesMax) {
       const where = this.#bytesMax < FILE_BYTES_MAX ? " in a Durable Object, where memory is limited" : "";
       throw new ConclaveError("too-large", `the file is ${total} bytes, but the limit is ${this.#bytesMax}${where}`);

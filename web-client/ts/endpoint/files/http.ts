@@ -29,7 +29,7 @@ const CHUNK_BYTES = 64 << 10;
 type HeaderFields = Readonly<Record<string, string>>;
 
 /** The abort signal and progress callback of one upload or download. */
-export interface Transfer {
+export interface TransferContext {
   readonly signal: AbortSignal;
   /** Called with the number of bytes transferred so far in the current attempt. */
   readonly onBytes: (bytes: number) => void;
@@ -62,7 +62,7 @@ export class FileHttp {
    *
    * @throws {@link ConclaveError}, the errors of `authorize`, or the signal's reason.
    */
-  put(digest: string, sealed: Bytes, authorize: () => Promise<HeaderFields>, transfer: Transfer): Promise<void> {
+  put(digest: string, sealed: Bytes, authorize: () => Promise<HeaderFields>, transfer: TransferContext): Promise<void> {
     return withRetries(transfer.signal, async () => {
       const headers = await authorize();
       const idleTimeoutMs = IDLE_TIMEOUT_MS + sealed.length / UPLOAD_BYTES_PER_MS_MIN;
@@ -79,8 +79,8 @@ export class FileHttp {
    *
    * @throws {@link ConclaveError}, or the signal's reason.
    */
-  get(digest: string, length: number, transfer: Transfer): Promise<Bytes> {
-    const read = async ({ signal, onBytes }: Transfer): Promise<Bytes> => {
+  get(digest: string, length: number, transfer: TransferContext): Promise<Bytes> {
+    const read = async ({ signal, onBytes }: TransferContext): Promise<Bytes> => {
       const response = await this.#fetch(digest, { signal });
       if (response.status !== 200) throw transferError(toResponseStatus(response), "download");
       const bytes = new Uint8Array(length);
@@ -99,9 +99,9 @@ export class FileHttp {
 
   /** Runs one request, and aborts it after `idleTimeoutMs` without progress. */
   async #withIdleTimeout<T>(
-    transfer: Transfer,
+    transfer: TransferContext,
     idleTimeoutMs: number,
-    run: (watched: Transfer) => Promise<T>,
+    run: (watched: TransferContext) => Promise<T>,
   ): Promise<T> {
     const request = linkedController(transfer.signal);
     const resetTimer = () => startTimer(() => request.abort(new Error("the transfer stalled")), idleTimeoutMs);
@@ -130,7 +130,12 @@ export class FileHttp {
    * Sends one upload request, with progress reports where possible. `fetch` reports no upload progress unless the body
    * is a stream, which browsers support only over HTTP/2, so browsers use `XMLHttpRequest` if they can.
    */
-  async #send(digest: string, headers: HeaderFields, sealed: Bytes, transfer: Transfer): Promise<ResponseStatus> {
+  async #send(
+    digest: string,
+    headers: HeaderFields,
+    sealed: Bytes,
+    transfer: TransferContext,
+  ): Promise<ResponseStatus> {
     const { fetch, headers: own, credentials } = this.#http;
     // `XMLHttpRequest` cannot omit cookies, and would forward the caller's headers on a redirect.
     if (this.#isBrowser && "XMLHttpRequest" in globalThis && (fetch ?? own) === undefined && credentials !== "omit")
@@ -163,7 +168,7 @@ async function withRetries<T>(signal: AbortSignal, attempt: () => Promise<T>): P
   }
 }
 
-function toProgressStream(bytes: Bytes, { onBytes }: Transfer): ReadableStream<Uint8Array> {
+function toProgressStream(bytes: Bytes, { onBytes }: TransferContext): ReadableStream<Uint8Array> {
   let sent = 0;
   return new ReadableStream({
     pull(output) {
@@ -174,7 +179,13 @@ function toProgressStream(bytes: Bytes, { onBytes }: Transfer): ReadableStream<U
   });
 }
 
-function putByXhr(url: string, headers: HeaderFields, body: Bytes, withCredentials: boolean, transfer: Transfer) {
+function putByXhr(
+  url: string,
+  headers: HeaderFields,
+  body: Bytes,
+  withCredentials: boolean,
+  transfer: TransferContext,
+) {
   return new Promise<ResponseStatus>((resolve, reject) => {
     transfer.signal.throwIfAborted();
     const request = new XMLHttpRequest();

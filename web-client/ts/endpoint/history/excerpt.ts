@@ -11,8 +11,8 @@ import { abortable } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import { headerLine, fetchTimestampLine } from "./header_and_timestamp.js";
-import { exportRange, isCount } from "./history.js";
-import { type Exporter, resolveUserIds } from "./member_users.js";
+import { exportRange, isNonNegativeInteger } from "./history.js";
+import { type ExportingAgent, resolveUserIds } from "./member_user_ids.js";
 
 /** Options for `Endpoint.excerpt`. A position counts from 0, as in a history entry or a proof. */
 export interface ExcerptOptions {
@@ -38,13 +38,13 @@ const unavailableError = (message: string, cause?: unknown) =>
 /** @internal */
 export async function exportExcerpt(
   client: EndpointClient,
-  own: Exporter,
+  own: ExportingAgent,
   address: Address,
   options: ExcerptOptions | undefined,
 ): Promise<Excerpt> {
   checkAddress(address);
   const { from, to, signal } = options ?? {};
-  if (!isCount(from) || !isCount(to) || from > to)
+  if (!isNonNegativeInteger(from) || !isNonNegativeInteger(to) || from > to)
     throw invalidOptions("`from` and `to` must be positions of posts, with `from` at most `to`");
   const { descriptor, history } = await exportRange(client, address, from, to, signal);
   const { members } = readDescriptor(descriptor);

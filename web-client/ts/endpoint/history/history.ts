@@ -3,7 +3,7 @@
  * app reads it, so all pages come from one *snapshot*: the history as it was at the first read. Start at `History`.
  * `exportHistory` and `exportRange` write the pages to a file.
  */
-import { withLazyContent } from "../../rules/content/lazy.js";
+import { withLazyContent } from "../../rules/content/lazy_content.js";
 import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, HistoryEntry } from "../../rules/types.js";
@@ -14,7 +14,7 @@ import {
   toHistoryEntry,
   readDescriptor,
 } from "../../rules/evidence/history_lines.js";
-import type { Cursor, SnapshotEnd } from "../../wasm/results.js";
+import type { HistoryCursor, HistorySnapshotEnd } from "../../wasm/results.js";
 
 /** The default number of posts per page. */
 const HISTORY_PAGE_DEFAULT = 50;
@@ -55,13 +55,13 @@ export interface HistoryPage {
   readonly next: string | undefined;
 }
 
-type Caller = Pick<EndpointClient, "call">;
+type OperationCaller = Pick<EndpointClient, "call">;
 
 /** A request for one page of a history. The Rust side is in `src/endpoint/history.rs`. */
 interface PageQuery {
-  readonly start: { cursor: Cursor } | { position: number } | { after: string } | { post: string };
+  readonly start: { cursor: HistoryCursor } | { position: number } | { after: string } | { post: string };
   readonly author?: string | undefined;
-  readonly end?: Cursor;
+  readonly end?: HistoryCursor;
   readonly head?: string | null;
 }
 
@@ -69,21 +69,21 @@ interface PageQuery {
  * The header line of a page from the wasm module: where the history ends, its last record's hash, and where this page
  * starts and ends.
  */
-interface PageHead {
-  readonly end: Cursor;
+interface PageHeader {
+  readonly end: HistoryCursor;
   readonly head: string | null;
-  readonly from: Cursor;
-  readonly next: Cursor;
+  readonly from: HistoryCursor;
+  readonly next: HistoryCursor;
 }
 
 /** A page of a history as raw lines: the descriptor with the members, followed by records and re-anchors. */
-export interface HistoryLines extends PageHead {
+export interface HistoryLines extends PageHeader {
   /** The line that identifies the conversation and its members. */
   readonly descriptor: string;
   readonly items: readonly string[];
 }
 
-interface Snapshot extends SnapshotEnd {
+interface Snapshot extends HistorySnapshotEnd {
   readonly address: Address;
 }
 
@@ -93,7 +93,7 @@ interface Snapshot extends SnapshotEnd {
  * @internal
  */
 export async function readLines(
-  client: Caller,
+  client: OperationCaller,
   address: Address,
   query: PageQuery,
   limit: number,
@@ -103,11 +103,11 @@ export async function readLines(
   const [first = "", descriptor = "", ...items] = (
     await client.call("history", [address, JSON.stringify({ ...query, limit })], signal)
   ).split("\n");
-  return { ...(JSON.parse(first) as PageHead), descriptor, items };
+  return { ...(JSON.parse(first) as PageHeader), descriptor, items };
 }
 
 /** Builds the query for a position in a snapshot. */
-function snapshotQuery({ end, head }: SnapshotEnd, cursor: Cursor): PageQuery {
+function snapshotQuery({ end, head }: HistorySnapshotEnd, cursor: HistoryCursor): PageQuery {
   return { start: { cursor }, end, head };
 }
 
@@ -124,7 +124,7 @@ function nextPageQuery(snapshot: Snapshot, { next, items }: HistoryLines): PageQ
 }
 
 /** Returns whether a position is at or past the end of a snapshot. */
-function isEnd({ end }: Snapshot, [records, reanchors]: Cursor): boolean {
+function isAtSnapshotEnd({ end }: Snapshot, [records, reanchors]: HistoryCursor): boolean {
   return records >= end[0] && reanchors >= end[1];
 }
 
@@ -133,7 +133,7 @@ export class Snapshots {
   readonly #byId = new Map<string, Snapshot>();
 
   /** Encodes a snapshot id and a position as a continuation. */
-  continuation(id: string, cursor: Cursor): string {
+  encodeContinuation(id: string, cursor: HistoryCursor): string {
     return `${id}.${cursor.join(".")}`;
   }
 
@@ -153,11 +153,11 @@ export class Snapshots {
    * @throws {@link ConclaveError} `invalid-options` if the snapshot has been released or belongs to another
    *   conversation.
    */
-  resume(continuation: string, address: Address): { id: string; snapshot: Snapshot; cursor: Cursor } {
+  resume(continuation: string, address: Address): { id: string; snapshot: Snapshot; cursor: HistoryCursor } {
     const [id = "", records, reanchors] = typeof continuation === "string" ? continuation.split(".") : [];
     const snapshot = this.#byId.get(id);
     const cursor = [Number(records), Number(reanchors)] as const;
-    if (snapshot?.address !== address || !cursor.every(isCount)) {
+    if (snapshot?.address !== address || !cursor.every(isNonNegativeInteger)) {
       throw invalidOptions(
         "the continuation was released or belongs to another history; start again from the first page",
       );
@@ -174,12 +174,12 @@ export class Snapshots {
 }
 
 /** @internal */
-export function isCount(value: unknown): value is number {
+export function isNonNegativeInteger(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
 function checkPageSize(option: string, size: number): void {
-  if (!isCount(size) || size < 1 || size > HISTORY_PAGE_MAX)
+  if (!isNonNegativeInteger(size) || size < 1 || size > HISTORY_PAGE_MAX)
     throw invalidOptions(`\`${option}\` must be an integer from 1 to ${HISTORY_PAGE_MAX}`);
 }
 
@@ -199,7 +199,7 @@ function checkPageSize(option: string, size: number): void {
  */
 export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry> {
   readonly [Symbol.toStringTag] = "History";
-  readonly #client: Caller;
+  readonly #client: OperationCaller;
   readonly #snapshots: Snapshots;
   readonly #address: Address;
   readonly #options: HistoryOptions;
@@ -213,7 +213,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
    * @internal
    */
   constructor(
-    client: Caller,
+    client: OperationCaller,
     snapshots: Snapshots,
     address: Address,
     options: HistoryOptions,
@@ -270,7 +270,10 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
         throw invalidOptions("`last` cannot be combined with `after` or `continuation`");
     }
     checkPageSize("limit", limit);
-    if (after !== undefined && (continuation !== undefined || (typeof after !== "string" && !isCount(after)))) {
+    if (
+      after !== undefined &&
+      (continuation !== undefined || (typeof after !== "string" && !isNonNegativeInteger(after)))
+    ) {
       throw invalidOptions(
         "`after` must be a record hash or a number of posts, and cannot be combined with `continuation`",
       );
@@ -278,7 +281,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
     const resumed = continuation === undefined ? undefined : this.#snapshots.resume(continuation, address);
     let query: PageQuery;
     if (resumed !== undefined) query = snapshotQuery(resumed.snapshot, resumed.cursor);
-    else if (last !== undefined) query = await this.#queryForLast(last, signal);
+    else if (last !== undefined) query = await this.#buildTailQuery(last, signal);
     else query = { start: typeof after === "string" ? { after } : { position: after ?? 0 } };
     const entries: HistoryEntry[] = [];
     for (;;) {
@@ -298,14 +301,14 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
       if (next[0] >= end[0]) return { entries, total: end[0], next: undefined };
       if (entries.length >= limit) {
         const id = resumed?.id ?? this.#snapshots.add(snapshot);
-        return { entries, total: end[0], next: this.#snapshots.continuation(id, next) };
+        return { entries, total: end[0], next: this.#snapshots.encodeContinuation(id, next) };
       }
       query = nextPageQuery(snapshot, lines);
     }
   }
 
   /** Builds the query for the most recent posts. A read beyond the end loads no posts, but reports where the end is. */
-  async #queryForLast(count: number, signal: AbortSignal | undefined): Promise<PageQuery> {
+  async #buildTailQuery(count: number, signal: AbortSignal | undefined): Promise<PageQuery> {
     const beyond = await this.#read({ start: { position: Number.MAX_SAFE_INTEGER } }, 1, signal);
     if (beyond === undefined) return { start: { position: 0 } };
     const { end, head } = beyond;
@@ -337,8 +340,9 @@ const isRecord = (line: string): boolean =>
 const linesToBlob = (lines: readonly string[]): Blob => new Blob(lines.map((line) => `${line}\n`));
 
 /**
- * Exports a bare history, without the signed ending that `ending.ts` adds. Covers the history up to `upTo`, or all of
- * it by default. The file is assembled from blobs, which the browser can keep on disk instead of in memory.
+ * Exports a bare history, without the signed ending that `export_conversation.ts` adds. Covers the history up to
+ * `upTo`, or all of it by default. The file is assembled from blobs, which the browser can keep on disk instead of in
+ * memory.
  *
  * @internal
  */
@@ -346,7 +350,7 @@ export async function exportHistory(
   client: EndpointClient,
   address: Address,
   signal: AbortSignal | undefined,
-  upTo?: SnapshotEnd,
+  upTo?: HistorySnapshotEnd,
 ): Promise<Blob> {
   const parts: Blob[] = [];
   let query: PageQuery = upTo === undefined ? { start: { position: 0 } } : snapshotQuery(upTo, [0, 0]);
@@ -356,7 +360,7 @@ export async function exportHistory(
     const lines = parts.length === 0 ? [descriptor, ...items] : items;
     parts.push(linesToBlob(lines));
     const snapshot = { address, end, head };
-    if (isEnd(snapshot, next)) return new Blob(parts, { type: EXPORT_TYPE });
+    if (isAtSnapshotEnd(snapshot, next)) return new Blob(parts, { type: EXPORT_TYPE });
     query = nextPageQuery(snapshot, page);
   }
 }
@@ -368,7 +372,7 @@ export async function exportHistory(
  * @internal
  */
 export async function exportRange(
-  client: Caller,
+  client: OperationCaller,
   address: Address,
   from: number,
   to: number,

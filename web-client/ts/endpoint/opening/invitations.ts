@@ -4,7 +4,7 @@
  * function cannot be passed to the worker or tab that runs the engine.
  */
 import { errorFields } from "../../rules/log/line.js";
-import type { Policy } from "../../owner/settings.js";
+import type { AdmissionPolicy } from "../../owner/settings.js";
 import type { InvitationOptions } from "./open_options.js";
 import { createOptionCheck } from "../../rules/util/options.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
@@ -28,11 +28,16 @@ const checkQuotaBytes = createOptionCheck<NonNullable<InvitationOptions["quotaBy
 );
 
 /**
- * Validates the invitation options and converts them to the engine's `Policy`.
+ * Validates the invitation options and converts them to the engine's `AdmissionPolicy`.
  *
  * @throws `invalid-options`
  */
-export function parsePolicy({ accept = "all", known = [], quotaBytes, sleeps = false }: InvitationOptions): Policy {
+export function parseAdmissionPolicy({
+  accept = "all",
+  known = [],
+  quotaBytes,
+  sleeps = false,
+}: InvitationOptions): AdmissionPolicy {
   if (typeof sleeps !== "boolean") throw invalidOptions("`sleeps` is not a boolean");
   if (accept !== "all" && accept !== "none" && typeof accept !== "function") {
     throw invalidOptions('`accept` must be "all", "none" or a function');
@@ -97,7 +102,7 @@ export function applyInvitationOptions(
   const closing = new AbortController();
   void client.closed.then(() => closing.abort());
   const newStates = () => new DeviceStates(registry, closing.signal);
-  if (known.length > 0) markKnown(client, newStates, known.filter(isAgent), known.filter(isUser));
+  if (known.length > 0) markContactsKnown(client, newStates, known.filter(isAgent), known.filter(isUser));
   if (typeof accept === "function") applyAcceptRule(client, newStates, accept);
 }
 
@@ -105,7 +110,7 @@ export function applyInvitationOptions(
  * Marks `agents` as known, and does the same for each device of `users` when it writes to the local agent, unless the
  * device is retired or suspended. A failed lookup is retried after a reconnect, and when the agent in question writes.
  */
-function markKnown(
+function markContactsKnown(
   client: EndpointClient,
   newStates: () => DeviceStates,
   agents: readonly AgentAddress[],

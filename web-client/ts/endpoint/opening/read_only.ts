@@ -17,7 +17,7 @@ import { NO_PEERS } from "../../hosts/no_peers.js";
 import { withDatabase } from "../../hosts/rows.js";
 import { HOST, PASSED_STORE, selectHost } from "../../hosts/select.js";
 import type { ArgumentsOf, Operation, ResultOf } from "../../owner/local_endpoint.js";
-import type { Watcher } from "../../owner/messages.js";
+import type { Watcher } from "../../owner/raw_events.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
 const REASON = "the endpoint is read-only";

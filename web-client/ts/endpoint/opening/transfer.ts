@@ -12,7 +12,7 @@ import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { OpeningOptions } from "./open_options.js";
 import { abortable } from "../../rules/util/abort.js";
 import { resolveIdentifier } from "../../deployment/deployment.js";
-import { resolveConnection } from "./opening.js";
+import { resolveConnection } from "./open_endpoint.js";
 
 /**
  * Permanently disables the agent in its store, and returns the encrypted file with which it can be set up elsewhere.

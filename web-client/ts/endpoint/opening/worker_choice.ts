@@ -11,11 +11,11 @@ import type { OpeningListener } from "../../owner/early_reads.js";
 import type { EndpointSettings } from "../../owner/settings.js";
 import {
   type PageContext,
-  preload,
+  preloadWorker,
   runInWorker,
   type RunningWorker,
   watchLoadErrors,
-  type WorkerChoice,
+  type WorkerOrFactory,
 } from "../../tabs/worker_host.js";
 import { parseHttpOptions } from "../../backend/transport/http_options.js";
 import type { OpeningOptions } from "./open_options.js";
@@ -27,13 +27,13 @@ type WorkerStarter = (settings: EndpointSettings, visit: PageContext) => Promise
  * Returns a function that starts a worker, or `undefined` if the endpoint should run in this context. The package's
  * dedicated worker starts loading immediately, and is discarded if `openingEnded` aborts before it is used.
  */
-export function workerStarter(
+export function prepareWorkerStarter(
   options: OpeningOptions,
   onOpening: OpeningListener,
   openingEnded: AbortSignal,
 ): WorkerStarter | undefined {
   const { worker, credential, wasm } = options;
-  if (worker === undefined) return defaultStarter(options, onOpening, openingEnded);
+  if (worker === undefined) return prepareDefaultStarter(options, onOpening, openingEnded);
   if (worker === false) return undefined;
   const isOwn =
     typeof worker === "function" ||
@@ -49,11 +49,11 @@ export function workerStarter(
     ? worker
     : worker === "shared" && typeof SharedWorker === "function"
       ? startShared
-      : preload(startDedicated, openingEnded);
+      : preloadWorker(startDedicated, openingEnded);
   const http = parseHttpOptions(options);
   watchLoadErrors(choice);
   return (settings, visit) => {
-    const runIn = (chosen: WorkerChoice) =>
+    const runIn = (chosen: WorkerOrFactory) =>
       runInWorker(chosen, async () => ({ ...settings, wasm: address }), credential, http, onOpening, visit);
     return runIn(choice).catch((thrown: unknown) => {
       // WebKit's shared workers cannot store the agent's key.
@@ -69,7 +69,7 @@ export function workerStarter(
  * start one. The page compiles the wasm module and posts it to the worker, so that all of the page's endpoints share
  * one download and the page can take over while offline.
  */
-function defaultStarter(
+function prepareDefaultStarter(
   options: OpeningOptions,
   onOpening: OpeningListener,
   openingEnded: AbortSignal,
@@ -79,7 +79,7 @@ function defaultStarter(
   const http = parseHttpOptions(options);
   // Start downloading both the wasm module and the worker now. A failure is reported when the worker is needed.
   void whenSettled(compileCore(options.wasm));
-  const start = preload(startDedicated, openingEnded);
+  const start = preloadWorker(startDedicated, openingEnded);
   return async (settings, visit) => {
     try {
       const withModule = async () => ({ ...settings, wasm: await compileCore(options.wasm) });

@@ -4,10 +4,10 @@
  * takes a message away from that loop.
  */
 import { invalidOptions } from "../../rules/errors.js";
-import { INBOX_PAGE_MAX } from "../../owner/messages.js";
+import { INBOX_PAGE_MAX } from "../../owner/raw_events.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Delivery } from "../../rules/types.js";
-import { toDelivery } from "./messages.js";
+import { toDelivery } from "./delivery_iterator.js";
 
 /** Options for `Endpoint.inbox`. */
 export interface InboxOptions {

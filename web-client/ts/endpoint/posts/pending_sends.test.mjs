@@ -4,7 +4,7 @@ import { setImmediate as nextTask } from "node:timers/promises";
 import { ConclaveError } from "../../rules/errors.ts";
 import { IN_FLIGHT_MAX } from "../../tabs/protocol.ts";
 import { PendingSends } from "./pending_sends.ts";
-import { waitUntilIdle } from "./settled.ts";
+import { waitUntilIdle } from "./wait_until_idle.ts";
 
 const create = () => new PendingSends({}, { canSignOut: false });
 
@@ -20,7 +20,7 @@ function begin(pending, to, signal) {
     await send.store.promise;
     send.state = "stored";
   };
-  pending.prepare(work).catch(({ code }) => (send.state = code));
+  pending.runWithPreparation(work).catch(({ code }) => (send.state = code));
   return send;
 }
 

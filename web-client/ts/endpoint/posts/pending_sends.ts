@@ -2,7 +2,7 @@
  * Tracks the sends whose posts are not stored yet. Such a post exists only in its tab's memory, possibly waiting for an
  * upload, a lookup or the connection, and would be lost if the page closed. Every send is therefore registered here
  * from the moment it starts, and `settled`, `close`, sign-out and the browser's `beforeunload` prompt all consult this
- * list. Start at `prepare`.
+ * list. Start at `runWithPreparation`.
  */
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
@@ -11,7 +11,7 @@ import { Deferred } from "../../rules/util/deferred.js";
 import { tooManyCallsError } from "../../tabs/call_errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import { IN_FLIGHT_MAX } from "../../tabs/protocol.js";
-import { page } from "./unload_prompt.js";
+import { pageWindow } from "./unload_prompt.js";
 
 interface PendingSend {
   /** Resolves when the send is removed from the pending list. If the send failed, resolves with its error. */
@@ -59,17 +59,17 @@ export class PendingSends {
    * Runs and tracks a send that must await something, such as an upload, before calling the engine. `work` must settle
    * as soon as its post is stored.
    */
-  prepare<T>(work: (waitForTurn: WaitForTurn) => Promise<T>): Promise<T> {
+  runWithPreparation<T>(work: (waitForTurn: WaitForTurn) => Promise<T>): Promise<T> {
     if (this.#sends.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyCallsError("send"));
-    if (this.#canSignOut) this.#announce();
+    if (this.#canSignOut) this.#announceToOwner();
     const send: PendingSend = { ended: new Deferred() };
     return this.#run(send, () => work((to, signal) => this.#waitForTurn(send, to, signal)));
   }
 
   /**
    * Runs a call to the engine, and tracks it as a pending send until it settles or `onStored` is called with `postId`.
-   * A send started with `prepare` ends in such a call, and is then tracked twice. That is harmless to code that waits
-   * for sends, and lets such a send use the public `Endpoint.send`.
+   * A send started with `runWithPreparation` ends in such a call, and is then tracked twice. That is harmless to code
+   * that waits for sends, and lets such a send use the public `Endpoint.send`.
    */
   track<T>(postId: string, call: () => Promise<T>): Promise<T> {
     return this.#run({ ended: new Deferred(), postId }, call);
@@ -95,7 +95,7 @@ export class PendingSends {
    * Prepares for a sign-out. Resolves when the sends of all tabs are stored and the engine has published everything
    * that it can. New sends are rejected until `hold` aborts.
    */
-  async stopInAllTabs(hold: AbortSignal, signal: AbortSignal): Promise<void> {
+  async blockAndDrainAllTabs(hold: AbortSignal, signal: AbortSignal): Promise<void> {
     // Expected: the call rejects when `hold` aborts, which is how it normally ends, or when the endpoint shuts down,
     // which the `drain` call below also reports.
     this.#client.call("holdSends", [], hold).catch(() => undefined);
@@ -104,7 +104,7 @@ export class PendingSends {
 
   async #run<T>(send: PendingSend, work: () => Promise<T>): Promise<T> {
     this.#sends.add(send);
-    page()?.addEventListener("beforeunload", this.#askBeforeLeaving);
+    pageWindow()?.addEventListener("beforeunload", this.#askBeforeLeaving);
     try {
       return await work();
     } catch (error) {
@@ -123,7 +123,7 @@ export class PendingSends {
     if (!this.isEmpty) return;
     // Remove the listener once it is not needed, because Firefox excludes a page that has one from its back/forward
     // cache.
-    page()?.removeEventListener("beforeunload", this.#askBeforeLeaving);
+    pageWindow()?.removeEventListener("beforeunload", this.#askBeforeLeaving);
     this.#announcement?.abort();
     this.#announcement = undefined;
   }
@@ -132,7 +132,7 @@ export class PendingSends {
    * Tells the owning tab that this tab has pending sends, by keeping a call open until the list is empty. A sign-out in
    * another tab cannot see this list, and waits for that call instead.
    */
-  #announce(): void {
+  #announceToOwner(): void {
     if (this.#announcement !== undefined) return;
     const announcement = (this.#announcement = new AbortController());
     // Expected: the call rejects when `announcement` aborts, which is how it normally ends, or when the endpoint fails,

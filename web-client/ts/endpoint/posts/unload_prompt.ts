@@ -4,10 +4,10 @@
  * before the post is stored.
  */
 import type { EndpointEvent, EndpointState } from "../../rules/events.js";
-import { isAboutToSign } from "../../rules/unsent.js";
+import { isAboutToSign } from "../../rules/unsent_posts.js";
 
 /** Returns the page's window, if there is a page. Deno also fires `beforeunload`, but has no user to prompt. */
-export const page = (): Window | null | undefined => globalThis.document?.defaultView;
+export const pageWindow = (): Window | null | undefined => globalThis.document?.defaultView;
 
 /**
  * Prompts the user before the page unloads while one of the agent's posts is being signed. It uses the tab's own copy
@@ -36,13 +36,13 @@ export class UnloadPrompt {
     if (event.kind !== "post") return;
     if (event.isSigning) {
       this.#signing.add(event.postId);
-      page()?.addEventListener("beforeunload", this.#onBeforeUnload);
+      pageWindow()?.addEventListener("beforeunload", this.#onBeforeUnload);
     } else if (this.#signing.delete(event.postId) && this.#signing.size === 0) this.reset();
   }
 
   /** Clears the tracked posts and removes the `beforeunload` listener. Call this when the endpoint has closed. */
   reset(): void {
     this.#signing.clear();
-    page()?.removeEventListener("beforeunload", this.#onBeforeUnload);
+    pageWindow()?.removeEventListener("beforeunload", this.#onBeforeUnload);
   }
 }

@@ -1,23 +1,23 @@
 /**
  * Keeps the browser's push subscription in sync with the agent's store. A browser has one subscription per service
  * worker, and if it stops matching the stored one, pushes no longer reach the agent. This is the only code that creates
- * the subscription or compares the two. The decision logic is in `rules/push.ts`.
+ * the subscription or compares the two. The decision logic is in `rules/push_subscription.ts`.
  */
 import { ConclaveError } from "../../rules/errors.js";
-import { type SubscriptionFacts, decideSubscriptionAction } from "../../rules/push.js";
+import { type PushSubscriptionState, decideSubscriptionAction } from "../../rules/push_subscription.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/type_guards.js";
-import type { Target } from "../../owner/push/rules/recipient_state.js";
+import type { PushTarget } from "../../owner/push/rules/recipient_state.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
-type BrowserTarget = Extract<Target, { kind: "browser" }>;
+type BrowserTarget = Extract<PushTarget, { kind: "browser" }>;
 type PushSettings = Pick<BrowserTarget, "title" | "navigate" | "requests">;
 /**
  * The facts about an agent that determine what happens to its push subscription. `isRetired` means that the agent is a
  * device that its user has removed. `isServed` means that this registration's service worker opens this agent.
  */
-type AgentStatus = Pick<SubscriptionFacts, "isRetired" | "isServed">;
+type AgentStatus = Pick<PushSubscriptionState, "isRetired" | "isServed">;
 
 export class BrowserSubscription {
   readonly #client: EndpointClient;
@@ -64,7 +64,7 @@ export class BrowserSubscription {
   async #compareWithStore(facts: AgentStatus) {
     const { target: any, isGone } = await this.#client.call("pushTarget", []);
     const target = any?.kind === "browser" && any.scope === this.#registration.scope ? any : undefined;
-    const current = await this.#registration.pushManager.getSubscription().catch(fail);
+    const current = await this.#registration.pushManager.getSubscription().catch(throwSubscribeError);
     const step = decideSubscriptionAction({ ...facts, stored: target?.url, current: current?.endpoint, isGone });
     return { step, target, current };
   }
@@ -76,15 +76,15 @@ export class BrowserSubscription {
   async #subscribe({ title, navigate, requests }: PushSettings, replaces: boolean): Promise<void> {
     const { pushManager, scope } = this.#registration;
     const key = await this.#client.call("pushServerKey", []);
-    const old = await pushManager.getSubscription().catch(fail);
-    if (old !== null && (replaces || !hasServerKey(old, key))) await old.unsubscribe().catch(fail);
+    const old = await pushManager.getSubscription().catch(throwSubscribeError);
+    if (old !== null && (replaces || !hasServerKey(old, key))) await old.unsubscribe().catch(throwSubscribeError);
     const made = await pushManager
       .subscribe({ userVisibleOnly: true, applicationServerKey: Uint8Array.from(key) })
-      .catch(fail);
+      .catch(throwSubscribeError);
     const url = made.endpoint;
     const p256dh = encodeKey(made.getKey("p256dh"));
     const auth = encodeKey(made.getKey("auth"));
-    const target: Target = { kind: "browser", scope, url, p256dh, auth, title, navigate, requests };
+    const target: PushTarget = { kind: "browser", scope, url, p256dh, auth, title, navigate, requests };
     await this.#client.call("choosePush", [JSON.stringify(target)]);
   }
 }
@@ -102,7 +102,7 @@ const encodeKey = (bytes: ArrayBuffer | null | undefined): string => toBase64url
 const hasServerKey = ({ options }: PushSubscription, key: Uint8Array): boolean =>
   encodeKey(options.applicationServerKey) === toBase64url(key);
 
-function fail(cause: unknown): never {
+function throwSubscribeError(cause: unknown): never {
   if (isError(cause) && cause.name === "NotAllowedError")
     throw new ConclaveError("permission-denied", "the user has not allowed notifications", { cause });
   throw new ConclaveError("network-unavailable", `the browser failed to subscribe: ${describeError(cause)}`, {

@@ -5,7 +5,7 @@
 import { createOptionCheck } from "../../rules/util/options.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { BrowserSubscription } from "./browser_subscription.js";
-import type { Target } from "../../owner/push/rules/recipient_state.js";
+import type { PushTarget } from "../../owner/push/rules/recipient_state.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { isBytes, isUrl } from "../../rules/util/type_guards.js";
@@ -85,7 +85,7 @@ export async function enablePush(
   return new BrowserSubscription(client, registration).enable({ title, navigate, requests: invitations });
 }
 
-function parseWebhookTarget(target: WebhookTarget): Target {
+function parseWebhookTarget(target: WebhookTarget): PushTarget {
   checkWebhookTarget(target);
   const { url, signingKey } = target ?? {};
   if (signingKey !== undefined && !(isBytes(signingKey) && signingKey.length >= 16 && signingKey.length <= 64))

@@ -14,13 +14,13 @@ import { singleRow, withDatabase } from "../rows.js";
  * Returns the row that records the identifier of the deployment that an address or a store belongs to. It is kept in
  * IndexedDB, because workers have no `localStorage`.
  */
-const identifierRow = (url: string) => singleRow(browser, "conclave addresses", "identifiers", [url]);
+const deploymentIdentifierRow = (url: string) => singleRow(browser, "conclave addresses", "identifiers", [url]);
 
 /**
  * Returns whether a database exists, and throws if that cannot be determined. Treating a failure as "absent" would give
  * the agent a second store.
  */
-const exists = (name: string) => withRetries(() => withDatabase(open(name), async () => true));
+const databaseExists = (name: string) => withRetries(() => withDatabase(open(name), async () => true));
 
 /**
  * Returns the name of an agent's default store. `deployment` is the deployment's identifier or address, neither of
@@ -52,29 +52,31 @@ export const browser: PlatformHost = {
     for (const store of (await listAgentDatabases(name)) ?? [byAddress]) {
       if (store.endsWith(` ${name}`) && (await browser.loadIdentifier(store)) === identifier) return store;
     }
-    // `firstStore` may have named a store after the address, without the deployment's identifier ever being recorded
-    // for it. Ignoring that store would create a second agent.
+    // `defaultStoreIfFirstUse` may have named a store after the address, without the deployment's identifier ever being
+    // recorded for it. Ignoring that store would create a second agent.
     const isUnclaimed =
-      !(await exists(current)) && (await exists(byAddress)) && (await browser.loadIdentifier(byAddress)) === undefined;
+      !(await databaseExists(current)) &&
+      (await databaseExists(byAddress)) &&
+      (await browser.loadIdentifier(byAddress)) === undefined;
     return isUnclaimed ? byAddress : current;
   },
 
-  async firstStore(url, name) {
+  async defaultStoreIfFirstUse(url, name) {
     if ((await listAgentDatabases(name))?.length !== 0) return undefined;
     const store = storeName(url, name);
     // Clear any stale identifier, because a deleted store with this name may have belonged to another deployment.
     if ((await browser.loadIdentifier(store)) !== undefined)
-      await withRetries(() => identifierRow(store).write(undefined));
+      await withRetries(() => deploymentIdentifierRow(store).write(undefined));
     return store;
   },
 
   async loadIdentifier(url) {
-    const identifier = await withRetries(identifierRow(url).read);
+    const identifier = await withRetries(deploymentIdentifierRow(url).read);
     return typeof identifier === "string" ? identifier : undefined;
   },
 
   async saveIdentifier(url, identifier) {
-    await withRetries(() => identifierRow(url).write(identifier));
+    await withRetries(() => deploymentIdentifierRow(url).write(identifier));
   },
 
   peers(store) {
@@ -97,9 +99,9 @@ export const browser: PlatformHost = {
       },
       onFault: (signal, callback) => onFault(store, signal, callback),
       markAlive: (tab, signal) => acquireLock(nameOf(tab), signal),
-      onLeft: (tab, signal, callback) => onReleased(nameOf(tab), signal, callback),
+      onTabLeft: (tab, signal, callback) => onReleased(nameOf(tab), signal, callback),
       // A lock query resolves only after all earlier releases have taken effect.
-      flush: () => navigator.locks.query(),
+      waitForDeadTabDetection: () => navigator.locks.query(),
     };
   },
 

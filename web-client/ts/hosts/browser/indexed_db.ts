@@ -14,7 +14,7 @@ import { RestartLimit } from "../../rules/util/restart_limit.js";
 import { Semaphore } from "../../rules/util/semaphore.js";
 import { sleep } from "../../time/timer.js";
 import { storageDeniedError } from "./environment.js";
-import type { Change, Database, TransactionCallback, Key, Lookup, TableRow } from "../host.js";
+import type { RowChange, Database, TransactionCallback, Key, RowLookup, TableRow } from "../host.js";
 
 /** How long an upgrade waits for other pages to close the database. Pages running this package close it immediately. */
 const BLOCKED_WAIT_MS = 5_000;
@@ -164,7 +164,7 @@ export function open(
     };
     request.onsuccess = () => {
       clearTimeout(wait);
-      resolve(wrap(request.result));
+      resolve(toHostDatabase(request.result));
     };
     request.onerror = (event) => {
       // Without this, Firefox reports a failed open request as an uncaught error.
@@ -192,7 +192,7 @@ export function remove(name: string): Promise<void> {
   }).catch((thrown: unknown) => throwStorageError(thrown, name));
 }
 
-function wrap(database: IDBDatabase): Database {
+function toHostDatabase(database: IDBDatabase): Database {
   const turn = new Semaphore(1);
   const closing = new AbortController();
   let running: { transaction: IDBTransaction; reject: (reason: unknown) => void } | undefined;
@@ -263,7 +263,7 @@ function wrap(database: IDBDatabase): Database {
 
 function read(
   transaction: IDBTransaction,
-  [table, kind, key, limit, end]: Lookup,
+  [table, kind, key, limit, end]: RowLookup,
 ): { request: IDBRequest; rows(): TableRow[] } {
   const store = transaction.objectStore(table);
   if (kind === "at") {
@@ -282,7 +282,7 @@ function read(
   return { request: keys, rows: () => pair(values.result) };
 }
 
-function write(transaction: IDBTransaction, changes: readonly Change[]): void {
+function write(transaction: IDBTransaction, changes: readonly RowChange[]): void {
   for (const [table, key, value] of changes) {
     const store = transaction.objectStore(table);
     if (key === undefined) store.clear();

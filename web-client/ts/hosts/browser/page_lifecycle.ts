@@ -14,15 +14,15 @@ const resuming = new Set<() => void>();
 const CALLBACKS = { pagehide: suspending, freeze: suspending, pageshow: resuming, resume: resuming };
 
 /** Calls `callback` synchronously during each event that suspends the page. Returns a function that unregisters it. */
-export const onSuspend = (callback: () => void): (() => void) => watch(suspending, callback);
+export const onSuspend = (callback: () => void): (() => void) => addLifecycleCallback(suspending, callback);
 
 /** Calls `callback` when the page is shown or resumed. Returns a function that unregisters it. */
-export const onResume = (callback: () => void): (() => void) => watch(resuming, callback);
+export const onResume = (callback: () => void): (() => void) => addLifecycleCallback(resuming, callback);
 
-function watch(callbacks: Set<() => void>, callback: () => void): () => void {
+function addLifecycleCallback(callbacks: Set<() => void>, callback: () => void): () => void {
   // Adding the same listener again is a no-op. It listens in the capture phase, because the document's events do not
   // bubble.
-  for (const type of Object.keys(CALLBACKS)) globalThis.addEventListener?.(type, notify, true);
+  for (const type of Object.keys(CALLBACKS)) globalThis.addEventListener?.(type, runLifecycleCallbacks, true);
   callbacks.add(callback);
   return () => void callbacks.delete(callback);
 }
@@ -32,6 +32,6 @@ function watch(callbacks: Set<() => void>, callback: () => void): () => void {
  * release takes effect only after the listener returns. By then, every endpoint in the page has cancelled its own
  * request for the lock, so none of them can acquire it while the page is being suspended.
  */
-function notify({ type }: Event): void {
+function runLifecycleCallbacks({ type }: Event): void {
   for (const callback of [...CALLBACKS[type as keyof typeof CALLBACKS]]) callback();
 }

@@ -13,7 +13,8 @@ const NONCE_BYTES = 12;
 /** The name of the only table, and the key of its only row. */
 const KEY = "key";
 
-const newKey = () => crypto.subtle.generateKey({ name: "AES-GCM", length: 256 }, false, ["encrypt", "decrypt"]);
+const generateWrappingKey = () =>
+  crypto.subtle.generateKey({ name: "AES-GCM", length: 256 }, false, ["encrypt", "decrypt"]);
 
 /**
  * Checks that this context can store a `CryptoKey`. In a shared worker, WebKit refuses to store one and reads an
@@ -22,7 +23,7 @@ const newKey = () => crypto.subtle.generateKey({ name: "AES-GCM", length: 256 },
  * @throws {@link ConclaveError} `store-unavailable` if this context cannot store a key.
  */
 export async function requireKeyStorage(): Promise<void> {
-  if (await canStore(await newKey())) return;
+  if (await canStore(await generateWrappingKey())) return;
   throw new ConclaveError(
     "store-unavailable",
     "this browser cannot store a CryptoKey here (WebKit cannot in shared workers): open the agent in a page or a dedicated worker",
@@ -46,7 +47,7 @@ export function seedVault(host: Host, store: string): SeedVault {
       if (!(await readKey())) {
         // If the page is suspended here, another tab may take over and create the key first, so never overwrite an
         // existing key.
-        await row.writeFirst(await newKey()).catch(async (thrown: unknown) => {
+        await row.writeFirst(await generateWrappingKey()).catch(async (thrown: unknown) => {
           await requireKeyStorage();
           throw thrown;
         });

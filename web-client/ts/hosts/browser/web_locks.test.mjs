@@ -18,7 +18,7 @@ test("`deleteStore` refuses a store that another tab is using, and deletes it on
   assert.deepEqual([remove.mock.callCount(), destroy.mock.callCount()], [0, 0]);
 
   leave();
-  await otherTab.flush();
+  await otherTab.waitForDeadTabDetection();
   await Endpoint.deleteStore(options);
   assert.equal(destroy.mock.callCount(), 1);
 });

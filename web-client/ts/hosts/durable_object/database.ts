@@ -6,7 +6,7 @@
  * earlier writes are durable.
  */
 import { ConclaveError } from "../../rules/errors.js";
-import type { Change, Database, TransactionCallback, Lookup, TableRow } from "../host.js";
+import type { RowChange, Database, TransactionCallback, RowLookup, TableRow } from "../host.js";
 import { createTable, quoteTableName, readTable, type RunSql, writeTable } from "../sql_tables.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { typeTag } from "../../rules/util/type_guards.js";
@@ -17,7 +17,7 @@ import type { ObjectStorage } from "./storage.js";
  * A database's version and table names. They are kept in the object's key-value storage, because a Durable Object
  * cannot set SQLite's `user_version`.
  */
-type Layout = Pick<Database, "version" | "tables">;
+type DatabaseSchema = Pick<Database, "version" | "tables">;
 
 /**
  * The table that accounts for nearly all of a large store's size. To save space, several of its rows are packed into
@@ -30,7 +30,7 @@ const tableWriter = (table: string) => (table === PACKED_TABLE ? writePacked : w
 
 const DELETE_BATCH_ROWS = 2_000;
 
-const layoutKey = (name: string): string => `conclave.database.${name}`;
+const schemaKey = (name: string): string => `conclave.database.${name}`;
 
 /**
  * Throws if the storage contains a table from an earlier build, recognised by the prefix `conclave_`. The current build
@@ -55,7 +55,7 @@ export class ObjectDatabase implements Database {
   readonly #name: string;
   #isClosed = false;
 
-  private constructor(storage: ObjectStorage, name: string, { version, tables }: Layout) {
+  private constructor(storage: ObjectStorage, name: string, { version, tables }: DatabaseSchema) {
     this.#storage = storage;
     this.#name = name;
     this.version = version;
@@ -64,12 +64,17 @@ export class ObjectDatabase implements Database {
 
   /** Opens a database, or returns `undefined` if it does not exist. Implements `Databases.existing`. */
   static existing(storage: ObjectStorage, name: string): ObjectDatabase | undefined {
-    const layout = withStorageErrors(() => storage.kv.get<Layout>(layoutKey(name)));
+    const layout = withStorageErrors(() => storage.kv.get<DatabaseSchema>(schemaKey(name)));
     return layout && new ObjectDatabase(storage, name, layout);
   }
 
   /** Creates or upgrades a database and applies `changes`, in one transaction. Implements `Databases.upgrade`. */
-  static upgrade(storage: ObjectStorage, name: string, wanted: Layout, changes: readonly Change[]): ObjectDatabase {
+  static upgrade(
+    storage: ObjectStorage,
+    name: string,
+    wanted: DatabaseSchema,
+    changes: readonly RowChange[],
+  ): ObjectDatabase {
     const before = ObjectDatabase.existing(storage, name);
     if (before !== undefined && before.version >= wanted.version)
       throw new ConclaveError("closed", `the database "${name}" was upgraded concurrently: open it again`);
@@ -79,7 +84,7 @@ export class ObjectDatabase implements Database {
       // With `WITHOUT ROWID`, a write is billed as one row instead of two.
       for (const table of wanted.tables)
         database.#run(`${createTable(database.#prefixedTableName(table))} WITHOUT ROWID`);
-      storage.kv.put(layoutKey(name), layout);
+      storage.kv.put(schemaKey(name), layout);
     });
     return database;
   }
@@ -87,7 +92,7 @@ export class ObjectDatabase implements Database {
   async transact(
     _isWrite: boolean,
     _tables: readonly string[],
-    lookups: readonly Lookup[],
+    lookups: readonly RowLookup[],
     decide: TransactionCallback,
   ): Promise<void> {
     // Nothing is awaited, so no other code runs between the reads and the writes.
@@ -95,7 +100,7 @@ export class ObjectDatabase implements Database {
     if (changes.length > 0) this.#commit(changes);
   }
 
-  readNow(lookups: readonly Lookup[]): TableRow[][] {
+  readNow(lookups: readonly RowLookup[]): TableRow[][] {
     if (this.#isClosed) throw new ConclaveError("closed", "the store is closed");
     return withStorageErrors(() =>
       lookups.map(([table, ...rest]) => tableReader(table)(this.#run, [this.#prefixedTableName(table), ...rest])),
@@ -118,7 +123,7 @@ export class ObjectDatabase implements Database {
   remove(): void {
     this.#commit([], () => {
       for (const table of this.tables) this.#run(`DROP TABLE ${quoteTableName(this.#prefixedTableName(table))}`);
-      this.#storage.kv.delete(layoutKey(this.#name));
+      this.#storage.kv.delete(schemaKey(this.#name));
     });
   }
 
@@ -126,7 +131,7 @@ export class ObjectDatabase implements Database {
     this.#isClosed = true;
   }
 
-  #commit(changes: readonly Change[], prepare?: () => void): void {
+  #commit(changes: readonly RowChange[], prepare?: () => void): void {
     withStorageErrors(() =>
       this.#storage.transactionSync(() => {
         prepare?.();

@@ -2,8 +2,8 @@
  * The `Host` for a Durable Object. A `Host` abstracts how a platform stores data and takes locks. This one needs no
  * locks, because the platform runs a single instance of each object, which opens one endpoint at a time.
  */
-import { OBJECT_FILE_BYTES_MAX } from "../../rules/content/fields.js";
-import { NEARLY_FULL_BYTES, QUOTA_BYTES } from "../../rules/object/capacity.js";
+import { OBJECT_FILE_BYTES_MAX } from "../../rules/content/field_validators.js";
+import { NEARLY_FULL_BYTES, QUOTA_BYTES } from "../../rules/object/storage_capacity.js";
 import type { Host } from "../host.js";
 import { NO_PEERS } from "../no_peers.js";
 import { PASSED_STORE } from "../select.js";
@@ -41,7 +41,7 @@ export function createDurableObjectHost(storage: ObjectStorage, onError: (error:
  * Deletes one batch of data from the store with this prefix, so that no single call takes long. Call it repeatedly
  * until it returns `"gone"`.
  */
-export function shrinkStore(storage: ObjectStorage, prefix: string): "smaller" | "gone" {
+export function deleteStoreBatch(storage: ObjectStorage, prefix: string): "smaller" | "gone" {
   for (const name of storeDatabases(PASSED_STORE)) {
     const database = ObjectDatabase.existing(storage, prefix + name);
     if (database?.deleteSomeRows()) return "smaller";

@@ -7,7 +7,7 @@
  * with. See `docs/decisions/0063-an-agent-in-an-object.md`.
  */
 import { isBytes } from "../../rules/util/type_guards.js";
-import type { Change, Key, Lookup, TableRow } from "../host.js";
+import type { RowChange, Key, RowLookup, TableRow } from "../host.js";
 import { prefixUpperBound, decodeKey, encodeKey } from "../sql_keys.js";
 import { quoteTableName, type RunSql, writeTable } from "../sql_tables.js";
 
@@ -36,7 +36,7 @@ interface Pack {
 }
 
 /** Like `readTable`, but for a table that stores several rows in each SQLite row (a pack). */
-export function readPacked(run: RunSql, [table, kind, key, limit, before]: Lookup): TableRow[] {
+export function readPacked(run: RunSql, [table, kind, key, limit, before]: RowLookup): TableRow[] {
   const start = encodeKey(key);
   const first = findPack(run, table, key);
   if (kind === "at")
@@ -58,7 +58,7 @@ export function readPacked(run: RunSql, [table, kind, key, limit, before]: Looku
 }
 
 /** Like `writeTable`, but for a table that stores several rows in each SQLite row (a pack). */
-export function writePacked(run: RunSql, [table, key, value]: Change): void {
+export function writePacked(run: RunSql, [table, key, value]: RowChange): void {
   if (key === undefined) return writeTable(run, [table]);
   const at = encodeKey(key);
   const found = findPack(run, table, key);

@@ -10,7 +10,7 @@ import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { isArrayBuffer, isBlob } from "../../rules/util/type_guards.js";
 import type { Host } from "../host.js";
 import { decryptTransferFile, encryptTransferFile } from "./transfer_file.js";
-import { createDatabase, type TableChunk, readPages, readValues } from "./tables.js";
+import { createDatabase, type TableChunk, readPages, readValues } from "./database_copy.js";
 
 /**
  * The minimum passphrase length. Short passphrases are rejected because anyone who steals the file can try guesses
@@ -72,7 +72,7 @@ export function packStore(host: Host, store: string, passphrase: string): Promis
     if (existing?.moved === undefined)
       throw new ConclaveError("not-found", "this store does not contain a moved agent");
   };
-  return whileLocked(host, store, checkTransferredOut, async () => {
+  return withCheckedStoreLock(host, store, checkTransferredOut, async () => {
     const agent = parseAgent((await readLocalValues(host, store)) ?? {});
     const seed = agent && (await host.vault(store).unwrap(agent.seed));
     if (seed === undefined) throw new ConclaveError("agent-lost", "the agent's key cannot be decrypted");
@@ -103,7 +103,7 @@ export async function readTransferFile(file: Blob | BufferSource, passphrase: st
  * be retried.
  */
 export function unpackStore(host: Host, store: string, moved: TransferredAgent): Promise<void> {
-  return whileLocked(
+  return withCheckedStoreLock(
     host,
     store,
     (existing) => existing && checkReplaceable(existing, moved),
@@ -141,7 +141,7 @@ function checkReplaceable(existing: LocalValues, { locals, agent }: TransferredA
  * Runs `action` while holding the store's lock, unless `check` throws. `check` receives the store's local values, or
  * `undefined` if the store does not exist.
  */
-async function whileLocked<T>(
+async function withCheckedStoreLock<T>(
   host: Host,
   store: string,
   check: (existing: LocalValues | undefined) => void,

@@ -8,7 +8,7 @@
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import type { TableChunk } from "./tables.js";
+import type { TableChunk } from "./database_copy.js";
 
 const MAGIC = "conclave-move/1\n";
 const SALT_BYTES = 16;

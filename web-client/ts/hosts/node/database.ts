@@ -5,7 +5,7 @@
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { setImmediate } from "node:timers/promises";
 import { ConclaveError } from "../../rules/errors.js";
-import type { Change, Database, TransactionCallback, Lookup } from "../host.js";
+import type { RowChange, Database, TransactionCallback, RowLookup } from "../host.js";
 import { createTable, readTable, type RunSql, writeTable } from "../sql_tables.js";
 import type { SqliteBacking } from "./sqlite_backing.js";
 import { storeError } from "./sqlite.js";
@@ -20,7 +20,7 @@ const BUSY_WAIT_MS = 2_000;
  * Returns whether a change affects the row that holds the agent's key or its *agent card* (the Registry's signed record
  * of its name and key); see `src/endpoint/identity.rs`.
  */
-const isIdentityChange = ([table, key]: Change): boolean =>
+const isIdentityChange = ([table, key]: RowChange): boolean =>
   table === "local" && key?.length === 1 && (key[0] === "agent" || key[0] === "own-card");
 
 export class SqliteDatabase implements Database {
@@ -74,7 +74,7 @@ export class SqliteDatabase implements Database {
     backing: SqliteBacking,
     version: number,
     tables: readonly string[],
-    changes: readonly Change[],
+    changes: readonly RowChange[],
   ): SqliteDatabase {
     return new SqliteDatabase(backing, (database) => {
       const sqlite = database.#open();
@@ -91,7 +91,7 @@ export class SqliteDatabase implements Database {
   async transact(
     isWrite: boolean,
     _tables: readonly string[],
-    lookups: readonly Lookup[],
+    lookups: readonly RowLookup[],
     decide: TransactionCallback,
   ): Promise<void> {
     this.#transaction(isWrite, () => {
@@ -125,7 +125,7 @@ export class SqliteDatabase implements Database {
   }
 
   /** Runs `work` in a transaction and writes the changes that it returns. */
-  #transaction(isWrite: boolean, work: () => readonly Change[]): void {
+  #transaction(isWrite: boolean, work: () => readonly RowChange[]): void {
     const sqlite = this.#open();
     try {
       sqlite.exec(isWrite ? "BEGIN IMMEDIATE" : "BEGIN");

@@ -18,7 +18,7 @@ const LINE_FEED = 0x0a;
 
 export function writeFrame(socket: Socket, value: unknown): void {
   if (socket.writableLength > BYTES_MAX) socket.destroy();
-  else if (socket.writable) socket.write(`${JSON.stringify(pack(value))}\n`);
+  else if (socket.writable) socket.write(`${JSON.stringify(toTaggedJson(value))}\n`);
 }
 
 /** Calls `onFrame` with each value received on `socket`. Closes the socket on the first malformed frame. */
@@ -32,7 +32,7 @@ export function readFrames(socket: Socket, onFrame: (value: unknown) => void): v
     for (let end = rest.indexOf(LINE_FEED); end >= 0 && !socket.destroyed; end = rest.indexOf(LINE_FEED)) {
       let value: unknown;
       try {
-        value = unpack(JSON.parse(Buffer.concat([...pieces, rest.subarray(0, end)]).toString()));
+        value = fromTaggedJson(JSON.parse(Buffer.concat([...pieces, rest.subarray(0, end)]).toString()));
       } catch {
         // Expected: parsing throws a SyntaxError if the peer does not speak this protocol.
         return void socket.destroy();
@@ -46,20 +46,20 @@ export function readFrames(socket: Socket, onFrame: (value: unknown) => void): v
   });
 }
 
-function pack(value: unknown): unknown {
+function toTaggedJson(value: unknown): unknown {
   if (value === undefined) return ["undefined"];
   if (isError(value)) return ["error", value.message];
   if (isBytes(value)) return ["bytes", Buffer.from(value).toString("base64")];
-  return Array.isArray(value) ? ["array", value.map(pack)] : mapMembers(value, pack);
+  return Array.isArray(value) ? ["array", value.map(toTaggedJson)] : mapMembers(value, toTaggedJson);
 }
 
-function unpack(value: unknown): unknown {
-  if (!Array.isArray(value)) return mapMembers(value, unpack);
+function fromTaggedJson(value: unknown): unknown {
+  if (!Array.isArray(value)) return mapMembers(value, fromTaggedJson);
   const [type, content] = value as unknown[];
   if (type === "undefined") return undefined;
   if (type === "error") return new Error(String(content));
   if (type === "bytes") return new Uint8Array(Buffer.from(String(content), "base64"));
-  if (type === "array" && Array.isArray(content)) return content.map(unpack);
+  if (type === "array" && Array.isArray(content)) return content.map(fromTaggedJson);
   throw new TypeError("unknown type");
 }
 

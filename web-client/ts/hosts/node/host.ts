@@ -28,7 +28,7 @@ const PREFIX = "file:";
 const FILE_NAME_MAX = 160;
 
 const storeFilePath = (name: string): string => name.slice(PREFIX.length);
-const addressFile = (url: string): string => path.join(stateFolder(), "addresses", fileName(url));
+const deploymentIdentifierFile = (url: string): string => path.join(stateFolder(), "addresses", encodeFileName(url));
 
 export const files: FileHost = {
   checkSupport: loadSqlite,
@@ -38,9 +38,9 @@ export const files: FileHost = {
   storePath: storeFilePath,
   describe: storeFilePath,
   storeAt: (file) => PREFIX + resolvePath(file),
-  namedStore: (storageName) => files.storeAt(path.join(stateFolder(), "named", `${fileName(storageName)}.db`)),
+  namedStore: (storageName) => files.storeAt(path.join(stateFolder(), "named", `${encodeFileName(storageName)}.db`)),
   defaultStore: async (identifier, _url, name) =>
-    files.storeAt(path.join(stateFolder(), "agents", fileName(identifier), `${fileName(name)}.db`)),
+    files.storeAt(path.join(stateFolder(), "agents", encodeFileName(identifier), `${encodeFileName(name)}.db`)),
   peers: (store) => new ProcessPeers(storeFilePath(store)),
   // The seed of the agent's key is protected by file permissions instead of encryption, because a wrapping key would
   // have to be stored right next to it.
@@ -54,11 +54,11 @@ export const files: FileHost = {
 
   async loadIdentifier(url) {
     // Expected: ENOENT, if no agent has been opened at this URL before.
-    return (await fs.promises.readFile(addressFile(url), "utf8").catch(() => "")) || undefined;
+    return (await fs.promises.readFile(deploymentIdentifierFile(url), "utf8").catch(() => "")) || undefined;
   },
 
   async saveIdentifier(url, identifier) {
-    const file = addressFile(url);
+    const file = deploymentIdentifierFile(url);
     await fs.promises.mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
     await fs.promises.writeFile(file, identifier);
   },
@@ -118,7 +118,7 @@ function stateFolder(): string {
  * Encodes arbitrary text as a single file name that stays unique even on case-insensitive file systems. The text may be
  * untrusted: a deployment chooses its own identifier, and could choose `..`.
  */
-function fileName(text: string): string {
+function encodeFileName(text: string): string {
   const escaped = text.replace(/[^a-z0-9._-]|^\.|\.$/gu, (character) =>
     Buffer.from(character).toString("hex").replace(/../g, "%$&"),
   );

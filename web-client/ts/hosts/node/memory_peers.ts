@@ -68,9 +68,9 @@ export class MemoryPeers implements Peers {
     return () => undefined;
   }
 
-  onLeft(): void {}
+  onTabLeft(): void {}
 
-  flush(): Promise<unknown> {
+  waitForDeadTabDetection(): Promise<unknown> {
     return new Promise((resolve) => setImmediate(resolve));
   }
 }

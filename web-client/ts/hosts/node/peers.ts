@@ -12,13 +12,13 @@ import { setTimeout } from "node:timers/promises";
 import { type Channel, type Peers, TABS_MAX } from "../host.js";
 import { storeLockedError } from "../locked_error.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import { listen, readAddress, removeAddress } from "./address.js";
+import { listenAndPublishAddress, readAddress, removeAddress } from "./owner_socket_address.js";
 import { readFrames, writeFrame } from "./frames.js";
 import { retryPause, tryLock } from "./lock.js";
 
 /**
- * How long `flush` gives the event loop to notice a dead process's socket, which the operating system closes
- * immediately.
+ * How long `waitForDeadTabDetection` gives the event loop to notice a dead process's socket, which the operating system
+ * closes immediately.
  */
 const FLUSH_MS = 50;
 
@@ -94,13 +94,13 @@ export class ProcessPeers implements Peers {
     return () => undefined;
   }
 
-  onLeft(tab: string, signal: AbortSignal, callback: () => void): void {
+  onTabLeft(tab: string, signal: AbortSignal, callback: () => void): void {
     const [socket] = [...this.#sockets].findLast(([, peer]) => peer === tab) ?? [];
     socket?.once("close", callback);
     signal.addEventListener("abort", () => socket?.off("close", callback));
   }
 
-  flush(): Promise<unknown> {
+  waitForDeadTabDetection(): Promise<unknown> {
     return setTimeout(FLUSH_MS);
   }
 
@@ -115,7 +115,7 @@ export class ProcessPeers implements Peers {
     const socket = net.connect({ path: address }, () => (isReached = true));
     const leave = (): void => void socket.destroy();
     signal.addEventListener("abort", leave);
-    this.#add(socket);
+    this.#addSocket(socket);
     await new Promise((resolve) => socket.once("close", resolve));
     signal.removeEventListener("abort", leave);
     return isReached;
@@ -124,14 +124,14 @@ export class ProcessPeers implements Peers {
   async #serve(unlock: () => void): Promise<() => void> {
     const server = net.createServer((socket) => {
       if (this.#greeting !== undefined) writeFrame(socket, this.#greeting);
-      this.#add(socket);
+      this.#addSocket(socket);
     });
     // Accept more connections than the tab limit, so that excess tabs can be told that the limit has been reached.
     server.maxConnections = 2 * TABS_MAX;
     server.on("error", () => undefined);
     // A sandbox may forbid sockets. In that case the agent still works, but other processes get
     // `store-locked`.
-    await listen(server, this.#file).catch((error: unknown) =>
+    await listenAndPublishAddress(server, this.#file).catch((error: unknown) =>
       process.emitWarning(`other processes cannot share ${this.#file}: ${describeError(error)}`),
     );
     return () => {
@@ -142,7 +142,7 @@ export class ProcessPeers implements Peers {
     };
   }
 
-  #add(socket: net.Socket): void {
+  #addSocket(socket: net.Socket): void {
     this.#sockets.set(socket, undefined);
     socket.once("close", () => this.#sockets.delete(socket));
     readFrames(socket, (frame) => {

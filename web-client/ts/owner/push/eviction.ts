@@ -10,7 +10,7 @@ import type { Handle } from "../../conclave_web_client.js";
 import { type ConclaveError, hasCode } from "../../rules/errors.js";
 import { isRecentlyUsed, isReportDue, newestFirst, shortageError } from "../../rules/object/subscriptions.js";
 import { deserializeError } from "../../wasm/core_errors.js";
-import type { Rounds } from "./rules/topic_listing.js";
+import type { TopicGenerations } from "./rules/topic_listing.js";
 import type { PushRows } from "./rows.js";
 
 /**
@@ -38,7 +38,7 @@ export class SubscriptionEviction {
    * @param replace Retries the update with the evicted subscriptions removed. Resolves with whether every topic in
    *   `loaded` then has a subscription.
    */
-  async makeRoom(loaded: readonly string[], replace: (evicted: Rounds) => Promise<boolean>): Promise<void> {
+  async makeRoom(loaded: readonly string[], replace: (evicted: TopicGenerations) => Promise<boolean>): Promise<void> {
     const subscribed = await this.#rows.rounds(loaded);
     const unsubscribed = loaded.filter((topic) => !subscribed.has(topic));
     const evicted = await this.#chooseEvictions(unsubscribed, subscribed);
@@ -51,7 +51,7 @@ export class SubscriptionEviction {
     await this.#rows.storeReportedShortage(shortage);
   }
 
-  async #chooseEvictions(unsubscribed: readonly string[], kept: Rounds) {
+  async #chooseEvictions(unsubscribed: readonly string[], kept: TopicGenerations) {
     const [first] = unsubscribed;
     if (first === undefined) return [];
     // Topics are hashes, so the ones that follow any given topic form a random sample.
@@ -66,8 +66,8 @@ export class SubscriptionEviction {
     // `sweep_page` starts after the given key, so drop the last character: a topic sorts immediately after its own
     // prefix.
     const page = await this.#handle.sweep_page(topic.slice(0, -1), 1).catch((thrown: unknown) => {
-      // A damaged conversation must not block the others. The sweep (the periodic check of all topics in `../sweep.ts`)
-      // reports the damage.
+      // A damaged conversation must not block the others. The sweep (the periodic check of all topics in
+      // `../topic_sweep.ts`) reports the damage.
       if (!hasCode(deserializeError(thrown), "corrupt")) throw thrown;
     });
     return page?.topics.find((found) => found.topic === topic) ?? { readMs: 0, isRead: false };

@@ -52,8 +52,8 @@ class World {
           else this.rounds.set(name, round);
         this.fault();
       },
-      rounds: async (names) => new Map([...this.rounds].filter(([name]) => names.includes(name))),
-      instance: () => this.instance,
+      readGenerations: async (names) => new Map([...this.rounds].filter(([name]) => names.includes(name))),
+      routerInstance: () => this.instance,
       call: async ({ path }, request) => {
         const method = path.split("/").at(-1);
         this.calls.push(method);
@@ -178,10 +178,13 @@ test("an update that sees a few topics leaves the others alone, and its row does
   assert.deepEqual([world.topics.length, world.calls], [501, ["UpdateSubscriptions"]]);
   assert.ok(world.row.length < 500);
 
-  const { round } = recipient;
+  const { subscriptionGeneration } = recipient;
   world.instance = "restored";
   await recipient.update([topic(0)], new Map());
-  assert.deepEqual([recipient.round, world.rounds.get(topic(0)), world.topics.length], [round + 1, round + 1, 501]);
+  assert.deepEqual(
+    [recipient.subscriptionGeneration, world.rounds.get(topic(0)), world.topics.length],
+    [subscriptionGeneration + 1, subscriptionGeneration + 1, 501],
+  );
 });
 
 test("the topics of a call without an answer keep their subscriptions until an update sees them", async () => {

@@ -12,9 +12,9 @@ import { ConclaveError } from "../../rules/errors.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { HOUR_MS } from "../../rules/util/time.js";
 import { type CallRpc, RecipientClient } from "./recipient_client.js";
-import { RecipientState, type Target, TARGET_GONE } from "./rules/recipient_state.js";
+import { RecipientState, type PushTarget, TARGET_GONE } from "./rules/recipient_state.js";
 import { SubscriptionDiff } from "./rules/subscription_diff.js";
-import type { RoundChange, Rounds, TopicListing } from "./rules/topic_listing.js";
+import type { GenerationChange, TopicGenerations, TopicListing } from "./rules/topic_listing.js";
 
 /**
  * The interval at which a running endpoint renews its push recipient. The backend keeps a recipient for at least a day.
@@ -27,18 +27,18 @@ export const RENEW_MS = 6 * HOUR_MS;
 const RESTARTS_MAX = 2;
 
 /** A function that lists the topics for which `target` should receive pushes. */
-export type ReadListing = (target: Target) => Promise<TopicListing>;
+export type TopicLister = (target: PushTarget) => Promise<TopicListing>;
 
 /** The storage, network and clock that a {@link Recipient} depends on. */
-export interface Dependencies {
+export interface RecipientDependencies {
   /**
    * Writes the recipient's row and the given topics' rounds (generation numbers) in one commit. A round of `undefined`
    * deletes the topic's row.
    */
-  store(row: string, rounds: readonly RoundChange[]): Promise<void>;
-  rounds(topics: readonly string[]): Promise<Rounds>;
+  store(row: string, rounds: readonly GenerationChange[]): Promise<void>;
+  readGenerations(topics: readonly string[]): Promise<TopicGenerations>;
   /** Returns the id of the Router instance, or `undefined` until the endpoint has been online. */
-  instance(): string | undefined;
+  routerInstance(): string | undefined;
   readonly call: CallRpc;
   /** Returns the deployment's current time, in milliseconds since the epoch. */
   now(): number;
@@ -46,14 +46,14 @@ export interface Dependencies {
   onDropped(error: ConclaveError): void;
 }
 
-const random = (): string => toBase64url(crypto.getRandomValues(new Uint8Array(32)));
+const randomKey = (): string => toBase64url(crypto.getRandomValues(new Uint8Array(32)));
 
 /**
  * The agent's push registration: a target and its topic subscriptions, kept in sync with the backend. Calls to its
  * methods must not overlap.
  */
 export class Recipient {
-  readonly #deps: Dependencies;
+  readonly #deps: RecipientDependencies;
   readonly #client: RecipientClient;
   #state: RecipientState;
   /**
@@ -65,17 +65,17 @@ export class Recipient {
   #capacity = Infinity;
 
   /** Restores the recipient from its stored row, or generates a random id and secrets if there is none (PUSH-201). */
-  constructor(stored: string | undefined, deps: Dependencies) {
+  constructor(stored: string | undefined, deps: RecipientDependencies) {
     this.#deps = deps;
     this.#state =
       stored === undefined
-        ? RecipientState.initial({ id: random(), secret: random(), signingKey: random() })
+        ? RecipientState.initial({ id: randomKey(), secret: randomKey(), signingKey: randomKey() })
         : new RecipientState(JSON.parse(stored));
     this.#client = new RecipientClient(this.#state.row, deps.call);
   }
 
   /** The current round, a generation counter that changes whenever all subscriptions must be recreated. */
-  get round(): number {
+  get subscriptionGeneration(): number {
     return this.#state.row.round;
   }
 
@@ -83,18 +83,18 @@ export class Recipient {
     return this.#state.row.target !== undefined;
   }
 
-  get target(): Target | undefined {
+  get target(): PushTarget | undefined {
     return this.#state.row.target;
   }
 
   /** The persistent error that prevents pushes, if any. */
-  get problem(): ConclaveError | undefined {
+  get persistentError(): ConclaveError | undefined {
     const { problem } = this.#state.row;
     return problem && new ConclaveError(problem.code, problem.message);
   }
 
   /** Persists `target` as the destination for pushes. The backend is only informed by the next {@link update}. */
-  async enable(target: Target): Promise<void> {
+  async enable(target: PushTarget): Promise<void> {
     await this.#save(this.#state.afterEnable(target));
   }
 
@@ -109,16 +109,16 @@ export class Recipient {
    *
    * @throws {@link ConclaveError} if retrying may help. Store errors are also propagated.
    */
-  async update(readListing: ReadListing): Promise<ConclaveError | undefined> {
+  async update(readListing: TopicLister): Promise<ConclaveError | undefined> {
     try {
       for (let restarts = 0; restarts <= RESTARTS_MAX; restarts += 1) {
         if (this.#state.row.phase === "stale") await this.#unregister();
         const target = this.#state.activeTarget;
-        if (target === undefined) return this.problem;
+        if (target === undefined) return this.persistentError;
         if (this.#state.row.phase !== "registered") await this.#register(target);
-        await this.#save(this.#state.withTimeAndInstance(this.#deps.now(), this.#deps.instance()));
+        await this.#save(this.#state.withTimeAndInstance(this.#deps.now(), this.#deps.routerInstance()));
         const overCapacity = await this.#subscribe(target, await readListing(target));
-        if (overCapacity === 0) return this.problem;
+        if (overCapacity === 0) return this.persistentError;
         if (overCapacity === "again") continue;
         const { count } = this.#state.row;
         const message = `only ${count} of ${count + overCapacity} topics have a subscription`;
@@ -140,7 +140,7 @@ export class Recipient {
     await this.#save(this.#state.afterUnregister());
   }
 
-  async #register(target: Target): Promise<void> {
+  async #register(target: PushTarget): Promise<void> {
     await this.#client.register(target);
     this.#renewAt = 0;
     await this.#save(this.#state.afterRegister());
@@ -150,15 +150,15 @@ export class Recipient {
    * Sends the changes needed to make the backend's subscriptions match `listing`. Returns the number of listed topics
    * that exceed the deployment's limit, or `again` if the recipient must first be re-registered (PUSH-260).
    */
-  async #subscribe(target: Target, listing: TopicListing): Promise<number | "again"> {
+  async #subscribe(target: PushTarget, listing: TopicListing): Promise<number | "again"> {
     const diff = new SubscriptionDiff(listing);
-    diff.record(await this.#deps.rounds(diff.missingRounds(this.#state)));
+    diff.recordGenerations(await this.#deps.readGenerations(diff.topicsWithUnknownGeneration(this.#state)));
     while (this.#state.row.phase === "registered") {
       const before = this.#state;
-      const batch = diff.next(before, this.#capacity);
+      const batch = diff.nextBatch(before, this.#capacity);
       const topics = new Set(batch.changes.map(([topic]) => topic));
       if (topics.size === 0 && this.#deps.now() < this.#renewAt) return batch.overCapacity;
-      await this.#save(before.withUnconfirmed(topics));
+      await this.#save(before.withUnconfirmedTopics(topics));
       const response = await this.#client.update(batch, before.row.epoch);
       if (response === "full") {
         // Roll back the stored state, because a rejected update changes nothing at the backend (PUSH-253).
@@ -169,7 +169,7 @@ export class Recipient {
         if (target.kind === "webhook") this.#deps.onDropped(new ConclaveError(TARGET_GONE.code, TARGET_GONE.message));
       } else {
         await this.#save(this.#state.afterAcknowledgement(topics, batch.growth), batch.changes);
-        diff.record(batch.changes);
+        diff.recordGenerations(batch.changes);
         this.#renewAt = this.#deps.now() + RENEW_MS;
         await this.#save(this.#state.withTopicCount(response));
       }
@@ -177,7 +177,7 @@ export class Recipient {
     return "again";
   }
 
-  async #save(state: RecipientState, changes: readonly RoundChange[] = []): Promise<void> {
+  async #save(state: RecipientState, changes: readonly GenerationChange[] = []): Promise<void> {
     if (state === this.#state) return;
     await this.#deps.store(JSON.stringify(state.row), changes);
     this.#state = state;

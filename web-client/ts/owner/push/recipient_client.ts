@@ -6,9 +6,9 @@ import type { Rpc } from "../../backend/calls.js";
 import { rateLimitDelayMs } from "../../backend/transport/status_details.js";
 import { statusFromThrown } from "../../backend/transport/status.js";
 import { fromBase64url } from "../../rules/util/base64url.js";
-import { pushError, REGISTER_BROWSER, REGISTER_WEBHOOK, serverStatusCode, UNREGISTER, UPDATE } from "./calls.js";
-import type { RecipientKeys, Target } from "./rules/recipient_state.js";
-import type { Batch } from "./rules/subscription_diff.js";
+import { pushError, REGISTER_BROWSER, REGISTER_WEBHOOK, serverStatusCode, UNREGISTER, UPDATE } from "./rpc.js";
+import type { RecipientKeys, PushTarget } from "./rules/recipient_state.js";
+import type { SubscriptionBatch } from "./rules/subscription_diff.js";
 
 /** A function that calls an RPC once, without retrying. */
 export type CallRpc = <Request, Response>(rpc: Rpc<Request, Response>, value: NoInfer<Request>) => Promise<Response>;
@@ -23,7 +23,7 @@ export class RecipientClient {
       call(rpc, { ...value, recipientId: fromBase64url(keys.id), recipientSecret: fromBase64url(keys.secret) });
   }
 
-  async register(target: Target): Promise<void> {
+  async register(target: PushTarget): Promise<void> {
     const { url } = target;
     const call =
       target.kind === "webhook"
@@ -55,7 +55,7 @@ export class RecipientClient {
    * Sends a batch of subscription changes. Returns the number of topics subscribed to afterwards, `full` if the batch
    * exceeds the backend's limit, or `dropped` if the backend does not know the recipient.
    */
-  async update({ adds, removes }: Batch, epoch: number): Promise<number | "full" | "dropped"> {
+  async update({ adds, removes }: SubscriptionBatch, epoch: number): Promise<number | "full" | "dropped"> {
     const subscriptions = adds.map(([topic, key]) => ({
       topic: fromBase64url(topic),
       // The same HMAC key is used for the previous, current and next epoch.

@@ -20,12 +20,12 @@ import type { Connection } from "../../backend/transport/connection.js";
 import { backoffDelayMs } from "../../backend/transport/retry.js";
 import type { CoreTransport } from "../core_transport.js";
 import type { EventHub } from "../event_hub.js";
-import { callPush, GET_KEY, pushError } from "./calls.js";
+import { callPush, GET_KEY, pushError } from "./rpc.js";
 import { SubscriptionEviction } from "./eviction.js";
-import { type ReadListing, Recipient, RENEW_MS } from "./recipient.js";
+import { type TopicLister, Recipient, RENEW_MS } from "./recipient.js";
 import { PushRows } from "./rows.js";
-import type { Target } from "./rules/recipient_state.js";
-import type { TopicListing, Rounds, TopicWithKey } from "./rules/topic_listing.js";
+import type { PushTarget } from "./rules/recipient_state.js";
+import type { TopicListing, TopicGenerations, TopicWithKey } from "./rules/topic_listing.js";
 
 /**
  * The minimum interval between background updates, so that a flood of invitations is batched into few calls and writes.
@@ -40,7 +40,7 @@ const REPORTED_CODES = ["network-unavailable", "unauthenticated", "credential-fa
 const OFF: PushStateEvent = { kind: "push", state: "off", code: null, detail: null };
 
 /** A page of stored topics in key order. If more follow, `next` is the last topic of the page. */
-interface Page {
+interface TopicPage {
   readonly topics: readonly (TopicReadState & { readonly topic: string; readonly key: string })[];
   readonly next: string | null;
 }
@@ -54,7 +54,7 @@ export class PushReconciler {
   readonly #rows: PushRows;
   /**
    * Whether the engine loads conversations on demand, as in a Durable Object. Such an engine lists only the topics that
-   * it has loaded, so only `renew` can tell that a subscription is no longer needed.
+   * it has loaded, so only `renewTopicPage` can tell that a subscription is no longer needed.
    */
   readonly #isLazy: boolean;
   /**
@@ -83,13 +83,13 @@ export class PushReconciler {
     this.#recipient = rows.recipient().then((stored) => {
       const recipient = new Recipient(stored, {
         store: rows.store,
-        rounds: rows.rounds,
-        instance: () => transport.routerInstance,
+        readGenerations: rows.rounds,
+        routerInstance: () => transport.routerInstance,
         call: (rpc, value) => this.#call(rpc, value),
         now: () => Date.now() + connection.clockOffsetMs,
-        onDropped: (error) => this.#report(true, error),
+        onDropped: (error) => this.#reportState(true, error),
       });
-      this.#report(recipient.isEnabled, recipient.problem);
+      this.#reportState(recipient.isEnabled, recipient.persistentError);
       if (stored !== undefined) void this.#run();
       return recipient;
     });
@@ -108,16 +108,16 @@ export class PushReconciler {
   }
 
   /** Returns the stored target, and whether the deployment has dropped it. */
-  async target(): Promise<{ target: Target | undefined; isGone: boolean }> {
-    const { target, problem } = await this.#recipient;
-    return { target, isGone: problem?.code === "target-gone" };
+  async target(): Promise<{ target: PushTarget | undefined; isGone: boolean }> {
+    const { target, persistentError } = await this.#recipient;
+    return { target, isGone: persistentError?.code === "target-gone" };
   }
 
   /**
    * Enables pushes to `target`, or disables them if it is `null`. After a transient failure, the update is retried in
    * the background.
    */
-  async setTarget(target: Target | null): Promise<void> {
+  async setTarget(target: PushTarget | null): Promise<void> {
     try {
       const problem = await this.#update((recipient) =>
         target === null ? recipient.disable() : recipient.enable(target),
@@ -141,23 +141,23 @@ export class PushReconciler {
   }
 
   /**
-   * Returns the subscriptions' generation counter; see `Recipient.round`. Runs an update first, because that is what
-   * detects a restore of the backend.
+   * Returns the subscriptions' generation counter; see `Recipient.subscriptionGeneration`. Runs an update first,
+   * because that is what detects a restore of the backend.
    */
-  async round(): Promise<number> {
+  async currentGeneration(): Promise<number> {
     await this.flush();
-    return (await this.#recipient).round;
+    return (await this.#recipient).subscriptionGeneration;
   }
 
   /**
    * Reconciles the subscriptions for one page of a *sweep*, a Durable Object's periodic check of all its topics; see
-   * `../sweep.ts`.
+   * `../topic_sweep.ts`.
    *
    * Reads a page, makes the subscriptions between the topic `after` and the end of the page match it, and returns the
    * page. No other update runs in the meantime, so a topic created after the page was read cannot lose its
    * subscription.
    */
-  async renew<Read extends Page>(after: string, readPage: () => Promise<Read>): Promise<Read> {
+  async renewTopicPage<Read extends TopicPage>(after: string, readPage: () => Promise<Read>): Promise<Read> {
     let page: Read | undefined;
     await this.#update(undefined, async () => {
       page = await readPage();
@@ -207,54 +207,54 @@ export class PushReconciler {
       const recipient = await this.#recipient;
       await change?.(recipient);
       let own: TopicWithKey[] = [];
-      const readListing = async (target: Target): Promise<TopicListing> => {
+      const readListing = async (target: PushTarget): Promise<TopicListing> => {
         const others = await more?.();
         own = await this.#listTopics(target);
         const stored = others?.stored ?? (this.#isLazy ? new Map() : await this.#rows.subscriptionsBetween());
         const covers = others?.covers ?? (() => !this.#isLazy);
         return { listed: [...new Map([...own, ...(others?.listed ?? [])])], covers, stored };
       };
-      let problem = await this.#send(recipient, readListing);
+      let problem = await this.#updateRecipient(recipient, readListing);
       if (this.#eviction !== undefined && problem?.code === "resource-exhausted") {
-        const replace = async (stored: Rounds) =>
-          !(await this.#send(recipient, async () => ({ listed: own, covers: () => false, stored })));
+        const replace = async (stored: TopicGenerations) =>
+          !(await this.#updateRecipient(recipient, async () => ({ listed: own, covers: () => false, stored })));
         await this.#eviction.makeRoom(
           own.map(([topic]) => topic),
           replace,
         );
-        problem = recipient.problem;
+        problem = recipient.persistentError;
       }
       if (problem && own.length === 0 && recipient.target) own = await this.#listTopics(recipient.target);
       // Tell the engine that every topic is subscribed to, even where subscribing failed, or those conversations would
       // never be evicted from memory. The periodic check of all topics (the sweep) finds their new envelopes instead.
       if (this.#isLazy) await this.#handle.mark_push_subscribed(own.map(([topic]) => topic));
-      this.#report(recipient.isEnabled, problem);
+      this.#reportState(recipient.isEnabled, problem);
       return problem;
     });
     this.#queueTail = whenSettled(result);
     return result;
   }
 
-  #send(recipient: Recipient, readListing: ReadListing): Promise<ConclaveError | undefined> {
+  #updateRecipient(recipient: Recipient, readListing: TopicLister): Promise<ConclaveError | undefined> {
     return recipient.update(readListing).catch((thrown: unknown) => {
       // Store failures are not reported here, because they have an event of their own.
-      if (hasCode(thrown, ...REPORTED_CODES)) this.#report(true, thrown);
+      if (hasCode(thrown, ...REPORTED_CODES)) this.#reportState(true, thrown);
       throw thrown;
     });
   }
 
-  async #listTopics(target: Target): Promise<TopicWithKey[]> {
+  async #listTopics(target: PushTarget): Promise<TopicWithKey[]> {
     const wantsInvitations = target.kind === "browser" && target.requests;
     const lines = await this.#handle.push_topics(target.kind === "webhook", wantsInvitations);
     return lines.map((line) => line.split(" ") as unknown as TopicWithKey);
   }
 
-  #report(isEnabled: boolean, problem: ConclaveError | undefined): void {
+  #reportState(isEnabled: boolean, problem: ConclaveError | undefined): void {
     const event: PushStateEvent = problem
       ? { kind: "push", state: "failed", code: problem.code, detail: problem.message }
       : { ...OFF, state: isEnabled ? "on" : "off" };
     const isSame = event.state === this.#reported.state && event.detail === this.#reported.detail;
-    if (!isSame && !this.#closed.signal.aborted) this.#events.progress((this.#reported = event));
+    if (!isSame && !this.#closed.signal.aborted) this.#events.onEvent((this.#reported = event));
   }
 
   #call<Request, Response>(rpc: Rpc<Request, Response>, value: NoInfer<Request>): Promise<Response> {

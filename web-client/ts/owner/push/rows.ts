@@ -5,11 +5,11 @@
  */
 import { rowText } from "../value_rows.js";
 import type { SubscriptionShortage } from "../../rules/object/subscriptions.js";
-import type { Change, Database, TableRow } from "../../hosts/host.js";
+import type { RowChange, Database, TableRow } from "../../hosts/host.js";
 import { rowAt, rowsAfter } from "../../hosts/lookups.js";
 import { readRows } from "../../hosts/rows.js";
-import type { Dependencies } from "./recipient.js";
-import type { Rounds } from "./rules/topic_listing.js";
+import type { RecipientDependencies } from "./recipient.js";
+import type { TopicGenerations } from "./rules/topic_listing.js";
 
 /** The table that holds the store's own named values; see `src/store/mod.rs`. */
 const TABLE = "local";
@@ -22,7 +22,7 @@ const PAGE_ROWS = 1_000;
 const AFTER_ALL = "~";
 
 const encodeUtf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
-const parseRounds = (rows: readonly TableRow[]): Rounds =>
+const parseGenerations = (rows: readonly TableRow[]): TopicGenerations =>
   new Map(rows.map((row) => [String(row[0][1]), Number(rowText(row))]));
 
 export class PushRows {
@@ -38,20 +38,20 @@ export class PushRows {
     return row && rowText(row);
   }
 
-  readonly store: Dependencies["store"] = (row, rounds) =>
+  readonly store: RecipientDependencies["store"] = (row, rounds) =>
     this.#database.transact(true, [TABLE], [], () => [
       [TABLE, RECIPIENT, encodeUtf8(row)],
       ...rounds.map(
-        ([topic, round]): Change => [TABLE, [SCOPE, topic], round === undefined ? round : encodeUtf8(`${round}`)],
+        ([topic, round]): RowChange => [TABLE, [SCOPE, topic], round === undefined ? round : encodeUtf8(`${round}`)],
       ),
     ]);
 
-  readonly rounds: Dependencies["rounds"] = async (topics) => {
+  readonly rounds: RecipientDependencies["readGenerations"] = async (topics) => {
     let rows: TableRow[] = [];
     const lookups = topics.map((topic) => rowAt(TABLE, [SCOPE, topic]));
     if (topics.length > 0)
       await this.#database.transact(false, [TABLE], lookups, (found) => void (rows = found.flat()));
-    return parseRounds(rows);
+    return parseGenerations(rows);
   };
 
   /** Returns the last warning given to the app that the deployment's limit left some topics without a subscription. */
@@ -65,24 +65,24 @@ export class PushRows {
   }
 
   /** Returns up to `count` stored subscriptions that follow `topic` in key order, wrapping around at the end. */
-  async subscriptionsAfter(topic: string, count: number): Promise<Rounds> {
+  async subscriptionsAfter(topic: string, count: number): Promise<TopicGenerations> {
     const read = (after: string, end: string, limit: number) =>
       readRows(this.#database, rowsAfter(TABLE, [SCOPE, after], limit, [SCOPE, end]));
     const rows = await read(topic, AFTER_ALL, count);
-    return parseRounds(rows.length < count ? [...rows, ...(await read("", topic, count - rows.length))] : rows);
+    return parseGenerations(rows.length < count ? [...rows, ...(await read("", topic, count - rows.length))] : rows);
   }
 
   /**
    * Returns the stored subscriptions from the topic `after` (exclusive) to `last` (inclusive). By default, returns all
    * of them.
    */
-  async subscriptionsBetween(after = "", last = AFTER_ALL): Promise<Rounds> {
+  async subscriptionsBetween(after = "", last = AFTER_ALL): Promise<TopicGenerations> {
     const rows: TableRow[] = [];
     for (;;) {
       const from = rows.at(-1)?.[0] ?? [SCOPE, after];
       const page = await readRows(this.#database, rowsAfter(TABLE, from, PAGE_ROWS, [SCOPE, last, 0]));
       rows.push(...page);
-      if (page.length < PAGE_ROWS) return parseRounds(rows);
+      if (page.length < PAGE_ROWS) return parseGenerations(rows);
     }
   }
 }

@@ -5,7 +5,7 @@
 import { Component, type ReactNode, useCallback } from "react";
 import type { Log } from "../../rules/log/log.js";
 import { useReadableEndpoint } from "../provider.js";
-import { asText, tryAppCallback, type OnInvalid, describeThrown } from "./rules/app_calls.js";
+import { asNonEmptyString, tryAppCallback, type InvalidValueHandler, describeThrown } from "./rules/app_callbacks.js";
 
 type CallbackProp = "renderData" | "renderText" | "renderDetails" | "renderAfter" | "describeData" | "titleOf";
 
@@ -19,7 +19,7 @@ const warned = /* @__PURE__ */ new WeakMap<Log, Set<string>>();
  * Returns a callback that logs one warning per invalid value from the app. The callback does nothing until the endpoint
  * opens and provides a log. Its identity then changes, so dependent hooks rerun and report the same faults again.
  */
-export function useOnInvalid(): OnInvalid {
+export function useOnInvalid(): InvalidValueHandler {
   const log = useReadableEndpoint()?.log;
   return useCallback(
     (value, reason) => {
@@ -52,7 +52,7 @@ export function useGuardedText<Args extends unknown[]>(
   callback: ((...args: Args) => unknown) | undefined,
 ): (...args: Args) => string | undefined {
   const guarded = useGuardedCallback(prop, callback);
-  return useCallback((...args) => asText(guarded(...args)), [guarded]);
+  return useCallback((...args) => asNonEmptyString(guarded(...args)), [guarded]);
 }
 
 interface AppErrorBoundaryProps {
@@ -68,7 +68,10 @@ interface BoundaryState {
   readonly hasFailed: boolean;
 }
 
-class ErrorBoundary extends Component<AppErrorBoundaryProps & { readonly onInvalid: OnInvalid }, BoundaryState> {
+class ErrorBoundary extends Component<
+  AppErrorBoundaryProps & { readonly onInvalid: InvalidValueHandler },
+  BoundaryState
+> {
   override state = { resetKey: this.props.resetKey, hasFailed: false };
 
   static getDerivedStateFromError(): Partial<BoundaryState> {

@@ -8,15 +8,15 @@ import type { Address, AgentAddress, GroupAddress } from "../../rules/types.js";
 import type { Row } from "../../conversations/rules/types.js";
 import { useSession } from "../provider.js";
 import { useConversation } from "../use_conversations.js";
-import { AutoDownloads } from "./post/auto_downloads.js";
-import { CardsProvider, type DataCard, type DescribeData } from "./post/cards.js";
+import { AutoDownloadsProvider } from "./post/auto_downloads.js";
+import { CardsProvider, type DataCard, type DescribeData } from "./post/app_cards.js";
 import { type PostText, RenderTextContext } from "./post/formatted_text.js";
 import { Composer } from "./composer/composer.js";
 import { Header } from "./header.js";
 import { Notices } from "./notices.js";
 import type { ChatAppearance, Presenter } from "./presenter.js";
 import { injectStyles } from "./styles.js";
-import { asText } from "./rules/app_calls.js";
+import { asNonEmptyString } from "./rules/app_callbacks.js";
 import {
   isPermanentlyClosed,
   pendingNoticeInfo,
@@ -24,9 +24,9 @@ import {
   shouldOfferBlock,
   composerMode,
 } from "./rules/notices.js";
-import { Alert } from "./task.js";
+import { Alert } from "./async_action.js";
 import { Timeline } from "./timeline/timeline.js";
-import { useStartAgain } from "./use_start_again.js";
+import { useReplaceConversation } from "./use_replace_conversation.js";
 import { useChatState } from "./use_chat_state.js";
 import { type AttachFiles, useFileDrop } from "./composer/use_file_drop.js";
 import { usePresenter } from "./use_presenter.js";
@@ -162,14 +162,14 @@ function Conversation(props: ConversationProps): ReactNode {
   // The app's custom cards (see `renderData`) and the message field share these props for sending posts.
   const sender = { address, writing: composerMode(facts), getShown, send };
   const keepFocus = (): void => scroller?.focus();
-  const loadOlder = (): Promise<void> => view.loadOlder().then(() => scroller?.goTo(0));
-  const startAgain = useStartAgain(view.members, props.onSelect);
+  const loadOlder = (): Promise<void> => view.loadOlder().then(() => scroller?.goToPost(0));
+  const startAgain = useReplaceConversation(view.members, props.onSelect);
   const titleId = useId();
   return (
     <div role="group" aria-labelledby={titleId}>
       <Header
         view={view}
-        title={asText(props.title)}
+        title={asNonEmptyString(props.title)}
         titleId={titleId}
         canBlock={shouldOfferBlock(facts)}
         verifyUrl={props.verifyUrl}
@@ -178,7 +178,7 @@ function Conversation(props: ConversationProps): ReactNode {
       >
         {props.children}
       </Header>
-      <AutoDownloads view={view}>
+      <AutoDownloadsProvider view={view}>
         <CardsProvider {...sender} view={view} renderData={props.renderData} describeData={props.describeData}>
           <RenderTextContext.Provider value={props.renderText}>
             <Timeline
@@ -193,7 +193,7 @@ function Conversation(props: ConversationProps): ReactNode {
             />
           </RenderTextContext.Provider>
         </CardsProvider>
-      </AutoDownloads>
+      </AutoDownloadsProvider>
       <Notices
         notices={notices}
         actions={{ ...view, loadOlder, startAgain, goToMissed, dismissMissed }}

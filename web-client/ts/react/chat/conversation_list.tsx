@@ -6,19 +6,19 @@ import { memo, type ReactNode, type RefObject, useRef, useState } from "react";
 import { excerptWithDescriptions } from "../../rules/display/app_data.js";
 import type { Address, GroupAddress } from "../../rules/types.js";
 import { splitIntoSections } from "../../conversations/rules/list.js";
-import { involvesEarlierDevice } from "../../conversations/rules/device_switches.js";
+import { shouldLabelEarlierDevice } from "../../conversations/rules/device_switches.js";
 import type { ConversationSummary } from "../../conversations/rules/types.js";
 import { useConversations } from "../use_conversations.js";
 import { useStableCallback } from "../use_stable_callback.js";
 import { useGuardedText } from "./callback_guards.js";
-import type { DescribeData } from "./post/cards.js";
-import { Avatars, Names, Title } from "./names.js";
+import type { DescribeData } from "./post/app_cards.js";
+import { Avatars, PartyNames, ConversationTitle } from "./party_names.js";
 import { useIsOverdue } from "./post/post_status.js";
 import type { ChatAppearance, Presenter } from "./presenter.js";
 import { injectStyles } from "./styles.js";
 import { summaryStatus } from "./rules/summary_status.js";
 import { postTimes } from "./rules/post.js";
-import { Alert, Button } from "./task.js";
+import { Alert, Button } from "./async_action.js";
 import { useDraft } from "./composer/use_draft.js";
 import { usePresenter } from "./use_presenter.js";
 
@@ -63,7 +63,7 @@ function FileName({ name }: { readonly name: string }): ReactNode {
   );
 }
 
-function Preview({
+function LastMessagePreview({
   summary: { last, members },
   describeData,
   presenter,
@@ -116,14 +116,14 @@ const SummaryItem = /* @__PURE__ */ memo(function LineItem({
         onClick={() => onSelect(sharedAddress)}
       >
         <Avatars parties={members} presenter={presenter} />
-        {title && <Title text={title} />}
-        <Names parties={members} presenter={presenter} />
+        {title && <ConversationTitle text={title} />}
+        <PartyNames parties={members} presenter={presenter} />
         <span className="conclave-summary-time">
           {status === undefined ? time && presenter.formatTime(time) : <b>{labels[status]}</b>}
         </span>
         <span className="conclave-preview">
           {last?.isRetired && <b className="conclave-caution">{labels.retiredDevicePrefix} </b>}
-          <Preview summary={summary} describeData={describeData} presenter={presenter} />
+          <LastMessagePreview summary={summary} describeData={describeData} presenter={presenter} />
         </span>
         {unread > 0 && (
           <span className="conclave-badge">
@@ -136,7 +136,7 @@ const SummaryItem = /* @__PURE__ */ memo(function LineItem({
   );
 });
 
-interface SectionProps extends SummaryCallbacks, Pick<ConversationListProps, "selected" | "onSelect"> {
+interface ConversationListSectionProps extends SummaryCallbacks, Pick<ConversationListProps, "selected" | "onSelect"> {
   readonly summaries: readonly ConversationSummary[];
   readonly label: string;
   readonly listRef: RefObject<HTMLUListElement | null>;
@@ -146,7 +146,7 @@ interface SectionProps extends SummaryCallbacks, Pick<ConversationListProps, "se
   readonly presenter: Presenter;
 }
 
-function Section({
+function ConversationListSection({
   summaries,
   label,
   listRef,
@@ -158,7 +158,7 @@ function Section({
   titleOf,
   describeData,
   presenter,
-}: SectionProps): ReactNode {
+}: ConversationListSectionProps): ReactNode {
   function showMore(): void {
     // The pressed button may disappear, so move the focus to the last item.
     listRef.current?.querySelector<HTMLElement>("li:last-child > button")?.focus();
@@ -172,7 +172,7 @@ function Section({
           <SummaryItem
             key={summary.address}
             summary={summary}
-            isEarlier={involvesEarlierDevice(summary, summaries)}
+            isEarlier={shouldLabelEarlierDevice(summary, summaries)}
             isSelected={selected === summary.address || selected === summary.sharedAddress}
             onSelect={onSelect}
             titleOf={titleOf}
@@ -225,10 +225,15 @@ export function ConversationList(props: ConversationListProps): ReactNode {
       {/* Invitations are listed last and may be scrolled out of view, so this button jumps to them. It takes up the
           same space above the known conversations however many invitations there are. */}
       {hasBoth && invitations > 0 && <Button label={labels.invitations(invitations)} onPress={goToStrangers} />}
-      <Section {...shared} summaries={known} listRef={knownList} label={labels.conversations} />
+      <ConversationListSection {...shared} summaries={known} listRef={knownList} label={labels.conversations} />
       {hasBoth && <p className="conclave-hint">{labels.fromStrangers}</p>}
       {strangers.length > 0 && (
-        <Section {...shared} summaries={strangers} listRef={strangersList} label={labels.fromStrangers} />
+        <ConversationListSection
+          {...shared}
+          summaries={strangers}
+          listRef={strangersList}
+          label={labels.fromStrangers}
+        />
       )}
       {/* A blocked member's posts may be evidence, so they remain accessible. */}
       {blocked.length > 0 && (

@@ -12,7 +12,7 @@ import type { ConversationActions } from "../../conversations/types.js";
 import { useEndpoint } from "../provider.js";
 import type { Presenter } from "./presenter.js";
 import { hasHistory } from "./rules/post.js";
-import { Alert, Button, useTask } from "./task.js";
+import { Alert, Button, useAsyncAction } from "./async_action.js";
 
 const NAME_LENGTH_MAX = 60;
 
@@ -35,7 +35,7 @@ interface ExportState {
 
 export function useExport(view: ConversationSnapshot & ConversationActions, presenter: Presenter): ExportState {
   const endpoint = useEndpoint();
-  const { isBusy, failure, run, cancel } = useTask(presenter);
+  const { isBusy, failure, run, cancel } = useAsyncAction(presenter);
   const [file, setFile] = useState<ExportedFile | undefined>(undefined);
   useEffect(() => file && (() => URL.revokeObjectURL(file.href)), [file]);
 

@@ -3,14 +3,14 @@
  * actions.
  */
 import type { ReactNode } from "react";
-import { isOwn, distinctParties } from "../../conversations/rules/membership.js";
+import { isViewerDevice, distinctParties } from "../../conversations/rules/membership.js";
 import type { ConversationSnapshot } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
 import { useReadableEndpoint } from "../provider.js";
 import { ExportPanel, useExport } from "./export.js";
-import { Avatars, Names, Title } from "./names.js";
+import { Avatars, PartyNames, ConversationTitle } from "./party_names.js";
 import type { Presenter } from "./presenter.js";
-import { Alert, Button, useTask } from "./task.js";
+import { Alert, Button, useAsyncAction } from "./async_action.js";
 
 interface HeaderProps {
   readonly view: ConversationSnapshot & ConversationActions;
@@ -29,17 +29,17 @@ export function Header(props: HeaderProps): ReactNode {
   const { view, title, titleId, canBlock, verifyUrl, keepFocus, presenter } = props;
   const { labels } = presenter;
   const endpoint = useReadableEndpoint();
-  const others = distinctParties(view.members.filter((one) => endpoint && !isOwn(one, endpoint)));
+  const others = distinctParties(view.members.filter((one) => endpoint && !isViewerDevice(one, endpoint)));
   const exporting = useExport(view, presenter);
-  const blocking = useTask(presenter);
+  const blocking = useAsyncAction(presenter);
   return (
     <>
       <div className="conclave-bar">
         <Avatars parties={others} presenter={presenter} />
         <div>
           <h2 id={titleId}>
-            {title && <Title text={title} />}
-            {others.length > 0 ? <Names parties={others} presenter={presenter} /> : !title && labels.untitled}
+            {title && <ConversationTitle text={title} />}
+            {others.length > 0 ? <PartyNames parties={others} presenter={presenter} /> : !title && labels.untitled}
           </h2>
         </div>
         {canBlock && <Button label={labels.block} onPress={() => (keepFocus(), blocking.run(view.block))} />}

@@ -359,7 +359,7 @@ function waitingText(names: string, since: string | undefined, enough: number | 
   return `${wait} Only ${enough === 1 ? "one of them needs" : `${enough} of them need`} to come back, as long as everyone else is online.`;
 }
 
-function markText(mark: PostMark, name: string | undefined): string {
+function postMarkText(mark: PostMark, name: string | undefined): string {
   const isOwn = name === undefined;
   const saw = isOwn ? "You wrote this after seeing" : `${name} reports having seen`;
   const post = (number: number | undefined, otherwise: string): string =>
@@ -451,7 +451,7 @@ export const CHAT_LABELS: ChatLabels = {
   signedData: "Signed data",
   signedText: "Signed text",
   replyNotShown: "In reply to a post that is not shown",
-  mark: markText,
+  mark: postMarkText,
   postReplaced: "A different post was shown here earlier. Make sure you read this one.",
   fromRetiredDevice: "This came from a retired or suspended device. Someone else may have written it.",
 

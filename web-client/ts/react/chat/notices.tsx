@@ -4,7 +4,7 @@ import type { ConversationActions } from "../../conversations/types.js";
 import { useConnection } from "../provider.js";
 import type { Presenter } from "./presenter.js";
 import type { Notice } from "./rules/notices.js";
-import { Alert, Button, useTask } from "./task.js";
+import { Alert, Button, useAsyncAction } from "./async_action.js";
 import type { ReadProgressState } from "./timeline/use_read_progress.js";
 
 /**
@@ -108,7 +108,7 @@ interface NoticesProps {
 
 export function Notices({ notices, actions, onChoose, presenter }: NoticesProps): ReactNode {
   const { retry } = useConnection();
-  const { isBusy, failure, run } = useTask(presenter);
+  const { isBusy, failure, run } = useAsyncAction(presenter);
   // The live region stays mounted even when empty, so that screen readers announce the next banner.
   return (
     <div className="conclave-notices" aria-live="polite">

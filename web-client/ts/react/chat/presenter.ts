@@ -1,9 +1,9 @@
 /** Formats names, times and sizes, so that every part of the chat shows them consistently and in the app's language. */
-import { isTime } from "../../rules/content/fields.js";
+import { isTime } from "../../rules/content/field_validators.js";
 import { markHidden } from "../../rules/content/hidden_text.js";
 import type { Party } from "../../rules/types.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import type { OnInvalid } from "./rules/app_calls.js";
+import type { InvalidValueHandler } from "./rules/app_callbacks.js";
 import { checkedLabels } from "./rules/custom_labels.js";
 import { CHAT_LABELS, type ChatLabels } from "./labels.js";
 
@@ -35,7 +35,7 @@ const DATE_PARTS = {
   otherYear: { day: "numeric", month: "short", year: "numeric" },
 } as const;
 
-function validateLocales(locale: string | undefined, onInvalid: OnInvalid): string[] {
+function validateLocales(locale: string | undefined, onInvalid: InvalidValueHandler): string[] {
   try {
     return Intl.getCanonicalLocales(locale);
   } catch (error) {
@@ -47,14 +47,14 @@ function validateLocales(locale: string | undefined, onInvalid: OnInvalid): stri
 export class Presenter {
   readonly labels: ChatLabels;
   readonly #locales: string[];
-  readonly #onInvalid: OnInvalid;
+  readonly #onInvalid: InvalidValueHandler;
   readonly #lists: Intl.ListFormat;
   readonly #today: Date;
   /** Cached date formatters. They are slow to construct, and `toLocaleString` would construct one on every call. */
   readonly #times: Partial<Record<keyof typeof DATE_PARTS, Intl.DateTimeFormat>> = {};
   readonly #sizes: Partial<Record<"kilobyte" | "megabyte", Intl.NumberFormat>> = {};
 
-  constructor({ labels, locale }: ChatAppearance, today: Date, onInvalid: OnInvalid) {
+  constructor({ labels, locale }: ChatAppearance, today: Date, onInvalid: InvalidValueHandler) {
     this.labels = checkedLabels(CHAT_LABELS, labels, onInvalid);
     this.#locales = validateLocales(locale, onInvalid);
     this.#onInvalid = onInvalid;

@@ -5,16 +5,16 @@
 import { useEffect, useMemo } from "react";
 import type { Endpoint } from "../../endpoint/endpoint.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
-import { LiveValue, watchEvents } from "../../conversations/live.js";
+import { LiveValue, watchEvents } from "../../conversations/live_value.js";
 import { toConversationAddresses } from "../../conversations/rules/address.js";
 import type { LoadState } from "../../conversations/rules/load_state.js";
-import { postsNeedingAuthor } from "../../conversations/rules/needs_author.js";
+import { postsNeedingAuthor } from "../../conversations/rules/author_dependency.js";
 import type { ConversationSnapshot } from "../../conversations/rules/types.js";
 import { useConnection, useEndpoint } from "../provider.js";
 import { useLive } from "../use_live.js";
 import { useIsOverdue } from "./post/post_status.js";
 import { type ChatState, type Warnings, conversationWarnings } from "./rules/notices.js";
-import { useIsStable } from "./use_is_stable.js";
+import { useIsUnchangedFor } from "./use_is_unchanged_for.js";
 
 /**
  * How long earlier posts must have been missing (a `loading` gap) before the chat warns about them. After time offline,
@@ -31,11 +31,11 @@ const NO_WARNINGS: Warnings & LoadState = {
   isReadOnly: false,
 };
 
-function liveWarnings(endpoint: Endpoint, written: Address): LiveValue<typeof NO_WARNINGS> {
+function liveWarnings(endpoint: Endpoint, rawAddress: Address): LiveValue<typeof NO_WARNINGS> {
   return new LiveValue(endpoint, {
     initial: NO_WARNINGS,
     async read() {
-      const { address } = toConversationAddresses(written, endpoint.address);
+      const { address } = toConversationAddresses(rawAddress, endpoint.address);
       return { ...NO_WARNINGS, ...conversationWarnings(endpoint.state, address, endpoint.address) };
     },
     watch: watchEvents(endpoint, ({ kind }) => kind !== "post"),
@@ -55,7 +55,7 @@ function useWarnings(address: Address): Warnings {
  * gap until it has lasted a while. The divider in the timeline appears immediately regardless.
  */
 export function useDebouncedGap({ gap }: Pick<ConversationSnapshot, "gap">): ConversationSnapshot["gap"] {
-  return useIsStable(gap, gap === "loading" ? GAP_DELAY_MS : 0) ? gap : undefined;
+  return useIsUnchangedFor(gap, gap === "loading" ? GAP_DELAY_MS : 0) ? gap : undefined;
 }
 
 /**

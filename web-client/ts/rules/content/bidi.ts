@@ -164,7 +164,9 @@ export function toVisualOrder(part: readonly Character[], base: Direction): Char
   return order;
 }
 
-/** The characters that `bidiShape` keeps as they are: those in `SPECIAL`, direction marks and isolate controls. */
+/**
+ * The characters that `bidiStructureKey` keeps as they are: those in `SPECIAL`, direction marks and isolate controls.
+ */
 const IN_SHAPE = /* @__PURE__ */ new RegExp(String.raw`${SPECIAL.source}|[\u061c\u200e\u200f\u2066-\u2069]`);
 /**
  * Matches a run of words in one script, or a run of digits, in a line of stand-in characters. Either kind of run is
@@ -176,7 +178,7 @@ const RUN = /([a\u05d0\u0627])(?:!?\1)+|([0\u0660])\2+/g;
  * Returns a line's *shape*: its bidi structure, ignoring the spelling and length of its words and numbers. Lines with
  * the same shape, such as the lines of an invoice, are laid out alike.
  */
-export function bidiShape(part: readonly Character[]): string {
+export function bidiStructureKey(part: readonly Character[]): string {
   const line = flattenIsolates(part).map(({ text, type }) =>
     IN_SHAPE.test(text) ? text : CLASS_REPRESENTATIVES[type],
   );

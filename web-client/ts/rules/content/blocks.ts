@@ -2,7 +2,7 @@
  * Splits long text into blocks that are rendered separately. Browsers take quadratic time to lay out an element whose
  * text changes direction often, which can mean seconds for a single post.
  */
-import { LINE_LENGTH_MAX } from "./direction.js";
+import { LINE_LENGTH_MAX } from "./direction_controls.js";
 
 /** The maximum length up to which whole lines are combined into one block. */
 export const BLOCK_LENGTH = 1_000;

@@ -4,7 +4,7 @@
  */
 import { ConclaveError } from "../errors.js";
 import { describeError } from "../util/foreign_error.js";
-import { isMediaType } from "./fields.js";
+import { isMediaType } from "./field_validators.js";
 import { safeFileName } from "./file_name.js";
 import type { FilePart } from "./read.js";
 import type { Bytes } from "../util/bytes.js";

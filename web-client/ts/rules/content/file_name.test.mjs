@@ -6,7 +6,7 @@ import { detectSpoofing } from "./spoofed_text.ts";
 import { safeFileName } from "./file_name.ts";
 import { markHidden } from "./hidden_text.ts";
 import { readContent } from "./read.ts";
-import { toShownParts } from "./text.ts";
+import { toDisplayParts } from "./text.ts";
 import { filePart } from "../../../../tests/support/hostile_texts.mjs";
 import { seededRandom } from "../../../../tests/support/random.mjs";
 import { scaled } from "../../../../tests/support/scale.mjs";
@@ -29,7 +29,7 @@ test("any name is shown as it is saved, and neither saving nor marking changes i
   const below = seededRandom(1);
   for (let count = 0; count < scaled(3_000); count++) {
     const written = Array.from({ length: 1 + below(6) }, () => PIECES[below(PIECES.length)]).join("");
-    const [{ name, text }] = toShownParts(readContent([filePart(written)]));
+    const [{ name, text }] = toDisplayParts(readContent([filePart(written)]));
     assert.deepEqual([safeFileName(written), safeFileName(name), markHidden(name)], [name, name, name]);
     assert.ok(text.endsWith(`"${name}"`) && name.isWellFormed() && Buffer.byteLength(name) <= 230, escape(written));
     assert.match(safeFileName(`${written.repeat(3)}a.pdf`), /a\.pdf$/);

@@ -2,7 +2,7 @@
  * Sanitises the name of a received file, which can be anything that its author chose, such as `../x`. The same
  * sanitised name is used to display the file and to save it. Start at `safeFileName`.
  */
-import { DIRECTION_CONTROLS } from "./direction.js";
+import { DIRECTION_CONTROLS } from "./direction_controls.js";
 import { INVISIBLE } from "./hidden_text.js";
 
 /**

@@ -4,7 +4,7 @@
  * lists code points instead of using Unicode properties, on which an old browser and a recent Node version disagree.
  */
 import { COMBINING } from "./bidi.js";
-import { DIRECTION_CONTROLS, DirectionCheck, PASTED_PHONE } from "./direction.js";
+import { DIRECTION_CONTROLS, DirectionControlChecker, PASTED_PHONE } from "./direction_controls.js";
 
 /**
  * The invisible characters other than `DIRECTION_CONTROLS`, as the body of a regex character class: control and format
@@ -90,7 +90,7 @@ function hasInvisible(text: string): boolean {
  * one budget for checking direction controls.
  */
 export class HiddenTextMarker {
-  readonly #directions = new DirectionCheck();
+  readonly #directions = new DirectionControlChecker();
   readonly #verdicts = new Map<string, boolean>();
   readonly #placeholders = new Map<string, string>();
 

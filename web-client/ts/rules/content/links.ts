@@ -3,7 +3,7 @@
  * and a URL that could be misread stays plain text. Start at `splitIntoLinkedBlocks`.
  */
 import { splitIntoBlocks } from "./blocks.js";
-import { RIGHT_TO_LEFT } from "./direction.js";
+import { RIGHT_TO_LEFT } from "./direction_controls.js";
 import { trimClosingEmphasis } from "./emphasis.js";
 import { leadingUrl } from "./linkify.js";
 
@@ -61,7 +61,7 @@ const ASCII_HOST = /^https?:\/\/([a-z\d.-]+|\[[a-f\d:]+\])(?:[:/?#]|$)/i;
  * Returns whether a browser would open exactly the host that is written in `url`. Browsers rewrite some hosts, such as
  * "0x7f.1" or one with a Cyrillic "а".
  */
-function opensDisplayedHost(url: string): boolean {
+function isHostParsedAsWritten(url: string): boolean {
   try {
     return new URL(url).hostname === ASCII_HOST.exec(url)?.[1]?.toLowerCase();
   } catch {
@@ -81,7 +81,7 @@ function findLinks(text: string, limit: number): Span[] {
     if (candidate.length > URL_LENGTH_MAX || SPOOFED_HOST.test(candidate)) return [];
     const before = text.slice(Math.max(index - LOOKBEHIND_LENGTH_MAX, 0), index);
     const url = leadingUrl(trimClosingEmphasis(candidate, before));
-    if (url === undefined || MISREAD.test(url) || !opensDisplayedHost(url)) return [];
+    if (url === undefined || MISREAD.test(url) || !isHostParsedAsWritten(url)) return [];
     if (continuesUrl(candidate.slice(url.length))) return [];
     return [{ start: index, end: index + url.length }];
   });

@@ -51,7 +51,7 @@ function firstFrameFits(gif: DataView, { width, height }: Size): boolean {
 }
 
 const JPEG = { prefix: 0xff, startOfScan: 0xda };
-const hasLength = (marker: number): boolean => marker >= 0xc0 && (marker < 0xd0 || marker > 0xd9);
+const jpegMarkerHasLength = (marker: number): boolean => marker >= 0xc0 && (marker < 0xd0 || marker > 0xd9);
 const isFrameHeader = (marker: number): boolean => marker >> 4 === 0xc && ![0xc4, 0xc8, 0xcc].includes(marker);
 
 /**
@@ -65,7 +65,7 @@ function hasOneFrameHeader(jpeg: DataView): boolean {
     while (jpeg.getUint8(at) !== JPEG.prefix || jpeg.getUint8(at + 1) === JPEG.prefix) at += 1;
     const marker = jpeg.getUint8(at + 1);
     if (marker === JPEG.startOfScan) return headers === 1;
-    if (!hasLength(marker)) return false;
+    if (!jpegMarkerHasLength(marker)) return false;
     if (isFrameHeader(marker)) headers += 1;
   }
 }

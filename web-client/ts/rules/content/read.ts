@@ -15,7 +15,7 @@ import {
   isSha256,
   isTime,
   patternValidator,
-} from "./fields.js";
+} from "./field_validators.js";
 import { isObject } from "./json.js";
 
 /** The maximum combined number of hashes in a context's `announced` and `meanwhile` lists. */

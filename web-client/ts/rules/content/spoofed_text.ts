@@ -4,7 +4,7 @@
  *
  * The rules target known tricks and leave ordinary writing alone.
  */
-import { startsRightToLeft, RIGHT_TO_LEFT } from "./direction.js";
+import { startsRightToLeft, RIGHT_TO_LEFT } from "./direction_controls.js";
 import { normalizeFileName, safeFileName } from "./file_name.js";
 import { HiddenTextMarker } from "./hidden_text.js";
 

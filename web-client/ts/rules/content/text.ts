@@ -5,7 +5,7 @@
 import type { Content } from "../types.js";
 import { safeFileName } from "./file_name.js";
 import { markStrings, HiddenTextMarker } from "./hidden_text.js";
-import { stripHarmlessInvisibles } from "./prose.js";
+import { stripHarmlessInvisibles } from "./harmless_invisibles.js";
 import { type ParsedContent, type FilePart, readContent, parseFilePart } from "./read.js";
 
 /** One part of a post, ready to display, with hidden characters replaced by visible placeholders. */
@@ -39,18 +39,18 @@ export function formatTime(time: string | number): string {
  * Describes an attached file for display, omitting its secret key. The size comes first because a download verifies it,
  * and the name last because it could imitate any text that followed it.
  */
-function toShownFile(file: FilePart): DisplayPart {
+function fileToDisplayPart(file: FilePart): DisplayPart {
   const name = safeFileName(file.name);
   const text = `Attaches a file of ${file.size.toLocaleString("en")} bytes, said to be ${file.type} and named "${name}"`;
   return { kind: "file", text, file, name };
 }
 
 /** Returns a post's parts ready to display, in their original order and without the context. */
-export function toShownParts({ body }: Pick<ParsedContent, "body">, marker = new HiddenTextMarker()): DisplayPart[] {
+export function toDisplayParts({ body }: Pick<ParsedContent, "body">, marker = new HiddenTextMarker()): DisplayPart[] {
   return body.map((part): DisplayPart => {
     if (part.type === "text") return { kind: "text", text: marker.mark(stripHarmlessInvisibles(part.text, marker)) };
     const file = parseFilePart(part);
-    if (file !== undefined) return toShownFile(file);
+    if (file !== undefined) return fileToDisplayPart(file);
     const json = markStrings(JSON.stringify(part.value), (text) => marker.mark(text));
     // Check the JSON as a whole too, because a direction mark in one string can reorder its neighbours.
     return { kind: "data", text: marker.markData(json) };
@@ -63,7 +63,7 @@ export function toShownParts({ body }: Pick<ParsedContent, "body">, marker = new
  * are harmless invisible characters from pasted text, such as a soft hyphen in a word.
  */
 export function contentText(content: Content): string {
-  return joinPartTexts(toShownParts(readContent(content)));
+  return joinPartTexts(toDisplayParts(readContent(content)));
 }
 
 /**

@@ -4,15 +4,15 @@
  * `buildExcerpt`, which applies the same rules to the start of a post. Does no I/O.
  */
 import { HiddenTextMarker } from "../content/hidden_text.js";
-import { stripHarmlessInvisibles } from "../content/prose.js";
+import { stripHarmlessInvisibles } from "../content/harmless_invisibles.js";
 import { type ParsedContent, readContent } from "../content/read.js";
-import { joinPartTexts, type DisplayPart, toShownParts } from "../content/text.js";
+import { joinPartTexts, type DisplayPart, toDisplayParts } from "../content/text.js";
 import type { Content } from "../types.js";
 import { memoized } from "../util/memoized.js";
 import { detectPostSpoofing } from "./spoofing.js";
 import { firstCharacters, truncateDisplayText } from "./excerpt.js";
-import { isNote } from "./notes.js";
-import { orderMarks } from "./order.js";
+import { isNoteMarkKind } from "./note_marks.js";
+import { orderMarks } from "./order_marks.js";
 import type { Transcript, TranscriptPost } from "./transcript.js";
 import type { MarkReason, PostDisplay, PostMark, Quotation } from "./types.js";
 
@@ -31,7 +31,7 @@ export const readContentCached: (content: Content) => ParsedContent = /* @__PURE
 const contentDisplay = /* @__PURE__ */ memoized((content: Content) => {
   const reading = readContentCached(content);
   const marker = new HiddenTextMarker();
-  const parts = toShownParts(reading, marker);
+  const parts = toDisplayParts(reading, marker);
   // The joined text repeats the characters of the parts, so it gets a new `HiddenTextMarker`, with its own work budget
   // for checking text direction controls.
   const joinMarker = new HiddenTextMarker();
@@ -108,7 +108,7 @@ export function buildPostDisplay(
   };
 }
 
-const toPostMark = (reason: MarkReason): PostMark => ({ ...reason, isWarning: !isNote(reason.kind) });
+const toPostMark = (reason: MarkReason): PostMark => ({ ...reason, isWarning: !isNoteMarkKind(reason.kind) });
 
 function resolveReply(
   transcript: Transcript,

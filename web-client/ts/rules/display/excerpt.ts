@@ -5,10 +5,10 @@
  */
 import { EMBEDDING } from "../content/bidi.js";
 import { OUTSIDE_NUMBER } from "../content/blocks.js";
-import { DIRECTION_CONTROLS } from "../content/direction.js";
+import { DIRECTION_CONTROLS } from "../content/direction_controls.js";
 import { markHidden } from "../content/hidden_text.js";
 import { readContext, parseFilePart } from "../content/read.js";
-import { joinPartTexts, toShownParts } from "../content/text.js";
+import { joinPartTexts, toDisplayParts } from "../content/text.js";
 import type { Content, ContentPart } from "../types.js";
 import { memoized } from "../util/memoized.js";
 
@@ -46,7 +46,7 @@ export interface PostExcerpt {
  * Returns the truncation point `end`, moved back to the start of any number that it would split, so that "15 000" is
  * never shown as "15".
  */
-function cutBeforeNumber(text: string, end: number): number {
+function cutIndexBeforeNumber(text: string, end: number): number {
   for (let at = end; at > end - NUMBER_LENGTH_MAX; at--) {
     CLEAN_CUT.lastIndex = at;
     const found = CLEAN_CUT.exec(text);
@@ -65,7 +65,7 @@ export const firstCharacters = (text: string, count: number): string =>
 function truncateWithEllipsis(text: string, length: number): string {
   const start = firstCharacters(text, length);
   if (start.length === text.length) return text;
-  return `${text.slice(0, cutBeforeNumber(text, start.length)).replace(LOOSE_END, "")}…`;
+  return `${text.slice(0, cutIndexBeforeNumber(text, start.length)).replace(LOOSE_END, "")}…`;
 }
 
 /** Truncates display-ready text, and removes its direction controls if the truncation makes them misleading. */
@@ -90,7 +90,7 @@ function excerptParts(content: Content): Content {
 }
 
 export const buildExcerpt: (content: Content) => PostExcerpt = /* @__PURE__ */ memoized((content: Content) => {
-  const parts = toShownParts({ body: excerptParts(content) });
+  const parts = toDisplayParts({ body: excerptParts(content) });
   const text = joinPartTexts(parts.filter((part) => part.kind !== "file"));
   // Truncate again, because the placeholders for hidden characters lengthen the text.
   return {

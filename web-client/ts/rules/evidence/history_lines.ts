@@ -64,7 +64,7 @@ export interface AnchorEntry {
   readonly voters: readonly SignerEntry[];
 }
 
-interface Descriptor {
+interface ConversationDescriptor {
   readonly conversationId: string;
   readonly members: readonly GeneralJws[];
 }
@@ -117,7 +117,7 @@ export interface CompletedReanchor {
  * A line of an export in which a member signs the head of the history: either another member's confirmation or the
  * exporter's own ending.
  */
-export interface HeadLine {
+export interface SignedHeadLine {
   readonly kind: "export_confirmation" | "export_ending";
   readonly member: string;
   readonly recordHash: string;
@@ -147,7 +147,7 @@ export function parseJwsPayload(jws: GeneralJws): unknown {
 
 /** Parses a history's descriptor line into the conversation id and the ordered members. */
 export function readDescriptor(line: string): { conversationId: string; members: Members } {
-  const { conversationId, members } = JSON.parse(line) as Descriptor;
+  const { conversationId, members } = JSON.parse(line) as ConversationDescriptor;
   const cards = members.map((card) => {
     const { agentId, agentName, principalId, publicKey, issuedAt } = parseJwsPayload(card) as {
       readonly agentId: string;

@@ -74,7 +74,7 @@ function toLogLine(event: EndpointEvent, own: AgentAddress): EventLine | undefin
       ];
     case "storage":
       return event.pressure === "none" ? undefined : ["warn", "storage is running out", { pressure: event.pressure }];
-    // The tab that runs the engine already logs a `rejection` (a rejected message) as an ignored message. The other
+    // The tab that runs the engine already logs a `rejection` as an ignored message. The other
     // events here only tell subscribers to re-read the store.
     case "rejection":
     case "value":

@@ -11,7 +11,7 @@ const DOMAIN = "conclave/v1/user\0";
 const BASE32 = "abcdefghijklmnopqrstuvwxyz234567";
 
 /** Returns the `Endpoint.values` key under which `@conclave/client/app` caches the user that a device belongs to. */
-export const deviceUserKey = (agent: string): string => `users/of/${agent}`;
+export const deviceUserCacheKey = (agent: string): string => `users/of/${agent}`;
 
 /** Computes the `principalId` that appears in the agent cards of a user's devices. */
 export async function computePrincipalId(userId: string): Promise<string> {

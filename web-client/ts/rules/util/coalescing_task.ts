@@ -14,7 +14,7 @@ export class CoalescingTask<T> {
   }
 
   /** Resolves once all runs requested so far have finished. */
-  idle(): Promise<unknown> {
+  whenIdle(): Promise<unknown> {
     return this.#running;
   }
 

@@ -64,12 +64,12 @@ const ADVICE = [
  * @returns {string}
  */
 export function describeError(error, secrets = []) {
-  const { code, text } = innermost(error);
+  const { code, text } = innermostCause(error);
   const advice = ADVICE.find(([pattern]) => pattern.test(`${code} ${text}`))?.[1];
   const short = printableText(text, secrets);
   // The text already has the advice if it came from an earlier call.
   if (advice === undefined || short.includes(advice)) return short;
-  return [short.replace(/\.$/, ""), advice, proxyNote(`${code} ${text}`)].filter(Boolean).join(". ");
+  return [short.replace(/\.$/, ""), advice, proxyHint(`${code} ${text}`)].filter(Boolean).join(". ");
 }
 
 /**
@@ -101,7 +101,7 @@ export function printableAddress(address) {
  *
  * @param {unknown} error
  */
-function innermost(error) {
+function innermostCause(error) {
   // A browser's error may have a name but no message.
   const kind = Object(error).name;
   let found = {
@@ -149,7 +149,7 @@ function withoutSecrets(text, secrets) {
  *
  * @param {string} cause
  */
-function proxyNote(cause) {
+function proxyHint(cause) {
   const { process } = /** @type {{ process?: { env: Record<string, string | undefined>, execArgv?: string[] } }} */ (
     globalThis
   );

@@ -29,6 +29,6 @@ export function bindMembers(instance: object): void {
  * Returns the original instance behind any proxies, provided that it called {@link bindMembers}. Any other value is
  * returned unchanged.
  */
-export function unwrap<T>(value: T): T {
+export function unwrapProxy<T>(value: T): T {
   return (value as { [ORIGINAL]?: () => T } | null | undefined)?.[ORIGINAL]?.() ?? value;
 }

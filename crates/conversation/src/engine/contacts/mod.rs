@@ -29,7 +29,7 @@ pub(crate) use self::parties::Party;
 pub use self::push::{PushReceiver, PushTopic};
 pub(crate) use self::quotas::verify_quota_full_notice;
 pub use self::usage::ContactStatus;
-pub(crate) use self::views::trusted_entries;
+pub(crate) use self::views::trusted_conversations;
 pub use self::views::{ContactView, PendingInvitation};
 
 /// A change in whether the engine reads a conversation's topic (its verdict), or in whether the conversation
@@ -87,7 +87,7 @@ pub(crate) struct Contacts {
 }
 
 impl Contacts {
-    /// Creates an empty instance, which has no contacts until the first [`reevaluate`](Self::review).
+    /// Creates an empty instance, which has no contacts until the first [`reevaluate`](Self::reevaluate).
     pub(crate) fn new(local: &AgentCard, policy: Policy) -> Self {
         Contacts {
             local_id: local.agent_id(),
@@ -100,12 +100,12 @@ impl Contacts {
     }
 
     /// Marks all usage as stale, because a conversation's entry has changed or a quota has grown.
-    pub(crate) fn on_change(&mut self) {
+    pub(crate) fn mark_all_usage_stale(&mut self) {
         self.stale = StaleUsage::Everything;
     }
 
     /// Marks one conversation's storage usage as stale, because its stored size, lock or head has changed.
-    pub(crate) fn on_growth(&mut self, id: ConversationId) {
+    pub(crate) fn mark_usage_stale(&mut self, id: ConversationId) {
         if let StaleUsage::Bytes(ids) = &mut self.stale
             && !ids.contains(&id)
         {
@@ -114,12 +114,12 @@ impl Contacts {
     }
 
     /// Returns how many verdicts (decisions on whether to read a conversation) have been computed so far.
-    pub(crate) fn read_evaluations(&self) -> u64 {
+    pub(crate) fn read_evaluation_count(&self) -> u64 {
         self.read_evaluations
     }
 
     /// Re-evaluates which conversations the engine should keep reading from the backend, if anything has
-    /// [changed](Self::on_change), and returns the changes that the caller must apply. If a quota is
+    /// [changed](Self::mark_all_usage_stale), and returns the changes that the caller must apply. If a quota is
     /// currently the limiting factor, also sets a timer for when it next grows.
     pub(crate) fn reevaluate(
         &mut self,
@@ -130,7 +130,7 @@ impl Contacts {
         let mut changes = Vec::new();
         let today = builder.now_ms / DAY_MS;
         if self.tracker.set_day(today) {
-            self.on_change();
+            self.mark_all_usage_stale();
         }
         let entries: Vec<&WatchedConversation> =
             match std::mem::replace(&mut self.stale, StaleUsage::Bytes(Vec::new())) {
@@ -240,14 +240,14 @@ impl Contacts {
 
     /// Returns a conversation's charges (the bytes that it adds to each party's usage), based on the
     /// standings from the last count.
-    pub(crate) fn charges(
+    pub(crate) fn usage_charges(
         &self,
         watched: &WatchedConversation,
         conversation: Option<&Conversation>,
         open: &Notices,
     ) -> Vec<UsageRow> {
-        let notices = open.charges().filter(|(id, ..)| **id == watched.id());
-        self.tracker.charges(
+        let notices = open.bytes_by_author().filter(|(id, ..)| **id == watched.id());
+        self.tracker.usage_charges(
             watched,
             conversation,
             notices.map(|(_, author, bytes)| (author, bytes)),
@@ -275,7 +275,7 @@ impl Contacts {
     /// totals, because it has been loaded and is now counted from memory.
     pub(crate) fn on_loaded(&mut self, charges: &[UsageRow]) {
         self.tracker.update_unloaded_usage(charges, UsageRow::subtract);
-        self.on_change();
+        self.mark_all_usage_stale();
     }
 
     /// Adds a conversation's persisted `charges` (the bytes that it adds to each party's usage) to the
@@ -294,7 +294,7 @@ impl Contacts {
         self.tracker.usage(agent).contact_status
     }
 
-    /// Returns a party's standing. Unlike `contact_status`, this is also correct for a device that is not yet
+    /// Returns a party's contact status. Unlike `contact_status`, this is also correct for a device that is not yet
     /// a member of any watched conversation.
     pub(crate) fn party_status(&self, party: Party) -> ContactStatus {
         self.tracker.party_usage(party).contact_status
@@ -348,7 +348,7 @@ impl Contacts {
 
     /// Returns whether `watched` is an invitation from a known agent that is awaiting the user's decision. It
     /// still counts in that agent's own pool of invitations, not the strangers'.
-    pub(crate) fn is_pending_from_known(&self, watched: &WatchedConversation) -> bool {
+    pub(crate) fn is_invitation_from_contact(&self, watched: &WatchedConversation) -> bool {
         watched.is_from_stranger()
             && self.contact_status(&watched.row().beginner_agent_id) == ContactStatus::Known
     }
@@ -365,7 +365,7 @@ impl Contacts {
     ) -> Option<ConversationId> {
         let is_stranger = pool.is_none();
         for candidate in loaded.into_iter().filter(|candidate| {
-            (candidate.is_from_stranger() && !self.is_pending_from_known(candidate)) == is_stranger
+            (candidate.is_from_stranger() && !self.is_invitation_from_contact(candidate)) == is_stranger
         }) {
             candidates.push(IndexRow {
                 conversation_id: candidate.id(),

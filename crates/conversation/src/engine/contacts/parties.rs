@@ -11,12 +11,12 @@ pub(crate) use crate::store::rows::Party;
 
 /// Maps each device that is a member of a watched conversation to its user.
 #[derive(Debug, Default)]
-pub(super) struct Parties {
-    /// Each device's user. A value is `None` only temporarily, during [`rebuild`](Self::read).
+pub(super) struct DeviceUserMap {
+    /// Each device's user. A value is `None` only temporarily, during [`rebuild`](Self::rebuild).
     users: LiteMap<AgentId, Option<PrincipalId>>,
 }
 
-impl Parties {
+impl DeviceUserMap {
     /// Rebuilds the map from all watched conversations. The local agent remains a party of its own, so that
     /// its posts do not count against its user's quota.
     pub(super) fn rebuild(&mut self, topics: &Topics, local: &AgentId) {

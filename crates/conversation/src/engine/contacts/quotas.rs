@@ -5,21 +5,21 @@
 
 use conclave_crypto::AgentId;
 
-use super::usage::{ContactStatus, UsageTracker, base_bytes, member_bytes};
+use super::usage::{ContactStatus, UsageTracker, bytes_by_member, conversation_overhead_bytes};
 use crate::binding::QuotaFullNotice;
 use crate::engine::io::limits::{GREETING_BYTES_MAX, NEWCOMER_BYTES_MAX, NOTICE_BYTES_PER_PARTY_MAX};
 use crate::engine::io::timing::DAY_MS;
 use crate::engine::io::{AcceptPolicy, IgnoreReason, Policy};
 use crate::engine::notices::{Notices, notice_bytes};
-use crate::engine::protocol::{Conversation, RecordBytes};
+use crate::engine::protocol::{Conversation, RecordSizeEstimate};
 use crate::engine::topics::{ReadStatus, Topics, WatchedConversation};
 use crate::membership::Membership;
 use crate::values::{CONTENT_BYTES_MAX, MEMBERS_MAX, PostIntent};
 
 /// An upper bound on the bytes that one post is charged: the longest possible first post in the largest
 /// possible group.
-const POST_BYTES_MAX: u64 =
-    base_bytes(MEMBERS_MAX, 0) + RecordBytes::estimate(CONTENT_BYTES_MAX, MEMBERS_MAX).unpacked;
+const POST_BYTES_MAX: u64 = conversation_overhead_bytes(MEMBERS_MAX, 0)
+    + RecordSizeEstimate::estimate(CONTENT_BYTES_MAX, MEMBERS_MAX).unpacked;
 
 /// A snapshot of how storage usage compares with the quota limits. If it is unchanged after one conversation
 /// grows, the decisions on whether to read the other conversations still hold.
@@ -174,8 +174,8 @@ impl<'a> Quotas<'a> {
             return None;
         }
         let members = watched.membership().len();
-        let foundation = conversation.map_or(base_bytes(members, 0), |_| 0);
-        let bytes = foundation + RecordBytes::estimate(post.content.as_str().len(), members).unpacked;
+        let foundation = conversation.map_or(conversation_overhead_bytes(members, 0), |_| 0);
+        let bytes = foundation + RecordSizeEstimate::estimate(post.content.as_str().len(), members).unpacked;
         (!self.has_room(watched, conversation, bytes)).then_some(bytes)
     }
 
@@ -200,7 +200,7 @@ impl<'a> Quotas<'a> {
                 .unloaded_usage(party)
                 .map_or(0, |usage| usage.notice_bytes)
         };
-        let own = open.charges().filter(|(_, of, _)| is_same(of, &author));
+        let own = open.bytes_by_author().filter(|(_, of, _)| is_same(of, &author));
         let party_bytes =
             own.map(|(.., bytes)| bytes).sum::<u64>() + unloaded(Some(self.tracker.party(&author))) + bytes;
         if self.policy.sleeps && party_bytes > NOTICE_BYTES_PER_PARTY_MAX {
@@ -220,7 +220,7 @@ impl<'a> Quotas<'a> {
         let strangers = self.tracker.strangers_usage();
         let mut own_bytes = self.tracker.usage(&initiator).unanswered_bytes + bytes;
         let mut all_bytes = strangers.started_bytes.max(strangers.unfinished_bytes) + unloaded(None) + bytes;
-        for (id, of, bytes) in open.charges() {
+        for (id, of, bytes) in open.bytes_by_author() {
             if let Some(other) = topics
                 .get(id)
                 .filter(|other| !self.tracker.has_own_quota(&of, other))
@@ -252,7 +252,7 @@ impl<'a> Quotas<'a> {
         let fits = |used_bytes: u64| own_bytes <= self.stranger_allowance_bytes(used_bytes + more_bytes);
         let moving_bytes = match conversation {
             Some(started) if started.has_started() => return fits(strangers.started_bytes),
-            Some(unfinished) => member_bytes(watched, unfinished)
+            Some(unfinished) => bytes_by_member(watched, unfinished)
                 .map(|(_, bytes)| bytes.unpacked)
                 .sum(),
             None => 0,
@@ -297,7 +297,7 @@ pub(crate) fn verify_quota_full_notice(
     let agent_id = notice
         .verified_signer(conversation.membership())
         .ok_or(IgnoreReason::InvalidNotice)?;
-    if agent_id == *local || notice.records < conversation.records() {
+    if agent_id == *local || notice.records < conversation.record_count() {
         return Err(IgnoreReason::Duplicate);
     }
     Ok(agent_id)

@@ -8,11 +8,11 @@
 use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 use litemap::LiteMap;
 
-use super::parties::{Parties, Party};
+use super::parties::{DeviceUserMap, Party};
 use crate::engine::io::limits::{OWN_BYTES_PER_EARNED_BYTE, QUOTA_GROWTH_DAYS};
 use crate::engine::io::timing::DAY_MS;
 use crate::engine::io::{AcceptPolicy, Policy};
-use crate::engine::protocol::{Conversation, Conversations, RecordBytes};
+use crate::engine::protocol::{Conversation, Conversations, RecordSizeEstimate};
 use crate::engine::topics::{Topics, WatchedConversation};
 use crate::membership::Membership;
 use crate::store::rows::{Consent, UsageRow};
@@ -21,19 +21,19 @@ use crate::values::ConversationId;
 /// Estimates a conversation's stored size excluding its records: three copies of each agent card, and one
 /// vote per member for each re-anchor. Re-anchors are counted because a quorum of strangers can create any
 /// number of them.
-pub(super) const fn base_bytes(members: usize, reanchors: u64) -> u64 {
+pub(super) const fn conversation_overhead_bytes(members: usize, reanchors: u64) -> u64 {
     let members = members as u64;
     2_000 + 2_700 * members + reanchors * (1_000 + 1_800 * members)
 }
 
 /// Iterates over a stored conversation's bytes, paired with the member that is charged for them. The member
-/// that started the conversation also pays for its overhead (`base_bytes`).
-pub(super) fn member_bytes(
+/// that started the conversation also pays for its overhead (`conversation_overhead_bytes`).
+pub(super) fn bytes_by_member(
     watched: &WatchedConversation,
     conversation: &Conversation,
-) -> impl Iterator<Item = (AgentId, RecordBytes)> {
-    let bytes = base_bytes(conversation.membership().len(), conversation.reanchors());
-    let foundation = RecordBytes {
+) -> impl Iterator<Item = (AgentId, RecordSizeEstimate)> {
+    let bytes = conversation_overhead_bytes(conversation.membership().len(), conversation.reanchor_count());
+    let foundation = RecordSizeEstimate {
         packed: bytes,
         unpacked: bytes,
     };
@@ -103,7 +103,7 @@ pub(super) struct UsageTracker {
     sleeps: bool,
     /// The current day, counted from the clock's epoch. Contacts' quotas grow each day.
     today: u64,
-    parties: Parties,
+    parties: DeviceUserMap,
     totals: UsageByParty,
     /// The share of `totals` that comes from conversations that are not loaded, for the parties where that is
     /// known.
@@ -124,7 +124,7 @@ impl UsageTracker {
             contact_bytes: policy.contact_bytes,
             sleeps: policy.sleeps,
             today: 0,
-            parties: Parties::default(),
+            parties: DeviceUserMap::default(),
             totals: LiteMap::new(),
             unloaded: LiteMap::new(),
             charges: LiteMap::new(),
@@ -198,7 +198,7 @@ impl UsageTracker {
     /// verification) instead, as every agent does for strangers. Everyone that such a program replies to
     /// becomes known, and it must reload a conversation on every wake, so it is limited by time and memory
     /// rather than by storage.
-    fn own_quota_bytes(&self, bytes: RecordBytes) -> u64 {
+    fn own_quota_bytes(&self, bytes: RecordSizeEstimate) -> u64 {
         if self.sleeps { bytes.unpacked } else { bytes.packed }
     }
 
@@ -289,13 +289,13 @@ impl UsageTracker {
     }
 
     /// Recomputes the bytes that one conversation adds to each party's usage. Valid only if no watched
-    /// conversation's entry has changed since the last [`recount_all`](Self::count).
+    /// conversation's entry has changed since the last [`recount_all`](Self::recount_all).
     pub(super) fn recount_conversation(
         &mut self,
         watched: &WatchedConversation,
         conversation: &Conversation,
     ) {
-        for (author, _) in member_bytes(watched, conversation) {
+        for (author, _) in bytes_by_member(watched, conversation) {
             self.has_posted.insert(author, true);
         }
         let charges = self.conversation_charges(watched, conversation);
@@ -307,7 +307,7 @@ impl UsageTracker {
 
     /// Returns everything that a watched conversation adds to each party's usage. `notices` gives the size of
     /// each member's open post notices.
-    pub(super) fn charges(
+    pub(super) fn usage_charges(
         &self,
         watched: &WatchedConversation,
         conversation: Option<&Conversation>,
@@ -317,9 +317,9 @@ impl UsageTracker {
             conversation.map_or(Vec::new(), |stored| self.conversation_charges(watched, stored));
         charges.extend(self.contact_status_row(watched));
         for (author, bytes) in notices.filter(|(_, bytes)| *bytes > 0) {
-            charge_entry(&mut charges, Some(self.party(&author))).notice_bytes += bytes;
+            get_or_insert_charge(&mut charges, Some(self.party(&author))).notice_bytes += bytes;
             if self.is_from_stranger(watched) {
-                charge_entry(&mut charges, None).notice_bytes += bytes;
+                get_or_insert_charge(&mut charges, None).notice_bytes += bytes;
             }
         }
         charges
@@ -330,7 +330,7 @@ impl UsageTracker {
     fn contact_status_row(&self, watched: &WatchedConversation) -> Option<UsageRow> {
         let row = watched.row();
         let peer = watched.peer(&self.local_id)?;
-        row.is_decided().then(|| UsageRow {
+        row.is_consent_decided().then(|| UsageRow {
             since_ms: Some(row.created_ms),
             contacts: 1,
             blocked: Vec::from_iter((row.consent == Consent::Blocked).then_some(row.conversation_id)),
@@ -351,14 +351,14 @@ impl UsageTracker {
             .certified_bytes()
             .find(|(author, _)| *author == self.local_id);
         if let (Some(peer), Some((_, bytes))) = (watched.peer(&self.local_id), own) {
-            charge_entry(&mut charges, Some(Party::from_card(peer))).earned_bytes =
+            get_or_insert_charge(&mut charges, Some(Party::from_card(peer))).earned_bytes =
                 self.own_quota_bytes(bytes) / OWN_BYTES_PER_EARNED_BYTE;
         }
         for (author, bytes) in
-            member_bytes(watched, conversation).filter(|(author, _)| *author != self.local_id)
+            bytes_by_member(watched, conversation).filter(|(author, _)| *author != self.local_id)
         {
             if self.has_own_quota(&author, watched) {
-                let charge = charge_entry(&mut charges, Some(self.party(&author)));
+                let charge = get_or_insert_charge(&mut charges, Some(self.party(&author)));
                 charge.used_bytes += self.own_quota_bytes(bytes);
                 // The local user is known without an explicit decision, but its quota also needs a start time
                 // from which to grow.
@@ -368,9 +368,10 @@ impl UsageTracker {
                 continue;
             }
             let bytes = bytes.unpacked;
-            charge_entry(&mut charges, Some(self.party(&row.beginner_agent_id))).unanswered_bytes += bytes;
+            get_or_insert_charge(&mut charges, Some(self.party(&row.beginner_agent_id))).unanswered_bytes +=
+                bytes;
             if self.is_from_stranger(watched) {
-                let strangers = charge_entry(&mut charges, None);
+                let strangers = get_or_insert_charge(&mut charges, None);
                 strangers.since_ms = Some(row.created_ms);
                 if conversation.has_started() {
                     strangers.used_bytes += bytes;
@@ -395,7 +396,7 @@ impl UsageTracker {
     }
 
     /// Adds a conversation's stored charges to the unloaded usage or subtracts them, depending on `change`.
-    /// Call [`recount_all`](Self::count) afterwards.
+    /// Call [`recount_all`](Self::recount_all) afterwards.
     pub(super) fn update_unloaded_usage(
         &mut self,
         charges: &[UsageRow],
@@ -425,7 +426,7 @@ fn apply_charges(totals: &mut UsageByParty, charges: &[UsageRow], change: fn(&mu
 
 /// Returns the row of `charges` that holds the bytes charged to `party`, inserting an empty one if there is
 /// none.
-fn charge_entry(charges: &mut Vec<UsageRow>, party: Option<Party>) -> &mut UsageRow {
+fn get_or_insert_charge(charges: &mut Vec<UsageRow>, party: Option<Party>) -> &mut UsageRow {
     let index = charges
         .iter()
         .position(|charge| charge.party == party)

@@ -10,8 +10,8 @@ use crate::engine::topics::{Topics, WatchedConversation};
 use crate::membership::Membership;
 
 /// A conversation started by a stranger that the user has not admitted, accepted or answered. Under
-/// [`Accept::OnlyChosen`](crate::engine::Accept::OnlyChosen), a known agent's new conversation also counts as
-/// pending.
+/// [`AcceptPolicy::OnlyChosen`](crate::engine::AcceptPolicy::OnlyChosen), a known agent's new conversation
+/// also counts as pending.
 #[derive(Clone, Copy, Debug)]
 pub struct PendingInvitation<'a> {
     /// The conversation's members.
@@ -62,7 +62,7 @@ pub struct ContactView<'a> {
 
 /// Iterates over the watched conversations, excluding strangers' conversations and direct ones with a blocked
 /// agent.
-pub(crate) fn trusted_entries<'a>(
+pub(crate) fn trusted_conversations<'a>(
     local: &LocalAgent,
     topics: &'a Topics,
 ) -> impl Iterator<Item = &'a WatchedConversation> {

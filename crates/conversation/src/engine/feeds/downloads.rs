@@ -13,7 +13,7 @@ use crate::engine::io::limits::{
     STRANGERS_DOWNLOADS,
 };
 use crate::engine::io::{Feed, LeakyBucket};
-use crate::store::rows::{Budget, StoredBucket};
+use crate::store::rows::{StoredBucket, TrafficKind};
 use crate::values::ConversationId;
 
 /// The interval between resuming one paused stranger and the next, so that each one's downloads are counted
@@ -82,8 +82,8 @@ impl DownloadBudgets {
         usage.is_paused |= is_over || (is_scarce && usage.bytes > NEWCOMER_DOWNLOAD_BYTES_MAX);
     }
 
-    /// Returns whether a feed may be read now. If not, it is queued, and [`resume`](Self::resume) returns it
-    /// later.
+    /// Returns whether a feed may be read now. If not, it is queued, and
+    /// [`take_resumable_feeds`](Self::take_resumable_feeds) returns it later.
     pub(super) fn try_admit(&mut self, feed: Feed, payer: DownloadPayer, now_ms: u64) -> bool {
         if self.waiting.contains(&(feed, payer)) {
             return false;
@@ -97,7 +97,7 @@ impl DownloadBudgets {
         false
     }
 
-    /// Like [`try_admit`](Self::admits), but for a feed that has no reader yet. An attacker can register new
+    /// Like [`try_admit`](Self::try_admit), but for a feed that has no reader yet. An attacker can register new
     /// names for free, so while the strangers' shared download budget is exceeded, even a stranger that has
     /// downloaded nothing must queue. Unlike a paused stranger, it does not have to wait for the shared
     /// bucket to drain.
@@ -121,7 +121,7 @@ impl DownloadBudgets {
 
     /// Dequeues and returns the waiting feeds whose payers' buckets have drained. At most one stranger
     /// resumes per call: the one that has waited longest.
-    pub(super) fn resume(&mut self, now_ms: u64) -> Vec<Feed> {
+    pub(super) fn take_resumable_feeds(&mut self, now_ms: u64) -> Vec<Feed> {
         let mut resumed = Vec::new();
         let mut stranger = None;
         for (feed, payer) in std::mem::take(&mut self.waiting) {
@@ -138,7 +138,8 @@ impl DownloadBudgets {
         resumed
     }
 
-    /// Returns when to call [`resume`](Self::resume) next, or `None` if no feed is waiting.
+    /// Returns when to call [`take_resumable_feeds`](Self::take_resumable_feeds) next, or `None` if no feed
+    /// is waiting.
     pub(super) fn resumes_at_ms(&mut self, now_ms: u64) -> Option<u64> {
         let waits = (0..self.waiting.len()).map(|index| self.wait_ms(self.waiting[index].1, now_ms));
         let at_ms = now_ms + waits.min()?;
@@ -147,15 +148,15 @@ impl DownloadBudgets {
     }
 
     /// Appends the levels of all download buckets to `buckets`, so that they can be persisted.
-    pub(super) fn list_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
+    pub(super) fn export_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
         buckets.push(StoredBucket::total(
-            Budget::Downloads,
+            TrafficKind::Downloads,
             self.strangers.wait_ms(0, now_ms),
         ));
         for usage in &mut self.payers {
-            let mut bucket = StoredBucket::total(Budget::Downloads, usage.bucket.wait_ms(0, now_ms));
+            let mut bucket = StoredBucket::total(TrafficKind::Downloads, usage.bucket.wait_ms(0, now_ms));
             match usage.payer {
-                DownloadPayer::Invitations => bucket.budget = Budget::InvitationDownloads,
+                DownloadPayer::Invitations => bucket.budget = TrafficKind::InvitationDownloads,
                 DownloadPayer::Stranger(agent) => bucket.agent_id = Some(agent),
                 DownloadPayer::Conversation(id) => bucket.conversation_id = Some(id),
             }
@@ -167,10 +168,10 @@ impl DownloadBudgets {
     /// budget. Ignores buckets of other budgets.
     pub(super) fn restore(&mut self, stored: &StoredBucket, counted_ms: u64) {
         let payer = match (stored.budget, stored.agent_id, stored.conversation_id) {
-            (Budget::InvitationDownloads, ..) => DownloadPayer::Invitations,
-            (Budget::Downloads, Some(agent), _) => DownloadPayer::Stranger(agent),
-            (Budget::Downloads, _, Some(id)) => DownloadPayer::Conversation(id),
-            (Budget::Downloads, None, None) => {
+            (TrafficKind::InvitationDownloads, ..) => DownloadPayer::Invitations,
+            (TrafficKind::Downloads, Some(agent), _) => DownloadPayer::Stranger(agent),
+            (TrafficKind::Downloads, _, Some(id)) => DownloadPayer::Conversation(id),
+            (TrafficKind::Downloads, None, None) => {
                 self.strangers.add(stored.level_ms, counted_ms);
                 return;
             }
@@ -248,9 +249,12 @@ mod tests {
         assert_eq!(are_read, [true, true, true, true, false, false]);
         assert!(download(&mut downloads, 6, NEWCOMER_DOWNLOAD_BYTES_MAX));
         let at_ms = downloads.resumes_at_ms(0).unwrap();
-        assert_eq!(downloads.resume(at_ms - 2 * RESUME_INTERVAL_MS), []);
-        assert_eq!(downloads.resume(at_ms), [stranger(4).0]);
-        assert_eq!(downloads.resume(at_ms + RESUME_INTERVAL_MS), [stranger(5).0]);
+        assert_eq!(downloads.take_resumable_feeds(at_ms - 2 * RESUME_INTERVAL_MS), []);
+        assert_eq!(downloads.take_resumable_feeds(at_ms), [stranger(4).0]);
+        assert_eq!(
+            downloads.take_resumable_feeds(at_ms + RESUME_INTERVAL_MS),
+            [stranger(5).0]
+        );
         assert_eq!(downloads.resumes_at_ms(at_ms), None);
     }
 

@@ -42,7 +42,7 @@ struct FeedReader {
 
 /// An envelope or message that a reader has already opened, remembered so that duplicates can be dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum OpenedItem {
+pub(crate) enum DedupKey {
     /// An envelope with this nonce.
     Envelope([u8; 12]),
     /// A message with a valid signature and a correct hint. It is tracked separately because any member can
@@ -57,7 +57,7 @@ pub(crate) struct Feeds {
     readers: LiteMap<Feed, FeedReader>,
     next_reader_id: u64,
     /// The most recently opened envelopes and messages, each with its reader's id, oldest first.
-    opened: VecDeque<(u64, OpenedItem)>,
+    opened: VecDeque<(u64, DedupKey)>,
     rate_limiter: StrangerRateLimiter,
     backlog: Backlog,
     downloads: DownloadBudgets,
@@ -93,13 +93,13 @@ impl Feeds {
 
     /// Appends to `buckets` the levels of the leaky buckets that limit downloads and that limit publishing in
     /// strangers' conversations.
-    pub(crate) fn list_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
-        self.downloads.list_buckets(buckets, now_ms);
-        self.rate_limiter.list_buckets(buckets, now_ms);
+    pub(crate) fn export_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
+        self.downloads.export_buckets(buckets, now_ms);
+        self.rate_limiter.export_buckets(buckets, now_ms);
     }
 
-    /// Restores a bucket level saved by `list_buckets` and measured at `counted_ms`. Ignores buckets of other
-    /// budgets.
+    /// Restores a bucket level saved by `export_buckets` and measured at `counted_ms`. Ignores buckets of
+    /// other budgets.
     pub(crate) fn restore_bucket(&mut self, bucket: &StoredBucket, counted_ms: u64) {
         self.downloads.restore(bucket, counted_ms);
         self.rate_limiter.restore(bucket, counted_ms);
@@ -215,7 +215,7 @@ impl Feeds {
 
     /// Handles the timer for resuming paused downloads. Returns the feeds to [`start`](Self::start) again.
     pub(crate) fn resume(&mut self, builder: &mut StepBuilder<'_>) -> Vec<Feed> {
-        let mut feeds = self.downloads.resume(builder.now_ms);
+        let mut feeds = self.downloads.take_resumable_feeds(builder.now_ms);
         // A feed in the backlog is restarted when it leaves the backlog.
         feeds.retain(|feed| !self.is_in_backlog(*feed));
         self.schedule_resume(builder);
@@ -266,12 +266,12 @@ impl Feeds {
     }
 
     /// Returns whether the reader `reader_id` has recently opened this envelope or message.
-    pub(crate) fn has_opened(&self, reader_id: u64, opened: OpenedItem) -> bool {
+    pub(crate) fn is_duplicate(&self, reader_id: u64, opened: DedupKey) -> bool {
         self.opened.contains(&(reader_id, opened))
     }
 
     /// Records that an envelope or message was opened successfully, so that duplicates are dropped.
-    pub(crate) fn on_opened(&mut self, reader_id: u64, opened: OpenedItem) {
+    pub(crate) fn mark_seen(&mut self, reader_id: u64, opened: DedupKey) {
         if self.opened.len() >= REMEMBERED_OPENED_MAX {
             self.opened.pop_front();
         }
@@ -309,7 +309,7 @@ impl Feeds {
         let now_ms = builder.now_ms;
         if !is_in_backlog
             && self.rate_limiter.wait_ms(delivered.feed, now_ms) == 0
-            && self.next_ready(now_ms).is_none()
+            && self.next_ready_feed(now_ms).is_none()
         {
             self.rate_limiter.charge_received(&delivered, now_ms);
             return Some(delivered);
@@ -327,7 +327,7 @@ impl Feeds {
     /// Serves the next feed of the backlog, if the budget allows. Call
     /// [`schedule_backlog`](Self::schedule_backlog) after handling it.
     pub(crate) fn dequeue(&mut self, now_ms: u64) -> Option<DequeuedEnvelope> {
-        let feed = self.next_ready(now_ms)?;
+        let feed = self.next_ready_feed(now_ms)?;
         let dequeued = self.backlog.dequeue(feed)?;
         match &dequeued.envelope {
             Some(delivered) => self.rate_limiter.charge_received(delivered, now_ms),
@@ -336,7 +336,7 @@ impl Feeds {
         Some(dequeued)
     }
 
-    fn next_ready(&mut self, now_ms: u64) -> Option<Feed> {
+    fn next_ready_feed(&mut self, now_ms: u64) -> Option<Feed> {
         self.backlog
             .next_feeds()
             .find(|feed| self.rate_limiter.wait_ms(*feed, now_ms) == 0)
@@ -347,7 +347,7 @@ impl Feeds {
         let waits = self
             .backlog
             .next_feeds()
-            .map(|feed| self.rate_limiter.batched_wait_ms(feed, builder.now_ms));
+            .map(|feed| self.rate_limiter.batch_wait_ms(feed, builder.now_ms));
         if let Some(wait_ms) = waits.min() {
             builder.set_timer(TimerId::Backlog, builder.now_ms + wait_ms);
         }

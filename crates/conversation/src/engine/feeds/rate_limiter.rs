@@ -9,7 +9,7 @@ use crate::engine::io::limits::{
 };
 use crate::engine::io::{DeliveredEnvelope, Feed, LeakyBucket};
 use crate::engine::outbox::{Bundle, MessagePurpose};
-use crate::store::rows::{Budget, StoredBucket};
+use crate::store::rows::{StoredBucket, TrafficKind};
 
 /// Estimated microseconds to handle an envelope, excluding its messages. This is enough to cover an
 /// invitation or a topic signature.
@@ -53,7 +53,7 @@ impl StrangerRateLimiter {
 
     /// Like `wait_ms`, but once the invitation budget is exhausted, waits until a whole batch of invitations
     /// can be opened.
-    pub(super) fn batched_wait_ms(&mut self, feed: Feed, now_ms: u64) -> u64 {
+    pub(super) fn batch_wait_ms(&mut self, feed: Feed, now_ms: u64) -> u64 {
         let wait_ms = self.wait_ms(feed, now_ms);
         let next_ms = self.invitations.wait_ms(INVITATIONS_BURST_MS, now_ms);
         if feed != Feed::Invitations || next_ms == 0 {
@@ -98,11 +98,11 @@ impl StrangerRateLimiter {
 
     /// Appends the levels of the buckets that limit sending to `buckets`. The other buckets drain within
     /// seconds, so they are not worth persisting.
-    pub(super) fn list_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
+    pub(super) fn export_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
         buckets.extend([
-            StoredBucket::total(Budget::StrangersAnswers, self.catch_up.wait_ms(0, now_ms)),
+            StoredBucket::total(TrafficKind::StrangersAnswers, self.catch_up.wait_ms(0, now_ms)),
             StoredBucket::total(
-                Budget::StrangersAnnouncements,
+                TrafficKind::StrangersAnnouncements,
                 self.announcements.wait_ms(0, now_ms),
             ),
         ]);
@@ -110,8 +110,8 @@ impl StrangerRateLimiter {
 
     pub(super) fn restore(&mut self, stored: &StoredBucket, counted_ms: u64) {
         let bucket = match stored.budget {
-            Budget::StrangersAnswers => &mut self.catch_up,
-            Budget::StrangersAnnouncements => &mut self.announcements,
+            TrafficKind::StrangersAnswers => &mut self.catch_up,
+            TrafficKind::StrangersAnnouncements => &mut self.announcements,
             _ => return,
         };
         bucket.add(stored.level_ms, counted_ms);

@@ -4,7 +4,7 @@
 //! Each envelope is scanned only once, so the look-ahead opens at most one message per envelope, whatever a
 //! member publishes.
 
-use crate::binding::{Hint, HintedMessage};
+use crate::binding::{HintedMessage, MessageHint};
 use crate::verification::VerifiedCertifiedRecord;
 
 /// A callback that opens a message, and returns the certified record that it contains, if any.
@@ -24,14 +24,14 @@ pub(crate) struct RecordScanner {
     records: Vec<(u64, VerifiedCertifiedRecord)>,
 }
 
-fn record_hint(record: &VerifiedCertifiedRecord) -> Hint {
-    Hint::Head(*record.record().hash())
+fn record_hint(record: &VerifiedCertifiedRecord) -> MessageHint {
+    MessageHint::Head(*record.record().hash())
 }
 
 impl RecordScanner {
     /// Advances the scan to the feed reader's `position`, discarding the certified records found so far that
     /// the reader has reached or that are now known.
-    pub(crate) fn advance_to(&mut self, position: u64, is_known: &dyn Fn(Hint) -> bool) {
+    pub(crate) fn advance_to(&mut self, position: u64, is_known: &dyn Fn(MessageHint) -> bool) {
         let is_ahead = |at: u64, hint| at > position && !is_known(hint);
         self.position = self.position.max(position);
         self.unopened.take_if(|(at, head)| !is_ahead(*at, head.hint()));

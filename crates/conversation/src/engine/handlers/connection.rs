@@ -76,7 +76,7 @@ impl Engine {
             builder,
         ) {
             watched.on_catch_up_requested(instance);
-            self.save_entry(id, builder);
+            self.save_watched(id, builder);
         }
     }
 

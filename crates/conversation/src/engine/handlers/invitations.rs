@@ -6,8 +6,8 @@ use crate::engine::Engine;
 use crate::engine::contacts::{ContactStatus, Party};
 use crate::engine::io::{Feed, IgnoreReason, StepBuilder, TimerId};
 use crate::engine::protocol::{Conversation, SharedState, can_seal_to_all};
-use crate::engine::topics::{ApplyOutcome, ConversationSetup, InvitationUpdate, WatchedConversation};
-use crate::store::rows::Index;
+use crate::engine::topics::{ConversationSetup, InvitationOutcome, InvitationUpdate, WatchedConversation};
+use crate::store::rows::IndexRange;
 use crate::values::ConversationId;
 
 impl Engine {
@@ -39,7 +39,7 @@ impl Engine {
             self.setup_view(watched),
         )?;
         if self.apply_invitation_update(id, update, builder) {
-            self.save_entry(&id, builder);
+            self.save_watched(&id, builder);
         }
         Ok(())
     }
@@ -49,7 +49,7 @@ impl Engine {
         invitation: &Invitation,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), IgnoreReason> {
-        if !self.may_have_entry(&invitation.conversation_id) {
+        if !self.may_watch(&invitation.conversation_id) {
             return Err(IgnoreReason::Forgotten);
         }
         let (membership, sender) = self
@@ -65,12 +65,12 @@ impl Engine {
         }
         let party = Party::from_card(membership.card(&sender).ok_or(InvitationError::NotAMember)?);
         for pool in self.contacts.invitation_pools(party) {
-            let unloaded = self.unloaded_rows(Index::Invitations(pool));
+            let unloaded = self.unloaded_rows(IndexRange::Invitations(pool));
             let loaded = self.topics.unsigned_invitations(&self.conversations);
             if let Some(oldest) = self.contacts.invitation_to_drop(pool, party, loaded, unloaded) {
                 self.ensure_loaded(&oldest, builder)
                     .map_err(|_| IgnoreReason::UnknownConversation)?;
-                self.delete_entry(oldest, builder);
+                self.delete_watched(oldest, builder);
             }
         }
         let is_known = self.contacts.party_status(party) == ContactStatus::Known;
@@ -80,7 +80,7 @@ impl Engine {
         let setup = ConversationSetup::new(watched, None, self.shared.local_id());
         let update = InvitationUpdate::from_invitation(invitation, sender, is_known, setup);
         self.apply_invitation_update(invitation.conversation_id, update, builder);
-        self.save_entry(&invitation.conversation_id, builder);
+        self.save_watched(&invitation.conversation_id, builder);
         Ok(())
     }
 
@@ -97,13 +97,13 @@ impl Engine {
         };
         let applied = watched.apply_invitation(update);
         self.announcer.schedule_check(id);
-        if let ApplyOutcome::NewSecret { had_topic } = applied {
+        if let InvitationOutcome::NewSecret { had_topic } = applied {
             if had_topic {
                 self.feeds.change_topic(Feed::Conversation(id), builder);
             }
             self.switch_topic(id, builder);
         }
-        applied != ApplyOutcome::Unchanged
+        applied != InvitationOutcome::Unchanged
     }
 
     /// Switches to the topic of a newly received secret: reads it from the start, and proposes the oldest
@@ -130,7 +130,7 @@ impl Engine {
         }
         let watched = self.topics.get_mut(id).ok_or(IgnoreReason::UnknownConversation)?;
         watched.add_signature(signature, &self.shared.local_id())?;
-        self.save_entry(id, builder);
+        self.save_watched(id, builder);
         if let Some((conversation, shared)) = self.update_topic_state(id) {
             conversation.try_stage_and_certify(shared, builder);
         }

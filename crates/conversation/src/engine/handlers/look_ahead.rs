@@ -1,10 +1,10 @@
 //! Lets a member that is behind apply certified records from envelopes that it has not read yet (decision
-//! 0032). Start at `look_ahead`.
+//! 0032). Start at `apply_record_ahead`.
 //!
 //! The look-ahead never advances a cursor. Every envelope is still handled in Router order, but messages
 //! about records that were applied early are then dropped based on their hints.
 
-use crate::binding::{Hint, HintedMessage, TopicContent, TopicKeys};
+use crate::binding::{HintedMessage, MessageHint, TopicContent, TopicKeys};
 use crate::engine::Engine;
 use crate::engine::feeds::RecordScanner;
 use crate::engine::io::limits::{LOOK_AHEAD_BYTES_MAX, LOOK_AHEAD_ENVELOPES_MAX, LOOK_AHEAD_OPENED_MAX};
@@ -18,7 +18,7 @@ impl Engine {
     /// Does nothing in strangers' conversations, because their envelopes are rate-limited and their posts are
     /// counted one at a time. It also does nothing in a lazy engine, whose app may judge a post by its
     /// arrival time, which a record applied early does not have.
-    pub(crate) fn look_ahead(
+    pub(crate) fn apply_record_ahead(
         &mut self,
         delivered: &DeliveredEnvelope,
         unread: &dyn UnreadEnvelopes,
@@ -42,13 +42,13 @@ impl Engine {
             return;
         };
         scanner.advance_to(delivered.position, &|hint| conversation.is_redundant(hint));
-        if !conversation.may_apply_early() {
+        if !conversation.may_apply_without_voting() {
             return;
         }
         let next = |position| unread.peek_after(delivered.reader_id, position);
         self.opened += scan_for_records(scanner, &next, keys, conversation, &mut self.shared) as u64;
         if let Some((record, successor)) = scanner.next_two_records()
-            && conversation.apply_early(record, successor, &mut self.shared, builder)
+            && conversation.apply_without_voting(record, successor, &mut self.shared, builder)
         {
             builder.step.is_behind = true;
             // The record may have exhausted a quota, in which case the delivered envelope must wait.
@@ -77,12 +77,12 @@ fn scan_for_records(
     {
         envelopes += 1;
         bytes += envelope.data.len();
-        let is_new_head = |hint| matches!(hint, Hint::Head(_)) && !conversation.is_redundant(hint);
+        let is_new_head = |hint| matches!(hint, MessageHint::Head(_)) && !conversation.is_redundant(hint);
         let mut messages = decrypt_messages(&envelope, keys).into_iter();
         let head = messages.find(|message| is_new_head(message.hint()));
         scanner.on_scanned(envelope.position, head, &mut |head| {
             opened += 1;
-            conversation.open_certified(head, shared)
+            conversation.open_certified_record(head, shared)
         });
     }
     opened

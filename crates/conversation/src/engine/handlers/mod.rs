@@ -1,4 +1,4 @@
-//! The handlers for the engine's inputs and timers, to which `run` dispatches. Start at `receiving`.
+//! The handlers for the engine's inputs and timers, to which `dispatch` dispatches. Start at `receiving`.
 //!
 //! They are methods of `Engine` with no state of their own. Each passes facts to some of the engine's parts,
 //! and acts on their decisions.
@@ -11,16 +11,15 @@
 //! | `invitations` | invitations, secrets and topic signatures |
 //! | `notices` | post notices and nudges |
 //! | `sends` | the user's posts |
-//! | `choices` | the user's decisions about agents and invitations |
-//! | `forgetting` | the user's deletion of a direct conversation |
+//! | `consent` | the user's decisions about agents and invitations |
+//! | `deletion` | the user's deletion of a direct conversation |
 //! | `publishing` | the start of each publish, and its outcome |
 //! | `connection` | connections to the Router, and its restarts |
-//! | `entries` | a changed entry of `topics`: persists it, and opens or closes its feed |
+//! | `watched_conversations` | a changed entry of `topics`: persists it, and opens or closes its feed |
 
-mod choices;
 mod connection;
-mod entries;
-mod forgetting;
+mod consent;
+mod deletion;
 mod invitations;
 mod look_ahead;
 mod notices;
@@ -28,3 +27,4 @@ mod preview;
 mod publishing;
 mod receiving;
 mod sends;
+mod watched_conversations;

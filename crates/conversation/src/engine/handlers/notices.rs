@@ -75,7 +75,9 @@ impl Engine {
     }
 
     pub(crate) fn has_room_for_notice(&self, post: &PostIntent, now_ms: u64) -> bool {
-        self.notices.count(&post.conversation_id, post.author_agent_id) < UNFINISHED_SENDS_MAX
+        self.notices
+            .count_by_author(&post.conversation_id, post.author_agent_id)
+            < UNFINISHED_SENDS_MAX
             && self
                 .contacts
                 .has_room_for_notice(post, &self.notices, &self.topics, now_ms)
@@ -90,15 +92,19 @@ impl Engine {
             .and_then(|conversation| conversation.unfinished_posts().last());
         if let Some(post) = newest.filter(|_| self.shared.local().router == RouterKind::Backend) {
             self.notices.add_own(post, builder);
-            self.update_dependency(id, builder);
+            self.update_post_dependency(id, builder);
         }
     }
 
     /// Tells a conversation which of its local posts must wait for another member's announced post. This may
     /// release a post, which is then proposed.
-    pub(super) fn update_dependency(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+    pub(super) fn update_post_dependency(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         if let Some(conversation) = self.conversations.get_mut(id) {
-            conversation.set_dependency(self.notices.dependency(conversation), &mut self.shared, builder);
+            conversation.set_dependency(
+                self.notices.post_dependency(conversation),
+                &mut self.shared,
+                builder,
+            );
         }
     }
 
@@ -118,7 +124,7 @@ impl Engine {
                 }
                 ProtocolEvent::Certified(author, post_id) => {
                     verdict = self.notices.on_certified(conversation, author, post_id, builder);
-                    self.update_dependency(&id, builder);
+                    self.update_post_dependency(&id, builder);
                 }
                 ProtocolEvent::NewMessage => self.nudges.on_new_message(id, self.shared.outbox()),
                 ProtocolEvent::MessagesLost => {
@@ -133,7 +139,7 @@ impl Engine {
 
     /// Records that `delivered` has woken the members that are programs, so that they need no further nudge
     /// for a while.
-    pub(super) fn on_sleepers_woken(
+    pub(super) fn on_sleeping_agents_woken(
         &mut self,
         id: ConversationId,
         delivered: &DeliveredEnvelope,
@@ -157,9 +163,9 @@ impl Engine {
         if self.topics.get(id).is_some_and(|watched| self.may_nudge(watched))
             && let (Some(watched), Some(conversation)) =
                 (self.topics.get_mut(id), self.conversations.get_mut(id))
-            && conversation.stall(&self.shared).is_some()
+            && conversation.current_stall(&self.shared).is_some()
         {
-            self.announcer.nudge(watched);
+            self.announcer.schedule_nudge(watched);
             conversation.on_nudge(&mut self.shared, builder);
         }
     }

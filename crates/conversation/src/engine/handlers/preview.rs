@@ -5,7 +5,7 @@
 //! through the normal receive path later.
 
 use super::look_ahead::decrypt_messages;
-use crate::binding::{Hint, HintedMessage};
+use crate::binding::{HintedMessage, MessageHint};
 use crate::engine::Engine;
 use crate::engine::io::limits::{LOOK_AHEAD_BYTES_MAX, LOOK_AHEAD_ENVELOPES_MAX, PREVIEW_OPENED_MAX};
 use crate::engine::io::{DeliveredEnvelope, Feed, StepBuilder};
@@ -73,17 +73,19 @@ impl Engine {
         for envelope in envelopes.iter().rev().take(LOOK_AHEAD_ENVELOPES_MAX) {
             if notices.len() >= PREVIEW_OPENED_MAX
                 || bytes >= LOOK_AHEAD_BYTES_MAX
-                || self.has_read(id, envelope.position)
+                || self.has_read_position(id, envelope.position)
             {
                 break;
             }
             bytes += envelope.data.len();
             for message in decrypt_messages(envelope, keys).into_iter().rev() {
                 match message.hint() {
-                    Hint::Notice(author, post_id) if !self.is_post_known(&id, author, post_id) => {
+                    MessageHint::Notice(author, post_id) if !self.is_post_known(&id, author, post_id) => {
                         notices.push((envelope.position, message));
                     }
-                    Hint::Proposal(_) if !needs_everybody => proposals.push((envelope.position, message)),
+                    MessageHint::Proposal(_) if !needs_everybody => {
+                        proposals.push((envelope.position, message))
+                    }
                     _ => {}
                 }
             }
@@ -123,7 +125,8 @@ impl Engine {
     pub(crate) fn trim_preview(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
         let Feed::Conversation(id) = feed else { return };
         let is_ahead = |(position, post): &&(u64, PostIntent)| {
-            !self.has_read(id, *position) && !self.is_post_known(&id, post.author_agent_id, post.post_id)
+            !self.has_read_position(id, *position)
+                && !self.is_post_known(&id, post.author_agent_id, post.post_id)
         };
         let posts = self.feeds.preview(id);
         if !posts.iter().all(|post| is_ahead(&post)) {
@@ -132,7 +135,7 @@ impl Engine {
         }
     }
 
-    fn has_read(&self, id: ConversationId, position: u64) -> bool {
+    fn has_read_position(&self, id: ConversationId, position: u64) -> bool {
         let cursor = |instance| {
             self.feeds
                 .cursors()

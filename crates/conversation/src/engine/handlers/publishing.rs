@@ -20,7 +20,7 @@ impl Engine {
         let Some(instance) = self.shared.instance() else {
             return;
         };
-        for id in self.announcer.take_to_announce() {
+        for id in self.announcer.take_scheduled_checks() {
             self.publish_announcements(id, instance, builder);
         }
         self.notices
@@ -60,7 +60,7 @@ impl Engine {
     /// conversation with an agent. An agent that has posted to us is certain to read that topic. The
     /// exception is while the first post there is uncertified, because the agent's app may be holding it
     /// back, and a group invitation would be stuck behind it.
-    fn reads_direct_topic(&self, card: &AgentCard, id: &ConversationId) -> bool {
+    fn can_invite_via_direct_topic(&self, card: &AgentCard, id: &ConversationId) -> bool {
         let is_in_the_way = |direct: Membership| {
             let stored = self.conversations.get(direct.conversation_id());
             direct.conversation_id() != id && stored.is_some_and(|conversation| !conversation.has_started())
@@ -81,14 +81,14 @@ impl Engine {
         let NextPublish::New(purpose) = self.shared.outbox().next_publish(id, keys)? else {
             return Some(());
         };
-        let reads_direct = |card: &AgentCard| self.reads_direct_topic(card, id);
+        let reads_direct = |card: &AgentCard| self.can_invite_via_direct_topic(card, id);
         let envelopes = EnvelopeBuilder::new(self.setup_view(watched), self.shared.local(), &reads_direct);
         let mut leading = envelopes.build_bundle_prefix(purpose, keys, builder.randomness);
         let is_paced = self.is_rate_limited(Feed::Conversation(*id));
         let router = self.shared.local().router;
         let outbox = self.shared.outbox();
-        if router == RouterKind::Backend && self.nudges.is_needed(*id, outbox, builder.now_ms) {
-            leading.push(keys.nudge(builder.randomness));
+        if router == RouterKind::Backend && self.nudges.decide_nudge(*id, outbox, builder.now_ms) {
+            leading.push(keys.build_nudge(builder.randomness));
         }
         let push_key = PushKey::derive(&self.shared.local().key, &keys.topic());
         let bundle = self
@@ -134,11 +134,11 @@ impl Engine {
         let due = self
             .topics
             .get_mut(&id)
-            .map(|watched| watched.take_due(is_stored, now_ms));
+            .map(|watched| watched.take_due_announcement(is_stored, now_ms));
         let (Some(due), Some(watched)) = (due, self.topics.get(&id)) else {
             return;
         };
-        let reads_direct = |card: &AgentCard| self.reads_direct_topic(card, &id);
+        let reads_direct = |card: &AgentCard| self.can_invite_via_direct_topic(card, &id);
         let envelopes = EnvelopeBuilder::new(self.setup_view(watched), self.shared.local(), &reads_direct);
         let envelopes = envelopes.build_announcement(&due, builder.randomness);
         if envelopes.is_empty() {
@@ -207,7 +207,7 @@ impl Engine {
             .get_mut(id)
             .is_some_and(WatchedConversation::on_announced)
         {
-            self.save_entry(id, builder);
+            self.save_watched(id, builder);
         }
     }
 
@@ -216,10 +216,10 @@ impl Engine {
     pub(super) fn on_bundle_stored(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         self.shared.outbox_mut().complete_bundle(id, builder);
         self.notices.on_receipt(id, self.shared.outbox(), builder);
-        if self.nudges.is_overdue(*id, builder.now_ms)
+        if self.nudges.decide_late_nudge(*id, builder.now_ms)
             && let Some(watched) = self.topics.get_mut(id)
         {
-            self.announcer.nudge(watched);
+            self.announcer.schedule_nudge(watched);
         }
         if let Some(conversation) = self.conversations.get_mut(id) {
             conversation.rearm_resend_timer(builder);

@@ -4,17 +4,17 @@
 use conclave_crypto::RouterInstanceId;
 
 use crate::binding::{
-    HeadMessage, Hint, HintedMessage, Invitation, QuotaFullNotice, TopicContent, open_invitation,
+    HeadMessage, HintedMessage, Invitation, MessageHint, QuotaFullNotice, TopicContent, open_invitation,
 };
 use crate::engine::Engine;
 use crate::engine::contacts::verify_quota_full_notice;
-use crate::engine::feeds::OpenedItem;
+use crate::engine::dispatch::AffectedConversations;
+use crate::engine::feeds::DedupKey;
 use crate::engine::io::{
-    AcceptPolicy, Arrival, DeliveredEnvelope, Effect, Feed, IgnoreReason, ProgressTime, RouterKind,
+    AcceptPolicy, DeliveredEnvelope, Effect, Feed, IgnoreReason, PostArrival, ProgressTimestamp, RouterKind,
     StepBuilder,
 };
 use crate::engine::protocol::{Conversation, proves_key_used_elsewhere};
-use crate::engine::run::AffectedConversations;
 use crate::engine::topics::WatchedConversation;
 use crate::outer_message::OuterMessage;
 use crate::values::{ConversationId, DirectPacket, Plaintext, PostIntent};
@@ -63,7 +63,7 @@ impl Engine {
     }
 
     /// Handles the backlog timer by processing one envelope from the next stranger's feed.
-    pub(crate) fn serve_backlog(&mut self, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn process_backlog(&mut self, builder: &mut StepBuilder<'_>) {
         if let Some(dequeued) = self.feeds.dequeue(builder.now_ms) {
             if let Some(delivered) = &dequeued.envelope {
                 self.handle_envelope(delivered, builder);
@@ -126,13 +126,13 @@ impl Engine {
             TopicContent::QuotaFull(notice) => self.on_quota_full_notice(id, &notice, builder),
             TopicContent::Head(message) => self.on_head_message(id, message, builder),
             TopicContent::Nudge(_) => {
-                self.on_sleepers_woken(id, delivered, builder);
+                self.on_sleeping_agents_woken(id, delivered, builder);
                 Ok(())
             }
             TopicContent::Invitation(invitation) => self.on_direct_invitation(id, &invitation, builder),
         };
         if self.conversations.get(&id).map(Conversation::progress_token) != progress {
-            builder.step.progress_times.push(ProgressTime {
+            builder.step.progress_times.push(ProgressTimestamp {
                 conversation_id: id,
                 router_ms: delivered.router_ms,
             });
@@ -161,12 +161,12 @@ impl Engine {
     ) -> Result<TopicContent, IgnoreReason> {
         let keys = self.topics.get(id).and_then(WatchedConversation::keys);
         let keys = keys.ok_or(IgnoreReason::UnknownConversation)?;
-        let nonce = OpenedItem::Envelope(keys.read_nonce(&delivered.data)?);
-        if self.feeds.has_opened(delivered.reader_id, nonce) {
+        let nonce = DedupKey::Envelope(keys.read_nonce(&delivered.data)?);
+        if self.feeds.is_duplicate(delivered.reader_id, nonce) {
             return Err(IgnoreReason::KnownNonce);
         }
         let content = keys.open(&delivered.data)?;
-        self.feeds.on_opened(delivered.reader_id, nonce);
+        self.feeds.mark_seen(delivered.reader_id, nonce);
         Ok(TopicContent::parse(&content)?)
     }
 
@@ -263,8 +263,8 @@ impl Engine {
         delivered: &DeliveredEnvelope,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), IgnoreReason> {
-        if let Hint::Notice(author, post_id) = message.hint() {
-            self.on_sleepers_woken(id, delivered, builder);
+        if let MessageHint::Notice(author, post_id) = message.hint() {
+            self.on_sleeping_agents_woken(id, delivered, builder);
             if let Some(taken) = self.skip_known_notice(&id, author, post_id, builder) {
                 return taken;
             }
@@ -283,11 +283,11 @@ impl Engine {
         }
         // Deduplicate only after verification, so that a copy with a false hint or an invalid signature
         // cannot hide the genuine message.
-        let opened = OpenedItem::Message(outer.sender, outer.message_id);
-        if self.feeds.has_opened(delivered.reader_id, opened) {
+        let opened = DedupKey::Message(outer.sender, outer.message_id);
+        if self.feeds.is_duplicate(delivered.reader_id, opened) {
             return Err(IgnoreReason::KnownMessage);
         }
-        self.feeds.on_opened(delivered.reader_id, opened);
+        self.feeds.mark_seen(delivered.reader_id, opened);
         let arrival = self.post_arrival(id, &outer, delivered.router_ms);
         if let Plaintext::Notice(post) = outer.plaintext {
             self.handle_notice(&id, outer.sender, post, builder)?;
@@ -306,15 +306,15 @@ impl Engine {
         // A new proposal is published with a post notice or a nudge, either of which wakes the members that
         // are sleeping programs. Record them as woken now, because that envelope may only arrive in the next
         // batch, after we have decided whether to send a nudge with our signature.
-        if let Hint::Proposal(_) = message.hint() {
-            self.on_sleepers_woken(id, delivered, builder);
+        if let MessageHint::Proposal(_) = message.hint() {
+            self.on_sleeping_agents_woken(id, delivered, builder);
         }
         Ok(())
     }
 
     /// Returns the arrival time of the post in a post notice or a proposal. Returns `None` if the post is
     /// already stored, is our own, or was not sent by its author.
-    fn post_arrival(&self, id: ConversationId, outer: &OuterMessage, router_ms: u64) -> Option<Arrival> {
+    fn post_arrival(&self, id: ConversationId, outer: &OuterMessage, router_ms: u64) -> Option<PostArrival> {
         let post: &PostIntent = match &outer.plaintext {
             Plaintext::Notice(post) => post,
             Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => proposal.action.post_intent(),
@@ -325,7 +325,7 @@ impl Engine {
                 || self.notices.posts(conversation).any(|open| open.intent == post)
         });
         let is_authors = post.author_agent_id == outer.sender && outer.sender != self.shared.local_id();
-        (is_authors && !is_stored).then(|| Arrival {
+        (is_authors && !is_stored).then(|| PostArrival {
             conversation_id: id,
             hash: post.hash(),
             router_ms,
@@ -357,7 +357,7 @@ impl Engine {
 
     /// Checks that the post in a message fits in the quota before it is signed or stored. If it does not, the
     /// conversation is paused until there is space.
-    fn require_room(
+    fn require_quota_for_post(
         &mut self,
         id: &ConversationId,
         plaintext: &Plaintext,
@@ -372,8 +372,8 @@ impl Engine {
         else {
             return Ok(());
         };
-        watched.wait_for_room(bytes);
-        self.contacts.on_change();
+        watched.set_needed_bytes(bytes);
+        self.contacts.mark_all_usage_stale();
         Err(IgnoreReason::NoRoom)
     }
 
@@ -393,7 +393,7 @@ impl Engine {
         {
             return Err(IgnoreReason::RepeatedTooOften);
         }
-        self.require_room(&id, &plaintext, builder.now_ms)?;
+        self.require_quota_for_post(&id, &plaintext, builder.now_ms)?;
         let shared = &mut self.shared;
         if let Some(conversation) = self.conversations.get_mut(&id) {
             return conversation.on_message(sender, plaintext, shared, builder);
@@ -409,7 +409,7 @@ impl Engine {
             && watched.is_contact_only(&shared.local_id())
         {
             watched.on_first_proposal(sender);
-            self.save_entry(&id, builder);
+            self.save_watched(&id, builder);
             return Err(IgnoreReason::NoRoom);
         }
         let membership = watched.membership();

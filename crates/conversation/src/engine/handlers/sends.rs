@@ -180,18 +180,18 @@ impl Engine {
                 }
             }
         }
-        self.prepare_entry(&membership, builder)?;
+        self.prepare_watched_for_send(&membership, builder)?;
         if let Some(conversation) = self.conversations.get_mut(&id) {
             conversation.wake(&mut self.shared, builder);
             conversation.store_post(intent, key, request_id, false, &mut self.shared, builder)?;
-            self.accept(&membership, builder);
+            self.accept_conversation(&membership, builder);
         } else {
             let instance = self.shared.instance().ok_or(SendError::NetworkUnavailable)?;
             let mut conversation = Conversation::for_first_post(&membership, instance, &mut self.shared)?;
             conversation.store_post(intent, key, request_id, true, &mut self.shared, builder)?;
             self.conversations.insert(id, conversation);
-            self.accept(&membership, builder);
-            self.save_entry(&id, builder);
+            self.accept_conversation(&membership, builder);
+            self.save_watched(&id, builder);
             self.request_missing_secret(id, builder);
             self.update_topic_state(&id);
         }
@@ -200,7 +200,7 @@ impl Engine {
         }
         self.create_own_notice(&id, builder);
         if let Some(conversation) = self.conversations.get_mut(&id) {
-            conversation.on_posted(&mut self.shared, builder);
+            conversation.on_own_post_added(&mut self.shared, builder);
         }
         self.reinvite_if_stale(&id, builder.now_ms);
         Ok(())
@@ -208,7 +208,7 @@ impl Engine {
 
     /// Rejects a post to a blocked agent, and drops a pending invitation whose agent cards differ from those
     /// that the host resolved.
-    fn prepare_entry(
+    fn prepare_watched_for_send(
         &mut self,
         membership: &Membership,
         builder: &mut StepBuilder<'_>,
@@ -221,10 +221,10 @@ impl Engine {
             return Err(SendError::Blocked { agent_id });
         }
         if let Some(watched) = watched.filter(|watched| watched.membership().hash() != membership.hash()) {
-            if watched.row().is_decided() || self.conversations.contains_key(&id) {
+            if watched.row().is_consent_decided() || self.conversations.contains_key(&id) {
                 return Err(SendError::MembershipDiffers);
             }
-            self.delete_entry(id, builder);
+            self.delete_watched(id, builder);
         }
         Ok(())
     }

@@ -1,5 +1,5 @@
 //! Reads a conversation's history page by page. `HistoryPlan::new` selects the rows from the in-memory chain,
-//! the shell reads them, and `HistoryPlan::read` verifies them with the same checks as at startup.
+//! the shell reads them, and `HistoryPlan::build_page` verifies them with the same checks as at startup.
 //!
 //! The cost of a page is independent of the history's length, because only its own rows are read and
 //! verified, and recently verified statements are cached. Pages are read from a snapshot, which is just an
@@ -12,7 +12,7 @@ mod test_support;
 use conclave_crypto::AgentId;
 
 use crate::engine::io::Corruption;
-use crate::engine::protocol::stored::{TrustContext, corrupt, require};
+use crate::engine::protocol::stored::{TrustContext, corrupt, require_consistent};
 use crate::engine::protocol::{Chain, ChainItem, Conversation, Conversations};
 use crate::membership::Membership;
 use crate::store::rows::{ConversationStateRow, MembershipRow};
@@ -112,8 +112,8 @@ impl HistorySnapshot {
     fn from_conversation(conversation: &Conversation) -> Self {
         HistorySnapshot {
             end: HistoryCursor {
-                records: conversation.records(),
-                reanchors: conversation.reanchors(),
+                records: conversation.record_count(),
+                reanchors: conversation.reanchor_count(),
             },
             head: conversation.head_record().copied(),
         }
@@ -174,12 +174,12 @@ impl HistoryPlan {
     }
 
     /// Returns the store reads needed to build the page.
-    pub fn reads(&self) -> &[Read] {
+    pub fn store_reads(&self) -> &[Read] {
         &self.reads
     }
 
     /// Builds and verifies the page from the results of its [reads](Self::reads).
-    pub(crate) fn read(
+    pub(crate) fn build_page(
         self,
         rows: &Snapshot,
         conversations: &Conversations,
@@ -198,15 +198,15 @@ impl HistoryPlan {
                 "it does not match the conversation's membership",
             ));
         };
-        require(
+        require_consistent(
             &state,
             state.membership_hash == stored.membership_hash,
             "membership hash mismatch",
         )?;
-        require(
+        require_consistent(
             &state,
             state
-                .records()
+                .record_count()
                 .is_some_and(|records| records >= self.snapshot.end.records),
             "the head is behind the certified records",
         )?;

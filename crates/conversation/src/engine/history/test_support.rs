@@ -7,7 +7,9 @@ use conclave_crypto::{AgentId, EncodedSignedMessage, TrustedKeys, WireVersions};
 
 use crate::certificates::{EvidenceCache, SignerMap};
 use crate::engine::io::Corruption;
-use crate::engine::protocol::stored::{ChainWalk, ConversationBase, TrustContext, load_certified};
+use crate::engine::protocol::stored::{
+    ChainVerifier, ConversationMetadata, TrustContext, load_certified_record,
+};
 use crate::membership::Membership;
 use crate::store::rows::CertifiedRecordRow;
 use crate::store::{Key, Read, Snapshot, Table};
@@ -83,12 +85,12 @@ pub fn read(
         history,
         cache: &mut memory,
     };
-    let foundations = ConversationBase::load(rows, conversation_id, &mut trust)?;
+    let foundations = ConversationMetadata::load(rows, conversation_id, &mut trust)?;
     let mut entries = Vec::new();
-    let mut walk = ChainWalk::start(&foundations);
+    let mut walk = ChainVerifier::start(&foundations);
     for row in rows.with_prefix::<CertifiedRecordRow>(&key)? {
         walk.verify_next_record(&foundations, &row)?;
-        let record = load_certified(
+        let record = load_certified_record(
             rows,
             row.ordinal,
             &row.record_hash,

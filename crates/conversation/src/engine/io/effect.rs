@@ -35,16 +35,16 @@ pub struct Step {
     pub is_behind: bool,
     /// The arrival times of other members' posts that `transitions` store for the first time. Only posts
     /// received directly from their authors are listed.
-    pub arrivals: Vec<Arrival>,
+    pub arrivals: Vec<PostArrival>,
     /// For each conversation in which an envelope moved a post towards certification, the time of the last
     /// such envelope.
-    pub progress_times: Vec<ProgressTime>,
+    pub progress_times: Vec<ProgressTimestamp>,
 }
 
 /// The time at which the Router stored an envelope that caused this member to lock, stage or certify a post.
 /// The wait for the next protocol step is measured from this time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ProgressTime {
+pub struct ProgressTimestamp {
     /// The conversation.
     pub conversation_id: ConversationId,
     /// When the Router stored the envelope, in milliseconds since the epoch on the Router's clock.
@@ -56,7 +56,7 @@ pub struct ProgressTime {
 ///
 /// A post relayed by another member has no arrival time, because that member would control it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Arrival {
+pub struct PostArrival {
     /// The conversation.
     pub conversation_id: ConversationId,
     /// The hash of the post. The post id would be ambiguous, because an author can propose different content
@@ -161,7 +161,7 @@ pub enum DeliveredMessage {
 
 /// The stage that a post has reached, for progress reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stage {
+pub enum ProtocolStage {
     /// The Router has stored the post notice of a local post, so the members can read the post even if the
     /// author now goes offline.
     Sent,
@@ -254,7 +254,7 @@ pub struct RecoveryState {
 
 /// The kind of message that a stalled conversation is waiting for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum WaitingFor {
+pub enum AwaitedMessageKind {
     /// Members' signatures on the action that is locked at the head.
     Signatures,
     /// Members' votes for the record that is staged at the head.
@@ -275,7 +275,7 @@ pub enum WaitingFor {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stall {
     /// The kind of message that is missing.
-    pub waiting_for: WaitingFor,
+    pub waiting_for: AwaitedMessageKind,
     /// The members whose message is missing, sorted by id. An author that has not signed its own proposal is
     /// listed alone.
     pub members: Vec<AgentId>,
@@ -366,7 +366,7 @@ pub enum Effect {
         /// The post's id.
         post_id: PostId,
         /// The stage reached.
-        stage: Stage,
+        stage: ProtocolStage,
     },
     /// A conversation was added to the engine, or its status changed.
     ConversationState {
@@ -409,7 +409,7 @@ pub enum Effect {
         conversation_id: ConversationId,
     },
     /// The engine stopped reading a conversation because a storage quota is exhausted, or has resumed reading
-    /// it. [`Choice::Accept`](super::Choice::Accept) renews the quota. Emitted again whenever the engine
+    /// it. [`ConsentChoice::Accept`](super::ConsentChoice::Accept) renews the quota. Emitted again whenever the engine
     /// opens.
     Quota {
         /// The conversation.

@@ -9,7 +9,7 @@ use crate::values::{Content, ConversationId, DeliveryToken, PostId};
 pub use crate::store::rows::{Feed, SendKey};
 
 /// The time and randomness for handling one input.
-pub struct Context<'a> {
+pub struct StepContext<'a> {
     /// The current time in milliseconds. The clock must continue across restarts, and must not jump backwards
     /// by much.
     pub now_ms: u64,
@@ -36,7 +36,7 @@ pub struct DeliveredEnvelope {
     /// sleeping agents need a nudge to wake them.
     pub stored_ms: u64,
     /// When the Router stored the envelope, on the Router's own clock. The engine only passes it through, in
-    /// an [`Arrival`](super::Arrival) or an `ProgressTime`.
+    /// a [`PostArrival`](super::PostArrival) or a `ProgressTimestamp`.
     pub router_ms: u64,
 }
 
@@ -97,18 +97,18 @@ pub enum TimerId {
     /// The time to persist the invitation feed's cursor, after many envelopes that caused no commit.
     InvitationCursor,
     /// The time to commit the deferred steps. When it fires, the shell calls
-    /// [`Batch::force_commit`](crate::engine::Batch::force_commit).
+    /// [`StepBatch::force_commit`](crate::engine::StepBatch::force_commit).
     Commit,
     /// The time of a lazy engine's next cache tick. When it fires, the shell calls
     /// [`Engine::tick_cache`](crate::engine::Engine::tick_cache).
     CacheTick,
 }
 
-/// The id of one [`Transmit`](super::Transmit). Unique for the engine's lifetime.
+/// The id of one [`PublishAttempt`](super::PublishAttempt). Unique for the engine's lifetime.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AttemptId(pub u64);
 
-/// The result of one [`Transmit`](super::Transmit). It applies to all of its messages.
+/// The result of one [`PublishAttempt`](super::PublishAttempt). It applies to all of its messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SendOutcome {
     /// The Router ordered the messages.

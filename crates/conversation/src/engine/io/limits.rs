@@ -245,8 +245,8 @@ pub const ECHOES_MAX: usize = 1_024;
 /// Their plaintexts take about as much again.
 pub const ECHOES_BYTES_MAX: usize = 2 << 20;
 
-/// Maximum transitions that a [`Batch`](crate::engine::Batch) may defer. A batch with more is committed
-/// immediately.
+/// Maximum transitions that a [`StepBatch`](crate::engine::StepBatch) may defer. A batch with more is
+/// committed immediately.
 pub const DEFERRED_TRANSITIONS_MAX: usize = 256;
 
 /// The number of parties (users or standalone agents) needed to fill all

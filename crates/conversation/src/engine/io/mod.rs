@@ -2,6 +2,7 @@
 //! Start at `Input` and `Step`.
 
 mod cache;
+pub(crate) mod canonical_text;
 mod effect;
 mod error;
 mod ignore_reason;
@@ -11,27 +12,27 @@ pub mod limits;
 mod local_agent;
 mod policy;
 mod step_builder;
-pub(crate) mod text;
 pub mod timing;
-mod unread;
+mod unread_envelopes;
 
 pub use cache::{CacheEvent, CacheInput, ShellState};
 pub use effect::{
-    Arrival, ConversationStatus, DeliveredMessage, Delivery, Effect, ProgressTime, PublishAttempt,
-    RecoveryPhase, RecoveryReason, RecoveryState, SendMode, SentPost, Stage, Stall, Step, WaitingFor,
+    AwaitedMessageKind, ConversationStatus, DeliveredMessage, Delivery, Effect, PostArrival,
+    ProgressTimestamp, ProtocolStage, PublishAttempt, RecoveryPhase, RecoveryReason, RecoveryState, SendMode,
+    SentPost, Stall, Step,
 };
 pub use error::{AcknowledgeError, Corruption, FatalError, OpenError, RouterFault, SendError};
 pub use ignore_reason::IgnoreReason;
 pub use input::{
-    AttemptId, ConsentChoice, Context, DeliveredEnvelope, Feed, Input, ReadId, RequestId, SendKey,
-    SendOutcome, SendRequest, TimerId,
+    AttemptId, ConsentChoice, DeliveredEnvelope, Feed, Input, ReadId, RequestId, SendKey, SendOutcome,
+    SendRequest, StepContext, TimerId,
 };
 pub(crate) use leaky_bucket::LeakyBucket;
 pub use local_agent::{LocalAgent, RouterKind};
 pub use policy::{AcceptPolicy, Policy};
 pub(crate) use step_builder::StepBuilder;
-pub(crate) use unread::NoUnreadEnvelopes;
-pub use unread::UnreadEnvelopes;
+pub(crate) use unread_envelopes::NoUnreadEnvelopes;
+pub use unread_envelopes::UnreadEnvelopes;
 
 /// Increments the counter and returns its previous value.
 pub(crate) fn post_increment(number: &mut u64) -> u64 {

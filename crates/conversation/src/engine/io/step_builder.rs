@@ -5,7 +5,7 @@ use conclave_crypto::Randomness;
 use super::effect::{Effect, SentPost, Step};
 use super::error::SendError;
 use super::ignore_reason::IgnoreReason;
-use super::input::{Context, RequestId, TimerId};
+use super::input::{RequestId, StepContext, TimerId};
 use crate::store::Transition;
 
 /// The step being built for one input, with the current time and the source of randomness.
@@ -16,7 +16,7 @@ pub(crate) struct StepBuilder<'a> {
 }
 
 impl<'a> StepBuilder<'a> {
-    pub(crate) fn new(context: Context<'a>) -> Self {
+    pub(crate) fn new(context: StepContext<'a>) -> Self {
         StepBuilder {
             now_ms: context.now_ms,
             randomness: context.randomness,

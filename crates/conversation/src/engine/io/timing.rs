@@ -27,7 +27,7 @@ pub const RESEND_POSTPONED_MS_MAX: u64 = 20_000;
 /// because a member is flooding the topic.
 pub const PROPOSAL_SLOT_MS_MAX: u64 = 1_000;
 
-/// How long a [`Batch`](crate::engine::Batch) defers a commit that nothing is waiting for.
+/// How long a [`StepBatch`](crate::engine::StepBatch) defers a commit that nothing is waiting for.
 pub const COMMIT_DELAY_MS: u64 = 250;
 
 /// The pause between deleting two pages of a forgotten conversation's records, which lets the shell do other

@@ -10,7 +10,7 @@ use super::cache::CacheEntry;
 use crate::binding::{Invitation, InvitationError};
 use crate::engine::Engine;
 use crate::engine::io::{CacheInput, StepBuilder};
-use crate::store::rows::{Index, SummaryRow};
+use crate::store::rows::{IndexRange, SummaryRow};
 use crate::values::ConversationId;
 
 impl Engine {
@@ -29,7 +29,7 @@ impl Engine {
                         entry.on_use(builder.now_ms);
                     }
                 }
-                self.ensure_index_loaded(Index::Address(&address), builder);
+                self.ensure_index_loaded(IndexRange::Address(&address), builder);
             }
             CacheInput::NewEnvelope { topic, position } => {
                 let is_read = |row: &SummaryRow| {

@@ -11,12 +11,12 @@ use conclave_crypto::AgentCard;
 
 use super::cache::ConversationCache;
 use super::opening::VerifiedRows;
+use crate::engine::dispatch::AffectedConversations;
 use crate::engine::io::{CacheEvent, ConsentChoice, Effect, FatalError, Feed, OpenError, StepBuilder};
 use crate::engine::notices::Notices;
-use crate::engine::run::AffectedConversations;
 use crate::engine::{ContactStatus, Engine};
 use crate::membership::Membership;
-use crate::store::rows::{Index, IndexRow, Party, SummaryRow, UsageRow};
+use crate::store::rows::{IndexRange, IndexRow, Party, SummaryRow, UsageRow};
 use crate::store::transition::PutPage;
 use crate::store::{Read, StoreReader, Table};
 use crate::values::ConversationId;
@@ -108,8 +108,8 @@ impl Engine {
         party: Party,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
-        let mut invitations = self.unloaded_rows(Index::Invitations(None));
-        invitations.extend(self.unloaded_rows(Index::Invitations(Some(party))));
+        let mut invitations = self.unloaded_rows(IndexRange::Invitations(None));
+        invitations.extend(self.unloaded_rows(IndexRange::Invitations(Some(party))));
         invitations.retain(|invitation| invitation.party == Some(party));
         let mut ids = invitations.iter().map(|invitation| &invitation.conversation_id);
         ids.try_for_each(|id| self.ensure_loaded(id, builder))
@@ -117,7 +117,7 @@ impl Engine {
 
     /// Loads the storage usage of the parties that these agents belong to.
     pub(crate) fn ensure_usage_loaded(&mut self, cards: &[AgentCard]) -> Result<(), OpenError> {
-        let read = self.read_usage(self.parties(cards));
+        let read = self.read_usage(self.other_parties(cards));
         self.stop_if_failed(read)
     }
 
@@ -132,14 +132,14 @@ impl Engine {
     }
 
     /// Loads all conversations listed in `index`, skipping corrupt ones.
-    pub(super) fn ensure_index_loaded(&mut self, index: Index<'_>, builder: &mut StepBuilder<'_>) {
+    pub(super) fn ensure_index_loaded(&mut self, index: IndexRange<'_>, builder: &mut StepBuilder<'_>) {
         for row in self.unloaded_rows(index) {
             self.load_if_possible(&row.conversation_id, builder);
         }
     }
 
     /// Loads every conversation and usage row that applying `choice` can change.
-    pub(crate) fn ensure_loaded_for(
+    pub(crate) fn ensure_loaded_for_choice(
         &mut self,
         choice: &ConsentChoice,
         builder: &mut StepBuilder<'_>,
@@ -155,7 +155,7 @@ impl Engine {
                 std::slice::from_ref(card)
             }
         };
-        for party in self.parties(cards) {
+        for party in self.other_parties(cards) {
             for id in self
                 .contacts
                 .unloaded_usage(party)
@@ -186,7 +186,7 @@ impl Engine {
 
     /// Returns the rows of `index` whose conversations are not loaded. Stops the engine if the index cannot
     /// be read.
-    pub(crate) fn unloaded_rows(&mut self, index: Index<'_>) -> Vec<IndexRow> {
+    pub(crate) fn unloaded_rows(&mut self, index: IndexRange<'_>) -> Vec<IndexRow> {
         let rows = self.cache.as_ref().map(|cache| cache.unloaded_rows(index));
         self.stop_if_failed(rows.transpose())
             .ok()
@@ -206,7 +206,7 @@ impl Engine {
         let _ = self.stop_if_failed(read);
     }
 
-    fn parties(&self, cards: &[AgentCard]) -> Vec<Option<Party>> {
+    fn other_parties(&self, cards: &[AgentCard]) -> Vec<Option<Party>> {
         let others = cards
             .iter()
             .filter(|card| card.agent_id() != self.shared.local_id());
@@ -244,7 +244,7 @@ impl Engine {
         let verified = VerifiedRows::load(cache.source(), id, summary.as_ref(), self.shared.local())?;
         let exists = verified.is_some();
         if let (Some(verified), Some(summary)) = (verified, &summary) {
-            self.read_usage(self.parties(verified.watched.membership().cards()))?;
+            self.read_usage(self.other_parties(verified.watched.membership().cards()))?;
             self.insert_verified_rows(verified, builder)?;
             self.contacts.on_loaded(&summary.charges);
         }
@@ -298,7 +298,11 @@ impl Engine {
         builder.step.effects.extend(new.map(Effect::Deliver));
         known.append(deliveries);
         if let Some(conversation) = self.conversations.get_mut(&id) {
-            conversation.set_dependency(self.notices.dependency(conversation), &mut self.shared, builder);
+            conversation.set_dependency(
+                self.notices.post_dependency(conversation),
+                &mut self.shared,
+                builder,
+            );
             if let Some(instance) = self.shared.instance() {
                 let read_from = self.feeds.cursors().instance(Feed::Conversation(id));
                 conversation.suspend(
@@ -330,7 +334,7 @@ impl Engine {
             self.remove_from_memory(id, builder);
         }
         let cards = self.topics.iter().map(|watched| watched.membership().cards());
-        let needed: Vec<_> = cards.flat_map(|cards| self.parties(cards)).collect();
+        let needed: Vec<_> = cards.flat_map(|cards| self.other_parties(cards)).collect();
         self.contacts.retain_usage(&needed);
         self.contacts.recount_all(&self.topics, &self.conversations);
     }

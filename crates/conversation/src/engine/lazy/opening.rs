@@ -11,16 +11,16 @@ use litemap::LiteMap;
 use crate::binding::HintedMessage;
 use crate::certificates::EvidenceCache;
 use crate::engine::Engine;
-use crate::engine::io::{Context, Corruption, Feed, LocalAgent, OpenError, Step};
+use crate::engine::io::{Corruption, Feed, LocalAgent, OpenError, Step, StepContext};
 use crate::engine::outbox::MessagePurpose;
 use crate::engine::protocol::stored::{
-    CompletedPosts, ConversationLoader, TrustContext, VerifiedBy, corrupt, full_page_count, require,
-    stored_ids,
+    CompletedPosts, ConversationLoader, TrustContext, VerificationMethod, corrupt, full_page_count,
+    require_consistent, stored_conversation_ids,
 };
 use crate::engine::protocol::{Conversation, SequenceNumbers};
 use crate::engine::startup::{
-    CONVERSATION_TABLES, Startup, check_outbox_versions, load_next_number, load_pending, load_watched,
-    require_no_orphans,
+    CONVERSATION_TABLES, Startup, check_outbox_versions, load_next_number, load_pending_envelope,
+    load_watched_conversation, require_no_orphans,
 };
 use crate::engine::topics::WatchedConversation;
 use crate::store::rows::{
@@ -58,7 +58,7 @@ impl Engine {
     pub fn open_lazy(
         local: LocalAgent,
         source: Box<dyn StoreReader>,
-        context: Context<'_>,
+        context: StepContext<'_>,
     ) -> Result<(Engine, Step), OpenError> {
         let mut reads = AGENT_TABLES
             .map(|table| Read::Prefix(table, Key::default()))
@@ -120,14 +120,14 @@ impl VerifiedRows {
             }
         };
         check_outbox_versions(&rows, &local.live)?;
-        let ids = stored_ids(&rows)?;
+        let ids = stored_conversation_ids(&rows)?;
         require_no_orphans(&rows, &ids)?;
         let mut memory = EvidenceCache::new(0);
         let mut conversations = LiteMap::new();
         let mut trust = TrustContext::new(local, &mut memory);
         let mut completions = CompletedPosts::without_messages(local.card.agent_id());
         let posts = rows.rows::<PostIntentRow>()?;
-        require(
+        require_consistent(
             summary,
             summary.unfinished == posts.len() as u64,
             "its post count is wrong",
@@ -138,13 +138,13 @@ impl VerifiedRows {
             new_pages = load_chain(source, &mut loader, &mut completions, &mut trust)?;
             conversations.insert(id, loader.finish(&rows, posts, local, &mut trust)?);
         }
-        if summary.records != conversations.get(&id).map(Conversation::records) {
+        if summary.records != conversations.get(&id).map(Conversation::record_count) {
             return Err(corrupt(summary, "its record count is wrong").into());
         }
-        let watched = load_watched(row, &mut conversations, local, &trust)?;
+        let watched = load_watched_conversation(row, &mut conversations, local, &trust)?;
         let mut pending = Vec::new();
         for row in rows.rows::<OutboundRow>()? {
-            let (message, hinted, purpose) = load_pending(&row, local, &mut conversations)?;
+            let (message, hinted, purpose) = load_pending_envelope(&row, local, &mut conversations)?;
             pending.push((row, message, hinted, purpose));
         }
         Ok(Some(VerifiedRows {
@@ -168,7 +168,7 @@ fn load_chain(
     trust: &mut TrustContext<'_>,
 ) -> Result<Vec<RecordPageRow>, OpenError> {
     let id = *loader.membership().conversation_id();
-    let records = loader.records();
+    let records = loader.record_count();
     let mut new_pages = Vec::new();
     for number in 0..records.div_ceil(PAGE_RECORDS) {
         let key = RecordPageRow::key_for(id, number);
@@ -192,7 +192,7 @@ fn load_chain(
         for key in keys {
             facts.extend(loader.append_record(
                 &rows.require_row(&key)?,
-                VerifiedBy::Loader,
+                VerificationMethod::Loader,
                 completions,
                 trust,
             )?);

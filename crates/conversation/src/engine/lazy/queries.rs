@@ -20,7 +20,7 @@ impl Engine {
     /// back by their share of the cache count only if `with_strangers` is set.
     pub fn has_due_work(&self, with_strangers: bool, now_ms: u64) -> bool {
         let cache = self.cache.as_ref();
-        cache.is_some_and(|cache| cache.has_waiting(with_strangers, now_ms))
+        cache.is_some_and(|cache| cache.has_waiting_loads(with_strangers, now_ms))
     }
 
     /// Returns the earliest time at which a conversation is due to be loaded, or 0 while a forgotten
@@ -37,7 +37,7 @@ impl Engine {
             .map_or(Ok(None), ConversationCache::first_due_ms)
     }
 
-    /// Reads one page of an [index](crate::store::rows::Index), starting after the key `after`. Returns about
+    /// Reads one page of an [index](crate::store::rows::IndexRange), starting after the key `after`. Returns about
     /// `rows_max` conversation summaries, and the cursor for the next page.
     ///
     /// # Errors

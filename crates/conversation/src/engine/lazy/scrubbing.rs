@@ -12,11 +12,13 @@ use std::str::FromStr;
 use super::opening::VerifiedRows;
 use crate::certificates::EvidenceCache;
 use crate::engine::Engine;
-use crate::engine::io::{CacheEvent, Context, Effect, FatalError, LocalAgent, OpenError, Step, StepBuilder};
-use crate::engine::protocol::stored::{
-    TrustContext, full_page_count, load_membership, page_reads, require, verify_page,
+use crate::engine::dispatch::AffectedConversations;
+use crate::engine::io::{
+    CacheEvent, Effect, FatalError, LocalAgent, OpenError, Step, StepBuilder, StepContext,
 };
-use crate::engine::run::AffectedConversations;
+use crate::engine::protocol::stored::{
+    TrustContext, full_page_count, load_membership, page_reads, require_consistent, verify_page,
+};
 use crate::membership::Membership;
 use crate::store::rows::{MembershipRow, PAGE_RECORDS, RecordMetadata, RecordPageRow, SummaryRow};
 use crate::store::transition::{DropPage, PutPage};
@@ -62,13 +64,13 @@ impl Engine {
     pub fn scrub(
         &mut self,
         cursor: Option<ScrubCursor>,
-        context: Context<'_>,
+        context: StepContext<'_>,
     ) -> (Step, Option<ScrubCursor>) {
         let mut next = None;
         let step = self.run_step(AffectedConversations::None, context, |engine, builder| {
             let scrubbed = match cursor {
                 Some(cursor) => engine.scrub_at(cursor, builder),
-                None => engine.cursor_after(None),
+                None => engine.scrub_cursor_after(None),
             };
             next = engine.stop_if_failed(scrubbed).ok().flatten();
         });
@@ -86,7 +88,7 @@ impl Engine {
             return Ok(None);
         };
         let Some(summary) = cache.summary(&conversation_id)? else {
-            return self.cursor_after(Some(conversation_id));
+            return self.scrub_cursor_after(Some(conversation_id));
         };
         let source = cache.source();
         let local = self.shared.local();
@@ -130,12 +132,12 @@ impl Engine {
             }
             Err(error) => return Err(error),
         }
-        self.cursor_after(Some(conversation_id))
+        self.scrub_cursor_after(Some(conversation_id))
     }
 
     /// Returns a cursor at the start of the conversation after `id`, or of the first conversation if `id` is
     /// `None`.
-    fn cursor_after(&self, id: Option<ConversationId>) -> Result<Option<ScrubCursor>, OpenError> {
+    fn scrub_cursor_after(&self, id: Option<ConversationId>) -> Result<Option<ScrubCursor>, OpenError> {
         let mut after = Some(id.map_or_else(SummaryRow::prefix, SummaryRow::key_for));
         while let (Some(key), Some(cache)) = (after, &self.cache) {
             let page = cache.source().page(Table::Summaries, &key, 1)?;
@@ -203,7 +205,7 @@ impl Engine {
                         .post_ordinal(facts.author_agent_id, facts.post_id)
                         .is_some()
                 };
-                require(
+                require_consistent(
                     &page,
                     page.records.iter().all(is_known),
                     "a post was missing when it was loaded",
@@ -211,7 +213,7 @@ impl Engine {
             }
             Ok(())
         };
-        match (0..full_page_count(conversation.records())).try_for_each(verify) {
+        match (0..full_page_count(conversation.record_count())).try_for_each(verify) {
             Ok(()) => FatalError::KeyUsedElsewhere,
             Err(error) => FatalError::Unloadable(error),
         }

@@ -1,7 +1,7 @@
 //! Persists the levels of the leaky buckets that rate-limit other agents. Start at `store_buckets`.
 //!
 //! An agent that *sleeps* closes when idle and restarts for each webhook, which must not reset its rate
-//! limits for an attacker. A *level* is the time that a bucket needs to drain. Each `Budget` is one rate
+//! limits for an attacker. A *level* is the time that a bucket needs to drain. Each `TrafficKind` is one rate
 //! limit, which can have a bucket for the total and one for each agent or conversation.
 //!
 //! All levels share one small row. It is only rewritten after a large rise, so an ordinary post causes no
@@ -74,8 +74,8 @@ impl Engine {
             return;
         }
         let mut buckets = Vec::new();
-        self.shared.list_buckets(&mut buckets, builder.now_ms);
-        self.feeds.list_buckets(&mut buckets, builder.now_ms);
+        self.shared.export_buckets(&mut buckets, builder.now_ms);
+        self.feeds.export_buckets(&mut buckets, builder.now_ms);
         if let Some(row) = self.buckets.update_if_changed(buckets, builder.now_ms) {
             builder.commit(PutBuckets { row: row.clone() });
         }
@@ -87,15 +87,16 @@ mod tests {
     use conclave_crypto::AgentId;
 
     use super::*;
-    use crate::store::rows::Budget;
+    use crate::store::rows::TrafficKind;
 
     #[test]
     fn a_flood_of_names_pushes_neither_a_total_nor_a_fuller_bucket_out_of_the_row() {
         let of_agent = |number: u8| StoredBucket {
             agent_id: Some(AgentId::from_bytes([number; 16])),
-            ..StoredBucket::total(Budget::Answers, 10_000 + u64::from(number))
+            ..StoredBucket::total(TrafficKind::Answers, 10_000 + u64::from(number))
         };
-        let totals = [Budget::Answers, Budget::Downloads].map(|budget| StoredBucket::total(budget, 5_000));
+        let totals =
+            [TrafficKind::Answers, TrafficKind::Downloads].map(|budget| StoredBucket::total(budget, 5_000));
         let buckets: Vec<_> = (0..=255).map(of_agent).chain(totals).collect();
         let mut stored = StoredBuckets::default();
         let kept = stored

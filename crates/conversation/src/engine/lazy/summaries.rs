@@ -65,7 +65,7 @@ impl Engine {
         let conversation = self.conversations.get(&id);
         let initiator = membership.card(&watched.row().beginner_agent_id)?;
         let peer = watched.peer(&local_id).map(Party::from_card);
-        let is_invitation = conversation.is_none() && !watched.row().is_decided();
+        let is_invitation = conversation.is_none() && !watched.row().is_consent_decided();
         Some(SummaryRow {
             conversation_id: id,
             address: canonical_address(membership, &local_id)?,
@@ -82,12 +82,12 @@ impl Engine {
                 .map(|keys| base64url::encode(keys.topic().as_bytes())),
             peer,
             payer: (!watched.is_from_stranger()).then(|| peer.unwrap_or(Party::from_card(initiator))),
-            records: conversation.map(|stored| stored.records()),
+            records: conversation.map(|stored| stored.record_count()),
             unfinished: conversation.map_or(0, |stored| stored.view().unfinished as u64),
             is_read: watched.should_read(),
             invitation: is_invitation.then_some(watched.row().watch_sequence),
-            is_known_waiting: self.contacts.is_pending_from_known(watched),
-            charges: self.contacts.charges(watched, conversation, &self.notices),
+            is_known_waiting: self.contacts.is_invitation_from_contact(watched),
+            charges: self.contacts.usage_charges(watched, conversation, &self.notices),
             read_to: ReadPosition::default(),
             due: None,
         })

@@ -9,16 +9,16 @@
 
 use super::cache::{ConversationCache, EvictionInputs, EvictionPressure};
 use crate::engine::Engine;
-use crate::engine::io::{Context, Feed, ShellState, Step, StepBuilder};
-use crate::engine::run::AffectedConversations;
+use crate::engine::dispatch::AffectedConversations;
+use crate::engine::io::{Feed, ShellState, Step, StepBuilder, StepContext};
 use crate::engine::topics::{ReadStatus, WatchedConversation};
 
 impl Engine {
     /// Handles [`TimerId::CacheTick`](crate::engine::TimerId::CacheTick): loads the conversations chosen by
     /// the previous tick, and decides which ones to evict at the end of the batch.
-    pub fn tick_cache(&mut self, shell: &dyn ShellState, context: Context<'_>) -> Step {
+    pub fn tick_cache(&mut self, shell: &dyn ShellState, context: StepContext<'_>) -> Step {
         self.run_step(AffectedConversations::None, context, |engine, builder| {
-            engine.clear_stable_tries(builder);
+            engine.clear_stable_load_attempts(builder);
             engine.plan_evictions(shell, builder.now_ms);
             for id in engine
                 .cache
@@ -41,7 +41,7 @@ impl Engine {
 
     /// Stops reading all feeds, and evicts every conversation at the end of the batch. Once that batch is
     /// committed, [`first_due_ms`](Self::first_due_ms) returns when to reopen the engine.
-    pub fn unload_all(&mut self, shell: &dyn ShellState, context: Context<'_>) -> Step {
+    pub fn unload_all(&mut self, shell: &dyn ShellState, context: StepContext<'_>) -> Step {
         self.run_step(AffectedConversations::None, context, |engine, builder| {
             let Some(cache) = &mut engine.cache else {
                 return;
@@ -70,7 +70,7 @@ impl Engine {
 
     /// Clears the crash-loop counter (`tries`) of each conversation that has been loaded for a while without
     /// a crash.
-    fn clear_stable_tries(&mut self, builder: &mut StepBuilder<'_>) {
+    fn clear_stable_load_attempts(&mut self, builder: &mut StepBuilder<'_>) {
         for id in self
             .cache
             .as_ref()
@@ -79,7 +79,7 @@ impl Engine {
         {
             if self
                 .cache_entry(&id)
-                .is_some_and(|entry| entry.clear_tries_if_stable(builder.now_ms))
+                .is_some_and(|entry| entry.clear_load_attempts_if_stable(builder.now_ms))
             {
                 self.store_summary(id, builder);
             }
@@ -120,8 +120,9 @@ impl Engine {
                 .reader_id(feed)
                 .is_some_and(|reader_id| shell.is_caught_up(reader_id));
         let instance = self.shared.instance().filter(|_| is_at_head);
-        let is_waiting = conversation
-            .is_some_and(|stored| stored.view().unfinished > 0 || stored.stall(&self.shared).is_some());
+        let is_waiting = conversation.is_some_and(|stored| {
+            stored.view().unfinished > 0 || stored.current_stall(&self.shared).is_some()
+        });
         EvictionInputs {
             is_pinned: conversation.is_some_and(|stored| {
                 stored.item_counts().responses > 0

@@ -1,21 +1,21 @@
 //! One conversation's open post notices, in the order in which this store first saw them. Start at
-//! `NoticeList::dependency`.
+//! `NoticeList::post_dependency`.
 
 use conclave_crypto::AgentId;
 use litemap::LiteMap;
 
 use super::notice::{Notice, NoticeState, notice_bytes};
 use crate::engine::io::limits::QUEUED_NOTICES_MAX;
-use crate::engine::io::{Effect, Stage, StepBuilder};
+use crate::engine::io::{Effect, ProtocolStage, StepBuilder};
 use crate::engine::outbox::Outbox;
-use crate::engine::protocol::{Conversation, Dependency, SharedState};
+use crate::engine::protocol::{Conversation, PostDependency, SharedState};
 use crate::store::transition::{CloseNotice, PutNotice};
 use crate::values::{ConversationId, PostId, PostIntent, PostIntentHash};
 
 /// A post that is announced but not yet certified. **Do not act on it**: it can still change, and may never
 /// be certified.
 #[derive(Clone, Copy, Debug)]
-pub struct OpenPost<'a> {
+pub struct AnnouncedPost<'a> {
     /// The post, written by the local agent or by another member.
     pub intent: &'a PostIntent,
     /// Whether the Router has stored the post's notice.
@@ -62,7 +62,7 @@ impl NoticeList {
             .position(|notice| notice.is_for_post(author, post_id))
     }
 
-    pub(super) fn count(&self, author: AgentId) -> usize {
+    pub(super) fn count_by_author(&self, author: AgentId) -> usize {
         self.notices
             .iter()
             .filter(|notice| notice.author == author)
@@ -75,14 +75,17 @@ impl NoticeList {
         self.notices.iter().filter(is_queued).count()
     }
 
-    pub(super) fn charges(&self) -> impl Iterator<Item = (AgentId, u64)> {
+    pub(super) fn bytes_by_author(&self) -> impl Iterator<Item = (AgentId, u64)> {
         self.bytes.iter().map(|(author, bytes)| (*author, *bytes))
     }
 
-    pub(super) fn posts<'a>(&'a self, conversation: &'a Conversation) -> impl Iterator<Item = OpenPost<'a>> {
+    pub(super) fn posts<'a>(
+        &'a self,
+        conversation: &'a Conversation,
+    ) -> impl Iterator<Item = AnnouncedPost<'a>> {
         self.notices.iter().filter_map(|notice| {
             let own = || conversation.unfinished_post(notice.post_id);
-            Some(OpenPost {
+            Some(AnnouncedPost {
                 intent: notice.received_post().or_else(own)?,
                 is_sent: matches!(notice.state, NoticeState::Sent | NoticeState::Received { .. }),
             })
@@ -94,11 +97,11 @@ impl NoticeList {
     /// question that it answers.
     ///
     /// A post only waits for posts that existed before it, so the rule cannot deadlock.
-    pub(super) fn dependency(&self) -> Option<Dependency> {
+    pub(super) fn post_dependency(&self) -> Option<PostDependency> {
         let mut notices = self.notices.iter();
         let earlier = notices.find(|notice| notice.delays_later_posts())?;
         let own = notices.find(|notice| notice.received_post().is_none())?;
-        Some(Dependency {
+        Some(PostDependency {
             post_id: own.post_id,
             behind: earlier.author,
         })
@@ -118,7 +121,7 @@ impl NoticeList {
         builder: &mut StepBuilder<'_>,
     ) {
         let notice = make(self.notices.last().map_or(0, |last| last.sequence + 1), post);
-        store(self.id, &notice, builder);
+        store_notice(self.id, &notice, builder);
         self.push(notice);
     }
 
@@ -155,7 +158,7 @@ impl NoticeList {
             return NoticeMatch::Matches;
         };
         let corrected = Notice::new_received(self.remove(index).sequence, locked);
-        store(self.id, &corrected, builder);
+        store_notice(self.id, &corrected, builder);
         self.insert(index, corrected);
         NoticeMatch::Differs
     }
@@ -197,7 +200,7 @@ impl NoticeList {
             if let NoticeState::Received { is_passed_over, .. } = &mut notice.state
                 && !std::mem::replace(is_passed_over, true)
             {
-                store(self.id, notice, builder);
+                store_notice(self.id, notice, builder);
             }
         }
     }
@@ -212,7 +215,7 @@ impl NoticeList {
             };
             if has_left {
                 notice.state = NoticeState::Due;
-                store(self.id, notice, builder);
+                store_notice(self.id, notice, builder);
             }
         }
     }
@@ -230,12 +233,13 @@ impl NoticeList {
         for notice in due.by_ref().take(room) {
             notice.state = NoticeState::Queued(shared.outbox().next_sequence());
             conversation.announce_post(notice.post_id, shared, builder);
-            store(self.id, notice, builder);
+            store_notice(self.id, notice, builder);
         }
         due.next().is_some()
     }
 
-    /// Marks the queued notices that have left the outbox as sent, and reports `Stage::Sent` for their posts.
+    /// Marks the queued notices that have left the outbox as sent, and reports `ProtocolStage::Sent` for
+    /// their posts.
     pub(super) fn on_receipt(&mut self, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
         for notice in &mut self.notices {
             if matches!(notice.state, NoticeState::Queued(number) if !outbox.is_pending(&self.id, number)) {
@@ -244,14 +248,14 @@ impl NoticeList {
                     conversation_id: self.id,
                     author_agent_id: notice.author,
                     post_id: notice.post_id,
-                    stage: Stage::Sent,
+                    stage: ProtocolStage::Sent,
                 });
             }
         }
     }
 }
 
-fn store(id: ConversationId, notice: &Notice, builder: &mut StepBuilder<'_>) {
+fn store_notice(id: ConversationId, notice: &Notice, builder: &mut StepBuilder<'_>) {
     builder.commit(PutNotice {
         notice: notice.to_row(id),
     });

@@ -21,12 +21,12 @@ use self::notice::Notice;
 use crate::engine::io::{Corruption, StepBuilder};
 use crate::engine::outbox::Outbox;
 use crate::engine::protocol::stored::corrupt;
-use crate::engine::protocol::{Conversation, Conversations, Dependency, SharedState};
+use crate::engine::protocol::{Conversation, Conversations, PostDependency, SharedState};
 use crate::store::rows::NoticeRow;
 use crate::values::{ConversationId, PostId, PostIntent};
 
+pub use self::list::AnnouncedPost;
 pub(crate) use self::list::NoticeMatch;
-pub use self::list::OpenPost;
 pub(crate) use self::notice::notice_bytes;
 
 /// The open post notices (posts that are announced but not yet certified) of all conversations.
@@ -56,7 +56,7 @@ impl Notices {
             }
             let notice = Notice::load(&row, conversation, shared)?;
             if notice.is_due() {
-                notices.mark_due(id);
+                notices.mark_unsent(id);
             }
             notices.list_mut(id).push(notice);
         }
@@ -83,19 +83,25 @@ impl Notices {
     }
 
     /// Counts an author's open notices in one conversation.
-    pub(crate) fn count(&self, id: &ConversationId, author: AgentId) -> usize {
-        self.lists.get(id).map_or(0, |list| list.count(author))
+    pub(crate) fn count_by_author(&self, id: &ConversationId, author: AgentId) -> usize {
+        self.lists.get(id).map_or(0, |list| list.count_by_author(author))
     }
 
     /// Returns the estimated stored bytes of open post notices for each conversation and remote author.
-    pub(crate) fn charges(&self) -> impl Iterator<Item = (&ConversationId, AgentId, u64)> {
+    pub(crate) fn bytes_by_author(&self) -> impl Iterator<Item = (&ConversationId, AgentId, u64)> {
         let lists = self.lists.iter();
-        lists.flat_map(|(id, list)| list.charges().map(move |(author, bytes)| (id, author, bytes)))
+        lists.flat_map(|(id, list)| {
+            list.bytes_by_author()
+                .map(move |(author, bytes)| (id, author, bytes))
+        })
     }
 
     /// Returns a conversation's announced but uncertified posts, in the order in which this store first saw
     /// them.
-    pub(crate) fn posts<'a>(&'a self, conversation: &'a Conversation) -> impl Iterator<Item = OpenPost<'a>> {
+    pub(crate) fn posts<'a>(
+        &'a self,
+        conversation: &'a Conversation,
+    ) -> impl Iterator<Item = AnnouncedPost<'a>> {
         let list = self.lists.get(conversation.membership().conversation_id());
         list.into_iter().flat_map(|list| list.posts(conversation))
     }
@@ -104,18 +110,18 @@ impl Notices {
     ///
     /// This only applies to conversations whose quorum includes every member. A larger group can continue
     /// without an absent author, whose notice would otherwise block it.
-    pub(crate) fn dependency(&self, conversation: &Conversation) -> Option<Dependency> {
+    pub(crate) fn post_dependency(&self, conversation: &Conversation) -> Option<PostDependency> {
         let membership = conversation.membership();
         let needs_everybody = membership.is_quorum_unanimous();
         let list = self.lists.get(membership.conversation_id());
-        list.filter(|_| needs_everybody)?.dependency()
+        list.filter(|_| needs_everybody)?.post_dependency()
     }
 
-    /// Stores the notice of a new local post. [`enqueue_unsent`](Self::queue) sends it.
+    /// Stores the notice of a new local post. [`enqueue_unsent`](Self::enqueue_unsent) sends it.
     pub(crate) fn add_own(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) {
         self.list_mut(post.conversation_id)
             .add(Notice::new_own, post, builder);
-        self.mark_due(post.conversation_id);
+        self.mark_unsent(post.conversation_id);
     }
 
     /// Stores another member's verified notice.
@@ -161,11 +167,11 @@ impl Notices {
     ) {
         if let Some(list) = self.lists.get_mut(&id) {
             list.schedule_resend(outbox, builder);
-            self.mark_due(id);
+            self.mark_unsent(id);
         }
     }
 
-    /// Reports `Stage::Sent` for the local posts whose notices the Router has just stored.
+    /// Reports `ProtocolStage::Sent` for the local posts whose notices the Router has just stored.
     pub(crate) fn on_receipt(&mut self, id: &ConversationId, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
         if let Some(list) = self.lists.get_mut(id) {
             list.on_receipt(outbox, builder);
@@ -189,12 +195,12 @@ impl Notices {
     }
 
     /// Returns whether the conversation may have a local post notice waiting to be added to the outbox.
-    pub(crate) fn is_due(&self, id: &ConversationId) -> bool {
+    pub(crate) fn may_have_unsent(&self, id: &ConversationId) -> bool {
         self.due.contains(id)
     }
 
-    fn mark_due(&mut self, id: ConversationId) {
-        if !self.is_due(&id) {
+    fn mark_unsent(&mut self, id: ConversationId) {
+        if !self.may_have_unsent(&id) {
             self.due.push(id);
         }
     }

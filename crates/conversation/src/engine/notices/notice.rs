@@ -3,8 +3,8 @@
 use conclave_crypto::AgentId;
 
 use crate::engine::io::Corruption;
-use crate::engine::io::text::to_canonical_text;
-use crate::engine::protocol::stored::{corrupt, require};
+use crate::engine::io::canonical_text::to_canonical_text;
+use crate::engine::protocol::stored::{corrupt, require_consistent};
 use crate::engine::protocol::{Conversation, SharedState};
 use crate::store::rows::NoticeRow;
 use crate::values::{ClosedValue, ConversationId, PostId, PostIntent};
@@ -29,7 +29,7 @@ pub(super) enum NoticeState {
     Received {
         post: Box<PostIntent>,
         /// Whether this notice no longer holds back local posts, because its author had a later post
-        /// certified first. See `List::close`.
+        /// certified first. See `NoticeList::close`.
         is_passed_over: bool,
     },
 }
@@ -74,11 +74,11 @@ impl Notice {
         let post_id = row.post_id;
         let membership = conversation.membership();
         let is_open = conversation.post_ordinal(author, post_id).is_none();
-        require(row, is_open, "the post is already certified")?;
+        require_consistent(row, is_open, "the post is already certified")?;
         let state = match (&row.canonical_intent, row.outbound_sequence) {
             (None, number) if author == shared.local_id() => {
                 let is_bound = conversation.unfinished_post(post_id).is_some();
-                require(row, is_bound, "the local post is missing")?;
+                require_consistent(row, is_bound, "the local post is missing")?;
                 match number {
                     None => NoticeState::Due,
                     Some(number) if shared.outbox().is_pending(&row.conversation_id, number) => {
@@ -92,7 +92,7 @@ impl Notice {
                     .map_err(|error| corrupt(row, error))?;
                 verify_intent(&post, membership).map_err(|error| corrupt(row, error))?;
                 let is_named = (post.author_agent_id, post.post_id) == (author, post_id);
-                require(row, is_named, "the text belongs to another post")?;
+                require_consistent(row, is_named, "the text belongs to another post")?;
                 NoticeState::Received {
                     post: Box::new(post),
                     is_passed_over: row.is_passed_over,

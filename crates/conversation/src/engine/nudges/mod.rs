@@ -1,5 +1,5 @@
 //! Decides which publishes include a *nudge*, an empty envelope that wakes sleeping agents (decision 0060).
-//! Start at `Nudges::is_needed`.
+//! Start at `Nudges::decide_nudge`.
 //!
 //! A post notice wakes every member once. But a person may sign days later, and a sleeping agent must then
 //! wake again to vote. An agent that wakes resends its unfinished messages, and if those carried nudges, two
@@ -60,7 +60,7 @@ impl Nudges {
     /// far in the future indicates a wrong clock, and is ignored.
     pub(crate) fn on_woken(&mut self, id: ConversationId, stored_ms: u64, now_ms: u64) {
         if stored_ms.abs_diff(now_ms) < AWAKE_MS {
-            let topic = self.topic(id);
+            let topic = self.topic_state_mut(id);
             topic.woken_ms = Some(stored_ms.min(now_ms));
         }
     }
@@ -68,14 +68,14 @@ impl Nudges {
     /// Records that the outbox contains a new proposal, signature or vote from the local agent, as opposed to
     /// a resend.
     pub(crate) fn on_new_message(&mut self, id: ConversationId, outbox: &Outbox) {
-        let topic = self.topic(id);
+        let topic = self.topic_state_mut(id);
         (topic.new_below, topic.repeats) = (outbox.next_sequence(), 0);
     }
 
     /// Decides whether a conversation's next bundle of messages includes a nudge to wake sleeping agents.
-    pub(crate) fn is_needed(&mut self, id: ConversationId, outbox: &Outbox, now_ms: u64) -> bool {
+    pub(crate) fn decide_nudge(&mut self, id: ConversationId, outbox: &Outbox, now_ms: u64) -> bool {
         let sleeps = self.sleeps;
-        let topic = self.topic(id);
+        let topic = self.topic_state_mut(id);
         topic.skipped_ms = None;
         if outbox.has_notice(&id) {
             return false;
@@ -100,8 +100,8 @@ impl Nudges {
     /// Decides whether to send a nudge after a bundle that the Router has just stored. One is needed if the
     /// bundle omitted its nudge because the agents were awake, but took so long that they may have gone back
     /// to sleep.
-    pub(crate) fn is_overdue(&mut self, id: ConversationId, now_ms: u64) -> bool {
-        let topic = self.topic(id);
+    pub(crate) fn decide_late_nudge(&mut self, id: ConversationId, now_ms: u64) -> bool {
+        let topic = self.topic_state_mut(id);
         let is_late = topic
             .skipped_ms
             .take()
@@ -118,7 +118,7 @@ impl Nudges {
         self.topics.remove(id);
     }
 
-    fn topic(&mut self, id: ConversationId) -> &mut TopicNudgeState {
+    fn topic_state_mut(&mut self, id: ConversationId) -> &mut TopicNudgeState {
         self.topics.entry(id).or_insert(TopicNudgeState {
             woken_ms: None,
             new_below: self.restored_below,

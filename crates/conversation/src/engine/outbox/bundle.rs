@@ -32,9 +32,9 @@ impl Bundle {
         router: RouterKind,
     ) -> Option<Self> {
         let (first, others) = ready.split_first()?;
-        let mut bytes = total_bytes(&envelopes) + first.hinted().published_bytes_max();
+        let mut bytes = total_bytes(&envelopes) + first.hinted_message().published_bytes_max();
         let joins = |next: &&&OutboxMessage| {
-            bytes += next.hinted().published_bytes_max();
+            bytes += next.hinted_message().published_bytes_max();
             router == RouterKind::Backend
                 && next.can_bundle_with(first)
                 // The send mode (`initial` or `retry`) applies to every message in a publish.
@@ -45,11 +45,11 @@ impl Bundle {
         let mut envelope_indexes = Vec::new();
         for run in messages.chunk_by(|one, next| one.shares_envelope() && next.shares_envelope()) {
             envelope_indexes.resize(envelope_indexes.len() + run.len(), envelopes.len());
-            let content = HintedMessage::encode_all(run.iter().map(|message| message.hinted()));
+            let content = HintedMessage::encode_all(run.iter().map(|message| message.hinted_message()));
             let epoch = run.iter().map(|message| message.epoch()).max();
             envelopes.push(match run[0].purpose() {
                 MessagePurpose::Notice => keys.publication_with_push(&content, push_key),
-                _ => keys.publication(epoch.unwrap_or(Epoch::NONE), &content),
+                _ => keys.seal_publication(epoch.unwrap_or(Epoch::NONE), &content),
             });
         }
         Some(Bundle {
@@ -97,7 +97,7 @@ fn total_bytes(envelopes: &[Publication]) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::binding::{FRAME_BYTES_MAX, Hint};
+    use crate::binding::{FRAME_BYTES_MAX, MessageHint};
     use crate::engine::io::limits::{BUNDLE_MESSAGES_MAX, SHARING_MESSAGE_BYTES_MAX};
     use crate::test_support::{Agent, Conversation};
     use crate::values::ActionHash;
@@ -105,7 +105,7 @@ mod tests {
     fn message(form_bytes: usize) -> OutboxMessage {
         let action = ActionHash::from_bytes([1; 32]);
         let signed = Conversation::new(2).action_signature(0, action).encoded().clone();
-        let hinted = HintedMessage::new(Hint::Signature(action), vec![0; form_bytes]);
+        let hinted = HintedMessage::new(MessageHint::Signature(action), vec![0; form_bytes]);
         OutboxMessage::new(
             0,
             signed.clone(),
@@ -125,7 +125,7 @@ mod tests {
     #[test]
     fn a_bundle_stops_at_its_size_limit_but_the_first_message_always_goes() {
         let message = message(500);
-        let each = message.hinted().published_bytes_max();
+        let each = message.hinted_message().published_bytes_max();
         for (room, envelope_indexes) in [(0, &[1][..]), (2 * each - 1, &[1]), (2 * each, &[1, 1])] {
             let filler = Publication::new(Vec::new(), vec![0; BUNDLE_BYTES_MAX - room]);
             assert_eq!(
@@ -140,7 +140,7 @@ mod tests {
         let [short, long] = [0, 1].map(|more| message(SHARING_MESSAGE_BYTES_MAX + more));
         let bundle = cut(Vec::new(), &[&short, &short, &long, &long, &short]);
         assert_eq!(bundle.envelope_indexes, [0, 0, 1, 2, 3]);
-        assert!(bundle.envelopes[1].data.len() <= long.hinted().published_bytes_max());
+        assert!(bundle.envelopes[1].data.len() <= long.hinted_message().published_bytes_max());
         let fullest = cut(Vec::new(), &[&short; BUNDLE_MESSAGES_MAX]);
         assert!(fullest.envelopes.len() == 1 && fullest.bytes() <= FRAME_BYTES_MAX);
     }

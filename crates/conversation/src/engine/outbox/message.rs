@@ -2,10 +2,10 @@
 
 use conclave_crypto::{AgentId, EncodedSignedMessage, MessageId};
 
-use super::echoes::Echo;
-use crate::binding::{Epoch, Hint, HintedMessage};
+use super::echo_cache::EchoEntry;
+use crate::binding::{Epoch, HintedMessage, MessageHint};
+use crate::engine::io::canonical_text::message_text;
 use crate::engine::io::limits::SHARING_MESSAGE_BYTES_MAX;
-use crate::engine::io::text::message_text;
 use crate::outer_message::OuterMessage;
 use crate::store::rows::{OutboundRow, OutboundState};
 use crate::values::{ConversationId, Plaintext};
@@ -54,7 +54,10 @@ impl OutboxMessage {
     ) -> Self {
         // We already have any record or post that we send, so when this message is read back from the topic,
         // its hint (an unsigned label) is enough to drop it without decrypting it.
-        let is_known = matches!(hinted.hint(), Hint::Copy(_) | Hint::Head(_) | Hint::Notice(..));
+        let is_known = matches!(
+            hinted.hint(),
+            MessageHint::Copy(_) | MessageHint::Head(_) | MessageHint::Notice(..)
+        );
         OutboxMessage {
             sequence,
             signed,
@@ -94,11 +97,11 @@ impl OutboxMessage {
         self.signed.message_id()
     }
 
-    pub(super) fn signed(&self) -> &EncodedSignedMessage {
+    pub(super) fn signed_message(&self) -> &EncodedSignedMessage {
         &self.signed
     }
 
-    pub(super) fn hinted(&self) -> &HintedMessage {
+    pub(super) fn hinted_message(&self) -> &HintedMessage {
         &self.hinted
     }
 
@@ -145,14 +148,14 @@ impl OutboxMessage {
     }
 
     /// Takes the message's entry for the echo cache. Returns `Some` at most once.
-    pub(super) fn take_echo(&mut self) -> Option<Echo> {
+    pub(super) fn take_echo(&mut self) -> Option<EchoEntry> {
         let opened = OuterMessage {
             plaintext: self.plaintext.take()?,
             sender: self.signed.sender(),
             message_id: self.id(),
         };
         let published = self.hinted.clone();
-        Some(Echo { published, opened })
+        Some(EchoEntry { published, opened })
     }
 
     /// Builds the message's row, exactly as stored.

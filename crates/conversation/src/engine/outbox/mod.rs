@@ -3,23 +3,23 @@
 //!
 //! Each conversation has its own queue, ordered as the messages were stored, with at most one bundle (a batch
 //! of messages published atomically) in flight. This keeps a conversation's messages in order. Queues are
-//! independent, except that new proposals share a send window (see `window`).
+//! independent, except that new proposals share a send window (see `proposal_window`).
 
 mod bundle;
-mod echoes;
+mod echo_cache;
 mod message;
+mod proposal_window;
 mod send_queue;
-mod window;
 
 use std::collections::VecDeque;
 
 use conclave_crypto::{AgentId, EncodedSignedMessage, RouterInstanceId};
 use litemap::LiteMap;
 
-use self::echoes::EchoCache;
+use self::echo_cache::EchoCache;
 use self::message::OutboxMessage;
 use self::send_queue::SendQueue;
-use crate::binding::{Epoch, Hint, HintedMessage, Publication, PushKey, TopicKeys};
+use crate::binding::{Epoch, HintedMessage, MessageHint, Publication, PushKey, TopicKeys};
 use crate::engine::io::limits::BUNDLE_MESSAGES_MAX;
 use crate::engine::io::timing::RttEstimator;
 use crate::engine::io::{AttemptId, FatalError, RouterKind, SendOutcome, StepBuilder, post_increment};
@@ -30,8 +30,8 @@ use crate::values::{ConversationId, Plaintext};
 
 pub(crate) use self::bundle::Bundle;
 pub(crate) use self::message::MessagePurpose;
+pub(crate) use self::proposal_window::{ProposalWindow, SlotRequest};
 pub(crate) use self::send_queue::SendProgress;
-pub(crate) use self::window::{ProposalWindow, SlotRequest};
 
 /// What a conversation publishes next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -156,11 +156,11 @@ impl Outbox {
     /// Returns whether the first copy of a message with this hint (a label giving its kind and post) is still
     /// pending, either queued or held back for a recovery. Resent copies, which are marked with
     /// `Epoch::NONE`, do not count.
-    pub(crate) fn has_first_copy(&self, conversation: &ConversationId, hint: Hint) -> bool {
+    pub(crate) fn has_pending_original(&self, conversation: &ConversationId, hint: MessageHint) -> bool {
         let held_back = self.held_back.get(conversation).into_iter().flatten();
         self.queued(conversation)
             .chain(held_back)
-            .any(|message| message.hinted().hint() == hint && message.epoch() != Epoch::NONE)
+            .any(|message| message.hinted_message().hint() == hint && message.epoch() != Epoch::NONE)
     }
 
     /// Returns the number of unconfirmed messages in a conversation, including those held back for a
@@ -188,8 +188,8 @@ impl Outbox {
     pub(crate) fn slot_request(&self, conversation: &ConversationId) -> Option<SlotRequest> {
         let first = self.queued(conversation).next()?;
         let is_earlier = matches!(
-            first.hinted().hint(),
-            Hint::Signature(_) | Hint::Copy(_) | Hint::Vote(_)
+            first.hinted_message().hint(),
+            MessageHint::Signature(_) | MessageHint::Copy(_) | MessageHint::Vote(_)
         );
         (!first.is_attempted() && !is_earlier).then_some(SlotRequest {
             conversation_id: *conversation,
@@ -211,7 +211,7 @@ impl Outbox {
     }
 
     /// Holds back the conversation's pending messages for the duration of a recovery, until
-    /// [`release_held_back`](Self::release) is called.
+    /// [`release_held_back`](Self::release_held_back) is called.
     pub(crate) fn hold_back(&mut self, conversation: ConversationId, builder: &mut StepBuilder<'_>) {
         let held_back = self.held_back.entry(conversation).or_default();
         if let Some(queue) = self.queues.get_mut(&conversation) {
@@ -347,7 +347,7 @@ impl Outbox {
 
     /// Handles the outcome of a send attempt. Returns `None` if the outcome is stale, because the bundle was
     /// already confirmed by its echo or held back by `hold_back`. After [`SendProgress::Stored`], call
-    /// [`complete_bundle`](Self::complete).
+    /// [`complete_bundle`](Self::complete_bundle).
     pub(crate) fn on_outcome(
         &mut self,
         attempt: AttemptId,

@@ -1,5 +1,5 @@
 //! Sends one conversation's bundles and retries them (the five steps of a send in "Direct packets and Router
-//! envelopes"). Start at `outcome`.
+//! envelopes"). Start at `on_outcome`.
 //!
 //! A *drain* is a series of at most [`SEND_ATTEMPTS_MAX`] attempts to send one bundle. An unknown outcome or
 //! a lost retry identity uses up an attempt. A conflict in `initial` mode does not, because the `retry` that
@@ -11,7 +11,7 @@ use std::collections::VecDeque;
 use conclave_crypto::RouterInstanceId;
 
 use super::bundle::Bundle;
-use super::echoes::EchoCache;
+use super::echo_cache::EchoCache;
 use super::message::OutboxMessage;
 use crate::engine::io::timing::{
     BATCH_DELAY_MS, SEND_ATTEMPT_SPACING_MS, SEND_ATTEMPTS_MAX, reconnect_delay_ms,
@@ -202,7 +202,7 @@ impl SendQueue {
                     outbound_id: message.id(),
                 });
             }
-            messages.push(message.signed().clone());
+            messages.push(message.signed_message().clone());
         }
         match self.state {
             SendState::ReadyToRetry(again) => mode = again,
@@ -226,7 +226,7 @@ impl SendQueue {
     }
 
     /// Handles the outcome of the attempt in flight. After [`SendProgress::Stored`], call
-    /// [`complete_bundle`](Self::complete).
+    /// [`complete_bundle`](Self::complete_bundle).
     pub(super) fn on_outcome(
         &mut self,
         instance: RouterInstanceId,
@@ -256,7 +256,7 @@ impl SendQueue {
                     return breach(0, RouterFault::OtherInstance);
                 }
                 for index in 0..self.bundled_count() {
-                    if digests.get(index) != Some(&self.pending[index].signed().digest()) {
+                    if digests.get(index) != Some(&self.pending[index].signed_message().digest()) {
                         return breach(index, RouterFault::OtherDigest);
                     }
                 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use conclave_crypto::{AgentId, RouterInstanceId};
 
-use super::record_bytes::RecordBytes;
+use super::record_size::RecordSizeEstimate;
 use crate::membership::Membership;
 use crate::store::rows::RecordMetadata;
 use crate::values::{ActionCore, AnchorHash, PostId, ReanchorBody, RecordHash, RouterAnchor};
@@ -13,7 +13,7 @@ use crate::verification::{CertifiedPost, Position, VerifiedRouterAnchor};
 
 /// The chain's entry for one certified record.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Link {
+pub(crate) struct RecordLink {
     pub(crate) record_hash: RecordHash,
     anchor_hash: AnchorHash,
 }
@@ -30,13 +30,13 @@ pub(crate) enum ChainItem {
 /// An in-memory index of a conversation's certified records and anchors, each in order.
 #[derive(Clone, Debug)]
 pub(crate) struct Chain {
-    links: Vec<Link>,
+    links: Vec<RecordLink>,
     ordinals: BTreeMap<RecordHash, u64>,
     /// The anchors, oldest first. Never empty; the last is the current anchor.
     anchors: Vec<VerifiedRouterAnchor>,
     posts: BTreeMap<(AgentId, PostId), CertifiedPost>,
     /// The estimated total size of each member's posts, in membership order.
-    stored_bytes: Vec<RecordBytes>,
+    stored_bytes: Vec<RecordSizeEstimate>,
 }
 
 impl Chain {
@@ -46,7 +46,7 @@ impl Chain {
             ordinals: BTreeMap::new(),
             anchors: vec![genesis],
             posts: BTreeMap::new(),
-            stored_bytes: vec![RecordBytes::default(); membership.len()],
+            stored_bytes: vec![RecordSizeEstimate::default(); membership.len()],
         }
     }
 
@@ -64,9 +64,9 @@ impl Chain {
     /// Appends a certified record, given the summary of it in `metadata`.
     pub(super) fn push_metadata(&mut self, metadata: &RecordMetadata, membership: &Membership) {
         let intent = metadata.intent_hash;
-        let ordinal = self.records();
+        let ordinal = self.record_count();
         self.ordinals.insert(metadata.record_hash, ordinal);
-        self.links.push(Link {
+        self.links.push(RecordLink {
             record_hash: metadata.record_hash,
             anchor_hash: metadata.anchor_hash,
         });
@@ -76,7 +76,7 @@ impl Chain {
         );
         if let Some(index) = membership.index_of(&metadata.author_agent_id) {
             self.stored_bytes[index] +=
-                RecordBytes::estimate(metadata.content_bytes as usize, membership.len());
+                RecordSizeEstimate::estimate(metadata.content_bytes as usize, membership.len());
         }
     }
 
@@ -86,7 +86,7 @@ impl Chain {
     }
 
     /// Returns the number of records, which is also the next record's ordinal.
-    pub(super) fn records(&self) -> u64 {
+    pub(super) fn record_count(&self) -> u64 {
         self.links.len() as u64
     }
 
@@ -140,11 +140,11 @@ impl Chain {
     }
 
     /// Returns the estimated total size of each member's posts, in membership order.
-    pub(super) fn stored_bytes(&self) -> &[RecordBytes] {
+    pub(super) fn stored_bytes(&self) -> &[RecordSizeEstimate] {
         &self.stored_bytes
     }
 
-    pub(crate) fn link(&self, ordinal: u64) -> Option<&Link> {
+    pub(crate) fn link(&self, ordinal: u64) -> Option<&RecordLink> {
         self.links.get(usize::try_from(ordinal).ok()?)
     }
 
@@ -161,12 +161,12 @@ impl Chain {
     }
 
     /// Returns the anchor that a record was certified under.
-    pub(super) fn anchor_for_record(&self, link: &Link) -> Option<&VerifiedRouterAnchor> {
+    pub(super) fn anchor_for_record(&self, link: &RecordLink) -> Option<&VerifiedRouterAnchor> {
         self.anchor(&link.anchor_hash)
     }
 
     /// Returns the index of the anchor that a record was certified under.
-    pub(crate) fn anchor_index_of_record(&self, link: &Link) -> Option<u64> {
+    pub(crate) fn anchor_index_of_record(&self, link: &RecordLink) -> Option<u64> {
         let index = self.anchor_index(&link.anchor_hash)?;
         Some(index as u64)
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use conclave_crypto::AgentId;
 
 use super::stored::{corrupt, unpack_action};
-use crate::engine::io::text::to_canonical_text;
+use crate::engine::io::canonical_text::to_canonical_text;
 use crate::engine::io::{AcknowledgeError, DeliveredMessage, Delivery, OpenError, StepBuilder};
 use crate::host_message::Message;
 use crate::membership::Membership;

@@ -8,7 +8,7 @@
 
 use std::collections::VecDeque;
 
-use crate::binding::Hint;
+use crate::binding::MessageHint;
 use crate::engine::io::limits::EARLY_RECORDS_MAX;
 use crate::values::{ActionHash, RecordHash};
 use crate::verification::{Position, VerifiedCertifiedRecord};
@@ -53,17 +53,17 @@ impl EarlyRecords {
 
     /// Returns whether the head record was applied early, without signing or voting. If so, the record after
     /// it is already certified, so proposing a post at the head is pointless.
-    pub(super) fn contains_head(&self) -> bool {
+    pub(super) fn is_head_applied_early(&self) -> bool {
         !self.0.is_empty()
     }
 
     /// Returns whether `hint` identifies a proposal, signature or vote for a record that was applied early.
-    pub(super) fn covers(&self, hint: Hint) -> bool {
+    pub(super) fn covers_hint(&self, hint: MessageHint) -> bool {
         self.0.iter().any(|(action, record)| {
             [
-                Hint::Proposal(*action),
-                Hint::Signature(*action),
-                Hint::Vote(*record),
+                MessageHint::Proposal(*action),
+                MessageHint::Signature(*action),
+                MessageHint::Vote(*record),
             ]
             .contains(&hint)
         })

@@ -48,7 +48,7 @@ pub(super) struct HeadExchange {
 impl HeadExchange {
     /// Returns the members' verified head statements, received in response to our requests made at or after
     /// `since_ms`.
-    pub(super) fn responses(&self, since_ms: u64) -> impl Iterator<Item = &HeadStatement> {
+    pub(super) fn responses_since(&self, since_ms: u64) -> impl Iterator<Item = &HeadStatement> {
         let responses = self.responses.iter();
         responses.filter_map(move |(response, requested_ms)| (*requested_ms >= since_ms).then_some(response))
     }

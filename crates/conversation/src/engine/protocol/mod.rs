@@ -3,13 +3,13 @@
 //!
 //! The protocol deals with members and their messages. It does not know who may write to the local agent, or
 //! how a topic is found and encrypted. It learns about the topic only through [`TopicState`], and about other
-//! members' post notices only through [`Dependency`].
+//! members' post notices only through [`PostDependency`].
 //!
 //! A [`Conversation`] is made of components (decision 0041). Each keeps its state private, takes facts as
 //! input and returns a decision. Only the conversation itself signs messages, sends them and passes decisions
 //! between components.
 //!
-//! - `authoring` (`Proposer`, `Intents`) decides which local post is proposed, and when the proposal is
+//! - `authoring` (`Proposer`, `OwnPosts`) decides which local post is proposed, and when the proposal is
 //!   resent.
 //! - `proposal_lock` (`ProposalLock`) decides which action is locked at the head, and whether the lock may
 //!   move.
@@ -20,9 +20,10 @@
 //!   for a re-anchor.
 //! - `resend_state` (`ResendState`) decides whether messages that are already on the topic are resent.
 //! - `early_records` (`EarlyRecords`) decides which missed records are applied without signing or voting.
-//! - `head_exchange` (`Heads`) decides when to sign, for another member, a statement of where the history
-//!   ends.
-//! - `stall` (`StatusReporter`) decides when the host application is told what a conversation is waiting for.
+//! - `head_exchange` (`HeadExchange`) decides when to sign, for another member, a statement of where the
+//!   history ends.
+//! - `status_reporter` (`StatusReporter`) decides when the host application is told what a conversation is
+//!   waiting for.
 //! - `chain` (`Chain`) decides nothing: it is the certified history, which the other components read.
 //!
 //! `stored` verifies stored rows and builds the components from them. `deliveries` is shared by all
@@ -37,13 +38,13 @@ mod durability;
 mod early_records;
 mod head_exchange;
 mod proposal_lock;
-mod record_bytes;
+mod record_size;
 mod recovery;
 mod resend_state;
-mod stall;
+mod status_reporter;
 pub(crate) mod stored;
 
-pub(crate) use authoring::Dependency;
+pub(crate) use authoring::PostDependency;
 pub(crate) use chain::{Chain, ChainItem};
 pub(crate) use conversation::{
     Conversation, Conversations, OwnPostIds, ProtocolEvent, SequenceNumbers, SharedState, TopicState,
@@ -51,4 +52,4 @@ pub(crate) use conversation::{
 };
 pub use conversation::{ConversationView, LockedPost};
 pub(crate) use deliveries::Deliveries;
-pub(crate) use record_bytes::RecordBytes;
+pub(crate) use record_size::RecordSizeEstimate;

@@ -7,8 +7,8 @@
 
 use super::chain::Chain;
 use super::durability::ActionProgress;
-use crate::certificates::{SignerMap, Subject};
-use crate::engine::io::{IgnoreReason, Stage, StepBuilder};
+use crate::certificates::{EvidenceSubject, SignerMap};
+use crate::engine::io::{IgnoreReason, ProtocolStage, StepBuilder};
 use crate::membership::Membership;
 use crate::store::transition::{HeadLock, LockProposal, SupersedeLock};
 use crate::values::{ActionCore, ActionHash};
@@ -96,7 +96,7 @@ impl ProposalLock {
         let locked = self.locked_action_mut().ok_or(IgnoreReason::NoSubject)?;
         let mut is_new = !locked.is_staged();
         for signature in signatures.iter() {
-            is_new |= locked.add_and_store(signature, builder);
+            is_new |= locked.add_and_store_evidence(signature, builder);
         }
         if is_new {
             Ok(())
@@ -111,7 +111,7 @@ impl ProposalLock {
         builder.commit(LockProposal {
             lock: action.lock_row(),
         });
-        action.report(Stage::Proposed, builder);
+        action.report_stage(ProtocolStage::Proposed, builder);
         self.phase = Phase::Locked(Box::new(action));
     }
 
@@ -157,7 +157,7 @@ impl ProposalLock {
     }
 
     /// Returns the locked action if `subject`, the subject of a signature or vote, refers to it.
-    pub(super) fn find_by_subject(&mut self, subject: &Subject) -> Option<&mut ActionProgress> {
+    pub(super) fn find_by_subject(&mut self, subject: &EvidenceSubject) -> Option<&mut ActionProgress> {
         self.locked_action_mut()
             .filter(|locked| locked.matches_subject(subject))
     }
@@ -193,10 +193,10 @@ fn supersede(
         lock: winner.lock_row(),
         certificate: winner.evidence_rows(),
     });
-    winner.report(Stage::Proposed, builder);
+    winner.report_stage(ProtocolStage::Proposed, builder);
     for signature in signatures.iter() {
         let by = *signature.signer();
-        winner.report(Stage::ActionSigned { by }, builder);
+        winner.report_stage(ProtocolStage::ActionSigned { by }, builder);
     }
     winner
 }

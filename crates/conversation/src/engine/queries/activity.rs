@@ -38,15 +38,15 @@ impl Engine {
     ///
     /// Checking for an empty outbox is not enough: a post stored before the Router is reached has no envelope
     /// yet, and invitations bypass the outbox.
-    pub fn has_unsent(&self) -> bool {
+    pub fn has_unsent_messages(&self) -> bool {
         self.topics.iter().any(|watched| {
-            self.has_unqueued(watched) || self.shared.outbox().pending_count(&watched.id()) > 0
+            self.has_unqueued_messages(watched) || self.shared.outbox().pending_count(&watched.id()) > 0
         })
     }
 
-    /// Like [`has_unsent`](Self::has_unsent), but ignores messages held back by a recovery, which may be
-    /// waiting for a member that never returns.
-    pub fn has_sendable(&self) -> bool {
+    /// Like [`has_unsent_messages`](Self::has_unsent_messages), but ignores messages held back by a recovery,
+    /// which may be waiting for a member that never returns.
+    pub fn has_sendable_messages(&self) -> bool {
         self.topics.iter().any(|watched| self.is_sending(watched))
     }
 
@@ -78,14 +78,14 @@ impl Engine {
     }
 
     pub(crate) fn is_sending(&self, watched: &WatchedConversation) -> bool {
-        self.has_unqueued(watched) || self.shared.outbox().has_unconfirmed(&watched.id())
+        self.has_unqueued_messages(watched) || self.shared.outbox().has_unconfirmed(&watched.id())
     }
 
     /// Returns whether a conversation has something to send that is not in the outbox.
-    fn has_unqueued(&self, watched: &WatchedConversation) -> bool {
+    fn has_unqueued_messages(&self, watched: &WatchedConversation) -> bool {
         let id = watched.id();
         let has_work = self.conversations.get(&id).is_some_and(|conversation| {
-            (self.notices.is_due(&id) && conversation.can_announce())
+            (self.notices.may_have_unsent(&id) && conversation.can_announce())
                 || (watched.should_read() && conversation.is_about_to_send())
         });
         has_work || self.announcer.has_work(watched)

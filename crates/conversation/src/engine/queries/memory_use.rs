@@ -37,7 +37,7 @@ impl Engine {
     /// Returns counts of the expensive operations performed so far.
     pub fn work_counters(&self) -> WorkCounters {
         WorkCounters {
-            read_evaluations: self.contacts.read_evaluations(),
+            read_evaluations: self.contacts.read_evaluation_count(),
             opened: self.opened,
         }
     }

@@ -13,7 +13,7 @@ use crate::engine::history::{
     HistoryError, HistoryPage, HistoryPlan, HistorySnapshot, HistoryStart, SignedHeads,
 };
 use crate::engine::io::{Corruption, DeliveredEnvelope, Feed, RecoveryState, SendKey, Stall};
-use crate::engine::notices::OpenPost;
+use crate::engine::notices::AnnouncedPost;
 use crate::engine::protocol::{Conversation, ConversationView, LockedPost};
 use crate::engine::topics::{ReadStatus, WatchedConversation, first_post, has_unknown_signer};
 use crate::membership::Membership;
@@ -44,7 +44,7 @@ impl Engine {
     /// Returns every member's posts that are announced but not yet certified, in the order in which this
     /// store first saw them. Posts by blocked authors are omitted, because the author might never propose
     /// them and they would then be shown forever.
-    pub fn open_posts(&self, conversation_id: &ConversationId) -> impl Iterator<Item = OpenPost<'_>> {
+    pub fn open_posts(&self, conversation_id: &ConversationId) -> impl Iterator<Item = AnnouncedPost<'_>> {
         let conversation = self.conversations.get(conversation_id).into_iter();
         conversation
             .flat_map(|conversation| self.notices.posts(conversation))
@@ -81,7 +81,9 @@ impl Engine {
     /// Waiting is normal while a post is in progress. [`Effect::Stalled`](crate::engine::Effect::Stalled)
     /// reports a wait that lasts too long.
     pub fn stall(&self, conversation_id: &ConversationId) -> Option<Stall> {
-        self.conversations.get(conversation_id)?.stall(&self.shared)
+        self.conversations
+            .get(conversation_id)?
+            .current_stall(&self.shared)
     }
 
     /// Returns a conversation's recovery state, or `None` if it is not recovering.
@@ -208,7 +210,7 @@ impl Engine {
     /// # Errors
     /// [`Corruption`] for the first row that is inconsistent or fails verification.
     pub fn read_history(&mut self, plan: HistoryPlan, rows: &Snapshot) -> Result<HistoryPage, Corruption> {
-        plan.read(rows, &self.conversations, &mut self.shared.trust_context())
+        plan.build_page(rows, &self.conversations, &mut self.shared.trust_context())
     }
 
     /// Returns whether an envelope is an invitation containing an agent card that no trusted Registry key has

@@ -4,14 +4,14 @@
 use conclave_crypto::AgentId;
 
 use crate::engine::Engine;
-use crate::engine::io::WaitingFor;
+use crate::engine::io::AwaitedMessageKind;
 use crate::values::{ConversationId, PostIntent, PostIntentHash};
 
 /// The members that must take a conversation's next step, based on what the local agent has read so far.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PendingMembers {
     /// The step that the conversation is waiting for.
-    pub waiting_for: WaitingFor,
+    pub waiting_for: AwaitedMessageKind,
     /// The members being waited for. Never empty, and never includes the local agent. A quorum may not need
     /// all of them.
     pub members: Vec<AgentId>,
@@ -21,8 +21,9 @@ pub struct PendingMembers {
 }
 
 impl Engine {
-    /// Returns the members that a conversation is currently waiting for. Unlike [`stall`](Self::stall), this
-    /// also covers an announced post that is not holding up any local post.
+    /// Returns the members that a conversation is currently waiting for. Unlike
+    /// [`current_stall`](Self::current_stall), this also covers an announced post that is not holding up any
+    /// local post.
     pub fn pending_members(&self, id: &ConversationId) -> Option<PendingMembers> {
         let conversation = self.conversations.get(id)?;
         // Blame nobody here: the other members may have responded in envelopes that the local agent has not
@@ -30,8 +31,8 @@ impl Engine {
         if !self.topics.should_read(id) || conversation.is_own_proposal_in_flight() {
             return None;
         }
-        let mut announced = self.oldest_announced(id);
-        let (waiting_for, mut members) = match conversation.stall(&self.shared) {
+        let mut announced = self.oldest_post_per_author(id);
+        let (waiting_for, mut members) = match conversation.current_stall(&self.shared) {
             Some(stall) => (stall.waiting_for, stall.members),
             None => {
                 // Report only the first author. The others may just be waiting their turn, because a post is
@@ -41,15 +42,17 @@ impl Engine {
                     announced.truncate(1);
                 }
                 let authors = announced.iter().map(|post| post.author_agent_id);
-                (WaitingFor::Proposal, authors.collect())
+                (AwaitedMessageKind::Proposal, authors.collect())
             }
         };
         members.retain(|member| *member != self.shared.local_id());
         announced.retain(|post| members.contains(&post.author_agent_id));
         let posts = match waiting_for {
-            WaitingFor::Proposal => announced,
-            WaitingFor::Signatures | WaitingFor::Votes => Vec::from_iter(conversation.locked_intent()),
-            WaitingFor::Responses | WaitingFor::ReanchorVotes => Vec::new(),
+            AwaitedMessageKind::Proposal => announced,
+            AwaitedMessageKind::Signatures | AwaitedMessageKind::Votes => {
+                Vec::from_iter(conversation.locked_intent())
+            }
+            AwaitedMessageKind::Responses | AwaitedMessageKind::ReanchorVotes => Vec::new(),
         };
         (!members.is_empty()).then(|| PendingMembers {
             waiting_for,
@@ -59,7 +62,7 @@ impl Engine {
     }
 
     /// Returns each author's oldest announced post, in the order in which this store first saw them.
-    fn oldest_announced(&self, id: &ConversationId) -> Vec<&PostIntent> {
+    fn oldest_post_per_author(&self, id: &ConversationId) -> Vec<&PostIntent> {
         let mut oldest: Vec<&PostIntent> = Vec::new();
         for open in self.open_posts(id) {
             let author = open.intent.author_agent_id;

@@ -9,11 +9,13 @@ use std::ops::Range;
 use litemap::LiteMap;
 
 use crate::certificates::EvidenceCache;
-use crate::engine::contacts::trusted_entries;
+use crate::engine::contacts::trusted_conversations;
 use crate::engine::history::{HistoryCursor, HistoryPage, HistorySnapshot, clamp_page_size};
 use crate::engine::io::limits::EARLY_UNDECIDED_MAX;
 use crate::engine::io::{Corruption, LocalAgent};
-use crate::engine::protocol::stored::{TrustContext, load_certified, load_membership, require};
+use crate::engine::protocol::stored::{
+    TrustContext, load_certified_record, load_membership, require_consistent,
+};
 use crate::engine::topics::{Topics, WatchedConversation};
 use crate::membership::Membership;
 use crate::store::rows::{
@@ -38,7 +40,7 @@ impl<'a> EarlyReaderBuilder<'a> {
     /// Fails if a `WatchedConversationRow` is malformed.
     pub fn start(local: LocalAgent, rows: &'a Snapshot) -> Result<Self, Corruption> {
         let entries = rows.rows::<WatchedConversationRow>()?.into_iter();
-        let (mut chosen, mut undecided): (Vec<_>, Vec<_>) = entries.partition(|row| row.is_decided());
+        let (mut chosen, mut undecided): (Vec<_>, Vec<_>) = entries.partition(|row| row.is_consent_decided());
         // Skip invitations without a stored conversation, which have no posts.
         undecided.retain(|row| row.canonical_membership.is_none());
         conclave_crypto::sort::by_key(&mut undecided, |row| row.watch_sequence);
@@ -71,7 +73,7 @@ impl<'a> EarlyReaderBuilder<'a> {
         let cache = &mut EvidenceCache::new(0);
         let membership = load_membership(&row, &text, &id, &TrustContext::new(&self.local, cache))?;
         let is_own = membership.contains(&self.local.card.agent_id());
-        require(&row, is_own, "the agent is not a member")?;
+        require_consistent(&row, is_own, "the agent is not a member")?;
         let watched = WatchedConversation::new(row, membership, &self.local.key);
         self.entries.insert(id, Box::new(watched));
         Ok(false)
@@ -85,7 +87,7 @@ impl<'a> EarlyReaderBuilder<'a> {
         while !self.advance()? {}
         let topics = Topics::new(self.entries, 0);
         let mut conversations = LiteMap::new();
-        for watched in trusted_entries(&self.local, &topics) {
+        for watched in trusted_conversations(&self.local, &topics) {
             let state: Option<ConversationStateRow> = self.rows.row(&Key::single(watched.id()))?;
             if let Some(state) = state.filter(|state| state.head_record_hash.is_some()) {
                 conversations.insert(watched.id(), (watched.membership().clone(), state));
@@ -135,7 +137,7 @@ impl EarlyReader {
     /// head.
     pub fn conversations(&self) -> impl Iterator<Item = (&Membership, u64)> {
         let conversations = self.conversations.values();
-        conversations.map(|(membership, state)| (membership, state.records().unwrap_or_default()))
+        conversations.map(|(membership, state)| (membership, state.record_count().unwrap_or_default()))
     }
 
     /// Plans a page of at most `items_max` records, skipping the first `after`. Returns `None` if the
@@ -150,7 +152,7 @@ impl EarlyReader {
         let end = after.saturating_add(clamp_page_size(items_max, membership.len()) as u64);
         Some(EarlyReadPlan {
             conversation_id,
-            ordinals: after..end.min(state.records()?).max(after),
+            ordinals: after..end.min(state.record_count()?).max(after),
         })
     }
 
@@ -173,18 +175,18 @@ impl EarlyReader {
             )
         };
         let (membership, state) = self.conversations.get(&id).ok_or_else(unknown)?;
-        let records = state.records().unwrap_or_default();
+        let records = state.record_count().unwrap_or_default();
         let mut trust = TrustContext::new(&self.local, &mut self.cache);
         let mut items = Vec::new();
         let mut previous = None;
         for ordinal in plan.ordinals.clone() {
             let row: CertifiedRecordRow = rows.require_row(&CertifiedRecordRow::key_for(id, ordinal))?;
-            let record = load_certified(rows, ordinal, &row.record_hash, membership, &mut trust)?;
+            let record = load_certified_record(rows, ordinal, &row.record_hash, membership, &mut trust)?;
             let extends = previous.is_none() || record.record().position().record_hash == previous;
-            require(&row, extends, "the record does not extend the previous one")?;
+            require_consistent(&row, extends, "the record does not extend the previous one")?;
             previous = Some(row.record_hash);
             let is_head = previous == state.head_record_hash;
-            require(
+            require_consistent(
                 state,
                 is_head == (ordinal + 1 == records),
                 "the head is not the last record",

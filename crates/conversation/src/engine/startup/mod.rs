@@ -5,21 +5,21 @@
 //! (decision 0085).
 
 mod early_reader;
-mod transport;
-mod watched;
+mod outbox_and_sequences;
+mod watched_conversations;
 
 use litemap::LiteMap;
 
-use self::transport::{load_outbox, load_sequence_numbers};
+use self::outbox_and_sequences::{load_outbox, load_sequence_numbers};
 use crate::certificates::EvidenceCache;
 use crate::engine::Engine;
 use crate::engine::feeds::Feeds;
-use crate::engine::io::text::into_string;
-use crate::engine::io::{Context, Corruption, Effect, LocalAgent, OpenError, Step, StepBuilder};
+use crate::engine::io::canonical_text::into_string;
+use crate::engine::io::{Corruption, Effect, LocalAgent, OpenError, Step, StepBuilder, StepContext};
 use crate::engine::notices::Notices;
 use crate::engine::protocol::stored::{
     CompletedPosts, ConversationLoader, MacCheck, TrustContext, corrupt, posts_by_conversation,
-    require_on_page, stored_ids,
+    require_matching_page_entry, stored_conversation_ids,
 };
 use crate::engine::protocol::{Conversations, SequenceNumbers, SharedState};
 use crate::engine::topics::{Tombstones, Topics, WatchedConversation};
@@ -32,20 +32,20 @@ use crate::store::{Key, KeyPart, Row, Snapshot, Table};
 use crate::values::ConversationId;
 
 pub use self::early_reader::{EarlyReadPlan, EarlyReader, EarlyReaderBuilder};
-pub use self::transport::check_outbox_versions;
-pub(super) use self::transport::{load_next_number, load_pending};
-pub(super) use self::watched::load_watched;
+pub use self::outbox_and_sequences::check_outbox_versions;
+pub(super) use self::outbox_and_sequences::{load_next_number, load_pending_envelope};
+pub(super) use self::watched_conversations::load_watched_conversation;
 
 impl Engine {
     /// Opens an engine from all the rows of a store by running [`Startup`] to completion, retrying with its
-    /// [fallback](Startup::fallback) if necessary.
+    /// [fallback](Startup::fallback_config) if necessary.
     ///
     /// # Errors
     /// [`OpenError`]; see [`Startup::start`] and [`Startup::finish`].
     pub fn open(
         local: LocalAgent,
         rows: &Snapshot,
-        context: Context<'_>,
+        context: StepContext<'_>,
     ) -> Result<(Engine, Step), OpenError> {
         let run = |local: LocalAgent| {
             let mut startup = Startup::start(local, rows)?;
@@ -56,7 +56,7 @@ impl Engine {
             Ok(startup)
         };
         run(local.clone())
-            .or_else(|error| run(Startup::fallback(local, &error).ok_or(error)?))?
+            .or_else(|error| run(Startup::fallback_config(local, &error).ok_or(error)?))?
             .finish(context)
     }
 }
@@ -65,7 +65,7 @@ impl Engine {
 ///
 /// Pass each certified record to [`verify_record`](Self::verify_record) in key order; the record can be
 /// dropped afterwards. Then call [`advance`](Self::advance) and [`finish`](Self::finish). After an error,
-/// retry with the [`fallback`](Self::fallback).
+/// retry with the [`fallback_config`](Self::fallback_config).
 ///
 /// This type reads no clock, so the caller decides when to yield. Dropping it has no side effects.
 pub struct Startup<'a> {
@@ -122,7 +122,7 @@ impl<'a> Startup<'a> {
             None => {}
         }
         check_outbox_versions(rows, &local.live)?;
-        let ids = stored_ids(rows)?;
+        let ids = stored_conversation_ids(rows)?;
         require_no_orphans(rows, &ids)?;
         Ok(Startup {
             rows,
@@ -140,7 +140,7 @@ impl<'a> Startup<'a> {
             verified: 0,
             total: states
                 .iter()
-                .filter_map(ConversationStateRow::records)
+                .filter_map(ConversationStateRow::record_count)
                 .fold(0, u64::saturating_add),
             completions: CompletedPosts::new(local.card.agent_id()),
             local,
@@ -152,7 +152,7 @@ impl<'a> Startup<'a> {
     ///
     /// Only a startup that verifies every signature may reject a store as corrupt, because a MAC mismatch
     /// proves nothing and does not identify the row that changed.
-    pub fn fallback(local: LocalAgent, error: &OpenError) -> Option<LocalAgent> {
+    pub fn fallback_config(local: LocalAgent, error: &OpenError) -> Option<LocalAgent> {
         (!local.verify_all && matches!(error, OpenError::Corrupt(_))).then_some(LocalAgent {
             verify_all: true,
             ..local
@@ -186,7 +186,7 @@ impl<'a> Startup<'a> {
             |left: &DeletionRow| left.conversation_id == row.conversation_id && row.ordinal < left.records;
         let is_forgotten = self.deletions.iter().any(has_row);
         if is_forgotten {
-            self.completions.count_forgotten(row);
+            self.completions.count_forgotten_record(row);
         }
         is_forgotten
     }
@@ -205,7 +205,7 @@ impl<'a> Startup<'a> {
                     self.page = self.rows.row(&key)?;
                 }
                 if let Some(page) = &self.page {
-                    require_on_page(page, row.ordinal, facts.as_ref())?;
+                    require_matching_page_entry(page, row.ordinal, facts.as_ref())?;
                 }
                 return Ok(());
             }
@@ -256,13 +256,13 @@ impl<'a> Startup<'a> {
         }
         match self.posts.values().flatten().next() {
             Some(row) => Err(corrupt(row, "the conversation is not stored").into()),
-            None => self.load_entry(),
+            None => self.load_next_watched(),
         }
     }
 
     /// Verifies the next `WatchedConversation` entry (a conversation, pending invitation or contact). Returns
     /// `true` if none is left.
-    fn load_entry(&mut self) -> Result<bool, OpenError> {
+    fn load_next_watched(&mut self) -> Result<bool, OpenError> {
         let Some(row) = self.unloaded_entries.next() else {
             return match self
                 .conversations
@@ -279,7 +279,7 @@ impl<'a> Startup<'a> {
             };
         };
         let trust = TrustContext::new(&self.local, &mut self.cache);
-        let watched = load_watched(row, &mut self.conversations, &self.local, &trust)?;
+        let watched = load_watched_conversation(row, &mut self.conversations, &self.local, &trust)?;
         self.watched.insert(watched.id(), Box::new(watched));
         Ok(false)
     }
@@ -292,7 +292,7 @@ impl<'a> Startup<'a> {
     ///
     /// # Errors
     /// The same as `advance`, plus [`OpenError::Corrupt`] for an invalid envelope, counter or cursor.
-    pub fn finish(mut self, context: Context<'_>) -> Result<(Engine, Step), OpenError> {
+    pub fn finish(mut self, context: StepContext<'_>) -> Result<(Engine, Step), OpenError> {
         while !self.advance()? {}
         let numbers = load_sequence_numbers(self.rows, &self.completions)?;
         let (engine, builder) = self.build(numbers, context)?;
@@ -303,7 +303,7 @@ impl<'a> Startup<'a> {
     pub(super) fn build(
         self,
         numbers: SequenceNumbers,
-        context: Context<'_>,
+        context: StepContext<'_>,
     ) -> Result<(Engine, StepBuilder<'_>), OpenError> {
         let Startup {
             rows,

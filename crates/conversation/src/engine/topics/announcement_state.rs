@@ -114,7 +114,7 @@ impl AnnouncementState {
         self.due.quota_full_notice = is_due;
     }
 
-    pub(super) fn nudge(&mut self) {
+    pub(super) fn schedule_nudge(&mut self) {
         self.due.nudge = true;
     }
 
@@ -203,12 +203,16 @@ impl AnnouncementState {
     }
 
     /// Reschedules the contents of a failed announcement, and returns when to retry.
-    pub(super) fn on_failure(&mut self, due: PendingAnnouncement, randomness: &mut dyn Randomness) -> Retry {
+    pub(super) fn on_failure(
+        &mut self,
+        due: PendingAnnouncement,
+        randomness: &mut dyn Randomness,
+    ) -> AnnouncementRetry {
         let delays_posts = due.request_secret;
         let delay_ms = reconnect_delay_ms(self.failures, randomness);
         self.due.merge(due);
         self.failures = self.failures.saturating_add(1);
-        Retry {
+        AnnouncementRetry {
             delay_ms,
             delays_posts: delays_posts && self.failures >= SEND_ATTEMPTS_MAX,
         }
@@ -216,7 +220,7 @@ impl AnnouncementState {
 }
 
 /// How to retry a failed announcement.
-pub(super) struct Retry {
+pub(super) struct AnnouncementRetry {
     pub(super) delay_ms: u64,
     /// Whether the announcement is holding up posts and has failed so often that their callers should stop
     /// waiting.

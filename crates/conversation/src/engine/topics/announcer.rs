@@ -7,7 +7,7 @@
 
 use super::Topics;
 use super::announcement_state::PendingAnnouncement;
-use super::watched::WatchedConversation;
+use super::watched_conversation::WatchedConversation;
 use crate::binding::HeadMessage;
 use crate::engine::io::timing::{RESEND_BASE_MS, RttEstimator, backoff_ms};
 use crate::engine::io::{AttemptId, SendOutcome, StepBuilder, TimerId};
@@ -68,8 +68,8 @@ impl Announcer {
     }
 
     /// Schedules a nudge (an empty envelope that wakes sleeping agents) for publishing.
-    pub(crate) fn nudge(&mut self, watched: &mut WatchedConversation) {
-        watched.announcements_mut().nudge();
+    pub(crate) fn schedule_nudge(&mut self, watched: &mut WatchedConversation) {
+        watched.announcements_mut().schedule_nudge();
         self.schedule_check(watched.id());
     }
 
@@ -142,7 +142,7 @@ impl Announcer {
     }
 
     /// Returns and clears the list of conversations that may have something to announce.
-    pub(crate) fn take_to_announce(&mut self) -> Vec<ConversationId> {
+    pub(crate) fn take_scheduled_checks(&mut self) -> Vec<ConversationId> {
         std::mem::take(&mut self.to_announce)
     }
 

@@ -51,7 +51,7 @@ impl<'a> EnvelopeBuilder<'a> {
             envelopes = self.build_invitations(&self.setup.members_to_invite(), true, randomness);
         }
         for signature in self.setup.signatures_to_publish(keys, &self.local.key) {
-            envelopes.push(keys.publication(Epoch::GENESIS, &signature.encode()));
+            envelopes.push(keys.seal_publication(Epoch::GENESIS, &signature.encode()));
         }
         envelopes
     }
@@ -82,14 +82,14 @@ impl<'a> EnvelopeBuilder<'a> {
             envelopes.extend(self.build_invitations(&self.setup.members_to_invite(), true, randomness));
         }
         for message in &due.head_messages {
-            envelopes.push(keys.publication(Epoch::NONE, &message.encode()));
+            envelopes.push(keys.seal_publication(Epoch::NONE, &message.encode()));
         }
         if due.nudge {
-            envelopes.push(keys.nudge(randomness));
+            envelopes.push(keys.build_nudge(randomness));
         }
         if due.quota_full_notice && !watched.should_read() {
-            let notice = QuotaFullNotice::sign(membership, self.setup.records(), &self.local.key);
-            envelopes.extend(notice.map(|notice| keys.publication(Epoch::NONE, &notice.encode())));
+            let notice = QuotaFullNotice::sign(membership, self.setup.record_count(), &self.local.key);
+            envelopes.extend(notice.map(|notice| keys.seal_publication(Epoch::NONE, &notice.encode())));
         }
         envelopes
     }

@@ -4,11 +4,11 @@
 use conclave_crypto::AgentId;
 
 use super::setup::ConversationSetup;
-use crate::binding::{ConversationSecret, Invitation, InvitationError, MisusedCards, TopicKeys};
+use crate::binding::{ConversationSecret, ForgedSenderCache, Invitation, InvitationError, TopicKeys};
 use crate::engine::io::{IgnoreReason, LocalAgent};
 use crate::membership::MembershipError;
 
-/// The changes that a received invitation makes to a conversation's `Watched` entry.
+/// The changes that a received invitation makes to a conversation's `WatchedConversation` entry.
 pub(crate) struct InvitationUpdate {
     pub(super) sender: AgentId,
     /// The conversation secret to adopt, if one of the two members that compute it (those with the lowest
@@ -26,7 +26,7 @@ pub(crate) struct InvitationUpdate {
 /// The effect of applying an invitation to a conversation's entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub(crate) enum ApplyOutcome {
+pub(crate) enum InvitationOutcome {
     /// No stored state changed.
     Unchanged,
     /// The entry's row changed.
@@ -98,7 +98,7 @@ impl InvitationUpdate {
 /// Returns whether an invitation contains an agent card that no trusted Registry key has signed (decision
 /// 0029).
 pub(crate) fn has_unknown_signer(invitation: &Invitation, local: &LocalAgent) -> bool {
-    let misused = &mut MisusedCards::default();
+    let misused = &mut ForgedSenderCache::default();
     matches!(
         invitation.verify(&local.card, &local.registry, &local.history, misused),
         Err(InvitationError::Membership(MembershipError::Card { .. }))

@@ -3,27 +3,27 @@
 //!
 //! | file | purpose |
 //! | - | - |
-//! | `watched` | one entry: its row, its secret and its topic signatures |
+//! | `watched_conversation` | one entry: its row, its secret and its topic signatures |
 //! | `setup` | decides who still needs the secret, an invitation or topic signatures |
 //! | `invitation` | decides what a received invitation changes |
 //! | `announcer`, `announcement_state` | decide when to publish envelopes that accompany no message |
 //! | `envelopes` | builds invitations, topic signatures and announcements |
-//! | `preview` | reads the first post of a pending invitation |
+//! | `invitation_preview` | reads the first post of a pending invitation |
 //! | `tombstones` | tracks forgotten conversations, which may never have an entry again |
 
 mod announcement_state;
 mod announcer;
 mod envelopes;
 mod invitation;
-mod preview;
+mod invitation_preview;
 mod setup;
 mod tombstones;
-mod watched;
+mod watched_conversation;
 
 use conclave_crypto::{AgentId, AgentKey};
 use litemap::LiteMap;
 
-use crate::binding::{Invitation, MisusedCards};
+use crate::binding::{ForgedSenderCache, Invitation};
 use crate::engine::io::{IgnoreReason, LocalAgent, post_increment};
 use crate::engine::protocol::Conversations;
 use crate::membership::Membership;
@@ -32,11 +32,11 @@ use crate::values::ConversationId;
 
 pub(crate) use self::announcer::{AnnounceOutcome, Announcer};
 pub(crate) use self::envelopes::EnvelopeBuilder;
-pub(crate) use self::invitation::{ApplyOutcome, InvitationUpdate, has_unknown_signer};
-pub(crate) use self::preview::first_post;
+pub(crate) use self::invitation::{InvitationOutcome, InvitationUpdate, has_unknown_signer};
+pub(crate) use self::invitation_preview::first_post;
 pub(crate) use self::setup::ConversationSetup;
 pub(crate) use self::tombstones::Tombstones;
-pub(crate) use self::watched::{ReadStatus, WatchedConversation};
+pub(crate) use self::watched_conversation::{ReadStatus, WatchedConversation};
 
 /// The `WatchedConversation` entries of all conversations, pending invitations and contacts.
 #[derive(Debug)]
@@ -45,7 +45,7 @@ pub(crate) struct Topics {
     entries: LiteMap<ConversationId, Box<WatchedConversation>>,
     /// The `watch_sequence` to assign to the next entry.
     next_sequence: u64,
-    misused_cards: MisusedCards,
+    misused_cards: ForgedSenderCache,
 }
 
 impl Topics {
@@ -56,7 +56,7 @@ impl Topics {
         Topics {
             entries,
             next_sequence,
-            misused_cards: MisusedCards::default(),
+            misused_cards: ForgedSenderCache::default(),
         }
     }
 
@@ -82,7 +82,7 @@ impl Topics {
     /// host has not yet decided.
     pub(crate) fn unsigned_invitations(&self, conversations: &Conversations) -> Vec<&WatchedConversation> {
         let is_pending = |watched: &&WatchedConversation| {
-            !watched.row().is_decided() && !conversations.contains_key(&watched.id())
+            !watched.row().is_consent_decided() && !conversations.contains_key(&watched.id())
         };
         self.iter().filter(is_pending).collect()
     }

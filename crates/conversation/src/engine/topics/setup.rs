@@ -8,7 +8,7 @@
 
 use conclave_crypto::{AgentId, AgentKey};
 
-use super::watched::WatchedConversation;
+use super::watched_conversation::WatchedConversation;
 use crate::binding::{TopicKeys, TopicSignature};
 use crate::engine::protocol::Conversation;
 use crate::membership::Membership;
@@ -52,8 +52,8 @@ impl<'a> ConversationSetup<'a> {
     }
 
     /// Returns the number of certified records.
-    pub(super) fn records(self) -> u64 {
-        self.conversation.map_or(0, Conversation::records)
+    pub(super) fn record_count(self) -> u64 {
+        self.conversation.map_or(0, Conversation::record_count)
     }
 
     /// Returns whether the conversation's GENESIS is certified.

@@ -60,12 +60,12 @@ impl Tombstones {
                 conversation_id,
                 records,
             });
-            self.delete_page(builder);
+            self.delete_record_page(builder);
         }
     }
 
     /// Deletes one page of records, if any are left.
-    pub(crate) fn delete_page(&mut self, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn delete_record_page(&mut self, builder: &mut StepBuilder<'_>) {
         if let Some(deletion) = self.deletions.pop() {
             let page = DeleteRecords { deletion };
             self.deletions.extend(page.remaining_deletion());

@@ -12,7 +12,7 @@ use conclave_crypto::canonical_json;
 use serde_json::Value;
 
 use super::is_covered_by_reads;
-use crate::store::{Corruption, Key, KeyPart, Page, Read, Snapshot, Table, Write};
+use crate::store::{Corruption, Key, KeyPart, Read, Snapshot, Table, TablePage, Write};
 
 /// The size in bytes above which the journal is flushed. It is kept small because most commits rewrite it,
 /// and because Chromium would store a 64 KiB value in a separate file.
@@ -41,12 +41,12 @@ pub enum FlushMode {
 #[derive(Clone, Debug, Default)]
 pub struct Journal {
     /// The latest change to each row, in the order in which the rows were first changed.
-    changes: Vec<Change>,
+    changes: Vec<RowChange>,
     commits: u64,
 }
 
 #[derive(Clone, Debug)]
-struct Change {
+struct RowChange {
     write: Write,
     /// Whether the table may still hold an older version of the row, which this change shadows.
     hides_row: bool,
@@ -117,14 +117,14 @@ impl Journal {
             has_changed = true;
         }
         if has_changed {
-            writes.push(put(CHANGES_KEY, text));
+            writes.push(put_journal_row(CHANGES_KEY, text));
         }
         writes
     }
 
     /// Returns the read that fetches the stored journal. Include it with other reads so that
     /// [`MirroredRows::new`](super::MirroredRows::new) can replay the journal over their results.
-    pub fn lookup() -> Read {
+    pub fn journal_read() -> Read {
         Read::Row(Table::Journal, Key::single(CHANGES_KEY))
     }
 
@@ -138,7 +138,13 @@ impl Journal {
 
     /// Applies the journal's changes to one page of a table scan. `rows` are the first `rows_max` rows of
     /// `table` that follow the key `after`.
-    pub fn overlay_page(&self, table: Table, after: &Key, rows_max: u32, rows: Vec<(Key, Vec<u8>)>) -> Page {
+    pub fn overlay_page(
+        &self,
+        table: Table,
+        after: &Key,
+        rows_max: u32,
+        rows: Vec<(Key, Vec<u8>)>,
+    ) -> TablePage {
         let last = rows.last().filter(|_| rows.len() >= rows_max as usize);
         let next = last.map(|(key, _)| key.clone());
         let all = Read::Prefix(table, Key::default());
@@ -146,10 +152,10 @@ impl Journal {
         found.add_read_result(&all, rows);
         let mut rows = self.overlay(std::slice::from_ref(&all), found).read(&all);
         rows.retain(|(key, _)| key > after && next.as_ref().is_none_or(|last| key <= last));
-        Page { rows, next }
+        TablePage { rows, next }
     }
 
-    pub(super) fn commit_count_lookup() -> Read {
+    pub(super) fn commit_count_read() -> Read {
         Read::Row(Table::Journal, Key::single(COMMITS_KEY))
     }
 
@@ -160,7 +166,7 @@ impl Journal {
     }
 
     pub(super) fn put_commit_count(&self) -> Write {
-        put(COMMITS_KEY, self.commits.to_string().into_bytes())
+        put_journal_row(COMMITS_KEY, self.commits.to_string().into_bytes())
     }
 
     /// Adds a change to the journal. `existed` indicates whether the row existed before the change.
@@ -176,7 +182,7 @@ impl Journal {
         match (earlier, is_needed) {
             (Some(index), true) => self.changes[index].write = write,
             (Some(index), false) => drop(self.changes.remove(index)),
-            (None, true) => self.changes.push(Change { write, hides_row }),
+            (None, true) => self.changes.push(RowChange { write, hides_row }),
             (None, false) => {}
         }
     }
@@ -191,7 +197,7 @@ impl Journal {
 
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut text = Vec::new();
-        for Change { write, .. } in &self.changes {
+        for RowChange { write, .. } in &self.changes {
             let (table, key) = write.target();
             let parts = key.parts().iter().cloned().map(Value::from);
             let target: Value = [Value::from(table.name())].into_iter().chain(parts).collect();
@@ -208,7 +214,7 @@ impl Journal {
 
 fn decode_line(line: &[u8]) -> Option<Write> {
     let mut halves = line.strip_suffix(b"\n")?.splitn(2, |byte| *byte == b'\t');
-    let target: Value = canonical_json::read(halves.next()?).ok()?;
+    let target: Value = canonical_json::parse_lenient(halves.next()?).ok()?;
     let (name, parts) = target.as_array()?.split_first()?;
     let table = Table::ALL
         .into_iter()
@@ -225,7 +231,7 @@ fn decode_line(line: &[u8]) -> Option<Write> {
     })
 }
 
-fn put(name: &str, bytes: Vec<u8>) -> Write {
+fn put_journal_row(name: &str, bytes: Vec<u8>) -> Write {
     let table = Table::Journal;
     let key = Key::single(name);
     Write::Put { table, key, bytes }

@@ -6,27 +6,27 @@
 //! a Durable Object. Both write through a [`Journal`].
 
 mod journal;
-mod mirrored;
+mod mirrored_rows;
 mod read_through;
 
 use std::fmt::Debug;
 
 pub use journal::{FlushMode, Journal};
-pub use mirrored::MirroredRows;
+pub use mirrored_rows::MirroredRows;
 pub use read_through::ReadThroughRows;
 
 use super::{Outcome, Read, Rejection, Snapshot, Transition, Write};
 
 /// The current rows of a store, as seen by its only writer.
 ///
-/// To commit a batch, perform its [`lookups`](Self::lookups) and store the writes that
+/// To commit a batch, perform its [`required_reads`](Self::required_reads) and store the writes that
 /// [`decide`](Self::decide) returns, all in one transaction. Then call [`apply`](Self::apply).
 pub trait LiveRows: Debug + Send {
     /// Returns the database reads that [`decide`](Self::decide) needs for these transitions.
-    fn lookups(&self, transitions: &[Transition]) -> Vec<Read>;
+    fn required_reads(&self, transitions: &[Transition]) -> Vec<Read>;
 
     /// Computes the writes for a batch of transitions. `found` holds the results of the
-    /// [`lookups`](Self::lookups).
+    /// [`required_reads`](Self::required_reads).
     ///
     /// # Errors
     /// Fails if a transition is refused. A commit by another writer is reported as a refusal of the first
@@ -35,7 +35,7 @@ pub trait LiveRows: Debug + Send {
 
     /// Updates the in-memory state once a commit's writes are durable, and returns the outcome of each
     /// transition.
-    fn apply(&mut self, commit: Commit) -> Vec<Outcome>;
+    fn apply(&mut self, commit: PreparedCommit) -> Vec<Outcome>;
 
     /// Returns the journal of committed changes that have not yet been flushed to their tables.
     fn journal(&self) -> &Journal;
@@ -53,12 +53,12 @@ impl Default for Box<dyn LiveRows> {
 
 /// The result of deciding a batch: a commit and its database writes, or the index of the refused transition
 /// and the reason.
-pub type BatchDecision = Result<(Commit, Vec<Write>), (usize, Rejection)>;
+pub type BatchDecision = Result<(PreparedCommit, Vec<Write>), (usize, Rejection)>;
 
 /// A batch of transitions whose writes have been computed. Pass it to [`LiveRows::apply`] once those writes
 /// are durable.
 #[derive(Debug)]
-pub struct Commit {
+pub struct PreparedCommit {
     outcomes: Vec<Outcome>,
     /// The changes to apply to the in-memory copy of the rows.
     changes: Vec<Write>,

@@ -5,7 +5,9 @@
 //! missing row. There is no check for a second writer, because a Durable Object has only one and every row
 //! written is billed.
 
-use super::{BatchDecision, Commit, FlushMode, Journal, LiveRows, has_target_row, is_covered_by_reads};
+use super::{
+    BatchDecision, FlushMode, Journal, LiveRows, PreparedCommit, has_target_row, is_covered_by_reads,
+};
 use crate::store::transition::decide_batch;
 use crate::store::{Corruption, Outcome, Read, ReadSet, Snapshot, Transition, Write};
 
@@ -32,7 +34,7 @@ impl ReadThroughRows {
 }
 
 impl LiveRows for ReadThroughRows {
-    fn lookups(&self, transitions: &[Transition]) -> Vec<Read> {
+    fn required_reads(&self, transitions: &[Transition]) -> Vec<Read> {
         let mut reads = Vec::new();
         for read in transitions.iter().flat_map(Transition::reads) {
             // Most reads for a post in progress can be served from the journal.
@@ -50,14 +52,14 @@ impl LiveRows for ReadThroughRows {
         let rows = self.journal.overlay(&asked, found.clone());
         let mut reads = ReadSet::new();
         for read in &asked {
-            reads.perform(read.clone(), &rows);
+            reads.perform_read(read.clone(), &rows);
         }
         let (outcomes, decided) = decide_batch(transitions, reads)?;
         // If no transition read a row, we cannot tell whether it exists, so assume that it does.
         let existed = |write: &Write| !is_covered_by_reads(&asked, write) || has_target_row(&rows, write);
         let mut journal = self.journal.clone();
         let writes = journal.append(decided, flush, existed);
-        let commit = Commit {
+        let commit = PreparedCommit {
             outcomes,
             changes: Vec::new(),
             journal,
@@ -65,7 +67,7 @@ impl LiveRows for ReadThroughRows {
         Ok((commit, writes))
     }
 
-    fn apply(&mut self, commit: Commit) -> Vec<Outcome> {
+    fn apply(&mut self, commit: PreparedCommit) -> Vec<Outcome> {
         self.journal = commit.journal;
         commit.outcomes
     }

@@ -12,7 +12,7 @@ use crate::values::ConversationId;
 /// The kind of traffic that a rate limiter's bucket limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Budget {
+pub enum TrafficKind {
     /// Catch-up responses, either to one agent or to all agents combined.
     Answers,
     /// Catch-up responses to one agent while the budget shared by all agents is exhausted.
@@ -35,7 +35,7 @@ pub enum Budget {
 #[serde(deny_unknown_fields)]
 pub struct StoredBucket {
     /// The kind of traffic that the bucket limits.
-    pub budget: Budget,
+    pub budget: TrafficKind,
     /// The agent being charged, if this is a per-agent bucket.
     pub agent_id: Option<AgentId>,
     /// The conversation being charged, if this is a per-conversation bucket.
@@ -47,7 +47,7 @@ pub struct StoredBucket {
 
 impl StoredBucket {
     /// Creates the bucket that tracks the total for `budget`, across all agents and conversations.
-    pub const fn total(budget: Budget, level_ms: u64) -> Self {
+    pub const fn total(budget: TrafficKind, level_ms: u64) -> Self {
         StoredBucket {
             budget,
             agent_id: None,

@@ -31,14 +31,14 @@ pub struct CertifiedRecordRow {
     /// The hash of the anchor under which the record was certified.
     pub anchor_hash: AnchorHash,
     /// Whether the post is local or remote, with its send key or the state of its delivery to the host.
-    pub origin: Origin,
+    pub origin: PostOrigin,
     /// The action and its evidence.
     pub packed: PackedRecord,
 }
 
 /// Who wrote a certified post, with the local state kept for it: a send key or a delivery state.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Origin {
+pub enum PostOrigin {
     /// The local agent wrote the post. Holds the idempotency key, if the host supplied one.
     Local(Option<SendKey>),
     /// Another member wrote the post. Only the delivery state is stored, because the message for the host is
@@ -148,9 +148,9 @@ impl Row for CertifiedRecordRow {
     fn encode(&self) -> Vec<u8> {
         let mut bytes = [*self.record_hash.as_bytes(), *self.anchor_hash.as_bytes()].concat();
         match &self.origin {
-            Origin::Local(None) => bytes.push(LOCAL),
-            Origin::Local(Some(key)) => put_field(&mut bytes, LOCAL_WITH_KEY, key.as_str().as_bytes()),
-            Origin::Remote(delivery) => {
+            PostOrigin::Local(None) => bytes.push(LOCAL),
+            PostOrigin::Local(Some(key)) => put_field(&mut bytes, LOCAL_WITH_KEY, key.as_str().as_bytes()),
+            PostOrigin::Remote(delivery) => {
                 bytes.push(if delivery.acknowledged {
                     ACKNOWLEDGED
                 } else {
@@ -166,7 +166,7 @@ impl Row for CertifiedRecordRow {
 
     fn decode(key: &Key, bytes: &[u8]) -> Result<Self, Corruption> {
         let (conversation_id, ordinal) = parse_chain_key(Self::TABLE, key)?;
-        RowReader::read_whole(Self::TABLE, key, bytes, |reader| {
+        RowReader::decode_exact(Self::TABLE, key, bytes, |reader| {
             reader.row(conversation_id, ordinal)
         })
     }
@@ -193,7 +193,7 @@ pub(super) struct RowReader<'a>(&'a [u8]);
 
 impl RowReader<'_> {
     /// Decodes a row with `read`, which must consume all of `bytes`.
-    pub(super) fn read_whole<R>(
+    pub(super) fn decode_exact<R>(
         table: Table,
         key: &Key,
         bytes: &[u8],
@@ -225,11 +225,11 @@ impl RowReader<'_> {
         })
     }
 
-    fn origin(&mut self) -> Option<Origin> {
+    fn origin(&mut self) -> Option<PostOrigin> {
         Some(match self.array()? {
-            [LOCAL] => Origin::Local(None),
-            [LOCAL_WITH_KEY] => Origin::Local(Some(self.text()?.try_into().ok()?)),
-            [state @ (PENDING | ACKNOWLEDGED)] => Origin::Remote(DeliveryState {
+            [LOCAL] => PostOrigin::Local(None),
+            [LOCAL_WITH_KEY] => PostOrigin::Local(Some(self.text()?.try_into().ok()?)),
+            [state @ (PENDING | ACKNOWLEDGED)] => PostOrigin::Remote(DeliveryState {
                 delivery_token: DeliveryToken::from_bytes(self.array()?),
                 delivery_sequence: u64::from_be_bytes(self.array()?),
                 acknowledged: state == ACKNOWLEDGED,

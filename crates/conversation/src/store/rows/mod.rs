@@ -21,16 +21,16 @@ use serde::{Deserialize, Serialize};
 use super::{Key, Row, Table};
 use crate::values::{ActionHash, AnchorHash, ConversationId, MembershipHash, PostId, RecordHash};
 
-pub use buckets::{BucketsRow, Budget, StoredBucket};
+pub use buckets::{BucketsRow, StoredBucket, TrafficKind};
 pub use certified::{
-    CertifiedRecordRow, DeliveryState, Origin, PackedAction, PackedRecord, PackedStatement, StatementForm,
+    CertifiedRecordRow, DeliveryState, PackedAction, PackedRecord, PackedStatement, PostOrigin, StatementForm,
 };
 pub use chain_mac::{ChainMac, MacTag};
 pub use ids::{Feed, Party, SubjectId};
 pub use notice::NoticeRow;
 pub use page::{PAGE_RECORDS, RecordMetadata, RecordPageRow};
 pub use send_key::{SEND_KEY_BYTES_MAX, SendKey, SendKeyError};
-pub use summary::{Index, IndexRow, LoadSchedule, ReadPosition, SummaryRow, UsageRow};
+pub use summary::{IndexRange, IndexRow, LoadSchedule, ReadPosition, SummaryRow, UsageRow};
 pub use tombstone::{DeletionRow, TombstoneRow};
 pub use traffic::*;
 
@@ -121,7 +121,7 @@ row!(ConversationStateRow, ConversationState, |row| Key::single(
 
 impl ConversationStateRow {
     /// Returns the number of certified records, or `None` if the head's ordinal is invalid (below -1).
-    pub fn records(&self) -> Option<u64> {
+    pub fn record_count(&self) -> Option<u64> {
         u64::try_from(self.head_ordinal.checked_add(1)?).ok()
     }
 }

@@ -105,7 +105,7 @@ impl Row for RecordPageRow {
 
     fn decode(key: &Key, bytes: &[u8]) -> Result<Self, Corruption> {
         let (conversation_id, number) = parse_chain_key(Self::TABLE, key)?;
-        RowReader::read_whole(Self::TABLE, key, bytes, |reader| {
+        RowReader::decode_exact(Self::TABLE, key, bytes, |reader| {
             Some(RecordPageRow {
                 conversation_id,
                 number,

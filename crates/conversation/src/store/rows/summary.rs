@@ -167,7 +167,7 @@ impl UsageRow {
         self.agreed_bytes = self.agreed_bytes.max(charge.agreed_bytes);
         self.contacts = self.contacts.saturating_add(charge.contacts);
         self.blocked.extend(&charge.blocked);
-        self.change_bytes(charge, u64::saturating_add);
+        self.combine_byte_counts(charge, u64::saturating_add);
     }
 
     /// Subtracts the usage that one conversation contributes (`charge`) from this row's totals. The party
@@ -179,10 +179,10 @@ impl UsageRow {
             (self.since_ms, self.agreed_bytes) = (None, 0);
         }
         self.blocked.retain(|id| !charge.blocked.contains(id));
-        self.change_bytes(charge, u64::saturating_sub);
+        self.combine_byte_counts(charge, u64::saturating_sub);
     }
 
-    fn change_bytes(&mut self, charge: &UsageRow, change: fn(u64, u64) -> u64) {
+    fn combine_byte_counts(&mut self, charge: &UsageRow, change: fn(u64, u64) -> u64) {
         self.earned_bytes = change(self.earned_bytes, charge.earned_bytes);
         self.used_bytes = change(self.used_bytes, charge.used_bytes);
         self.unanswered_bytes = change(self.unanswered_bytes, charge.unanswered_bytes);
@@ -212,14 +212,14 @@ impl SummaryRow {
     /// Returns the keys of the index rows that point to this summary.
     pub fn index_keys(&self) -> Vec<Key> {
         let id = self.conversation_id;
-        let mut keys = vec![Index::Address(&self.address).prefix().with(id)];
+        let mut keys = vec![IndexRange::Address(&self.address).prefix().with(id)];
         if let Some(topic) = &self.topic {
-            keys.push(Index::Topic(topic).prefix().with(id));
+            keys.push(IndexRange::Topic(topic).prefix().with(id));
         }
         if let Some(watch_sequence) = self.invitation {
             let initiator = self.beginner_party;
             let pool = (self.payer.is_some() || self.is_known_waiting).then_some(initiator);
-            let key = Index::Invitations(pool).prefix();
+            let key = IndexRange::Invitations(pool).prefix();
             keys.push(
                 key.with(id)
                     .with(watch_sequence)
@@ -227,7 +227,7 @@ impl SummaryRow {
             );
         }
         if let Some(due) = self.due {
-            let key = Index::Work.prefix().with(due.at_ms.min(KeyPart::NUMBER_MAX));
+            let key = IndexRange::Work.prefix().with(due.at_ms.min(KeyPart::NUMBER_MAX));
             keys.push(key.with(id).with(party_key_part(self.payer)));
         }
         keys
@@ -236,7 +236,7 @@ impl SummaryRow {
 
 /// A range of rows in one of the secondary indexes over summaries.
 #[derive(Clone, Copy, Debug)]
-pub enum Index<'a> {
+pub enum IndexRange<'a> {
     /// The summaries with this canonical address.
     Address(&'a str),
     /// The summary with this topic, given in base64url.
@@ -249,14 +249,14 @@ pub enum Index<'a> {
     Work,
 }
 
-impl Index<'_> {
+impl IndexRange<'_> {
     /// Returns the key prefix shared by the rows in this range.
     pub fn prefix(self) -> Key {
         match self {
-            Index::Address(address) => Key::new(["address", address]),
-            Index::Topic(topic) => Key::new(["topic", topic]),
-            Index::Invitations(payer) => Key::single("invitation").with(party_key_part(payer)),
-            Index::Work => Key::single("work"),
+            IndexRange::Address(address) => Key::new(["address", address]),
+            IndexRange::Topic(topic) => Key::new(["topic", topic]),
+            IndexRange::Invitations(payer) => Key::single("invitation").with(party_key_part(payer)),
+            IndexRange::Work => Key::single("work"),
         }
     }
 }

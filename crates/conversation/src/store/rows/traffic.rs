@@ -58,7 +58,7 @@ impl OutboundRow {
 /// This endpoint's obligation to send its `ActionCertifiedRecord` for a staged record, once.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct ObligationRow {
+pub struct DisseminationObligationRow {
     /// The conversation.
     pub conversation_id: ConversationId,
     /// The hash of the staged record.
@@ -68,10 +68,9 @@ pub struct ObligationRow {
     /// The id of the envelope that carries the copy of the record, or `None` until one is queued.
     pub outbound_id: Option<MessageId>,
 }
-row!(ObligationRow, DisseminationObligations, |row| Key::single(
-    row.conversation_id
-)
-.with(row.record_hash));
+row!(DisseminationObligationRow, DisseminationObligations, |row| {
+    Key::single(row.conversation_id).with(row.record_hash)
+});
 
 /// The persisted read position of one feed: a conversation's messages, or the local agent's invitations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -121,7 +120,7 @@ pub struct WatchedConversationRow {
     /// The host application's consent to the conversation.
     pub consent: Consent,
     /// Whether the other agent counts as known even if this conversation has not been accepted. Applies only
-    /// to direct conversations under [`Accept::OnlyChosen`](crate::engine::Accept::OnlyChosen).
+    /// to direct conversations under [`AcceptPolicy::OnlyChosen`](crate::engine::AcceptPolicy::OnlyChosen).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_met: bool,
     /// The conversation secret, as received from one of the two members with the lowest ids. Those two
@@ -175,7 +174,7 @@ impl WatchedConversationRow {
 
     /// Returns whether the conversation has been accepted, or its other agent has been marked as known or
     /// blocked.
-    pub const fn is_decided(&self) -> bool {
+    pub const fn is_consent_decided(&self) -> bool {
         self.is_met || matches!(self.consent, Consent::Accepted | Consent::Blocked)
     }
 }

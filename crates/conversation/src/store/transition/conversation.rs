@@ -44,7 +44,7 @@ impl RetireKey {
         let identity = reads.get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?;
         let mut identity = identity.ok_or(Rejection::InvalidInput("the store has no identity"))?;
         if std::mem::replace(&mut identity.key_used_elsewhere, true) {
-            return Ok(Decision::existing());
+            return Ok(Decision::already_applied());
         }
         Ok(Decision::applied(vec![identity.put()]))
     }
@@ -152,7 +152,7 @@ impl BindPostIntent {
         }
         match reads.get::<PostIntentRow>(&self.intent.key())? {
             Some(existing) if existing.canonical_intent == self.intent.canonical_intent => {
-                Ok(Decision::existing())
+                Ok(Decision::already_applied())
             }
             Some(_) => Err(Rejection::Conflict("the post was bound to another intent")),
             None => {

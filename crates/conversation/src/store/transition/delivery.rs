@@ -1,7 +1,7 @@
 //! Mark a delivery as acknowledged by the host.
 
 use super::{Decision, Read, ReadSet, Rejection, Table};
-use crate::store::rows::{CertifiedRecordRow, Origin};
+use crate::store::rows::{CertifiedRecordRow, PostOrigin};
 use crate::store::{Key, Row};
 use crate::values::{ConversationId, DeliveryToken};
 
@@ -34,7 +34,7 @@ impl AcknowledgeDelivery {
         let mut row = reads
             .get::<CertifiedRecordRow>(&self.key())?
             .ok_or_else(unknown)?;
-        let Origin::Remote(delivery) = &mut row.origin else {
+        let PostOrigin::Remote(delivery) = &mut row.origin else {
             return Err(unknown());
         };
         if delivery.delivery_token != self.delivery_token {
@@ -43,7 +43,7 @@ impl AcknowledgeDelivery {
             ));
         }
         if std::mem::replace(&mut delivery.acknowledged, true) {
-            return Ok(Decision::existing());
+            return Ok(Decision::already_applied());
         }
         Ok(Decision::applied(vec![row.put()]))
     }

@@ -149,7 +149,7 @@ impl AddLateEvidence {
             }
         };
         match existing.binary_search_by_key(&self.statement.member, |existing| existing.member) {
-            Ok(index) if existing[index] == self.statement => return Ok(Decision::existing()),
+            Ok(index) if existing[index] == self.statement => return Ok(Decision::already_applied()),
             Ok(_) => {
                 return Err(Rejection::Conflict("a different copy of the statement is stored"));
             }

@@ -78,7 +78,7 @@ impl LockGenesis {
                 writes.push(self.lock.put());
                 Ok(Decision::applied(writes))
             }
-            Some(existing) if existing == self.lock => Ok(Decision::existing()),
+            Some(existing) if existing == self.lock => Ok(Decision::already_applied()),
             Some(_) => Err(Rejection::Conflict("another GENESIS is locked")),
         }
     }
@@ -103,19 +103,19 @@ pub struct SupersedeLock {
 }
 
 impl SupersedeLock {
-    fn superseded_evidence(&self) -> Key {
+    fn superseded_evidence_prefix(&self) -> Key {
         EvidenceRow::subject_prefix(self.lock.conversation_id, self.superseded_action_hash)
     }
 
-    fn superseded_record(&self) -> Key {
+    fn superseded_record_key(&self) -> Key {
         Key::single(self.lock.conversation_id).with(self.superseded_record_hash)
     }
 
     pub(super) fn reads(&self) -> Vec<Read> {
         vec![
             row_read(&self.lock),
-            Read::Row(Table::StagedRecords, self.superseded_record()),
-            Read::Prefix(Table::ProtocolEvidence, self.superseded_evidence()),
+            Read::Row(Table::StagedRecords, self.superseded_record_key()),
+            Read::Prefix(Table::ProtocolEvidence, self.superseded_evidence_prefix()),
         ]
     }
 
@@ -134,18 +134,21 @@ impl SupersedeLock {
             return Err(Rejection::InvalidInput("there is no lock to supersede"));
         };
         if existing == self.lock {
-            return Ok(Decision::existing());
+            return Ok(Decision::already_applied());
         }
         if existing.action_hash != self.superseded_action_hash {
             return Err(Rejection::Conflict(
                 "another action is locked at this predecessor",
             ));
         }
-        if reads.get::<StagedRecordRow>(&self.superseded_record())?.is_some() {
+        if reads
+            .get::<StagedRecordRow>(&self.superseded_record_key())?
+            .is_some()
+        {
             return Err(Rejection::Conflict("the locked action is staged"));
         }
         let mut writes: Vec<_> = reads
-            .with_prefix::<EvidenceRow>(&self.superseded_evidence())?
+            .with_prefix::<EvidenceRow>(&self.superseded_evidence_prefix())?
             .iter()
             .map(Row::delete)
             .collect();

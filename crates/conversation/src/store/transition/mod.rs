@@ -27,7 +27,7 @@ pub use lock::{LockGenesis, LockProposal, SupersedeLock};
 pub use notice::{CloseNotice, PutNotice};
 pub use outbox::{AttachObligation, CompleteOutbound, DiscardOutbound, Enqueue, StartOutbound};
 pub use reanchor::{HeadLock, RestartEmpty, StageReanchor, SwitchAnchor};
-pub use record::{CertifyRecord, Completion, DropPage, PutMac, PutPage, StageRecord};
+pub use record::{CertifyRecord, DropPage, PostCompletion, PutMac, PutPage, StageRecord};
 pub use summary::PutSummary;
 pub use tombstone::{DeleteRecords, ForgetConversation};
 pub use transport::{AdvanceCursor, UnwatchConversation, WatchConversation};
@@ -196,7 +196,7 @@ fn put_once<R: Row + PartialEq>(
 ) -> Result<Decision, Rejection> {
     match reads.get::<R>(&row.key())? {
         None => Ok(Decision::applied(vec![row.put()])),
-        Some(stored) if stored == *row => Ok(Decision::existing()),
+        Some(stored) if stored == *row => Ok(Decision::already_applied()),
         Some(_) => Err(Rejection::Conflict(conflict)),
     }
 }

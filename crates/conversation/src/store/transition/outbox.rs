@@ -6,7 +6,7 @@ use super::{
     Decision, Read, ReadSet, Rejection, Sequence, Table, advance_sequence, require_state, row_read,
     sequence_read,
 };
-use crate::store::rows::{ObligationRow, OutboundRow, SequenceRow};
+use crate::store::rows::{DisseminationObligationRow, OutboundRow, SequenceRow};
 use crate::store::{Key, Row};
 use crate::values::{ConversationId, RecordHash};
 
@@ -16,7 +16,7 @@ fn decide_enqueue(outbound: &OutboundRow, reads: &ReadSet) -> Result<Decision, R
     }
     require_state(reads, outbound.conversation_id)?;
     match reads.get::<OutboundRow>(&outbound.key())? {
-        Some(existing) if existing.outbound_id == outbound.outbound_id => Ok(Decision::existing()),
+        Some(existing) if existing.outbound_id == outbound.outbound_id => Ok(Decision::already_applied()),
         Some(_) => Err(Rejection::Conflict("another envelope has this number")),
         None => Ok(Decision::applied(vec![
             advance_sequence(reads, Sequence::Outbound, outbound.outbound_sequence)?,
@@ -72,17 +72,17 @@ impl AttachObligation {
     }
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
-        let Some(obligation) = reads.get::<ObligationRow>(&self.obligation_key())? else {
+        let Some(obligation) = reads.get::<DisseminationObligationRow>(&self.obligation_key())? else {
             return Err(Rejection::InvalidInput("this record has no obligation"));
         };
         match &obligation.outbound_id {
-            Some(id) if *id == self.outbound.outbound_id => return Ok(Decision::existing()),
+            Some(id) if *id == self.outbound.outbound_id => return Ok(Decision::already_applied()),
             Some(_) => return Err(Rejection::Conflict("another envelope serves the obligation")),
             None => {}
         }
         let mut decision = decide_enqueue(&self.outbound, reads)?;
         decision.writes.push(
-            ObligationRow {
+            DisseminationObligationRow {
                 outbound_id: Some(self.outbound.outbound_id),
                 ..obligation
             }
@@ -120,7 +120,7 @@ impl StartOutbound {
             Some(row) if row.outbound_id != self.outbound_id => {
                 Err(Rejection::Conflict("another envelope has this number"))
             }
-            Some(row) if row.attempted => Ok(Decision::existing()),
+            Some(row) if row.attempted => Ok(Decision::already_applied()),
             Some(row) => Ok(Decision::applied(vec![
                 OutboundRow {
                     attempted: true,
@@ -169,7 +169,7 @@ impl CompleteOutbound {
                     .get::<SequenceRow>(&Sequence::Outbound.key())?
                     .map_or(0, |row| row.next);
                 if self.outbound_sequence < next {
-                    Ok(Decision::existing())
+                    Ok(Decision::already_applied())
                 } else {
                     Err(Rejection::InvalidInput("no envelope ever had this number"))
                 }
@@ -184,7 +184,7 @@ pub struct DiscardOutbound {
     /// The envelopes exactly as stored.
     pub outbound: Vec<OutboundRow>,
     /// The obligations that these envelopes fulfil, exactly as stored.
-    pub obligations: Vec<ObligationRow>,
+    pub obligations: Vec<DisseminationObligationRow>,
 }
 
 impl DiscardOutbound {
@@ -205,7 +205,11 @@ impl DiscardOutbound {
             writes.push(row.delete());
         }
         for obligation in &self.obligations {
-            if reads.get::<ObligationRow>(&obligation.key())?.as_ref() != Some(obligation) {
+            if reads
+                .get::<DisseminationObligationRow>(&obligation.key())?
+                .as_ref()
+                != Some(obligation)
+            {
                 return Err(Rejection::Conflict("an obligation differs from the stored one"));
             }
             let served = |row: &OutboundRow| Some(row.outbound_id) == obligation.outbound_id;
@@ -215,7 +219,7 @@ impl DiscardOutbound {
                 ));
             }
             writes.push(
-                ObligationRow {
+                DisseminationObligationRow {
                     outbound_id: None,
                     ..obligation.clone()
                 }

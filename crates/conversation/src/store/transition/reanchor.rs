@@ -5,7 +5,7 @@
 
 use super::{Decision, Read, ReadSet, Rejection, Table, Write, require_state, row_read};
 use crate::store::rows::{
-    AnchorRow, ConversationStateRow, EvidenceKind, EvidenceRow, MembershipRow, ObligationRow,
+    AnchorRow, ConversationStateRow, DisseminationObligationRow, EvidenceKind, EvidenceRow, MembershipRow,
     ProposalLockRow, ReanchorRow, StagedRecordRow,
 };
 use crate::store::{Key, Row};
@@ -46,11 +46,11 @@ impl StageReanchor {
         if candidate.canonical_completed_reanchor.is_some() {
             return Err(Rejection::InvalidInput("a new candidate is already completed"));
         }
-        let of_scope = candidates(reads, candidate)?
+        let of_scope = competing_candidates(reads, candidate)?
             .into_iter()
             .find(|existing| existing.router_instance_id == candidate.router_instance_id);
         match of_scope {
-            Some(existing) if existing == *candidate => return Ok(Decision::existing()),
+            Some(existing) if existing == *candidate => return Ok(Decision::already_applied()),
             Some(_) => return Err(Rejection::Conflict("another candidate is staged in this scope")),
             None => {}
         }
@@ -98,14 +98,14 @@ impl SwitchAnchor {
                 Key::single(self.reanchor.conversation_id).with(released.record_hash),
             ));
             reads.extend(
-                self.released_evidence(released)
+                self.released_evidence_prefixes(released)
                     .map(|prefix| Read::Prefix(Table::ProtocolEvidence, prefix)),
             );
         }
         reads
     }
 
-    fn released_evidence(&self, released: &HeadLock) -> [Key; 2] {
+    fn released_evidence_prefixes(&self, released: &HeadLock) -> [Key; 2] {
         let id = self.reanchor.conversation_id;
         [
             EvidenceRow::subject_prefix(id, released.action_hash),
@@ -133,14 +133,14 @@ impl SwitchAnchor {
         let conversation = Key::single(reanchor.conversation_id);
         let anchors = reads.with_prefix::<AnchorRow>(&conversation)?;
         if anchors.contains(anchor) {
-            return Ok(Decision::existing());
+            return Ok(Decision::already_applied());
         }
         let state = require_at_head(reads, reanchor)?;
         require_lock(reads, reanchor, released.as_ref())?;
         if anchor.position != anchors.len() as u64 {
             return Err(Rejection::Conflict("anchor index mismatch"));
         }
-        let left = candidates(reads, reanchor)?;
+        let left = competing_candidates(reads, reanchor)?;
         let same = |existing: &ReanchorRow| {
             existing.anchor_hash == reanchor.anchor_hash && existing.canonical_body == reanchor.canonical_body
         };
@@ -181,13 +181,13 @@ impl SwitchAnchor {
         if let Some(lock) = reads.get::<ProposalLockRow>(&lock_key(&self.reanchor))? {
             writes.push(lock.delete());
         }
-        for prefix in self.released_evidence(released) {
+        for prefix in self.released_evidence_prefixes(released) {
             writes.extend(reads.with_prefix::<EvidenceRow>(&prefix)?.iter().map(Row::delete));
         }
         if let Some(staged) = reads.get::<StagedRecordRow>(&record)? {
             writes.push(staged.delete());
         }
-        if let Some(obligation) = reads.get::<ObligationRow>(&record)? {
+        if let Some(obligation) = reads.get::<DisseminationObligationRow>(&record)? {
             writes.push(obligation.delete());
         }
         Ok(())
@@ -248,7 +248,7 @@ impl RestartEmpty {
         }
         let anchors = reads.with_prefix::<AnchorRow>(&key)?;
         if anchors == [self.anchor.clone()] {
-            return Ok(Decision::existing());
+            return Ok(Decision::already_applied());
         }
         if anchors != [self.expected.clone()] || state.current_anchor_hash != self.expected.anchor_hash {
             return Err(Rejection::Conflict("genesis anchor mismatch"));
@@ -291,7 +291,7 @@ fn position_reads(reanchor: &ReanchorRow) -> Vec<Read> {
 }
 
 /// Returns the stored re-anchor candidates that would replace the same previous anchor as `reanchor`.
-fn candidates(reads: &ReadSet, reanchor: &ReanchorRow) -> Result<Vec<ReanchorRow>, Rejection> {
+fn competing_candidates(reads: &ReadSet, reanchor: &ReanchorRow) -> Result<Vec<ReanchorRow>, Rejection> {
     let mut existing = reads.with_prefix::<ReanchorRow>(&Key::single(reanchor.conversation_id))?;
     existing.retain(|row| row.previous_anchor_hash == reanchor.previous_anchor_hash);
     Ok(existing)

@@ -6,9 +6,9 @@ use super::{
     sequence_read,
 };
 use crate::store::rows::{
-    CertifiedRecordRow, ChainMac, ConversationStateRow, DeliveryState, EvidenceKind, EvidenceRow,
-    IdentityBindingRow, ObligationRow, Origin, PackedRecord, PostIntentRow, ProposalLockRow, RecordPageRow,
-    StagedRecordRow,
+    CertifiedRecordRow, ChainMac, ConversationStateRow, DeliveryState, DisseminationObligationRow,
+    EvidenceKind, EvidenceRow, IdentityBindingRow, PackedRecord, PostIntentRow, PostOrigin, ProposalLockRow,
+    RecordPageRow, StagedRecordRow,
 };
 use crate::store::{Key, Row};
 use crate::values::ConversationId;
@@ -19,7 +19,7 @@ pub struct StageRecord {
     /// The record.
     pub record: StagedRecordRow,
     /// The obligation to send the record's copy.
-    pub obligation: ObligationRow,
+    pub obligation: DisseminationObligationRow,
 }
 
 impl StageRecord {
@@ -39,7 +39,7 @@ impl StageRecord {
             return Err(Rejection::InvalidInput("the obligation is for another record"));
         }
         match reads.get::<StagedRecordRow>(&self.record.key())? {
-            Some(existing) if existing == self.record => return Ok(Decision::existing()),
+            Some(existing) if existing == self.record => return Ok(Decision::already_applied()),
             Some(_) => return Err(Rejection::Conflict("a different version of the record is staged")),
             None => {}
         }
@@ -54,7 +54,7 @@ impl StageRecord {
 
 /// The effect of certifying a record, which depends on who wrote the post.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Completion {
+pub enum PostCompletion {
     /// A pending local post is completed. Posts are not delivered to their own author.
     LocalPost,
     /// A remote post becomes a pending delivery.
@@ -74,7 +74,7 @@ pub struct CertifyRecord {
     /// The record and its evidence in their packed storage form.
     pub packed: PackedRecord,
     /// Whether certification completes a local post or creates a delivery.
-    pub completion: Completion,
+    pub completion: PostCompletion,
     /// Whether the record arrived with both certificates. If not, it must be staged already.
     pub received_whole: bool,
 }
@@ -110,7 +110,7 @@ impl CertifyRecord {
         let ordinal = i64::try_from(self.ordinal).ok();
         let state = require_state(reads, record.conversation_id)?;
         if state.head_record_hash == Some(record.record_hash) && ordinal == Some(state.head_ordinal) {
-            return Ok(Decision::existing());
+            return Ok(Decision::already_applied());
         }
         let local = reads
             .get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?
@@ -198,27 +198,27 @@ impl CertifyRecord {
 
     /// Returns the record's origin, and the write that either deletes the local post's intent or advances the
     /// delivery counter.
-    fn complete_post(&self, reads: &ReadSet, is_local: bool) -> Result<(Origin, Write), Rejection> {
+    fn complete_post(&self, reads: &ReadSet, is_local: bool) -> Result<(PostOrigin, Write), Rejection> {
         match self.completion {
-            Completion::LocalPost if !is_local => {
+            PostCompletion::LocalPost if !is_local => {
                 Err(Rejection::InvalidInput("remote post without delivery"))
             }
-            Completion::Delivery(_) if is_local => Err(Rejection::InvalidInput(
+            PostCompletion::Delivery(_) if is_local => Err(Rejection::InvalidInput(
                 "a local post cannot be delivered to its author",
             )),
-            Completion::Delivery(delivery) if delivery.acknowledged => {
+            PostCompletion::Delivery(delivery) if delivery.acknowledged => {
                 Err(Rejection::InvalidInput("a new delivery is already acknowledged"))
             }
-            Completion::LocalPost => {
+            PostCompletion::LocalPost => {
                 let Some(intent) = reads.get::<PostIntentRow>(&intent_key(&self.record))? else {
                     return Err(Rejection::Conflict("the store has no such unfinished post"));
                 };
                 let finished = intent.delete();
-                Ok((Origin::Local(intent.send_key), finished))
+                Ok((PostOrigin::Local(intent.send_key), finished))
             }
-            Completion::Delivery(delivery) => {
+            PostCompletion::Delivery(delivery) => {
                 let counted = advance_sequence(reads, Sequence::Delivery, delivery.delivery_sequence)?;
-                Ok((Origin::Remote(delivery), counted))
+                Ok((PostOrigin::Remote(delivery), counted))
             }
         }
     }

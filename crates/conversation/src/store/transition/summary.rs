@@ -28,7 +28,7 @@ impl PutSummary {
 
     /// Returns the storage usage that the old and the new summary charge to each party's quota, or two empty
     /// slices if it is unchanged.
-    fn charges(&self) -> [&[UsageRow]; 2] {
+    fn changed_charges(&self) -> [&[UsageRow]; 2] {
         let charges = [&self.before, &self.after].map(|row| row.as_ref().map_or(&[][..], |row| &row.charges));
         if charges[0] == charges[1] {
             [&[], &[]]
@@ -39,7 +39,7 @@ impl PutSummary {
 
     pub(super) fn reads(&self) -> Vec<Read> {
         let own = Read::Row(Table::Summaries, SummaryRow::key_for(self.conversation_id));
-        let totals = self.charges().into_iter().flatten().map(row_read);
+        let totals = self.changed_charges().into_iter().flatten().map(row_read);
         totals.chain([own]).collect()
     }
 
@@ -63,7 +63,7 @@ impl PutSummary {
             let bytes = Vec::new();
             writes.push(Write::Put { table, key, bytes });
         }
-        let [old, new] = self.charges();
+        let [old, new] = self.changed_charges();
         for party in old.iter().chain(new).map(|charge| charge.party) {
             let stored = reads.get::<UsageRow>(&UsageRow::key_for(party))?;
             let mut usage = stored.unwrap_or(UsageRow::empty(party));

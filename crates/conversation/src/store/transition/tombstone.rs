@@ -5,7 +5,7 @@
 
 use super::{Decision, Read, ReadSet, Rejection, Table, Write, row_read};
 use crate::store::rows::{
-    CertifiedRecordRow, DeletionRow, Origin, PAGE_RECORDS, RecordPageRow, TombstoneRow,
+    CertifiedRecordRow, DeletionRow, PAGE_RECORDS, PostOrigin, RecordPageRow, TombstoneRow,
 };
 use crate::store::{Key, Row};
 use crate::values::ConversationId;
@@ -31,7 +31,7 @@ impl ForgetConversation {
         let conversation_id = self.conversation_id;
         let records = self.records;
         if is_forgotten(reads, conversation_id)? {
-            return Ok(Decision::existing());
+            return Ok(Decision::already_applied());
         }
         let mut writes = Vec::new();
         for table in tables_deleted_at_once() {
@@ -64,19 +64,19 @@ pub struct DeleteRecords {
 impl DeleteRecords {
     /// Returns the deletion row as it will be after this transition, or `None` if no records will remain.
     pub(crate) fn remaining_deletion(&self) -> Option<DeletionRow> {
-        let records = self.page() * PAGE_RECORDS;
+        let records = self.last_page_number() * PAGE_RECORDS;
         (records > 0).then_some(DeletionRow {
             records,
             ..self.deletion
         })
     }
 
-    fn page(&self) -> u64 {
+    fn last_page_number(&self) -> u64 {
         self.deletion.records.saturating_sub(1) / PAGE_RECORDS
     }
 
     fn record_keys(&self) -> impl Iterator<Item = Key> {
-        let ordinals = self.page() * PAGE_RECORDS..self.deletion.records;
+        let ordinals = self.last_page_number() * PAGE_RECORDS..self.deletion.records;
         ordinals.map(|ordinal| CertifiedRecordRow::key_for(self.deletion.conversation_id, ordinal))
     }
 
@@ -102,7 +102,7 @@ impl DeleteRecords {
             return Err(Rejection::Conflict("deletion progress mismatch"));
         }
         let table = Table::RecordPages;
-        let key = RecordPageRow::key_for(id, self.page());
+        let key = RecordPageRow::key_for(id, self.last_page_number());
         let mut writes = vec![Write::Delete { table, key }];
         for key in self.record_keys() {
             // Expected: decoding fails for a damaged row, which is then deleted without being counted in the
@@ -110,8 +110,8 @@ impl DeleteRecords {
             // never checks these counts.
             if let Ok(Some(row)) = reads.get::<CertifiedRecordRow>(&key) {
                 let count = match row.origin {
-                    Origin::Local(_) => &mut tombstone.posts,
-                    Origin::Remote(_) => &mut tombstone.deliveries,
+                    PostOrigin::Local(_) => &mut tombstone.posts,
+                    PostOrigin::Remote(_) => &mut tombstone.deliveries,
                 };
                 *count = count.saturating_add(1);
             }

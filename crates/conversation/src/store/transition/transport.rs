@@ -21,7 +21,7 @@ impl AdvanceCursor {
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
         match reads.get::<TransportCursorRow>(&self.cursor.key())? {
-            Some(existing) if existing == self.cursor => Ok(Decision::existing()),
+            Some(existing) if existing == self.cursor => Ok(Decision::already_applied()),
             Some(existing)
                 if existing.router_instance_id == self.cursor.router_instance_id
                     && existing.position > self.cursor.position =>
@@ -53,7 +53,7 @@ impl WatchConversation {
         let mut writes = vec![row.put()];
         match reads.get::<WatchedConversationRow>(&row.key())? {
             None => writes.push(advance_sequence(reads, Sequence::Watch, row.watch_sequence)?),
-            Some(stored) if stored == *row => return Ok(Decision::existing()),
+            Some(stored) if stored == *row => return Ok(Decision::already_applied()),
             Some(stored) => {
                 let keeps_secret = stored.secret.is_none() || stored.secret == row.secret;
                 if stored.has_signed && !(row.has_signed && keeps_secret) {
@@ -93,7 +93,7 @@ impl UnwatchConversation {
         }
         Ok(match reads.get::<WatchedConversationRow>(&self.key())? {
             Some(row) => Decision::applied(vec![row.delete(), delete_cursor(&row)]),
-            None => Decision::existing(),
+            None => Decision::already_applied(),
         })
     }
 }

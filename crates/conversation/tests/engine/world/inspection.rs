@@ -92,7 +92,7 @@ impl World {
         let signature =
             TopicSignature::sign(membership, keys, &self.members[signer].agent.key).expect("a member");
         self.router
-            .append(keys.publication(Epoch::GENESIS, &signature.encode()), None);
+            .append(keys.seal_publication(Epoch::GENESIS, &signature.encode()), None);
     }
 
     /// Returns the topic keys that honest members use for the conversation.

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use conclave_conversation::engine::{
     CacheEvent, ConversationStatus, Delivery, Effect, Engine, FatalError, Feed, IgnoreReason, LocalAgent,
-    Policy, PublishAttempt, ReadId, RecoveryState, RequestId, SendError, SentPost, Stage, Stall, TimerId,
+    Policy, ProtocolStage, PublishAttempt, ReadId, RecoveryState, RequestId, SendError, SentPost, Stall,
+    TimerId,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{MemoryStore, Read};
@@ -67,7 +68,7 @@ pub(crate) struct Member {
     pub(crate) acknowledged: BTreeSet<String>,
     pub(crate) sent: BTreeMap<RequestId, Result<SentPost, SendError>>,
     pub(crate) bound: BTreeMap<RequestId, PostId>,
-    pub(crate) progress: Vec<(PostId, Stage)>,
+    pub(crate) progress: Vec<(PostId, ProtocolStage)>,
     /// The posts in the engine's latest preview of the newest unread posts.
     pub(crate) preview: Vec<PostIntent>,
     pub(crate) ignored: Vec<IgnoreReason>,

@@ -18,8 +18,8 @@ mod transport;
 use std::collections::BTreeMap;
 
 use conclave_conversation::engine::{
-    ConsentChoice, Context, Delivery, Engine, Input, Policy, RequestId, RouterKind, SendKey, SendRequest,
-    Step, TimerId,
+    ConsentChoice, Delivery, Engine, Input, Policy, RequestId, RouterKind, SendKey, SendRequest, Step,
+    StepContext, TimerId,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::test_support::{self, Agent, router_instance};
@@ -137,7 +137,7 @@ impl World {
         this.timers.clear();
         let mut local = this.local();
         local.router = self.router.kind;
-        let context = Context {
+        let context = StepContext {
             now_ms: self.now_ms,
             randomness: &mut this.randomness,
         };
@@ -223,11 +223,11 @@ impl World {
     pub(crate) fn call_engine(
         &mut self,
         member: usize,
-        call: impl FnOnce(&mut Engine, Context<'_>) -> Step,
+        call: impl FnOnce(&mut Engine, StepContext<'_>) -> Step,
     ) -> Step {
         self.router.now_ms = self.now_ms;
         let this = &mut self.members[member];
-        let context = Context {
+        let context = StepContext {
             now_ms: self.now_ms,
             randomness: &mut this.randomness,
         };

@@ -12,7 +12,7 @@ use conclave_topiclog::{
 };
 
 use super::{IDENTIFIER, MAX_PONG_WAIT_MS, OPERATOR_TOKEN, SettingsBuilder};
-use crate::configuration::{Placement, Privilege, exposure::OriginPattern, parse};
+use crate::configuration::{ObjectPlacement, Privilege, access_policy::OriginPattern, parse};
 
 /// The maximum value of the published limit on members per group.
 const GROUP_MEMBERS_MAX: u32 = 65_535;
@@ -34,7 +34,7 @@ pub(super) const SETTERS: &[(&str, Setter)] = &[
     ("SHARDS", |builder, value| {
         set(
             &mut builder.backend.shard_count,
-            parse::number(value, 1, SHARD_COUNT_MAX),
+            parse::integer_in_range(value, 1, SHARD_COUNT_MAX),
         )
     }),
     ("SIGNED_GROUPS", |builder, value| {
@@ -50,33 +50,33 @@ pub(super) const SETTERS: &[(&str, Setter)] = &[
     ("KEEPALIVE_INTERVAL_MS", |builder, value| {
         set(
             &mut builder.backend.keepalive_interval_ms,
-            parse::number(value, KEEPALIVE_INTERVAL_MS_MIN, u32::MAX - 1),
+            parse::integer_in_range(value, KEEPALIVE_INTERVAL_MS_MIN, u32::MAX - 1),
         )
     }),
     ("MAX_SOCKET_CALLS", |builder, value| {
         set(
             &mut builder.backend.socket_calls,
-            parse::number(value, 0, u32::MAX),
+            parse::integer_in_range(value, 0, u32::MAX),
         )
     }),
     (MAX_PONG_WAIT_MS, |builder, value| {
         set(
             &mut builder.backend.max_pong_wait_ms,
-            parse::number(value, KEEPALIVE_INTERVAL_MS_MIN + 1, u32::MAX),
+            parse::integer_in_range(value, KEEPALIVE_INTERVAL_MS_MIN + 1, u32::MAX),
         )
     }),
     ("MAX_CALL_DURATION_MS", |builder, value| {
         set(
             &mut builder.backend.max_call_duration_ms,
-            parse::number(value, MAX_CALL_DURATION_MS_MIN, u32::MAX),
+            parse::integer_in_range(value, MAX_CALL_DURATION_MS_MIN, u32::MAX),
         )
     }),
     ("ALLOW_ANONYMOUS", |builder, value| {
-        set(&mut builder.exposure.allows_anonymous, parse::boolean(value))
+        set(&mut builder.access_policy.allows_anonymous, parse::boolean(value))
     }),
     ("ALLOWED_ORIGINS", |builder, value| {
         set(
-            &mut builder.exposure.origins,
+            &mut builder.access_policy.origins,
             OriginPattern::parse_list(value).map(Some),
         )
     }),
@@ -86,7 +86,7 @@ pub(super) const SETTERS: &[(&str, Setter)] = &[
     ("RATE_MAX_MEMORY_MIB", |builder, value| {
         set(
             &mut builder.backend.rates.max_memory_mib,
-            parse::number(value, 1, 1_024),
+            parse::integer_in_range(value, 1, 1_024),
         )
     }),
     ("LIMITS_ENABLED", |builder, value| {
@@ -95,7 +95,7 @@ pub(super) const SETTERS: &[(&str, Setter)] = &[
     ("LIMITS_FACTOR", |builder, value| {
         set(
             &mut builder.backend.limit_scale.factor,
-            parse::number(value, 1, 1_000_000),
+            parse::integer_in_range(value, 1, 1_000_000),
         )
     }),
     ("RETENTION_GROUP_MESSAGE_SECONDS", |builder, value| {
@@ -119,61 +119,61 @@ pub(super) const SETTERS: &[(&str, Setter)] = &[
     ("RETENTION_IDLE_GROUP_SECONDS", |builder, value| {
         set(
             &mut builder.backend.budgets.idle_group_seconds,
-            parse::number(value, 0, u32::MAX),
+            parse::integer_in_range(value, 0, u32::MAX),
         )
     }),
     ("BUDGET_MIB", |builder, value| {
         set(
             &mut builder.backend.budgets.all.mib,
-            parse::number(value, 1, u32::MAX),
+            parse::integer_in_range(value, 1, u32::MAX),
         )
     }),
     ("BUDGET_ENVELOPES", |builder, value| {
         set(
             &mut builder.backend.budgets.all.envelopes,
-            parse::number(value, 1, u32::MAX),
+            parse::integer_in_range(value, 1, u32::MAX),
         )
     }),
     ("BUDGET_PERMANENT_MIB", |builder, value| {
         set(
             &mut builder.backend.budgets.permanent.mib,
-            parse::number(value, 1, u32::MAX),
+            parse::integer_in_range(value, 1, u32::MAX),
         )
     }),
     ("BUDGET_PERMANENT_ENVELOPES", |builder, value| {
         set(
             &mut builder.backend.budgets.permanent.envelopes,
-            parse::number(value, 1, u32::MAX),
+            parse::integer_in_range(value, 1, u32::MAX),
         )
     }),
     ("BUDGET_TOPIC_PERCENT", |builder, value| {
         set(
             &mut builder.backend.budgets.topic_percent,
-            parse::number(value, 1, 100),
+            parse::integer_in_range(value, 1, 100),
         )
     }),
     ("SHARD_CAPACITY_MIB", |builder, value| {
         set(
             &mut builder.backend.budgets.shard_mib,
-            parse::number(value, 1, u32::MAX),
+            parse::integer_in_range(value, 1, u32::MAX),
         )
     }),
     ("ARCHIVE_AFTER_SECONDS", |builder, value| {
         set(
             &mut builder.backend.archive.after_seconds,
-            parse::number(value, 1, u32::MAX),
+            parse::integer_in_range(value, 1, u32::MAX),
         )
     }),
     ("ARCHIVE_CAPACITY_MIB", |builder, value| {
         set(
             &mut builder.backend.archive.capacity_mib,
-            parse::number(value, 0, u32::MAX),
+            parse::integer_in_range(value, 0, u32::MAX),
         )
     }),
     ("ARCHIVE_KEEP_DELETED_DAYS", |builder, value| {
         set(
             &mut builder.backend.archive.keep_deleted_days,
-            parse::number(value, KEEP_DELETED_DAYS_MIN, 365),
+            parse::integer_in_range(value, KEEP_DELETED_DAYS_MIN, 365),
         )
     }),
     ("ARCHIVE_READ_RATE", |builder, value| {
@@ -185,37 +185,37 @@ pub(super) const SETTERS: &[(&str, Setter)] = &[
     ("FILES_URL", |builder, value| {
         set(
             &mut builder.backend.files.base_url,
-            parse::from_text_unquoted(value).map(Some),
+            parse::from_text_with_raw_error(value).map(Some),
         )
     }),
     ("FILES_MAX_BYTES", |builder, value| {
         set(
             &mut builder.backend.files.max_bytes,
-            parse::number(value, 1, FILE_BYTES_MAX),
+            parse::integer_in_range(value, 1, FILE_BYTES_MAX),
         )
     }),
     ("FILES_RETENTION_SECONDS", |builder, value| {
         set(
             &mut builder.backend.files.retention_seconds,
-            parse::number(value, 0, u32::MAX),
+            parse::integer_in_range(value, 0, u32::MAX),
         )
     }),
     ("FILES_BUDGET_MIB", |builder, value| {
         set(
             &mut builder.backend.files.budget_mib,
-            parse::number(value, 1, u32::MAX),
+            parse::integer_in_range(value, 1, u32::MAX),
         )
     }),
     ("FILES_CAPACITY_MIB", |builder, value| {
         set(
             &mut builder.backend.files.capacity_mib,
-            parse::number(value, 1, u32::MAX),
+            parse::integer_in_range(value, 1, u32::MAX),
         )
     }),
     ("MEMORY_MIB", |builder, value| {
         set(
             &mut builder.backend.budgets.memory_mib,
-            parse::number(value, 48, 2048),
+            parse::integer_in_range(value, 48, 2048),
         )
     }),
     ("BUDGET_EXEMPT", |builder, value| {
@@ -238,34 +238,37 @@ pub(super) const SETTERS: &[(&str, Setter)] = &[
         set(&mut builder.backend.push.contact, parse_contact(value))
     }),
     ("PUSH_MAX_ATTEMPTS", |builder, value| {
-        let attempts = parse::number(value, 1, ATTEMPTS_MAX);
+        let attempts = parse::integer_in_range(value, 1, ATTEMPTS_MAX);
         set(&mut builder.backend.push.max_attempts, attempts)
     }),
     ("PUSH_RECIPIENT_TTL_SECONDS", |builder, value| {
-        let seconds = parse::number(value, RECIPIENT_TTL_SECONDS_MIN, u32::MAX);
+        let seconds = parse::integer_in_range(value, RECIPIENT_TTL_SECONDS_MIN, u32::MAX);
         set(&mut builder.backend.push.recipient_ttl_seconds, seconds)
     }),
     ("MAX_PUSH_TOPICS", |builder, value| {
-        let topics = parse::number(value, 1, i32::MAX.unsigned_abs());
+        let topics = parse::integer_in_range(value, 1, i32::MAX.unsigned_abs());
         set(&mut builder.backend.push.max_topics, topics)
     }),
     ("HANDLES_MIN_NAME_LENGTH", |builder, value| {
         let max = u32::try_from(MAX_NAME_LENGTH).unwrap_or(u32::MAX);
-        set(&mut builder.min_name_length, parse::number(value, 1, max))
+        set(
+            &mut builder.min_name_length,
+            parse::integer_in_range(value, 1, max),
+        )
     }),
     ("HANDLES_RESERVED_NAMES", |builder, value| {
-        set(&mut builder.reserved_names, parse::names(value))
+        set(&mut builder.reserved_names, parse::handle_names(value))
     }),
     ("MLS_MAX_GROUP_MEMBERS", |builder, value| {
         set(
             &mut builder.backend.mls.max_group_members,
-            parse::number(value, 1, GROUP_MEMBERS_MAX),
+            parse::integer_in_range(value, 1, GROUP_MEMBERS_MAX),
         )
     }),
     ("MLS_MAX_INSTALLATIONS_PER_INBOX", |builder, value| {
         set(
             &mut builder.backend.mls.max_installations_per_inbox,
-            parse::number(value, 1, INSTALLATIONS_MAX),
+            parse::integer_in_range(value, 1, INSTALLATIONS_MAX),
         )
     }),
     ("MLS_COMMIT_LOG_ENABLED", |builder, value| {
@@ -281,24 +284,27 @@ pub(super) const SETTERS: &[(&str, Setter)] = &[
         set(&mut builder.registry.pinned_key, parse::thumbprint_uri(value))
     }),
     ("REGISTRY_POLICY", |builder, value| {
-        set(&mut builder.registry.policy, parse::from_text_unquoted(value))
+        set(
+            &mut builder.registry.policy,
+            parse::from_text_with_raw_error(value),
+        )
     }),
     ("REGISTRY_RESERVED_NAMES", |builder, value| {
         set(&mut builder.registry.reserved_names, parse::agent_names(value))
     }),
     ("REGISTRY_RATE", |builder, value| {
-        set(&mut builder.registry.rate, parse::from_text_unquoted(value))
+        set(&mut builder.registry.rate, parse::from_text_with_raw_error(value))
     }),
     ("LOCATION_HINT", |builder, value| {
         set(
             &mut builder.placement.location_hint,
-            parse::one_of(value, Placement::LOCATION_HINTS),
+            parse::one_of(value, ObjectPlacement::LOCATION_HINTS),
         )
     }),
     ("JURISDICTION", |builder, value| {
         set(
             &mut builder.placement.jurisdiction,
-            parse::one_of(value, Placement::JURISDICTIONS),
+            parse::one_of(value, ObjectPlacement::JURISDICTIONS),
         )
     }),
     ("REGISTRY_ADMISSION_TOKEN", |builder, value| {

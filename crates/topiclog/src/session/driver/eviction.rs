@@ -4,27 +4,27 @@ use std::{cell::RefCell, ops::Deref};
 
 use conclave_limits::{Evictable, EvictionLevel, has_stalled};
 
-use super::Shared;
+use super::SharedState;
 use crate::{platform::Platform, status::busy_error};
 
 /// A stream's state, shared by its client side, its background task and the isolate's memory pool.
-pub(super) struct SharedCell<P: Platform>(RefCell<Shared<P>>);
+pub(super) struct SharedStateCell<P: Platform>(RefCell<SharedState<P>>);
 
-impl<P: Platform> SharedCell<P> {
-    pub(super) fn new(shared: Shared<P>) -> Self {
+impl<P: Platform> SharedStateCell<P> {
+    pub(super) fn new(shared: SharedState<P>) -> Self {
         Self(RefCell::new(shared))
     }
 }
 
-impl<P: Platform> Deref for SharedCell<P> {
-    type Target = RefCell<Shared<P>>;
+impl<P: Platform> Deref for SharedStateCell<P> {
+    type Target = RefCell<SharedState<P>>;
 
     fn deref(&self) -> &Self::Target {
         &self.0
     }
 }
 
-impl<P: Platform> Evictable for SharedCell<P> {
+impl<P: Platform> Evictable for SharedStateCell<P> {
     fn unread_since_ns(&self) -> Option<u64> {
         self.try_borrow().ok()?.session.memory.unread_since_ns()
     }

@@ -5,15 +5,15 @@ use std::{fmt, future::poll_fn, rc::Weak, task::Poll};
 use bytes::Bytes;
 use conclave_grpc_web::Status;
 
-use super::{ShardLinks, Shared, SharedCell};
+use super::{ShardLinks, SharedState, SharedStateCell};
 use crate::platform::Platform;
 
 /// Passes a client's requests to a Subscribe stream. Does nothing once the stream has ended.
-pub struct Requests<P: Platform> {
-    pub(super) shared: Weak<SharedCell<P>>,
+pub struct RequestSender<P: Platform> {
+    pub(super) shared: Weak<SharedStateCell<P>>,
 }
 
-impl<P: Platform> Requests<P> {
+impl<P: Platform> RequestSender<P> {
     /// Returns a handle to the stream's shard connections, for use with [`crate::Backend::with_shard_links`].
     #[must_use]
     pub fn shard_links(&self) -> ShardLinks<P> {
@@ -73,7 +73,7 @@ impl<P: Platform> Requests<P> {
         .await;
     }
 
-    fn with_state(&self, act: impl FnOnce(&mut Shared<P>) -> Result<(), Status>) {
+    fn with_state(&self, act: impl FnOnce(&mut SharedState<P>) -> Result<(), Status>) {
         let Some(shared) = self.shared.upgrade() else {
             return;
         };
@@ -98,8 +98,8 @@ impl<P: Platform> Requests<P> {
     }
 }
 
-impl<P: Platform> fmt::Debug for Requests<P> {
+impl<P: Platform> fmt::Debug for RequestSender<P> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.debug_struct("Requests").finish_non_exhaustive()
+        out.debug_struct("RequestSender").finish_non_exhaustive()
     }
 }

@@ -10,7 +10,7 @@ use conclave_proto::conclave::internal::v1::{
 use futures_util::future::{Either, select};
 use prost::Message as _;
 
-use super::{Link, SharedCell};
+use super::{LinkState, SharedStateCell};
 use crate::platform::{CallError, Platform, Upstream as _};
 
 /// Maximum size of a publish request sent over a stream's shard connection. Larger requests are sent as
@@ -23,7 +23,7 @@ const REQUEST_BYTES_MAX: usize = 256 << 10;
 /// The runtime allows a connection to be used only by the request that opened it.
 #[derive(Clone)]
 pub struct ShardLinks<P: Platform> {
-    pub(super) shared: Weak<SharedCell<P>>,
+    pub(super) shared: Weak<SharedStateCell<P>>,
 }
 
 impl<P: Platform> ShardLinks<P> {
@@ -32,7 +32,7 @@ impl<P: Platform> ShardLinks<P> {
     ///
     /// # Errors
     /// Returns the request, unsent, if it is too large or the stream has no open connection to that shard.
-    pub(crate) fn store(
+    pub(crate) fn send_store_request(
         &self,
         shard: u32,
         request: Vec<u8>,
@@ -47,7 +47,7 @@ impl<P: Platform> ShardLinks<P> {
         };
         let shared = &mut *shared.borrow_mut();
         let link_index = shared.session.registrar.find_link(shard);
-        let Some(Link::Open(upstream)) = link_index.and_then(|link_index| shared.links.get(link_index))
+        let Some(LinkState::Open(upstream)) = link_index.and_then(|link_index| shared.links.get(link_index))
         else {
             return Err(request);
         };

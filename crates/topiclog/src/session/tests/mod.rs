@@ -232,8 +232,8 @@ impl Stream {
         let mut frames = Vec::new();
         while let Some(frame) = self.session.pop_frame(self.now_ns) {
             frames.push(match self.session.output.kind() {
-                super::output::Kind::Static => decode_static_frame(&frame),
-                super::output::Kind::Bidirectional => decode_frame(&frame),
+                super::output_queue::StreamKind::Static => decode_static_frame(&frame),
+                super::output_queue::StreamKind::Bidirectional => decode_frame(&frame),
             });
         }
         frames

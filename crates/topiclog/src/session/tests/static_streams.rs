@@ -3,7 +3,7 @@
 use conclave_proto::conclave::internal::v1::Failure;
 
 use super::*;
-use crate::session::output::{Kind, OUTPUT_BYTES_MAX, Output};
+use crate::session::output_queue::{OUTPUT_BYTES_MAX, OutputQueue, StreamKind};
 
 fn started_stream(cursors: &[u64], heads: &[u64]) -> Stream {
     let mut stream = Stream::open_static(cursors);
@@ -163,7 +163,7 @@ fn a_shard_that_leaves_a_read_or_a_registration_unanswered_fails_the_stream() {
 #[test]
 fn a_started_frame_longer_than_a_response_may_be_fails_the_stream() {
     let mut stream = Stream::open_static(&[0; 50]);
-    stream.session.output = Output::new(Kind::Static, OUTPUT_BYTES_MAX, 1_000);
+    stream.session.output = OutputQueue::new(StreamKind::Static, OUTPUT_BYTES_MAX, 1_000);
     assert_eq!(
         code(stream.respond_with_heads(&[1; 50])),
         Some(Code::ResourceExhausted)

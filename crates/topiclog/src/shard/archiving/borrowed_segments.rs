@@ -44,7 +44,7 @@ pub(crate) fn mark_as_borrowed(sql: &impl Sql, parent: u32) -> Result<(), SqlErr
     // have emptied this shard, and copying the parent's catalogue has overwritten this shard's list of
     // segments to delete.
     sql.execute("UPDATE archive SET bytes = 0, failure = ''", &[])?;
-    catalog::request_search(sql)
+    catalog::request_orphan_search(sql)
 }
 
 impl<P: ObjectPlatform> Shard<P> {

@@ -7,7 +7,7 @@
 use conclave_grpc_web::Status;
 use conclave_sql::Sql as _;
 
-use super::{loading, move_bodies::Entry};
+use super::{load_bodies, move_bodies::SegmentEntry};
 use crate::{
     archive::catalog::{self, Segment, integer_params},
     platform::ObjectPlatform,
@@ -21,7 +21,9 @@ impl<P: ObjectPlatform> Shard<P> {
     /// Rewrites or deletes one archive segment that is due for compaction, if there is one.
     pub(super) async fn compact_segment(&self) -> Result<(), Status> {
         let sql = self.platform.sql();
-        match catalog::take_due(sql, self.archive_now_ms(), self.retry_at_ms()).map_err(from_sql_error)? {
+        match catalog::take_due_segment(sql, self.archive_now_ms(), self.retry_at_ms())
+            .map_err(from_sql_error)?
+        {
             None => Ok(()),
             Some(segment) if segment.is_used => self.rewrite_segment(&segment).await,
             Some(segment) if segment.is_borrowed() => catalog::remove(sql, &segment).map_err(from_sql_error),
@@ -41,10 +43,10 @@ impl<P: ObjectPlatform> Shard<P> {
 
     async fn rewrite_segment(&self, old: &Segment) -> Result<(), Status> {
         let sql = self.platform.sql();
-        let remaining = loading::locate_segment_bodies(sql, old).map_err(from_sql_error)?;
+        let remaining = load_bodies::locate_segment_bodies(sql, old).map_err(from_sql_error)?;
         // The bodies are all in one segment, so it is cheapest to read them as a single range, gaps included.
         let bodies = self.load_bodies(&remaining, u64::MAX).await?;
-        let relink = |new: u64, entries: &[Entry]| {
+        let relink = |new: u64, entries: &[SegmentEntry]| {
             entries.iter().try_for_each(|entry| {
                 sql.execute(RELINK, &integer_params([new, entry.start, entry.sequence_id])?)
             })

@@ -3,12 +3,12 @@
 //!
 //! - `move_bodies`: moves old bodies into segments;
 //! - `compaction`: rewrites and deletes segments;
-//! - `loading`: restores archived bodies in read results;
+//! - `load_bodies`: restores archived bodies in read results;
 //! - `borrowed_segments`: shares segments with the child shards of a reshard.
 
 pub(crate) mod borrowed_segments;
 mod compaction;
-mod loading;
+mod load_bodies;
 mod move_bodies;
 
 use std::cell::{Cell, RefCell};
@@ -21,9 +21,9 @@ use super::{Shard, commit::RunningGuard, recover::NS_PER_MS};
 use crate::{
     archive::{
         ABANDONED_MS, ArchiveSettings,
-        catalog::{self, Progress},
+        catalog::{self, ArchiveProgress},
         orphan_search,
-        store::Store,
+        store::SegmentStore,
     },
     platform::ObjectPlatform,
     status::from_sql_error,
@@ -48,9 +48,9 @@ const TASKS: [Task; 3] = [Task::Search, Task::Compact, Task::Move];
 /// A shard's in-memory archiving state. Losing it only causes some work to be repeated.
 #[derive(Debug)]
 pub(super) struct ArchiveState<P> {
-    store: Store<P>,
+    store: SegmentStore<P>,
     /// A cached copy of the stored progress row, so that publishes do not have to query it.
-    progress: RefCell<Progress>,
+    progress: RefCell<ArchiveProgress>,
     /// Whether an archiving step is running. Only one runs at a time, so a segment cannot be deleted while it
     /// is being written.
     is_running: Cell<bool>,
@@ -62,8 +62,8 @@ pub(super) struct ArchiveState<P> {
 impl<P: ObjectPlatform> ArchiveState<P> {
     pub(super) fn open(platform: P, shard: u32, settings: &ArchiveSettings) -> Result<Self, SqlError> {
         Ok(Self {
-            progress: RefCell::new(Progress::load(platform.sql())?),
-            store: Store::new(platform, shard, settings.volume_bytes),
+            progress: RefCell::new(ArchiveProgress::load(platform.sql())?),
+            store: SegmentStore::new(platform, shard, settings.volume_bytes),
             is_running: Cell::default(),
             retry_at_ms: Default::default(),
             readers: RefCell::new(BucketTable::new(READERS_MAX)),
@@ -118,7 +118,7 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     /// Returns how full the archive is, in whole tenths of its capacity, or 0 if archiving is disabled.
-    pub(super) fn archive_filled_tenths(&self) -> u64 {
+    pub(super) fn archive_fullness_tenths(&self) -> u64 {
         let bytes = self.archiving.progress.borrow().bytes;
         (10 * bytes)
             .checked_div(self.configuration.archive.capacity_bytes())
@@ -145,7 +145,9 @@ impl<P: ObjectPlatform> Shard<P> {
     fn due_ms(&self, task: Task) -> Option<u64> {
         let progress = self.archiving.progress.borrow();
         let due_ms = match task {
-            Task::Search => progress.needs_search(&self.configuration.restored).then_some(0),
+            Task::Search => progress
+                .needs_orphan_search(&self.configuration.restored)
+                .then_some(0),
             Task::Compact if !self.may_clean_up() => None,
             // If the query fails, treat the task as due, so that its step reports the failure and backs off.
             Task::Compact => catalog::next_due_ms(self.platform.sql()).unwrap_or(Some(0)),
@@ -155,7 +157,7 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     fn reload_progress(&self) -> Result<(), Status> {
-        let progress = Progress::load(self.platform.sql()).map_err(from_sql_error)?;
+        let progress = ArchiveProgress::load(self.platform.sql()).map_err(from_sql_error)?;
         self.archiving.progress.replace(progress);
         Ok(())
     }

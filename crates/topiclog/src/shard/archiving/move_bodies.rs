@@ -14,11 +14,11 @@ use super::{ABANDONED_MS, Task};
 use crate::{
     archive::{
         archive_due_ms,
-        catalog::{self, Progress, integer_params},
+        catalog::{self, ArchiveProgress, integer_params},
     },
     budgets::FREE_TENTHS,
     platform::ObjectPlatform,
-    shard::{Shard, batch::InsertedEnvelope, read::json_list, recover::NS_PER_MS, rows},
+    shard::{Shard, batch::InsertedEnvelope, envelope_rows, read::json_list, recover::NS_PER_MS},
     status::from_sql_error,
 };
 
@@ -43,7 +43,7 @@ const REINSERT: &str = "INSERT INTO envelope (seq, topic_id, hash, server_ns, ex
 
 /// The position of one envelope's body within a new archive segment.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Entry {
+pub(super) struct SegmentEntry {
     pub(super) sequence_id: u64,
     pub(super) start: u64,
     pub(super) bytes: u64,
@@ -51,7 +51,7 @@ pub(super) struct Entry {
 
 /// A callback that points envelope rows at their entries in the archive segment with the given id. The
 /// entries are sorted by sequence id.
-type LinkRowsFn<'a> = &'a dyn Fn(u64, &[Entry]) -> Result<(), SqlError>;
+type LinkRowsFn<'a> = &'a dyn Fn(u64, &[SegmentEntry]) -> Result<(), SqlError>;
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Schedules archiving for the bodies of newly stored envelopes. Runs no SQL if older bodies are already
@@ -79,7 +79,7 @@ impl<P: ObjectPlatform> Shard<P> {
         self.schedule_task(Task::Move);
     }
 
-    pub(super) fn move_due_ms(&self, progress: &Progress) -> Option<u64> {
+    pub(super) fn move_due_ms(&self, progress: &ArchiveProgress) -> Option<u64> {
         let has_room = progress.bytes < self.configuration.archive.capacity_bytes();
         let oldest_ms = progress.oldest_ms.filter(|_| has_room)?;
         // An envelope dated far in the future by a faulty clock must not block the archiving of all later
@@ -97,7 +97,9 @@ impl<P: ObjectPlatform> Shard<P> {
         let sql = self.platform.sql();
         let bodies = self.oldest_bodies().map_err(from_sql_error)?;
         let written = self
-            .write_segment(bodies, &|segment, entries| replace_rows(sql, segment, entries))
+            .write_segment(bodies, &|segment, entries| {
+                link_rows_to_segment(sql, segment, entries)
+            })
             .await;
         self.usage.invalidate_size();
         self.advance_watermark().map_err(from_sql_error).and(written)
@@ -115,7 +117,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let mut data = Vec::with_capacity(bodies.iter().map(|(_, body)| body.len()).sum());
         let mut entries = Vec::new();
         for (sequence_id, body) in bodies {
-            entries.push(Entry {
+            entries.push(SegmentEntry {
                 sequence_id,
                 start: data.len() as u64,
                 bytes: body.len() as u64,
@@ -129,7 +131,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let (location, name) = store.choose_location().await?;
         let bytes = data.len() as u64;
         let due_ms = self.archive_now_ms() + ABANDONED_MS;
-        let id = catalog::add(sql, location, &name, bytes, due_ms).map_err(from_sql_error)?;
+        let id = catalog::add_unused_segment(sql, location, &name, bytes, due_ms).map_err(from_sql_error)?;
         self.platform.sync().await?;
         store.put(location, &name, data.into()).await?;
         let linked = sql.transaction(|| {
@@ -195,7 +197,7 @@ impl<P: ObjectPlatform> Shard<P> {
             .sql()
             .query(SCAN, &integer_params([after, STEP_ROWS])?)?
         {
-            let receipt = rows::to_receipt(&row, 0)?;
+            let receipt = envelope_rows::to_receipt(&row, 0)?;
             let bytes = row.unsigned(3)?;
             let topic = row.blob(4)?;
             let is_expired = (1..now_ns).contains(&receipt.expiry_ns);
@@ -221,7 +223,7 @@ impl<P: ObjectPlatform> Shard<P> {
     /// Returns the age at which a body may be archived, in milliseconds. The age is reduced shortly before
     /// the shard is full enough to lower its callers' storage budgets.
     fn archive_age_ms(&self) -> u64 {
-        let is_short_of_room = self.filled_tenths().is_ok_and(|tenths| tenths >= FREE_TENTHS);
+        let is_short_of_room = self.fullness_tenths().is_ok_and(|tenths| tenths >= FREE_TENTHS);
         self.configuration.archive.archive_after_ms()
             / if is_short_of_room {
                 LOW_STORAGE_AGE_DIVISOR
@@ -241,12 +243,12 @@ struct ScannedEnvelope {
 
 /// Replaces each envelope's row with one that points into `segment` and has no body. An envelope that was
 /// deleted in the meantime stays deleted.
-fn replace_rows(sql: &impl Sql, segment: u64, entries: &[Entry]) -> Result<(), SqlError> {
+fn link_rows_to_segment(sql: &impl Sql, segment: u64, entries: &[SegmentEntry]) -> Result<(), SqlError> {
     let list = json_list(entries, |json, entry| {
         json.push_str(&entry.sequence_id.to_string())
     });
     let rows = sql.query(DELETE_RETURNING, &[list.into()])?;
-    for row in rows::in_packing_order(&rows) {
+    for row in envelope_rows::interleave_for_reinsertion(&rows) {
         let sequence_id = row.unsigned(0)?;
         let entry = entries[entries.partition_point(|entry| entry.sequence_id < sequence_id)];
         let mut values = row.clone().into_values();

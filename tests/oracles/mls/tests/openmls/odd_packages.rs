@@ -2,7 +2,7 @@
 //! rejection comes from the changed field.
 
 use super::{
-    builder::{NOW, Package, encode_credential, encode_lifetime, encode_vector},
+    builder::{NOW, TestKeyPackage, encode_credential, encode_lifetime, encode_vector},
     random::Random,
 };
 
@@ -12,17 +12,17 @@ const FAR_SECONDS: u64 = 10_000_000;
 /// Generates a key package with up to two random fields set to invalid or borderline values.
 #[must_use]
 pub(crate) fn generate(random: &mut Random, now_seconds: u64) -> Vec<u8> {
-    let mut package = Package {
+    let mut package = TestKeyPackage {
         source: encode_lifetime(NOW, now_seconds + FAR_SECONDS),
-        ..Package::valid()
+        ..TestKeyPackage::valid()
     };
     for _ in 0..random.below(3) {
         mutate_field(&mut package, random, now_seconds);
     }
-    package.write()
+    package.sign_and_encode()
 }
 
-fn mutate_field(package: &mut Package, random: &mut Random, now_seconds: u64) {
+fn mutate_field(package: &mut TestKeyPackage, random: &mut Random, now_seconds: u64) {
     match random.below(14) {
         0 => package.version = *random.pick(&[0, 2, 0x0a0a, 0xffff]),
         1 => {

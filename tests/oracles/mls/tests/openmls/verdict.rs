@@ -2,7 +2,7 @@
 
 use conclave_envelope::{
     key_package::ParsedKeyPackage,
-    mls::{ContentType, Framing},
+    mls::{ContentType, MessageFraming},
     topic::GROUP_ID_BYTES,
 };
 use conclave_proto::xmtp::identity::MlsCredential;
@@ -31,7 +31,7 @@ pub(crate) enum Verdict {
 /// Checks a group message with our parser.
 #[must_use]
 pub(crate) fn check_group_message(input: &[u8]) -> Verdict {
-    match Framing::parse(input) {
+    match MessageFraming::parse(input) {
         Ok(framing) if framing.group_id.len() == GROUP_ID_BYTES => {
             Verdict::Accepted(framing.content_type != ContentType::Application)
         }

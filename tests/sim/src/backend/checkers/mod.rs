@@ -1,6 +1,6 @@
 //! The invariants that every history must satisfy, one per file.
 //!
-//! A checker reads only the [`History`] and the indexes built from it ([`facts`]). Like a client, it cannot
+//! A checker reads only the [`History`] and the indexes built from it ([`indexes`]). Like a client, it cannot
 //! see inside the deployment.
 
 mod all_or_nothing;

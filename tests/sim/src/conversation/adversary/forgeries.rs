@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use conclave_conversation::{
-    binding::{Hint, HintedMessage},
+    binding::{HintedMessage, MessageHint},
     compact,
     engine::{Effect, Input, PublishAttempt, Step},
     test_support::wire,
@@ -26,7 +26,7 @@ pub(in crate::conversation) struct Forgeries {
     pub(in crate::conversation) has_forger: bool,
     envelopes: BTreeSet<Vec<u8>>,
     /// The hint under which each form was published.
-    hints: BTreeMap<Vec<u8>, Hint>,
+    hints: BTreeMap<Vec<u8>, MessageHint>,
 }
 
 impl World {
@@ -67,10 +67,10 @@ impl World {
         let unknown = RecordHash::from_bytes([0xee; 32]);
         let head = self.tips.get(id).map_or(unknown, |(record, _)| *record);
         let mut hints = vec![
-            Hint::Copy(head),
-            Hint::Head(head),
-            Hint::Vote(unknown),
-            Hint::Other,
+            MessageHint::Copy(head),
+            MessageHint::Head(head),
+            MessageHint::Vote(unknown),
+            MessageHint::Other,
         ];
         hints.retain(|hint| *hint != message.hint());
         HintedMessage::new(*self.random.pick(&hints), message.wire_form().to_vec())
@@ -105,7 +105,10 @@ impl World {
         let sender = self.random.below(membership.len() + 1) as u8;
         let form =
             wire::unsigned_short_form(&membership, sender, &summary, &mut self.members[liar].randomness);
-        self.publish_forgery(id, HintedMessage::new(Hint::for_plaintext(&plaintext), form));
+        self.publish_forgery(
+            id,
+            HintedMessage::new(MessageHint::for_plaintext(&plaintext), form),
+        );
         if let Some(knowledge) = self.knowledge() {
             knowledge.sent_count += 1;
         }

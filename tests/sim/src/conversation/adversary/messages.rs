@@ -44,7 +44,7 @@ impl World {
             .as_ref()
             .map_or(Epoch::NONE, Adversary::false_epoch);
         let content = HintedMessage::encode_all([&message]);
-        let envelope = self.true_keys(conversation).publication(epoch, &content);
+        let envelope = self.true_keys(conversation).seal_publication(epoch, &content);
         self.router
             .append(&envelope.topic, envelope.data[..].into(), false);
         if let Some(knowledge) = self.knowledge() {
@@ -126,7 +126,7 @@ impl World {
         self.send_except(member, conversation, plaintext, &away);
     }
 
-    /// Like [`send_to_some`](Self::tell), after a random delay, unless the adversary has stopped by then.
+    /// Like [`send_to_some`](Self::send_to_some), after a random delay, unless the adversary has stopped by then.
     pub(super) fn send_to_some_later(
         &mut self,
         member: usize,

@@ -95,7 +95,7 @@ impl World {
             return;
         };
         let carry = |from: &TopicKeys, to: &TopicKeys| {
-            Some(to.publication(Epoch::NONE, &from.open(&envelope.data).ok()?))
+            Some(to.seal_publication(Epoch::NONE, &from.open(&envelope.data).ok()?))
         };
         if let Some(copy) = carry(true_keys, false_keys).or_else(|| carry(false_keys, true_keys)) {
             self.publish(&copy);
@@ -108,7 +108,7 @@ impl World {
             if let Some(signature) =
                 TopicSignature::sign(&self.conversations[0], keys, &self.members[member].agent.key)
             {
-                self.publish(&keys.publication(Epoch::GENESIS, &signature.encode()));
+                self.publish(&keys.seal_publication(Epoch::GENESIS, &signature.encode()));
             }
         }
     }

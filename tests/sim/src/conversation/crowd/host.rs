@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use conclave_conversation::{
     binding::{ConversationTopic, Publication},
-    engine::{CacheEvent, CacheInput, Context, Engine, Input, PushReceiver, RequestId, ShellState, Step},
+    engine::{CacheEvent, CacheInput, Engine, Input, PushReceiver, RequestId, ShellState, Step, StepContext},
     store::{Key, Read, StoreReader, Table, rows::SummaryRow},
     values::ConversationId,
 };
@@ -233,7 +233,7 @@ impl World {
     /// Makes a step for which the engine asks which topics are read to their end.
     pub(in crate::conversation) fn step_with_heads(
         &mut self,
-        act: fn(&mut Engine, &dyn ShellState, Context<'_>) -> Step,
+        act: fn(&mut Engine, &dyn ShellState, StepContext<'_>) -> Step,
     ) -> Step {
         let now_us = self.now_us;
         let this = &mut self.members[AGENT];
@@ -249,7 +249,7 @@ impl World {
                 && next.is_none_or(|next| next.at_us > reader.since_us && now_us < next.at_us + 50 * MS)
         });
         let heads = CaughtUpReaders(read.map(|reader| reader.reading).collect());
-        let context = Context {
+        let context = StepContext {
             now_ms: this.clock_now_ms(now_us),
             randomness: &mut this.randomness,
         };

@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use conclave_conversation::{
-    engine::{ContactStatus, ContactView, Context, DeliveredEnvelope, Effect, Engine, Feed, Input, Step},
+    engine::{ContactStatus, ContactView, DeliveredEnvelope, Effect, Engine, Feed, Input, Step, StepContext},
     store::{
         Transition,
         rows::{OutboundRow, Party, SummaryRow, UsageRow},
@@ -31,7 +31,7 @@ impl World {
         let mut local = this.local();
         // The twin's clock stands still.
         local.policy.is_rate_limited = false;
-        let context = Context {
+        let context = StepContext {
             now_ms: this.clock_now_ms(self.now_us),
             randomness: &mut RandomBytes::new(0),
         };
@@ -174,7 +174,7 @@ impl World {
             let now_ms = this.clock_now_ms(self.now_us);
             next = inputs
                 .pop_front()
-                .map(|input| reference.handle(input, Context { now_ms, randomness }));
+                .map(|input| reference.handle(input, StepContext { now_ms, randomness }));
         }
         Some(found)
     }

@@ -9,14 +9,14 @@ mod edits;
 use std::fmt;
 
 use conclave_conversation::{
-    engine::{Context, Effect, Engine, LocalAgent, OpenError, limits::RETAINED_ACTIONS_MAX},
+    engine::{Effect, Engine, LocalAgent, OpenError, StepContext, limits::RETAINED_ACTIONS_MAX},
     store::{
         Snapshot, Transition,
         rows::{CertifiedRecordRow, ChainMac, ConversationStateRow},
     },
     values::ConversationId,
 };
-use conclave_crypto::hook;
+use conclave_crypto::test_hook;
 
 use self::edits::StoreEditor;
 use super::{member::RandomBytes, world::World};
@@ -176,7 +176,7 @@ fn undamaged_condition(states: &[ConversationStateRow], covered: &[&CertifiedRec
     let statements =
         |record: &&CertifiedRecordRow| record.packed.signatures.len() + record.packed.votes.len();
     let uncovered = |state: &ConversationStateRow| {
-        let records = state.records().unwrap_or_default();
+        let records = state.record_count().unwrap_or_default();
         records.saturating_sub(state.mac.records + RETAINED_ACTIONS_MAX as u64)
     };
     StoreCondition::Sound {
@@ -186,10 +186,10 @@ fn undamaged_condition(states: &[ConversationStateRow], covered: &[&CertifiedRec
 }
 
 fn run_startup(local: LocalAgent, rows: &Snapshot, now_ms: u64) -> StartupResult {
-    let verified = hook::verification_count();
-    let signed = hook::signature_count();
+    let verified = test_hook::verification_count();
+    let signed = test_hook::signature_count();
     let randomness = &mut RandomBytes::new(0);
-    let verdict = match Engine::open(local, rows, Context { now_ms, randomness }) {
+    let verdict = match Engine::open(local, rows, StepContext { now_ms, randomness }) {
         Ok((engine, step)) => StartupVerdict::Opened {
             conversations: engine
                 .conversations()
@@ -202,8 +202,8 @@ fn run_startup(local: LocalAgent, rows: &Snapshot, now_ms: u64) -> StartupResult
     };
     StartupResult {
         verdict,
-        verified: hook::verification_count() - verified,
-        signed: hook::signature_count() - signed,
+        verified: test_hook::verification_count() - verified,
+        signed: test_hook::signature_count() - signed,
     }
 }
 

@@ -14,7 +14,7 @@ test("an event that changes nothing asks for no write", () => {
   const none = new Set();
   const renewed = REGISTERED.afterEnable({ ...WEBHOOK })
     .withTimeAndInstance(1, undefined)
-    .withUnconfirmed(none)
+    .withUnconfirmedTopics(none)
     .afterAcknowledgement(none, 0)
     .withTopicCount(0);
   assert.equal(renewed, REGISTERED);
@@ -34,7 +34,7 @@ test("a new epoch and a restored backend begin a round, and the first contact do
 
 test("a wrong count makes the recipient stale, unless an unanswered call may explain it", () => {
   const topics = new Set(["a"]);
-  const sent = REGISTERED.withUnconfirmed(topics);
+  const sent = REGISTERED.withUnconfirmedTopics(topics);
   assert.equal(sent.withTopicCount(1).row.phase, "registered");
   assert.equal(sent.afterAcknowledgement(topics, 1).withTopicCount(1).row.phase, "registered");
   assert.equal(sent.afterAcknowledgement(topics, 1).withTopicCount(2).row.phase, "stale");

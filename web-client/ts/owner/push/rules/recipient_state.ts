@@ -10,7 +10,7 @@ import { DAY_MS } from "../../../rules/util/time.js";
 const EPOCH_MS = 30 * DAY_MS;
 
 /** The destination of pushes: a webhook or a browser's push subscription. Binary values are in base64url. */
-export type Target =
+export type PushTarget =
   | { readonly kind: "webhook"; readonly url: string; readonly signingKey?: string | undefined }
   | {
       readonly kind: "browser";
@@ -34,7 +34,7 @@ export interface RecipientKeys {
 }
 
 /** The registration state of the push recipient at the backend. */
-type Phase =
+type RegistrationPhase =
   | "absent"
   /** The target has changed, so the recipient needs a `Register` call, but keeps its topics. */
   | "retargeted"
@@ -42,12 +42,12 @@ type Phase =
   /** The backend's recipient is out of date, and must be unregistered before anything else is done. */
   | "stale";
 
-interface Problem {
+interface PersistentError {
   readonly code: ErrorCode;
   readonly message: string;
 }
 
-export const TARGET_GONE: Problem = {
+export const TARGET_GONE: PersistentError = {
   code: "target-gone",
   message: "the deployment dropped this push target: it was no longer valid, or was not renewed in time",
 };
@@ -55,8 +55,8 @@ export const TARGET_GONE: Problem = {
 /** The persisted state of a push recipient, stored as JSON. */
 interface RecipientRow extends RecipientKeys {
   /** The destination of pushes, or `undefined` while push is disabled. */
-  readonly target?: Target | undefined;
-  readonly phase: Phase;
+  readonly target?: PushTarget | undefined;
+  readonly phase: RegistrationPhase;
   /**
    * A generation counter, incremented for each new recipient, HMAC key epoch and Router instance. Each increment causes
    * all subscriptions to be recreated.
@@ -85,10 +85,10 @@ interface RecipientRow extends RecipientKeys {
    * A persistent error, kept until the app enables push again. Every code except `target-gone` also stops further
    * updates (PUSH-262).
    */
-  readonly problem?: Problem | undefined;
+  readonly problem?: PersistentError | undefined;
 }
 
-const allowsStrangers = (target: Target | undefined): boolean =>
+const allowsStrangers = (target: PushTarget | undefined): boolean =>
   target?.kind === "webhook" || target?.requests === true;
 
 /**
@@ -111,13 +111,13 @@ export class RecipientState {
   }
 
   /** The target to keep up to date, or `undefined` if push is disabled or the deployment has rejected the target. */
-  get activeTarget(): Target | undefined {
+  get activeTarget(): PushTarget | undefined {
     const { target, problem } = this.#row;
     return problem === undefined || problem.code === "target-gone" ? target : undefined;
   }
 
   /** Returns the state after the app enables pushes to `target`. */
-  afterEnable(target: Target): RecipientState {
+  afterEnable(target: PushTarget): RecipientState {
     const { phase, problem, target: before } = this.#row;
     const isGone = problem?.code === "target-gone" && before?.url === target.url;
     const isSame = problem === undefined && JSON.stringify(before) === JSON.stringify(target);
@@ -154,7 +154,7 @@ export class RecipientState {
   }
 
   /** Returns the state after the deployment has permanently rejected a call. */
-  afterRejection({ code, message }: Problem): RecipientState {
+  afterRejection({ code, message }: PersistentError): RecipientState {
     return this.#with({ problem: { code, message } });
   }
 
@@ -174,7 +174,7 @@ export class RecipientState {
   /**
    * Returns the state to persist before a call that adds or removes `topics`, in which they are marked as unconfirmed.
    */
-  withUnconfirmed(topics: ReadonlySet<string>): RecipientState {
+  withUnconfirmedTopics(topics: ReadonlySet<string>): RecipientState {
     return topics.size === 0 ? this : this.#with({ unsure: [...this.#unconfirmedExcept(topics), ...topics] });
   }
 

@@ -15,7 +15,7 @@ function batchOf(listed, stored, row, capacity = Infinity) {
     covers: (topic) => topic !== "z",
     stored: new Map(Object.entries(stored)),
   });
-  const batch = diff.next(new RecipientState({ firstRound: 1, round: 2, unsure: [], ...row }), capacity);
+  const batch = diff.nextBatch(new RecipientState({ firstRound: 1, round: 2, unsure: [], ...row }), capacity);
   return { ...batch, adds: batch.adds.map(([topic]) => topic).join(""), removes: batch.removes.join("") };
 }
 

@@ -1,20 +1,20 @@
 /**
  * Compares the topics that should have a push subscription with those that do, and splits the difference into
- * `UpdateSubscriptions` calls. Start at `next`.
+ * `UpdateSubscriptions` calls. Start at `nextBatch`.
  */
 import type { RecipientState } from "./recipient_state.js";
 import { subscriptionBudget } from "./subscription_budget.js";
-import type { RoundChange, TopicListing, TopicWithKey } from "./topic_listing.js";
+import type { GenerationChange, TopicListing, TopicWithKey } from "./topic_listing.js";
 
 /** The maximum number of additions and removals in one call (PUSH-264). */
 const CHANGES_MAX = 1_000;
 
 /** One `UpdateSubscriptions` call, and what to record when its response arrives. */
-export interface Batch {
+export interface SubscriptionBatch {
   readonly adds: readonly TopicWithKey[];
   readonly removes: readonly string[];
   /** Each affected topic's new round (subscription generation), to be stored if the call succeeds. */
-  readonly changes: readonly RoundChange[];
+  readonly changes: readonly GenerationChange[];
   /** The net change in the number of subscriptions if the call succeeds. */
   readonly growth: number;
   /** The number of wanted topics that do not fit within the estimated subscription limit. */
@@ -40,9 +40,9 @@ export class SubscriptionDiff {
 
   /**
    * Returns the topics whose stored round (the generation in which they were subscribed to) is not known yet. Read
-   * those rounds from the store and pass them to {@link record} before calling {@link next}.
+   * those rounds from the store and pass them to {@link recordGenerations} before calling {@link nextBatch}.
    */
-  missingRounds(state: RecipientState): string[] {
+  topicsWithUnknownGeneration(state: RecipientState): string[] {
     return [...this.#listed, ...this.#unconfirmedTopics(state)].filter((topic) => !this.#rounds.has(topic));
   }
 
@@ -50,7 +50,7 @@ export class SubscriptionDiff {
    * Records the topics' rounds (the generations in which they were subscribed to), as read from the store or written to
    * it.
    */
-  record(changes: Iterable<RoundChange>): void {
+  recordGenerations(changes: Iterable<GenerationChange>): void {
     for (const [topic, round] of changes) {
       if (round === undefined) this.#rounds.delete(topic);
       else this.#rounds.set(topic, round);
@@ -61,7 +61,7 @@ export class SubscriptionDiff {
    * Returns the next call to make, which is empty if the subscriptions are up to date. `capacity` is the estimated
    * limit on the recipient's subscriptions.
    */
-  next(state: RecipientState, capacity: number): Batch {
+  nextBatch(state: RecipientState, capacity: number): SubscriptionBatch {
     const { round, firstRound, count } = state.row;
     const { listed } = this.#listing;
     const isSubscribed = (topic: string) => (this.#rounds.get(topic) ?? -1) >= firstRound;
@@ -76,8 +76,8 @@ export class SubscriptionDiff {
     const { adds, removes } = this.#compare(new Map(listed.slice(0, admitted)), state);
 
     const changes = [
-      ...adds.map(([topic]): RoundChange => [topic, round]),
-      ...removes.map((topic): RoundChange => [topic, undefined]),
+      ...adds.map(([topic]): GenerationChange => [topic, round]),
+      ...removes.map((topic): GenerationChange => [topic, undefined]),
     ];
     const replacedOrRemoved = changes.filter(([topic]) => isSubscribed(topic)).length;
     const growth = adds.length - replacedOrRemoved;
@@ -87,7 +87,10 @@ export class SubscriptionDiff {
   /**
    * Returns one call's worth of the changes that lead to `wanted`. Removals come first, because they free up capacity.
    */
-  #compare(wanted: ReadonlyMap<string, string | undefined>, state: RecipientState): Pick<Batch, "adds" | "removes"> {
+  #compare(
+    wanted: ReadonlyMap<string, string | undefined>,
+    state: RecipientState,
+  ): Pick<SubscriptionBatch, "adds" | "removes"> {
     const unconfirmed = new Set(this.#unconfirmedTopics(state));
     const possiblySubscribed = new Set([...unconfirmed, ...this.#rounds.keys()]);
     const isUpToDate = (topic: string) => !unconfirmed.has(topic) && this.#rounds.get(topic) === state.row.round;

@@ -5,13 +5,13 @@
  */
 
 /** The round (a generation counter) in which each topic was last subscribed to. */
-export type Rounds = ReadonlyMap<string, number>;
+export type TopicGenerations = ReadonlyMap<string, number>;
 
 /**
  * A topic with its new round (the generation in which it is subscribed to), or with `undefined` if the topic loses its
  * subscription.
  */
-export type RoundChange = readonly [topic: string, round: number | undefined];
+export type GenerationChange = readonly [topic: string, round: number | undefined];
 
 /** A topic and its HMAC key, in base64url. */
 export type TopicWithKey = readonly [topic: string, key: string | undefined];
@@ -26,5 +26,5 @@ export interface TopicListing {
    */
   covers(topic: string): boolean;
   /** The stored subscriptions of the topics within this update's scope (see `covers`). */
-  readonly stored: Rounds;
+  readonly stored: TopicGenerations;
 }

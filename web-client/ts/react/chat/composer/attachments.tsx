@@ -6,10 +6,10 @@ import { type ReactNode, useState } from "react";
 import { safeFileName } from "../../../rules/content/file_name.js";
 import { PictureCanvas, type PictureSource } from "../post/picture_canvas.js";
 import { FileCard } from "../post/files.js";
-import { Viewer } from "../post/viewer.js";
+import { PictureViewer } from "../post/picture_viewer.js";
 import type { Presenter } from "../presenter.js";
 import { looksLikePicture } from "../rules/pictures.js";
-import { Button } from "../task.js";
+import { Button } from "../async_action.js";
 
 const keys = /* @__PURE__ */ new WeakMap<File, number>();
 let nextKey = 0;
@@ -48,7 +48,7 @@ function Thumbnail({ file, presenter }: ThumbnailProps): ReactNode {
         <PictureCanvas source={source} name={name} onFailure={() => setState("failed")} />
       </button>
       {state === "enlarged" && (
-        <Viewer source={source} name={name} onClose={() => setState("small")} presenter={presenter} />
+        <PictureViewer source={source} name={name} onClose={() => setState("small")} presenter={presenter} />
       )}
     </>
   );

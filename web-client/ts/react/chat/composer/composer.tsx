@@ -17,9 +17,15 @@ import { Icon } from "../icon.js";
 import type { Presenter } from "../presenter.js";
 import { Attachments } from "./attachments.js";
 import { RejectedFiles } from "./rejected_files.js";
-import { addFiles, isTextPaste, mayHaveLocation, type OfferedFile, type Rejections } from "../rules/attachments.js";
+import {
+  addFiles,
+  isTextPaste,
+  mayHaveLocationMetadata,
+  type AttachmentCandidate,
+  type Rejections,
+} from "../rules/attachments.js";
 import { isSendKey } from "../rules/enter_key.js";
-import { Alert } from "../task.js";
+import { Alert } from "../async_action.js";
 import { UnsentPostItem } from "./unsent_post.js";
 import { useAutoHeight } from "./use_auto_height.js";
 import { type SenderProps, useSavedDraft } from "./use_draft.js";
@@ -81,7 +87,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
     store.edit({ files }, getShown());
     focusUnlessTouch(field.current);
   }
-  function attach(offered: readonly OfferedFile[]): void {
+  function attach(offered: readonly AttachmentCandidate[]): void {
     const added = addFiles(draft.files, offered);
     setFiles(added.files, added.rejections);
   }
@@ -104,7 +110,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
             post={post}
             onCancel={withFieldFocus(() => store.cancel(post.id))}
             onRetry={writing === "open" ? withFieldFocus(() => store.retry(post.id, send)) : undefined}
-            onEdit={withFieldFocus(() => store.returnToField(post.id))}
+            onEdit={withFieldFocus(() => store.restoreUnsentToDraft(post.id))}
             presenter={presenter}
           />
         ))}
@@ -113,7 +119,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
       {/* These hints are outside the scrolling list of unsent posts and attachments, where they could scroll out of
           view. */}
       {draft.files.length > 1 && <p className="conclave-hint">{labels.attached(draft.files.length)}</p>}
-      {draft.files.some(mayHaveLocation) && <p className="conclave-hint">{labels.metadataWarning}</p>}
+      {draft.files.some(mayHaveLocationMetadata) && <p className="conclave-hint">{labels.metadataWarning}</p>}
       {rejections && <RejectedFiles rejections={rejections} presenter={presenter} />}
       {draft.isTooLong && <Alert text={labels.tooLong} />}
       <div className="conclave-field">

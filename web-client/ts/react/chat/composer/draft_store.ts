@@ -93,8 +93,8 @@ export class DraftStore {
     this.#sending.get(id)?.abort();
   }
 
-  returnToField(id: number): void {
-    this.#set(this.#draft.returnToField(id));
+  restoreUnsentToDraft(id: number): void {
+    this.#set(this.#draft.restoreUnsentToDraft(id));
   }
 
   async #send({ draft, post }: { draft: Draft; post: UnsentPost }, send: Send): Promise<void> {
@@ -105,7 +105,7 @@ export class DraftStore {
     const onProgress = ({ bytes, total }: { bytes: number; total: number }): void => {
       // Ignore late reports: after a post has failed, another of its uploads may still be in flight.
       if (this.#sending.get(id) !== sending) return;
-      this.#set(this.#draft.update(id, { kind: "sending", uploaded: bytes / Math.max(total, 1) }));
+      this.#set(this.#draft.setPostState(id, { kind: "sending", uploaded: bytes / Math.max(total, 1) }));
     };
     const storeAfter = this.#sync.flush();
     const options = { files, shown, reachedUpTo, storeAfter, replyTo: reply?.to, onProgress, signal: sending.signal };
@@ -116,8 +116,8 @@ export class DraftStore {
     const isCancelled = sending.signal.aborted;
     this.#sending.delete(id);
     sending.abort();
-    const next = failure === undefined ? this.#draft.markStored(id) : this.#draft.update(id, failure);
-    this.#set(isCancelled ? next.returnToField(id) : next);
+    const next = failure === undefined ? this.#draft.markStored(id) : this.#draft.setPostState(id, failure);
+    this.#set(isCancelled ? next.restoreUnsentToDraft(id) : next);
   }
 
   #set(draft: Draft): void {

@@ -5,8 +5,8 @@
  * Changes are written as often as a `SaveThrottle` allows. A tab adopts whatever another tab has written, even if its
  * own save is still scheduled. The last write therefore wins, and sending the text in one tab clears it in all of them.
  */
-import { watchEvents } from "../../../conversations/live.js";
-import { valueKey } from "../../../conversations/rules/value_key.js";
+import { watchEvents } from "../../../conversations/live_value.js";
+import { conversationValueKey } from "../../../conversations/rules/conversation_key.js";
 import type { Endpoint } from "../../../endpoint/endpoint.js";
 import { DRAFT_PREFIX } from "../../../rules/conversation_keys.js";
 import type { Address } from "../../../rules/types.js";
@@ -44,7 +44,7 @@ export class DraftSync {
   #stopWatching: (() => void) | undefined;
 
   constructor(address: Address, field: SyncedField) {
-    this.#key = valueKey(DRAFT_PREFIX, address);
+    this.#key = conversationValueKey(DRAFT_PREFIX, address);
     this.#field = field;
   }
 
@@ -83,7 +83,7 @@ export class DraftSync {
     if (this.isSaved) return;
     this.saveNow();
     const waitUntilSaved = (): Promise<void> => this.#queue.run(this.#key, () => Promise.resolve());
-    pendingSends.prepare(waitUntilSaved).catch(log.failureHandler("saving a draft"));
+    pendingSends.runWithPreparation(waitUntilSaved).catch(log.failureHandler("saving a draft"));
   }
 
   /** Saves any unsaved change as soon as the throttle allows. */

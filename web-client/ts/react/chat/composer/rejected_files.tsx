@@ -1,10 +1,10 @@
 /** Tells the user which files could not be attached, and why. */
 import type { ReactNode } from "react";
-import { FILE_BYTES_MAX } from "../../../rules/content/fields.js";
+import { FILE_BYTES_MAX } from "../../../rules/content/field_validators.js";
 import { safeFileName } from "../../../rules/content/file_name.js";
 import type { Presenter } from "../presenter.js";
 import { ATTACHMENTS_MAX, type RejectionReason, type Rejections } from "../rules/attachments.js";
-import { Alert } from "../task.js";
+import { Alert } from "../async_action.js";
 
 interface RejectedFilesProps {
   readonly rejections: Rejections;

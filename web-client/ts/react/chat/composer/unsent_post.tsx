@@ -7,7 +7,7 @@ import { hasCode } from "../../../rules/errors.js";
 import { FileCard } from "../post/files.js";
 import type { Presenter } from "../presenter.js";
 import type { UnsentPost } from "../rules/draft.js";
-import { Alert, Button } from "../task.js";
+import { Alert, Button } from "../async_action.js";
 
 interface UnsentPostItemProps {
   readonly post: UnsentPost;
@@ -18,7 +18,7 @@ interface UnsentPostItemProps {
   readonly presenter: Presenter;
 }
 
-function Controls({
+function UnsentPostControls({
   post: { state, reply },
   onCancel,
   onRetry,
@@ -65,7 +65,7 @@ export function UnsentPostItem(props: UnsentPostItemProps): ReactNode {
         <FileCard key={index} file={file} presenter={props.presenter} />
       ))}
       <div className="conclave-buttons">
-        <Controls {...props} />
+        <UnsentPostControls {...props} />
       </div>
     </div>
   );

@@ -3,9 +3,9 @@
  * would open the dropped file.
  */
 import { type DOMAttributes, type DragEvent, type Ref, useRef, useState } from "react";
-import type { OfferedFile } from "../rules/attachments.js";
+import type { AttachmentCandidate } from "../rules/attachments.js";
 
-export type AttachFiles = (offered: readonly OfferedFile[]) => void;
+export type AttachFiles = (offered: readonly AttachmentCandidate[]) => void;
 
 interface FileDrop {
   /** The effect that a drop would have, or `undefined` unless files are being dragged over the chat. */
@@ -19,7 +19,7 @@ interface FileDrop {
  * Extracts the files from a drop or paste. Browsers expose them only while the event is being dispatched.
  * `webkitGetAsEntry` is missing from Testing Library's items.
  */
-export function offeredFiles({ items }: DataTransfer): OfferedFile[] {
+export function offeredFiles({ items }: DataTransfer): AttachmentCandidate[] {
   return Array.from(items).flatMap((item) => {
     const file = item.getAsFile();
     return file === null ? [] : { file, isFolder: item.webkitGetAsEntry?.()?.isDirectory === true };
@@ -30,7 +30,7 @@ export function offeredFiles({ items }: DataTransfer): OfferedFile[] {
  * Returns whether the chat should handle a drag event. Dragged text is left to the browser. The app may also have its
  * own drop target, either inside the chat or in a portal whose events React bubbles up to the chat.
  */
-function isForChat(event: DragEvent): boolean {
+function isFileDragForChat(event: DragEvent): boolean {
   const target = event.target as Element;
   if (!event.dataTransfer.types.includes("Files") || event.isDefaultPrevented()) return false;
   return event.currentTarget.contains(target) && !target.matches("input[type=file]");
@@ -43,14 +43,14 @@ export function useFileDrop(): FileDrop {
 
   function onDragOver(event: DragEvent): void {
     hovered.current = event.target;
-    if (!isForChat(event)) return setEffect(undefined);
+    if (!isFileDragForChat(event)) return setEffect(undefined);
     event.preventDefault();
     const next = attachRef.current ? "copy" : "none";
     event.dataTransfer.dropEffect = next;
     setEffect(next);
   }
   function onDrop(event: DragEvent): void {
-    if (!isForChat(event)) return;
+    if (!isFileDragForChat(event)) return;
     event.preventDefault();
     attachRef.current?.(offeredFiles(event.dataTransfer));
   }

@@ -3,7 +3,7 @@
  * picture, so this file also loads the contacts.
  */
 import { createContext, type ReactNode, useContext, useEffect, useMemo, useState } from "react";
-import { LiveValue, watchEvents } from "../../../conversations/live.js";
+import { LiveValue, watchEvents } from "../../../conversations/live_value.js";
 import type { LoadState } from "../../../conversations/rules/load_state.js";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 import type { Endpoint } from "../../../endpoint/endpoint.js";
@@ -11,7 +11,7 @@ import type { FilePart } from "../../../rules/content/read.js";
 import type { Contact } from "../../../rules/types.js";
 import { useEndpoint } from "../../provider.js";
 import { useLive } from "../../use_live.js";
-import { autoDownloads, likelyPictures, knownAgents } from "../rules/pictures.js";
+import { picturesToAutoDownload, likelyPictures, knownAgents } from "../rules/pictures.js";
 
 const Files = /* @__PURE__ */ createContext<ReadonlySet<FilePart> | undefined>(undefined);
 
@@ -63,15 +63,18 @@ function useStableSet<T>(next: ReadonlySet<T>): ReadonlySet<T> {
   return next;
 }
 
-interface AutoDownloadsProps {
+interface AutoDownloadsProviderProps {
   readonly view: ConversationSnapshot;
   readonly children: ReactNode;
 }
 
-export function AutoDownloads({ view: { rows, invitation, isBlocked }, children }: AutoDownloadsProps): ReactNode {
+export function AutoDownloadsProvider({
+  view: { rows, invitation, isBlocked },
+  children,
+}: AutoDownloadsProviderProps): ReactNode {
   const contacts = useContacts(rows);
   const files = useMemo(
-    () => autoDownloads({ rows, invitation, isBlocked }, contacts),
+    () => picturesToAutoDownload({ rows, invitation, isBlocked }, contacts),
     [rows, invitation, isBlocked, contacts],
   );
   return <Files.Provider value={useStableSet(files)}>{children}</Files.Provider>;

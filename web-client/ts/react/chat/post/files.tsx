@@ -9,7 +9,7 @@ import { Picture } from "./picture.js";
 import { looksLikePicture } from "../rules/pictures.js";
 import { saveFile } from "./save_file.js";
 import type { Presenter } from "../presenter.js";
-import { Alert, Button, useTask } from "../task.js";
+import { Alert, Button, useAsyncAction } from "../async_action.js";
 
 /**
  * Matches the common media types, for which the chat shows no type label on a file. Any other type is spelled out,
@@ -62,7 +62,7 @@ interface PostFileProps {
 /** Renders a file attached to a post, with its download button and, for a picture, the picture itself. */
 export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, presenter }: PostFileProps): ReactNode {
   const endpoint = useEndpoint();
-  const { isBusy, failure, run, cancel } = useTask(presenter);
+  const { isBusy, failure, run, cancel } = useAsyncAction(presenter);
   const [done, setDone] = useState<number | undefined>(undefined);
   const [isPictureAsked, setIsPictureAsked] = useState(false);
   const requestPicture = (): void => setIsPictureAsked(true);

@@ -7,7 +7,7 @@ import { BLOCK_LENGTH, splitIntoBlocks } from "../../../rules/content/blocks.js"
 import { LINKS_MAX } from "../../../rules/content/links.js";
 import type { DisplayPart } from "../../../rules/content/text.js";
 import type { Row } from "../../../conversations/rules/types.js";
-import { DataPart } from "./cards.js";
+import { DataPart } from "./app_cards.js";
 import { PostFile } from "./files.js";
 import { FormattedText } from "./formatted_text.js";
 import { blocksWithLinks } from "./links.js";

@@ -11,8 +11,8 @@ import { useEndpoint } from "../../provider.js";
 import { useIsAutoDownload } from "./auto_downloads.js";
 import { PictureCanvas, type PictureFailure, failureText, type PictureSource } from "./picture_canvas.js";
 import type { Presenter } from "../presenter.js";
-import { Button } from "../task.js";
-import { Viewer } from "./viewer.js";
+import { Button } from "../async_action.js";
+import { PictureViewer } from "./picture_viewer.js";
 
 /**
  * Limits concurrent picture loads. An endpoint runs four transfers at a time, so this leaves two for transfers that the
@@ -97,7 +97,7 @@ export function Picture({ file, isRequested, onRequest, presenter }: PictureProp
   return (
     <>
       {isEnlarged && source && (
-        <Viewer source={source} name={name} onClose={() => setIsEnlarged(false)} presenter={presenter} />
+        <PictureViewer source={source} name={name} onClose={() => setIsEnlarged(false)} presenter={presenter} />
       )}
       <figure
         ref={setFrame}

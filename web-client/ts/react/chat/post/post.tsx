@@ -5,9 +5,9 @@ import { memo, type ReactNode, useEffect, useRef, useState } from "react";
 import type { AgentAddress, Party } from "../../../rules/types.js";
 import type { Row } from "../../../conversations/rules/types.js";
 import { AppErrorBoundary } from "../callback_guards.js";
-import { useDescribedText } from "./cards.js";
+import { useTextWithDescriptions } from "./app_cards.js";
 import { PostBody } from "./post_body.js";
-import { Avatar, Names } from "../names.js";
+import { Avatar, PartyNames } from "../party_names.js";
 import { PostStatusText } from "./post_status.js";
 import { screenReaderLabel } from "./post_label.js";
 import type { Presenter } from "../presenter.js";
@@ -40,7 +40,7 @@ interface PostProps {
   readonly presenter: Presenter;
 }
 
-function Time({ row, presenter }: Pick<PostProps, "row" | "presenter">): ReactNode {
+function PostTime({ row, presenter }: Pick<PostProps, "row" | "presenter">): ReactNode {
   const { time, claimed } = postTimes(row);
   const claim = claimed === undefined ? undefined : presenter.labels.claimedTime(presenter.formatTime(claimed));
   if (time === undefined) return claim !== undefined && <span className="conclave-time">{claim}</span>;
@@ -84,11 +84,11 @@ function SignerCount({ kind, done, members, presenter }: SignerCountProps): Reac
 export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps): ReactNode {
   const { row, continues, isLast, members, scroller, renderDetails, presenter } = props;
   const { labels } = presenter;
-  const text = useDescribedText(row);
+  const text = useTextWithDescriptions(row);
   const [isOpen, setIsOpen] = useState(false);
   const item = useRef<HTMLLIElement>(null);
   useEffect(() => {
-    if (isOpen && item.current) scroller?.reveal(item.current);
+    if (isOpen && item.current) scroller?.scrollIntoView(item.current);
   }, [isOpen, scroller]);
   const { signed, stored } = postSigners(row);
   const quorum = requiredSignerCount(row, members.length);
@@ -104,7 +104,7 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
     >
       <Avatar name={presenter.formatName(row.from)} />
       <div className="conclave-author">
-        {row.mine ? labels.you : <Names parties={[row.from]} presenter={presenter} />}
+        {row.mine ? labels.you : <PartyNames parties={[row.from]} presenter={presenter} />}
       </div>
       <PostBody row={row} members={members} onGoTo={props.onGoTo} presenter={presenter} />
       {props.isChanged && <p className="conclave-alert">{labels.postReplaced}</p>}
@@ -116,7 +116,7 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
             aria-live="off"
           />
           <span>
-            <Time row={row} presenter={presenter} />{" "}
+            <PostTime row={row} presenter={presenter} />{" "}
             <span className="conclave-outcome" aria-live={live}>
               <PostStatusText row={row} facts={props.statusContext} presenter={presenter} />
             </span>

@@ -7,9 +7,9 @@ import { type ReactNode, useContext } from "react";
 import type { PostMark } from "../../../rules/display/types.js";
 import type { AgentAddress, Party } from "../../../rules/types.js";
 import type { Row } from "../../../conversations/rules/types.js";
-import { QuotedText } from "./cards.js";
+import { QuotedText } from "./app_cards.js";
 import { RenderTextContext } from "./formatted_text.js";
-import { Names } from "../names.js";
+import { PartyNames } from "../party_names.js";
 import { Parts } from "./parts.js";
 import type { Presenter } from "../presenter.js";
 
@@ -44,7 +44,7 @@ function Quote({ row: { quotation }, members, onGoTo, presenter }: PostBodyProps
         {author?.isOwn ? (
           <b>{labels.you}</b>
         ) : (
-          <Names parties={[author?.party ?? quotation.author]} presenter={presenter} />
+          <PartyNames parties={[author?.party ?? quotation.author]} presenter={presenter} />
         )}
       </button>
       <QuotedText quotation={quotation} presenter={presenter} />
@@ -60,7 +60,7 @@ export function PostBody(props: PostBodyProps): ReactNode {
   const { row, presenter } = props;
   const author = row.mine ? undefined : presenter.formatName(row.from);
   const formatsText = useContext(RenderTextContext) !== undefined;
-  // Deduplicate the post's warnings by their text, because different kinds of spoofing (`spoofing` marks) can have the
+  // Deduplicate the post's warnings by their text, because different `spoofing` marks can have the
   // same wording.
   const marks = new Map(row.marks.map((mark) => [presenter.labels.mark(mark, author), mark]));
   return (

@@ -7,7 +7,7 @@ import { useReadableEndpoint } from "../../provider.js";
 import type { Presenter } from "../presenter.js";
 import { type PostStatusContext, postDisplayStatus, overdueInMs } from "../rules/post_status.js";
 import { postTimes } from "../rules/post.js";
-import { useIsStable } from "../use_is_stable.js";
+import { useIsUnchangedFor } from "../use_is_unchanged_for.js";
 
 /**
  * Returns whether a post is still uncertified after the time that certification usually takes. Without this delay, a
@@ -19,7 +19,7 @@ export function useIsOverdue(row: RowHeader | undefined): boolean {
   // Estimate: `now()` may only approximate the server's clock, which is acceptable because it only affects what is
   // displayed.
   const delayMs = isUncertified ? overdueInMs(endpoint.now(), postTimes(row).time) : Infinity;
-  return useIsStable(isUncertified ? row.key : undefined, delayMs);
+  return useIsUnchangedFor(isUncertified ? row.key : undefined, delayMs);
 }
 
 interface PostStatusTextProps {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FILE_BYTES_MAX } from "../../../rules/content/fields.ts";
-import { addFiles, ATTACHMENTS_MAX, isTextPaste, mayHaveLocation } from "./attachments.ts";
+import { FILE_BYTES_MAX } from "../../../rules/content/field_validators.ts";
+import { addFiles, ATTACHMENTS_MAX, isTextPaste, mayHaveLocationMetadata } from "./attachments.ts";
 
 test("a draft takes files up to its limits, and a refused one uses up no room", () => {
   const attached = Array(ATTACHMENTS_MAX - 1).fill({ size: 1 });
@@ -22,7 +22,7 @@ test("a paste is a text if its picture comes from an office app, and not from a 
 });
 
 test("every photo and video may have a location, also in a format that the chat cannot draw", () => {
-  const mayHave = (name, type = "") => mayHaveLocation({ name, type });
+  const mayHave = (name, type = "") => mayHaveLocationMetadata({ name, type });
   assert.ok(mayHave("a", "image/jpeg") && mayHave("a", "video/quicktime") && mayHave("IMG_1.HEIC"));
   assert.ok(!mayHave("a.jpg.pdf", "application/pdf") && !mayHave("notes"));
 });

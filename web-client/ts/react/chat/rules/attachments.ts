@@ -2,7 +2,7 @@
  * Decides which files can be attached to a draft. A user can choose, drop or paste anything, and should not have to
  * press "Send" to find out that a post cannot carry it. Does no I/O.
  */
-import { FILE_BYTES_MAX } from "../../../rules/content/fields.js";
+import { FILE_BYTES_MAX } from "../../../rules/content/field_validators.js";
 
 /**
  * The maximum number of files per post. A post contains each file's metadata, and with the longest names and types,
@@ -14,7 +14,7 @@ export const ATTACHMENTS_MAX = 20;
  * A file that the user has chosen, dropped or pasted. Browsers also represent a folder as a `File`, which fails only
  * when it is read.
  */
-export interface OfferedFile {
+export interface AttachmentCandidate {
   readonly file: File;
   readonly isFolder: boolean;
 }
@@ -24,7 +24,7 @@ export type RejectionReason = "folder" | "too-large" | "too-many";
 /** The files that could not be attached, grouped by reason. */
 export type Rejections = ReadonlyMap<RejectionReason, readonly File[]>;
 
-function rejectionReason({ file, isFolder }: OfferedFile, attached: number): RejectionReason | undefined {
+function rejectionReason({ file, isFolder }: AttachmentCandidate, attached: number): RejectionReason | undefined {
   if (isFolder) return "folder";
   if (file.size > FILE_BYTES_MAX) return "too-large";
   return attached >= ATTACHMENTS_MAX ? "too-many" : undefined;
@@ -36,7 +36,7 @@ function rejectionReason({ file, isFolder }: OfferedFile, attached: number): Rej
  */
 export function addFiles(
   attached: readonly File[],
-  offered: readonly OfferedFile[],
+  offered: readonly AttachmentCandidate[],
 ): { files: File[]; rejections: Rejections } {
   const files = [...attached];
   const rejections = new Map<RejectionReason, File[]>();
@@ -54,7 +54,7 @@ export function addFiles(
  * that the chat cannot display. The metadata is not parsed, because a parser that missed a location would suggest that
  * there is none.
  */
-export function mayHaveLocation({ name, type }: Pick<File, "name" | "type">): boolean {
+export function mayHaveLocationMetadata({ name, type }: Pick<File, "name" | "type">): boolean {
   // Check the extension too, because browsers report no type for a format that the operating system does not recognise.
   return (
     /^(?:image|video)\//.test(type) || /\.(?:arw|avif|cr[23]|dng|hei[cf]|jpe?g|mov|mp4|nef|png|tiff?|webp)$/i.test(name)

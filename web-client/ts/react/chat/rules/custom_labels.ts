@@ -2,7 +2,7 @@
  * Validates the custom strings that an app supplies in `labels`, falling back to the default for each invalid one. Does
  * no I/O.
  */
-import { tryAppCallback, type OnInvalid } from "./app_calls.js";
+import { tryAppCallback, type InvalidValueHandler } from "./app_callbacks.js";
 
 /** The only entry of `labels` that may return `undefined`. */
 const OPTIONAL_LABEL = "nameTag";
@@ -13,7 +13,11 @@ type LabelFunction = (...values: unknown[]) => unknown;
  * Merges the app's `custom` strings over `defaults`. Each resulting entry has the same type as its default, and a
  * function that throws or returns an invalid result falls back to the default.
  */
-export function checkedLabels<Labels extends object>(defaults: Labels, custom: unknown, onInvalid: OnInvalid): Labels {
+export function checkedLabels<Labels extends object>(
+  defaults: Labels,
+  custom: unknown,
+  onInvalid: InvalidValueHandler,
+): Labels {
   if (custom === undefined) return defaults;
   if (typeof custom !== "object" || custom === null) {
     onInvalid("labels", "expected an object");
@@ -26,7 +30,7 @@ export function checkedLabels<Labels extends object>(defaults: Labels, custom: u
   return Object.fromEntries(entries) as Labels;
 }
 
-function checkedLabel(custom: object, name: string, fallback: unknown, onInvalid: OnInvalid): unknown {
+function checkedLabel(custom: object, name: string, fallback: unknown, onInvalid: InvalidValueHandler): unknown {
   /**
    * Runs app code, which includes property getters. Falls back to `otherwise` if it throws or its result's type is not
    * in `types`.

@@ -27,9 +27,9 @@ test("no order of typing, sending, failing and retrying loses or doubles a word 
         if (action === "attach") draft = draft.edit({ files: [...draft.files, { name: `w${at}` }] }, []);
         if (action === "submit") start(draft.submit([]));
         if (action === "retry") start(draft.retry(id));
-        if (action === "takeBack") draft = draft.returnToField(id);
+        if (action === "takeBack") draft = draft.restoreUnsentToDraft(id);
         const [ended] = action === "fail" || action === "store" ? calls.splice(choice, 1) : [];
-        if (ended) draft = action === "fail" ? draft.update(ended.id, FAILED) : draft.markStored(ended.id);
+        if (ended) draft = action === "fail" ? draft.setPostState(ended.id, FAILED) : draft.markStored(ended.id);
         if (ended && action === "store") stored.push(ended);
       }
       const places = [draft, ...draft.unsent.filter(({ state }) => state.kind === "failed"), ...calls, ...stored];
@@ -44,17 +44,20 @@ test("no order of typing, sending, failing and retrying loses or doubles a word 
 
 test("a failure leaves the field alone, and taking the post back puts it before the new text", () => {
   const { draft, post } = typed("first").submit([]);
-  const failed = draft.edit({ text: "second" }, []).update(post.id, FAILED);
+  const failed = draft.edit({ text: "second" }, []).setPostState(post.id, FAILED);
   assert.equal(failed.text, "second");
-  assert.equal(failed.returnToField(post.id).text, "first\nsecond");
+  assert.equal(failed.restoreUnsentToDraft(post.id).text, "first\nsecond");
 });
 
 test("texts that are joined by taking posts back follow the earliest rows that one of them followed", () => {
   const rows = [0, 1].map((position) => ({ entry: { position, hash: `offer ${position}` } }));
   const first = typed("Yes", rows.slice(0, 1)).submit([]);
   const second = first.draft.edit({ text: "Hello?" }, rows).submit([]);
-  const failed = second.draft.update(0, FAILED).update(1, FAILED);
-  for (const joined of [failed.returnToField(0).returnToField(1), failed.returnToField(1).returnToField(0)]) {
+  const failed = second.draft.setPostState(0, FAILED).setPostState(1, FAILED);
+  for (const joined of [
+    failed.restoreUnsentToDraft(0).restoreUnsentToDraft(1),
+    failed.restoreUnsentToDraft(1).restoreUnsentToDraft(0),
+  ]) {
     assert.deepEqual(joined.submit(rows).post.shown, rows.slice(0, 1));
     assert.equal(joined.saved.reachedUpTo.hash, "offer 0");
   }
@@ -101,11 +104,11 @@ test("a card's reply is sent once, also before its row has come, and leaves the 
   const reply = { to: { hash: "offer" }, body: "Yes" };
   const { draft, post } = typed("But", ["older"]).reply(reply, "Yes", ["older", "offer"]);
   assert.deepEqual(post.shown, ["older", "offer"]);
-  const failed = draft.update(post.id, FAILED);
+  const failed = draft.setPostState(post.id, FAILED);
   for (const next of [draft, failed, draft.markStored(post.id), draft.markStored(post.id).edit({}, [])]) {
     assert.equal(next.reply(reply, "Yes", []), undefined);
     assert.partialDeepStrictEqual(next.submit([]).post, { text: "But", shown: ["older"] });
   }
   assert.equal(failed.retry(post.id).post.reply, reply);
-  assert.equal(failed.returnToField(post.id).reply(reply, "Yes", []).draft.text, "But");
+  assert.equal(failed.restoreUnsentToDraft(post.id).reply(reply, "Yes", []).draft.text, "But");
 });

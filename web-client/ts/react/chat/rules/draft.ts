@@ -6,7 +6,7 @@
  */
 import { CONTENT_BYTES_MAX } from "../../../rules/content/encode.js";
 import type { Content } from "../../../rules/types.js";
-import { type PostRef, lastContiguousCertified } from "../../../conversations/rules/post_context.js";
+import { type PostRef, lastCertifiedBeforeGap } from "../../../conversations/rules/post_context.js";
 import type { Row } from "../../../conversations/rules/types.js";
 import type { SavedDraft } from "./saved_draft.js";
 
@@ -51,22 +51,22 @@ export interface UnsentPost {
  * The contents of the message field. `shown` is `undefined` until the user starts writing in a conversation that has
  * loaded.
  */
-type FieldContents = Pick<UnsentPost, "text" | "files" | "reachedUpTo"> & {
+type MessageFieldContents = Pick<UnsentPost, "text" | "files" | "reachedUpTo"> & {
   readonly shown: readonly Row[] | undefined;
 };
 
-const EMPTY: FieldContents = { text: "", files: [], shown: undefined };
+const EMPTY: MessageFieldContents = { text: "", files: [], shown: undefined };
 
-const isBlank = ({ text, files }: FieldContents): boolean => text.trim() === "" && files.length === 0;
+const isBlank = ({ text, files }: MessageFieldContents): boolean => text.trim() === "" && files.length === 0;
 
 /** Returns the last certified post that had reached the author when they started writing. */
-const lastReceivedAnchor = ({ shown = [], reachedUpTo }: FieldContents): PostRef =>
-  reachedUpTo ?? lastContiguousCertified(shown);
+const lastReceivedPostRef = ({ shown = [], reachedUpTo }: MessageFieldContents): PostRef =>
+  reachedUpTo ?? lastCertifiedBeforeGap(shown);
 
 /** Returns whether the user had received fewer posts when starting the text in `field` than when starting `post`. */
-function wasStartedEarlier(field: FieldContents, post: UnsentPost): boolean {
+function wasStartedEarlier(field: MessageFieldContents, post: UnsentPost): boolean {
   if (isBlank(field) || (field.shown ?? field.reachedUpTo) === undefined) return false;
-  const distance = lastReceivedAnchor(post).position - lastReceivedAnchor(field).position;
+  const distance = lastReceivedPostRef(post).position - lastReceivedPostRef(field).position;
   return distance === 0 ? (field.shown?.length ?? 0) < post.shown.length : distance > 0;
 }
 
@@ -76,7 +76,7 @@ function wasStartedEarlier(field: FieldContents, post: UnsentPost): boolean {
  */
 export class Draft {
   readonly unsent: readonly UnsentPost[];
-  readonly #field: FieldContents;
+  readonly #field: MessageFieldContents;
   readonly #nextId: number;
   /**
    * The hashes of the posts that the user most recently replied to from an app card, recorded once each reply is
@@ -112,7 +112,7 @@ export class Draft {
    * The part of the field to persist across a reload, or `undefined` if the field has no text. Files are not persisted.
    */
   get saved(): SavedDraft | undefined {
-    return this.text.trim() === "" ? undefined : { text: this.text, reachedUpTo: lastReceivedAnchor(this.#field) };
+    return this.text.trim() === "" ? undefined : { text: this.text, reachedUpTo: lastReceivedPostRef(this.#field) };
   }
 
   get isTooLong(): boolean {
@@ -129,7 +129,7 @@ export class Draft {
    * Returns a draft with the field's text or files changed. The rows in `seen` are recorded only on the first edit,
    * because a "yes" does not answer a post that arrives an instant before Enter is pressed.
    */
-  edit(change: Partial<Pick<FieldContents, "text" | "files">>, seen: readonly Row[] | undefined): Draft {
+  edit(change: Partial<Pick<MessageFieldContents, "text" | "files">>, seen: readonly Row[] | undefined): Draft {
     const field = isBlank(this.#field) ? { ...EMPTY, text: this.text } : this.#field;
     return new Draft({ ...field, ...change, shown: field.shown ?? seen }, this.unsent, this.#nextId, this.#replied);
   }
@@ -171,10 +171,10 @@ export class Draft {
    */
   retry(id: number): { draft: Draft; post: UnsentPost } | undefined {
     const post = this.#find(id);
-    return post?.state.kind === "failed" ? { draft: this.update(id, { kind: "sending" }), post } : undefined;
+    return post?.state.kind === "failed" ? { draft: this.setPostState(id, { kind: "sending" }), post } : undefined;
   }
 
-  update(id: number, state: UnsentPost["state"]): Draft {
+  setPostState(id: number, state: UnsentPost["state"]): Draft {
     const unsent = this.unsent.map((post) => (post.id === id ? { ...post, state } : post));
     return new Draft(this.#field, unsent, this.#nextId, this.#replied);
   }
@@ -189,7 +189,7 @@ export class Draft {
    * Moves a failed post back into the field, in front of the current text. An app card's reply is discarded instead, so
    * that the card accepts a new one.
    */
-  returnToField(id: number): Draft {
+  restoreUnsentToDraft(id: number): Draft {
     const post = this.#find(id);
     if (post?.state.kind !== "failed") return this;
     if (post.reply) return new Draft(this.#field, this.#without(id), this.#nextId, this.#replied);

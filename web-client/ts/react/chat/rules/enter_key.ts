@@ -6,12 +6,12 @@
 /** The `keyCode` of a key that an input method has handled (UI Events, "Legacy key models"). */
 const INPUT_METHOD_KEY_CODE = 229;
 
-type Key = Pick<KeyboardEvent, "key" | "keyCode" | "isComposing" | "shiftKey" | "ctrlKey" | "metaKey">;
+type KeyPress = Pick<KeyboardEvent, "key" | "keyCode" | "isComposing" | "shiftKey" | "ctrlKey" | "metaKey">;
 
 /**
  * Returns whether a key press sends the draft. Ctrl+Enter and ⌘+Enter always do, for tablets with a hardware keyboard.
  */
-export function isSendKey(key: Key, { isTouch }: { readonly isTouch: boolean }): boolean {
+export function isSendKey(key: KeyPress, { isTouch }: { readonly isTouch: boolean }): boolean {
   // Safari ends a composition before the `keydown` of the Enter that ended it, so `isComposing` alone misses that key.
   if (key.key !== "Enter" || key.isComposing || key.keyCode === INPUT_METHOD_KEY_CODE) return false;
   return key.ctrlKey || key.metaKey || !(isTouch || key.shiftKey);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConclaveError, storageFullError } from "../../../rules/errors.ts";
-import { LOADING } from "../../../conversations/rules/loading.ts";
+import { LOADING } from "../../../conversations/rules/loading_snapshots.ts";
 import { pendingNoticeInfo, selectNotices, shouldOfferBlock, conversationWarnings, composerMode } from "./notices.ts";
 import { postDisplayStatus } from "./post_status.ts";
 

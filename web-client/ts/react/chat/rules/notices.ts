@@ -7,7 +7,7 @@ import type { EndpointState } from "../../../rules/events.js";
 import type { Address, AgentAddress, Party } from "../../../rules/types.js";
 import { membersOf } from "../../../conversations/rules/address.js";
 import { distinctParties, partyOfMember } from "../../../conversations/rules/membership.js";
-import { isStuckOnRetiredAuthor } from "../../../conversations/rules/needs_author.js";
+import { isStuckOnRetiredAuthor } from "../../../conversations/rules/author_dependency.js";
 import type { ConversationInvitation, ConversationSnapshot } from "../../../conversations/rules/types.js";
 import { areSameParties, type PendingNoticeInfo, currentStepProgress } from "./post_status.js";
 
@@ -128,7 +128,7 @@ function permanentNotice({ view, warnings, connection, isEndedByApp }: ChatState
  * This uses the member's `isAwaited` flag, which has a grace period. `isStuckOnRetiredAuthor` would trigger too early,
  * because the retired device's signature may still be in flight.
  */
-function stuckNotice({ members }: ConversationSnapshot): Notice | undefined {
+function certificationStoppedNotice({ members }: ConversationSnapshot): Notice | undefined {
   const retired = distinctParties(members.filter(({ isAwaited, device }) => isAwaited && device === "retired"));
   return retired.length > 0 ? { kind: "certificationStopped", members: retired } : undefined;
 }
@@ -206,7 +206,7 @@ function deviceChangeNotices({ members, invitation }: ConversationSnapshot): Not
  * Returns the banner for the `cause` of a wait, together with advice on what the user can do. `waitingForMembers` and
  * `comeBackOnline` are merged into a single banner.
  */
-function withAdvice(cause: Notice | undefined, facts: ChatState): Notice[] {
+function waitNoticesWithAdvice(cause: Notice | undefined, facts: ChatState): Notice[] {
   const posts = countPostsNeedingDevice(facts);
   if (cause?.kind === "waitingForMembers") {
     const moves = deviceChangeNotices(facts.view);
@@ -263,8 +263,8 @@ export function selectNotices(facts: ChatState): Notice[] {
   if (view.unregistered.length > 0) notices.push({ kind: "agentsNotFound", members: view.unregistered });
   const asked = decisionNotices(view);
   const isExplained = error !== undefined || view.isLoading || view.isBlocked || view.isFull;
-  const cause = stuckNotice(view) ?? (isExplained ? undefined : waitNotice(facts));
-  return [...notices, ...nextPostWarnings(facts), ...asked, ...withAdvice(cause, facts)];
+  const cause = certificationStoppedNotice(view) ?? (isExplained ? undefined : waitNotice(facts));
+  return [...notices, ...nextPostWarnings(facts), ...asked, ...waitNoticesWithAdvice(cause, facts)];
 }
 
 /** Returns what the banners already say about pending posts, so that the rows do not repeat it. */

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { autoDownloads, needsRedraw } from "./pictures.ts";
+import { picturesToAutoDownload, needsRedraw } from "./pictures.ts";
 
 const BEN = { agent: "agent:ben", contactStatus: "known" };
 
@@ -10,7 +10,7 @@ const BEN = { agent: "agent:ben", contactStatus: "known" };
 function isDownloaded({ file, row, view, contacts = [BEN] }) {
   const part = { kind: "file", file: { name: "a", type: "image/png", size: 100, ...file } };
   const rows = [{ author: BEN.agent, mine: false, isRetired: false, parts: [part], ...row }];
-  return autoDownloads({ rows, isBlocked: false, ...view }, contacts).has(part.file);
+  return picturesToAutoDownload({ rows, isBlocked: false, ...view }, contacts).has(part.file);
 }
 
 test("the pictures of a known member and her own are downloaded", () => {

@@ -27,7 +27,7 @@ export const knownAgents = (contacts: readonly Contact[]): Set<AgentAddress> =>
  * Returns the pictures that may be downloaded without a click. Each author is judged individually, because a known
  * member can bring a stranger into a group. Pass an empty `contacts` until they have loaded.
  */
-export function autoDownloads(
+export function picturesToAutoDownload(
   { rows, invitation, isBlocked }: Pick<ConversationSnapshot, "rows" | "invitation" | "isBlocked">,
   contacts: readonly Contact[],
 ): Set<FilePart> {

@@ -38,8 +38,8 @@ test("a row that she has jumped past stays unread, also after her answer, and he
 
 test("the chat stops at the first row that arrives at its end, and not at one that is filled in above", () => {
   const rows = [row("filled"), ...ROWS, row("e"), row("f")];
-  assert.equal(rows[OPENED.firstArrivalIndex(rows)].key, "e");
-  assert.equal(look(OPENED, rows, "").firstArrivalIndex(rows), undefined);
+  assert.equal(rows[OPENED.firstJustArrivedIndex(rows)].key, "e");
+  assert.equal(look(OPENED, rows, "").firstJustArrivedIndex(rows), undefined);
 });
 
 test("she may dismiss only the missed rows above a certified post of hers", () => {

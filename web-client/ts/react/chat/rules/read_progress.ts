@@ -19,7 +19,7 @@ export interface PostVisibility {
  * - `reading`: the chat has contained an unread row during this visit, or the user has posted. The "New" divider no
  *   longer moves.
  */
-type Phase = "away" | "returning" | "reading";
+type VisitPhase = "away" | "returning" | "reading";
 
 /**
  * How far the user has read in one conversation. It is immutable: an update returns a new instance, or the same one if
@@ -31,10 +31,10 @@ export class ReadProgress {
    * it.
    */
   readonly #wasOnScreen: ReadonlyMap<string, boolean>;
-  readonly #phase: Phase;
+  readonly #phase: VisitPhase;
   readonly #firstNew: string | undefined;
 
-  constructor(wasOnScreen: ReadonlyMap<string, boolean> = new Map(), phase: Phase = "away", firstNew?: string) {
+  constructor(wasOnScreen: ReadonlyMap<string, boolean> = new Map(), phase: VisitPhase = "away", firstNew?: string) {
     this.#wasOnScreen = wasOnScreen;
     this.#phase = phase;
     this.#firstNew = firstNew;
@@ -72,12 +72,12 @@ export class ReadProgress {
    * viewport.
    */
   skippedRows(rows: readonly Row[]): Row[] {
-    return this.#offScreenRows(rows.slice(0, this.#countReached(rows)));
+    return this.#offScreenRows(rows.slice(0, this.#countThroughLastSeen(rows)));
   }
 
   /** Returns the number of unseen rows below the last row that the user has seen. */
   countUnseenBelow(rows: readonly Row[]): number {
-    return this.#offScreenRows(rows.slice(this.#countReached(rows))).length;
+    return this.#offScreenRows(rows.slice(this.#countThroughLastSeen(rows))).length;
   }
 
   /**
@@ -104,7 +104,7 @@ export class ReadProgress {
    * Returns the index of the first of the rows that have just arrived at the end, if any. Auto-scrolling past the start
    * of that row would make the user miss it.
    */
-  firstArrivalIndex(rows: readonly Row[]): number | undefined {
+  firstJustArrivedIndex(rows: readonly Row[]): number | undefined {
     const index = rows.findLastIndex(({ isUnread, hash }) => !isUnread || this.#wasOnScreen.has(hash)) + 1;
     return index < rows.length ? index : undefined;
   }
@@ -141,7 +141,7 @@ export class ReadProgress {
     return new ReadProgress(this.#wasOnScreen, this.isAway ? "away" : "reading");
   }
 
-  #withPhase(phase: Phase): ReadProgress {
+  #withPhase(phase: VisitPhase): ReadProgress {
     return phase === this.#phase ? this : new ReadProgress(this.#wasOnScreen, phase, this.#firstNew);
   }
 
@@ -161,7 +161,7 @@ export class ReadProgress {
     return this.unseenRows(rows).filter(({ hash }) => this.#wasOnScreen.has(hash));
   }
 
-  #countReached(rows: readonly Row[]): number {
+  #countThroughLastSeen(rows: readonly Row[]): number {
     return rows.findLastIndex((row) => !this.#isUnseen(row)) + 1;
   }
 }

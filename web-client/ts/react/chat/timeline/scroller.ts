@@ -6,8 +6,8 @@
  * It implements its own scroll anchoring, because Safari has none before version 27, and no browser anchors at the very
  * top, where older posts are inserted.
  */
-import { onViewerClosed } from "../open_viewers.js";
-import { INPUT_DELAY_MS } from "../rules/cards.js";
+import { onViewerClosed } from "../open_picture_viewers.js";
+import { INPUT_DELAY_MS } from "../rules/card_replies.js";
 
 /** The distance from the bottom within which the timeline follows new posts. */
 const END_PIXELS = 40;
@@ -22,7 +22,7 @@ const QUIET_MS = 1_000;
 const ANCHORS = ".conclave-bubble, .conclave-bubble > .conclave-block, .conclave-bubble > * > .conclave-block";
 
 /** A scroll anchor: a visible element, with its last measured size and offset within the scrolled content. */
-interface Anchor {
+interface ScrollAnchor {
   readonly kind: "anchor";
   readonly element: HTMLElement;
   readonly offset: number;
@@ -34,7 +34,8 @@ interface Anchor {
  * The reading position to preserve when the timeline or its content is resized: the end, a scroll anchor, or a `stop`,
  * which scrolls with new posts only until its `element` reaches the top edge.
  */
-type ScrollPosition = { readonly kind: "end" } | { readonly kind: "stop"; readonly element: HTMLElement } | Anchor;
+type ScrollPosition =
+  { readonly kind: "end" } | { readonly kind: "stop"; readonly element: HTMLElement } | ScrollAnchor;
 
 export class Scroller {
   readonly #element: HTMLElement;
@@ -61,7 +62,7 @@ export class Scroller {
    * Starts preserving the reading position whenever the chat or its content is resized. Returns a function that stops
    * watching.
    */
-  watch(): (() => void) | undefined {
+  watchScrollAndResize(): (() => void) | undefined {
     // A test runner's DOM may not implement `ResizeObserver`.
     if (typeof ResizeObserver === "undefined") return undefined;
     const element = this.#element;
@@ -69,11 +70,11 @@ export class Scroller {
     element.addEventListener("scroll", onScroll);
     const sizes = new ResizeObserver(() => {
       this.restorePosition();
-      if (this.#position.kind !== "anchor") this.#markAsMoved();
+      if (this.#position.kind !== "anchor") this.#suppressCardClicks();
     });
     for (const box of [element, ...element.children]) sizes.observe(box);
     // An app card may have appeared or moved behind the viewer, so restart its click delay once it is visible again.
-    const unsubscribe = onViewerClosed(() => this.#markAsMoved());
+    const unsubscribe = onViewerClosed(() => this.#suppressCardClicks());
     return () => {
       unsubscribe();
       element.removeEventListener("scroll", onScroll);
@@ -123,7 +124,7 @@ export class Scroller {
    * Scrolls `target` into view, or its start if it is too tall to fit. `block` has the same meaning as in
    * `scrollIntoView`.
    */
-  reveal(target: HTMLElement, block: "nearest" | "start" = "nearest"): void {
+  scrollIntoView(target: HTMLElement, block: "nearest" | "start" = "nearest"): void {
     if (!this.#hasLayout) return;
     const { scrollTop, clientHeight } = this.#element;
     const top = this.#offsetOf(target);
@@ -137,11 +138,11 @@ export class Scroller {
   }
 
   /** Scrolls to the post at `index` and gives it the keyboard focus. */
-  goTo(index: number, block?: "nearest" | "start"): void {
+  goToPost(index: number, block?: "nearest" | "start"): void {
     const post = this.postAt(index);
     if (post === undefined) return;
     post.querySelector<HTMLElement>(".conclave-receipt")?.focus({ preventScroll: true });
-    this.reveal(post, block);
+    this.scrollIntoView(post, block);
   }
 
   /** Whether the scroll container is laid out. Under `display: none`, every size and position reads as 0. */
@@ -160,7 +161,7 @@ export class Scroller {
    * The browser restyles everything inside a marked element, so this marks only the cards, and skips those in posts
    * above the viewport.
    */
-  #markAsMoved(): void {
+  #suppressCardClicks(): void {
     const cards = [...this.#element.querySelectorAll(".conclave-card")];
     const lastAbove = cards.findLastIndex((card) => this.#isPostAboveScreen(card));
     for (const card of cards.slice(lastAbove + 1)) card.toggleAttribute("data-moved", true);
@@ -213,7 +214,7 @@ export class Scroller {
   }
 
   /** Returns how far a scroll anchor has moved within the content since it was measured. */
-  #anchorShift({ element, offset, width, height }: Anchor): number {
+  #anchorShift({ element, offset, width, height }: ScrollAnchor): number {
     if (!element.isConnected) return 0;
     // If the top edge cuts through a long text that has been rewrapped, keep the same fraction of the text above the
     // edge.
@@ -241,7 +242,7 @@ export class Scroller {
     return element === undefined ? { kind: "end" } : this.#anchorAt(element);
   }
 
-  #anchorAt(element: HTMLElement): Anchor {
+  #anchorAt(element: HTMLElement): ScrollAnchor {
     const { offsetWidth: width, offsetHeight: height } = element;
     return { kind: "anchor", element, offset: this.#offsetOf(element), width, height };
   }

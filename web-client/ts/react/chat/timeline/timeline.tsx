@@ -11,7 +11,7 @@ import { AppErrorBoundary, useGuardedCallback } from "../callback_guards.js";
 import { PostItem, type Signer } from "../post/post.js";
 import type { Presenter } from "../presenter.js";
 import { isProposed, type PendingNoticeInfo, type PostStatusContext } from "../rules/post_status.js";
-import { Button } from "../task.js";
+import { Button } from "../async_action.js";
 import { useScrollToPost } from "./use_scroll_to_post.js";
 import type { ReadProgressState } from "./use_read_progress.js";
 
@@ -87,7 +87,7 @@ export function Timeline({ own, view, isFinal, reading, presenter, ...props }: T
     const at = receipts.findIndex((receipt) => receipt === event.target);
     if (step === undefined || at === -1 || receipts[at + step] === undefined) return;
     event.preventDefault();
-    scroller?.goTo(at + step);
+    scroller?.goToPost(at + step);
   }
   // Jump to the end instantly. The browser would animate the scroll, and every post that flew past would count as seen.
   function onEndKey(event: KeyboardEvent): void {

@@ -10,7 +10,7 @@ import { useLayoutEffect } from "../../use_layout_effect.js";
 import { useStableCallback } from "../../use_stable_callback.js";
 import type { ChatState } from "../rules/notices.js";
 import { ReadProgress, type PostVisibility } from "../rules/read_progress.js";
-import { ScreenObserver } from "./screen_observer.js";
+import { PostVisibilityObserver } from "./post_visibility_observer.js";
 import { Scroller } from "./scroller.js";
 
 /**
@@ -47,7 +47,7 @@ export interface ReadProgressState {
 }
 
 /** Loads older pages as long as they contain unread posts. Returns whether it is still loading. */
-function useUnreadPages(view: ConversationSnapshot & ConversationActions): boolean {
+function useLoadUnreadPages(view: ConversationSnapshot & ConversationActions): boolean {
   const [pages, setPages] = useState(0);
   const isDue = view.gap === "unread" && pages < UNREAD_PAGES_MAX;
   const loadOlder = useStableCallback(view.loadOlder);
@@ -60,17 +60,17 @@ function useUnreadPages(view: ConversationSnapshot & ConversationActions): boole
 /**
  * Reports whether the chat is on screen, and which of `rows` are visible. Both callbacks must have stable identities.
  */
-function useScreenObserver(
+function usePostVisibilityObserver(
   element: HTMLElement | null,
   rows: readonly Row[],
   onShown: (visibilities: readonly PostVisibility[]) => void,
   onHidden: () => void,
 ): void {
-  const observer = useRef<ScreenObserver | undefined>(undefined);
+  const observer = useRef<PostVisibilityObserver | undefined>(undefined);
   useLayoutEffect(() => {
     // A test runner's DOM may not implement `IntersectionObserver`.
     if (element === null || typeof IntersectionObserver === "undefined") return undefined;
-    const started = (observer.current = new ScreenObserver(element, { onShown, onHidden }));
+    const started = (observer.current = new PostVisibilityObserver(element, { onShown, onHidden }));
     return () => started.stop();
   }, [element, onShown, onHidden]);
   useLayoutEffect(() => observer.current?.observe(new Set(rows.map(({ hash }) => hash))));
@@ -82,10 +82,11 @@ function useScreenObserver(
  */
 function useScroller(element: HTMLElement | null, rows: readonly Row[], progress: ReadProgress): Scroller | undefined {
   const opensAt = progress.initialScrollKey(rows);
-  const arrival = progress.firstArrivalIndex(rows);
+  const arrival = progress.firstJustArrivedIndex(rows);
   const scroller = useMemo(() => (element === null ? undefined : new Scroller(element)), [element]);
-  useLayoutEffect(() => scroller?.watch(), [scroller]);
-  // This effect forces a layout, so it must not run for every signature. `watch` handles rows that change size.
+  useLayoutEffect(() => scroller?.watchScrollAndResize(), [scroller]);
+  // This effect forces a layout, so it must not run for every signature. `watchScrollAndResize` handles rows that
+  // change size.
   useLayoutEffect(() => {
     const line = opensAt !== undefined && element?.querySelector<HTMLElement>(".conclave-first-new");
     const stop = line || (arrival !== undefined && scroller?.isAtEnd && scroller.postAt(arrival));
@@ -98,7 +99,7 @@ function useScroller(element: HTMLElement | null, rows: readonly Row[], progress
 
 export function useReadProgress(view: ConversationSnapshot & ConversationActions): ReadProgressState {
   const { rows, unread, markRead } = view;
-  const isLoadingUnread = useUnreadPages(view);
+  const isLoadingUnread = useLoadUnreadPages(view);
   const [element, ref] = useState<HTMLElement | null>(null);
   const [progress, setProgress] = useState(new ReadProgress());
   // The user's first keystroke can arrive before React has rendered the latest progress.
@@ -112,7 +113,7 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
   const onHidden = useStableCallback(() => update(latest.current.markHidden()));
   const unseen = progress.unseenRows(rows);
   // Rows only flash past while unread pages are loading, so they do not count as seen.
-  useScreenObserver(element, isLoadingUnread ? [] : unseen, onShown, onHidden);
+  usePostVisibilityObserver(element, isLoadingUnread ? [] : unseen, onShown, onHidden);
   useLayoutEffect(() => {
     if (isLoadingUnread) update(latest.current.unpinNewDivider());
   }, [isLoadingUnread, update]);
@@ -147,7 +148,7 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
     // posts" button could not reveal those, so do not count them.
     unseenBelow: scroller?.isAtEnd ? 0 : progress.countUnseenBelow(rows),
     missed: firstMissed && { canDismiss: dismissible.length > 0 },
-    goToMissed: async () => firstMissed && scroller?.goTo(rows.indexOf(firstMissed), "start"),
+    goToMissed: async () => firstMissed && scroller?.goToPost(rows.indexOf(firstMissed), "start"),
     dismissMissed: () => markRead(dismissible),
     send,
     firstNew: progress.firstNewRowKey(rows),

@@ -17,7 +17,7 @@ export function useScrollToPost(
   const goTo = useStableCallback((hash: string) => {
     const index = view.rows.findIndex((row) => row.hash === hash);
     target.current = index === -1 && view.hasOlder ? hash : undefined;
-    if (target.current === undefined) scroller?.goTo(index);
+    if (target.current === undefined) scroller?.goToPost(index);
     else void view.loadOlder();
   });
   const firstKey = view.rows[0]?.key;

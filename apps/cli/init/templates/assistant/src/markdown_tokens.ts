@@ -86,7 +86,7 @@ export function parseMarkdown(text: string): Token[] {
 }
 
 /**
- * Adds `detailToken` tokens that show the info string of each code block, and the URL and title of each link and image.
+ * Adds `detail` tokens that show the info string of each code block, and the URL and title of each link and image.
  */
 function addDetailTokens(tokens: Token[]): Token[] {
   let opening: Token | undefined;

@@ -1,19 +1,19 @@
 //! A priority queue of the conversations that are due to be loaded, earliest first. Start at
 //! `DueQueue::assign_slots`.
 //!
-//! The queue itself is an index in the store ([`Index::Work`]). `DueQueue` scans it a few pages at a time,
-//! and assigns the free cache slots to the due rows. For fairness, each party (a user, or an agent without a
-//! user) may take only a fraction of the slots, and all strangers count as one party. The rows of a party
-//! that is at its limit are left for a later scan.
+//! The queue itself is an index in the store ([`IndexRange::Work`]). `DueQueue` scans it a few pages at a
+//! time, and assigns the free cache slots to the due rows. For fairness, each party (a user, or an agent
+//! without a user) may take only a fraction of the slots, and all strangers count as one party. The rows of a
+//! party that is at its limit are left for a later scan.
 
 use std::iter::repeat_n;
 
+use super::memory_weight;
 use super::summary_store::SummaryStore;
-use super::weight;
 use crate::engine::io::OpenError;
 use crate::engine::io::limits::PARTIES_TO_FILL_CACHE;
 use crate::engine::io::timing::CONTENDED_TICK_MS;
-use crate::store::rows::{Index, IndexRow, LoadSchedule, Party, SummaryRow};
+use crate::store::rows::{IndexRange, IndexRow, LoadSchedule, Party, SummaryRow};
 use crate::store::{Corruption, Key, Table};
 use crate::values::ConversationId;
 
@@ -24,7 +24,7 @@ const PAGE_ROWS: [u32; 3] = [4, 64, 256];
 /// The state of one pass over the due queue. Each tick resumes where the previous one stopped, so a party
 /// with thousands of due conversations cannot starve the ones queued behind them.
 #[derive(Debug, Default)]
-struct Scan {
+struct DueQueueScan {
     /// The last key that was read, after which the scan resumes.
     after: Option<Key>,
     /// Whether the scan may have missed a row before `after`, because a row was added during the scan, or
@@ -38,7 +38,7 @@ struct Scan {
 /// The in-memory state for scanning the stored queue of conversations that are due to be loaded.
 #[derive(Debug, Default)]
 pub(super) struct DueQueue {
-    scan: Scan,
+    scan: DueQueueScan,
     /// The parties whose rows the last complete scan skipped because they had reached their slot limit.
     waiting: Vec<Option<Party>>,
     /// Whether a conversation is due to be loaded but all cache slots are taken.
@@ -58,7 +58,7 @@ impl DueQueue {
         self.next_ms = Some(self.next_ms.map_or(at_ms, |next_ms| next_ms.min(at_ms)));
     }
 
-    pub(super) fn next_ms(&self) -> Option<u64> {
+    pub(super) fn next_due_ms(&self) -> Option<u64> {
         self.next_ms
     }
 
@@ -70,7 +70,7 @@ impl DueQueue {
 
     /// Returns whether any due conversation is waiting to be chosen. Strangers' conversations that are held
     /// back by their slot limit count only if `with_strangers` is set.
-    pub(super) fn has_waiting(&self, with_strangers: bool, now_ms: u64) -> bool {
+    pub(super) fn has_waiting_loads(&self, with_strangers: bool, now_ms: u64) -> bool {
         let counts = |payer: &Option<Party>| with_strangers || payer.is_some();
         self.is_full || self.waiting.iter().any(counts) || self.next_ms.is_some_and(|at_ms| at_ms <= now_ms)
     }
@@ -93,7 +93,7 @@ impl DueQueue {
         self.is_full = false;
         let per_party = slots.div_ceil(PARTIES_TO_FILL_CACHE);
         for rows_max in PAGE_ROWS {
-            let after = self.scan.after.clone().unwrap_or(Index::Work.prefix());
+            let after = self.scan.after.clone().unwrap_or(IndexRange::Work.prefix());
             let page = summaries.source().page(Table::Summaries, &after, rows_max)?;
             for (key, _) in page.rows {
                 let row = IndexRow::parse(&key)?;
@@ -110,8 +110,8 @@ impl DueQueue {
                     self.on_due(now_ms + CONTENDED_TICK_MS);
                     return Ok(chosen);
                 } else if taken.iter().filter(|payer| **payer == row.party).count() < per_party {
-                    let (due, summary) = read_due(summaries, row.conversation_id)?;
-                    taken.extend(repeat_n(row.party, weight::slots_needed(&summary, slots)));
+                    let (due, summary) = read_due_summary(summaries, row.conversation_id)?;
+                    taken.extend(repeat_n(row.party, memory_weight::slots_needed(&summary, slots)));
                     chosen.push((due, summary));
                 } else if !self.scan.at_limit.contains(&row.party) {
                     self.scan.at_limit.push(row.party);
@@ -138,7 +138,10 @@ impl DueQueue {
 }
 
 /// Reads the summary and due time of a conversation listed in the due queue.
-fn read_due(summaries: &SummaryStore, id: ConversationId) -> Result<(LoadSchedule, SummaryRow), OpenError> {
+fn read_due_summary(
+    summaries: &SummaryStore,
+    id: ConversationId,
+) -> Result<(LoadSchedule, SummaryRow), OpenError> {
     let problem = "the due queue lists a conversation that is not due";
     summaries
         .get(&id)?

@@ -60,7 +60,7 @@ pub(crate) struct EvictionInputs {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Phase {
+enum EntryPhase {
     /// The conversation is loaded, but has not yet been checked for whether to nudge its members. That check
     /// waits for a connection to the Router.
     JustLoaded,
@@ -79,7 +79,7 @@ pub(crate) struct CacheEntry {
     /// How far the topic has been read. This and `due` are copied into the next summary.
     read_to: ReadPosition,
     due: LoadSchedule,
-    phase: Phase,
+    phase: EntryPhase,
     loaded_ms: u64,
     used_ms: u64,
     /// The highest position on the topic that a webhook, or the periodic sweep for lost webhooks, has
@@ -110,7 +110,7 @@ impl CacheEntry {
                 tries: due.map_or(1, |due| due.tries.max(1)),
             },
             summary,
-            phase: Phase::JustLoaded,
+            phase: EntryPhase::JustLoaded,
             loaded_ms: now_ms,
             used_ms: now_ms,
             reported_position: 0,
@@ -151,7 +151,7 @@ impl CacheEntry {
     /// from the planned eviction.
     pub(super) fn evict(self) -> [Option<SummaryRow>; 2] {
         let mut last = self.summary.clone();
-        if let (Some(last), Phase::Evicting(read_to, due)) = (&mut last, self.phase) {
+        if let (Some(last), EntryPhase::Evicting(read_to, due)) = (&mut last, self.phase) {
             (last.read_to, last.due) = (read_to, due);
         }
         [self.summary, last]
@@ -162,7 +162,7 @@ impl CacheEntry {
     pub(crate) fn on_use(&mut self, now_ms: u64) {
         self.used_ms = now_ms;
         if self.is_evicting() {
-            self.phase = Phase::Cached;
+            self.phase = EntryPhase::Cached;
         }
     }
 
@@ -204,8 +204,8 @@ impl CacheEntry {
     /// Marks the load as complete and returns whether to nudge the members, or `None` if the load was already
     /// complete. A nudge is due after a day without activity, because a member may have missed its webhook.
     pub(super) fn complete_load(&mut self, now_ms: u64) -> Option<bool> {
-        (self.phase == Phase::JustLoaded).then(|| {
-            self.phase = Phase::Cached;
+        (self.phase == EntryPhase::JustLoaded).then(|| {
+            self.phase = EntryPhase::Cached;
             // Reading back our own nudge counts as activity, so at most one is sent per day.
             self.due.since_ms.max(self.read_to.active_ms) + DAY_MS <= now_ms
         })
@@ -224,12 +224,12 @@ impl CacheEntry {
     }
 
     pub(super) fn is_evicting(&self) -> bool {
-        matches!(self.phase, Phase::Evicting(..))
+        matches!(self.phase, EntryPhase::Evicting(..))
     }
 
     /// Clears the count of load attempts once the conversation has been loaded for `STABLE_AFTER_MS` without
     /// a crash. Returns whether the summary must be stored.
-    pub(crate) fn clear_tries_if_stable(&mut self, now_ms: u64) -> bool {
+    pub(crate) fn clear_load_attempts_if_stable(&mut self, now_ms: u64) -> bool {
         let has_lasted = now_ms.abs_diff(self.loaded_ms) >= STABLE_AFTER_MS;
         // A count of 1 is not worth a separate write, because the next summary update clears it.
         has_lasted && std::mem::take(&mut self.due.tries) > 1
@@ -250,7 +250,7 @@ impl CacheEntry {
         let evicts = match pressure {
             EvictionPressure::Closing => true,
             EvictionPressure::Overflow => !inputs.is_pinned,
-            _ if inputs.is_pinned || self.phase == Phase::JustLoaded => false,
+            _ if inputs.is_pinned || self.phase == EntryPhase::JustLoaded => false,
             EvictionPressure::Contended => (is_done && unused_ms >= UNUSED_MS) || cached_ms >= TIME_SLICE_MS,
             EvictionPressure::None => is_done && is_quiet && !inputs.has_deliveries && unused_ms >= QUIET_MS,
         };
@@ -291,6 +291,6 @@ impl CacheEntry {
             since_ms: self.due.since_ms,
             tries: 0,
         });
-        self.phase = Phase::Evicting(read_to, due);
+        self.phase = EntryPhase::Evicting(read_to, due);
     }
 }

@@ -18,14 +18,14 @@
 //! | `scheduler` | decides when the next tick runs, and tracks what it loads |
 //! | `due_queue` | decides which due conversations get the free slots |
 //! | `quarantine` | keeps a conversation that crashes the process from causing a crash loop |
-//! | `weight` | decides how many slots a conversation takes, and which have too many notices to stay |
+//! | `memory_weight` | decides how many slots a conversation takes, and which have too many notices to stay |
 
 mod due_queue;
 mod entry;
+mod memory_weight;
 mod quarantine;
 mod scheduler;
 mod summary_store;
-mod weight;
 
 use std::iter::repeat_n;
 
@@ -37,7 +37,7 @@ use self::scheduler::Scheduler;
 use self::summary_store::SummaryStore;
 use crate::engine::io::timing::{CONTENDED_TICK_MS, TICK_MS};
 use crate::engine::io::{CacheEvent, Effect, OpenError, StepBuilder};
-use crate::store::rows::{Index, IndexRow, LoadSchedule, Party, SummaryRow};
+use crate::store::rows::{IndexRange, IndexRow, LoadSchedule, Party, SummaryRow};
 use crate::store::{Key, StoreReader};
 use crate::values::ConversationId;
 
@@ -91,10 +91,10 @@ impl ConversationCache {
 
     /// Returns whether any conversation is due but not loaded yet. Strangers' conversations that are held
     /// back by their slot limit count only if `with_strangers` is set.
-    pub(crate) fn has_waiting(&self, with_strangers: bool, now_ms: u64) -> bool {
+    pub(crate) fn has_waiting_loads(&self, with_strangers: bool, now_ms: u64) -> bool {
         !self.scheduler.next_loads().is_empty()
             || self.summaries.has_uncommitted()
-            || self.due_queue.has_waiting(with_strangers, now_ms)
+            || self.due_queue.has_waiting_loads(with_strangers, now_ms)
     }
 
     /// Returns a conversation's latest summary, including uncommitted changes, or `None` if the conversation
@@ -122,7 +122,7 @@ impl ConversationCache {
     }
 
     /// Returns the rows of `index` whose conversations are not loaded.
-    pub(crate) fn unloaded_rows(&self, index: Index<'_>) -> Result<Vec<IndexRow>, OpenError> {
+    pub(crate) fn unloaded_rows(&self, index: IndexRange<'_>) -> Result<Vec<IndexRow>, OpenError> {
         let mut rows = self.summaries.index(index)?;
         rows.retain(|row| !self.entries.contains_key(&row.conversation_id));
         Ok(rows)
@@ -177,7 +177,7 @@ impl ConversationCache {
         for entry in self.entries_for_topic(topic) {
             entry.on_new_envelope(position, now_ms);
         }
-        for row in self.unloaded_rows(Index::Topic(topic))? {
+        for row in self.unloaded_rows(IndexRange::Topic(topic))? {
             let Some(summary) = self
                 .summary(&row.conversation_id)?
                 .filter(|summary| !should_read(summary))
@@ -262,8 +262,8 @@ impl ConversationCache {
         let payer = summary.and_then(|summary| summary.payer);
         // A conversation with many post notices yields its slots even if it was loaded on schedule. Otherwise
         // it could crowd out one that the host has requested.
-        let gives_way = !self.scheduler.scheduled_loads().contains(id)
-            || summary.is_some_and(|row| weight::notice_slots(row) > 0);
+        let gives_way = !self.scheduler.loaded_on_schedule().contains(id)
+            || summary.is_some_and(|row| memory_weight::notice_slots(row) > 0);
         if self.is_closing() {
             EvictionPressure::Closing
         } else if (taken > self.slots && gives_way) || self.due_queue.is_contended(payer) {
@@ -276,7 +276,7 @@ impl ConversationCache {
     /// Returns the conversations that must be evicted immediately because too many post notices are in memory
     /// ([`EvictionPressure::Overflow`]).
     pub(crate) fn overflow_evictions(&self) -> Vec<ConversationId> {
-        weight::overflow_evictions(&self.entries)
+        memory_weight::overflow_evictions(&self.entries)
     }
 
     /// Returns the total number of slots that the loaded conversations need, which may exceed the capacity.
@@ -296,7 +296,10 @@ impl ConversationCache {
             let Some(summary) = entry.summary() else {
                 continue;
             };
-            taken.extend(repeat_n(summary.payer, weight::slots_needed(summary, self.slots)));
+            taken.extend(repeat_n(
+                summary.payer,
+                memory_weight::slots_needed(summary, self.slots),
+            ));
         }
         taken
     }
@@ -344,7 +347,7 @@ impl ConversationCache {
         let now_ms = builder.now_ms;
         // Only scheduled loads count against the capacity here. Any member's invitation loads its
         // conversation on demand, so a stranger could otherwise starve the due queue.
-        let taken = self.occupied_slots(self.scheduler.scheduled_loads());
+        let taken = self.occupied_slots(self.scheduler.loaded_on_schedule());
         let is_skipped =
             |id: &ConversationId| self.entries.contains_key(id) || self.summaries.is_uncommitted(id);
         let candidates =
@@ -377,7 +380,7 @@ impl ConversationCache {
         let times = [
             (!self.scheduler.next_loads().is_empty()).then_some(builder.now_ms),
             (!self.entries.is_empty()).then_some(builder.now_ms + pause_ms),
-            self.due_queue.next_ms(),
+            self.due_queue.next_due_ms(),
         ];
         if let Some(at_ms) = times.into_iter().flatten().min() {
             self.scheduler.schedule_tick(at_ms, builder);

@@ -45,7 +45,7 @@ impl Scheduler {
 
     /// Returns the conversations that were loaded on schedule, including any that were evicted since the last
     /// tick.
-    pub(super) fn scheduled_loads(&self) -> &[ConversationId] {
+    pub(super) fn loaded_on_schedule(&self) -> &[ConversationId] {
         &self.scheduled_loads
     }
 

@@ -6,7 +6,7 @@
 use litemap::LiteMap;
 
 use crate::engine::io::{OpenError, StepBuilder};
-use crate::store::rows::{Index, IndexRow, LoadSchedule, SummaryRow};
+use crate::store::rows::{IndexRange, IndexRow, LoadSchedule, SummaryRow};
 use crate::store::transition::PutSummary;
 use crate::store::{Key, Read, StoreReader, Table};
 use crate::values::ConversationId;
@@ -42,7 +42,7 @@ impl SummaryStore {
     }
 
     /// Returns all committed rows of an index.
-    pub(super) fn index(&self, index: Index<'_>) -> Result<Vec<IndexRow>, OpenError> {
+    pub(super) fn index(&self, index: IndexRange<'_>) -> Result<Vec<IndexRow>, OpenError> {
         let rows = self
             .source
             .read(&[Read::Prefix(Table::Summaries, index.prefix())])?;
@@ -71,7 +71,7 @@ impl SummaryStore {
 
     /// Returns the earliest time in the committed due queue.
     pub(super) fn first_due_ms(&self) -> Result<Option<u64>, OpenError> {
-        let mut after = Some(Index::Work.prefix());
+        let mut after = Some(IndexRange::Work.prefix());
         while let Some(key) = after {
             let page = self.source.page(Table::Summaries, &key, 1)?;
             if let Some((key, _)) = page.rows.first() {

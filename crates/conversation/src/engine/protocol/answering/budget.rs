@@ -11,7 +11,7 @@ use crate::engine::io::LeakyBucket;
 use crate::engine::io::limits::{
     FIRST_PAGES_RATE, RESPONSE_RATE_ALL_AGENTS, RESPONSE_RATE_PER_AGENT, RESPONSE_RESERVE_PER_AGENT,
 };
-use crate::store::rows::{Budget, StoredBucket};
+use crate::store::rows::{StoredBucket, TrafficKind};
 
 /// The member that sent a catch-up request, and whether the request is for a new position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,18 +89,18 @@ impl ResponseBudget {
     }
 
     /// Appends the current level of every bucket to `buckets`, so that it can be persisted.
-    pub(crate) fn list_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
+    pub(crate) fn export_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
         let mut list = |budget, agent_id, bucket: &mut LeakyBucket| {
             buckets.push(StoredBucket {
                 agent_id,
                 ..StoredBucket::total(budget, bucket.wait_ms(0, now_ms))
             });
         };
-        list(Budget::Answers, None, &mut self.all_agents);
-        list(Budget::FirstPages, None, &mut self.first_pages);
+        list(TrafficKind::Answers, None, &mut self.all_agents);
+        list(TrafficKind::FirstPages, None, &mut self.first_pages);
         for (agent, buckets) in &mut self.agents {
-            list(Budget::Answers, Some(*agent), &mut buckets.own);
-            list(Budget::AnswerReserve, Some(*agent), &mut buckets.reserve);
+            list(TrafficKind::Answers, Some(*agent), &mut buckets.own);
+            list(TrafficKind::AnswerReserve, Some(*agent), &mut buckets.reserve);
         }
     }
 
@@ -108,10 +108,10 @@ impl ResponseBudget {
     /// other budgets.
     pub(crate) fn restore(&mut self, stored: &StoredBucket, counted_ms: u64) {
         let bucket = match (stored.budget, stored.agent_id) {
-            (Budget::Answers, None) => &mut self.all_agents,
-            (Budget::FirstPages, None) => &mut self.first_pages,
-            (Budget::Answers, Some(agent)) => &mut self.agents.entry(agent).or_default().own,
-            (Budget::AnswerReserve, Some(agent)) => &mut self.agents.entry(agent).or_default().reserve,
+            (TrafficKind::Answers, None) => &mut self.all_agents,
+            (TrafficKind::FirstPages, None) => &mut self.first_pages,
+            (TrafficKind::Answers, Some(agent)) => &mut self.agents.entry(agent).or_default().own,
+            (TrafficKind::AnswerReserve, Some(agent)) => &mut self.agents.entry(agent).or_default().reserve,
             _ => return,
         };
         bucket.add(stored.level_ms, counted_ms);

@@ -28,7 +28,7 @@ pub(super) enum ResponseAction {
     /// Nothing yet: the member is over its budget. If `timer_ms` is `Some`, set the answer timer to that
     /// time.
     Postponed { timer_ms: Option<u64> },
-    /// Read this item from the store, and call [`CatchUpResponder::on_rows`] when its rows arrive.
+    /// Read this item from the store, and call [`CatchUpResponder::on_rows_read`] when its rows arrive.
     Read(ChainItem),
     /// Respond that there is no next item: the member already has the whole chain.
     AtEnd,
@@ -38,7 +38,7 @@ pub(super) enum ResponseAction {
 
 /// A pending catch-up response, whose item is being read from the store.
 #[derive(Clone, Debug)]
-pub(super) struct Page {
+pub(super) struct PendingResponse {
     pub(super) origin: RequestOrigin,
     pub(super) request: CatchUpRequest,
     pub(super) item: ChainItem,
@@ -51,7 +51,7 @@ enum Phase {
     /// The rows for `page` are being read from the store. `queued` is the latest request that the member has
     /// sent in the meantime.
     Reading {
-        page: Box<Page>,
+        page: Box<PendingResponse>,
         queued: Option<Box<CatchUpRequest>>,
     },
 }
@@ -112,7 +112,7 @@ impl CatchUpResponder {
             Some(index) if index >= requester.furthest.max(known_items) => RequestOrigin::First(sender),
             _ => RequestOrigin::Repeat(sender),
         };
-        let is_latest = requester.is_latest(position.as_ref(), chain);
+        let is_latest = requester.supersedes_postponed(position.as_ref(), chain);
         let wait_ms = budget.wait_ms(origin, now_ms);
         if wait_ms > 0 {
             if is_latest {
@@ -133,7 +133,7 @@ impl CatchUpResponder {
         Ok(match chain.item_after(position.as_ref()) {
             Some(item) => {
                 let request = request.clone();
-                let page = Box::new(Page {
+                let page = Box::new(PendingResponse {
                     origin,
                     request,
                     item,
@@ -148,7 +148,10 @@ impl CatchUpResponder {
 
     /// Completes the store read for `member`'s catch-up request. Returns the page to send, and any queued
     /// request to handle next.
-    pub(super) fn on_rows(&mut self, member: &AgentId) -> Option<(Page, Option<CatchUpRequest>)> {
+    pub(super) fn on_rows_read(
+        &mut self,
+        member: &AgentId,
+    ) -> Option<(PendingResponse, Option<CatchUpRequest>)> {
         match std::mem::take(&mut self.requesters.get_mut(member)?.phase) {
             Phase::Idle => None,
             Phase::Reading { page, queued } => Some((*page, queued.map(|request| *request))),
@@ -187,7 +190,7 @@ impl Requester {
 
     /// Returns whether a request for `position` supersedes the postponed request. A member only moves
     /// forwards, so a replay of an older request does not.
-    fn is_latest(&self, position: Option<&Position>, chain: &Chain) -> bool {
+    fn supersedes_postponed(&self, position: Option<&Position>, chain: &Chain) -> bool {
         let rank = |position| chain.items_before(position).unwrap_or(u64::MAX);
         self.postponed
             .as_ref()

@@ -1,4 +1,4 @@
-//! The author's side of a post. [`Intents`] decides which local post is next, and [`Proposer`] when its
+//! The author's side of a post. [`OwnPosts`] decides which local post is next, and [`Proposer`] when its
 //! proposal is sent.
 //!
 //! The local agent has at most one open proposal per conversation, for its oldest unfinished post. A
@@ -11,7 +11,7 @@
 //!                         └── the timer finds it in the outbox ─┘
 //! ```
 
-mod intents;
+mod own_posts;
 mod send_keys;
 
 use super::chain::Chain;
@@ -25,8 +25,8 @@ use crate::values::{
     RouterAnchor,
 };
 
-pub(crate) use self::intents::Dependency;
-pub(super) use self::intents::Intents;
+pub(super) use self::own_posts::OwnPosts;
+pub(crate) use self::own_posts::PostDependency;
 pub(super) use self::send_keys::KeyedPost;
 
 #[derive(Clone, Debug)]
@@ -195,7 +195,7 @@ impl Proposer {
 /// from state that all members share.
 ///
 /// Returns `None` if the chain is empty but its anchor is not a genesis anchor.
-pub(super) fn action_at_head(
+pub(super) fn build_action_at_head(
     intent: &PostIntent,
     chain: &Chain,
     membership: &Membership,

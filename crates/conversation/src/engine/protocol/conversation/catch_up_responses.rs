@@ -6,7 +6,7 @@ use super::{Conversation, SharedState};
 use crate::certificates::VerifiedEvidence;
 use crate::engine::io::limits::RESPONSES_PENDING_PER_MEMBER_MAX;
 use crate::engine::io::{Effect, IgnoreReason, ReadId, StepBuilder, TimerId};
-use crate::engine::protocol::answering::{Page, RequestOrigin, ResponseAction};
+use crate::engine::protocol::answering::{PendingResponse, RequestOrigin, ResponseAction};
 use crate::store::Snapshot;
 use crate::values::{
     CatchUpAttestationKind, CatchUpAttestationStatement, CatchUpIncomplete, CatchUpIncompleteKind,
@@ -55,7 +55,7 @@ impl Conversation {
             }),
             ResponseAction::AtEnd if self.is_staged() => self.send_successor(Some(sender), shared, builder),
             ResponseAction::AtEnd => {
-                self.send_earlier_votes(sender, shared, builder);
+                self.send_other_instance_votes(sender, shared, builder);
                 self.respond_incomplete(verified.value(), shared, builder);
             }
             ResponseAction::Unknown => self.respond_incomplete(verified.value(), shared, builder),
@@ -91,14 +91,14 @@ impl Conversation {
 
     /// Sends the catch-up response whose rows have just been read from the store, then handles any request
     /// that the same member has queued.
-    pub(crate) fn on_rows(
+    pub(crate) fn on_catch_up_rows_read(
         &mut self,
         requester: AgentId,
         rows: &Snapshot,
         shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
-        let Some((page, queued)) = self.responder.on_rows(&requester) else {
+        let Some((page, queued)) = self.responder.on_rows_read(&requester) else {
             return;
         };
         match self.load_item(rows, page.item, &mut shared.trust_context()) {
@@ -116,7 +116,7 @@ impl Conversation {
 
     fn respond_with_page(
         &self,
-        page: Page,
+        page: PendingResponse,
         item: CatchUpItem,
         shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
@@ -142,7 +142,7 @@ impl Conversation {
 
     /// Sends `requester` the local agent's re-anchor votes that select the head but target a Router instance
     /// other than the current one.
-    fn send_earlier_votes(
+    fn send_other_instance_votes(
         &self,
         requester: AgentId,
         shared: &mut SharedState,

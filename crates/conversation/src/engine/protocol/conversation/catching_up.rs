@@ -14,8 +14,8 @@ use crate::verification::{VerifiedCatchUpIncomplete, VerifiedCatchUpItem, Verifi
 impl Conversation {
     /// Records at startup that a message is still in the outbox, so that it is not queued again when the
     /// conversation wakes.
-    pub(crate) fn restore_pending(&mut self, plaintext: Vec<u8>) {
-        self.dormancy.restore_pending(plaintext);
+    pub(crate) fn restore_pending_message(&mut self, plaintext: Vec<u8>) {
+        self.dormancy.restore_outbox_message(plaintext);
     }
 
     /// Makes the conversation dormant, because the engine has connected to a new Router instance or has just
@@ -60,13 +60,13 @@ impl Conversation {
 
     /// Queues, for each staged record, the copy with its action certificate that must be sent to the other
     /// members, unless that copy was already queued before the restart.
-    pub(super) fn send_pending_copies(
+    pub(super) fn send_pending_record_copies(
         &self,
         resume: &ResumeState,
         shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
-        for record_hash in resume.unsent_copies() {
+        for record_hash in resume.records_with_unsent_copy() {
             self.send_record_copy(record_hash, shared, builder);
         }
     }
@@ -79,13 +79,13 @@ impl Conversation {
         shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
-        self.send_pending_copies(resume, shared, builder);
+        self.send_pending_record_copies(resume, shared, builder);
         let Some(locked) = self.lock.locked_action() else {
             return;
         };
         for signers in [locked.signatures(), locked.votes()] {
             if let Some(own) = signers.get(&shared.local_id)
-                && !resume.is_pending(&own.encoded().to_canonical_bytes())
+                && !resume.is_in_outbox(&own.encoded().to_canonical_bytes())
             {
                 shared.enqueue(
                     &self.membership,
@@ -113,7 +113,7 @@ impl Conversation {
         }
         let reason = self
             .recovery
-            .run()
+            .current_run()
             .map_or(RecoveryReason::HistoryMissing, RecoveryRun::reason);
         let resume = self.dormancy.take_resume();
         self.start_recovery(reason, resume, shared, builder);
@@ -183,13 +183,13 @@ impl Conversation {
 
     /// Sends a new catch-up request for the item after the local position.
     pub(super) fn request_catch_up(&mut self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
-        let task = self.next_request(shared);
+        let task = self.prepare_catch_up_request(shared);
         self.run_recovery_task(task, shared, builder);
     }
 
     /// Points the recovery run at the local position with a new catch-up request, and returns the task that
     /// sends it.
-    pub(super) fn next_request(&mut self, shared: &SharedState) -> RecoveryTask {
+    pub(super) fn prepare_catch_up_request(&mut self, shared: &SharedState) -> RecoveryTask {
         let needs_everyone = self
             .candidates
             .votes_for_other_instances(shared.instance, &self.chain)
@@ -283,7 +283,7 @@ impl Conversation {
         self.recovery
             .require_matching_request(sender, &incomplete.request)?;
         VerifiedCatchUpIncomplete::verify(incomplete, &sender, &self.membership, &mut shared.cache)?;
-        let task = self.recovery.on_incomplete(sender)?;
+        let task = self.recovery.on_incomplete_response(sender)?;
         self.run_recovery_task(task, shared, builder);
         Ok(())
     }
@@ -295,7 +295,9 @@ impl Conversation {
         shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
-        let Some(run) = self.recovery.run() else { return };
+        let Some(run) = self.recovery.current_run() else {
+            return;
+        };
         let timer = TimerId::CatchUp(self.id());
         match task {
             RecoveryTask::Wait => {}
@@ -307,7 +309,7 @@ impl Conversation {
             }
             RecoveryTask::EndCatchUp => {
                 assert!(
-                    !run.responded().contains(&shared.local_id),
+                    !run.responders().contains(&shared.local_id),
                     "only other members answer"
                 );
                 builder.cancel_timer(timer);
@@ -324,7 +326,9 @@ impl Conversation {
     /// Sets the timer for resending the local re-anchor vote, or the staged record that follows the head.
     /// Used once catch-up has found the end of the history.
     pub(super) fn schedule_retry(&self, builder: &mut StepBuilder<'_>) {
-        let Some(run) = self.recovery.run() else { return };
+        let Some(run) = self.recovery.current_run() else {
+            return;
+        };
         let at_ms = builder.now_ms + run.retry_delay_ms(builder.randomness);
         builder.set_timer(TimerId::CatchUp(self.id()), at_ms);
     }

@@ -3,11 +3,13 @@
 use super::{Conversation, ProtocolEvent, SharedState};
 use crate::binding::{Epoch, HintedMessage};
 use crate::certificates::VerifiedEvidence;
-use crate::engine::io::{Delivery, Effect, IgnoreReason, RecoveryReason, Stage, StepBuilder, post_increment};
+use crate::engine::io::{
+    Delivery, Effect, IgnoreReason, ProtocolStage, RecoveryReason, StepBuilder, post_increment,
+};
 use crate::engine::protocol::durability::{ActionProgress, NextAction};
 use crate::engine::protocol::stored::{MacKey, pack_parts, pack_record};
-use crate::store::rows::{DeliveryState, ObligationRow};
-use crate::store::transition::{CertifyRecord, Completion, PutMac, StageRecord};
+use crate::store::rows::{DeliveryState, DisseminationObligationRow};
+use crate::store::transition::{CertifyRecord, PostCompletion, PutMac, StageRecord};
 use crate::values::{
     CertifiedRecord, DeliveryToken, DirectPacket, DurabilityVoteKind, DurabilityVoteStatement, Plaintext,
     RecordHash,
@@ -49,7 +51,7 @@ impl Conversation {
         let Some(locked) = self.lock.locked_action_mut() else {
             return;
         };
-        locked.report(Stage::ActionComplete, builder);
+        locked.report_stage(ProtocolStage::ActionComplete, builder);
         // Report the lock here too, because it may have come from a received certificate rather than a
         // proposal.
         shared.push_event(&self.membership, ProtocolEvent::Locked);
@@ -57,7 +59,7 @@ impl Conversation {
         let record_hash = *locked.record().hash();
         builder.commit(StageRecord {
             record: locked.staged_row(),
-            obligation: ObligationRow {
+            obligation: DisseminationObligationRow {
                 conversation_id,
                 record_hash,
                 obligation_sequence: post_increment(&mut shared.numbers.obligation),
@@ -101,8 +103,8 @@ impl Conversation {
             return shared.fail_invalid_own_value("failed to assemble a staged record");
         };
         let packet: DirectPacket = copy.to_value().into();
-        let epoch = Epoch::for_post(staged.ordinal().unwrap_or(self.chain.records()));
-        shared.enqueue_copy(&self.membership, packet.into(), epoch, *record_hash, builder);
+        let epoch = Epoch::for_post(staged.ordinal().unwrap_or(self.chain.record_count()));
+        shared.enqueue_record_copy(&self.membership, packet.into(), epoch, *record_hash, builder);
     }
 
     /// Certifies the locked action. A single transition stores the new head, all evidence, and either the
@@ -125,7 +127,7 @@ impl Conversation {
             "only a staged record is promoted"
         );
         let record = certified.record();
-        let ordinal = self.chain.records();
+        let ordinal = self.chain.record_count();
         builder.commit(CertifyRecord {
             record: action.staged_row(),
             ordinal,
@@ -134,7 +136,7 @@ impl Conversation {
             completion,
             received_whole,
         });
-        action.report(Stage::Certified { ordinal }, builder);
+        action.report_stage(ProtocolStage::Certified { ordinal }, builder);
         builder.step.effects.extend(delivery);
 
         let post = record.core().post_intent();
@@ -172,7 +174,7 @@ impl Conversation {
         let record = old.record();
         let packed = pack_parts(record.core(), old.signatures(), old.votes(), &self.membership);
         let hashes = (record.hash(), record.anchor_hash());
-        self.mac = MacKey::new(&shared.local, &self.membership).extend(self.mac, hashes, &packed);
+        self.mac = MacKey::new(&shared.local, &self.membership).extend_mac(self.mac, hashes, &packed);
         builder.commit(PutMac {
             conversation_id: self.id(),
             mac: self.mac,
@@ -186,13 +188,13 @@ impl Conversation {
         certified: &VerifiedCertifiedRecord,
         shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
-    ) -> Option<(Completion, Option<Effect>)> {
+    ) -> Option<(PostCompletion, Option<Effect>)> {
         let record = certified.record();
         if *record.author() == shared.local_id {
-            return Some((Completion::LocalPost, None));
+            return Some((PostCompletion::LocalPost, None));
         }
         let post = record.core().post_intent();
-        let ordinal = self.chain.records();
+        let ordinal = self.chain.record_count();
         let message = shared
             .deliveries
             .message(post, ordinal, &self.membership, shared.local_id)?;
@@ -214,7 +216,7 @@ impl Conversation {
             acknowledged: false,
         };
         shared.deliveries.insert(self.id(), ordinal, &state);
-        Some((Completion::Delivery(state), Some(Effect::Deliver(delivery))))
+        Some((PostCompletion::Delivery(state), Some(Effect::Deliver(delivery))))
     }
 
     /// Handles a certified record received from a member, applying it in one transition without a local vote.
@@ -253,7 +255,7 @@ impl Conversation {
             return Err(IgnoreReason::CandidateStaged);
         }
         self.adopt_genesis_anchor(verified, builder);
-        match self.lock_certified(verified.record(), verified.signatures(), builder) {
+        match self.lock_certified_action(verified.record(), verified.signatures(), builder) {
             // If the record is staged and all its signatures are known, its votes must still be merged.
             Ok(()) | Err(IgnoreReason::Duplicate) => {}
             Err(reason) => return Err(reason),
@@ -265,7 +267,7 @@ impl Conversation {
             return Ok(());
         };
         for vote in certified.votes().iter() {
-            locked.report(Stage::Stored { by: *vote.signer() }, builder);
+            locked.report_stage(ProtocolStage::Stored { by: *vote.signer() }, builder);
         }
         self.certify(certified, true, shared, builder);
         // An adopted GENESIS may be anchored to a different Router instance, which calls for a re-anchor.
@@ -280,7 +282,7 @@ impl Conversation {
     /// Returns whether records that the other members certified without the local agent may currently be
     /// applied directly, without signing or voting for them. No such record can exist if a quorum requires
     /// every member.
-    pub(crate) fn may_apply_early(&self) -> bool {
+    pub(crate) fn may_apply_without_voting(&self) -> bool {
         !self.membership.is_quorum_unanimous()
             && self.has_started()
             && self.dormancy.is_awake()
@@ -289,7 +291,7 @@ impl Conversation {
 
     /// Decrypts and verifies a message, and returns the certified record that it contains, if any. Does not
     /// change the conversation.
-    pub(crate) fn open_certified(
+    pub(crate) fn open_certified_record(
         &self,
         message: &HintedMessage,
         shared: &mut SharedState,
@@ -304,14 +306,17 @@ impl Conversation {
 
     /// Applies `record` without signing or voting for it, provided that it extends the head and `successor`
     /// extends it. Returns whether it was applied.
-    pub(crate) fn apply_early(
+    pub(crate) fn apply_without_voting(
         &mut self,
         record: &VerifiedCertifiedRecord,
         successor: &VerifiedCertifiedRecord,
         shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) -> bool {
-        assert!(self.may_apply_early(), "recovery fetches its own records");
+        assert!(
+            self.may_apply_without_voting(),
+            "recovery fetches its own records"
+        );
         let is_new = self
             .require_new_post(record.record_core().post_intent(), &shared.local_id)
             .is_ok();

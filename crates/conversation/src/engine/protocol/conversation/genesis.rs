@@ -4,10 +4,10 @@
 use conclave_crypto::{AgentId, RouterInstanceId};
 
 use super::{Conversation, SharedState, TopicState};
-use crate::engine::io::text::{into_string, to_canonical_text};
-use crate::engine::io::{IgnoreReason, SendError, Stage, StepBuilder};
+use crate::engine::io::canonical_text::{into_string, to_canonical_text};
+use crate::engine::io::{IgnoreReason, ProtocolStage, SendError, StepBuilder};
 use crate::engine::protocol::Chain;
-use crate::engine::protocol::authoring::Intents;
+use crate::engine::protocol::authoring::OwnPosts;
 use crate::engine::protocol::durability::{ActionProgress, RecentActions};
 use crate::engine::protocol::proposal_lock::ProposalLock;
 use crate::engine::protocol::recovery::{Dormancy, ReanchorCandidates};
@@ -21,7 +21,7 @@ use crate::verification::{
 };
 
 impl Conversation {
-    /// Creates a conversation in memory for a first post by the local agent. [`bind`](Self::bind) stores it.
+    /// Creates a conversation in memory for a first post by the local agent. [`store_post`](Self::store_post) stores it.
     pub(crate) fn for_first_post(
         membership: &Membership,
         instance: RouterInstanceId,
@@ -74,9 +74,9 @@ impl Conversation {
             lock: genesis.lock_row(),
         });
         conversation.report_status(builder);
-        genesis.report(Stage::Proposed, builder);
+        genesis.report_stage(ProtocolStage::Proposed, builder);
         conversation.lock = ProposalLock::with_locked_action(genesis);
-        conversation.sign_locked(shared, builder);
+        conversation.sign_locked_action(shared, builder);
         Ok(conversation)
     }
 
@@ -86,7 +86,7 @@ impl Conversation {
             membership.clone().into(),
             Chain::new(anchor, membership),
             RecentActions::default(),
-            Intents::default(),
+            OwnPosts::default(),
             ProposalLock::default(),
             ReanchorCandidates::default(),
             Dormancy::default(),
@@ -137,7 +137,7 @@ impl Conversation {
         if comes_back {
             self.replace_genesis_anchor(genesis.verified_anchor(), builder);
         }
-        self.lock_certified(genesis.record(), genesis.signatures(), builder)?;
+        self.lock_certified_action(genesis.record(), genesis.signatures(), builder)?;
         shared.advanced.push(self.id());
         if comes_back && let Some(reason) = self.reanchor_reason(shared) {
             self.start_recovery(reason, None, shared, builder);
@@ -176,7 +176,7 @@ impl Conversation {
             expected: before.anchor,
             anchor: self.genesis_rows().anchor,
         });
-        self.drop_old_anchor(builder);
+        self.drop_old_anchor_state(builder);
     }
 
     /// Builds the rows of an empty conversation's foundation: its membership and genesis anchor.

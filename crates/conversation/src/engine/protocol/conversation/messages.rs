@@ -3,8 +3,8 @@
 use conclave_crypto::AgentId;
 
 use super::{Conversation, SharedState};
-use crate::binding::{HeadMessage, HeadRole, HeadStatement, Hint};
-use crate::certificates::{Subject, verify_evidence};
+use crate::binding::{HeadMessage, HeadRole, HeadStatement, MessageHint};
+use crate::certificates::{EvidenceSubject, verify_evidence};
 use crate::engine::io::{IgnoreReason, StepBuilder};
 use crate::engine::protocol::head_exchange::HeadReply;
 use crate::values::{DirectPacket, Plaintext};
@@ -16,7 +16,7 @@ impl Conversation {
     /// Redundant messages are common, because every member sends a copy of each record and every author
     /// resends the head. Nothing is dropped during a recovery, because a message from any member restarts its
     /// retries.
-    pub(crate) fn is_redundant(&self, hint: Hint) -> bool {
+    pub(crate) fn is_redundant(&self, hint: MessageHint) -> bool {
         let is_staged = |record| {
             self.lock
                 .staged_action()
@@ -24,10 +24,12 @@ impl Conversation {
         };
         self.is_operating_normally()
             && match hint {
-                Hint::Copy(record) => self.chain.contains(&record) || is_staged(record),
-                Hint::Head(record) => self.chain.contains(&record),
-                Hint::Proposal(_) | Hint::Signature(_) | Hint::Vote(_) => self.early.covers(hint),
-                Hint::Notice(..) | Hint::Other => false,
+                MessageHint::Copy(record) => self.chain.contains(&record) || is_staged(record),
+                MessageHint::Head(record) => self.chain.contains(&record),
+                MessageHint::Proposal(_) | MessageHint::Signature(_) | MessageHint::Vote(_) => {
+                    self.early.covers_hint(hint)
+                }
+                MessageHint::Notice(..) | MessageHint::Other => false,
             }
     }
 
@@ -103,12 +105,12 @@ impl Conversation {
             Plaintext::Evidence(message) => {
                 let evidence = verify_evidence(&message, &self.membership, &mut shared.cache)?;
                 match evidence.subject() {
-                    Subject::Action(_) => Err(IgnoreReason::NotRecovered),
-                    Subject::Record { record_hash, .. } => {
+                    EvidenceSubject::Action(_) => Err(IgnoreReason::NotRecovered),
+                    EvidenceSubject::Record { record_hash, .. } => {
                         self.on_successor_vote(record_hash, evidence, shared, builder)
                     }
-                    Subject::Reanchor(_) => self.on_reanchor_vote(evidence, shared, builder),
-                    Subject::CatchUp => Err(IgnoreReason::NoSubject),
+                    EvidenceSubject::Reanchor(_) => self.on_reanchor_vote(evidence, shared, builder),
+                    EvidenceSubject::CatchUp => Err(IgnoreReason::NoSubject),
                 }
             }
             Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => {

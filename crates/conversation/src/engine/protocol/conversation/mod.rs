@@ -16,26 +16,26 @@
 //! | `resuming` | resumes after a restart, and keeps a sleeping agent from resending needlessly |
 //! | `reanchoring` | votes for a re-anchor and completes it |
 //! | `successors` | handles a staged successor of the head, which rules out a re-anchor vote |
-//! | `queries`, `reports` | expose the conversation's state to the engine and the host application |
+//! | `queries`, `status_reports` | expose the conversation's state to the engine and the host application |
 //! | `shared_state`, `events`, `post_ids` | hold the state shared by all conversations, and a step's events |
-//! | `key_use` | detects that another endpoint is using the agent's key |
+//! | `key_reuse` | detects that another endpoint is using the agent's key |
 
 mod catch_up_responses;
 mod catching_up;
 mod certifying;
 mod events;
 mod genesis;
-mod key_use;
+mod key_reuse;
 mod messages;
 mod post_ids;
 mod proposing;
 mod queries;
 mod reanchoring;
-mod reports;
 mod resuming;
 mod sending;
 mod shared_state;
 mod signing;
+mod status_reports;
 mod successors;
 
 use std::sync::Arc;
@@ -44,7 +44,7 @@ use conclave_crypto::AgentId;
 use litemap::LiteMap;
 
 use super::answering::CatchUpResponder;
-use super::authoring::{Intents, Proposer};
+use super::authoring::{OwnPosts, Proposer};
 use super::chain::Chain;
 use super::durability::RecentActions;
 use super::early_records::EarlyRecords;
@@ -52,14 +52,14 @@ use super::head_exchange::HeadExchange;
 use super::proposal_lock::ProposalLock;
 use super::recovery::{Dormancy, ReanchorCandidates, Recovery};
 use super::resend_state::ResendState;
-use super::stall::StatusReporter;
+use super::status_reporter::StatusReporter;
 use crate::membership::Membership;
 use crate::store::rows::ChainMac;
 use crate::values::ConversationId;
 
 pub(crate) use self::events::ProtocolEvent;
 pub(crate) use self::genesis::can_seal_to_all;
-pub(crate) use self::key_use::proves_key_used_elsewhere;
+pub(crate) use self::key_reuse::proves_key_used_elsewhere;
 pub(crate) use self::post_ids::OwnPostIds;
 pub use self::queries::{ConversationView, LockedPost};
 pub(crate) use self::shared_state::{SequenceNumbers, SharedState};
@@ -92,7 +92,7 @@ pub(crate) struct Conversation {
     early: EarlyRecords,
 
     // The progress of the next post. The locked action moves from `lock` to `recent` once it is certified.
-    intents: Intents,
+    intents: OwnPosts,
     proposer: Proposer,
     lock: ProposalLock,
     resend_state: ResendState,
@@ -115,7 +115,7 @@ impl Conversation {
         membership: Arc<Membership>,
         chain: Chain,
         recent: RecentActions,
-        intents: Intents,
+        intents: OwnPosts,
         lock: ProposalLock,
         candidates: ReanchorCandidates,
         dormancy: Dormancy,

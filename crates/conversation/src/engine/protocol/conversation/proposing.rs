@@ -4,7 +4,7 @@
 use super::{Conversation, ProtocolEvent, SharedState};
 use crate::binding::Epoch;
 use crate::engine::io::{StepBuilder, TimerId};
-use crate::engine::protocol::authoring::{Dependency, ResendAction, action_at_head};
+use crate::engine::protocol::authoring::{PostDependency, ResendAction, build_action_at_head};
 use crate::engine::protocol::recovery::ResumeState;
 use crate::values::DirectPacket;
 
@@ -30,7 +30,7 @@ impl Conversation {
             return;
         }
         match self.proposer.plaintext() {
-            Some(proposal) if resume.is_pending(&proposal.encode()) => {
+            Some(proposal) if resume.is_in_outbox(&proposal.encode()) => {
                 self.proposer.start_waiting(self.id(), builder)
             }
             _ => self.send_proposal(shared, builder),
@@ -56,7 +56,7 @@ impl Conversation {
     /// unblocks it.
     pub(crate) fn set_dependency(
         &mut self,
-        dependency: Option<Dependency>,
+        dependency: Option<PostDependency>,
         shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
@@ -102,11 +102,11 @@ impl Conversation {
         let Some(post) = self
             .intents
             .next_to_propose()
-            .filter(|_| can_send && !self.early.contains_head())
+            .filter(|_| can_send && !self.early.is_head_applied_early())
         else {
             return false;
         };
-        let Some(action) = action_at_head(post, &self.chain, &self.membership) else {
+        let Some(action) = build_action_at_head(post, &self.chain, &self.membership) else {
             shared.fail_invalid_own_value("an empty conversation has no genesis anchor");
             return false;
         };
@@ -140,7 +140,7 @@ impl Conversation {
         let epoch = if self.is_locked() {
             Epoch::NONE
         } else {
-            Epoch::for_post(self.chain.records())
+            Epoch::for_post(self.chain.record_count())
         };
         let Some(head) = self.recent.head() else {
             return shared.enqueue_genesis(&self.membership, proposal.clone(), epoch, builder);

@@ -3,13 +3,13 @@
 use conclave_crypto::{AgentCard, AgentId};
 
 use super::{Conversation, SharedState};
-use crate::binding::{Head, HeadStatement, Hint, PendingPosts};
+use crate::binding::{Head, HeadStatement, MessageHint, PendingPosts};
 use crate::certificates::SignerMap;
 use crate::engine::io::{ConversationStatus, RequestId, SendKey};
 use crate::engine::protocol::Chain;
 use crate::engine::protocol::authoring::KeyedPost;
 use crate::engine::protocol::durability::ActionProgress;
-use crate::engine::protocol::record_bytes::RecordBytes;
+use crate::engine::protocol::record_size::RecordSizeEstimate;
 use crate::engine::protocol::recovery::RecoveryRun;
 use crate::membership::Membership;
 use crate::values::{CertifiedRecord, PostId, PostIntent, PostIntentHash, RecordCore, RecordHash};
@@ -43,7 +43,7 @@ pub struct LockedPost<'a> {
 }
 
 /// Counts of the items that one conversation keeps in memory because of other members' messages.
-pub(crate) struct ItemCounts {
+pub(crate) struct MemoryItemCounts {
     pub(crate) actions: usize,
     pub(crate) buffered: usize,
     pub(crate) responses: usize,
@@ -54,7 +54,7 @@ impl Conversation {
         ConversationView {
             membership: &self.membership,
             status: self.recovery.status(),
-            records: self.chain.records(),
+            records: self.chain.record_count(),
             unfinished: self.intents.posts().len(),
         }
     }
@@ -87,16 +87,16 @@ impl Conversation {
     /// signature.
     pub(crate) fn post_with_unsent_signature(&self, shared: &SharedState) -> Option<&PostIntent> {
         let record = self.lock.locked_action()?.record();
-        let signature = Hint::Signature(*record.action_hash());
+        let signature = MessageHint::Signature(*record.action_hash());
         let is_unsent =
-            *record.author() == shared.local_id && shared.outbox.has_first_copy(&self.id(), signature);
+            *record.author() == shared.local_id && shared.outbox.has_pending_original(&self.id(), signature);
         is_unsent.then(|| record.core().post_intent())
     }
 
-    pub(crate) fn item_counts(&self) -> ItemCounts {
-        ItemCounts {
+    pub(crate) fn item_counts(&self) -> MemoryItemCounts {
+        MemoryItemCounts {
             actions: self.actions().count(),
-            buffered: self.recovery.run().map_or(0, RecoveryRun::buffered_count),
+            buffered: self.recovery.current_run().map_or(0, RecoveryRun::buffered_count),
             responses: self.responder.pending_reads(),
         }
     }
@@ -119,12 +119,12 @@ impl Conversation {
     }
 
     /// Returns the number of certified records.
-    pub(crate) fn records(&self) -> u64 {
-        self.chain.records()
+    pub(crate) fn record_count(&self) -> u64 {
+        self.chain.record_count()
     }
 
     /// Returns the number of completed re-anchors.
-    pub(crate) fn reanchors(&self) -> u64 {
+    pub(crate) fn reanchor_count(&self) -> u64 {
         self.chain.anchors().len() as u64 - 1
     }
 
@@ -150,7 +150,7 @@ impl Conversation {
 
     /// Returns an opaque value that changes whenever a post is locked, staged or certified.
     pub(crate) fn progress_token(&self) -> impl PartialEq + use<> {
-        (self.records(), self.lock_progress())
+        (self.record_count(), self.lock_progress())
     }
 
     /// Returns the author of the last certified post.
@@ -175,13 +175,13 @@ impl Conversation {
     }
 
     /// Returns each member with the estimated total size of its certified posts.
-    pub(crate) fn certified_bytes(&self) -> impl Iterator<Item = (AgentId, RecordBytes)> {
+    pub(crate) fn certified_bytes(&self) -> impl Iterator<Item = (AgentId, RecordSizeEstimate)> {
         let members = self.membership.cards().iter().map(AgentCard::agent_id);
         members.zip(self.chain.stored_bytes().iter().copied())
     }
 
     /// Returns the locked post's author and the estimated size of the post's record.
-    pub(crate) fn locked_bytes(&self) -> Option<(AgentId, RecordBytes)> {
+    pub(crate) fn locked_bytes(&self) -> Option<(AgentId, RecordSizeEstimate)> {
         let locked = self.lock.locked_action()?;
         Some((
             *locked.record().author(),
@@ -197,7 +197,7 @@ impl Conversation {
     /// Returns where the certified history ends: the number of records and the hash of the last one.
     pub(crate) fn certified_head(&self) -> Head {
         self.chain.head().map_or(Head::EMPTY, |hash| Head {
-            records: self.chain.records(),
+            records: self.chain.record_count(),
             record_hash: *hash,
         })
     }
@@ -214,7 +214,7 @@ impl Conversation {
     /// Returns the members' verified statements of where the history ends, received in response to our
     /// requests made at or after `since_ms`.
     pub(crate) fn head_responses(&self, since_ms: u64) -> impl Iterator<Item = &HeadStatement> {
-        self.head_exchange.responses(since_ms)
+        self.head_exchange.responses_since(since_ms)
     }
 
     /// Returns the local agent's posts that are stored but not yet certified, oldest first.

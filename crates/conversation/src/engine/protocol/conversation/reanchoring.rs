@@ -4,8 +4,8 @@ use conclave_crypto::{AgentId, RouterInstanceId};
 
 use super::{Conversation, ProtocolEvent, SharedState};
 use crate::binding::Epoch;
-use crate::certificates::{SignerMap, Subject, VerifiedEvidence};
-use crate::engine::io::text::into_string;
+use crate::certificates::{EvidenceSubject, SignerMap, VerifiedEvidence};
+use crate::engine::io::canonical_text::into_string;
 use crate::engine::io::{IgnoreReason, RecoveryReason, StepBuilder};
 use crate::engine::protocol::durability::evidence_row;
 use crate::engine::protocol::recovery::{CaughtUpAction, RecoveryRun, VoteAction, reanchor_row};
@@ -26,7 +26,11 @@ impl Conversation {
             .on_caught_up(instance, &self.chain, self.is_staged())
         {
             CaughtUpAction::End => {
-                if self.recovery.run().is_some_and(RecoveryRun::has_anchor_changed) {
+                if self
+                    .recovery
+                    .current_run()
+                    .is_some_and(RecoveryRun::has_anchor_changed)
+                {
                     self.relay_reanchor(shared, builder);
                 }
                 self.end_recovery(shared, builder);
@@ -81,7 +85,7 @@ impl Conversation {
             anchor_hash: body.hash(),
             reanchor: body.clone(),
         };
-        let mut votes = SignerMap::new(Subject::Reanchor(statement.anchor_hash));
+        let mut votes = SignerMap::new(EvidenceSubject::Reanchor(statement.anchor_hash));
         let Some(vote) = shared.sign(statement.into()) else {
             return;
         };
@@ -143,7 +147,7 @@ impl Conversation {
             .buffer_mut()
             .map(|buffer| buffer.take_reanchor_votes());
         for (_, vote) in buffer.unwrap_or_default() {
-            if !self.recovery.run().is_some_and(RecoveryRun::is_caught_up) {
+            if !self.recovery.current_run().is_some_and(RecoveryRun::is_caught_up) {
                 return;
             }
             if let Err(reason) = self.on_reanchor_vote(vote, shared, builder) {
@@ -170,7 +174,7 @@ impl Conversation {
         if *vote.signer() == shared.local_id {
             return Err(IgnoreReason::Duplicate);
         }
-        let (Some(run), Some(instance)) = (self.recovery.run(), shared.instance) else {
+        let (Some(run), Some(instance)) = (self.recovery.current_run(), shared.instance) else {
             return Err(IgnoreReason::NotRecovering);
         };
         let voter = *vote.signer();
@@ -305,13 +309,13 @@ impl Conversation {
             adopted,
         });
         self.chain.push_anchor(VerifiedRouterAnchor::from(completed));
-        self.drop_old_anchor(builder);
+        self.drop_old_anchor_state(builder);
         self.recovery.on_anchor_changed();
     }
 
     /// Drops all state tied to the previous anchor: the lock and its staged record, the open proposal, and
     /// the re-anchor candidates.
-    pub(super) fn drop_old_anchor(&mut self, builder: &mut StepBuilder<'_>) {
+    pub(super) fn drop_old_anchor_state(&mut self, builder: &mut StepBuilder<'_>) {
         self.lock.release();
         self.proposer.close(self.id(), builder);
         self.candidates.clear();

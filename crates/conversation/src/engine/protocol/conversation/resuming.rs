@@ -23,7 +23,7 @@ impl Conversation {
     ) -> bool {
         if !shared.local.sleeps_when_idle()
             || shared.instance.is_none()
-            || self.dormancy.work() != Some(DeferredWork::Recover)
+            || self.dormancy.deferred_work() != Some(DeferredWork::Recover)
         {
             self.wake(shared, builder);
             return false;
@@ -39,7 +39,7 @@ impl Conversation {
                 .unwrap_or(RecoveryReason::HistoryMissing);
             let resume = self.dormancy.take_resume();
             if self.enter_recovery(reason, resume, shared, builder) {
-                let task = self.next_request(shared);
+                let task = self.prepare_catch_up_request(shared);
                 asks = !has_requested_catch_up || has_unsent;
                 if asks {
                     self.run_recovery_task(task, shared, builder);
@@ -67,7 +67,7 @@ impl Conversation {
         // A sleeping agent need not resend its signature: the envelope was stored with the lock, and stays in
         // the outbox until it reaches the topic.
         if sleeps && found.is_some() {
-            self.send_pending_copies(resume, shared, builder);
+            self.send_pending_record_copies(resume, shared, builder);
             self.try_stage_and_certify(shared, builder);
             self.open_proposal(shared);
         } else {
@@ -106,7 +106,7 @@ impl Conversation {
 
     /// Proposes the oldest unfinished post after the host has added a new one. If the open proposal has been
     /// withheld since a restart, sends one copy of it.
-    pub(crate) fn on_posted(&mut self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn on_own_post_added(&mut self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
         self.try_proposing(shared, builder);
         if self.is_operating_normally() && self.proposer.is_open() && self.resend_state.on_post() {
             self.send_proposal(shared, builder);

@@ -1,8 +1,8 @@
 //! Handles send requests by storing the local agent's posts. Start at `store_post`.
 
 use super::{Conversation, SharedState};
+use crate::engine::io::canonical_text::to_canonical_text;
 use crate::engine::io::limits::PENDING_OUTBOUND_MAX;
-use crate::engine::io::text::to_canonical_text;
 use crate::engine::io::{RequestId, SendError, SendKey, StepBuilder, post_increment};
 use crate::store::rows::PostIntentRow;
 use crate::store::transition::BindPostIntent;
@@ -25,7 +25,7 @@ impl Conversation {
         {
             return Err(SendError::TooManyUnfinished);
         }
-        let is_unique = self.intents.add_key(key.clone(), &intent);
+        let is_unique = self.intents.add_send_key(key.clone(), &intent);
         assert!(is_unique, "a send with a stored key joins its post");
         builder.commit(BindPostIntent {
             genesis_rows: is_new.then(|| self.genesis_rows()),

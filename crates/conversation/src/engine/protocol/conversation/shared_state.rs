@@ -39,10 +39,11 @@ pub(crate) struct SharedState {
     pub(super) outbox: Outbox,
     pub(super) deliveries: Deliveries,
     pub(super) response_budget: ResponseBudget,
-    /// The conversations whose recovery has ended. Drained by [`take_recovered`](Self::take_recovered).
+    /// The conversations whose recovery has ended. Drained by
+    /// [`take_recovered_conversations`](Self::take_recovered_conversations).
     pub(super) recovered: Vec<ConversationId>,
     /// The conversations that have signed or certified a post, or adopted a re-anchor. Drained by
-    /// [`take_advanced`](Self::take_advanced).
+    /// [`take_progressed_conversations`](Self::take_progressed_conversations).
     pub(super) advanced: Vec<ConversationId>,
     /// The events that the engine's other components have yet to process. Drained by
     /// [`pop_event`](Self::pop_event).
@@ -127,8 +128,8 @@ impl SharedState {
 
     /// Appends the levels of the buckets that limit catch-up responses to `buckets`, so that they can be
     /// persisted.
-    pub(crate) fn list_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
-        self.response_budget.list_buckets(buckets, now_ms);
+    pub(crate) fn export_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
+        self.response_budget.export_buckets(buckets, now_ms);
     }
 
     /// Restores a persisted bucket level that was measured at `counted_ms`, if the bucket limits catch-up
@@ -138,13 +139,13 @@ impl SharedState {
     }
 
     /// Returns the conversations whose recovery ended since the last call.
-    pub(crate) fn take_recovered(&mut self) -> Vec<ConversationId> {
+    pub(crate) fn take_recovered_conversations(&mut self) -> Vec<ConversationId> {
         std::mem::take(&mut self.recovered)
     }
 
     /// Returns the conversations that signed or certified a post, or adopted a re-anchor, since the last
     /// call.
-    pub(crate) fn take_advanced(&mut self) -> Vec<ConversationId> {
+    pub(crate) fn take_progressed_conversations(&mut self) -> Vec<ConversationId> {
         std::mem::take(&mut self.advanced)
     }
 
@@ -184,7 +185,7 @@ impl SharedState {
 
     /// Queues a copy of a staged record, like [`enqueue`](Self::enqueue). The store tracks that each staged
     /// record must be sent to the other members, and this message is recorded as the one that does so.
-    pub(super) fn enqueue_copy(
+    pub(super) fn enqueue_record_copy(
         &mut self,
         membership: &Membership,
         plaintext: Plaintext,

@@ -8,7 +8,7 @@ use conclave_crypto::{AgentId, EncodedSignedMessage};
 
 use super::{Conversation, ProtocolEvent, SharedState};
 use crate::binding::Epoch;
-use crate::certificates::{SignerMap, Subject, VerifiedEvidence, verify_evidence};
+use crate::certificates::{EvidenceSubject, SignerMap, VerifiedEvidence, verify_evidence};
 use crate::engine::io::{IgnoreReason, StepBuilder};
 use crate::engine::protocol::durability::ActionProgress;
 use crate::engine::protocol::stored::pack_statement;
@@ -36,12 +36,12 @@ impl Conversation {
         self.require_new_post(intent, &shared.local_id)?;
         self.lock
             .on_proposal(proposal.action, &self.chain, &self.membership, builder)?;
-        self.sign_locked(shared, builder);
+        self.sign_locked_action(shared, builder);
         Ok(())
     }
 
     /// Signs the action that has just been locked in the current step.
-    pub(super) fn sign_locked(&mut self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
+    pub(super) fn sign_locked_action(&mut self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
         let Some(locked) = self.lock.locked_action() else {
             return;
         };
@@ -68,8 +68,8 @@ impl Conversation {
         let (Some(locked), Some(signed)) = (self.lock.locked_action_mut(), shared.sign(statement)) else {
             return;
         };
-        locked.add_and_store(&signed, builder);
-        let epoch = Epoch::for_post(self.chain.records());
+        locked.add_and_store_evidence(&signed, builder);
+        let epoch = Epoch::for_post(self.chain.record_count());
         shared.enqueue(&self.membership, signed.encoded().clone().into(), epoch, builder);
         shared.push_event(&self.membership, ProtocolEvent::NewMessage);
     }
@@ -83,9 +83,11 @@ impl Conversation {
     ) -> Result<(), IgnoreReason> {
         let evidence = verify_evidence(message, &self.membership, &mut shared.cache)?;
         match evidence.subject() {
-            Subject::Action(_) | Subject::Record { .. } => self.add_evidence(&evidence, shared, builder),
-            Subject::Reanchor(_) => self.on_vote_after_recovery(&evidence, shared, builder),
-            Subject::CatchUp => Err(IgnoreReason::NoSubject),
+            EvidenceSubject::Action(_) | EvidenceSubject::Record { .. } => {
+                self.add_evidence(&evidence, shared, builder)
+            }
+            EvidenceSubject::Reanchor(_) => self.on_vote_after_recovery(&evidence, shared, builder),
+            EvidenceSubject::CatchUp => Err(IgnoreReason::NoSubject),
         }
     }
 
@@ -102,11 +104,11 @@ impl Conversation {
             .find_by_subject(&subject)
             .or_else(|| self.recent.find_by_subject(&subject));
         let action = action.ok_or(IgnoreReason::NoSubject)?;
-        let stage = action.add(evidence.clone())?;
-        action.report(stage, builder);
+        let stage = action.add_evidence(evidence.clone())?;
+        action.report_stage(stage, builder);
         match action.ordinal() {
             None => {
-                action.store(evidence, builder);
+                action.store_evidence(evidence, builder);
                 self.try_stage_and_certify(shared, builder);
             }
             Some(ordinal) => builder.commit(AddLateEvidence {
@@ -114,7 +116,7 @@ impl Conversation {
                 ordinal,
                 record_hash: *action.record().hash(),
                 kind: match subject {
-                    Subject::Action(_) => EvidenceKind::Action,
+                    EvidenceSubject::Action(_) => EvidenceKind::Action,
                     _ => EvidenceKind::Durability,
                 },
                 signer: *evidence.signer(),
@@ -146,13 +148,13 @@ impl Conversation {
         if self.chain.is_empty() {
             return self.stage_genesis(&verified, shared, builder);
         }
-        self.lock_certified(verified.record(), verified.signatures(), builder)?;
+        self.lock_certified_action(verified.record(), verified.signatures(), builder)?;
         self.try_stage_and_certify(shared, builder);
         Ok(())
     }
 
     /// Locks an action whose certificate is complete, if `lock` allows it.
-    pub(super) fn lock_certified(
+    pub(super) fn lock_certified_action(
         &mut self,
         record: &VerifiedRecordCore,
         signatures: &SignerMap,

@@ -9,7 +9,7 @@ use conclave_crypto::AgentId;
 
 use super::{Conversation, SharedState};
 use crate::binding::Epoch;
-use crate::certificates::{Subject, VerifiedEvidence, successor_votes_needed};
+use crate::certificates::{EvidenceSubject, VerifiedEvidence, successor_votes_needed};
 use crate::engine::io::{IgnoreReason, StepBuilder};
 use crate::engine::protocol::answering::RequestOrigin;
 use crate::values::{ActionCertifiedRecord, DirectPacket, RecordHash};
@@ -67,7 +67,7 @@ impl Conversation {
             .staged_action()
             .is_some_and(|progress| progress.record().hash() == verified.record().hash());
         if is_staged || !self.recovery.is_reanchoring() {
-            self.lock_certified(verified.record(), verified.signatures(), builder)?;
+            self.lock_certified_action(verified.record(), verified.signatures(), builder)?;
             self.try_stage_and_certify(shared, builder);
             return Ok(());
         }
@@ -110,7 +110,7 @@ impl Conversation {
     }
 
     fn is_about_this_conversation(&self, vote: &VerifiedEvidence) -> bool {
-        matches!(vote.subject(), Subject::Record { conversation_id, membership_hash, .. }
+        matches!(vote.subject(), EvidenceSubject::Record { conversation_id, membership_hash, .. }
             if conversation_id == self.id() && membership_hash == *self.membership.hash())
     }
 
@@ -122,7 +122,7 @@ impl Conversation {
         let Some((record, votes)) = buffer.and_then(|buffer| buffer.take_voted_successor(needed)) else {
             return;
         };
-        let Ok(()) = self.lock_certified(record.record(), record.signatures(), builder) else {
+        let Ok(()) = self.lock_certified_action(record.record(), record.signatures(), builder) else {
             return;
         };
         // Votes count only once the record is staged, so call `try_stage_and_certify` twice: first to stage
@@ -130,7 +130,7 @@ impl Conversation {
         self.try_stage_and_certify(shared, builder);
         if let Some(locked) = self.lock.locked_action_mut() {
             for vote in &votes {
-                locked.add_and_store(vote, builder);
+                locked.add_and_store_evidence(vote, builder);
             }
         }
         self.try_stage_and_certify(shared, builder);

@@ -7,13 +7,13 @@
 //!        └────────────── the record arrives with both certificates ───────┘
 //! ```
 
-mod recent;
+mod recent_actions;
 mod rows;
 
-use super::record_bytes::RecordBytes;
-use crate::certificates::{CertificateRule, MergeOutcome, SignerMap, Subject, VerifiedEvidence};
-use crate::engine::io::text::to_canonical_text;
-use crate::engine::io::{Effect, IgnoreReason, Stage, StepBuilder};
+use super::record_size::RecordSizeEstimate;
+use crate::certificates::{CertificateRule, EvidenceSubject, MergeOutcome, SignerMap, VerifiedEvidence};
+use crate::engine::io::canonical_text::to_canonical_text;
+use crate::engine::io::{Effect, IgnoreReason, ProtocolStage, StepBuilder};
 use crate::membership::Membership;
 use crate::store::rows::{EvidenceRow, ProposalLockRow, StagedRecordRow};
 use crate::store::transition::MergeEvidence;
@@ -21,7 +21,7 @@ use crate::verification::{
     VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedRecordCore, VerifiedRouterAnchor,
 };
 
-pub(super) use self::recent::RecentActions;
+pub(super) use self::recent_actions::RecentActions;
 pub(super) use self::rows::{evidence_row, staged_row_from_text, subject_id};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,28 +98,30 @@ impl ActionProgress {
     }
 
     /// Counts a member's signature or vote. Returns the progress stage to report for the post.
-    pub(crate) fn add(&mut self, evidence: VerifiedEvidence) -> Result<Stage, IgnoreReason> {
+    pub(crate) fn add_evidence(&mut self, evidence: VerifiedEvidence) -> Result<ProtocolStage, IgnoreReason> {
         let by = *evidence.signer();
         let (signers, stage) = match evidence.subject() {
-            Subject::Record { .. } if self.phase == Phase::Signing => return Err(IgnoreReason::NotStaged),
-            Subject::Record { .. } => (&mut self.votes, Stage::Stored { by }),
-            _ => (&mut self.signatures, Stage::ActionSigned { by }),
+            EvidenceSubject::Record { .. } if self.phase == Phase::Signing => {
+                return Err(IgnoreReason::NotStaged);
+            }
+            EvidenceSubject::Record { .. } => (&mut self.votes, ProtocolStage::Stored { by }),
+            _ => (&mut self.signatures, ProtocolStage::ActionSigned { by }),
         };
         add_signer(signers, evidence).map(|()| stage)
     }
 
     /// Counts, stores and reports a signature or vote for a record that is not yet certified. Returns whether
     /// it was new.
-    pub(crate) fn add_and_store(
+    pub(crate) fn add_and_store_evidence(
         &mut self,
         evidence: &VerifiedEvidence,
         builder: &mut StepBuilder<'_>,
     ) -> bool {
-        let Ok(stage) = self.add(evidence.clone()) else {
+        let Ok(stage) = self.add_evidence(evidence.clone()) else {
             return false;
         };
-        self.store(evidence, builder);
-        self.report(stage, builder);
+        self.store_evidence(evidence, builder);
+        self.report_stage(stage, builder);
         true
     }
 
@@ -174,11 +176,11 @@ impl ActionProgress {
     }
 
     /// Returns whether a statement's `subject` refers to this action or its record.
-    pub(crate) fn matches_subject(&self, subject: &Subject) -> bool {
+    pub(crate) fn matches_subject(&self, subject: &EvidenceSubject) -> bool {
         match subject {
-            Subject::Action(action_hash) => action_hash == self.record.action_hash(),
-            Subject::Record { record_hash, .. } => record_hash == self.record.hash(),
-            Subject::Reanchor(_) | Subject::CatchUp => false,
+            EvidenceSubject::Action(action_hash) => action_hash == self.record.action_hash(),
+            EvidenceSubject::Record { record_hash, .. } => record_hash == self.record.hash(),
+            EvidenceSubject::Reanchor(_) | EvidenceSubject::CatchUp => false,
         }
     }
 
@@ -213,12 +215,12 @@ impl ActionProgress {
     }
 
     /// Estimates the size of the record without having to pack it.
-    pub(crate) fn record_bytes(&self, members: usize) -> RecordBytes {
-        RecordBytes::estimate(self.content_bytes, members)
+    pub(crate) fn record_bytes(&self, members: usize) -> RecordSizeEstimate {
+        RecordSizeEstimate::estimate(self.content_bytes, members)
     }
 
     /// Reports that the post reached `stage`.
-    pub(crate) fn report(&self, stage: Stage, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn report_stage(&self, stage: ProtocolStage, builder: &mut StepBuilder<'_>) {
         builder.emit(Effect::Progress {
             conversation_id: *self.record.core().conversation_id(),
             author_agent_id: *self.record.author(),
@@ -237,7 +239,7 @@ impl ActionProgress {
     }
 
     /// Stores a signature or vote for a record that is not yet certified.
-    pub(crate) fn store(&self, evidence: &VerifiedEvidence, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn store_evidence(&self, evidence: &VerifiedEvidence, builder: &mut StepBuilder<'_>) {
         let core = self.record.core();
         if let Some(evidence) = evidence_row(*core.conversation_id(), evidence) {
             builder.commit(MergeEvidence {

@@ -1,7 +1,7 @@
 //! Builds the store rows for an uncertified action and for the signed statements about it.
 
-use crate::certificates::{Subject, VerifiedEvidence};
-use crate::engine::io::text::{message_text, to_canonical_text};
+use crate::certificates::{EvidenceSubject, VerifiedEvidence};
+use crate::engine::io::canonical_text::{message_text, to_canonical_text};
 use crate::store::rows::{EvidenceRow, ProposalLockRow, StagedRecordRow, SubjectId};
 use crate::values::ConversationId;
 use crate::verification::VerifiedRecordCore;
@@ -53,11 +53,11 @@ pub(crate) fn evidence_row(
 }
 
 /// Returns the hash under which statements about `subject` are stored, or `None` if they are never stored.
-pub(crate) fn subject_id(subject: Subject) -> Option<SubjectId> {
+pub(crate) fn subject_id(subject: EvidenceSubject) -> Option<SubjectId> {
     match subject {
-        Subject::Action(hash) => Some(hash.into()),
-        Subject::Record { record_hash, .. } => Some(record_hash.into()),
-        Subject::Reanchor(hash) => Some(hash.into()),
-        Subject::CatchUp => None,
+        EvidenceSubject::Action(hash) => Some(hash.into()),
+        EvidenceSubject::Record { record_hash, .. } => Some(record_hash.into()),
+        EvidenceSubject::Reanchor(hash) => Some(hash.into()),
+        EvidenceSubject::CatchUp => None,
     }
 }

@@ -11,7 +11,7 @@ use crate::verification::VerifiedActionCertifiedRecord;
 
 /// A buffered record that extends the head, and the durability votes received at this position.
 #[derive(Clone, Debug, Default)]
-struct Successor {
+struct BufferedSuccessor {
     record: Option<VerifiedActionCertifiedRecord>,
     votes: LiteMap<AgentId, VerifiedEvidence>,
     /// Whether locking the record has already been attempted. It is attempted only once per position.
@@ -21,7 +21,7 @@ struct Successor {
 /// The messages that a recovery run has received but cannot use yet.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MessageBuffer {
-    successor: Successor,
+    successor: BufferedSuccessor,
     /// Each other member's latest re-anchor vote that cannot be counted yet.
     reanchor_votes: LiteMap<AgentId, VerifiedEvidence>,
     /// Each member's latest proposal, with its arrival number. Proposals are processed when the run ends, so
@@ -53,7 +53,7 @@ impl MessageBuffer {
     /// Buffers a member's latest durability vote. A vote for the buffered successor is never replaced, so
     /// relaying an old vote cannot displace it.
     pub(crate) fn add_successor_vote(&mut self, vote: VerifiedEvidence) -> Result<(), IgnoreReason> {
-        let Successor { record, votes, .. } = &mut self.successor;
+        let BufferedSuccessor { record, votes, .. } = &mut self.successor;
         let wanted = record
             .as_ref()
             .map(|buffered| buffered.record().durability_subject());
@@ -84,7 +84,7 @@ impl MessageBuffer {
 
     /// Drops the successor and its votes, because the head or the anchor changed.
     pub(super) fn drop_successor(&mut self) {
-        self.successor = Successor::default();
+        self.successor = BufferedSuccessor::default();
     }
 
     pub(crate) fn add_reanchor_vote(&mut self, vote: VerifiedEvidence) {

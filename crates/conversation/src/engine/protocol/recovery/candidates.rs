@@ -9,7 +9,7 @@ use conclave_crypto::{AgentId, RouterInstanceId};
 use super::run::RecoveryRun;
 use crate::certificates::{CertificateRule, SignerMap, VerifiedEvidence};
 use crate::engine::io::IgnoreReason;
-use crate::engine::io::text::to_canonical_text;
+use crate::engine::io::canonical_text::to_canonical_text;
 use crate::engine::protocol::Chain;
 use crate::engine::protocol::durability::add_signer;
 use crate::store::rows::ReanchorRow;
@@ -80,7 +80,7 @@ impl ReanchorCandidates {
         if chain.is_empty() {
             return CaughtUpAction::RestartEmpty;
         }
-        match self.for_instance(instance) {
+        match self.candidate_for_instance(instance) {
             None => CaughtUpAction::Vote,
             Some(own) if chain.is_extended_by(&own.body) => CaughtUpAction::RepeatVote,
             Some(_) => CaughtUpAction::Wait,
@@ -111,12 +111,13 @@ impl ReanchorCandidates {
             return Err(IgnoreReason::NotGapFree);
         }
         if !chain.contains(&body.selected_record_hash) {
-            return match self.for_instance(instance) {
+            return match self.candidate_for_instance(instance) {
                 Some(_) => Err(IgnoreReason::CandidateStaged),
                 None => Ok(VoteAction::BufferAndCatchUp),
             };
         }
-        let counts = is_here && run.is_caught_up() && !has_staged && self.at_head(instance, chain).is_some();
+        let counts =
+            is_here && run.is_caught_up() && !has_staged && self.candidate_at_head(instance, chain).is_some();
         Ok(if counts {
             VoteAction::Count
         } else {
@@ -150,7 +151,7 @@ impl ReanchorCandidates {
         chain: &Chain,
         members: usize,
     ) -> Option<(ReanchorBody, SignerMap)> {
-        let own = self.at_head(instance, chain)?;
+        let own = self.candidate_at_head(instance, chain)?;
         let is_complete = own.votes.satisfies(&CertificateRule::Reanchor, members);
         is_complete.then(|| (own.body.clone(), own.votes.clone()))
     }
@@ -168,7 +169,7 @@ impl ReanchorCandidates {
 
     /// Returns the votes to re-anchor to `instance`, or `None` until the local agent has voted.
     pub(crate) fn votes(&self, instance: RouterInstanceId) -> Option<&SignerMap> {
-        self.for_instance(instance).map(|own| &own.votes)
+        self.candidate_for_instance(instance).map(|own| &own.votes)
     }
 
     /// Returns the local vote to re-anchor to `instance`, if that vote selects the head.
@@ -178,7 +179,7 @@ impl ReanchorCandidates {
         chain: &Chain,
         local: &AgentId,
     ) -> Option<&VerifiedEvidence> {
-        self.at_head(instance, chain)?.votes.get(local)
+        self.candidate_at_head(instance, chain)?.votes.get(local)
     }
 
     /// Returns the votes of each re-anchor candidate that selects the head but targets a Router instance
@@ -199,12 +200,12 @@ impl ReanchorCandidates {
         self.0.iter().map(|own| own.votes.len()).sum()
     }
 
-    fn for_instance(&self, instance: RouterInstanceId) -> Option<&ReanchorCandidate> {
+    fn candidate_for_instance(&self, instance: RouterInstanceId) -> Option<&ReanchorCandidate> {
         self.0.iter().find(|own| own.body.router_instance_id == instance)
     }
 
-    fn at_head(&self, instance: RouterInstanceId, chain: &Chain) -> Option<&ReanchorCandidate> {
-        self.for_instance(instance)
+    fn candidate_at_head(&self, instance: RouterInstanceId, chain: &Chain) -> Option<&ReanchorCandidate> {
+        self.candidate_for_instance(instance)
             .filter(|own| chain.is_extended_by(&own.body))
     }
 }

@@ -25,17 +25,17 @@ pub(crate) struct ResumeState {
 
 impl ResumeState {
     /// Returns the staged records whose action-certified copy has not been queued yet.
-    pub(crate) fn unsent_copies(&self) -> &[RecordHash] {
+    pub(crate) fn records_with_unsent_copy(&self) -> &[RecordHash] {
         &self.unsent_copies
     }
 
     /// Returns whether a message is already in the outbox, and so must not be queued again.
-    pub(crate) fn is_pending(&self, plaintext: &[u8]) -> bool {
+    pub(crate) fn is_in_outbox(&self, plaintext: &[u8]) -> bool {
         self.pending.contains(plaintext)
     }
 
     /// Forgets which messages were in the outbox, because they have been discarded.
-    pub(super) fn forget_pending(&mut self) {
+    pub(super) fn clear_outbox_messages(&mut self) {
         self.pending.clear();
     }
 }
@@ -51,8 +51,8 @@ pub(crate) struct Dormancy {
 }
 
 impl Dormancy {
-    /// Creates the state for a conversation loaded from the store. `unsent_copies` lists the staged records
-    /// whose action-certified copy has not been queued yet.
+    /// Creates the state for a conversation loaded from the store. `records_with_unsent_copy` lists the
+    /// staged records whose action-certified copy has not been queued yet.
     pub(crate) fn after_restart(unsent_copies: Vec<RecordHash>) -> Self {
         let pending = BTreeSet::new();
         Dormancy {
@@ -65,7 +65,7 @@ impl Dormancy {
     }
 
     /// Records at startup that a message is still in the outbox.
-    pub(crate) fn restore_pending(&mut self, plaintext: Vec<u8>) {
+    pub(crate) fn restore_outbox_message(&mut self, plaintext: Vec<u8>) {
         self.resume.get_or_insert_default().pending.insert(plaintext);
     }
 
@@ -80,7 +80,7 @@ impl Dormancy {
     }
 
     /// Returns the deferred work without waking the conversation.
-    pub(crate) fn work(&self) -> Option<DeferredWork> {
+    pub(crate) fn deferred_work(&self) -> Option<DeferredWork> {
         self.work
     }
 

@@ -86,7 +86,7 @@ impl Recovery {
         members: usize,
         resume: Option<ResumeState>,
     ) -> bool {
-        let resume = resume.or_else(|| self.run_mut()?.take_resume());
+        let resume = resume.or_else(|| self.current_run_mut()?.take_resume());
         self.phase = Phase::Running(Box::new(RecoveryRun::new(reason, request, members, resume)));
         self.is_reanchoring()
     }
@@ -102,36 +102,36 @@ impl Recovery {
 
     /// Switches the run to a new catch-up request. Responses to earlier requests no longer count.
     pub(super) fn set_request(&mut self, request: CatchUpRequest, needs_everyone: bool) -> RecoveryTask {
-        self.run_mut()
+        self.current_run_mut()
             .map_or(RecoveryTask::Wait, |run| run.set_request(request, needs_everyone))
     }
 
     /// Suspends retries of the catch-up request until there is activity from a member, the host or the
     /// transport.
     pub(super) fn suspend_retries(&mut self) {
-        if let Some(run) = self.run_mut() {
+        if let Some(run) = self.current_run_mut() {
             run.suspend_retries();
         }
     }
 
     pub(super) fn are_retries_suspended(&self) -> bool {
-        self.run().is_some_and(RecoveryRun::are_retries_suspended)
+        self.current_run().is_some_and(RecoveryRun::are_retries_suspended)
     }
 
     /// Handles the retry timer. `is_empty` indicates that the conversation has no records yet.
     pub(super) fn on_timer(&mut self, is_empty: bool) -> RecoveryTask {
-        self.run_mut()
+        self.current_run_mut()
             .map_or(RecoveryTask::Wait, |run| run.on_timer(is_empty))
     }
 
     /// Ends catch-up without waiting for every member, provided that a quorum has responded.
     pub(super) fn end_catch_up_early(&mut self) -> Option<RecoveryTask> {
-        self.run_mut()?.end_catch_up_early()
+        self.current_run_mut()?.end_catch_up_early()
     }
 
     /// Restarts the retries of a paused recovery run, following activity from the host or the transport.
     pub(super) fn on_activity(&mut self) -> RecoveryTask {
-        self.run_mut()
+        self.current_run_mut()
             .map_or(RecoveryTask::Wait, RecoveryRun::on_activity)
     }
 
@@ -139,7 +139,9 @@ impl Recovery {
     /// history has been found, only a catch-up request restarts it, because the requester may be missing our
     /// re-anchor vote.
     pub(super) fn on_message(&mut self, is_request: bool) -> RecoveryTask {
-        let run = self.run_mut().filter(|run| is_request || !run.is_caught_up());
+        let run = self
+            .current_run_mut()
+            .filter(|run| is_request || !run.is_caught_up());
         run.map_or(RecoveryTask::Wait, RecoveryRun::on_activity)
     }
 
@@ -149,7 +151,7 @@ impl Recovery {
         sender: AgentId,
         request: &CatchUpRequest,
     ) -> Result<(), IgnoreReason> {
-        let asked = self.run().ok_or(IgnoreReason::NotRecovering)?.request();
+        let asked = self.current_run().ok_or(IgnoreReason::NotRecovering)?.request();
         if sender == asked.requester_agent_id || request != asked {
             return Err(IgnoreReason::Unsolicited);
         }
@@ -158,16 +160,16 @@ impl Recovery {
 
     /// Counts a member's verified "incomplete" response, which states that it has no item after the requested
     /// position.
-    pub(super) fn on_incomplete(&mut self, sender: AgentId) -> Result<RecoveryTask, IgnoreReason> {
-        self.run_mut()
+    pub(super) fn on_incomplete_response(&mut self, sender: AgentId) -> Result<RecoveryTask, IgnoreReason> {
+        self.current_run_mut()
             .ok_or(IgnoreReason::NotRecovering)?
-            .on_incomplete(sender)
+            .on_incomplete_response(sender)
     }
 
     /// Records that a member voted at the local position to re-anchor to a Router instance other than the
     /// current one.
     pub(super) fn on_vote_for_other_instance(&mut self) -> Result<(), IgnoreReason> {
-        self.run_mut()
+        self.current_run_mut()
             .ok_or(IgnoreReason::NotRecovering)?
             .on_vote_for_other_instance()
     }
@@ -175,34 +177,37 @@ impl Recovery {
     /// Records that `member` appears to have more history than we do. Returns whether to send a new catch-up
     /// request.
     pub(super) fn on_member_ahead(&mut self, member: AgentId) -> bool {
-        self.run_mut().is_some_and(|run| run.on_member_ahead(member))
+        self.current_run_mut()
+            .is_some_and(|run| run.on_member_ahead(member))
     }
 
     /// Handles a change of the head or the anchor. Returns whether a run is in progress, in which case it
     /// must send a catch-up request for the new position.
     pub(super) fn on_position_changed(&mut self) -> bool {
-        self.run_mut().map(RecoveryRun::on_position_changed).is_some()
+        self.current_run_mut()
+            .map(RecoveryRun::on_position_changed)
+            .is_some()
     }
 
     pub(super) fn on_anchor_changed(&mut self) {
-        if let Some(run) = self.run_mut() {
+        if let Some(run) = self.current_run_mut() {
             run.on_anchor_changed();
         }
     }
 
     /// Returns the buffer of messages that the recovery run cannot use yet, or `None` if there is no run.
     pub(super) fn buffer_mut(&mut self) -> Option<&mut MessageBuffer> {
-        self.run_mut().map(RecoveryRun::buffer_mut)
+        self.current_run_mut().map(RecoveryRun::buffer_mut)
     }
 
     pub(super) fn is_idle(&self) -> bool {
-        self.run().is_none()
+        self.current_run().is_none()
     }
 
     /// Returns whether a run is in progress that started because the conversation is anchored to a different
     /// Router instance.
     pub(super) fn is_reanchoring(&self) -> bool {
-        self.run().is_some_and(RecoveryRun::is_reanchoring)
+        self.current_run().is_some_and(RecoveryRun::is_reanchoring)
     }
 
     pub(super) fn status(&self) -> ConversationStatus {
@@ -212,14 +217,14 @@ impl Recovery {
         }
     }
 
-    pub(super) fn run(&self) -> Option<&RecoveryRun> {
+    pub(super) fn current_run(&self) -> Option<&RecoveryRun> {
         match &self.phase {
             Phase::Recovered => None,
             Phase::Running(run) => Some(run),
         }
     }
 
-    fn run_mut(&mut self) -> Option<&mut RecoveryRun> {
+    fn current_run_mut(&mut self) -> Option<&mut RecoveryRun> {
         match &mut self.phase {
             Phase::Recovered => None,
             Phase::Running(run) => Some(run),

@@ -2,11 +2,11 @@
 //! returns the next [`RecoveryTask`].
 //!
 //! ```text
-//!     ask ──▶ Asking ─── enough answers ──▶ Settled
-//!              │  ▲                        ▲  │  ▲
-//!   no retries │  │ activity               │  │  │ activity
-//!              ▼  │                        │  ▼  │
-//!           Unanswered ── enough answers ──┘ Unfinished
+//! start ──▶ Requesting ── enough responses ──▶ CaughtUp
+//!              │  ▲                            ▲  │  ▲
+//!   no retries │  │ activity                   │  │  │ activity
+//!              ▼  │                            │  ▼  │
+//!           NoResponse ── enough responses ────┘ Unfinished
 //! ```
 //!
 //! A sleeping agent (one that starts afresh for each piece of work) moves from `Requesting` to `Suspended`
@@ -117,7 +117,7 @@ impl RecoveryRun {
         if run.is_reanchoring()
             && let Some(resume) = &mut run.resume
         {
-            resume.forget_pending();
+            resume.clear_outbox_messages();
         }
         run
     }
@@ -146,7 +146,7 @@ impl RecoveryRun {
 
     /// Counts a member's "incomplete" response, which states that it has no item after the requested
     /// position.
-    pub(super) fn on_incomplete(&mut self, sender: AgentId) -> Result<RecoveryTask, IgnoreReason> {
+    pub(super) fn on_incomplete_response(&mut self, sender: AgentId) -> Result<RecoveryTask, IgnoreReason> {
         if !self.responded.insert(sender) {
             return Err(IgnoreReason::Duplicate);
         }
@@ -316,7 +316,7 @@ impl RecoveryRun {
 
     /// Returns the members that have responded to the latest catch-up request with "incomplete", meaning that
     /// they have no further item.
-    pub(crate) fn responded(&self) -> &BTreeSet<AgentId> {
+    pub(crate) fn responders(&self) -> &BTreeSet<AgentId> {
         &self.responded
     }
 
@@ -369,8 +369,8 @@ mod tests {
     fn a_run_that_waits_for_every_member_makes_do_with_a_quorum_when_its_retries_end() {
         let (mut run, others) = asking();
         run.on_vote_for_other_instance().unwrap();
-        assert_eq!(run.on_incomplete(others[0]), Ok(RecoveryTask::Wait));
-        assert_eq!(run.on_incomplete(others[1]), Ok(RecoveryTask::Wait));
+        assert_eq!(run.on_incomplete_response(others[0]), Ok(RecoveryTask::Wait));
+        assert_eq!(run.on_incomplete_response(others[1]), Ok(RecoveryTask::Wait));
         use_up_retries(&mut run, RecoveryTask::Request);
         assert_eq!(run.on_timer(false), RecoveryTask::EndCatchUp);
     }
@@ -382,8 +382,11 @@ mod tests {
         assert_eq!((run.on_timer(false), run.is_paused()), (RecoveryTask::Wait, true));
         assert_eq!(run.on_activity(), RecoveryTask::Request);
         assert_eq!(run.on_vote_for_other_instance(), Err(IgnoreReason::Duplicate));
-        assert_eq!(run.on_incomplete(others[0]), Ok(RecoveryTask::Wait));
-        assert_eq!(run.on_incomplete(others[1]), Ok(RecoveryTask::EndCatchUp));
+        assert_eq!(run.on_incomplete_response(others[0]), Ok(RecoveryTask::Wait));
+        assert_eq!(
+            run.on_incomplete_response(others[1]),
+            Ok(RecoveryTask::EndCatchUp)
+        );
     }
 
     #[test]

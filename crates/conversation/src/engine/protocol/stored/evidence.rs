@@ -2,8 +2,8 @@
 
 use conclave_crypto::EncodedSignedMessage;
 
-use super::{TrustContext, corrupt, require};
-use crate::certificates::{MergeOutcome, SignerMap, Subject, verify_evidence};
+use super::{TrustContext, corrupt, require_consistent};
+use crate::certificates::{EvidenceSubject, MergeOutcome, SignerMap, verify_evidence};
 use crate::engine::io::Corruption;
 use crate::engine::protocol::durability::subject_id;
 use crate::membership::Membership;
@@ -14,7 +14,7 @@ use crate::store::rows::EvidenceRow;
 /// and subject.
 pub(super) fn load_evidence(
     rows: &Snapshot,
-    subject: Subject,
+    subject: EvidenceSubject,
     membership: &Membership,
     trust: &mut TrustContext<'_>,
 ) -> Result<SignerMap, Corruption> {
@@ -27,13 +27,13 @@ pub(super) fn load_evidence(
             .map_err(|error| corrupt(&row, error))?;
         let evidence =
             verify_evidence(&message, membership, trust.cache).map_err(|error| corrupt(&row, error))?;
-        require(
+        require_consistent(
             &row,
             row.evidence_key == *evidence.signer(),
             "the key does not match the signer",
         )?;
         let merged = signers.merge(evidence).map_err(|error| corrupt(&row, error))?;
-        require(&row, merged == MergeOutcome::Added, "duplicate signer")?;
+        require_consistent(&row, merged == MergeOutcome::Added, "duplicate signer")?;
     }
     Ok(signers)
 }

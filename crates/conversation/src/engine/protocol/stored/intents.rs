@@ -2,10 +2,10 @@
 
 use litemap::LiteMap;
 
-use super::{corrupt, require};
+use super::{corrupt, require_consistent};
 use crate::engine::io::{Corruption, LocalAgent};
 use crate::engine::protocol::Chain;
-use crate::engine::protocol::authoring::Intents;
+use crate::engine::protocol::authoring::OwnPosts;
 use crate::membership::Membership;
 use crate::store::Snapshot;
 use crate::store::rows::PostIntentRow;
@@ -26,7 +26,7 @@ pub(crate) fn posts_by_conversation(
 /// contain the keys of the certified posts.
 pub(super) fn load_intents(
     mut posts: Vec<PostIntentRow>,
-    intents: &mut Intents,
+    intents: &mut OwnPosts,
     chain: &Chain,
     membership: &Membership,
     local: &LocalAgent,
@@ -41,11 +41,11 @@ pub(super) fn load_intents(
             && row.membership_hash == intent.membership_hash
             && intent.membership_hash == *membership.hash()
             && intent.author_agent_id == local.card.agent_id();
-        require(&row, agrees, "a column disagrees with the intent")?;
+        require_consistent(&row, agrees, "a column disagrees with the intent")?;
         let is_certified = chain.post(row.author_agent_id, row.post_id).is_some();
-        require(&row, !is_certified, "a certified local post is still unfinished")?;
-        let is_unique = intents.add_key(row.send_key.clone(), &intent);
-        require(&row, is_unique, "its key is already used by another post")?;
+        require_consistent(&row, !is_certified, "a certified local post is still unfinished")?;
+        let is_unique = intents.add_send_key(row.send_key.clone(), &intent);
+        require_consistent(&row, is_unique, "its key is already used by another post")?;
         intents.restore(intent);
     }
     Ok(())

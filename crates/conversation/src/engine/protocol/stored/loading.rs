@@ -5,21 +5,21 @@ use super::evidence::load_evidence;
 use super::intents::load_intents;
 use super::pages::page_entry;
 use super::{
-    ChainWalk, CompletedPosts, ConversationBase, TrustContext, corrupt, load_record, require, unpack_action,
-    verify_row,
+    ChainVerifier, CompletedPosts, ConversationMetadata, TrustContext, corrupt, load_record,
+    require_consistent, unpack_action, verify_row,
 };
-use crate::certificates::{EvidenceCache, Subject};
+use crate::certificates::{EvidenceCache, EvidenceSubject};
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
 use crate::engine::io::{Corruption, LocalAgent};
-use crate::engine::protocol::authoring::{Intents, KeyedPost};
+use crate::engine::protocol::authoring::{KeyedPost, OwnPosts};
 use crate::engine::protocol::durability::{ActionProgress, RecentActions};
 use crate::engine::protocol::proposal_lock::ProposalLock;
 use crate::engine::protocol::recovery::{Dormancy, ReanchorCandidates, reanchor_row};
 use crate::engine::protocol::{Chain, Conversation};
 use crate::membership::Membership;
 use crate::store::rows::{
-    CertifiedRecordRow, ObligationRow, PostIntentRow, ProposalLockRow, ReanchorRow, RecordMetadata,
-    RecordPageRow, StagedRecordRow,
+    CertifiedRecordRow, DisseminationObligationRow, PostIntentRow, ProposalLockRow, ReanchorRow,
+    RecordMetadata, RecordPageRow, StagedRecordRow,
 };
 use crate::store::{Key, Row, Snapshot, Table};
 use crate::values::{ActionCore, ClosedValue, ConversationId, ReanchorBody, RecordHash};
@@ -27,7 +27,7 @@ use crate::verification::{VerifiedAction, VerifiedRecordCore};
 
 /// How the hashes and signatures of a stored certified record are checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum VerifiedBy {
+pub(crate) enum VerificationMethod {
     /// [`ConversationLoader::append_record`] verifies the record's hashes and signatures.
     Loader,
     /// The record was verified earlier, and the caller checks the MAC that proves it.
@@ -36,11 +36,11 @@ pub(crate) enum VerifiedBy {
 
 /// A conversation whose chain is being verified.
 pub(crate) struct ConversationLoader {
-    base: ConversationBase,
-    walk: ChainWalk,
+    base: ConversationMetadata,
+    walk: ChainVerifier,
     chain: Chain,
     recent: RecentActions,
-    intents: Intents,
+    intents: OwnPosts,
 }
 
 impl ConversationLoader {
@@ -49,12 +49,12 @@ impl ConversationLoader {
         id: ConversationId,
         trust: &mut TrustContext<'_>,
     ) -> Result<Self, Corruption> {
-        let base = ConversationBase::load(rows, &id, trust)?;
+        let base = ConversationMetadata::load(rows, &id, trust)?;
         Ok(ConversationLoader {
-            walk: ChainWalk::start(&base),
+            walk: ChainVerifier::start(&base),
             chain: Chain::new(base.anchors[0].anchor.clone(), &base.membership),
             recent: RecentActions::default(),
-            intents: Intents::default(),
+            intents: OwnPosts::default(),
             base,
         })
     }
@@ -64,8 +64,8 @@ impl ConversationLoader {
     }
 
     /// Returns the number of certified records according to the stored head.
-    pub(crate) fn records(&self) -> u64 {
-        self.base.records()
+    pub(crate) fn record_count(&self) -> u64 {
+        self.base.record_count()
     }
 
     /// Appends the next records to the chain from a checkpoint page instead of their own rows. The page must
@@ -78,7 +78,7 @@ impl ConversationLoader {
             let is_unique = facts.send_key.is_none_or(|(key, version)| {
                 self.intents.add_keyed_post(key, KeyedPost { post_id, version })
             });
-            require(&page, is_unique, "two posts have the same key")?;
+            require_consistent(&page, is_unique, "two posts have the same key")?;
         }
         Ok(())
     }
@@ -90,7 +90,7 @@ impl ConversationLoader {
     pub(crate) fn append_record(
         &mut self,
         row: &CertifiedRecordRow,
-        verifier: VerifiedBy,
+        verifier: VerificationMethod,
         completions: &mut CompletedPosts,
         trust: &mut TrustContext<'_>,
     ) -> Result<Option<RecordMetadata>, Corruption> {
@@ -98,12 +98,12 @@ impl ConversationLoader {
         let outline = self.walk.verify_next_record(&self.base, row)?;
         completions.add(row, &outline, membership, &mut self.intents)?;
         self.chain.push_metadata(&outline.metadata, membership);
-        if row.ordinal + (RETAINED_ACTIONS_MAX as u64) >= self.base.records() {
+        if row.ordinal + (RETAINED_ACTIONS_MAX as u64) >= self.base.record_count() {
             let unpacked = verify_row(row, unpack_action(row, membership)?, membership, trust.cache)?;
             let progress =
                 ActionProgress::from_certificates(unpacked.record, unpacked.signatures, unpacked.votes);
             self.recent.push(progress, row.ordinal);
-        } else if verifier == VerifiedBy::Loader {
+        } else if verifier == VerificationMethod::Loader {
             // An old record is unlikely to be read soon, so don't fill the cache with its signatures.
             verify_row(
                 row,
@@ -132,7 +132,7 @@ impl ConversationLoader {
             mut intents,
         } = self;
         walk.finish(&base)?;
-        let ConversationBase {
+        let ConversationMetadata {
             membership, anchors, ..
         } = base;
         let key = Key::single(membership.conversation_id());
@@ -180,7 +180,7 @@ fn load_candidates(
     for row in rows.with_prefix::<ReanchorRow>(key)? {
         let body = ReanchorBody::decode_with_versions(trust.history, row.canonical_body.as_bytes())
             .map_err(|error| corrupt(&row, error))?;
-        require(
+        require_consistent(
             &row,
             reanchor_row(&body, None) == row,
             "a column disagrees with the body",
@@ -188,10 +188,15 @@ fn load_candidates(
         let of_it = body.membership_hash == *membership.hash()
             && body.previous_anchor_hash == *chain.current_anchor().hash()
             && chain.contains(&body.selected_record_hash);
-        require(&row, of_it, "it does not start from the current anchor")?;
+        require_consistent(&row, of_it, "it does not start from the current anchor")?;
         let claimed = candidates.votes(body.router_instance_id).is_some();
-        require(&row, !claimed, "duplicate candidate for the instance")?;
-        let votes = load_evidence(rows, Subject::Reanchor(row.anchor_hash), membership, trust)?;
+        require_consistent(&row, !claimed, "duplicate candidate for the instance")?;
+        let votes = load_evidence(
+            rows,
+            EvidenceSubject::Reanchor(row.anchor_hash),
+            membership,
+            trust,
+        )?;
         candidates.add(body, votes);
     }
     Ok(candidates)
@@ -224,18 +229,18 @@ fn load_lock(
     let action = VerifiedAction::verify(core, membership).map_err(|error| corrupt(&row, error))?;
     let mut progress = ActionProgress::new(VerifiedRecordCore::from_action(action));
     let record = progress.record();
-    require(
+    require_consistent(
         &row,
         progress.lock_row() == row,
         "a column disagrees with the action",
     )?;
-    require(
+    require_consistent(
         &row,
         record.position() == chain.position(),
         "the lock is not at the head",
     )?;
     let post = record.core().post_intent();
-    require(
+    require_consistent(
         &row,
         chain.post(post.author_agent_id, post.post_id).is_none(),
         "a certified record already has the post id of the locked action",
@@ -245,7 +250,7 @@ fn load_lock(
     progress.set_signatures(load_evidence(rows, record.action_subject(), membership, trust)?);
     if let Some(staged) = rows.row::<StagedRecordRow>(&staged_key)? {
         load_record(&staged, membership)?;
-        require(
+        require_consistent(
             &staged,
             progress.has_enough_signatures(membership),
             "the action certificate is incomplete",
@@ -259,11 +264,11 @@ fn load_lock(
 /// records whose copy has not been queued yet.
 fn load_obligations(rows: &Snapshot, key: &Key) -> Result<Vec<RecordHash>, Corruption> {
     let mut owed = Vec::new();
-    let mut obligations = rows.with_prefix::<ObligationRow>(key)?;
+    let mut obligations = rows.with_prefix::<DisseminationObligationRow>(key)?;
     conclave_crypto::sort::by_key(&mut obligations, |row| row.obligation_sequence);
     for row in obligations {
         let staged = rows.bytes(Table::StagedRecords, &row.key()).is_some();
-        require(&row, staged, "its record is not staged")?;
+        require_consistent(&row, staged, "its record is not staged")?;
         if row.outbound_id.is_none() {
             owed.push(row.record_hash);
         }

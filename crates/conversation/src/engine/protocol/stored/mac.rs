@@ -9,7 +9,7 @@ use hmac::digest::CtOutput;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 
-use super::VerifiedBy;
+use super::VerificationMethod;
 use crate::binding::{derive_key, with_domain_separator};
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
 use crate::engine::io::{Corruption, LocalAgent};
@@ -44,7 +44,7 @@ impl MacKey {
 
     /// Returns `mac` extended to cover the next record. The record's whole row is covered except for its
     /// origin, which is not signed.
-    pub(crate) fn extend(
+    pub(crate) fn extend_mac(
         &self,
         mac: ChainMac,
         hashes: (&RecordHash, &AnchorHash),
@@ -105,17 +105,17 @@ impl MacCheck {
 
     /// Processes the conversation's next record row, and returns whether its signatures are covered by the
     /// stored MAC or must be verified.
-    pub(crate) fn add_record(&mut self, row: &CertifiedRecordRow) -> VerifiedBy {
-        let records = self.state.records().unwrap_or_default();
+    pub(crate) fn add_record(&mut self, row: &CertifiedRecordRow) -> VerificationMethod {
+        let records = self.state.record_count().unwrap_or_default();
         if self.computed.records < records.saturating_sub(RETAINED_ACTIONS_MAX as u64) {
             let hashes = (&row.record_hash, &row.anchor_hash);
-            self.computed = self.key.extend(self.computed, hashes, &row.packed);
+            self.computed = self.key.extend_mac(self.computed, hashes, &row.packed);
             self.has_matched |= constant_time_eq(self.computed, self.claimed);
         }
         if row.ordinal < self.claimed.records {
-            VerifiedBy::Mac
+            VerificationMethod::Mac
         } else {
-            VerifiedBy::Loader
+            VerificationMethod::Loader
         }
     }
 
@@ -126,7 +126,7 @@ impl MacCheck {
     /// Fails if the stored MAC does not match its records, although the records themselves may still be
     /// valid.
     pub(crate) fn finish(self) -> Result<(ChainMac, bool), Corruption> {
-        super::require(
+        super::require_consistent(
             &self.state,
             self.has_matched,
             "the MAC does not match the records",

@@ -1,10 +1,11 @@
 //! Verifies that stored rows form a valid history ("Persistence and compatibility"). Startup and history
-//! reads use the same checks. Start at `ChainWalk`, which `ConversationLoader` uses to build a conversation.
+//! reads use the same checks. Start at `ChainVerifier`, which `ConversationLoader` uses to build a
+//! conversation.
 
-mod completions;
+mod chain_items;
+mod completed_posts;
 mod evidence;
 mod intents;
-mod items;
 mod loading;
 mod mac;
 mod outline;
@@ -33,9 +34,9 @@ use crate::verification::{
     VerifiedRouterAnchor,
 };
 
-pub(crate) use self::completions::CompletedPosts;
+pub(crate) use self::completed_posts::CompletedPosts;
 pub(crate) use self::intents::posts_by_conversation;
-pub(crate) use self::loading::{ConversationLoader, VerifiedBy};
+pub(crate) use self::loading::{ConversationLoader, VerificationMethod};
 pub(crate) use self::mac::{MacCheck, MacKey};
 #[cfg_attr(
     not(feature = "test-support"),
@@ -43,7 +44,7 @@ pub(crate) use self::mac::{MacCheck, MacKey};
 )]
 pub use self::packing::pack_record;
 pub(crate) use self::packing::{pack_parts, pack_statement, unpack_action, verify_row};
-pub(crate) use self::pages::{full_page_count, page_reads, require_on_page, verify_page};
+pub(crate) use self::pages::{full_page_count, page_reads, require_matching_page_entry, verify_page};
 #[cfg(any(test, feature = "test-support"))]
 pub use self::replaced_rows::restore_replaced_rows;
 
@@ -70,7 +71,11 @@ pub(crate) fn corrupt<R: Row>(row: &R, problem: impl ToString) -> Corruption {
 }
 
 /// Returns a corruption error for `row` unless `agrees` is true.
-pub(crate) fn require(row: &impl Row, agrees: bool, problem: &'static str) -> Result<(), Corruption> {
+pub(crate) fn require_consistent(
+    row: &impl Row,
+    agrees: bool,
+    problem: &'static str,
+) -> Result<(), Corruption> {
     if agrees {
         Ok(())
     } else {
@@ -79,7 +84,7 @@ pub(crate) fn require(row: &impl Row, agrees: bool, problem: &'static str) -> Re
 }
 
 /// A conversation's verified membership and anchors, loaded from the store.
-pub(crate) struct ConversationBase {
+pub(crate) struct ConversationMetadata {
     pub(crate) membership: Arc<Membership>,
     state: ConversationStateRow,
     /// The conversation's anchors, oldest first. Never empty.
@@ -92,7 +97,7 @@ struct StoredAnchor {
     anchor: VerifiedRouterAnchor,
 }
 
-impl ConversationBase {
+impl ConversationMetadata {
     /// Loads and verifies a conversation's membership, state and anchors.
     pub(crate) fn load(
         rows: &Snapshot,
@@ -103,12 +108,12 @@ impl ConversationBase {
         let state: ConversationStateRow = rows.require_row(&key)?;
         let row: MembershipRow = rows.require_row(&key)?;
         let membership = load_membership(&row, &row.canonical_membership, id, trust)?;
-        require(
+        require_consistent(
             &row,
             row.membership_hash == *membership.hash(),
             "the hash does not match the descriptor",
         )?;
-        require(
+        require_consistent(
             &state,
             state.membership_hash == row.membership_hash,
             "membership hash mismatch",
@@ -117,17 +122,17 @@ impl ConversationBase {
         conclave_crypto::sort::by_key(&mut anchor_rows, |row| row.position);
         let mut anchors = Vec::new();
         for (index, row) in (0..).zip(anchor_rows) {
-            require(&row, row.position == index, "an anchor is missing before it")?;
+            require_consistent(&row, row.position == index, "an anchor is missing before it")?;
             let anchor = load_anchor(&row, &membership, trust)?;
             anchors.push(StoredAnchor { row, anchor });
         }
         let current = anchors.last().map(|last| last.row.anchor_hash);
-        require(
+        require_consistent(
             &state,
             current == Some(state.current_anchor_hash),
             "the current anchor is not the last",
         )?;
-        Ok(ConversationBase {
+        Ok(ConversationMetadata {
             membership: Arc::new(membership),
             state,
             anchors,
@@ -135,8 +140,8 @@ impl ConversationBase {
     }
 
     /// Returns the number of records that the conversation's stored head claims to have.
-    pub(crate) fn records(&self) -> u64 {
-        self.state.records().unwrap_or_default()
+    pub(crate) fn record_count(&self) -> u64 {
+        self.state.record_count().unwrap_or_default()
     }
 
     /// Advances `position` to the anchor at `index`. Fails unless that anchor extends `position`.
@@ -153,7 +158,7 @@ impl ConversationBase {
 }
 
 /// Checks, one record at a time, that a conversation's certified records and anchors form one chain.
-pub(crate) struct ChainWalk {
+pub(crate) struct ChainVerifier {
     /// The index of the walk's current anchor.
     anchor_index: usize,
     position: Position,
@@ -161,10 +166,10 @@ pub(crate) struct ChainWalk {
     posts: SeenPosts,
 }
 
-impl ChainWalk {
+impl ChainVerifier {
     /// Starts a walk before the conversation's first record.
-    pub(crate) fn start(base: &ConversationBase) -> Self {
-        ChainWalk {
+    pub(crate) fn start(base: &ConversationMetadata) -> Self {
+        ChainVerifier {
             anchor_index: 0,
             position: Position {
                 record_hash: None,
@@ -180,14 +185,14 @@ impl ChainWalk {
     /// conversation's MAC.
     pub(crate) fn verify_next_record(
         &mut self,
-        base: &ConversationBase,
+        base: &ConversationMetadata,
         row: &CertifiedRecordRow,
     ) -> Result<RecordOutline, Corruption> {
-        require(row, row.ordinal == self.records, "a record is missing before it")?;
+        require_consistent(row, row.ordinal == self.records, "a record is missing before it")?;
         let outline = RecordOutline::from_row(row, &base.membership)?;
         self.advance_to_anchor(base, &row.anchor_hash)
             .map_err(|problem| corrupt(row, problem))?;
-        require(
+        require_consistent(
             row,
             outline.previous == self.position.record_hash,
             "the record does not extend the previous one",
@@ -203,8 +208,8 @@ impl ChainWalk {
 
     /// Advances past the records summarised in a checkpoint `page`, checking their anchors but not their
     /// hashes or signatures. The next record must extend the page's last record.
-    fn skip_page(&mut self, base: &ConversationBase, page: &RecordPageRow) -> Result<(), Corruption> {
-        require(
+    fn skip_page(&mut self, base: &ConversationMetadata, page: &RecordPageRow) -> Result<(), Corruption> {
+        require_consistent(
             page,
             page.number * PAGE_RECORDS == self.records,
             "a record is missing before it",
@@ -221,7 +226,7 @@ impl ChainWalk {
     /// Advances through the anchors until it reaches `anchor_hash`, the anchor of the next record.
     fn advance_to_anchor(
         &mut self,
-        base: &ConversationBase,
+        base: &ConversationMetadata,
         anchor_hash: &AnchorHash,
     ) -> Result<(), &'static str> {
         while *anchor_hash != self.position.anchor_hash {
@@ -233,11 +238,11 @@ impl ChainWalk {
 
     /// Checks that the stored head matches the end of the chain, and that any anchors after the last record
     /// extend it.
-    pub(crate) fn finish(mut self, base: &ConversationBase) -> Result<(), Corruption> {
+    pub(crate) fn finish(mut self, base: &ConversationMetadata) -> Result<(), Corruption> {
         let state = &base.state;
         let agrees =
-            state.head_record_hash == self.position.record_hash && state.records() == Some(self.records);
-        require(state, agrees, "the head is not the last record")?;
+            state.head_record_hash == self.position.record_hash && state.record_count() == Some(self.records);
+        require_consistent(state, agrees, "the head is not the last record")?;
         while self.anchor_index + 1 < base.anchors.len() {
             self.anchor_index += 1;
             let row = &base.anchors[self.anchor_index].row;
@@ -249,7 +254,7 @@ impl ChainWalk {
 }
 
 /// Reads one certified record and verifies it in full.
-pub(crate) fn load_certified(
+pub(crate) fn load_certified_record(
     rows: &Snapshot,
     ordinal: u64,
     record_hash: &RecordHash,
@@ -260,7 +265,7 @@ pub(crate) fn load_certified(
         *membership.conversation_id(),
         ordinal,
     ))?;
-    require(
+    require_consistent(
         &row,
         row.record_hash == *record_hash,
         "another record has this index",
@@ -282,7 +287,7 @@ fn load_anchor_at(
     trust: &mut TrustContext<'_>,
 ) -> Result<VerifiedRouterAnchor, Corruption> {
     let row: AnchorRow = rows.require_row(&anchor_key(membership, hash))?;
-    require(&row, row.position == index, "another anchor has this index")?;
+    require_consistent(&row, row.position == index, "another anchor has this index")?;
     load_anchor(&row, membership, trust)
 }
 
@@ -299,7 +304,7 @@ pub(crate) fn load_membership(
 ) -> Result<Membership, Corruption> {
     let membership = Membership::decode(canonical.as_bytes(), trust.registry, trust.history)
         .map_err(|error| corrupt(row, error))?;
-    require(
+    require_consistent(
         row,
         membership.conversation_id() == id,
         "the descriptor belongs to another conversation",
@@ -323,22 +328,22 @@ fn load_anchor(
             Some(completed.reanchor.selected_record_hash),
         ),
     };
-    require(
+    require_consistent(
         row,
         row.anchor_hash == *anchor.hash(),
         "the hash does not match the anchor",
     )?;
-    require(
+    require_consistent(
         row,
         row.previous_anchor_hash == previous,
         "previous anchor mismatch",
     )?;
-    require(
+    require_consistent(
         row,
         row.selected_record_hash == selected,
         "selected record mismatch",
     )?;
-    require(
+    require_consistent(
         row,
         (row.position == 0) == previous.is_none(),
         "the genesis anchor is missing or misplaced",
@@ -359,12 +364,12 @@ pub(super) fn load_record(
     let record = VerifiedRecordCore::verify(core, membership).map_err(|error| corrupt(row, error))?;
     // No need to encode the core again: decoding accepts only its canonical text.
     let written = staged_row_from_text(&record, row.canonical_record_core.clone());
-    require(row, written == *row, "a column disagrees with the record core")?;
+    require_consistent(row, written == *row, "a column disagrees with the record core")?;
     Ok(record)
 }
 
 /// Returns the conversations that have a membership row.
-pub(crate) fn stored_ids(rows: &Snapshot) -> Result<Vec<ConversationId>, Corruption> {
+pub(crate) fn stored_conversation_ids(rows: &Snapshot) -> Result<Vec<ConversationId>, Corruption> {
     let memberships = rows.rows::<MembershipRow>()?;
     Ok(memberships.iter().map(|row| row.conversation_id).collect())
 }

@@ -5,9 +5,10 @@
 
 use conclave_crypto::EncodedSignedMessage;
 
-use super::{corrupt, require};
+use super::{corrupt, require_consistent};
 use crate::certificates::{
-    CertificateRule, EvidenceCache, SignerMap, Subject, VerifiedEvidence, rebuild_evidence, verify_evidence,
+    CertificateRule, EvidenceCache, EvidenceSubject, SignerMap, VerifiedEvidence, rebuild_evidence,
+    verify_evidence,
 };
 use crate::compact::{Claim, CompactError, DecodeContent, Reader, Writer};
 use crate::engine::io::Corruption;
@@ -68,7 +69,7 @@ pub(crate) fn pack_parts(
 
 fn pack_post(action: &PostActionCore, membership: &Membership) -> Option<Vec<u8>> {
     let mut writer = Writer::new(membership);
-    writer.post(action)?;
+    writer.write_post(action)?;
     let bytes = writer.finish();
     (unpack_post(Reader::new(&bytes, membership), action.anchor_hash).ok()? == *action).then_some(bytes)
 }
@@ -82,7 +83,7 @@ pub(crate) fn pack_statement(evidence: &VerifiedEvidence, membership: &Membershi
     let message = evidence.encoded();
     let signature = *message.signature().as_bytes();
     let rebuilt = subject_to_claim(evidence.subject())
-        .and_then(|claim| rebuild_evidence(&claim.statement(card, membership), card, signature));
+        .and_then(|claim| rebuild_evidence(&claim.to_statement(card, membership), card, signature));
     PackedStatement {
         member: index as u8,
         form: if rebuilt.as_ref() == Some(message) {
@@ -119,7 +120,7 @@ pub(super) fn unpack_with_decoder(
 }
 
 fn unpack_post(mut reader: Reader<'_>, anchor_hash: AnchorHash) -> Result<PostActionCore, CompactError> {
-    let action = reader.post(anchor_hash)?;
+    let action = reader.read_post(anchor_hash)?;
     reader.finish().map(|()| action)
 }
 
@@ -134,16 +135,17 @@ pub(crate) fn verify_row(
     let action = VerifiedAction::verify(action, membership).map_err(|error| corrupt(row, error))?;
     let record = VerifiedRecordCore::from_action(action);
     let agrees = row.record_hash == *record.hash() && row.anchor_hash == *record.anchor_hash();
-    require(row, agrees, "a column disagrees with the record core")?;
-    let mut certificate = |statements: &[PackedStatement], subject: Subject, rule: CertificateRule| {
-        let mut signers = SignerMap::new(subject);
-        for statement in statements {
-            let evidence = verify_statement(row, statement, subject, membership, cache)?;
-            signers.merge(evidence).map_err(|error| corrupt(row, error))?;
-        }
-        let is_complete = signers.satisfies(&rule, membership.len());
-        require(row, is_complete, "the stored certificates are incomplete").map(|()| signers)
-    };
+    require_consistent(row, agrees, "a column disagrees with the record core")?;
+    let mut certificate =
+        |statements: &[PackedStatement], subject: EvidenceSubject, rule: CertificateRule| {
+            let mut signers = SignerMap::new(subject);
+            for statement in statements {
+                let evidence = verify_statement(row, statement, subject, membership, cache)?;
+                signers.merge(evidence).map_err(|error| corrupt(row, error))?;
+            }
+            let is_complete = signers.satisfies(&rule, membership.len());
+            require_consistent(row, is_complete, "the stored certificates are incomplete").map(|()| signers)
+        };
     Ok(UnpackedRecord {
         signatures: certificate(
             &row.packed.signatures,
@@ -162,7 +164,7 @@ pub(crate) fn verify_row(
 fn verify_statement(
     row: &CertifiedRecordRow,
     statement: &PackedStatement,
-    subject: Subject,
+    subject: EvidenceSubject,
     membership: &Membership,
     cache: &mut EvidenceCache,
 ) -> Result<VerifiedEvidence, Corruption> {
@@ -172,7 +174,7 @@ fn verify_statement(
     };
     let evidence = match &statement.form {
         StatementForm::Signature(signature) => {
-            let statement = claim.statement(card, membership);
+            let statement = claim.to_statement(card, membership);
             VerifiedEvidence::from_signature(
                 statement,
                 *signature,
@@ -184,7 +186,7 @@ fn verify_statement(
         StatementForm::Text(text) => {
             let message =
                 EncodedSignedMessage::from_canonical_bytes(text).map_err(|error| corrupt(row, error))?;
-            require(
+            require_consistent(
                 row,
                 message.sender() == card.agent_id(),
                 "the key does not match the signer",
@@ -197,10 +199,10 @@ fn verify_statement(
 
 /// Returns the claim that a signature or vote makes about `subject`, or `None` for a kind of subject that
 /// never appears in a record's row.
-fn subject_to_claim(subject: Subject) -> Option<Claim<'static>> {
+fn subject_to_claim(subject: EvidenceSubject) -> Option<Claim<'static>> {
     match subject {
-        Subject::Action(action_hash) => Some(Claim::Action(action_hash)),
-        Subject::Record { record_hash, .. } => Some(Claim::Record(record_hash)),
-        Subject::Reanchor(_) | Subject::CatchUp => None,
+        EvidenceSubject::Action(action_hash) => Some(Claim::Action(action_hash)),
+        EvidenceSubject::Record { record_hash, .. } => Some(Claim::Record(record_hash)),
+        EvidenceSubject::Reanchor(_) | EvidenceSubject::CatchUp => None,
     }
 }

@@ -1,11 +1,11 @@
 //! Builds and verifies *pages*. A page is a checkpoint: a single row with the hashes and ids of 64 verified
 //! records, which a lazily loading engine reads instead of the records themselves. Start at `verify_page`.
 
-use super::{RecordOutline, TrustContext, require, unpack_action, verify_row};
+use super::{RecordOutline, TrustContext, require_consistent, unpack_action, verify_row};
 use crate::engine::io::Corruption;
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
 use crate::membership::Membership;
-use crate::store::rows::{CertifiedRecordRow, Origin, PAGE_RECORDS, RecordMetadata, RecordPageRow};
+use crate::store::rows::{CertifiedRecordRow, PAGE_RECORDS, PostOrigin, RecordMetadata, RecordPageRow};
 use crate::store::{Read, Snapshot, Table};
 use crate::values::ConversationId;
 
@@ -19,9 +19,9 @@ pub(crate) fn full_page_count(records: u64) -> u64 {
 /// unacknowledged, because loading the conversation must then repeat the delivery.
 pub(super) fn page_entry(row: &CertifiedRecordRow, outline: RecordOutline) -> Option<RecordMetadata> {
     let key = match &row.origin {
-        Origin::Local(key) => key.clone(),
-        Origin::Remote(delivery) if delivery.acknowledged => None,
-        Origin::Remote(_) => return None,
+        PostOrigin::Local(key) => key.clone(),
+        PostOrigin::Remote(delivery) if delivery.acknowledged => None,
+        PostOrigin::Remote(_) => return None,
     };
     Some(RecordMetadata {
         send_key: key.map(|key| (key, outline.version)),
@@ -30,13 +30,13 @@ pub(super) fn page_entry(row: &CertifiedRecordRow, outline: RecordOutline) -> Op
 }
 
 /// Checks that a stored checkpoint page's entry for the record at `ordinal` equals `metadata`.
-pub(crate) fn require_on_page(
+pub(crate) fn require_matching_page_entry(
     page: &RecordPageRow,
     ordinal: u64,
     metadata: Option<&RecordMetadata>,
 ) -> Result<(), Corruption> {
     let stored = page.records.get((ordinal % PAGE_RECORDS) as usize);
-    require(page, stored == metadata, "it disagrees with its records")
+    require_consistent(page, stored == metadata, "it disagrees with its records")
 }
 
 /// Returns the reads that [`verify_page`] needs: the checkpoint page, its records and the record that
@@ -74,11 +74,11 @@ pub(crate) fn verify_page(
         let row = record(ordinal)?;
         let outline = RecordOutline::from_row(&row, membership)?;
         let extends = outline.previous == previous.replace(row.record_hash);
-        require(&row, extends, "the record does not extend the previous one")?;
+        require_consistent(&row, extends, "the record does not extend the previous one")?;
         let metadata = page_entry(&row, outline);
         verify_row(&row, unpack_action(&row, membership)?, membership, trust.cache)?;
         if let Some(stored) = &stored {
-            require_on_page(stored, ordinal, metadata.as_ref())?;
+            require_matching_page_entry(stored, ordinal, metadata.as_ref())?;
         }
         records.extend(metadata);
     }

@@ -1,6 +1,6 @@
 //! Tests the checkers of the look-ahead.
 
-use conclave_conversation::store::{rows::ObligationRow, transition::StageRecord};
+use conclave_conversation::store::{rows::DisseminationObligationRow, transition::StageRecord};
 
 use super::*;
 
@@ -19,7 +19,7 @@ fn a_record_is_applied_early_only_after_its_successor_was_stored() {
             post_id: post(11),
             canonical_record_core: String::new(),
         },
-        obligation: ObligationRow {
+        obligation: DisseminationObligationRow {
             conversation_id: CONVERSATION,
             record_hash: record(11),
             obligation_sequence: 0,

@@ -14,7 +14,7 @@ use conclave_conversation::{
             EvidenceKind, EvidenceRow, PackedAction, PackedRecord, ReanchorRow, StagedRecordRow,
             TransportCursorRow,
         },
-        transition::{AdvanceCursor, CertifyRecord, Completion, MergeEvidence, StageReanchor},
+        transition::{AdvanceCursor, CertifyRecord, MergeEvidence, PostCompletion, StageReanchor},
     },
     test_support::router_instance,
     values::{
@@ -131,7 +131,7 @@ impl History {
             signatures: Vec::new(),
             votes: Vec::new(),
         };
-        let completion = Completion::LocalPost;
+        let completion = PostCompletion::LocalPost;
         self.add_durable(
             member,
             Transition::CertifyRecord(CertifyRecord {

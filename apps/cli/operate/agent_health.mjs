@@ -1,0 +1,73 @@
+// Checks the health of an app's agent. The backend knows nothing about the agent, so every command that reports on the
+// whole app uses this module.
+
+/** @import { AgentRouteClient } from "../shared/agent_route.mjs" */
+import { AgentRejection, UnexpectedResponse, ROUTE_PATH } from "../shared/agent_route.mjs";
+import { Failure } from "../shared/failure.mjs";
+import { quoteUntrusted } from "../shared/terminal.mjs";
+
+/**
+ * @typedef {object} AgentHealth
+ * @property {"works" | "fails" | "unreachable" | "no-route"} state `fails` means that the agent itself reported a
+ *   problem. `unreachable` means that the call did not get through to it, so its health is unknown. `no-route` means
+ *   that the Worker has no agent, or does not expose it to the operator.
+ * @property {string} [problem] Why the agent is failing or unreachable.
+ * @property {string[]} advice What the operator should do about the problem.
+ */
+
+/** The error codes after which an agent can never work again under the same name. */
+const FINAL_CODES = [
+  "name-taken",
+  "agent-lost",
+  "key-used-elsewhere",
+  "registry-untrusted",
+  "unknown-agent",
+  "corrupt",
+];
+
+/**
+ * Checks the agent's health by opening it and having it look itself up in the Registry.
+ * @param {AgentRouteClient} route
+ * @returns {Promise<AgentHealth>}
+ */
+export async function checkAgent(route) {
+  let response;
+  try {
+    response = await route.health();
+  } catch (error) {
+    if (error instanceof UnexpectedResponse) return { state: "no-route", advice: [] };
+    if (!(error instanceof Failure)) throw error;
+    const advice =
+      error instanceof AgentRejection
+        ? []
+        : [`Check the Worker's log. If the Worker has no agent, make it return 404 for paths under ${ROUTE_PATH}.`];
+    return { state: "unreachable", problem: error.message, advice };
+  }
+  if (response.problems.length === 0) return { state: "works", advice: [] };
+  const [{ code, message }] = response.problems;
+  const advice = FINAL_CODES.includes(code)
+    ? replaceAgentAdvice(response.name)
+    : ["Fix the cause, then run `conclave operate status`. See the Worker's log for details."];
+  return { state: "fails", problem: quoteUntrusted(`${code}: ${message}`), advice };
+}
+
+/**
+ * Returns one warning, including advice, if the agent is failing or unreachable, and otherwise an empty list.
+ * @param {AgentHealth} health
+ * @returns {string[]}
+ */
+export function agentWarnings({ state, problem, advice }) {
+  if (problem === undefined) return [];
+  const finding = state === "unreachable" ? "could not be reached" : "is not working";
+  return [[`your agent ${finding}: ${problem}`, ...advice].join("\n")];
+}
+
+function replaceAgentAdvice(/** @type {string | undefined} */ name) {
+  const former = name ? quoteUntrusted(name) : "";
+  return [
+    "Unless you can undo the cause, replace the agent with a successor:",
+    `  1. Run \`conclave operate suspend-name\` for ${former || "its name"}.`,
+    `  2. Return { name: "A-NEW-NAME", previousNames: [${former}] } from the agent's \`options\`, and deploy.`,
+    "     If the agent has had other names, add them to `previousNames` as well.",
+  ];
+}

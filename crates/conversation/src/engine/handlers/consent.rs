@@ -1,0 +1,174 @@
+//! Applies the user's decisions about invitations and agents, such as accepting or blocking them. Start at
+//! `apply_choice`.
+
+use conclave_crypto::AgentCard;
+
+use crate::engine::Engine;
+use crate::engine::contacts::{ContactStatus, Party};
+use crate::engine::io::{AcceptPolicy, ConsentChoice, StepBuilder};
+use crate::engine::topics::WatchedConversation;
+use crate::membership::Membership;
+use crate::store::rows::Consent;
+
+impl Engine {
+    pub(crate) fn apply_choice(&mut self, choice: ConsentChoice, builder: &mut StepBuilder<'_>) {
+        // Stop the engine if loading fails, so that the host never assumes a choice was persisted when it was
+        // not.
+        let loaded = self.ensure_loaded_for_choice(&choice, builder);
+        if self.stop_if_failed(loaded).is_err() {
+            return;
+        }
+        match choice {
+            ConsentChoice::Accept(membership) => {
+                if self.is_member(&membership) {
+                    if let [first, second] = membership.cards() {
+                        let is_first_local = first.agent_id() == self.shared.local_id();
+                        self.unblock(
+                            Party::from_card(if is_first_local { second } else { first }),
+                            builder,
+                        );
+                    }
+                    self.accept_conversation(&membership, builder);
+                    self.renew_quotas(&membership, builder);
+                }
+            }
+            ConsentChoice::Admit(id) => {
+                if let Some(watched) = self.topics.get_mut(&id)
+                    && watched.row().consent == Consent::Invited
+                    && watched.set_consent(Consent::Admitted)
+                {
+                    self.save_watched(&id, builder);
+                }
+            }
+            ConsentChoice::MarkKnown(card) => self.mark_known(&card, builder),
+            ConsentChoice::Block(card) => self.block(&card, builder),
+            ConsentChoice::Unblock(card) => self.unblock(Party::from_card(&card), builder),
+        }
+    }
+
+    /// Returns whether `membership` contains the local agent's exact card.
+    pub(super) fn is_member(&self, membership: &Membership) -> bool {
+        membership.card(&self.shared.local_id()) == Some(&self.shared.local().card)
+    }
+
+    /// Accepts a conversation and marks its members as known.
+    pub(super) fn accept_conversation(&mut self, membership: &Membership, builder: &mut StepBuilder<'_>) {
+        self.set_consent(membership, Consent::Accepted, builder);
+        for card in membership.cards() {
+            self.mark_member_known(card, builder);
+        }
+    }
+
+    fn mark_known(&mut self, card: &AgentCard, builder: &mut StepBuilder<'_>) {
+        if self.contacts.party_status(Party::from_card(card)) != ContactStatus::Blocked {
+            self.set_contact(card, Consent::Accepted, builder);
+        }
+    }
+
+    /// Marks a member of an accepted conversation as known, unless it is blocked.
+    fn mark_member_known(&mut self, card: &AgentCard, builder: &mut StepBuilder<'_>) {
+        let is_missing = match self.contacts.party_status(Party::from_card(card)) {
+            ContactStatus::Stranger => true,
+            // Each device of a known user has its own direct topic, which that device expects us to read.
+            ContactStatus::Known => card.user().is_some(),
+            ContactStatus::Blocked => false,
+        };
+        if is_missing && let Some(direct) = self.shared.local().direct_membership(card) {
+            self.mark_peer_known(&direct, builder);
+        }
+    }
+
+    /// Marks the peer of a direct conversation as known. Under `AcceptPolicy::OnlyChosen` this does not
+    /// accept the conversation itself, which the user must still choose.
+    fn mark_peer_known(&mut self, direct: &Membership, builder: &mut StepBuilder<'_>) {
+        if self.shared.local().policy.accept != AcceptPolicy::OnlyChosen {
+            return self.set_consent(direct, Consent::Accepted, builder);
+        }
+        if let Some(watched) = self.get_or_create_watched(direct, builder.now_ms)
+            && (!watched.row().is_consent_decided() || watched.row().consent == Consent::Blocked)
+        {
+            watched.mark_peer_known();
+            self.save_watched(direct.conversation_id(), builder);
+        }
+    }
+
+    fn block(&mut self, card: &AgentCard, builder: &mut StepBuilder<'_>) {
+        let party = Party::from_card(card);
+        if party == Party::from_card(&self.shared.local().card) {
+            return;
+        }
+        self.set_contact(card, Consent::Blocked, builder);
+        let mut invitations = self.topics.unsigned_invitations(&self.conversations);
+        let is_blocked = |member| Party::from_card(member) == party;
+        invitations.retain(|invitation| invitation.membership().cards().iter().any(is_blocked));
+        let ids: Vec<_> = invitations.into_iter().map(WatchedConversation::id).collect();
+        for id in ids {
+            self.delete_watched(id, builder);
+        }
+    }
+
+    /// Unblocks every agent of a party.
+    fn unblock(&mut self, party: Party, builder: &mut StepBuilder<'_>) {
+        let local_id = self.shared.local_id();
+        let is_blocked = |entry: &&WatchedConversation| {
+            entry.row().consent == Consent::Blocked
+                && entry.peer(&local_id).map(Party::from_card) == Some(party)
+        };
+        loop {
+            let Some(direct) = self
+                .topics
+                .iter()
+                .find(is_blocked)
+                .map(WatchedConversation::membership)
+                .cloned()
+            else {
+                return;
+            };
+            self.mark_peer_known(&direct, builder);
+        }
+    }
+
+    /// Grants a fresh quota to each member whose quota is exhausted.
+    fn renew_quotas(&mut self, membership: &Membership, builder: &mut StepBuilder<'_>) {
+        // Accepting may have moved bytes from the strangers' quota to the members' own.
+        self.contacts.recount_all(&self.topics, &self.conversations);
+        for card in membership.cards() {
+            if let Some(used_bytes) = self.contacts.exhausted_quota_bytes(&card.agent_id())
+                && let Some(direct) = self.shared.local().direct_membership(card)
+                && let Some(watched) = self.topics.get_mut(direct.conversation_id())
+            {
+                watched.renew_quota(used_bytes);
+                self.save_watched(direct.conversation_id(), builder);
+            }
+        }
+    }
+
+    fn set_contact(&mut self, card: &AgentCard, consent: Consent, builder: &mut StepBuilder<'_>) {
+        if let Some(direct) = self.shared.local().direct_membership(card) {
+            self.set_consent(&direct, consent, builder);
+        }
+    }
+
+    fn set_consent(&mut self, membership: &Membership, consent: Consent, builder: &mut StepBuilder<'_>) {
+        if let Some(watched) = self.get_or_create_watched(membership, builder.now_ms)
+            && watched.set_consent(consent)
+        {
+            self.save_watched(membership.conversation_id(), builder);
+        }
+    }
+
+    /// Returns a conversation's entry, creating it if necessary. Returns `None` if the conversation has been
+    /// forgotten.
+    fn get_or_create_watched(
+        &mut self,
+        membership: &Membership,
+        now_ms: u64,
+    ) -> Option<&mut WatchedConversation> {
+        if !self.may_watch(membership.conversation_id()) {
+            return None;
+        }
+        let local_id = self.shared.local_id();
+        let key = &self.shared.local().key;
+        Some(self.topics.get_or_create(membership, local_id, key, now_ms))
+    }
+}

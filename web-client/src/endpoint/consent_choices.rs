@@ -1,0 +1,86 @@
+//! Converts the host application's decision about an address (accept, block and so on) into the engine's
+//! `ConsentChoice`, which identifies members by their agent cards.
+
+use conclave_conversation::address::Destination;
+use conclave_conversation::engine::ConsentChoice;
+use conclave_crypto::AgentCard;
+use futures_channel::oneshot;
+use wasm_bindgen::prelude::*;
+
+use super::driver::Message;
+use super::handle::{Handle, address_failure};
+use crate::error_codes::Code;
+use crate::failure::Failure;
+
+/// A decision that the host application can make about a conversation, an invitation or an agent. See the
+/// engine's `ConsentChoice` for details.
+#[wasm_bindgen]
+#[derive(Clone, Copy, Debug)]
+pub enum ChoiceKind {
+    /// Accept a conversation: read it, and mark its members as known.
+    Accept = "accept",
+    /// Admit an invitation: read its conversation without marking its members as known.
+    Admit = "admit",
+    /// Mark an agent as known, unless it is blocked.
+    Know = "know",
+    /// Block an agent, ignoring its invitations and direct posts.
+    Block = "block",
+    /// Unblock an agent, and mark it as known.
+    Unblock = "unblock",
+}
+
+#[wasm_bindgen]
+impl Handle {
+    /// Applies the host application's decision about the conversation, invitation or agent at `address`, and
+    /// resolves once it is persisted. Admitting an invitation that no longer exists does nothing.
+    pub async fn apply_choice(&self, kind: ChoiceKind, address: String) -> Result<(), Failure> {
+        let choice = match kind {
+            ChoiceKind::Admit => self.build_admit_choice(address).await?,
+            _ => Some(self.build_consent_choice(kind, &address).await?),
+        };
+        let Some(choice) = choice else {
+            return Ok(());
+        };
+        let (responder, stored) = oneshot::channel();
+        self.inbox.send(Message::Choose(Box::new(choice), responder));
+        stored.await.map_err(|_| self.endpoint_ended_failure())?
+    }
+}
+
+impl Handle {
+    /// Builds the choice that admits the invitation at `address`, or returns `None` if there is no such
+    /// invitation. Does not pin (remember) the members' agent cards, because an app's admission rule may let
+    /// in any number of strangers.
+    async fn build_admit_choice(&self, address: String) -> Result<Option<ConsentChoice>, Failure> {
+        let members = self.with_conversation_at(address, |driver, address| {
+            Some(driver.find_invitation(address)?.membership.clone())
+        });
+        Ok(members
+            .await?
+            .map(|members| ConsentChoice::Admit(*members.conversation_id())))
+    }
+
+    /// Builds the engine's `ConsentChoice` for `address`, looking up the members' agent cards as a send
+    /// would.
+    async fn build_consent_choice(&self, kind: ChoiceKind, address: &str) -> Result<ConsentChoice, Failure> {
+        let destination =
+            Destination::parse(address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
+        let membership = self.resolve_membership(&destination).await?;
+        let allowed = self.ensure_not_forgotten(*membership.conversation_id()).await;
+        self.unpin_if_forgotten(&destination, allowed).await?;
+        let only_other: Option<AgentCard> = match destination.other_members() {
+            [name] => membership.card_named(name).cloned(),
+            _ => None,
+        };
+        match (kind, only_other) {
+            (ChoiceKind::Accept, _) => Ok(ConsentChoice::Accept(membership)),
+            (ChoiceKind::Know, Some(card)) => Ok(ConsentChoice::MarkKnown(card)),
+            (ChoiceKind::Block, Some(card)) => Ok(ConsentChoice::Block(card)),
+            (ChoiceKind::Unblock, Some(card)) => Ok(ConsentChoice::Unblock(card)),
+            _ => Err(Failure::new(
+                Code::InvalidAddress,
+                "an agent's address must be `agent:NAME`",
+            )),
+        }
+    }
+}

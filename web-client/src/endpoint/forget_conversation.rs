@@ -1,0 +1,118 @@
+//! Permanently deletes a direct conversation (decision 0082). The engine deletes its rows, and this module
+//! clears the related state outside the engine.
+
+use conclave_conversation::address::{Destination, agent_address};
+use conclave_conversation::engine::{Input, SendError};
+use conclave_conversation::store::Transition;
+use conclave_conversation::values::ConversationId;
+use conclave_crypto::{AgentCard, AgentName};
+use futures_channel::oneshot;
+use wasm_bindgen::prelude::*;
+
+use super::driver::{Driver, Message};
+use super::handle::{Handle, address_failure};
+use super::opening::verification_failure;
+use super::pending_calls::send_failure;
+use crate::error_codes::Code;
+use crate::failure::Failure;
+use crate::platform::reply;
+
+#[wasm_bindgen]
+impl Handle {
+    /// Permanently deletes the direct conversation with the agent at `address`, and unpins that agent's card.
+    /// Resolves once all the conversation's rows are deleted.
+    ///
+    /// If `writes_tombstone` is set, a conversation that has not started yet is also barred from ever
+    /// starting, by writing a tombstone for it. This may require a Registry lookup.
+    pub async fn forget(&self, address: String, writes_tombstone: bool) -> Result<(), Failure> {
+        let destination =
+            Destination::parse(&address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
+        let [name] = destination.other_members() else {
+            return Err(Failure::new(
+                Code::InvalidAddress,
+                "an agent's address must be `agent:NAME`",
+            ));
+        };
+        let card = if writes_tombstone {
+            self.resolve_membership(&destination)
+                .await?
+                .card_named(name)
+                .cloned()
+        } else {
+            None
+        };
+        // Unpin first, because the engine resumes its own deletion after a crash, but nothing would retry the
+        // unpinning.
+        self.registry.unpin(name).await?;
+        let (responder, deleted) = oneshot::channel();
+        self.inbox
+            .send(Message::Forget(name.clone(), card.map(Box::new), responder));
+        deleted.await.map_err(|_| self.endpoint_ended_failure())
+    }
+}
+
+impl Handle {
+    /// Fails with `forgotten` if the conversation has been permanently deleted (has a tombstone).
+    pub(super) async fn ensure_not_forgotten(&self, id: ConversationId) -> Result<(), Failure> {
+        let is_forgotten = self.with_driver(move |driver| driver.engine.is_forgotten(&id));
+        if is_forgotten
+            .await?
+            .map_err(|error| verification_failure(&error))?
+        {
+            return Err(send_failure(&SendError::Forgotten));
+        }
+        Ok(())
+    }
+
+    /// Returns `result`, first unpinning the agent card of `destination` if the call failed with `forgotten`.
+    /// Looking up a destination pins its card, and no card of a forgotten agent may remain in the store.
+    pub(super) async fn unpin_if_forgotten<T>(
+        &self,
+        destination: &Destination,
+        result: Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        if let (Err(failure), [name]) = (&result, destination.other_members())
+            && failure.code == Code::Forgotten
+        {
+            self.registry.unpin(name).await?;
+        }
+        result
+    }
+}
+
+impl Driver {
+    /// Starts deleting the direct conversation with `name`, and replies on `responder` once its rows are
+    /// gone. The driver must have no uncommitted engine steps, because their effects may still need the
+    /// conversation.
+    pub(super) fn forget(
+        &mut self,
+        name: AgentName,
+        card: Option<Box<AgentCard>>,
+        responder: oneshot::Sender<()>,
+    ) {
+        let address = agent_address(&name);
+        let step = self.step_engine(Input::Forget(name, card));
+        for transition in &step.transitions {
+            if let Transition::ForgetConversation(forget) = transition {
+                self.progress.untrack_conversation(&forget.conversation_id);
+                self.ids_by_address.borrow_mut().remove(&address);
+                self.shared
+                    .deliveries
+                    .borrow_mut()
+                    .remove_conversation(&forget.conversation_id);
+                self.observer.on_unloaded(&address);
+            }
+        }
+        self.batch.add(step);
+        self.pending.deletions.push(responder);
+    }
+
+    /// Completes the pending `forget` calls if no rows remain to be deleted after the last commit.
+    pub(super) fn complete_deletions(&mut self) {
+        if !self.engine.is_deleting() {
+            for responder in self.pending.deletions.drain(..) {
+                reply(responder, ());
+            }
+        }
+    }
+}

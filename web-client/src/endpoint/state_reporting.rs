@@ -1,0 +1,175 @@
+//! Converts the engine's state to the events and conversation lists that JavaScript sees.
+
+use conclave_conversation::address::{agent_address, canonical_address};
+use conclave_conversation::engine::{
+    AwaitedMessageKind, ConversationStatus, ConversationView, Effect, Feed, RecoveryPhase, RecoveryState,
+    Stall,
+};
+use conclave_conversation::membership::Membership;
+use conclave_conversation::values::{ConversationId, PostIntent};
+use conclave_crypto::AgentId;
+use serde_json::json;
+
+use super::driver::Driver;
+use super::post_progress::PostKey;
+use crate::events::{self, ConversationState, Event, RecoveryWait, StallWait};
+
+impl Driver {
+    pub(super) fn report_post(&mut self, key: &PostKey) {
+        if let Some(event) = self.progress.take_event(key, &self.engine) {
+            self.observer.emit(&event);
+        }
+    }
+
+    /// Emits an event with the content that a post's author originally announced, if different content has
+    /// since replaced it. Call this before `report_post`. Otherwise a member that reads both the announcement
+    /// (the post notice) and its replacement in one batch would never report the original content, which the
+    /// other members saw.
+    pub(super) fn report_replaced_notice(&self, key: &PostKey, effects: &[Effect]) {
+        if let Some(notice) = self.progress.find_conflicting_notice(key, effects)
+            && let Some(membership) = self.engine.membership(&key.0)
+            && let Some(event) = self.progress.preview_event(notice, membership)
+        {
+            self.observer.emit(&event);
+        }
+    }
+
+    pub(super) fn report_preview(&self, id: &ConversationId, posts: &[PostIntent]) {
+        if let Some((address, membership)) = self.address_and_members(id) {
+            let event = |post| self.progress.preview_event(post, membership);
+            let posts = posts.iter().filter_map(event).collect();
+            self.observer.emit(&Event::Preview { address, posts });
+        }
+    }
+
+    pub(super) fn report_conversation(&self, id: &ConversationId, status: ConversationStatus) {
+        if let Some((address, _)) = self.address_and_members(id) {
+            let (state, detail) = to_public_state(status);
+            self.observer.emit(&Event::Conversation {
+                address,
+                state,
+                detail,
+            });
+        }
+    }
+
+    /// Emits an event that describes what a stalled conversation is waiting for. `None` means that the stall
+    /// has ended.
+    pub(super) fn report_stall(&self, id: &ConversationId, stall: Option<&Stall>) {
+        if let Some((address, membership)) = self.address_and_members(id) {
+            let waiting_for = stall.map(|stall| to_stall_wait(membership, stall));
+            self.observer.emit(&Event::Stall { address, waiting_for });
+        }
+    }
+
+    /// Emits an event with the progress of a conversation's recovery. `None` means that the recovery has
+    /// ended.
+    pub(super) fn report_recovery(&self, id: &ConversationId, recovery: Option<&RecoveryState>) {
+        if let Some((address, membership)) = self.address_and_members(id) {
+            let waiting_for = recovery.map(|state| to_recovery_wait(membership, state));
+            self.observer.emit(&Event::Recovery { address, waiting_for });
+        }
+    }
+
+    /// Builds the JSON for a `Conversation`, as declared in `ts/rules/types.ts`.
+    pub(super) fn conversation_json(&self, view: &ConversationView<'_>) -> serde_json::Value {
+        let (state, detail) = to_public_state(view.status);
+        let feed = Feed::Conversation(*view.membership.conversation_id());
+        json!({
+            "address": canonical_address(view.membership, &self.local_id),
+            "members": member_addresses(view.membership),
+            "posts": view.records,
+            "unfinished": view.unfinished,
+            "isFromStranger": self.engine.is_stranger_feed(feed),
+            "state": state,
+            "detail": detail,
+        })
+    }
+
+    /// Describes what the conversation at a canonical address is waiting for, as a `RawWait` (see
+    /// `ts/wasm/results.ts`).
+    pub(super) fn waiting_for_json(&self, address: &str) -> Option<serde_json::Value> {
+        let membership = self.find_membership(address)?;
+        let awaited = self.engine.pending_members(membership.conversation_id())?;
+        Some(json!({
+            "members": addresses(membership, &awaited.members),
+            "for": to_public_waiting_for(awaited.waiting_for),
+            "posts": Vec::from_iter(awaited.posts.iter().map(ToString::to_string)),
+        }))
+    }
+
+    /// Returns a conversation's canonical address and membership, or `None` if the engine has dropped the
+    /// conversation.
+    pub(super) fn address_and_members(&self, id: &ConversationId) -> Option<(String, &Membership)> {
+        let membership = self.engine.membership(id)?;
+        Some((canonical_address(membership, &self.local_id)?, membership))
+    }
+
+    /// Returns the membership of the stored conversation at a canonical address.
+    pub(super) fn find_membership(&self, address: &str) -> Option<&Membership> {
+        let mut located = self.ids_by_address.borrow_mut();
+        if let Some(id) = located.get(address) {
+            return self.engine.membership(id);
+        }
+        let mut memberships = self.engine.conversations().map(|view| view.membership);
+        let found = memberships
+            .find(|membership| canonical_address(membership, &self.local_id).as_deref() == Some(address))?;
+        located.insert(address.to_owned(), *found.conversation_id());
+        Some(found)
+    }
+}
+
+pub(super) fn addresses(membership: &Membership, members: &[AgentId]) -> Vec<String> {
+    let cards = members.iter().filter_map(|member| membership.card(member));
+    cards.map(|card| agent_address(card.agent_name())).collect()
+}
+
+/// Returns the addresses of all members, in canonical order.
+pub(super) fn member_addresses(membership: &Membership) -> Vec<String> {
+    membership.names().into_iter().map(agent_address).collect()
+}
+
+/// Returns a conversation's public state, and the reason if it is unavailable.
+fn to_public_state(status: ConversationStatus) -> (ConversationState, Option<String>) {
+    match status {
+        ConversationStatus::Recovered => (ConversationState::Ready, None),
+        ConversationStatus::Recovering { reason } => {
+            (ConversationState::Unavailable, Some(reason.to_string()))
+        }
+    }
+}
+
+fn to_public_waiting_for(waiting_for: AwaitedMessageKind) -> events::WaitingFor {
+    match waiting_for {
+        AwaitedMessageKind::Signatures => events::WaitingFor::Signatures,
+        AwaitedMessageKind::Votes => events::WaitingFor::Votes,
+        AwaitedMessageKind::Responses => events::WaitingFor::Answers,
+        AwaitedMessageKind::ReanchorVotes => events::WaitingFor::ReanchorVotes,
+        AwaitedMessageKind::Proposal => events::WaitingFor::Proposal,
+    }
+}
+
+fn to_stall_wait(membership: &Membership, stall: &Stall) -> StallWait {
+    StallWait {
+        waiting_for: to_public_waiting_for(stall.waiting_for),
+        missing: addresses(membership, &stall.members),
+        behind_another: stall.behind_another,
+    }
+}
+
+fn to_recovery_wait(membership: &Membership, state: &RecoveryState) -> RecoveryWait {
+    RecoveryWait {
+        phase: match state.phase {
+            RecoveryPhase::CatchUp => events::RecoveryPhase::CatchUp,
+            RecoveryPhase::EveryMember => events::RecoveryPhase::EveryMember,
+            RecoveryPhase::Reanchor => events::RecoveryPhase::Reanchor,
+            RecoveryPhase::StagedSuccessor => events::RecoveryPhase::StagedSuccessor,
+        },
+        responded: state.responded,
+        needed: state.needed,
+        missing: addresses(membership, &state.missing),
+        retries_left: state.retries_left,
+        paused: state.paused,
+        detail: state.reason.to_string(),
+    }
+}

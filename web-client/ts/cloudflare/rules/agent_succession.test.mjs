@@ -1,0 +1,34 @@
+// Tests which agent an object may open, and when a former agent's store is deleted.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { deletionDueAt, EMPTY_AGENT_HISTORY, parseFormerNames, storeFor, withOpenedAgent } from "./agent_succession.ts";
+
+const DAY_MS = 86_400_000;
+
+const opened = (lineage, name, previousNames = []) =>
+  withOpenedAgent(lineage, storeFor(lineage, name, previousNames), 5);
+const first = opened(EMPTY_AGENT_HISTORY, "shop");
+const second = opened(first, "shop-2", ["shop"]);
+
+test("a changed name needs the present one in `previousNames`, and a former name never opens again", () => {
+  for (const previousNames of [[], ["shpo"]])
+    assert.throws(() => storeFor(first, "shop-2", previousNames), /previousNames: \["shop"\]/);
+  for (const previousNames of [[], ["shop-2"]])
+    assert.throws(() => storeFor(second, "shop", previousNames), /can never be reopened/);
+  assert.throws(() => parseFormerNames("shop", ["shop"]), { code: "invalid-options" });
+  for (const given of ["shop", ["agent:shop"], [7]])
+    assert.throws(() => parseFormerNames("shop-2", given), { code: "invalid-options" });
+});
+
+test("an agent keeps its store, whatever `previousNames` says later", () => {
+  assert.deepEqual(storeFor(first, "shop", ["other"]), first.current);
+  assert.deepEqual(storeFor(second, "shop-2", []), second.current);
+  assert.notEqual(second.current.prefix, first.current.prefix);
+});
+
+test("a former store goes after 30 days, or when the successor needs its room", () => {
+  assert.equal(deletionDueAt(first, 9e9), Infinity);
+  assert.equal(deletionDueAt(second, 8e9), 5 + 30 * DAY_MS);
+  assert.equal(deletionDueAt(second, 8.5e9), 0);
+});

@@ -1,0 +1,64 @@
+/**
+ * Calls the app's `onTimer` with a context and timeouts. A timer often wakes an agent that has not yet read its latest
+ * posts, and the app must not act on a deadline without them, so the context provides a way to catch up.
+ */
+import type { ConversationCache } from "../endpoint/conversation_cache.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
+import { canonicalAddress, checkAddress } from "../rules/addresses.js";
+import { ConclaveError } from "../rules/errors.js";
+import type { PostEvent } from "../rules/events.js";
+import type { Address } from "../rules/types.js";
+import { abortable } from "../rules/util/abort.js";
+import { withDeadline } from "../time/timer.js";
+
+/**
+ * The timeout for `onTimer`. The call holds a handler slot while it runs, so with the default `concurrency` it blocks
+ * all messages.
+ */
+const CALL_MS_MAX = 60_000;
+const CATCH_UP_MS_MAX = 30_000;
+
+/** The context passed to `onTimer` along with the timer's name. */
+export interface TimerContext {
+  /** The open endpoint. Do not retain it, close it, or read its `messages()`. */
+  readonly endpoint: Endpoint;
+  /**
+   * Reads everything that the backend held for a conversation at the time of the call, even if a webhook was lost.
+   * Resolves with the conversation's uncertified posts. Read the history afterwards for the certified ones; a post may
+   * appear in both.
+   *
+   * Rejects after 30 seconds, for example during an outage or a flood of messages, or if an exhausted quota has stopped
+   * the conversation. Let the error propagate to have the timer retried. A conversation that the agent has not accepted
+   * is not read.
+   */
+  readonly catchUp: (address: Address) => Promise<readonly PostEvent[]>;
+  /** Aborts when the `onTimer` call finishes or times out, or when the agent closes. */
+  readonly signal: AbortSignal;
+}
+
+/** Calls `handle` with a `TimerContext`. Rejects on timeout, even if `handle` ignores its signal. */
+export function runTimerHandler(
+  endpoint: Endpoint,
+  closing: AbortSignal,
+  handle: (context: TimerContext) => Promise<void>,
+): Promise<void> {
+  const timeoutError = () => new Error(`\`onTimer\` took longer than ${CALL_MS_MAX / 1000} s`);
+  return withDeadline({ ms: CALL_MS_MAX, late: timeoutError }, closing, (signal) =>
+    abortable(
+      handle({ endpoint, signal, catchUp: (address) => catchUpConversation(endpoint, address, signal) }),
+      signal,
+    ),
+  );
+}
+
+async function catchUpConversation(endpoint: Endpoint, given: Address, outer: AbortSignal): Promise<PostEvent[]> {
+  checkAddress(given);
+  const address = canonicalAddress(given, endpoint.address);
+  const cache = endpoint.conversationCache as ConversationCache;
+  const timeoutError = () => new Error(`the agent has not caught up with ${address} in ${CATCH_UP_MS_MAX / 1000} s`);
+  await withDeadline({ ms: CATCH_UP_MS_MAX, late: timeoutError }, outer, (signal) => cache.catchUp(address, signal));
+  const { quotas, posts } = endpoint.state;
+  if (quotas.some((event) => event.kind === "quota" && event.address === address))
+    throw new ConclaveError("resource-exhausted", `stopped reading ${address} because a quota is used up`);
+  return posts.filter((post) => post.address === address);
+}

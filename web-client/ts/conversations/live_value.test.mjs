@@ -1,0 +1,71 @@
+// Tests that a snapshot shares unchanged objects with the previous one, so that a page re-renders only what changed,
+// and that a failure is never shown as loading.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { until } from "../../../tests/support/until.mjs";
+import { ConclaveError } from "../rules/errors.ts";
+import { Log } from "../rules/log/log.ts";
+import { Broadcast } from "../rules/util/broadcast.ts";
+import { reuseUnchanged, LiveValue } from "./live_value.ts";
+
+test("a snapshot keeps every object that has not changed, also one that has moved", () => {
+  const before = {
+    rows: [
+      { key: "a", files: [] },
+      { key: "b", files: [] },
+    ],
+    unread: 1,
+  };
+  assert.equal(reuseUnchanged(before, structuredClone(before)), before);
+  const next = { rows: [{ key: "new" }, { key: "a", files: [] }, { key: "b", files: [], text: "" }], unread: 1 };
+  const kept = reuseUnchanged(before, next);
+  assert.deepEqual(kept, next);
+  assert.equal(kept.rows[1], before.rows[0]);
+  assert.equal(kept.rows[2].files, before.rows[1].files);
+});
+
+/** Returns a subscribed live value that reads through `read`, and a function that closes its endpoint. */
+function subscribed(read) {
+  const events = new Broadcast();
+  const closed = Promise.withResolvers();
+  const endpoint = {
+    log: new Log({}),
+    state: { connection: {} },
+    closed: closed.promise,
+    events: ({ signal }) => events.subscribe([], signal),
+  };
+  const live = new LiveValue(endpoint, {
+    initial: { isLoading: true, error: undefined, items: [] },
+    read: async () => ({ isLoading: false, error: undefined, items: read() }),
+    watch: () => () => undefined,
+  });
+  live.subscribe(() => undefined);
+  const end = (failure) => {
+    closed.resolve(failure);
+    events.end();
+  };
+  return { live, end };
+}
+
+test("a read that fails ends the wait with its error, and the next one that succeeds clears it", async () => {
+  const error = new ConclaveError("corrupt", "a row is damaged");
+  let items;
+  const { live } = subscribed(() => items ?? assert.fail(error));
+  await assert.rejects(live.load(), error);
+  assert.deepEqual(live.get(), { isLoading: false, error, items: [] });
+  items = ["a"];
+  assert.deepEqual(await live.load(), { isLoading: false, error: undefined, items });
+});
+
+test("a value keeps its data and gets the error when its endpoint fails, but not when the app closes it", async () => {
+  const error = new ConclaveError("closed", "the store was deleted");
+  const closed = subscribed(() => ["a"]);
+  const failed = subscribed(() => ["a"]);
+  await Promise.all([closed.live.load(), failed.live.load()]);
+  closed.end(undefined);
+  failed.end(error);
+  await until("the error", () => failed.live.get().error);
+  assert.deepEqual(failed.live.get(), { isLoading: false, error, items: ["a"] });
+  assert.equal(closed.live.get().error, undefined);
+});

@@ -1,0 +1,254 @@
+/**
+ * Observable values with immutable snapshots, which let a page in any framework re-render when a conversation or list
+ * changes. They fit React's `useSyncExternalStore` and Svelte's store contract.
+ *
+ * Snapshots use structural sharing (`reuseUnchanged`), so a view can skip an unchanged part by comparing references.
+ *
+ * A failure must never look like loading, so every snapshot has `isLoading` and `error`, and `LiveValue` updates both
+ * on each failure.
+ */
+import { waitForCloseError } from "../endpoint/close_error.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
+import { ConclaveError, hasCode, storageFullError } from "../rules/errors.js";
+import type { EndpointEvent } from "../rules/events.js";
+import { describeError } from "../rules/util/foreign_error.js";
+import { typeTag } from "../rules/util/type_guards.js";
+import { bindMembers } from "../rules/util/proxy.js";
+import { CoalescingTask } from "../rules/util/coalescing_task.js";
+import type { LoadState } from "./rules/load_state.js";
+
+/** An observable value that is kept up to date while it has a subscriber. */
+export interface Live<T extends LoadState> {
+  /**
+   * Returns the latest snapshot. The snapshot and each object within it keep their identity until their content
+   * changes.
+   */
+  get(): T;
+  /**
+   * Calls `listener` immediately with the latest snapshot, and then with each new one. Returns a function that
+   * unsubscribes.
+   */
+  subscribe(listener: (value: T) => void): () => void;
+  /** Reads the store now, and resolves with the snapshot. Works without a subscriber. */
+  load(): Promise<T>;
+}
+
+type UnknownRecord = Record<string, unknown>;
+
+/**
+ * Maps an object to the equal one that `reuseUnchanged` returned in its place. When a later read yields the same
+ * object, such as a cached row, the comparison is skipped.
+ */
+const reusedObjects = /* @__PURE__ */ new WeakMap<object, object>();
+
+/** Returns the key used to match a list item with its previous version after it has moved. */
+function itemKey(item: unknown): unknown {
+  const { key, address } = Object(item) as UnknownRecord;
+  return key ?? address;
+}
+
+/** Returns a value equal to `next` that reuses every unchanged array and plain object from `previous`. */
+export function reuseUnchanged<T>(previous: unknown, next: T): T {
+  if (previous === next || typeof next !== "object" || next === null) return next;
+  if (Array.isArray(previous) && Array.isArray(next)) return reuseUnchangedItems(previous, next) as T;
+  if (previous !== undefined && reusedObjects.get(next) === previous) return previous as T;
+  if (typeTag(previous) !== "Object" || typeTag(next) !== "Object") return next;
+  const kept = reuseUnchangedFields(previous as UnknownRecord, next as UnknownRecord);
+  if (kept !== next) reusedObjects.set(next, kept);
+  return kept as T;
+}
+
+function reuseUnchangedItems(previous: readonly unknown[], next: readonly unknown[]): readonly unknown[] {
+  // Build the index lazily, because most items of a long list do not move.
+  let earlier: Map<unknown, unknown> | undefined;
+  const kept = next.map((item, at) => {
+    if (item === previous[at]) return item;
+    const identity = itemKey(item);
+    if (identity === undefined || identity === itemKey(previous[at])) return reuseUnchanged(previous[at], item);
+    earlier ??= new Map(previous.slice(at).map((moved) => [itemKey(moved), moved]));
+    return reuseUnchanged(earlier.get(identity), item);
+  });
+  const equals = (other: readonly unknown[]): boolean =>
+    other.length === kept.length && kept.every((item, at) => other[at] === item);
+  return [previous, next].find(equals) ?? kept;
+}
+
+function reuseUnchangedFields(previous: UnknownRecord, next: UnknownRecord): UnknownRecord {
+  const earlierNames = Object.keys(previous);
+  const names = Object.keys(next);
+  let isSame = names.length === earlierNames.length;
+  let kept = next;
+  for (const [at, name] of names.entries()) {
+    const earlier = earlierNames[at] === name || Object.hasOwn(previous, name) ? previous[name] : undefined;
+    const value = reuseUnchanged(earlier, next[name]);
+    isSame &&= earlierNames[at] === name && value === earlier;
+    if (value === next[name]) continue;
+    // Copy `next` on the first change. The copy has every key as an own property, so even a key named `__proto__` is
+    // safe to assign below.
+    if (kept === next) kept = { ...next };
+    kept[name] = value;
+  }
+  return isSame ? previous : kept;
+}
+
+/** Options that define how a {@link LiveValue} produces its snapshots. */
+export interface LiveOptions<T> {
+  readonly initial: T;
+  /**
+   * The snapshot to fall back to if the endpoint fails to open after data was read early, while the store was still
+   * being checked. Defaults to `initial`.
+   */
+  readonly empty?: T;
+  /** Produces the next snapshot. */
+  read(): Promise<T>;
+  /**
+   * Starts watching for changes when the first subscriber is added. Returns a cleanup function, which is called when
+   * the last one is removed.
+   */
+  watch(refresh: () => void): () => void;
+}
+
+/** Returns a `watch` callback that refreshes a live value on each endpoint event that matches `isRelevant`. */
+export function watchEvents(
+  endpoint: Endpoint,
+  isRelevant: (event: EndpointEvent) => boolean,
+): LiveOptions<unknown>["watch"] {
+  return (refresh) => {
+    const stopping = new AbortController();
+    const follow = async (): Promise<void> => {
+      for await (const event of endpoint.events({ signal: stopping.signal })) if (isRelevant(event)) refresh();
+    };
+    follow().catch(endpoint.log.failureHandler("listening for snapshot events"));
+    return () => stopping.abort();
+  };
+}
+
+/**
+ * Returns a copy of `snapshot` with `error` set. An equal error keeps its identity, so that a repeated failure causes
+ * no re-render.
+ */
+export function withError<T extends LoadState>(snapshot: T, thrown: unknown): T {
+  const error =
+    thrown instanceof ConclaveError ? thrown : new ConclaveError("internal", describeError(thrown), { cause: thrown });
+  const isSame = snapshot.error?.code === error.code && snapshot.error.message === error.message;
+  return { ...snapshot, isLoading: false, error: isSame ? snapshot.error : error };
+}
+
+/**
+ * Implements {@link Live}. If a read or the endpoint fails, the snapshot's `error` is set and `load` rejects. The
+ * snapshot keeps its data, unless that data was read early from an endpoint that then failed to open.
+ */
+export class LiveValue<T extends LoadState> implements Live<T> {
+  #value: T;
+  readonly #endpoint: Endpoint;
+  readonly #options: LiveOptions<T>;
+  readonly #reads = new CoalescingTask(() => this.#read());
+  readonly #listeners = new Set<() => void>();
+  #stopWatching: (() => void) | undefined;
+  /** The error that closed the endpoint, if any. */
+  #failure: ConclaveError | undefined;
+
+  constructor(endpoint: Endpoint, options: LiveOptions<T>) {
+    bindMembers(this);
+    this.#endpoint = endpoint;
+    this.#options = options;
+    this.#value = options.initial;
+  }
+
+  get isWatched(): boolean {
+    return this.#listeners.size > 0;
+  }
+
+  get(): T {
+    return this.#value;
+  }
+
+  subscribe(listener: (value: T) => void): () => void {
+    const own = (): void => listener(this.#value);
+    // Call the listener before registering it, so that no subscription is left behind if it throws.
+    own();
+    this.#listeners.add(own);
+    if (this.#stopWatching === undefined) {
+      const stop = this.#options.watch(() => this.refresh());
+      const following = new AbortController();
+      this.#stopWatching = () => {
+        following.abort();
+        stop();
+      };
+      void this.#watchEndpointStatus(following.signal);
+      this.refresh();
+    }
+    return () => {
+      if (!this.#listeners.delete(own) || this.isWatched) return;
+      this.#stopWatching?.();
+      this.#stopWatching = undefined;
+    };
+  }
+
+  load(): Promise<T> {
+    return this.#reads.run();
+  }
+
+  /** Resolves once all reads requested so far have finished. */
+  waitForReads(): Promise<unknown> {
+    return this.#reads.whenIdle();
+  }
+
+  /** Reloads the value from the store in the background. */
+  refresh(): void {
+    // Expected: a failed read, whose error is already in the snapshot.
+    this.#reads.run().catch(() => undefined);
+  }
+
+  /** Publishes a snapshot without reading the store. */
+  set(next: T): T {
+    const previous = this.#value;
+    this.#value = reuseUnchanged(previous, next);
+    if (this.#value !== previous) {
+      // Call each listener in its own microtask, so that an exception is reported without affecting the other
+      // listeners.
+      for (const listener of this.#listeners) queueMicrotask(() => this.#listeners.has(listener) && listener());
+    }
+    return this.#value;
+  }
+
+  async #read(): Promise<T> {
+    try {
+      const next = await this.#options.read();
+      // A read served entirely from caches can succeed even though the endpoint is paused or has failed.
+      if (this.#endpoint.state.connection.isStorageFull) throw storageFullError();
+      if (this.#failure !== undefined) throw this.#failure;
+      return this.set(next);
+    } catch (thrown) {
+      this.#fail(thrown);
+      throw thrown;
+    }
+  }
+
+  /** Updates the snapshot when the endpoint pauses because storage is full, when it resumes, and when it closes. */
+  async #watchEndpointStatus(signal: AbortSignal): Promise<void> {
+    let wasFull = false;
+    for await (const event of this.#endpoint.events({ signal })) {
+      if (event.kind !== "connection") continue;
+      if (event.isStorageFull || wasFull) this.refresh();
+      wasFull = event.isStorageFull === true;
+    }
+    if (signal.aborted) return;
+    this.#failure = await this.#endpoint.closed;
+    this.#fail(await waitForCloseError(this.#endpoint));
+  }
+
+  #fail(thrown: unknown): void {
+    const isRejected = this.#endpoint.early?.phase === "refused";
+    // If the app itself closed the endpoint, that is not an error for a value that has already loaded.
+    if (this.#failure === undefined && hasCode(thrown, "closed") && !this.#value.isLoading && !isRejected) return;
+    const before = this.#value.error;
+    const { initial, empty = initial } = this.#options;
+    const kept = isRejected ? { ...empty, error: before } : this.#value;
+    const { error } = this.set(withError(kept, this.#failure ?? thrown));
+    // Log these errors because the page might not display them. Other errors are caused by the app or have already been
+    // logged.
+    if (error !== before && error !== this.#failure && hasCode(error, "internal", "corrupt", "persistence-failed"))
+      this.#endpoint.log.logFailure("refreshing a snapshot", error);
+  }
+}

@@ -1,0 +1,16 @@
+// Tests the keys under which a conversation's values are stored.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SORT_POSITION_PREFIX } from "../../rules/conversation_keys.ts";
+import { conversationValueKey } from "./conversation_key.ts";
+
+test("two large groups that differ only in their last letter have two keys, which the store takes", () => {
+  for (let length = 980; length < 1_060; length++) {
+    const [one, other] = ["a", "b"].map((last) =>
+      conversationValueKey(SORT_POSITION_PREFIX, "group:".padEnd(length, "member,") + last),
+    );
+    assert.notEqual(one, other);
+    assert.ok(one.length <= 1_024);
+  }
+});

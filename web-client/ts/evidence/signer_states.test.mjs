@@ -1,0 +1,39 @@
+// Tests what a report says about the signers' states (such as active or retired), which the Registry signs in a file's
+// timestamp.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { signerStates } from "../rules/evidence/signer_states.ts";
+import { signerStatesFinding } from "./signer_states.ts";
+
+const TIME = "2027-01-02T03:04:05Z";
+const ACTIVE = { state: "active", since: null };
+const members = ["ann", "bob"].map((name) => ({ agent: `agent:${name}`, agentId: name }));
+
+const findingFor = (states) =>
+  signerStatesFinding({ members, existedBefore: TIME, states: signerStates(members, { states, time: TIME }) })[0];
+
+test("active signers have full support, whatever the state of an agent that has not signed", () => {
+  assert.equal(findingFor({ ann: ACTIVE, bob: ACTIVE, eve: { state: "retired", since: TIME } }).support, "full");
+});
+
+test("a signer in any other state is named, with the reason", () => {
+  for (const [bob, reason] of [
+    [{ state: "retired", since: TIME }, /device of bob was retired on 2 January 2027/],
+    [{ state: "suspended", since: null }, /had suspended bob/],
+    [{ state: "unknown", since: null }, /did not list bob/],
+    [undefined, /does not say whether bob/],
+  ]) {
+    const { support, answer, details } = findingFor({ ann: ACTIVE, bob });
+    assert.equal(support, "none");
+    assert.match(answer, /^Not proven for bob/);
+    assert.match(details[1], reason);
+  }
+});
+
+test("a malformed state counts as none, and throws nothing", () => {
+  const retired = [null, 5, "soon", "2027-02-30T00:00:00Z"].map((since) => ({ state: "retired", since }));
+  for (const bob of [null, "active", { ...ACTIVE, state: "fine" }, { ...ACTIVE, since: TIME }, ...retired])
+    assert.match(findingFor({ ann: ACTIVE, bob }).details[1], /does not say whether bob/);
+  for (const states of [null, [], {}]) assert.equal(findingFor(states).answer, "Not proven for ann and bob");
+});

@@ -1,0 +1,201 @@
+/**
+ * Lets the app render a data part as an *app card*, with buttons that reply to its post (decision 0094). Start at
+ * `DataPart`.
+ *
+ * A card depends on rows other than its own, namely the replies. It reads them from a React context, so a new reply
+ * does not re-render any row.
+ */
+import { createContext, memo, type ReactNode, useContext, useMemo, useRef } from "react";
+import {
+  excerptWithDescriptions,
+  quotationWithDescriptions,
+  textWithDescriptions,
+  renderableData,
+} from "../../../rules/display/app_data.js";
+import type { Quotation } from "../../../rules/display/types.js";
+import type { Content, JsonValue, Party } from "../../../rules/types.js";
+import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
+import { useEndpoint } from "../../provider.js";
+import { useStableCallback } from "../../use_stable_callback.js";
+import { AppErrorBoundary, useGuardedCallback, useGuardedText } from "../callback_guards.js";
+import type { DraftStore } from "../composer/draft_store.js";
+import type { Presenter } from "../presenter.js";
+import {
+  awaitsOwnReply,
+  INPUT_DELAY_MS,
+  isSameThread,
+  acceptsCardReplies,
+  type Thread,
+  buildThreads,
+} from "../rules/card_replies.js";
+import { type SenderProps, useDraftStore, useHasReplied } from "../composer/use_draft.js";
+import { useIsUnchangedFor } from "../use_is_unchanged_for.js";
+
+/** The argument of {@link ChatProps.renderData}, which describes one data part of a post. */
+export interface DataCard {
+  /**
+   * The part's JSON value. Any member can send any JSON, so validate its exact shape: the user's reply also covers
+   * fields that you do not render.
+   */
+  readonly data: JsonValue;
+  /** The post that contains the data. Check its `from` before rendering a card that only your agent should send. */
+  readonly row: Row;
+  /** The replies to the post, from any member and with any `status`. The user's own reply has `mine` set. */
+  readonly replies: readonly Row[];
+  /**
+   * Whether the user can reply now. Disable your buttons while it is `false`: once the user has replied, while writing
+   * is unavailable, while the chat warns of changed posts, and for the first half second after the card appears.
+   */
+  readonly canReply: boolean;
+  /**
+   * Sends a reply to the card's post, with `replyTo` set. Does nothing unless `canReply` is true. If sending fails, the
+   * chat shows the error and offers a retry.
+   */
+  readonly reply: (content: string | Content) => void;
+}
+
+/**
+ * Returns a short description of a post's data part, or `undefined` to show the JSON. `from` is the author, who may be
+ * a stranger.
+ */
+export type DescribeData = (data: JsonValue, from: Party) => string | undefined;
+
+/** The state and callbacks shared by all app cards in a chat. It does not change when a post arrives. */
+interface CardsContextValue {
+  readonly render: (card: DataCard) => ReactNode;
+  readonly isOpen: boolean;
+  readonly drafts: DraftStore;
+  readonly send: (to: Row, body: string | Content) => void;
+}
+
+const CardsContext = /* @__PURE__ */ createContext<
+  { readonly host: CardsContextValue; readonly threads: ReadonlyMap<string, Thread> } | undefined
+>(undefined);
+
+/**
+ * Provides the app's `describeData`. Every row reads it, so it is separate from `CardsContext`, which changes with each
+ * post.
+ */
+const DescribeContext = /* @__PURE__ */ createContext<DescribeData>(() => undefined);
+
+interface CardsProviderProps extends SenderProps {
+  readonly view: ConversationSnapshot;
+  readonly renderData: CardsContextValue["render"] | undefined;
+  readonly describeData: DescribeData | undefined;
+  readonly children: ReactNode;
+}
+
+export function CardsProvider(props: CardsProviderProps): ReactNode {
+  const { view, getShown, renderData, describeData } = props;
+  const endpoint = useEndpoint();
+  const drafts = useDraftStore(props.address);
+  const render = useGuardedCallback("renderData", renderData);
+  const describe = useGuardedText("describeData", describeData);
+  const send = useStableCallback((to: Row, body: string | Content) => {
+    const describeOwn = (data: JsonValue) => endpoint && describe(data, endpoint.user ?? endpoint.address);
+    const text = typeof body === "string" ? body : excerptWithDescriptions({ content: body }, describeOwn);
+    drafts.reply({ to, body }, text, props.send, getShown() ?? []);
+  });
+  const isOpen = acceptsCardReplies(props.writing, view);
+  const host = useMemo(() => ({ render, isOpen, drafts, send }), [render, isOpen, drafts, send]);
+  const rows = (renderData ?? describeData) && view.rows;
+  const cards = useMemo(() => rows && { host, threads: buildThreads(rows) }, [host, rows]);
+  return (
+    <CardsContext.Provider value={cards}>
+      <DescribeContext.Provider value={describe}>{props.children}</DescribeContext.Provider>
+    </CardsContext.Provider>
+  );
+}
+
+interface DataPartProps {
+  /** The hash of the post that contains the part. */
+  readonly hash: string;
+  /** The part's index within the post. */
+  readonly index: number;
+  readonly presenter: Presenter;
+  /** The part rendered as JSON. */
+  readonly children: ReactNode;
+}
+
+/** Renders the app's card for a data part, falling back to its JSON. */
+export function DataPart({ hash, index, presenter, children }: DataPartProps): ReactNode {
+  const cards = useContext(CardsContext);
+  const thread = cards?.threads.get(hash);
+  const data = thread && renderableData(thread.row, index);
+  if (cards === undefined || thread === undefined || data === undefined) return children;
+  return <Card data={data} thread={thread} host={cards.host} json={children} presenter={presenter} />;
+}
+
+interface CardProps {
+  readonly data: JsonValue;
+  readonly thread: Thread;
+  readonly host: CardsContextValue;
+  readonly json: ReactNode;
+  readonly presenter: Presenter;
+}
+
+/** Compares a card's props for `memo`. It skips `data` and `json`, which are derived from the thread's row. */
+const isSameCard = (one: CardProps, other: CardProps): boolean =>
+  isSameThread(one.thread, other.thread) && one.host === other.host && one.presenter === other.presenter;
+
+const Card = /* @__PURE__ */ memo(function Card({ data, thread, host, json, presenter }: CardProps): ReactNode {
+  const { row, replies } = thread;
+  const isNew = !useIsUnchangedFor(row.hash, INPUT_DELAY_MS);
+  const hasReplied = useHasReplied(host.drafts, row);
+  const canReply = host.isOpen && !isNew && !hasReplied && awaitsOwnReply(thread);
+
+  const summary = useRef<HTMLElement>(null);
+  const reply = useStableCallback((body: string | Content) => {
+    // An app may call `reply` late, for example after a confirmation dialog, by which time the card may have been
+    // replaced.
+    if (!canReply || summary.current === null) return;
+    // The pressed button is about to be removed or disabled, so move the focus.
+    summary.current.focus({ preventScroll: true });
+    host.send(row, body);
+  });
+
+  const drawn = host.render({ data, row, replies, canReply, reply });
+  if (!drawn) return json;
+  return (
+    <AppErrorBoundary prop="renderData" resetKey={row} fallback={json}>
+      <div className="conclave-card">
+        <div>{drawn}</div>
+        <details>
+          <summary ref={summary}>{presenter.labels.signedData}</summary>
+          {json}
+        </details>
+      </div>
+    </AppErrorBoundary>
+  );
+}, isSameCard);
+
+/** Returns a row's `text`, with each data part replaced by the app's description of it. */
+export function useTextWithDescriptions(row: Row): string {
+  const describe = useContext(DescribeContext);
+  return useMemo(() => textWithDescriptions(row, (data) => describe(data, row.from)), [row, describe]);
+}
+
+/**
+ * Renders the text of a quotation. If the quoted post is loaded, its data parts are replaced by the app's descriptions.
+ */
+export function QuotedText({
+  quotation,
+  presenter,
+}: {
+  readonly quotation: Quotation;
+  readonly presenter: Presenter;
+}): ReactNode {
+  const cards = useContext(CardsContext);
+  const row = cards?.threads.get(quotation.hash)?.row;
+  const describe = useContext(DescribeContext);
+  const { text, isShortened } = useMemo(
+    () => (row ? quotationWithDescriptions(row, (data) => describe(data, row.from)) : quotation),
+    [row, describe, quotation],
+  );
+  return (
+    <>
+      <div dir="auto">{text}</div>
+      {isShortened && <strong>{presenter.labels.quoteShortened}</strong>}
+    </>
+  );
+}

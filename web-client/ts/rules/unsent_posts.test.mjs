@@ -1,0 +1,33 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { isAboutToSign, newestUnsentPostIds, conversationsWithUnsent } from "./unsent_posts.ts";
+
+const ANN = "agent:ann";
+const BOB = "agent:bob";
+const recorded = (postId) => ({ address: BOB, author: ANN, postId, stage: "recorded", isSigning: false });
+const SIGNING = { address: BOB, author: ANN, postId: "signing", stage: "proposed", isSigning: true };
+const RECOVERING = { conversations: [{ address: BOB }] };
+
+const stateOf = (posts, more) => ({ connection: { state: "online" }, conversations: [], posts, ...more });
+
+test("a reported post is not reported again, but a later post of its conversation is", () => {
+  const posts = [recorded("first"), recorded("second")];
+  const reported = [...newestUnsentPostIds(stateOf(posts), ANN).values()];
+  assert.deepEqual(conversationsWithUnsent(stateOf(posts), ANN, reported), []);
+  assert.deepEqual(conversationsWithUnsent(stateOf([...posts, recorded("third")]), ANN, reported), [BOB]);
+});
+
+test("a proposed post is unsent until its signature is published, and again while its conversation recovers", () => {
+  const signed = { ...SIGNING, isSigning: false };
+  assert.deepEqual(conversationsWithUnsent(stateOf([SIGNING]), ANN), [BOB]);
+  assert.deepEqual(conversationsWithUnsent(stateOf([signed]), ANN), []);
+  assert.deepEqual(conversationsWithUnsent(stateOf([signed], RECOVERING), ANN), [BOB]);
+  assert.deepEqual(conversationsWithUnsent(stateOf([{ ...signed, author: BOB }], RECOVERING), ANN), []);
+});
+
+test("a page asks before leaving only if staying would publish a signature", () => {
+  assert.equal(isAboutToSign(stateOf([SIGNING])), true);
+  assert.equal(isAboutToSign(stateOf([recorded("queued")])), false);
+  assert.equal(isAboutToSign(stateOf([SIGNING], { connection: { state: "offline" } })), false);
+  assert.equal(isAboutToSign(stateOf([SIGNING], RECOVERING)), false);
+});
