@@ -102,7 +102,7 @@ test("in a conversation that has begun, a glance at a phone is no move until a p
 
   await done(conversation(ben, phone.address).send("here?"));
   const lines = (await done(conversations(ben).load())).conversations;
-  const marks = lines.map(({ last, hasEarlierDevice }) => `${last.text} ${hasEarlierDevice}`);
+  const marks = lines.map(({ last, hasSwitchedDevice }) => `${last.text} ${hasSwitchedDevice}`);
   assert.deepEqual(marks, ["here? false", "still there? true"]);
 });
 

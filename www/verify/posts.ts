@@ -78,7 +78,7 @@ const renderBlocks = (text: string): HTMLElement[] =>
 
 /** Everything that a member wrote stands inside a frame, and nothing else does. */
 function postView(
-  { number, author, isRetired, written, repliesTo, parts, marks, signers }: ReportedMessage,
+  { number, author, isRetired, claimedTime, repliesTo, parts, marks, signers }: ReportedMessage,
   files: readonly ReportedFile[],
   pictures: Pictures,
 ): HTMLElement {
@@ -118,6 +118,6 @@ function postView(
       ),
     ),
     isRetired ? element("p", { class: "warning", "data-testid": "retired", "data-kind": "retired" }, RETIRED) : null,
-    element("p", { class: "signers quiet" }, [written, signers].filter(Boolean).join(" ")),
+    element("p", { class: "signers quiet" }, [claimedTime, signers].filter(Boolean).join(" ")),
   );
 }

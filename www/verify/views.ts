@@ -148,14 +148,14 @@ export function limitsView({ limits }: Report): HTMLElement[] {
 
 /** The fingerprint is here, far from the field for it: copying it from the file into the field would prove nothing. */
 export function detailsView(file: File, report: Report): HTMLElement {
-  const { result, fingerprint, technical } = report;
+  const { result, fingerprint, failureDetail } = report;
   const code = (text: string | undefined) => text && element("code", {}, text);
   const rows = Object.entries({
     File: untrustedText(`${file.name}, ${file.size.toLocaleString("en")} bytes`),
     "Server fingerprint": code(fingerprint),
     Conversation: code(result?.conversationId),
     "Last valid message": code(result?.head),
-    "Technical reason": code(technical),
+    "Technical reason": code(failureDetail),
     Checked: `${formatTime(new Date().toISOString())}, by this device's clock`,
   });
   return collapsibleSection(

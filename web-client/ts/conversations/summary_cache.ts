@@ -224,11 +224,11 @@ class SummaryEntry {
       ...toConversationAddresses(address, endpoint.address),
       members: distinctParties(others),
       last: last && { ...last, ...buildExcerpt(last.content) },
-      postNeedingYou: loaded && postsNeedingAuthor(endpoint.address, loaded.rows, members)[0],
+      postNeedingAuthor: loaded && postsNeedingAuthor(endpoint.address, loaded.rows, members)[0],
       unread: loaded?.unread.size ?? 0,
       isFromStranger: fromStrangers.has(address),
       isInvitation: invitations.has(address),
-      hasEarlierDevice: (await memberCache.findNewerDevices(members)).size > 0,
+      hasSwitchedDevice: (await memberCache.findNewerDevices(members)).size > 0,
       isEnded: loaded?.isEnded ?? false,
     };
   }

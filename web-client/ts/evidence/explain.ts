@@ -32,7 +32,7 @@ export interface Explanation {
    * The number of the invalid line and the verifier's reason for rejecting it. This can quote the file, so display it
    * separately from the summary.
    */
-  readonly technical?: string;
+  readonly failureDetail?: string;
   /**
    * Sentences that qualify the summary without weakening the verdict, such as a remark that harmless damage was
    * repaired.
@@ -142,7 +142,7 @@ function buildAdvice(
   return [completenessText(result), ...(caution === undefined ? [] : [caution])];
 }
 
-function technicalText(line: number, reason: string): string {
+function formatFailureDetail(line: number, reason: string): string {
   return `Line ${line}: ${reason.slice(0, REASON_LENGTH_MAX).replace(/[^ -~]/g, "?")}`;
 }
 
@@ -174,8 +174,8 @@ export function explainExport(
   const messages = buildReportMessages(result, matching.files);
   const remarks = repairRemarks(repairs);
   if (!result.signaturesValid) {
-    const technical = technicalText(result.line, result.reason);
-    return { ...explainProblem(result.problem), technical, remarks, messages };
+    const failureDetail = formatFailureDetail(result.line, result.reason);
+    return { ...explainProblem(result.problem), failureDetail, remarks, messages };
   }
   const { posts, members } = result;
   const findings = buildFindings(result, messages, matching, isKeyTrusted);

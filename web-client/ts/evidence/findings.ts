@@ -182,7 +182,7 @@ function orderFindings(messages: readonly ReportedMessage[]): Finding[] {
     const answer = warned.concerns.length > 0 ? `In doubt for ${warned.which}` : `Check the note on ${which}`;
     return [{ ...asked, support: "partial", concerns, answer, details: [...details, why] }];
   }
-  if (messages.length === 0 || messages.some(({ written }) => written === undefined)) return [];
+  if (messages.length === 0 || messages.some(({ claimedTime }) => claimedTime === undefined)) return [];
   const how =
     "Each author signed a record of which messages came before their own. That does not prove that the author read them.";
   return [{ ...asked, support: "full", answer: "Yes, according to each author", details: [how] }];

@@ -136,7 +136,7 @@ test("clocks that differ by minutes, and a post that waited for the network, con
 });
 
 test("an author's date is not stated as a fact", () => {
-  assert.equal(report(CHAT)[0].written, "Dated 21 October 2026, 12:00:00 UTC by its author (not proven).");
+  assert.equal(report(CHAT)[0].claimedTime, "Dated 21 October 2026, 12:00:00 UTC by its author (not proven).");
 });
 
 test("a soft hyphen gets a mark in data, and none in a text", () => {

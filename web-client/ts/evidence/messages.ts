@@ -57,7 +57,7 @@ export interface ReportedMessage {
    * A sentence giving the time at which the author claims to have written the post, or `undefined` if the post has no
    * context part, which is where that time is recorded.
    */
-  readonly written: string | undefined;
+  readonly claimedTime: string | undefined;
   /** The earlier message that this one replies to: a title that identifies it, and its quoted text. */
   readonly repliesTo: { readonly title: string; readonly text: string } | undefined;
   readonly parts: readonly DisplayPart[];
@@ -107,9 +107,9 @@ function markText(mark: MarkReason, author: string, number: number): string {
     case "unchecked":
       return `This check cannot tell whether ${author} was shown the messages before it.`;
     case "no-context":
-      return mark.meant === undefined
+      return mark.possibleReplyTo === undefined
         ? "The author's app did not record which messages it had shown, so this may not be a reply to the ones above it."
-        : `May have been written before message ${number - 1}, as a reply to message ${mark.meant}. It does not say which message it answers.`;
+        : `May have been written before message ${number - 1}, as a reply to message ${mark.possibleReplyTo}. It does not say which message it answers.`;
     case "stray-reply":
       return "Replies to a message that does not appear above it in this file.";
     case "spoofing":
@@ -184,7 +184,7 @@ export function buildReportMessages(
     // every such reply, because no order can rule that out.
     const lacksContext = !isBeforeFirstReply && at === undefined;
     if (lacksContext && !found.some(({ kind }) => kind === "no-context"))
-      found.unshift({ kind: "no-context", meant: undefined });
+      found.unshift({ kind: "no-context", possibleReplyTo: undefined });
     const marks = found.map((mark) =>
       createMark(mark.kind, mark.kind === "spoofing" ? "wording" : "order", markText(mark, author, number)),
     );
@@ -196,7 +196,7 @@ export function buildReportMessages(
       number,
       author,
       isRetired,
-      written: at === undefined ? undefined : `Dated ${formatTime(at)} by its author (not proven).`,
+      claimedTime: at === undefined ? undefined : `Dated ${formatTime(at)} by its author (not proven).`,
       repliesTo: typeof quotation === "object" ? formatQuotation(quotation, nameOf(quotation.author)) : undefined,
       parts,
       marks,

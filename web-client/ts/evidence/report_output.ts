@@ -13,7 +13,7 @@ import { reportSections, shownMessages } from "./report_text.js";
  * `signaturesValid` is `true` even for a file that anyone could have forged.
  */
 function toJsonReport(report: Report) {
-  const { verdict, headline, advice, caveat, summary, technical, fingerprint, remarks, findings, files, result } =
+  const { verdict, headline, advice, caveat, summary, failureDetail, fingerprint, remarks, findings, files, result } =
     report;
   return {
     verified: verdict === "verified",
@@ -22,7 +22,7 @@ function toJsonReport(report: Report) {
     advice,
     caveat,
     summary,
-    technical,
+    failureDetail,
     ...(result?.signaturesValid && {
       members: result.members.map(({ agent }) => agent),
       posts: result.posts.length,

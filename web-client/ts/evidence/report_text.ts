@@ -17,7 +17,7 @@ function messageText({
   number,
   author,
   isRetired,
-  written,
+  claimedTime,
   repliesTo,
   parts,
   marks,
@@ -31,7 +31,7 @@ function messageText({
     ...(isRetired
       ? ["Warning: The author's device was retired, or their name suspended, before the server timestamped this file."]
       : []),
-    [written, signers].filter(Boolean).join(" "),
+    [claimedTime, signers].filter(Boolean).join(" "),
   ].join("\n  ");
 }
 
@@ -41,11 +41,11 @@ export const shownMessages = ({ verdict, messages }: Report): readonly ReportedM
 
 /** Returns the paragraphs of {@link formatReport}. Each message is one paragraph. */
 export function reportSections(report: Report): string[] {
-  const { verdict, headline, advice, caveat, summary, technical, remarks, findings, limits, fingerprint } = report;
+  const { verdict, headline, advice, caveat, summary, failureDetail, remarks, findings, limits, fingerprint } = report;
   const box = [headline, ...advice].join("\n");
   return [
     box,
-    [caveat, summary, ...remarks, technical].filter(Boolean).join("\n"),
+    [caveat, summary, ...remarks, failureDetail].filter(Boolean).join("\n"),
     ...shownMessages(report).map(messageText),
     ...findings.map(({ question, answer, details }) => [`${question} ${answer}.`, ...details].join("\n  ")),
     ...(fingerprint === undefined ? [] : [`Server fingerprint: ${fingerprint}`]),

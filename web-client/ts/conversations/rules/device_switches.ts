@@ -58,6 +58,6 @@ export function shouldLabelEarlierDevice(
   const hasSameMembers = ({ members }: ConversationSummary): boolean =>
     members.length === summary.members.length && members.every((party) => summary.members.includes(party));
   return (
-    summary.hasEarlierDevice && summaries.some((other) => other !== summary && !other.isEnded && hasSameMembers(other))
+    summary.hasSwitchedDevice && summaries.some((other) => other !== summary && !other.isEnded && hasSameMembers(other))
   );
 }

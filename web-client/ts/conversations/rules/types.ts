@@ -257,7 +257,7 @@ export interface ConversationSummary extends ConversationAddresses {
    * This device's oldest post that {@link Row.needsAuthor | cannot be certified until the device is back online}. It is
    * not necessarily the same post as `last`.
    */
-  readonly postNeedingYou: RowHeader | undefined;
+  readonly postNeedingAuthor: RowHeader | undefined;
   /** The number of unread posts, as in {@link ConversationSnapshot.unread}. */
   readonly unread: number;
   /** Whether a stranger started the conversation and this agent has neither accepted it nor replied. */
@@ -271,7 +271,7 @@ export interface ConversationSummary extends ConversationAddresses {
    * Whether another user in this conversation has since switched to a different device, according to the stored device
    * lists. Use it to distinguish two conversations with the same user.
    */
-  readonly hasEarlierDevice: boolean;
+  readonly hasSwitchedDevice: boolean;
   /**
    * Whether the conversation has ended, as in {@link ConversationSnapshot.isEnded}. Based on the stored device lists,
    * which the conversation list does not refresh from the Registry.

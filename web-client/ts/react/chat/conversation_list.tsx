@@ -101,7 +101,7 @@ const SummaryItem = /* @__PURE__ */ memo(function LineItem({
   const { labels } = presenter;
   // An upload can fail while the user is viewing another conversation.
   const [{ hasFailed }] = useDraft(address);
-  const needsYou = useIsOverdue(summary.postNeedingYou);
+  const needsYou = useIsOverdue(summary.postNeedingAuthor);
   const status = summaryStatus(summary, { hasFailed, isEarlier, needsYou });
   // Omit a time that is only the author's claim, because a list item has no space to label it as such.
   const time = last && postTimes(last).time;

@@ -53,7 +53,7 @@ export interface ChatLabels {
   /** The status in the conversation list for a conversation that has ended because devices were retired. */
   readonly statusEnded: string;
   /** The status in the conversation list when a post cannot be certified unless this device is online again. */
-  readonly statusComeBack: string;
+  readonly statusMustBeOnline: string;
   /**
    * The status in the conversation list when a post could not be stored. The preview still shows the last post that was
    * stored.
@@ -383,7 +383,7 @@ function postMarkText(mark: PostMark, name: string | undefined): string {
     case "unchecked":
       return `This page cannot check which posts ${name ?? "you"} had seen.`;
     case "no-context":
-      return `This may be a reply to ${post(mark.meant, "an earlier post")} rather than the post above.`;
+      return `This may be a reply to ${post(mark.possibleReplyTo, "an earlier post")} rather than the post above.`;
     case "stray-reply":
       return "This is a reply to a post that does not appear above it.";
     case "spoofing":
@@ -412,7 +412,7 @@ export const CHAT_LABELS: ChatLabels = {
   unread: "unread",
   statusInvitation: "Invitation",
   statusEnded: "Ended",
-  statusComeBack: "Come back to finish sending",
+  statusMustBeOnline: "Come back to finish sending",
   statusUnsent: "Unsent post",
   statusPreviousDevice: "Previous device",
   retiredDevicePrefix: "Retired device:",

@@ -139,5 +139,5 @@ function marksWithoutContext(transcript: Transcript, index: number): MarkReason[
   if (index === 0) return [];
   const meant = transcript.previousIndexByAuthor(index - 1, transcript.at(index - 1).author);
   const lastOwn = transcript.previousIndexByAuthor(index, transcript.at(index).author);
-  return meant > lastOwn ? [{ kind: "no-context", meant: transcript.postNumber(meant) }] : [];
+  return meant > lastOwn ? [{ kind: "no-context", possibleReplyTo: transcript.postNumber(meant) }] : [];
 }

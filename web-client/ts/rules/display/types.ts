@@ -55,10 +55,10 @@ export type MarkReason =
    */
   | { readonly kind: "unchecked" }
   /**
-   * The post does not record what its author had seen, and may be replying to post number `meant` rather than to the
-   * post directly above it.
+   * The post does not record what its author had seen, and may be replying to post number `possibleReplyTo` rather than
+   * to the post directly above it.
    */
-  | { readonly kind: "no-context"; readonly meant: number | undefined }
+  | { readonly kind: "no-context"; readonly possibleReplyTo: number | undefined }
   /** The post replies to a post that does not appear above it. */
   | { readonly kind: "stray-reply" }
   | { readonly kind: "spoofing"; readonly spoofing: SpoofingKind };

@@ -18,7 +18,7 @@ export interface Device {
    */
   readonly state: "active" | "idle" | "suspended" | "retired";
   readonly registeredAt: number;
-  /** When the device was last used, to within an hour. The Registry discloses this only to the device's own user. */
+  /** When the app was last opened on the device, to within an hour. Only the device's own user can see this. */
   readonly openedAt?: number;
   /** Whether this is the user's most recently used device, among those that are neither retired nor suspended. */
   readonly isLastUsed: boolean;

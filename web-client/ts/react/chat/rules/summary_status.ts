@@ -5,7 +5,8 @@
 import type { ConversationSummary } from "../../../conversations/rules/types.js";
 
 /** The status of an item in the conversation list. Each value is also the key of its label in `ChatLabels`. */
-type SummaryStatus = "statusUnsent" | "statusEnded" | "statusPreviousDevice" | "statusComeBack" | "statusInvitation";
+type SummaryStatus =
+  "statusUnsent" | "statusEnded" | "statusPreviousDevice" | "statusMustBeOnline" | "statusInvitation";
 
 interface SummaryFlags {
   readonly hasFailed: boolean;
@@ -20,6 +21,6 @@ export function summaryStatus(
   if (hasFailed) return "statusUnsent";
   if (isEnded) return "statusEnded";
   if (isEarlier && !isInvitation) return "statusPreviousDevice";
-  if (needsYou) return "statusComeBack";
+  if (needsYou) return "statusMustBeOnline";
   return isInvitation ? "statusInvitation" : undefined;
 }
